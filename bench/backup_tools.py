@@ -17,6 +17,7 @@ KEYS = {"AWS_ACCESS_KEY_ID": "test-id", "AWS_SECRET_ACCESS_KEY": "test-secret-1"
 
 def install(folder: str) -> None:
     """MinIO, Debian's pgBackRest and PyPI's Barman, where they are not there yet; nothing is installed in the system."""
+    os.makedirs(folder, exist_ok=True)
     if storages.program("minio") is None:
         problem = (conda.install(str(storages.PROGRAMS), storages.Minio.package) if conda.tool()
                    else "put it into $PATH, or install micromamba (one program, no rights needed) to have it fetched from conda-forge")
