@@ -5,6 +5,7 @@
 #   mainstay_dep_protobuf          messages only
 #   mainstay_dep_pq                libpq
 #   mainstay_dep_hiredis           hiredis
+#   mainstay_dep_page_checksum     PostgreSQL's checksum of a page
 #   mainstay_dep_ei                libei, Erlang's interface for C
 #   mainstay_dep_amqp              rabbitmq-c
 #   mainstay_dep_boost             Asio and Beast, header use; their bodies are compiled once
@@ -204,6 +205,14 @@ if(MAINSTAY_AGENT)
   add_library(mainstay_dep_zstd INTERFACE)
   target_include_directories(mainstay_dep_zstd SYSTEM INTERFACE ${MAINSTAY_ZSTD_INCLUDE})
   target_link_libraries(mainstay_dep_zstd INTERFACE ${MAINSTAY_ZSTD_LIBRARY})
+
+  file(GLOB pg_server_includes /usr/include/postgresql/*/server)
+  find_path(MAINSTAY_PG_SERVER_INCLUDE storage/checksum_impl.h PATHS ${pg_server_includes} PATH_SUFFIXES postgresql/server REQUIRED)
+  mark_as_advanced(MAINSTAY_PG_SERVER_INCLUDE)
+  add_library(mainstay_dep_page_checksum STATIC ${CMAKE_CURRENT_LIST_DIR}/deps/page_checksum.c)
+  set_target_properties(mainstay_dep_page_checksum PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET default)
+  target_include_directories(mainstay_dep_page_checksum SYSTEM PRIVATE ${MAINSTAY_PG_SERVER_INCLUDE})
+  target_compile_options(mainstay_dep_page_checksum PRIVATE -O3 -fno-strict-aliasing -fno-semantic-interposition)
 
   # rabbitmq-c as Debian 12 has it (0.11, with its security updates): the archive finds our OpenSSL.
   find_path(MAINSTAY_AMQP_INCLUDE amqp.h REQUIRED)

@@ -59,9 +59,11 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const Common& comm
   return out;
 }
 
+void YieldToDatabase() { setpriority(PRIO_PROCESS, 0, 10); }
+
 void BeWorker() {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  setpriority(PRIO_PROCESS, 0, 10);
+  YieldToDatabase();
 }
 
 // What an agent tells its worker, in no help.

@@ -34,6 +34,8 @@ int FailVerb(const std::string& verb, const absl::Status& status, const Program&
 
 // A process that an agent started: never in the database's way, and gone with the agent.
 void BeWorker();
+// Lowers the priority of this process.
+void YieldToDatabase();
 
 // Options that several of them have.
 void AddWorker(CLI::App* app, BackupFlags* f);

@@ -83,9 +83,13 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
                     absl::InvalidArgumentError("--expire is no length of time of at least 1h; write 720h"),
                     program);
   }
-  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, flags.host.empty(), program);
+  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, !flags.worker, program);
   if (!archive.ok()) return FailVerb("backup", archive.status(), program);
-  if (flags.worker) BeWorker();
+  flags.worker ? BeWorker() : YieldToDatabase();
+  if (flags.worker && flags.host.empty()) {  // the primary's part, after whoever made the backup
+    const absl::Status expired = keep ? Expire(*archive, flags.archive, *keep) : absl::OkStatus();
+    return expired.ok() ? kExitOk : FailVerb("backup", expired, program);
+  }
   const absl::StatusOr<backup::MakeBackup::Options> options = MakeOptions(flags, *archive);
   if (!options.ok()) return FailVerb("backup", options.status(), program);
   backup::MakeBackup make(*options, archive->store.get());
@@ -109,9 +113,10 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
   if (flags.expire.empty()) return kExitOk;
   const absl::Status expired = Expire(*archive, made->archive, *keep);
   if (expired.ok()) return kExitOk;
-  const absl::Status told(expired.code(), absl::StrCat(backup::kNotExpired, expired.message()));
-  const int code = FailVerb("backup", told, program);
-  return flags.worker ? kExitOk : code;  // the agent need not make another one
+  const absl::Status told(
+      expired.code(),
+      absl::StrCat("the backup is complete, but not all old ones could be deleted: ", expired.message()));
+  return FailVerb("backup", told, program);
 }
 
 // ---- backup list ----

@@ -7,11 +7,11 @@
 #include <optional>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/sidecar/background_thread.h"
 #include "agent/sidecar/backup_worker.h"
 #include "agent/sidecar/helper_process.h"
+#include "lib/backup/layout.h"
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"
 
@@ -26,12 +26,6 @@ constexpr Duration kLookEvery = std::chrono::milliseconds(200);  // while there 
 constexpr Duration kIdle = std::chrono::hours(1);
 constexpr Duration kBeginPatience = std::chrono::minutes(2);  // for the archive, before a backup of it
 
-// "mainstay backup: no such bucket" as whoever asked another program for it shall read it.
-std::string WithoutVerb(const std::string& said) {
-  const size_t colon = absl::StartsWith(said, "mainstay ") ? said.find(": ") : std::string::npos;
-  return colon == std::string::npos ? said : said.substr(colon + 2);
-}
-
 }  // namespace
 
 struct BackupJobs::Shared : BackgroundThread {
@@ -40,7 +34,8 @@ struct BackupJobs::Shared : BackgroundThread {
     uint64_t before = 0;  // of a backup: BackupRun::ended when it was asked for
     bool joined = false;  // somebody else's backup was under way
     MonoTime since;
-    std::vector<std::string> arguments;  // of a restore that has not begun
+    std::vector<std::string> arguments;  // of a process that has not begun
+    election::Epoch ordered_in = 0;      // of a backup that this standby makes for the primary
     bool cancel = false;
   };
   struct Question {
@@ -53,11 +48,14 @@ struct BackupJobs::Shared : BackgroundThread {
 
   void Run() override;
   AdminAnswer Begin(const rpc::AdminCommand& command);
+  AdminAnswer BeginOrdered(const rpc::AdminCommand& command, const rpc::StatusView& view);
   AdminAnswer End(const std::string& id);
   Job* Find(const std::string& id);  // with `mutex` held; null: not known
   Job& Add(const std::string& id);   // the same
   void Finish(Job* job, bool ok, const std::string& message);
+  void Advance(Job* job, HelperProcess* process);  // starts it, or notes its progress or its end
   void LookAtBackup(Job* job);
+  void LookAtOrdered(Job* job);
   void LookAtRestore(Job* job);
   void LookAtJobs();
   void LookAtReads();
@@ -70,7 +68,7 @@ struct BackupJobs::Shared : BackgroundThread {
   const Config config;
   const Parts parts;
   // Of the thread.
-  HelperProcess restorer, cleaner, reader;
+  HelperProcess copier, restorer, cleaner, reader;
   std::optional<Question> reading;
 
   mutable std::mutex mutex;  // guards what follows
@@ -85,7 +83,7 @@ BackupJobs::Shared::Job* BackupJobs::Shared::Find(const std::string& id) {
   return it == jobs.end() ? nullptr : &*it;
 }
 
-// (Two at most are under way.)
+// (Four at most are under way: a restore, a backup, an ordered one and the one that it replaces.)
 BackupJobs::Shared::Job& BackupJobs::Shared::Add(const std::string& id) {
   if (jobs.size() >= kMaxKept)
     jobs.erase(std::find_if(jobs.begin(), jobs.end(), [](const Job& job) { return job.view.ended; }));
@@ -102,8 +100,9 @@ AdminAnswer BackupJobs::Shared::Begin(const rpc::AdminCommand& command) {
   if (const Job* same = Find(command.id); same != nullptr)
     return {same->view.ended && !same->view.ok ? AdminStatus::kRefused : AdminStatus::kAccepted,
             same->view.message};
+  if (!command.order.archive.empty()) return BeginOrdered(command, *view);
   for (const Job& job : jobs) {
-    if (job.view.ended || job.view.restores != restores) continue;
+    if (job.view.ended || job.ordered_in != 0 || job.view.restores != restores) continue;
     return {AdminStatus::kRefused,
             absl::StrCat(restores ? "a restore" : "a base backup", " is under way here already, as request ",
                          job.view.id, ": ", job.view.message, "; wait for its end")};
@@ -126,6 +125,26 @@ AdminAnswer BackupJobs::Shared::Begin(const rpc::AdminCommand& command) {
   if (!run.running) parts.schedule->Request();
   return {AdminStatus::kAccepted,
           run.running ? "a base backup is under way already, and this waits for it" : "a base backup begins"};
+}
+
+// With `mutex` held.
+AdminAnswer BackupJobs::Shared::BeginOrdered(const rpc::AdminCommand& command, const rpc::StatusView& view) {
+  if (command.order.storage != StorageHash(config))
+    return {AdminStatus::kRefused, "its backup.url or backup.recipients differ from the primary's"};
+  if (!backup::IsId(command.order.archive))
+    return {AdminStatus::kRefused, "archive: not the id of an archive"};
+  if (view.role != election::Role::kReplica || view.epoch == 0)
+    return {AdminStatus::kRefused, "it is not a standby"};
+  // The primary follows one backup at a time: it has lost track of an earlier one.
+  for (Job& job : jobs) {
+    if (job.view.ended || job.ordered_in == 0) continue;
+    if (std::exchange(job.cancel, true)) return {AdminStatus::kRefused, "its last backup is still ending"};
+  }
+  Job& job = Add(command.id);
+  job.view.message = "a base backup begins";
+  job.ordered_in = view.epoch;
+  job.arguments = BackupArguments(config, command.order);
+  return {AdminStatus::kAccepted, job.view.message};
 }
 
 AdminAnswer BackupJobs::Shared::End(const std::string& id) {
@@ -152,7 +171,26 @@ void BackupJobs::Shared::Finish(Job* job, bool ok, const std::string& message) {
 
 // ---- the jobs ----
 
+void BackupJobs::Shared::Advance(Job* job, HelperProcess* process) {
+  if (!job->arguments.empty()) {
+    const absl::Status started = process->Start(std::exchange(job->arguments, {}));
+    if (!started.ok()) Finish(job, false, std::string(started.message()));
+    return;
+  }
+  if (const auto end = process->Ended()) return Finish(job, end->ok, WithoutVerb(end->said));
+  if (const std::string doing = process->Doing(); !doing.empty()) job->view.message = doing;
+}
+
+void BackupJobs::Shared::LookAtOrdered(Job* job) {
+  if (job->cancel || parts.look()->epoch != job->ordered_in) {  // the next primary orders its own
+    copier.Kill();
+    return Finish(job, false, job->cancel ? "it was cancelled" : "the primary changed meanwhile");
+  }
+  Advance(job, &copier);
+}
+
 void BackupJobs::Shared::LookAtBackup(Job* job) {
+  if (job->ordered_in != 0) return LookAtOrdered(job);
   const BackupRun run = parts.schedule->run();
   if (run.ended != job->before) return Finish(job, run.ok, WithoutVerb(run.said));
   if (job->cancel) {
@@ -178,17 +216,10 @@ void BackupJobs::Shared::LookAtRestore(Job* job) {
     if (job->arguments.empty()) CleanUp();
     return Finish(job, false, job->cancel ? "it was cancelled" : "this member is no longer the primary");
   }
-  if (!job->arguments.empty()) {
-    if (cleaner.running()) return;
-    const absl::Status started = restorer.Start(std::exchange(job->arguments, {}));
-    if (!started.ok()) Finish(job, false, std::string(started.message()));
-    return;
-  }
-  if (const auto end = restorer.Ended()) {
-    if (!end->ok) CleanUp();
-    return Finish(job, end->ok, WithoutVerb(end->said));
-  }
-  if (const std::string doing = restorer.Doing(); !doing.empty()) job->view.message = doing;
+  const bool begun = job->arguments.empty();
+  if (!begun && cleaner.running()) return;
+  Advance(job, &restorer);
+  if (begun && job->view.ended && !job->view.ok) CleanUp();
 }
 
 // The primary needs the room for its WAL.
@@ -291,6 +322,7 @@ void BackupJobs::Shared::Run() {
     if (const auto end = cleaner.Ended(); end && !end->ok)
       Log(mainstay::LogLevel::kWarn, "backup", "what a restore left is not removed", {{"error", end->said}});
   }
+  copier.Kill();
   restorer.Kill();
   cleaner.Kill();
   reader.Kill();

@@ -1,6 +1,6 @@
 // What people ask of this member's backups, by a coordinator: a base backup now (BackupSchedule makes it), the data
 // of an earlier time beside the present ones, and what the storage has. Each is done by a process of its own, whose
-// memory goes with it, and which ends with the agent.
+// memory goes with it, and which ends with the agent. On a standby: the base backup that the primary orders.
 //
 //   BackupJobs jobs(config, {.look = ..., .archive = ..., .schedule = &schedule});
 //   jobs.Start();
@@ -27,7 +27,7 @@ namespace mainstay::agent {
 class BackupJobs : public BackupPort {
  public:
   static constexpr size_t kMaxReads = 8;
-  static constexpr size_t kMaxKept = 4;  // jobs that are told of
+  static constexpr size_t kMaxKept = 5;  // jobs that are told of
   struct Parts {
     std::function<std::shared_ptr<const rpc::StatusView>()> look;  // any thread, answers at once
     std::function<backup::ArchiveStatus()> archive;                // the same

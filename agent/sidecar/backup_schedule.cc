@@ -13,7 +13,7 @@
 #include "agent/sidecar/background_thread.h"
 #include "agent/sidecar/backup_worker.h"
 #include "agent/sidecar/helper_process.h"
-#include "lib/backup/retention.h"
+#include "agent/sidecar/standby_backup.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -42,7 +42,8 @@ BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::strin
   for (const rpc::ReplicaView* standby : standbys) {
     for (const rpc::MemberView& member : view.members) {
       const auto at = engine::postgres::ParseHostPort(member.db_address);
-      if (member.name == standby->name && at.ok()) sources.push_back({member.name, at->host, at->port});
+      if (member.name == standby->name && at.ok())
+        sources.push_back({member.name, at->host, at->port, member.peer_address});
     }
   }
   sources.push_back({view.member, "", 0});
@@ -56,7 +57,8 @@ BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::strin
 }
 
 struct BackupSchedule::Shared : BackgroundThread {
-  Shared(Config c, Look l, Archive a) : config(std::move(c)), look(std::move(l)), archive(std::move(a)) {}
+  Shared(Config c, std::shared_ptr<rpc::TlsFiles> tls, Look l, Archive a)
+      : config(std::move(c)), look(std::move(l)), archive(std::move(a)), standby(std::move(tls)) {}
 
   void Run() override;
   void Interrupt() override {
@@ -65,12 +67,13 @@ struct BackupSchedule::Shared : BackgroundThread {
   }
   void Turn();
   void Begin(const std::string& archive_id);
-  void End(const HelperProcess::End& end);
+  absl::Status StartCopy(const std::string& archive_id);
+  void Copied(const HelperProcess::End& end);
+  void End(const HelperProcess::End& end, const std::string& not_expired);
   void Kill(const std::string& why);
   void Ended(bool ok, const std::string& said);
   // Learns which backups there are, and when the next one is due.
   absl::Status LookAtStorage(const std::string& archive_id);
-  std::vector<std::string> Arguments(const std::string& archive_id) const;
   void SourceEnded(const HelperProcess::End& end, BackupStatus* next);
   void Say(const BackupStatus& next) {
     const std::lock_guard<std::mutex> lock(mutex);
@@ -88,7 +91,9 @@ struct BackupSchedule::Shared : BackgroundThread {
   int failed = 0;                               // in a row: the reason may be one of incremental backups
   BackupSource source;                          // that is read, or was last
   std::map<std::string, MonoTime> bad_sources;  // members that could not be read, and when
-  HelperProcess worker;
+  StandbyBackup standby;
+  HelperProcess worker, expirer;
+  HelperProcess::End copied;  // while the expirer runs
   net::Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
 
   mutable std::mutex mutex;  // guards what follows; `status` is read by the thread without it
@@ -128,32 +133,16 @@ absl::Status BackupSchedule::Shared::LookAtStorage(const std::string& archive_id
   return absl::OkStatus();
 }
 
-std::vector<std::string> BackupSchedule::Shared::Arguments(const std::string& archive_id) const {
-  const PostgresqlConfig& p = config.postgresql;
-  const bool own = source.host.empty();
-  std::vector<std::string> out = {
-      "mainstay",
-      "backup",
-      "--worker",
-      "--archive",
-      archive_id,
-      "--host",
-      own ? p.socket_dir : source.host,
-      "--port",
-      absl::StrCat(own ? p.port : source.port),
-      "--user",
-      own ? p.superuser : p.replication_role,
-      "--password-file",
-      p.password_file,
-      "--rate",
-      absl::StrCat(p.clone_rate_bytes),
-      "--expire",
-      absl::StrCat(std::chrono::ceil<std::chrono::seconds>(config.backup.keep).count(), "s"),
-      "--full-interval",
-      absl::StrCat(std::chrono::ceil<std::chrono::seconds>(config.backup.full_interval).count(), "s")};
-  if (failed > 1) out.emplace_back("--full");
-  AddStorage(config, &out);
-  return out;
+absl::Status BackupSchedule::Shared::StartCopy(const std::string& archive_id) {
+  const rpc::BackupOrder order{archive_id, failed > 1, StorageHash(config)};
+  if (!source.host.empty()) {
+    const absl::Status asked = standby.Start(source.member, source.agent_address, order);
+    if (asked.ok()) return absl::OkStatus();
+    Log(mainstay::LogLevel::kWarn, "backup",
+        "the standby's agent makes no backup; reading its server from here",
+        {{"standby", source.member}, {"error", asked}});
+  }
+  return worker.Start(BackupArguments(config, order, source.host, source.port));
 }
 
 void BackupSchedule::Shared::Ended(bool ok, const std::string& said) {
@@ -166,7 +155,7 @@ void BackupSchedule::Shared::Begin(const std::string& archive_id) {
   for (auto bad = bad_sources.begin(); bad != bad_sources.end();)
     bad = BootClock().Now() - bad->second > kAvoid ? bad_sources.erase(bad) : std::next(bad);
   source = ChooseSource(*look(), bad_sources);
-  if (const absl::Status started = worker.Start(Arguments(archive_id)); !started.ok()) {
+  if (const absl::Status started = StartCopy(archive_id); !started.ok()) {
     Ended(false, std::string(started.message()));
     due = BootClock().Now() + again.Next();
     Log(mainstay::LogLevel::kError, "backup", "no process for a base backup", {{"error", started}});
@@ -192,17 +181,19 @@ void BackupSchedule::Shared::SourceEnded(const HelperProcess::End& end, BackupSt
   if (bad_sources.empty()) next->bad_source.clear();
 }
 
-void BackupSchedule::Shared::End(const HelperProcess::End& whole) {
-  HelperProcess::End end = whole;
+void BackupSchedule::Shared::Copied(const HelperProcess::End& end) {
+  if (!end.ok) return End(end, "");
+  copied = end;
+  const absl::Status started = expirer.Start(ExpireArguments(config, known_archive));
+  if (!started.ok()) End(end, std::string(started.message()));
+}
+
+void BackupSchedule::Shared::End(const HelperProcess::End& end, const std::string& not_expired) {
   BackupStatus next = status;
   next.running = false;
-  next.not_expired.clear();
-  if (const size_t at = end.said.find(backup::kNotExpired); end.ok && at != std::string::npos) {
-    next.not_expired = end.said.substr(at + strlen(backup::kNotExpired));
-    end.said.resize(std::min(at, end.said.rfind('\n', at)));
-    Log(mainstay::LogLevel::kWarn, "backup", "old backups could not be deleted",
-        {{"error", next.not_expired}});
-  }
+  next.not_expired = not_expired;
+  if (!not_expired.empty())
+    Log(mainstay::LogLevel::kWarn, "backup", "old backups could not be deleted", {{"error", not_expired}});
   SourceEnded(end, &next);
   failed = end.ok ? 0 : failed + 1;
   if (end.ok) {
@@ -223,8 +214,10 @@ void BackupSchedule::Shared::End(const HelperProcess::End& whole) {
 }
 
 void BackupSchedule::Shared::Kill(const std::string& why) {
-  if (!worker.running()) return;
+  if (!status.running) return;
   worker.Kill();
+  expirer.Kill();
+  standby.Cancel();
   Ended(false, why);
   BackupStatus next = status;
   next.running = false;
@@ -241,14 +234,16 @@ void BackupSchedule::Shared::Turn() {
     return;
   }
   const backup::ArchiveStatus now = archive();
-  if (const auto end = worker.Ended()) End(*end);
-  if (cancelled.exchange(false) && worker.running()) {
+  if (const auto end = standby.running() ? standby.Ended() : worker.Ended()) Copied(*end);
+  if (const auto end = expirer.Ended()) End(copied, end->ok ? "" : WithoutVerb(end->said));
+  if (cancelled.exchange(false) && status.running) {
     Kill("it was cancelled");
     due = std::max(due, BootClock().Now() + again.Next());
   }
-  if (worker.running()) {
+  if (status.running) {
     const std::lock_guard<std::mutex> lock(mutex);
-    run.doing = worker.Doing();
+    run.doing = "deleting old backups";
+    if (!expirer.running()) run.doing = standby.running() ? standby.doing() : worker.Doing();
   }
   if (!now.active || now.complete_ms == 0) return;
   if (now.archive != known_archive) {
@@ -261,7 +256,7 @@ void BackupSchedule::Shared::Turn() {
         LookAtStorage(now.archive).ok();  // the archiver tells of a storage that does not answer
     look_again = BootClock().Now() + (read ? kStorageLookEvery : kStorageLookAgain);
   }
-  if (worker.running() || now.archive != status.archive.info.id) return;
+  if (status.running || now.archive != status.archive.info.id) return;
   if (requested) return Begin(now.archive);
   if (config.backup.interval == Duration::zero()) return;
   if (BootClock().Now() < due) {
@@ -279,8 +274,9 @@ void BackupSchedule::Shared::Run() {
   Kill("the agent ends");
 }
 
-BackupSchedule::BackupSchedule(const Config& config, Look look, Archive archive)
-    : shared_(std::make_shared<Shared>(config, std::move(look), std::move(archive))) {}
+BackupSchedule::BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, Look look,
+                               Archive archive)
+    : shared_(std::make_shared<Shared>(config, std::move(tls), std::move(look), std::move(archive))) {}
 BackupSchedule::~BackupSchedule() { Stop(std::chrono::seconds(1)); }
 
 // (The process of a backup has the priority of the thread that starts it.)

@@ -1,9 +1,9 @@
-// Base backups by schedule, and the first one of each archive: while this member leads, a process of its own
-// (`mainstay backup`) reads a standby and then deletes what backup.keep no longer needs. Its memory goes with
-// it, and so it does when this agent ends or leads no more. Also looks every few minutes which backups there
-// are, whoever made them.
+// Base backups by schedule, and the first one of each archive. While this member leads, it has a standby make them
+// (standby_backup.h), or else a process of its own (`mainstay backup`). Then it deletes what backup.keep no longer
+// needs, which only the primary does. All that ends when this agent ends or leads no more. Also looks every few
+// minutes which backups there are, whoever made them.
 //
-//   BackupSchedule schedule(config, [port] { return port->Snapshot(); }, [archive] { return archive->status(); });
+//   BackupSchedule schedule(config, tls, [port] { return port->Snapshot(); }, [archive] { return archive->status(); });
 //   schedule.Start();
 //   schedule.Stop(seconds(1));
 //
@@ -22,6 +22,7 @@
 #include "lib/backup/summary.h"
 #include "lib/backup/wal_archiver.h"
 #include "lib/rpc/port.h"
+#include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {
 
@@ -49,7 +50,7 @@ class BackupSchedule {
   // Both are asked on this one's thread and answer at once.
   using Look = std::function<std::shared_ptr<const rpc::StatusView>()>;
   using Archive = std::function<backup::ArchiveStatus()>;
-  BackupSchedule(const Config& config, Look look, Archive archive);
+  BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, Look look, Archive archive);
   ~BackupSchedule();
   BackupSchedule(const BackupSchedule&) = delete;
   BackupSchedule& operator=(const BackupSchedule&) = delete;
@@ -74,6 +75,7 @@ struct BackupSource {
   std::string member;
   std::string host;  // "" : over the own socket
   uint16_t port = 0;
+  std::string agent_address;
 };
 // The server to read: the streaming standby that is nearest, else the own one. `failed`: those that could not be read,
 // and when; they come last, the oldest failure first.

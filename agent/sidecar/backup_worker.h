@@ -1,4 +1,4 @@
-// What every process that this agent starts for `mainstay backup` is told of the storage.
+// The arguments of the `mainstay backup` processes that this agent starts.
 #ifndef MAINSTAY_AGENT_SIDECAR_BACKUP_WORKER_H_
 #define MAINSTAY_AGENT_SIDECAR_BACKUP_WORKER_H_
 
@@ -6,11 +6,24 @@
 #include <vector>
 
 #include "agent/config/config.h"
+#include "lib/rpc/port.h"
 
 namespace mainstay::agent {
 
 // Adds the options for where the backups lie, how to reach them and who can read them.
 void AddStorage(const Config& config, std::vector<std::string>* arguments);
+
+// Equal on members whose backups go to the same place and can be read by the same keys.
+uint64_t StorageHash(const Config& config);
+
+// Makes a base backup of the server at `host`; "": of the own one.
+std::vector<std::string> BackupArguments(const Config& config, const rpc::BackupOrder& order,
+                                         const std::string& host = "", uint16_t port = 0);
+// Deletes what backup.keep no longer needs.
+std::vector<std::string> ExpireArguments(const Config& config, const std::string& archive);
+
+// A worker's error, "mainstay backup: no such bucket", without the words before the colon.
+std::string WithoutVerb(const std::string& said);
 
 }  // namespace mainstay::agent
 

@@ -204,7 +204,7 @@ void Sidecar::BuildBackups() {
   if (config_.backup.url.empty()) return;
   const auto look = [port = port_.get()] { return port->Snapshot(); };
   archive_ = std::make_unique<WalArchive>(config_, look);
-  backups_ = std::make_unique<BackupSchedule>(config_, look, [this] { return archive_->status(); });
+  backups_ = std::make_unique<BackupSchedule>(config_, tls_, look, [this] { return archive_->status(); });
   if (config_.backup.dump_interval != Duration::zero()) {
     dumps_ = std::make_unique<DumpSchedule>(config_, look);
     driver_->SetDumps([this] { return dumps_->view(); });

@@ -136,7 +136,8 @@ absl::StatusOr<bool> BaseBackup::Copy(absl::string_view* message) {
   }
 }
 
-absl::Status BaseBackup::ReceiveTyped(BaseBackupReceiver* receiver) {
+absl::Status BaseBackup::ReceiveTyped(BaseBackupReceiver* data, BaseBackupReceiver* manifest) {
+  BaseBackupReceiver* receiver = data;
   bool open = false;
   absl::string_view message;
   for (;;) {
@@ -148,6 +149,7 @@ absl::Status BaseBackup::ReceiveTyped(BaseBackupReceiver* receiver) {
     } else if (message[0] == 'n' || message[0] == 'm') {
       if (open) MAINSTAY_RETURN_IF_ERROR(receiver->End());
       open = true;
+      receiver = message[0] == 'm' ? manifest : data;
       std::string name = kManifest, location;
       if (message[0] == 'n') {  // two texts with a zero byte at their ends
         const size_t zero = rest.find('\0');
@@ -177,15 +179,14 @@ absl::Status BaseBackup::ReceiveStream(const Tablespace& tablespace, BaseBackupR
   return receiver->End();
 }
 
-absl::Status BaseBackup::ReceivePlain(const std::vector<Tablespace>& tablespaces,
-                                      BaseBackupReceiver* receiver) {
-  for (const Tablespace& tablespace : tablespaces)
-    MAINSTAY_RETURN_IF_ERROR(ReceiveStream(tablespace, receiver));
-  return ReceiveStream({kManifest, ""}, receiver);
+absl::Status BaseBackup::ReceivePlain(const std::vector<Tablespace>& tablespaces, BaseBackupReceiver* data,
+                                      BaseBackupReceiver* manifest) {
+  for (const Tablespace& tablespace : tablespaces) MAINSTAY_RETURN_IF_ERROR(ReceiveStream(tablespace, data));
+  return ReceiveStream({kManifest, ""}, manifest);
 }
 
 absl::StatusOr<BaseBackupEnds> BaseBackup::Run(const ServerLogin& login, const BaseBackupRequest& request,
-                                               BaseBackupReceiver* receiver) {
+                                               BaseBackupReceiver* data, BaseBackupReceiver* manifest) {
   BaseBackupEnds ends;
   MAINSTAY_RETURN_IF_ERROR(
       session_.Connect(ConnectTo(login, true), BootClock().Now() + std::chrono::seconds(10)));
@@ -212,9 +213,9 @@ absl::StatusOr<BaseBackupEnds> BaseBackup::Run(const ServerLogin& login, const B
     MAINSTAY_ASSIGN_OR_RETURN(const Result begun, Next());
     if (PQresultStatus(begun.raw.get()) != PGRES_COPY_OUT)
       return absl::InternalError("the server sends no data where they are due");
-    MAINSTAY_RETURN_IF_ERROR(ReceiveTyped(receiver));
+    MAINSTAY_RETURN_IF_ERROR(ReceiveTyped(data, manifest));
   } else {
-    MAINSTAY_RETURN_IF_ERROR(ReceivePlain(tablespaces, receiver));
+    MAINSTAY_RETURN_IF_ERROR(ReceivePlain(tablespaces, data, manifest));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const Result end, Next());
   MAINSTAY_RETURN_IF_ERROR(ReadPosition(end, &ends.end, &ends.end_timeline));

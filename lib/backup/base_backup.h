@@ -2,7 +2,7 @@
 // data directory and one for each tablespace, and the manifest. PostgreSQL 13 to 18, primary or standby.
 //
 //   BaseBackup backup(&canceller);
-//   MAINSTAY_ASSIGN_OR_RETURN(BaseBackupEnds ends, backup.Run(login, {.max_rate = 1 << 20}, &receiver));
+//   MAINSTAY_ASSIGN_OR_RETURN(BaseBackupEnds ends, backup.Run(login, {.max_rate = 1 << 20}, &data, &manifest));
 //
 // PostgreSQL 17 and later can send only what changed since a former backup. Whether the server at hand can, it tells
 // before the first stream begins: FailedPrecondition.
@@ -61,7 +61,7 @@ class BaseBackup {
 
   explicit BaseBackup(const engine::Canceller* canceller) : session_(canceller), canceller_(canceller) {}
   absl::StatusOr<BaseBackupEnds> Run(const ServerLogin& login, const BaseBackupRequest& request,
-                                     BaseBackupReceiver* receiver);
+                                     BaseBackupReceiver* data, BaseBackupReceiver* manifest);
 
  private:
   struct Result;  // a PGresult
@@ -77,8 +77,9 @@ class BaseBackup {
   static absl::Status ReadPosition(const Result& result, uint64_t* lsn, uint32_t* timeline);
   // The next message, until the one after it; false: this COPY has ended.
   absl::StatusOr<bool> Copy(absl::string_view* message);
-  absl::Status ReceiveTyped(BaseBackupReceiver* receiver);
-  absl::Status ReceivePlain(const std::vector<Tablespace>& tablespaces, BaseBackupReceiver* receiver);
+  absl::Status ReceiveTyped(BaseBackupReceiver* data, BaseBackupReceiver* manifest);
+  absl::Status ReceivePlain(const std::vector<Tablespace>& tablespaces, BaseBackupReceiver* data,
+                            BaseBackupReceiver* manifest);
   absl::Status ReceiveStream(const Tablespace& tablespace, BaseBackupReceiver* receiver);
 
   struct FreeMessage {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/backup/file_list.h"
+#include "lib/backup/local_backup.h"
 #include "lib/backup/next_backup.h"
 #include "lib/backup/retention.h"
 #include "lib/base/result.h"
@@ -18,7 +19,7 @@ namespace {
 
 constexpr Duration kLookEvery = std::chrono::seconds(1);
 constexpr int kAttempts = 3;
-constexpr size_t kListPart = 4 << 20;  // of the list of files, which is a fiftieth of a percent of the data
+constexpr size_t kListPart = 4 << 20;  // of the manifest and the list of files, which are small
 
 constexpr char kBuild[] =
     "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('server_version_num'),"
@@ -27,11 +28,11 @@ constexpr char kBuild[] =
 
 class Receiver : public BaseBackupReceiver {
  public:
-  // `list`: of files, for the next backup; null: none is needed.
+  // `list`: of the files in a manifest, for the next backup; null: none is needed.
   Receiver(PartWriter* writer, PartWriter* list) : writer_(writer), list_(list) {}
   absl::Status Begin(const std::string& name, const std::string& location) override {
     writer_->Begin({name, location});
-    if (list_ == nullptr || name != kManifest) return absl::OkStatus();
+    if (list_ == nullptr) return absl::OkStatus();
     list_->Begin({kFileList});
     files_.emplace([this](absl::string_view piece) { return list_->Data(piece); });
     return absl::OkStatus();
@@ -173,9 +174,11 @@ absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, c
                                  bool* begun) {
   const std::string folder = info->Folder(archive);
   PartWriter writer(store_, folder, PartName, options_.parts, tell);
-  PartWriter list(store_, folder, PartName, {kListPart, {}}, [](const BackupProgress&) {});
+  const TellProgress quiet = [](const BackupProgress&) {};
+  PartWriter manifest_writer(store_, folder, PartName, {kListPart, options_.parts.recipients}, quiet);
+  PartWriter list(store_, folder, PartName, {kListPart, {}}, quiet);
   const bool others_follow = engine::postgres::HasIncrementalBackups(info->server_version / 10000);
-  Receiver receiver(&writer, others_follow ? &list : nullptr);
+  Receiver data(&writer, nullptr), manifest(&manifest_writer, others_follow ? &list : nullptr);
   BaseBackupRequest request{options_.max_rate, nullptr, 0};
   if (info->former != nullptr) {
     request.timeline = info->former->timeline;
@@ -183,8 +186,11 @@ absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, c
       return ReadFileList(store_, info->former->Folder(archive), info->former->file_list, sink);
     };
   }
-  BaseBackup backup(&canceller_);
-  const absl::StatusOr<BaseBackupEnds> ran = backup.Run(options_.server, request, &receiver);
+  LocalBackup local(&canceller_);
+  const absl::StatusOr<BaseBackupEnds> ran =
+      info->former == nullptr && local.Open(options_.server, info->server_version / 10000)
+          ? local.Run(options_.max_rate, &data, &manifest)
+          : BaseBackup(&canceller_).Run(options_.server, request, &data, &manifest);
   *begun = !writer.streams().empty();
   if (!ran.ok()) return ran.status();
   info->ended_ms = UnixMillis();
@@ -194,11 +200,12 @@ absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, c
   end_timeline_ = ran->end_timeline;
   info->server_version = ran->server_version;
   info->streams = writer.streams();
+  for (const BackupStream& stream : manifest_writer.streams()) info->streams.push_back(stream);
   for (BackupStream& stream : info->streams)
     if (const auto size = ran->data_bytes.find(stream.name); size != ran->data_bytes.end())
       stream.data_bytes = size->second;
   if (ran->end_timeline == ran->start_timeline) {
-    if (receiver.listed()) info->file_list = list.streams().front();
+    if (manifest.listed()) info->file_list = list.streams().front();
   } else if (info->former != nullptr) {
     return absl::AbortedError("the timeline changed meanwhile");
   }

@@ -1,5 +1,5 @@
-// Makes a base backup: from the server's streams into objects, then waits until the WAL that it needs is
-// archived.
+// Makes a base backup: from this member's files (local_backup.h) or the server's streams (base_backup.h) into
+// objects, then waits until the WAL that it needs is archived.
 //
 //   MakeBackup make({.server = login, .cluster = "pg"}, store);
 //   MAINSTAY_ASSIGN_OR_RETURN(BackupInfo info, make.Run([](const BackupProgress& p) { ... }));

@@ -27,9 +27,6 @@ inline constexpr int64_t kUnfinishedMs = 24LL * 3600 * 1000;
 // What was written to since then may be the archive of another cluster that is alive: a copy has the same data.
 inline constexpr int64_t kQuietMs = 2 * 3600 * 1000;
 
-// What `mainstay backup` says before the reason when a backup is complete and old ones could not be deleted.
-inline constexpr char kNotExpired[] = "the backup is complete, but not all old ones could be deleted: ";
-
 struct Expiry {
   struct Backup {
     std::string id, builds_on;

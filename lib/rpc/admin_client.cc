@@ -105,9 +105,20 @@ absl::StatusOr<v1::AdminReply> AdminClient::Call(const AdminCommand& command, co
       return targeted(v1::ReinitRequest(), &Stub::Reinit);
     case AdminVerb::kRestoreData:
       return targeted(v1::RestoreDataRequest(), &Stub::RestoreData);
-    case AdminVerb::kBackup:  // of a coordinator (AdminForward); people work on the storage themselves
-    case AdminVerb::kPrepareRestore:
-    case AdminVerb::kEndBackupJob:
+    case AdminVerb::kBackup: {
+      v1::MakeBackupRequest request;
+      request.set_archive(command.order.archive);
+      request.set_full(command.order.full);
+      request.set_storage(command.order.storage);
+      return targeted(std::move(request), &Stub::Backup);
+    }
+    case AdminVerb::kEndBackupJob: {
+      v1::EndBackupJobRequest request;
+      request.set_job(command.job);
+      return targeted(std::move(request), &Stub::EndBackupJob);
+    }
+    case AdminVerb::
+        kPrepareRestore:  // of a coordinator (AdminForward); people work on the storage themselves
       break;
     case AdminVerb::kBroker: {
       v1::BrokerRequest request;

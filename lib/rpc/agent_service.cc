@@ -28,7 +28,7 @@ absl::Status CheckCluster(const std::string& theirs, const std::string& ours) {
 std::string Content(const AdminCommand& c) {
   return absl::StrCat(ToString(c.verb), "|", c.target, "|", c.accept_loss, "|",
                       static_cast<int>(c.durability), "|", ToString(c.task), "|", Fnv1a64(c.definitions), "|",
-                      c.time_ms, "|", c.backup, "|", c.job);
+                      c.time_ms, "|", c.backup, "|", c.job, "|", c.order.archive, "|", c.order.full);
 }
 
 // "" or why what the caller believes of the cluster is wrong.
@@ -390,7 +390,8 @@ AgentService::Reactor* AgentService::RestoreData(Context* context, const v1::Res
 
 AgentService::Reactor* AgentService::Backup(Context* context, const v1::MakeBackupRequest* request,
                                             v1::AdminReply* reply) {
-  return AdminOfMember(context, request, reply, AdminVerb::kBackup);
+  return AdminOfMember(context, request, reply, AdminVerb::kBackup,
+                       {.order = {request->archive(), request->full(), request->storage()}});
 }
 
 AgentService::Reactor* AgentService::PrepareRestore(Context* context,

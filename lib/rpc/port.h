@@ -278,6 +278,13 @@ const char* ToString(BrokerTask task);          // "apply-topology"
 const char* ToString(AdminVerb verb);           // "switchover"
 const char* ToString(election::AdminStatus s);  // "done"
 
+// The base backup that a primary's agent wants made.
+struct BackupOrder {
+  std::string archive;
+  bool full = false;
+  uint64_t storage = 0;  // a hash of where it goes and who can read it
+};
+
 struct AdminCommand {
   std::string id;  // idempotency id: the same id again gets the same answer and the thing is done once
   AdminVerb verb = AdminVerb::kPause;
@@ -290,6 +297,7 @@ struct AdminCommand {
   std::string backup;  // kPrepareRestore: from this one; "" : the best
   // kEndBackupJob: which. kRestoreData: only what this kPrepareRestore made; "" : whoever made them.
   std::string job;
+  BackupOrder order;  // kBackup, of a standby; without an archive: the primary is asked
   MonoTime deadline;  // of the caller, own clock: not yet begun by then -> do not begin
   std::string actor;  // who, for the audit log: "local", later the certificate's name
   std::string peer;   // from where: "ipv4:127.0.0.1:4711", "unix:"

@@ -12,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "lib/backup/age.h"
 #include "lib/backup/catalog.h"
+#include "lib/backup/data_files.h"
 #include "lib/backup/drill_log.h"
 #include "lib/backup/dumps.h"
 #include "lib/backup/file_list.h"
@@ -130,6 +131,12 @@ inline void FuzzArchiveText(const std::string& text) {
       if (!store::IsObjectName(backup::PartName(stream, 1)))
         FuzzFailed("archive", "a name that is none", text);
   }
+  if (const auto file = backup::ParseRelationFile(text); file && !absl::StartsWith(text, file->main_fork))
+    FuzzFailed("archive", "a file of another table", text);
+  (void)backup::WhatIsBackedUp(text);
+  (void)backup::IsControlFileWhole(text);
+  (void)backup::StartTimeline(text);
+  (void)backup::HasMountInside(text, "/data");
   const auto dump = backup::ParseDumpInfo(text);
   if (dump.ok()) {
     for (const backup::DumpInfo::File& file : dump->files)

@@ -47,6 +47,7 @@ mainstay_cluster_test(rabbit_inputs 1200 clusters)
 # What machines and networks do to them, each in a network of its own.
 mainstay_cluster_test(rabbit_faults 2400 clusters)
 # Label clusters: `./dev test clusters`, run by name and before anything is called resolved.
+mainstay_cluster_test(local_backup 1500 clusters)
 mainstay_cluster_test(backup 600 clusters)
 mainstay_cluster_test(backup_trouble 900 clusters)
 # Where the server is PostgreSQL 17 or later (./dev test --versions).

@@ -30,6 +30,7 @@ THIRD_PARTIES = [  # (name, include as written, linked target)
     ("boost", r"boost/", r"(mainstay_dep_boost|Boost::)"),
     ("openssl", r"openssl/", r"(mainstay_dep_openssl|OpenSSL::)"),
     ("pq", r"(libpq|pg_config|postgres_ext)", r"(mainstay_dep_pq|PostgreSQL::)"),
+    ("page_checksum", r"(postgres_fe|storage/checksum)", r"mainstay_dep_page_checksum"),
     ("hiredis", r"hiredis/", r"mainstay_dep_hiredis"),
     ("ei", r"ei\.h$", r"mainstay_dep_ei"),
     ("amqp", r"amqp(_\w+)?\.h", r"mainstay_dep_amqp"),

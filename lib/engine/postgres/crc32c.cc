@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstring>
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -22,12 +23,32 @@ constexpr Tables MakeTables() {
 }
 constexpr Tables kTables = MakeTables();
 
+#if defined(__x86_64__)
+// A backup passes every byte through here. `size` is a multiple of 8.
+__attribute__((target("sse4.2"))) uint32_t ByInstruction(uint64_t crc, const uint8_t* p, size_t size) {
+  for (const uint8_t* const end = p + size; p != end; p += 8) {
+    uint64_t word = 0;
+    std::memcpy(&word, p, 8);
+    crc = __builtin_ia32_crc32di(crc, word);
+  }
+  return static_cast<uint32_t>(crc);
+}
+#endif
+
 }  // namespace
 
 uint32_t Crc32c(uint32_t crc, absl::string_view data) {
   crc = ~crc;
   const auto* p = reinterpret_cast<const uint8_t*>(data.data());
   size_t left = data.size();
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("sse4.2") != 0) {
+    const size_t most = left - left % 16;  // the tables do the rest, so that tests run both
+    crc = ByInstruction(crc, p, most);
+    p += most;
+    left -= most;
+  }
+#endif
   for (; left >= 8; left -= 8, p += 8) {
     const uint32_t low =
         crc ^ (uint32_t{p[0]} | uint32_t{p[1]} << 8 | uint32_t{p[2]} << 16 | uint32_t{p[3]} << 24);

@@ -6,6 +6,7 @@
 namespace mainstay::engine::postgres {
 
 inline constexpr int kOldestMajor = 13;  // that is supported
+inline constexpr int kNewestMajor = 18;  // whose data directory is known
 
 // pg_get_wal_replay_pause_state(): a pause is known to have taken effect (release notes of 14).
 constexpr bool TellsReplayPause(int major) { return major >= 14; }
@@ -13,6 +14,8 @@ constexpr bool TellsReplayPause(int major) { return major >= 14; }
 constexpr bool HasSyncfs(int major) { return major >= 14; }
 // postgres -C loads the libraries and sizes the shared memory for shared_memory_size, as a start does (15).
 constexpr bool AnswersLikeAStart(int major) { return major >= 15; }
+// pg_backup_start() and pg_backup_stop(); before, pg_start_backup() and pg_stop_backup() (15).
+constexpr bool HasBackupStart(int major) { return major >= 15; }
 // idle_session_timeout (14).
 constexpr bool HasIdleSessionTimeout(int major) { return major >= 14; }
 // Standbys may have logical slots of their own: before, one that is there is a former primary's (16).
@@ -24,6 +27,8 @@ constexpr bool HasReservedConnections(int major) { return major >= 16; }
 constexpr bool CopiesLogicalSlots(int major) { return major >= 17; }
 // BASE_BACKUP with INCREMENTAL, for which summarize_wal must be on (17).
 constexpr bool HasIncrementalBackups(int major) { return major >= 17; }
+// Version 2 of backup_manifest (17).
+constexpr bool HasSystemIdInManifest(int major) { return major >= 17; }
 // transaction_timeout (17).
 constexpr bool HasTransactionTimeout(int major) { return major >= 17; }
 // Event triggers for logins, and event_triggers, which switches them off (17).

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/match.h"
+#include "lib/backup/restore_plan.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/store/directory_store.h"

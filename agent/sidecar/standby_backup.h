@@ -1,0 +1,43 @@
+// A base backup that a standby's agent makes for this primary (BackupJobs there). It reads its own files, so the
+// primary spends no CPU on it, and the data cross the network once, compressed.
+//
+// Thread rules: one thread; each call may block it for some seconds.
+#ifndef MAINSTAY_AGENT_SIDECAR_STANDBY_BACKUP_H_
+#define MAINSTAY_AGENT_SIDECAR_STANDBY_BACKUP_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "agent/sidecar/helper_process.h"
+#include "lib/rpc/port.h"
+#include "lib/rpc/tls_files.h"
+
+namespace mainstay::rpc {
+class AdminClient;
+}  // namespace mainstay::rpc
+
+namespace mainstay::agent {
+
+class StandbyBackup {
+ public:
+  explicit StandbyBackup(std::shared_ptr<rpc::TlsFiles> tls);
+  ~StandbyBackup();
+
+  // Fails when that agent is away, of an older version, or configured for another storage.
+  absl::Status Start(const std::string& member, const std::string& address, const rpc::BackupOrder& order);
+  bool running() const { return client_ != nullptr; }
+  std::optional<HelperProcess::End> Ended();  // asks the standby; tells the end once
+  const std::string& doing() const { return doing_; }
+  void Cancel();
+
+ private:
+  const std::shared_ptr<rpc::TlsFiles> tls_;
+  std::unique_ptr<rpc::AdminClient> client_;
+  std::string member_, job_, doing_;
+  MonoTime heard_at_;
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_SIDECAR_STANDBY_BACKUP_H_
