@@ -16,6 +16,8 @@
 namespace mainstay::backup {
 namespace {
 
+constexpr uint64_t kWriteBack = 8 << 20;
+
 // Up to the first zero byte.
 std::string Field(absl::string_view block, size_t at, size_t size) {
   const absl::string_view field = block.substr(at, size);
@@ -153,6 +155,9 @@ absl::Status TarReader::Write(absl::string_view piece) {
       const absl::string_view mine =
           piece.substr(0, static_cast<size_t>(std::min<uint64_t>(left_, piece.size())));
       MAINSTAY_RETURN_IF_ERROR(changes_ ? changes_->Write(mine) : WriteFd(file_.get(), mine, path_));
+      // The disk works meanwhile. One flush of everything at the end would also stall a server beside it.
+      if (left_ / kWriteBack != (left_ - mine.size()) / kWriteBack)
+        sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
       left_ -= mine.size();
       piece.remove_prefix(mine.size());
       if (left_ == 0) MAINSTAY_RETURN_IF_ERROR(CloseFile());
