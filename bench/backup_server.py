@@ -74,6 +74,7 @@ class Server(ArchivingCluster):
         self.start()
         self.prepare()
         self.wait_ready(120)
+        self.archive("/bin/true")  # without a command the server keeps all WAL
         self.pgbench("-i", "-q", "-s", str(max(1, round(gigabytes * 7))))
         m = self.member
         m.superuser("CREATE TABLE orders (id bigint PRIMARY KEY, customer int, created timestamptz, state text, amount numeric(10, 2), note text);"
@@ -83,7 +84,8 @@ class Server(ArchivingCluster):
             self.rows += ROWS_AT_ONCE
             self.gigabytes = int(m.superuser("SELECT sum(pg_database_size(oid)) FROM pg_database")) / 1e9
         m.superuser("GRANT SELECT ON ALL TABLES IN SCHEMA public TO PUBLIC", "app")
-        m.superuser("VACUUM ANALYZE", "app")
+        for statement in ("VACUUM ANALYZE", "CHECKPOINT"):
+            subprocess.run(self.psql(statement), check=True, timeout=3600, cwd="/")
 
     def client(self, program: str, *args: str) -> "list[str]":
         return as_user(self.user) + [os.path.join(PG_BIN, program), "-h", self.member.run_dir, "-p", str(self.member.pg_port), "-U", "postgres", *args]

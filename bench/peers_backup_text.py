@@ -24,6 +24,7 @@ def judge(data: dict) -> "list[tuple[str, float, float]]":
     return [("CPU of a backup: Mainstay / pgBackRest", ratio(data, "cpu_s_per_gb", "mainstay", "pgbackrest"), 0.8),
             ("CPU of a segment of WAL: Mainstay / barman-cloud", ratio(data, "wal_cpu_s", "mainstay", "barman"), 0.1),
             ("CPU of a restore: Mainstay / pgBackRest", ratio(data, "restore_cpu_s", "mainstay", "pgbackrest"), 1.0),
+            ("time of a restore: Mainstay / pgBackRest", ratio(data, "restore_s", "mainstay", "pgbackrest"), 1.0),
             ("latency during a backup, 99 %: Mainstay / pgBackRest", ratio(data, "p99_during_ms", "mainstay", "pgbackrest"), 1.0)]
 
 
