@@ -57,7 +57,7 @@ std::string CheckListenHost(const std::string& host, bool redis) {
   const bool name = std::all_of(bare.begin(), bare.end(), [](unsigned char c) {
     return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_';
   });
-  return name && std::any_of(bare.begin(), bare.end(), absl::ascii_isalpha) ? "" : "is no address";
+  return name && std::any_of(bare.begin(), bare.end(), absl::ascii_isalpha) ? "" : "is not an address";
 }
 
 bool IsIpAddress(const std::string& text) { return IsIp(text, AF_INET) || IsIp(text, AF_INET6); }

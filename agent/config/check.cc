@@ -84,7 +84,7 @@ class Checker {
     if (value.empty()) {
       add_(path, "", "is missing", "give one of [a-z0-9-], 1 to 40 characters");
     } else if (!IsName(value)) {
-      add_(path, value, "is no name", "use 1 to 40 of the characters a-z, 0-9 and -");
+      add_(path, value, "is not a valid name", "use 1 to 40 of the characters a-z, 0-9 and -");
     }
   }
 
@@ -92,7 +92,8 @@ class Checker {
     Name("cluster", m_.cluster());
     Name("name", m_.name());
     if (m_.uid().size() > 64 || m_.uid().find_first_of("_ \t\"\\") != std::string::npos) {
-      add_("uid", m_.uid(), "is no identity", "use at most 64 characters without blanks, quotes and _");
+      add_("uid", m_.uid(), "is not a valid identity",
+           "use at most 64 characters without spaces, quotes and _");
     }
     if (m_.members_size() > static_cast<int>(election::kMaxMembers)) {
       add_("members", absl::StrCat(m_.members_size()), "are too many",
@@ -137,15 +138,16 @@ class Checker {
   void Kubernetes() {
     const auto& k = m_.kubernetes();
     if (!k.namespace_().empty() && !IsDns(k.namespace_(), 63, false))
-      add_("kubernetes.namespace", k.namespace_(), "is no name of a namespace",
+      add_("kubernetes.namespace", k.namespace_(), "is not a valid namespace name",
            "use at most 63 of a-z, 0-9 and -");
     for (const auto& [path, name] :
          {std::pair{"kubernetes.lock_name", k.lock_name()}, std::pair{"kubernetes.pod", k.pod()}}) {
       if (!name.empty() && !IsDns(name, 253, true))
-        add_(path, name, "is no name of an object", "use at most 253 of a-z, 0-9, - and .");
+        add_(path, name, "is not a valid object name", "use at most 253 of a-z, 0-9, - and .");
     }
     if (!IsLabelKey(k.role_label()))
-      add_("kubernetes.role_label", k.role_label(), "is no key of a label", "write it as mainstay.io/role");
+      add_("kubernetes.role_label", k.role_label(), "is not a valid label key",
+           "write it as mainstay.io/role");
     if (!k.kubeconfig().empty()) Absolute("kubernetes.kubeconfig", k.kubeconfig(), "the kubeconfig's path");
   }
 
@@ -153,12 +155,12 @@ class Checker {
     const auto& t = m_.tls();
     const bool some = !t.ca().empty() || !t.cert().empty() || !t.key().empty();
     if (some) {
-      Absolute("tls.ca", t.ca(), "the authorities' file as well: TLS here is mutual");
+      Absolute("tls.ca", t.ca(), "the CA file as well: TLS here is mutual");
       Absolute("tls.cert", t.cert(), "the certificate's file as well");
       Absolute("tls.key", t.key(), "the private key's file as well");
     }
     if (!t.peer_name().empty() && !IsDns(t.peer_name(), 253, true))
-      add_("tls.peer_name", t.peer_name(), "is no DNS name", "use at most 253 of a-z, 0-9, - and .");
+      add_("tls.peer_name", t.peer_name(), "is not a DNS name", "use at most 253 of a-z, 0-9, - and .");
   }
 
   void Bounded(const std::string& path, const google::protobuf::Duration& d, Duration low, Duration high) {
@@ -226,7 +228,7 @@ class Checker {
       add_("listen.http", m_.listen().http(), "is the same as listen.grpc", "give each its own port");
     const std::string& admin = m_.listen().admin();
     if (!admin.empty() && !absl::StartsWith(admin, "unix:")) {
-      add_("listen.admin", admin, "is no unix socket: it has no TLS, so only its file mode protects it",
+      add_("listen.admin", admin, "is not a unix socket: it has no TLS, so only its file mode protects it",
            "write unix:/path");
     } else if (!admin.empty() && Listens("listen.admin", admin) &&
                (admin == grpc || admin == m_.listen().http())) {
@@ -240,12 +242,13 @@ class Checker {
   void Advertised() {
     if (m_.advertise().peer().empty() && rpc::IsWildcardAddress(m_.listen().grpc())) {
       add_("advertise.peer", "",
-           absl::StrCat("is missing, and ", m_.listen().grpc(), " is nothing that others could dial"),
+           absl::StrCat("is missing, and other members cannot connect to ", m_.listen().grpc()),
            "give this machine's (pod's) own address and port");
     }
     if (m_.advertise().database().empty() && m_.engine() != v1::AgentConfig::ENGINE_FAKE) {
       add_("advertise.database", "",
-           absl::StrCat("is missing, and others cannot reach 127.0.0.1:", DatabasePort(m_), " of here"),
+           absl::StrCat("is missing, and other members cannot reach 127.0.0.1:", DatabasePort(m_),
+                        " on this machine"),
            "give this machine's (pod's) own address and the database's port");
     }
   }
@@ -285,7 +288,7 @@ void CheckAbsolute(const std::string& path, const std::string& value, const std:
   if (value.empty()) {
     add(path, "", "is missing", absl::StrCat("give ", what));
   } else if (value[0] != '/') {
-    add(path, value, "is no absolute path", "begin it with /");
+    add(path, value, "is not an absolute path", "begin it with /");
   }
 }
 

@@ -25,7 +25,8 @@ bool IsWord(const std::string& s) {
 void CheckDial(const std::string& path, const std::string& address, const AddProblem& add) {
   if (address.empty()) return;
   std::string problem = rpc::CheckAddress(rpc::BracketIpv6(address));
-  if (problem.empty() && address.rfind("unix:", 0) == 0) problem = "is no address that others could dial";
+  if (problem.empty() && address.rfind("unix:", 0) == 0)
+    problem = "is not an address that others can connect to";
   if (!problem.empty()) add(path, address, problem, "write host:port");
 }
 
@@ -36,7 +37,7 @@ void CheckUser(const v1::AgentConfig& m, const AddProblem& add) {
         "give http.user and http.password_file together");
   }
   if (h.user().size() > kMaxUser || h.user().find_first_of(":\r\n") != std::string::npos) {
-    add("http.user", h.user(), "is no name for basic authentication",
+    add("http.user", h.user(), "is not a valid user name for basic authentication",
         absl::StrCat("use at most ", kMaxUser, " bytes without ':' and line breaks"));
   }
   if (!h.password_file().empty()) CheckAbsolute("http.password_file", h.password_file(), "its path", add);
@@ -53,7 +54,7 @@ void CheckHttp(const v1::AgentConfig& m, const AddProblem& add) {
     add("http.allow", absl::StrCat(h.allow_size()), "are too many", absl::StrCat("give at most ", kMaxAllow));
   for (int i = 0; i < h.allow_size(); ++i) {
     if (!ParseNetwork(h.allow(i))) {
-      add(absl::StrCat("http.allow[", i, "]"), h.allow(i), "is no address and no network",
+      add(absl::StrCat("http.allow[", i, "]"), h.allow(i), "is not an IP address or network",
           "write 192.0.2.7, 10.0.0.0/8 or fd00::/8");
     }
   }
@@ -62,7 +63,7 @@ void CheckHttp(const v1::AgentConfig& m, const AddProblem& add) {
         absl::StrCat("give at most ", kMaxLabels));
   for (const auto& [name, value] : m.tags().labels()) {
     if (!IsWord(name) || value.size() > kMaxLabel)
-      add(absl::StrCat("tags.labels.", name), value, "is no tag",
+      add(absl::StrCat("tags.labels.", name), value, "is not a tag",
           "use names of [A-Za-z0-9._-] and values, at most 64 characters each");
   }
   CheckDial("advertise.http", m.advertise().http(), add);

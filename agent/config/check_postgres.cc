@@ -38,7 +38,7 @@ class PostgresqlChecker {
     }
     for (int i = 0; i < p_.initdb_size(); ++i) {
       if (!absl::StartsWith(p_.initdb(i), "-")) {
-        add_(absl::StrCat("postgresql.initdb[", i, "]"), p_.initdb(i), "is no option", "begin it with -");
+        add_(absl::StrCat("postgresql.initdb[", i, "]"), p_.initdb(i), "is not an option", "begin it with -");
       }
     }
     CheckBounded("postgresql.start_timeout", p_.start_timeout(), std::chrono::seconds(1),
@@ -62,7 +62,7 @@ class PostgresqlChecker {
     if (!p_.password_source().empty())
       CheckAbsolute("postgresql.password_source", p_.password_source(), "the file that is copied", add_);
     if (p_.port() < 1 || p_.port() > 65535)
-      add_("postgresql.port", absl::StrCat(p_.port()), "is no port", "give 1 to 65535");
+      add_("postgresql.port", absl::StrCat(p_.port()), "is not a port", "give 1 to 65535");
     const std::vector<std::string> hosts = SplitAddresses(p_.listen_addresses());
     const bool one = std::any_of(hosts.begin(), hosts.end(), [](const std::string& host) {
       return CheckListenHost(host, false).empty();
@@ -82,7 +82,7 @@ class PostgresqlChecker {
                                      std::pair{"postgresql.agent_role", p_.agent_role()},
                                      std::pair{"postgresql.replication_role", p_.replication_role()}}) {
       if (!IsIdentifier(role))
-        add_(path, role, "is no plain role name", "use 1 to 63 of a-z, 0-9 and _, no digit first");
+        add_(path, role, "is not a plain role name", "use 1 to 63 of a-z, 0-9 and _, no digit first");
     }
   }
 
@@ -110,12 +110,12 @@ class PostgresqlChecker {
 
   // Why a role cannot be managed here; "" when it can.
   std::string Reserved(const std::string& role) const {
-    if (absl::StartsWith(role, "pg_")) return "begins with pg_, which PostgreSQL keeps for its own roles";
+    if (absl::StartsWith(role, "pg_")) return "begins with pg_, which is reserved for PostgreSQL's own roles";
     if (absl::StartsWith(role, "mainstay_"))
-      return "begins with mainstay_, which Mainstay keeps for its own roles";
+      return "begins with mainstay_, which is reserved for Mainstay's own roles";
     if (role == p_.superuser()) return "is the superuser that Mainstay itself works with";
     if (role == p_.agent_role() || role == p_.replication_role()) return "is a role of Mainstay itself";
-    if (role == "public" || role == "none") return "is a word that PostgreSQL takes as no role";
+    if (role == "public" || role == "none") return "is a reserved word in PostgreSQL";
     return "";
   }
 
@@ -129,13 +129,13 @@ class PostgresqlChecker {
         const std::string reserved = Reserved(user.name());
         if (!reserved.empty()) add_(at, user.name(), reserved, "choose another name");
         if (!seen.insert(user.name()).second)
-          add_(at, user.name(), "is there twice", "tell all of a role in one entry");
+          add_(at, user.name(), "is there twice", "define each role in a single entry");
       }
       if (!user.password_file().empty())
         CheckAbsolute(absl::StrCat(path, ".password_file"), user.password_file(), "the password's file",
                       add_);
       if (user.connection_limit() < -1) {
-        add_(absl::StrCat(path, ".connection_limit"), absl::StrCat(user.connection_limit()), "is no limit",
+        add_(absl::StrCat(path, ".connection_limit"), absl::StrCat(user.connection_limit()), "is not a limit",
              "give -1 for none, or a number");
       }
       for (int j = 0; j < user.member_of_size(); ++j)
@@ -162,10 +162,10 @@ class PostgresqlChecker {
       if (SqlName(at, database.name())) {
         if (absl::StartsWith(database.name(), "mainstay_") || database.name() == "template0" ||
             database.name() == "template1") {
-          add_(at, database.name(), "is kept for Mainstay or PostgreSQL itself", "choose another name");
+          add_(at, database.name(), "is reserved for Mainstay or PostgreSQL", "choose another name");
         }
         if (!seen.insert(database.name()).second)
-          add_(at, database.name(), "is there twice", "tell all of a database in one entry");
+          add_(at, database.name(), "is there twice", "define each database in a single entry");
       }
       if (!database.owner().empty()) SqlName(absl::StrCat(path, ".owner"), database.owner());
       for (int j = 0; j < database.extensions_size(); ++j)
@@ -179,7 +179,7 @@ class PostgresqlChecker {
     for (char c : value) {
       if (absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("_-.@", std::string(1, c)))
         continue;
-      return add_(path, value, "is no encoding or locale", "use letters, digits and _ - . @");
+      return add_(path, value, "is not an encoding or locale", "use letters, digits and _ - . @");
     }
   }
 

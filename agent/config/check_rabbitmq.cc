@@ -10,7 +10,7 @@ namespace {
 
 void Port(const std::string& path, uint32_t port, bool may_be_zero, const AddProblem& add) {
   if (port <= 65535 && (port > 0 || may_be_zero)) return;
-  add(path, absl::StrCat(port), "is no port", may_be_zero ? "give 0 to 65535" : "give 1 to 65535");
+  add(path, absl::StrCat(port), "is not a port", may_be_zero ? "give 0 to 65535" : "give 1 to 65535");
 }
 
 void Places(const v1::Rabbitmq& r, const AddProblem& add) {
@@ -19,17 +19,17 @@ void Places(const v1::Rabbitmq& r, const AddProblem& add) {
   if (r.node().empty()) {
     add("rabbitmq.node", "", "is missing", "give this broker's name, such as rabbit@a");
   } else if (!rabbitmq::IsNodeName(r.node())) {
-    add("rabbitmq.node", r.node(), "is no name of a node", "write it as rabbit@HOST");
+    add("rabbitmq.node", r.node(), "is not a valid node name", "write it as rabbit@HOST");
   }
   Port("rabbitmq.port", r.port(), true, add);
   Port("rabbitmq.dist_port", r.dist_port(), true, add);
   Port("rabbitmq.epmd_port", r.epmd_port(), false, add);
   Port("rabbitmq.prometheus_port", r.prometheus_port(), false, add);
   if (r.bind().empty() || r.bind().size() > 255 || r.bind().find_first_of(" \t\r\n#=") != std::string::npos)
-    add("rabbitmq.bind", r.bind(), "is no address", "write it as 127.0.0.1, 0.0.0.0 or ::");
+    add("rabbitmq.bind", r.bind(), "is not an address", "write it as 127.0.0.1, 0.0.0.0 or ::");
   // The broker's parser takes no name, no * and no list.
   if (r.port() > 0 && !IsIpAddress(RabbitmqAddress(r.bind())))
-    add("rabbitmq.bind", r.bind(), "is no IP address", "write one, as 127.0.0.1, 0.0.0.0 or ::");
+    add("rabbitmq.bind", r.bind(), "is not an IP address", "write one, as 127.0.0.1, 0.0.0.0 or ::");
 }
 
 void Probe(const v1::Rabbitmq& r, const AddProblem& add) {
@@ -39,13 +39,15 @@ void Probe(const v1::Rabbitmq& r, const AddProblem& add) {
     CheckAbsolute("rabbitmq.probe_password_file", r.probe_password_file(),
                   "the 0600 file of the probe's password as well", add);
     if (r.port() == 0)
-      add("rabbitmq.port", "0", "leaves the probe no port to speak to", "give a port, on loopback at least");
+      add("rabbitmq.port", "0", "leaves the probe no port to connect to",
+          "give a port, on loopback at least");
   }
   if (r.probe_vhost().empty() || r.probe_vhost().size() > 255)
-    add("rabbitmq.probe_vhost", r.probe_vhost(), "is no virtual host",
-        "give one of the probe's own: _mainstay");
+    add("rabbitmq.probe_vhost", r.probe_vhost(), "is not a virtual host",
+        "give the probe its own, such as _mainstay");
   if (r.audit_vhost().empty() || r.audit_vhost().size() > 255)
-    add("rabbitmq.audit_vhost", r.audit_vhost(), "is no virtual host", "give that of the event exchange: /");
+    add("rabbitmq.audit_vhost", r.audit_vhost(), "is not a virtual host",
+        "give that of the event exchange: /");
   CheckBounded("rabbitmq.probe_interval", r.probe_interval(), std::chrono::seconds(1),
                std::chrono::minutes(5), add);
 }
@@ -54,13 +56,14 @@ void Definitions(const v1::Rabbitmq& r, const AddProblem& add) {
   if (!r.definitions_file().empty())
     CheckAbsolute("rabbitmq.definitions_file", r.definitions_file(), "the file of exported definitions", add);
   if (!r.topology_file().empty())
-    CheckAbsolute("rabbitmq.topology_file", r.topology_file(), "the file of what there shall be", add);
+    CheckAbsolute("rabbitmq.topology_file", r.topology_file(), "the file that declares the topology", add);
   if (r.topology_file().empty() && r.topology_apply())
     add("rabbitmq.topology_apply", "true", "has nothing to apply", "give rabbitmq.topology_file as well");
   if (!r.backup_dir().empty())
     CheckAbsolute("rabbitmq.backup_dir", r.backup_dir(), "the directory of the backups", add);
   if (r.backup_keep() < 1 || r.backup_keep() > 1000)
-    add("rabbitmq.backup_keep", absl::StrCat(r.backup_keep()), "is no number of backups", "give 1 to 1000");
+    add("rabbitmq.backup_keep", absl::StrCat(r.backup_keep()), "is not a number of backups",
+        "give 1 to 1000");
   CheckBounded("rabbitmq.topology_interval", r.topology_interval(), std::chrono::seconds(5),
                std::chrono::hours(24), add);
   CheckBounded("rabbitmq.rotation_grace", r.rotation_grace(), std::chrono::seconds(0),
@@ -88,7 +91,7 @@ void CheckRabbitmq(const v1::AgentConfig& m, const AddProblem& add) {
   for (int i = 0; i < m.members_size(); ++i) {
     const std::string& node = m.members(i).node();
     if (!node.empty() && !rabbitmq::IsNodeName(node))
-      add(absl::StrCat("members[", i, "].node"), node, "is no name of a node", "write it as rabbit@HOST");
+      add(absl::StrCat("members[", i, "].node"), node, "is not a valid node name", "write it as rabbit@HOST");
   }
   CheckBounded("rabbitmq.start_timeout", r.start_timeout(), std::chrono::seconds(10), std::chrono::hours(1),
                add);

@@ -19,12 +19,12 @@ void Places(const v1::Redis& r, const AddProblem& add) {
                 "the 0600 file of the members' common password", add);
   if (!r.users_file().empty()) CheckAbsolute("redis.users_file", r.users_file(), "the users' file", add);
   if (r.port() < 1 || r.port() > 65535)
-    add("redis.port", absl::StrCat(r.port()), "is no port", "give 1 to 65535");
+    add("redis.port", absl::StrCat(r.port()), "is not a port", "give 1 to 65535");
   if (r.socket().size() > 107)
     add("redis.socket", r.socket(), "is too long for a unix socket", "use a path of at most 107 bytes");
   const std::vector<std::string> hosts = SplitAddresses(r.bind());
   if (hosts.empty() || hosts.size() > kMostAddresses)
-    add("redis.bind", r.bind(), "is no list of 1 to 16 addresses", "write it as 127.0.0.1 or * -::*");
+    add("redis.bind", r.bind(), "is not a list of 1 to 16 addresses", "write it as 127.0.0.1 or * -::*");
   for (const std::string& host : hosts) {
     if (const std::string problem = CheckListenHost(host, true); !problem.empty())
       add("redis.bind", host, problem, "write it as 127.0.0.1 ::1 or * -::*; redis.port has the port");
@@ -36,7 +36,8 @@ void Sentinel(const v1::Redis& r, const AddProblem& add) {
     CheckAbsolute("redis.sentinel_password_file", r.sentinel_password_file(), "the passwords' file", add);
   for (const std::string& name : r.sentinel_names()) {
     if (name.empty() || name.size() > 128 || name.find_first_of(" \r\n\t") != std::string::npos)
-      add("redis.sentinel_names", name, "is no name of a cluster", "give 1 to 128 characters without blanks");
+      add("redis.sentinel_names", name, "is not a valid cluster name",
+          "give 1 to 128 characters without spaces");
   }
   if (r.sentinel_listen().empty()) return;
   const std::string problem = rpc::CheckListenAddress(r.sentinel_listen());
@@ -65,8 +66,8 @@ void CheckRedis(const v1::AgentConfig& m, const AddProblem& add) {
   CheckBounded("redis.sync_timeout", r.sync_timeout(), std::chrono::seconds(1), std::chrono::hours(24), add);
   if (m.durability() != v1::DURABILITY_ASYNC) {
     add("durability", m.durability() == v1::DURABILITY_STRICT ? "strict" : "guarded",
-        "is nothing that Redis can promise: it answers a write before any replica has it",
-        "write async; redis.min_replicas bounds what an isolated primary takes, WAIT tells a client more "
+        "is not possible with Redis: it acknowledges a write before any replica has it",
+        "write async; redis.min_replicas limits the writes to an isolated primary, and clients can use WAIT "
         "(docs/REDIS.md)");
   }
 }

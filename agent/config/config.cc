@@ -116,7 +116,7 @@ void ApplyEnvironment(v1::AgentConfig* message, const char* const* environment, 
     const bool ours =
         std::find(std::begin(kOtherVariables), std::end(kOtherVariables), name) != std::end(kOtherVariables);
     if (!ours && !near.empty())
-      warnings->push_back(absl::StrCat("environment ", name, " is no setting; did you mean ", near, "?"));
+      warnings->push_back(absl::StrCat("environment ", name, " is not a setting; did you mean ", near, "?"));
   }
 }
 
@@ -139,7 +139,7 @@ void ApplyShared(v1::AgentConfig* message, const ConfigSource& source, const cha
   const absl::StatusOr<std::string> text = ReadSharedSettings(file);
   if (text.ok()) return ApplySharedSettings(*text, message, trace);
   trace->problems.push_back({0, file, "", "", std::string(text.status().message()),
-                             "correct it, or remove it: then the members' own files count alone"});
+                             "correct it, or remove it to use only the members' own files"});
 }
 
 // `text` : of the file, or why it cannot be read; null: there is none.
@@ -238,7 +238,7 @@ namespace {
 
 // What a setting's new value waits for, as far as an agent can know.
 const char* EffectOf(const ConfigChange::Item& item) {
-  if (!item.reloadable) return " (needs a restart of the agent; the database goes on)";
+  if (!item.reloadable) return " (needs a restart of the agent; the database keeps running)";
   if (absl::StartsWith(item.path, "rabbitmq.parameters.")) return " (for the next start of RabbitMQ)";
   const bool server = absl::StrContains(item.path, ".parameters.") || item.path == "postgresql.hba";
   return server ? " (given to the server)" : " (in effect)";

@@ -37,12 +37,12 @@ void CheckAgent(const std::string& path, const std::string& text, bool tls, cons
   if (!problem.empty()) {
     add(path, text, problem, "write unix:/path, or CLUSTER/host:port");
   } else if (!cluster.empty() && !IsReplicaName(cluster)) {
-    add(path, text, "has no cluster's name before the /", "write it as pg/10.0.0.7:7400");
+    add(path, text, "has no cluster name before the /", "write it as pg/10.0.0.7:7400");
   } else if (cluster.empty() && !rpc::IsLocalAddress(address)) {
-    add(path, text, "is another machine's, and does not say whose certificate to expect there",
+    add(path, text, "is on another machine, but does not say which certificate to expect there",
         "write CLUSTER/host:port");
   } else if (!cluster.empty() && !tls) {
-    add(path, text, "is asked by TLS, and there are no certificates", "set tls.ca, tls.cert and tls.key");
+    add(path, text, "needs TLS, but no certificates are configured", "set tls.ca, tls.cert and tls.key");
   }
 }
 
@@ -59,7 +59,7 @@ void CheckHttp(const std::string& listen, bool tls, const AddProblem& add) {
 
 void CheckTls(const v1::CoordinatorTls& t, const AddProblem& add) {
   if (!t.ca().empty() || !t.cert().empty() || !t.key().empty()) {
-    CheckAbsolute("tls.ca", t.ca(), "the authorities' file as well: TLS here is mutual", add);
+    CheckAbsolute("tls.ca", t.ca(), "the CA file as well: TLS here is mutual", add);
     CheckAbsolute("tls.cert", t.cert(), "the certificate's file as well", add);
     CheckAbsolute("tls.key", t.key(), "the private key's file as well", add);
   }
@@ -72,7 +72,7 @@ void Check(const v1::CoordinatorConfig& m, const AddProblem& add) {
   if (m.users().kubernetes() && !tls)
     add("users.kubernetes", "true", "has no TLS: tokens would be sent in plain text",
         "set tls.ca, tls.cert and tls.key");
-  if (!IsReplicaName(m.name())) add("name", m.name(), "is no name", "write 1 to 40 of a-z 0-9 -");
+  if (!IsReplicaName(m.name())) add("name", m.name(), "is not a valid name", "write 1 to 40 of a-z 0-9 -");
   const std::string& listen = m.listen().grpc();
   if (const std::string problem = rpc::CheckListenAddress(listen); !problem.empty()) {
     add("listen.grpc", listen, problem, "write unix:/path, or 127.0.0.1:PORT");
@@ -85,7 +85,7 @@ void Check(const v1::CoordinatorConfig& m, const AddProblem& add) {
     CheckAgent(absl::StrCat("agents[", i, "]"), m.agents(i), tls || !m.tls().clusters().empty(), add);
   }
   if (const std::string& admin = m.listen().admin(); !admin.empty() && !absl::StartsWith(admin, "unix:/"))
-    add("listen.admin", admin, "is no unix socket", "write unix:/path");
+    add("listen.admin", admin, "is not a unix socket", "write unix:/path");
   CheckHttp(m.listen().http(), tls, add);
   if (!m.directory().empty())
     CheckAbsolute("directory", m.directory(), "a directory of agents' sockets", add);
@@ -93,7 +93,8 @@ void Check(const v1::CoordinatorConfig& m, const AddProblem& add) {
     add("agents", "", "is empty, and there is no directory and no namespace: nothing would be found",
         "name agents, a directory, or kubernetes.namespaces");
   for (const std::string& ns : m.kubernetes().namespaces()) {
-    if (!IsNamespace(ns)) add("kubernetes.namespaces", ns, "is no namespace", "write 1 to 63 of a-z 0-9 -");
+    if (!IsNamespace(ns))
+      add("kubernetes.namespaces", ns, "is not a namespace", "write 1 to 63 of a-z 0-9 -");
   }
   if (!m.lock().path().empty() && !m.lock().configmap().empty())
     add("lock.configmap", m.lock().configmap(), "is given beside lock.path", "keep one of them");

@@ -48,7 +48,7 @@ void AddPostgresql(const PostgresqlConfig& p, std::vector<std::string>* out) {
   if (cap < kMb) {
     out->push_back(
         absl::StrCat("postgresql.slot_wal_cap = ", cap, " is ", cap == 0 ? "no" : "less than 1 MB of",
-                     " WAL: a standby that falls behind must be cloned anew; ",
+                     " WAL: a standby that falls behind must be cloned again; ",
                      cap == 0 ? "write a size such as 10GB."
                               : absl::StrCat("did you mean ", schema::FormatSize(cap << 20), "?")));
   }
@@ -73,7 +73,7 @@ void AddPostgresql(const PostgresqlConfig& p, std::vector<std::string>* out) {
     const auto kept = schema::ParseSize(plain ? value + "MB" : value);  // the server's own unit
     if (kept.value_or(0) > cap)
       out->push_back(absl::StrCat("postgresql.slot_wal_cap = ", schema::FormatSize(cap),
-                                  " does not hold: the server keeps postgresql.parameters.", name, " = ",
+                                  " has no effect: the server keeps postgresql.parameters.", name, " = ",
                                   value, " in any case; lower that, or raise the cap."));
   }
   AddUnits("postgresql", p.parameters, kPostgresql, out);

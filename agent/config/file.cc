@@ -49,7 +49,8 @@ absl::StatusOr<std::string> ReadConfigFile(const std::string& path) {
   if (!fd.valid()) return ErrnoStatus(errno, "cannot open", path);
   struct stat st = {};
   if (fstat(fd.get(), &st) != 0) return ErrnoStatus(errno, "cannot stat", path);
-  if (!S_ISREG(st.st_mode)) return absl::FailedPreconditionError(absl::StrCat(path, " is no file; give one"));
+  if (!S_ISREG(st.st_mode))
+    return absl::FailedPreconditionError(absl::StrCat(path, " is not a file; give one"));
   std::string text(kMaxConfigBytes + 1, '\0');
   size_t size = 0;
   while (size < text.size()) {

@@ -205,7 +205,7 @@ std::vector<std::string> EnumNames(const EnumDescriptor* type) {
 std::string Syntax(const FieldDescriptor* f) {
   if (f->is_map()) return "a mapping of name: value";
   if (f->is_repeated()) return f->message_type() == nullptr ? "a list of texts" : "a list of mappings";
-  if (IsDuration(f)) return "a length of time such as 500ms, 10s or 1m30s";
+  if (IsDuration(f)) return "a duration such as 500ms, 10s or 1m30s";
   switch (f->cpp_type()) {
     case FieldDescriptor::CPPTYPE_ENUM:
       return absl::StrJoin(EnumNames(f->enum_type()), " or ");
@@ -217,7 +217,7 @@ std::string Syntax(const FieldDescriptor* f) {
     case FieldDescriptor::CPPTYPE_UINT32:
       return "a whole number";
     default:
-      return "a text without control characters";
+      return "a string without control characters";
   }
 }
 

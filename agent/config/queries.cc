@@ -33,7 +33,7 @@ class Reader {
   void Document(const YAML::Node& node) {
     if (node.IsNull()) return;
     if (!node.IsMap())
-      return Problem(node, "", "is no mapping", "write 'name:' and the query's settings under it");
+      return Problem(node, "", "is not a mapping", "write 'name:' and the query's settings under it");
     std::set<std::string> seen;
     for (const auto& entry : node) {
       const std::string key = Text(entry.first);
@@ -58,7 +58,8 @@ class Reader {
   static std::string Text(const YAML::Node& node) { return node.IsScalar() ? node.Scalar() : ""; }
 
   void Query(const std::string& key, const YAML::Node& where, const YAML::Node& node) {
-    if (!node.IsMap()) return Problem(where, key, "is no mapping", "write 'query:' and 'metrics:' under it");
+    if (!node.IsMap())
+      return Problem(where, key, "is not a mapping", "write 'query:' and 'metrics:' under it");
     UserQuery q;
     q.name = key;
     YAML::Node metrics;
@@ -72,7 +73,8 @@ class Reader {
     }
     if (q.sql.empty()) Problem(where, key, "has no query", "give it 'query:'");
     if (!engine::postgres::IsMetricName(prefix_ + q.name)) {
-      Problem(where, q.name, "cannot begin a metric's name", "use letters, digits and _, and no digit first");
+      Problem(where, q.name, "is not a valid metric name prefix",
+              "use letters, digits and _, and no digit first");
     }
     if (!metrics.IsSequence()) {
       Problem(where, key, "has no list of metrics",
@@ -95,7 +97,7 @@ class Reader {
       // of which there is one here: nothing to tell apart.
       bool yes = false;
       if (!absl::SimpleAtob(Text(node), &yes))
-        return Problem(where, path, "is no truth", "write true or false");
+        return Problem(where, path, "is neither true nor false", "write true or false");
       if (field == "primary") q->primary_only = yes;
     } else if (field == "runonserver") {
       const absl::Status status = engine::postgres::ParseVersionRange(Text(node), &q->versions);
@@ -103,7 +105,7 @@ class Reader {
     } else if (field == "cache_seconds") {
       int seconds = 0;
       if (!absl::SimpleAtoi(Text(node), &seconds) || seconds < 0 || seconds > 86400) {
-        return Problem(where, path, "is no number of seconds", "write 0 to 86400");
+        return Problem(where, path, "is not a number of seconds", "write 0 to 86400");
       }
       q->cache = std::chrono::seconds(seconds);
     } else if (field == "target_databases") {
@@ -119,14 +121,14 @@ class Reader {
     while (absl::ConsumeSuffix(&sql, ";")) sql = absl::StripAsciiWhitespace(sql);
     if (sql.empty() || sql.size() > engine::postgres::kMaxQueryBytes ||
         sql.find('\0') != absl::string_view::npos) {
-      return Problem(where, path, "is no statement", "write one SELECT of at most 16 KiB");
+      return Problem(where, path, "is not a statement", "write one SELECT of at most 16 KiB");
     }
     *out = std::string(sql);
   }
 
   void Databases(UserQuery* q, const std::string& path, const YAML::Node& where, const YAML::Node& node) {
     if (!node.IsSequence() || node.size() > 64) {
-      return Problem(where, path, "is no list of at most 64", "write [app, \"tenant_*\"]");
+      return Problem(where, path, "is not a list of at most 64", "write [app, \"tenant_*\"]");
     }
     for (const auto& entry : node) {
       const std::string name = Text(entry);
@@ -185,19 +187,19 @@ class Reader {
     const bool fits =
         c.use == QueryUse::kDiscard || (c.use == QueryUse::kLabel ? engine::postgres::IsLabelName(c.name)
                                                                   : engine::postgres::IsMetricName(c.name));
-    if (!fits) Problem(where, path, "makes no name for Prometheus", "set 'name:' to letters, digits and _");
+    if (!fits) Problem(where, path, "is not a valid Prometheus name", "set 'name:' to letters, digits and _");
     q->columns.push_back(std::move(c));
   }
 
   void Mapping(const std::string& path, const YAML::Node& node, QueryColumn* c) {
     if (!node.IsMap() || node.size() > 64) {
-      return Problem(node, path, "has a metric_mapping that is no mapping of at most 64",
+      return Problem(node, path, "has a metric_mapping that is not a mapping of at most 64",
                      "write {on: 1, off: 0}");
     }
     for (const auto& entry : node) {
       double value = 0;
       if (!absl::SimpleAtod(Text(entry.second), &value)) {
-        return Problem(entry.second, path, "maps to something that is no number", "write {on: 1, off: 0}");
+        return Problem(entry.second, path, "maps to something that is not a number", "write {on: 1, off: 0}");
       }
       c->mapping[Text(entry.first)] = value;
     }
@@ -213,7 +215,7 @@ class Reader {
 LoadedQueries LoadQueriesText(const std::string& text, const std::string& name, const std::string& prefix) {
   LoadedQueries out;
   if (text.size() > kMaxFile) {
-    out.problems.push_back(absl::StrCat(name, ": is larger than 256 KiB; ask less"));
+    out.problems.push_back(absl::StrCat(name, ": is larger than 256 KiB; remove some queries"));
     return out;
   }
   Reader reader(name, prefix, &out);
@@ -223,7 +225,7 @@ LoadedQueries LoadQueriesText(const std::string& text, const std::string& name, 
     if (more > 0) out.problems.push_back(absl::StrCat(name, ":", more, ": ", kMore, "; ", kMoreRemedy));
   } catch (const YAML::Exception& e) {
     out.problems.push_back(absl::StrCat(name, e.mark.is_null() ? "" : absl::StrCat(":", e.mark.line + 1),
-                                        ": is no YAML: ", Cut(e.msg, 200), "; correct the line"));
+                                        ": is not valid YAML: ", Cut(e.msg, 200), "; correct the line"));
   }
   if (out.ok()) {
     const absl::Status status = engine::postgres::CheckQueries(out.queries);

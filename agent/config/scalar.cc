@@ -35,7 +35,7 @@ std::string SetDuration(Message* m, const FieldDescriptor* f, const std::string&
   uint64_t bare = 0;
   if (absl::SimpleAtoi(text, &bare) && bare != 0)
     return absl::StrCat("has no unit (did you mean ", text, "s?)");
-  if (!d) return "is no length of time";
+  if (!d) return "is not a duration";
   auto* out = static_cast<google::protobuf::Duration*>(m->GetReflection()->MutableMessage(m, f));
   out->set_seconds(d->count() / 1000000000);
   out->set_nanos(static_cast<int32_t>(d->count() % 1000000000));
@@ -69,19 +69,19 @@ std::string SetScalar(Message* m, const FieldDescriptor* f, const std::string& t
     }
     case FieldDescriptor::CPPTYPE_INT32: {
       int32_t value = 0;
-      if (!absl::SimpleAtoi(text, &value)) return "is no whole number";
+      if (!absl::SimpleAtoi(text, &value)) return "is not a whole number";
       r->SetInt32(m, f, value);
       return "";
     }
     case FieldDescriptor::CPPTYPE_UINT32: {
       uint32_t value = 0;
-      if (!absl::SimpleAtoi(text, &value)) return "is no whole number";
+      if (!absl::SimpleAtoi(text, &value)) return "is not a whole number";
       r->SetUInt32(m, f, value);
       return "";
     }
     case FieldDescriptor::CPPTYPE_UINT64: {
       const auto value = ParseSize(text);
-      if (!value) return "is no size";
+      if (!value) return "is not a size";
       r->SetUInt64(m, f, *value);
       return "";
     }

@@ -38,8 +38,8 @@ void CheckShared(schema::Trace* trace) {
     std::string what;
     std::string remedy;
     if (!MayBeShared(path)) {
-      what = "cannot be shared: it is a member's own, or needs a restart of the agent";
-      remedy = "set it in the members' own files (of a chart: its values)";
+      what = "cannot be shared: it is specific to one member, or needs a restart of the agent";
+      remedy = "set it in the members' own files (with Helm: in the chart's values)";
     } else if (IsSecretName(path.substr(path.rfind('.') + 1))) {
       what = "looks like a secret, which everybody who may read the configuration would see";
       remedy = "set it in the members' own files";

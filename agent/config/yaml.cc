@@ -61,13 +61,13 @@ class Reader {
 
   void Mapping(Message* message, const std::string& path, const YAML::Node& node) {
     if (!node.IsMap()) {
-      return Problem(node, path, "", "is no mapping",
+      return Problem(node, path, "", "is not a mapping",
                      "write its settings indented under it, as 'key: value'");
     }
     std::set<std::string> seen;
     for (const Entry& entry : Entries(node, path)) {
       if (!entry.first.IsScalar()) {
-        Problem(entry.first, path, "", "has a key that is no text", "write 'key: value'");
+        Problem(entry.first, path, "", "has a key that is not a string", "write 'key: value'");
         continue;
       }
       const std::string key = entry.first.Scalar();
@@ -129,7 +129,7 @@ class Reader {
       if (entry.first.IsScalar()) have.insert(entry.first.Scalar());
     for (const YAML::Node& from : merged) {
       if (!from.IsMap() || depth >= kMaxMerges) {
-        Problem(from, Join(path, "<<"), "", "merges what is no mapping",
+        Problem(from, Join(path, "<<"), "", "merges something that is not a mapping",
                 "write '<<: *name' with the anchor of a mapping");
         continue;
       }
@@ -157,7 +157,7 @@ class Reader {
     if (prose && !odd.empty() && odd != "is not UTF-8") {
       const int line = source_.file && where.IsDefined() ? where.Mark().line + 1 : 0;
       const ConfigProblem told{line,          source_.name, path,
-                               Cut(text, 80), odd,          "type it anew if it is not meant"};
+                               Cut(text, 80), odd,          "retype it if that is not intended"};
       trace_->warnings.push_back(told.ToString());
       return true;
     }
@@ -188,7 +188,7 @@ class Reader {
 
   void Map(Message* message, const FieldDescriptor* field, const std::string& path, const YAML::Node& node) {
     if (!node.IsMap())
-      return Problem(node, path, "", "is no mapping", "write 'name: value' lines indented under it");
+      return Problem(node, path, "", "is not a mapping", "write 'name: value' lines indented under it");
     if (node.size() > kMaxList)
       return Problem(node, path, "", absl::StrCat("has more than ", kMaxList, " entries"), "remove some");
     std::set<std::string> seen;
@@ -197,11 +197,11 @@ class Reader {
         // ... but {work_mem:64MB} and {work_mem=64MB} are names without a value, too.
         if (entry.first.Scalar().find_first_of(":= \t") != std::string::npos)
           Problem(entry.first, Join(path, Cut(entry.first.Scalar(), 80)), "", "has no value",
-                  "write 'name: value', with a blank after the colon");
+                  "write 'name: value', with a space after the colon");
         continue;
       }
       if (!entry.first.IsScalar() || !entry.second.IsScalar()) {
-        Problem(entry.first, path, "", "has an entry that is no 'name: value'", "write single values");
+        Problem(entry.first, path, "", "has an entry that is not a 'name: value'", "write single values");
         continue;
       }
       const std::string key = entry.first.Scalar();
@@ -236,7 +236,7 @@ class Reader {
 
  private:
   void List(Message* message, const FieldDescriptor* field, const std::string& path, const YAML::Node& node) {
-    if (!node.IsSequence()) return Problem(node, path, "", "is no list", "write '- item' lines under it");
+    if (!node.IsSequence()) return Problem(node, path, "", "is not a list", "write '- item' lines under it");
     const size_t most = field->message_type() == nullptr ? kMaxTexts : kMaxList;
     if (node.size() > most)
       return Problem(node, path, "", absl::StrCat("has more than ", most, " entries"), "remove some");
@@ -298,7 +298,7 @@ void AddParseProblem(const Source& source, const std::string& path, const std::s
   const int line = source.file && !e.mark.is_null() ? e.mark.line + 1 : 0;
   if (const int tab = source.file ? LineWithTab(text, line) : 0; tab > 0) {
     trace->problems.push_back(
-        {tab, source.name, path, "", "is no YAML: the line is indented with a tab", "use spaces"});
+        {tab, source.name, path, "", "is not valid YAML: the line is indented with a tab", "use spaces"});
     return;
   }
   if (absl::StartsWith(text, "```")) {
@@ -306,7 +306,8 @@ void AddParseProblem(const Source& source, const std::string& path, const std::s
                                "remove the lines with ```"});
     return;
   }
-  trace->problems.push_back({line, source.name, path, "", absl::StrCat("is no YAML: ", Cut(e.msg, 200)),
+  trace->problems.push_back({line, source.name, path, "",
+                             absl::StrCat("is not valid YAML: ", Cut(e.msg, 200)),
                              "check indentation, quotes and brackets near that line"});
 }
 

@@ -60,7 +60,7 @@ std::shared_ptr<rpc::TlsFiles> AgentTls::FilesOf(const std::string& cluster, con
                                     .calls_only = true});
   if (files.ok()) return of_cluster_[cluster] = *std::move(files);
   if (uint64_t held = 0; limiter_.Allow(BootClock().Now(), &held)) {
-    Log(LogLevel::kError, "coordinator", "a cluster's certificates cannot be used, the coordinator's own are",
+    Log(LogLevel::kError, "coordinator", "a cluster's certificates are unusable; using the coordinator's own",
         {{"folder", folder}, {"error", files.status()}});
   }
   return own_;

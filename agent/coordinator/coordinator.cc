@@ -177,7 +177,7 @@ absl::Status Coordinator::MayChange() const {
                      settings_.name, ", too; give each its own `name`"));
   return absl::UnavailableError(
       s.leader.empty() || s.leader == settings_.name
-          ? absl::StrCat("no replica of the coordinator makes changes now; ask again in some seconds",
+          ? absl::StrCat("no coordinator replica can make changes right now; try again in a few seconds",
                          s.problem.empty() ? "" : ": ", s.problem)
           : absl::StrCat("this replica (", settings_.name, ") only reads: ", s.leader,
                          " makes changes; ask that one"));
@@ -309,7 +309,7 @@ void Coordinator::Heard(const std::string& address, std::shared_ptr<const v1::St
 }
 
 void Coordinator::Failed(const std::string& address, const absl::Status& why) {
-  Log(LogLevel::kDebug, "coordinator", "an agent is not heard", {{"address", address}, {"error", why}});
+  Log(LogLevel::kDebug, "coordinator", "an agent is unreachable", {{"address", address}, {"error", why}});
   const std::string missing = agent_tls_->Missing(address, why);
   fleet_.Failed(address, missing.empty() ? std::string(why.message()) : missing);
 }
@@ -333,7 +333,7 @@ void Coordinator::Reload() {
 }
 
 int Coordinator::Finish() {
-  Log(LogLevel::kInfo, "coordinator", "told to end; plans under way are taken up by the next one");
+  Log(LogLevel::kInfo, "coordinator", "shutting down; the next coordinator resumes running plans");
   server_->SetServing(false);
   http_.reset();
   if (tokens_ != nullptr) {

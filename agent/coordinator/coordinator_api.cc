@@ -129,7 +129,7 @@ void CoordinatorApi::AskWhy(const ClusterKey& key, const v1::CoordinatorWhyReque
                             MonoTime deadline, Done<v1::CoordinatorWhyReply> done) {
   const ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
   if (!request.member().empty() && now.Find(request.member()) == nullptr)
-    return done(absl::NotFoundError(absl::StrCat(request.member(), " is no member of ", key.ToString(),
+    return done(absl::NotFoundError(absl::StrCat(request.member(), " is not a member of ", key.ToString(),
                                                  "; `mainstay status` lists them")));
   auto round = std::make_shared<WhyRound>();
   round->done = std::move(done);
@@ -142,7 +142,7 @@ void CoordinatorApi::AskWhy(const ClusterKey& key, const v1::CoordinatorWhyReque
     if (m.up()) {
       asked.emplace_back(round->reply.members_size() - 1, m.address);
     } else {
-      one->set_problem(m.agent == nullptr ? "no finder of this coordinator knows its agent"
+      one->set_problem(m.agent == nullptr ? "this coordinator has not discovered its agent"
                                           : m.agent->problem);
     }
   }
@@ -189,7 +189,7 @@ void CoordinatorApi::AskLogs(const ClusterNow& now, const std::shared_ptr<rpc::L
       asked.emplace_back(m.name, m.address);
     } else if (first) {
       round->AddProblem(
-          m.name, m.agent == nullptr ? "no finder of this coordinator knows its agent" : m.agent->problem);
+          m.name, m.agent == nullptr ? "this coordinator has not discovered its agent" : m.agent->problem);
     }
   }
   round->left = asked.size();
@@ -213,7 +213,7 @@ void CoordinatorApi::Logs(std::shared_ptr<rpc::LogCursor> cursor, Done<std::vect
     const std::string& member = cursor->request.member();
     if (!member.empty() && now.Find(member) == nullptr)
       return done(absl::NotFoundError(
-          absl::StrCat(member, " is no member of ", key->ToString(), "; `mainstay status` lists them")));
+          absl::StrCat(member, " is not a member of ", key->ToString(), "; `mainstay status` lists them")));
     AskLogs(now, cursor, done);
   });
 }

@@ -68,7 +68,7 @@ void Finder::Took(const absl::StatusOr<std::vector<std::string>>& sockets) {
     return Settle();
   }
   if (uint64_t held = 0; limiter_.Allow(BootClock().Now(), &held))
-    Log(LogLevel::kWarn, "coordinator", "agents are not looked for", {{"error", sockets.status()}});
+    Log(LogLevel::kWarn, "coordinator", "agent discovery failed", {{"error", sockets.status()}});
 }
 
 void Finder::Settle() {

@@ -49,7 +49,7 @@ class Once {
 };
 
 absl::Status CannotTell(const kube::Error& error) {
-  return absl::UnavailableError(absl::StrCat("Kubernetes does not say who you are: ", error.message));
+  return absl::UnavailableError(absl::StrCat("Kubernetes could not authenticate you: ", error.message));
 }
 
 Json ReviewOf(const char* group, const char* kind, Json spec) {
@@ -79,7 +79,7 @@ void KubeTokens::Stop() {
 void KubeTokens::Judge(std::string token, std::string method, Done done) {
   const std::string verb = VerbOf(method);
   const std::string digest = token.empty() || token.size() > kMaxToken ? "" : Digest(token);
-  if (digest.empty()) return done(absl::UnauthenticatedError("that is no token"), "");
+  if (digest.empty()) return done(absl::UnauthenticatedError("that is not a token"), "");
   if (verb.empty()) return done(absl::PermissionDeniedError("that is for members only"), "");
   std::string name;
   if (const auto known = Known(digest, verb, &name)) return done(*known, name);
@@ -87,7 +87,8 @@ void KubeTokens::Judge(std::string token, std::string method, Done done) {
   const bool taken = worker_.Run([this, token = std::move(token), digest, verb, once] {
     Ask(token, digest, verb, [&](const absl::Status& may, const std::string& who) { once->Say(may, who); });
   });
-  if (!taken) once->Say(absl::ResourceExhaustedError("too many tokens are being looked at; try again"), "");
+  if (!taken)
+    once->Say(absl::ResourceExhaustedError("too many token reviews are in progress; try again"), "");
 }
 
 std::string KubeTokens::NameOf(const std::string& token) {
@@ -146,8 +147,7 @@ absl::StatusOr<KubeTokens::Person> KubeTokens::Review(const std::string& token) 
   const Json* status = StatusOf(result);
   Person out;
   out.until = BootClock().Now() + options_.keep_refusal;
-  out.known =
-      absl::UnauthenticatedError("Kubernetes does not know that token; is it expired, or for somebody else?");
+  out.known = absl::UnauthenticatedError("Kubernetes rejected the token; check its expiry and audience");
   if (!IsTrue(status, "authenticated")) return out;
   const auto user = status->find("user");
   if (user == status->end() || !user->is_object()) return out;
@@ -183,7 +183,7 @@ absl::Status KubeTokens::MayDo(const Person& person, const std::string& verb) {
   const Json* status = StatusOf(result);
   if (IsTrue(status, "allowed") && !IsTrue(status, "denied")) return absl::OkStatus();
   return absl::PermissionDeniedError(
-      absl::StrCat(person.name, " may not do that: it takes the verb ", verb, " on clusters.mainstay.io",
+      absl::StrCat(person.name, " may not do that: it requires the verb ", verb, " on clusters.mainstay.io",
                    options_.ns.empty() ? " in all namespaces" : " in namespace " + options_.ns));
 }
 

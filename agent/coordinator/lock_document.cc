@@ -120,7 +120,7 @@ absl::StatusOr<std::string> WriteLockDocument(const LockPlace& lock, const std::
   if (now.outcome == lease::StoreOutcome::kOk && now.document == document) return now.version;
   if (answer.outcome == lease::StoreOutcome::kUnknown) return NotAnswered(answer);
   return absl::AbortedError(absl::StrCat(LockDocumentPlace(lock, name),
-                                         " was written by another coordinator meanwhile; ask again"));
+                                         " was written by another coordinator meanwhile; try again"));
 }
 
 }  // namespace mainstay::agent

@@ -89,7 +89,7 @@ void Planner::Read(const ClusterKey& key) {
       if (term == term_) TookRecord(key, record);
     });
   });
-  if (!taken) TookRecord(key, absl::ResourceExhaustedError("too many records are being read; ask again"));
+  if (!taken) TookRecord(key, absl::ResourceExhaustedError("too many records are being read; try again"));
 }
 
 void Planner::TookRecord(const ClusterKey& key, absl::StatusOr<PlanRecord> record) {
@@ -108,7 +108,7 @@ void Planner::TookRecord(const ClusterKey& key, absl::StatusOr<PlanRecord> recor
       } else if (coordinator::WaitsForItsTime(plan)) {
         shelf.planned = std::move(plan);
       } else if (shelf.running == nullptr) {
-        Log(LogLevel::kInfo, "coordinator", "a plan is taken up",
+        Log(LogLevel::kInfo, "coordinator", "resuming a plan",
             {{"cluster", key.ToString()}, {"plan", plan.id()}, {"verb", plan.verb()}});
         Show(key, plan.id());
         shelf.running = std::make_shared<Running>(std::move(plan));
@@ -211,8 +211,8 @@ bool Planner::FindSame(const Shelf& shelf, const ClusterKey& key, const Ask& ask
       done(SeenOf(key, *plan));
     } else {
       done(absl::InvalidArgumentError(absl::StrCat("meta.id = ", ask.meta.id(),
-                                                   ": is that of another request, ", plan->verb(),
-                                                   "; make up a new one")));
+                                                   ": already used by another request, ", plan->verb(),
+                                                   "; use a new id")));
     }
     return true;
   }
@@ -236,10 +236,10 @@ void Planner::Begin(const ClusterKey& key, const Ask& ask, const Done<PlanSeen>&
   if (FindSame(shelf, key, ask, done)) return;
   if (shelf.running != nullptr && !ask.meta.dry_run()) {
     const v1::Plan& other = shelf.running->run.plan();
-    return done(absl::AbortedError(
-        absl::StrCat(other.verb(), " of ", key.ToString(), ", asked for by ", other.actor(),
-                     ", is under way: wait for its end (`mainstay plans`), or cancel it (`mainstay cancel ",
-                     other.id(), "`)")));
+    return done(absl::AbortedError(absl::StrCat(
+        other.verb(), " of ", key.ToString(), ", requested by ", other.actor(),
+        ", is under way: wait for it to finish (`mainstay plans`), or cancel it (`mainstay cancel ",
+        other.id(), "`)")));
   }
   const coordinator::ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
   absl::StatusOr<v1::Plan> plan = coordinator::MakePlan(ask, now, UnixMillis());
@@ -308,8 +308,7 @@ absl::StatusOr<v1::Plan> Planner::Cancel(const ClusterKey& key, const std::strin
     return absl::FailedPreconditionError(
         absl::StrCat("plan ", id, " has ended already: ", seen.plan.message()));
   if (!running->run.Cancel(by))
-    return absl::FailedPreconditionError(
-        "it has reached what cannot be taken back; it ends by itself within a minute");
+    return absl::FailedPreconditionError("it is too late to cancel; the plan finishes within a minute");
   const v1::Plan plan = running->run.plan();
   if (!running->busy) End(key);
   return plan;
@@ -321,7 +320,7 @@ absl::StatusOr<v1::Plan> Planner::Cancel(const ClusterKey& key, const std::strin
 absl::Status Planner::MayChange() const {
   absl::Status may = parts_.may_change();
   if (may.ok() && !leads_)
-    return absl::UnavailableError("this replica has begun to make changes just now; ask again");
+    return absl::UnavailableError("this replica has only just become the leader; try again");
   return may;
 }
 
@@ -331,7 +330,7 @@ void Planner::Lead(bool leads) {
   for (auto& [key, shelf] : shelves_) {
     if (shelf.running != nullptr) Show(key, "");
     for (const auto& then : std::exchange(shelf.waiting, {}))
-      then(absl::UnavailableError("another replica of the coordinator makes changes now; ask again"));
+      then(absl::UnavailableError("another replica of the coordinator makes changes now; try again"));
   }
   shelves_.clear();  // the records know better from here on
   if (!leads) return;

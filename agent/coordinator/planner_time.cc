@@ -68,15 +68,15 @@ void Planner::BeginPlanned(const ClusterKey& key, v1::Plan plan, const Done<Plan
   Shelf& shelf = shelves_[key];
   if (shelf.planned)
     return done(absl::AbortedError(absl::StrCat(shelf.planned->verb(), " of ", key.ToString(),
-                                                " waits for its time already; `mainstay cancel ",
-                                                shelf.planned->id(), "` ends it")));
+                                                " is already scheduled; `mainstay cancel ",
+                                                shelf.planned->id(), "` cancels it")));
   shelf.planned = std::move(plan);
   Record(key, [this, key, id = shelf.planned->id(), done](const absl::Status& status) {
     Shelf& now = shelves_[key];
     if (!now.planned || now.planned->id() != id)
       return done(absl::AbortedError("it was cancelled meanwhile"));
     if (status.ok()) {
-      Log(LogLevel::kInfo, "coordinator", "a plan waits for its time",
+      Log(LogLevel::kInfo, "coordinator", "a plan was scheduled",
           {{"cluster", key.ToString()}, {"plan", id}});
       Arm();
       return done(SeenOf(key, *now.planned));
@@ -85,7 +85,7 @@ void Planner::BeginPlanned(const ClusterKey& key, v1::Plan plan, const Done<Plan
     now.planned.reset();
     now.read = false;
     done(absl::IsAborted(status)
-             ? absl::UnavailableError("another coordinator wrote the record meanwhile; ask again")
+             ? absl::UnavailableError("another coordinator wrote the record meanwhile; try again")
              : status);
   });
 }
@@ -97,7 +97,7 @@ absl::StatusOr<v1::Plan> Planner::CancelPlanned(const ClusterKey& key, const std
   Keep(&shelf, run.plan());
   Record(key, [this, key](const absl::Status& status) {
     if (status.ok()) return;
-    Log(LogLevel::kWarn, "coordinator", "it is not recorded that a plan was cancelled; cancel it again",
+    Log(LogLevel::kWarn, "coordinator", "the cancellation of a plan could not be saved; cancel it again",
         {{"cluster", key.ToString()}, {"error", status}});
     shelves_[key].read = false;  // the record is the truth
   });
@@ -110,7 +110,7 @@ void Planner::LookAtPlanned(const ClusterKey& key) {
   if (!coordinator::TimeHasCome(&*shelf.planned, parts_.fleet->Now(key, parts_.loop->Now()), UnixMillis()))
     return;
   const v1::Plan plan = *std::exchange(shelf.planned, std::nullopt);
-  Log(LogLevel::kInfo, "coordinator", "the time of a plan has come",
+  Log(LogLevel::kInfo, "coordinator", "a scheduled plan is due",
       {{"cluster", key.ToString()}, {"plan", plan.id()}, {"result", plan.message()}});
   if (HasEnded(plan.state())) {
     Keep(&shelf, plan);

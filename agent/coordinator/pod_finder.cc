@@ -120,7 +120,7 @@ class PodFinder::Watcher {
       }
       if (Stopping()) return;
       if (!error.message.empty())
-        Log(LogLevel::kWarn, "coordinator", "pods are not looked for",
+        Log(LogLevel::kWarn, "coordinator", "pod discovery failed",
             {{"namespace", ns_}, {"error", error.message}});
       Rest(std::max(pause, std::min(kMaxPause, error.retry_after.value_or(Duration()))));
       pause = std::min(pause * 2, kMaxPause);

@@ -59,7 +59,7 @@ std::string WhyNot(const std::string& member, const absl::StatusOr<v1::SettingsR
     return absl::StrCat(member, " did not judge it: ", std::string(answer.status().message()), "\n");
   if (answer->shared_file().empty())
     return absl::StrCat(member,
-                        " reads no shared settings; set `shared_settings` in its configuration (of a chart: "
+                        " reads no shared settings; set `shared_settings` in its configuration (with Helm: "
                         "mainstay.coordinator)\n");
   std::string out;
   for (const std::string& p : answer->problems()) absl::StrAppend(&out, member, ": ", p, "\n");
@@ -86,7 +86,8 @@ absl::StatusOr<SharedSettings::Scene> SharedSettings::Look(const v1::ClusterRef&
   std::stable_partition(scene.up.begin(), scene.up.end(),
                         [&](const Asked& a) { return a.member == scene.leader; });
   if (scene.up.empty())
-    return absl::FailedPreconditionError(absl::StrCat("no member of ", scene.key.ToString(), " is heard of"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("no member of ", scene.key.ToString(), " is reachable"));
   return scene;
 }
 
@@ -135,12 +136,12 @@ void SharedSettings::Get(const v1::GetConfigRequest& request, MonoTime deadline,
     const bool down = std::count(scene->down.begin(), scene->down.end(), request.member()) > 0;
     return done(
         down ? absl::FailedPreconditionError(
-                   absl::StrCat(request.member(), " is not heard of; name another member"))
-             : absl::NotFoundError(absl::StrCat(request.member(), " is no member of ", scene->key.ToString(),
-                                                "; `mainstay status` lists them")));
+                   absl::StrCat(request.member(), " is unreachable; name another member"))
+             : absl::NotFoundError(absl::StrCat(request.member(), " is not a member of ",
+                                                scene->key.ToString(), "; `mainstay status` lists them")));
   }
   if (!parts_.worker->Run([this, scene = *scene, asked = *asked, done] { done(GetNow(scene, asked)); }))
-    done(absl::ResourceExhaustedError("too many configurations are being read; ask again"));
+    done(absl::ResourceExhaustedError("too many configurations are being read; try again"));
 }
 
 // ---- changing ----
@@ -160,7 +161,7 @@ void SharedSettings::Edit(const v1::EditConfigRequest& request, const std::strin
   if (!expected.ok()) return done(expected);
   if (!parts_.worker->Run(
           [this, scene = *scene, request, actor, done] { done(EditNow(scene, request, actor)); }))
-    done(absl::ResourceExhaustedError("too many configurations are being changed; ask again"));
+    done(absl::ResourceExhaustedError("too many configurations are being changed; try again"));
 }
 
 absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const Scene& scene,
@@ -173,7 +174,7 @@ absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const Scene& scene,
   if (!written && request.version() != VersionOf(before))
     return absl::AbortedError(
         absl::StrCat("the shared settings of ", scene.key.ToString(),
-                     " are not those that you saw any more; read them again (`mainstay config show`)"));
+                     " have changed since you read them; read them again (`mainstay config show`)"));
   v1::SettingsRequest candidate;
   candidate.set_candidate(request.yaml());
   const Replies replies = AskAll(scene.up, candidate, scene.deadline);

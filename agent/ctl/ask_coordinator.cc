@@ -53,7 +53,7 @@ absl::Status EachCoordinator(
       return absl::InvalidArgumentError(absl::StrCat("the coordinator's address ", address, " ", problem,
                                                      "; write host:port or unix:/path"));
   }
-  absl::Status last = absl::UnavailableError("no coordinator is named; give --coordinator ADDRESS");
+  absl::Status last = absl::UnavailableError("no coordinator given; use --coordinator ADDRESS");
   while (!addresses.empty()) {
     for (const std::string& address : addresses) {
       const Duration left = end - BootClock().Now();
@@ -67,9 +67,9 @@ absl::Status EachCoordinator(
       if (!absl::IsUnavailable(status)) return status;
       const bool stranger = tls != nullptr && tls->options().cert.empty() &&
                             absl::StrContains(status.message(), "Socket closed");
-      last = absl::UnavailableError(absl::StrCat(
-          address, ": ", std::string(status.message()),
-          stranger ? " (does it let in only who shows a certificate? --tls-dir names yours)" : ""));
+      last = absl::UnavailableError(
+          absl::StrCat(address, ": ", std::string(status.message()),
+                       stranger ? " (if it requires a client certificate, pass yours with --tls-dir)" : ""));
     }
     const Duration waited = BootClock().Now() - begun;
     if (waited >= PatienceWith(addresses, patience)) break;

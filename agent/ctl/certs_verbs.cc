@@ -52,10 +52,9 @@ absl::Status Put(const std::string& path, const std::string& text) {
 absl::StatusOr<Authority> Open(const std::string& dir) {
   const auto cert = ReadFile(dir + "/ca.crt", kMaxPem);
   if (!cert.ok()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(cert.status().message(),
-                     ". Is there an authority? `mainstay certs init --cluster NAME` makes one, --dir "
-                     "says where"));
+    return absl::FailedPreconditionError(absl::StrCat(cert.status().message(),
+                                                      ". Create an authority with `mainstay certs init "
+                                                      "--cluster NAME`, or point --dir at an existing one"));
   }
   MAINSTAY_ASSIGN_OR_RETURN(std::string key, ReadFile(dir + "/ca.key", kMaxPem));
   auto authority = Authority::Read(*cert, std::move(key));
@@ -118,7 +117,7 @@ std::string State(const Entry& entry, int64_t now) {
 absl::Status RenewLeaf(const CertsFlags& flags, const Authority& authority, const Entry& entry) {
   const std::string folder = absl::StrCat(flags.dir, "/", entry.name);
   if (entry.seen.identity.role == rpc::Role::kNone)
-    return absl::FailedPreconditionError(absl::StrCat(folder, "/tls.crt says no role; issue it anew"));
+    return absl::FailedPreconditionError(absl::StrCat(folder, "/tls.crt contains no role; issue it again"));
   const bool keep = !flags.new_key && (flags.keep_key || Exists(folder + "/keep-key"));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string key,
                             keep ? ReadFile(folder + "/tls.key", kMaxPem) : certs::NewKey());
@@ -163,17 +162,19 @@ std::string StatusAsJson(const std::vector<Entry>& entries, int64_t now) {
 
 int CertsInit(const CertsFlags& flags, const Program& program) {
   if (flags.cluster.empty()) {
-    return Fail("init",
-                absl::InvalidArgumentError("for which cluster? Give --cluster NAME, or --cluster '*' for a "
-                                           "coordinator's people"),
-                program);
+    return Fail(
+        "init",
+        absl::InvalidArgumentError(
+            "for which cluster? Give --cluster NAME, or --cluster '*' for the users of a coordinator"),
+        program);
   }
   if (Exists(flags.dir + "/ca.crt") || Exists(flags.dir + "/ca.key")) {
-    return Fail("init",
-                absl::AlreadyExistsError(absl::StrCat(flags.dir,
-                                                      " has an authority already: what it signed would "
-                                                      "be worth nothing. Name another --dir")),
-                program);
+    return Fail(
+        "init",
+        absl::AlreadyExistsError(absl::StrCat(
+            flags.dir,
+            " has an authority already: replacing it would invalidate its certificates. Use another --dir")),
+        program);
   }
   const auto authority = Authority::Make(flags.cluster, Days(flags, kAuthorityDays), Now());
   absl::Status status = authority.status();
@@ -195,7 +196,7 @@ int CertsIssue(const CertsFlags& flags, const Program& program) {
   if (role == rpc::Role::kNone) {
     return Fail("issue",
                 absl::InvalidArgumentError(absl::StrCat(
-                    flags.role, " is no role; there are viewer, operator, admin, agent and coordinator")),
+                    flags.role, " is not a role; use viewer, operator, admin, agent or coordinator")),
                 program);
   }
   const auto authority = Open(flags.dir);
@@ -207,18 +208,19 @@ int CertsIssue(const CertsFlags& flags, const Program& program) {
       key.ok() ? authority->Issue({who, flags.hosts, Days(flags, kLeafDays)}, *key, Now()) : key;
   absl::Status status = cert.status();
   if (status.ok() && Exists(folder + "/tls.crt")) {
-    status = absl::AlreadyExistsError(absl::StrCat(folder, " is there already; `mainstay certs renew ",
-                                                   FolderOf(who), "` gives it a new one"));
+    status = absl::AlreadyExistsError(
+        absl::StrCat(folder, " already exists; renew it with `mainstay certs renew ", FolderOf(who), "`"));
   }
   if (status.ok()) status = MakeDirs(folder, 0700);
   if (status.ok() && flags.keep_key) status = Put(folder + "/keep-key", "");
   if (status.ok()) status = PutLeaf(folder, *authority, *key, *cert);
   if (!status.ok()) return Fail("issue", status, program);
   const auto seen = certs::Look(*cert);
-  *program.out << rpc::ToUri(who) << ": " << folder << "/{ca.crt,tls.crt,tls.key}, good until "
+  *program.out << rpc::ToUri(who) << ": " << folder << "/{ca.crt,tls.crt,tls.key}, valid until "
                << (seen.ok() ? Day(seen->until) : "?") << "\n";
   if (role == rpc::Role::kAgent || role == rpc::Role::kCoordinator) {
-    *program.out << "copy the folder there, owned by whom it runs as, and set tls.ca, tls.cert and tls.key\n";
+    *program.out << "copy the folder to that machine, chown it to the user that Mainstay runs as, and set "
+                    "tls.ca, tls.cert and tls.key\n";
   } else {
     *program.out << "use it: --tls-dir " << folder << ", or MAINSTAY_TLS_DIR=" << folder << "\n";
   }
@@ -233,10 +235,11 @@ int CertsRenew(const CertsFlags& flags, const Program& program) {
   for (const std::string& name : flags.which) {
     const auto same = [&](const Entry& e) { return e.name == name; };
     if (std::none_of(entries->begin(), entries->end(), same)) {
-      return Fail("renew",
-                  absl::InvalidArgumentError(absl::StrCat("there is no ", name, " in ", flags.dir,
-                                                          "; `mainstay certs status` lists what there is")),
-                  program);
+      return Fail(
+          "renew",
+          absl::InvalidArgumentError(absl::StrCat("there is no ", name, " in ", flags.dir,
+                                                  "; `mainstay certs status` lists the certificates")),
+          program);
     }
   }
   int renewed = 0;
@@ -249,7 +252,7 @@ int CertsRenew(const CertsFlags& flags, const Program& program) {
     if (!status.ok()) return Fail("renew", status, program);
     const std::string path = absl::StrCat(flags.dir, entry.name == "ca" ? "" : "/" + entry.name);
     const Entry now = Look(entry.name, path + (entry.name == "ca" ? "/ca.crt" : "/tls.crt"));
-    *program.out << entry.name << ": good until " << Day(now.seen.until) << "; copy " << path
+    *program.out << entry.name << ": valid until " << Day(now.seen.until) << "; copy " << path
                  << (entry.name == "ca" ? "/ca.crt to everybody" : " again") << "\n";
     ++renewed;
   }

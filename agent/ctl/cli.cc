@@ -45,7 +45,7 @@ int Again(const Parsed& p, const Program& program, const std::function<int(const
   const auto interval = agent::schema::ParseDurationText(p.status.interval);
   if (!interval || *interval < std::chrono::milliseconds(100)) {
     *program.err << "mainstay: --interval " << p.status.interval
-                 << " is no length of time of at least 100ms; write 1s\n";
+                 << " must be a duration of at least 100ms, such as 1s\n";
     return kExitUsage;
   }
   if (!p.status.watch) return show(program);
@@ -118,7 +118,7 @@ int ShowWhy(const Parsed& p, const Program& program) {
     const auto it = cluster.members.find(p.member);
     if (it == cluster.members.end()) {
       *program.err << "mainstay why: " << Printable(p.member)
-                   << " is no member; `mainstay status` lists them\n";
+                   << " is not a member; `mainstay status` lists them\n";
       return kExitUsage;
     }
     if (it->second.own == nullptr) {
@@ -153,11 +153,12 @@ int CompleteWords(std::vector<std::string> words, const CLI::App& root, const Pr
 
 // What an agent cannot do. Passed over in silence, `--dry-run` would change the cluster.
 std::string NeedsCoordinator(const Parsed& p) {
-  const char* const what = !p.at.empty() ? "--at needs a coordinator, which waits for that time"
+  const char* const what = !p.at.empty() ? "--at needs a coordinator; add --coordinator ADDRESS"
                            : p.common.dry_run && p.command.verb != rpc::AdminVerb::kBroker
-                               ? "--dry-run needs a coordinator, which plans the steps"
-                           : p.change.pending_only ? "--pending needs a coordinator, which knows who waits"
-                                                   : "";
+                               ? "--dry-run needs a coordinator; add --coordinator ADDRESS"
+                           : p.change.pending_only
+                               ? "--pending needs a coordinator; add --coordinator ADDRESS"
+                               : "";
   return *what == '\0' ? "" : absl::StrCat(what, "; nothing was done. Give --coordinator");
 }
 
@@ -210,7 +211,7 @@ int Dispatch(Parsed p, const Program& program) {
   const auto timeout = agent::schema::ParseDurationText(p.timeout);
   if (!timeout || *timeout < std::chrono::milliseconds(10) || *timeout > std::chrono::minutes(9)) {
     *program.err << "mainstay: --timeout " << p.timeout
-                 << " is no length of time from 10ms to 9m; write 30s\n";
+                 << " must be a duration from 10ms to 9m, such as 30s\n";
     return kExitUsage;
   }
   p.common.timeout = *timeout;

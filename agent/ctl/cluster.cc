@@ -140,14 +140,13 @@ void Warn(Cluster* cluster) {
   }
   if (cluster->closed) {
     cluster->warnings.push_back(
-        "the others are shown as this member sees them: they answer only by TLS; give --tls-ca, --tls-cert "
-        "and "
+        "the others are shown as this member sees them: they require TLS; give --tls-ca, --tls-cert and "
         "--tls-key, or --config");
   }
   for (const auto& [name, known] : cluster->members) {
     if (known.own != nullptr || known.unasked) continue;
     cluster->warnings.push_back(known.error.empty()
-                                    ? absl::StrCat(name, " has no known address: nothing can be asked of it")
+                                    ? absl::StrCat(name, " has no known address, so it cannot be queried")
                                     : absl::StrCat(name, " does not answer: ", known.error));
   }
   const bool rabbitmq =
@@ -155,12 +154,13 @@ void Warn(Cluster* cluster) {
   if (primaries.size() > 1 && !rabbitmq) {
     cluster->warnings.push_back(
         absl::StrCat("more than one member says that it accepts writes: ", absl::StrJoin(primaries, ", "),
-                     "; ask again: the answers are of different moments"));
+                     "; run it again: members answered at different times"));
   }
   if (cluster->leader.empty()) {
     cluster->warnings.push_back(
-        rabbitmq ? "nobody does the maintenance (founding, repairs, restarts); the brokers go on without it"
-                 : "nobody leads: no writes are accepted; `mainstay why` tells what is waited for");
+        rabbitmq
+            ? "no maintenance leader: bootstrap, repairs and restarts are on hold; the brokers keep running"
+            : "no primary: no writes are accepted; run `mainstay why` for the reason");
   }
 }
 
@@ -233,7 +233,7 @@ Cluster FromCoordinator(v1::GetClusterReply reply) {
     if (view.link() == v1::AGENT_LINK_UP) continue;
     cluster.members[view.member()].row.set_name(view.member());
     cluster.members[view.member()].error =
-        view.problem().empty() ? "the coordinator does not hear it" : view.problem();
+        view.problem().empty() ? "the coordinator cannot reach it" : view.problem();
   }
   Warn(&cluster);
   return cluster;
@@ -246,7 +246,7 @@ std::string UnreachableMessage(const Seeds& seeds, const Cluster& cluster) {
       absl::StrAppend(&out, "  ", a.address, ": ", Printable(std::string(a.status.status().message())), "\n");
   }
   return out +
-         "Is the agent running? Tell where it is with --address HOST:PORT, --config FILE or "
+         "Is the agent running? Give its address with --address HOST:PORT, --config FILE or "
          "MAINSTAY_ADDRESS." +
          (seeds.tls == nullptr ? " An agent with TLS needs --tls-ca, --tls-cert and --tls-key, too.\n"
                                : "\n");

@@ -81,7 +81,7 @@ class AgentLogs {
       return code;
     if (!member_.empty() && cluster.members.count(member_) == 0)
       return Tell(program_, "logs", kExitUsage,
-                  absl::StrCat(Printable(member_), " is no member; `mainstay status` lists them"));
+                  absl::StrCat(Printable(member_), " is not a member; `mainstay status` lists them"));
     for (;;) {
       std::vector<v1::LogLine> lines;
       for (const auto& [name, known] : cluster.members) {
@@ -176,7 +176,7 @@ absl::StatusOr<std::string> Wanted(const EditFlags& flags, const std::string& no
   }
   if (set.empty() && flags.unset.empty())
     return absl::InvalidArgumentError(
-        "what shall change? Give --set path=value, --unset path or --file FILE");
+        "nothing to change; give --set path=value, --unset path or --file FILE");
   return agent::EditSharedSettings(now, set, flags.unset);
 }
 
@@ -205,17 +205,16 @@ int TellEdited(const v1::EditConfigReply& reply, const Common& common, const Pro
   *program.out << "\n";
   if (!reply.waiting().empty())
     *program.out << Wrap(absl::StrCat("Not yet at ", join(reply.waiting()),
-                                      ": the file reaches a pod within seconds, one of RabbitMQ within about "
-                                      "a minute, and a member "
-                                      "that was away when it comes back."),
+                                      ": a pod gets the file within seconds (RabbitMQ: about a minute); a "
+                                      "member that is down gets it when it comes back."),
                          0)
                  << "\n";
   *program.out << (reply.pending_restart().empty()
-                       ? "What needs a restart of the database shows in `mainstay status`; `mainstay restart "
-                         "--pending` does it.\n"
+                       ? "`mainstay status` shows settings that need a database restart; `mainstay restart "
+                         "--pending` applies them.\n"
                        : absl::StrCat("Waits for `mainstay restart`: ", join(reply.pending_restart()), "\n"));
   for (const std::string& refused : reply.refused())
-    *program.err << "mainstay config edit: not taken up by " << Printable(refused) << "\n";
+    *program.err << "mainstay config edit: not applied by " << Printable(refused) << "\n";
   return reply.refused().empty() ? kExitOk : kExitFailed;
 }
 
@@ -229,7 +228,7 @@ std::string ReadTime(const std::string& text, int64_t* unix_ms) {
   }
   const std::optional<int64_t> at = ParseUtc(text);
   if (!at || *at <= 0)
-    return absl::StrCat(text, " is no time; write 2h, or 2027-01-31T03:00:00Z (or +01:00 for Z)");
+    return absl::StrCat(text, " is not a valid time; write 2h, or 2027-01-31T03:00:00Z (or +01:00 for Z)");
   *unix_ms = *at;
   return "";
 }
@@ -275,7 +274,7 @@ int ShowConfig(const std::string& member, const Common& common, const Program& p
   const auto it = cluster.members.find(whose);
   if (it == cluster.members.end())
     return Tell(program, "config show", kExitUsage,
-                absl::StrCat(Printable(whose), " is no member; `mainstay status` lists them"));
+                absl::StrCat(Printable(whose), " is not a member; `mainstay status` lists them"));
   const auto reply = rpc::AdminClient(it->second.address, seeds.tls).GetSettings(kPatience);
   if (!reply.ok())
     return Tell(program, "config show", kExitUnreachable,

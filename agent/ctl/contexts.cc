@@ -114,7 +114,7 @@ absl::StatusOr<Context> ToContext(const Common& common, const Program& program) 
   out.addresses = Flat(common.addresses);
   if (out.coordinators.empty() && out.addresses.empty() && common.config_file.empty())
     return absl::InvalidArgumentError(
-        "whom shall it ask? Give --coordinator ADDRESS, or --address ADDRESS of an agent");
+        "a context needs an address; give --coordinator ADDRESS, or --address ADDRESS of an agent");
   for (const auto* list : {&out.coordinators, &out.addresses}) {
     for (const std::string& one : *list) {
       if (const std::string problem = rpc::CheckAddress(one); !problem.empty())
@@ -159,18 +159,18 @@ absl::StatusOr<std::string> ChangeContexts(const std::string& verb, const std::s
                                            const Common& common, const Program& program, Contexts* contexts) {
   if (!IsContextName(name))
     return absl::InvalidArgumentError(
-        absl::StrCat(Printable(Cut(name, 64)), " is no name; write 1 to 64 letters, digits, - _ ."));
+        absl::StrCat(Printable(Cut(name, 64)), " is not a valid name; write 1 to 64 letters, digits, - _ ."));
   if (verb == "add") {
     MAINSTAY_ASSIGN_OR_RETURN(contexts->all[name], ToContext(common, program));
     if (contexts->current.empty()) contexts->current = name;
     return absl::StrCat(
         "context ", name, " is kept",
-        contexts->current == name ? " and asked from now on" : "; `mainstay context use` switches");
+        contexts->current == name ? " and is now the default" : "; `mainstay context use` switches");
   }
   if (contexts->all.count(name) == 0) return NoSuch(name, *contexts);
   if (verb == "use") {
     contexts->current = name;
-    return absl::StrCat("context ", name, " is asked from now on");
+    return absl::StrCat("context ", name, " is now the default");
   }
   contexts->all.erase(name);
   if (contexts->current == name) contexts->current.clear();
@@ -213,7 +213,7 @@ absl::StatusOr<Contexts> DecodeContexts(const std::string& text) {
   for (const auto& [name, value] : all.json().items()) {
     if (!IsContextName(name) || !value.is_object())
       return absl::InvalidArgumentError(
-          absl::StrCat("contexts: ", Printable(Cut(name, 64)), " is no context"));
+          absl::StrCat("contexts: ", Printable(Cut(name, 64)), " is not a context"));
     const JsonView one(&value, absl::StrCat("contexts.", name));
     Context context;
     for (const auto& [key, list] : kLists) {
@@ -237,7 +237,7 @@ absl::StatusOr<Contexts> ReadContexts(const std::string& file) {
   absl::StatusOr<Contexts> contexts = DecodeContexts(*text);
   if (contexts.ok()) return contexts;
   return absl::InvalidArgumentError(absl::StrCat(file, ": ", std::string(contexts.status().message()),
-                                                 "; mend it, or delete it and add the contexts again"));
+                                                 "; correct it, or delete it and add the contexts again"));
 }
 
 absl::Status WriteContexts(const std::string& file, const Contexts& contexts) {

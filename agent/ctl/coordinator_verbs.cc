@@ -52,12 +52,11 @@ int ExplainCoordinator(const char* verb, const absl::Status& status, const Commo
     case absl::StatusCode::kUnauthenticated:
       return say(kExitRefused, message);
     case absl::StatusCode::kUnavailable:
-      return say(kExitUnreachable,
-                 absl::StrCat(message, "; an agent can be asked without a coordinator: --address"));
+      return say(kExitUnreachable, absl::StrCat(message, "; to query an agent directly, use --address"));
     case absl::StatusCode::kDeadlineExceeded:
     case absl::StatusCode::kCancelled:
       return say(kExitUnknown, absl::StrCat("no answer within ", FormatDuration(common.timeout),
-                                            ": it may or may not happen; look at `mainstay status`"));
+                                            ": it may or may not happen; check `mainstay status`"));
     default:
       return say(kExitFailed, message);
   }
@@ -75,8 +74,7 @@ absl::StatusOr<Cluster> AskCoordinator(const Common& common, const Program& prog
   const std::string name = NameOf(reply->summary().cluster());
   Cluster cluster = FromCoordinator(*std::move(reply));
   if (!cluster.reachable())
-    return absl::UnavailableError(
-        absl::StrCat("none of the agents of ", name, " is heard of by the coordinator"));
+    return absl::UnavailableError(absl::StrCat("the coordinator cannot reach any agent of ", name));
   return cluster;
 }
 
@@ -114,7 +112,7 @@ int ShowClusters(const Common& common, const Program& program) {
   for (const v1::AgentView& v : all.unheard())
     *program.out << "Warning     "
                  << Wrap(
-                        absl::StrCat(Printable(v.address()), " was never heard of: ", Printable(v.problem())),
+                        absl::StrCat(Printable(v.address()), " has never reported: ", Printable(v.problem())),
                         12)
                  << "\n";
   if (all.incomplete())

@@ -18,7 +18,7 @@ void AddCoordinator(CLI::App* app, Parsed* p) {
                   "coordinator to ask: unix:/path or host:port; repeatable");
   app->add_option("--cluster", p->common.cluster,
                   "the coordinator's cluster: NAME or NAMESPACE/NAME; not needed if it has only one");
-  app->add_option("--context", p->common.context, "use what `mainstay context` saved under this name");
+  app->add_option("--context", p->common.context, "use a context saved by `mainstay context add`");
 }
 
 void AddTls(CLI::App* app, Parsed* p);
@@ -28,15 +28,15 @@ void AddCoordinatorToBackups(CLI::App* root, Parsed* p) {
   CLI::App* backup = root->get_subcommand("backup");
   for (CLI::App* app : {backup, backup->get_subcommand("list"), root->get_subcommand("restore")}) {
     app->add_option("--coordinator", p->common.coordinators,
-                    "have it done by the agents of --cluster, through this coordinator; repeatable");
-    app->add_option("--token-file", p->common.token_file, "of --coordinator: file with a Kubernetes token");
-    app->add_option("--context", p->common.context, "use what `mainstay context` saved under this name");
+                    "run it on the agents of --cluster, through this coordinator; repeatable");
+    app->add_option("--token-file", p->common.token_file, "with a coordinator: file with a Kubernetes token");
+    app->add_option("--context", p->common.context, "use a context saved by `mainstay context add`");
     AddTls(app, p);
     app->add_option("--timeout", p->backup.timeout,
-                    "of --coordinator: how long to wait, such as 1h; by default until it ends");
+                    "with a coordinator: how long to wait, such as 1h (default: until it ends)");
     if (app->get_name() == "list") continue;
-    app->add_flag("--no-wait", p->common.no_wait, "of --coordinator: return as soon as it has begun");
-    app->add_option("--reason", p->common.reason, "of --coordinator: for the audit log");
+    app->add_flag("--no-wait", p->common.no_wait, "with a coordinator: return as soon as it has started");
+    app->add_option("--reason", p->common.reason, "with a coordinator: reason to record in the audit log");
   }
 }
 
@@ -48,20 +48,20 @@ void AddOutput(CLI::App* app, Parsed* p) {
 
 void AddWatch(CLI::App* app, Parsed* p) {
   app->add_flag("-w,--watch", p->status.watch, "refresh until interrupted");
-  app->add_option("--interval", p->status.interval, "between two refreshes")->capture_default_str();
-  app->add_option("--rounds", p->status.rounds, "of --watch, then end")->group("");
+  app->add_option("--interval", p->status.interval, "time between refreshes")->capture_default_str();
+  app->add_option("--rounds", p->status.rounds, "with --watch: exit after this many refreshes")->group("");
 }
 
 void AddTls(CLI::App* app, Parsed* p) {
   app->add_option("--tls-dir", p->common.tls_dir,
                   "folder with your ca.crt, tls.crt and tls.key, as `mainstay certs issue` creates it");
   app->add_option("--tls-ca", p->common.tls_ca,
-                  "file with the authorities that sign the members' certificates");
+                  "file with the CA certificates that sign the members' certificates");
   app->add_option("--tls-cert", p->common.tls_cert, "file with your certificate");
   app->add_option("--tls-key", p->common.tls_key, "file with its private key");
-  app->add_option("--tls-name", p->common.tls_name,
-                  "DNS name in the server's certificate (default: agent.CLUSTER.mainstay, of a coordinator "
-                  "coordinator.mainstay)");
+  app->add_option(
+      "--tls-name", p->common.tls_name,
+      "DNS name in the server's certificate (default: agent.CLUSTER.mainstay, or coordinator.mainstay)");
 }
 
 // Of the verbs that only a coordinator has.
@@ -86,24 +86,26 @@ CLI::App* AddAdmin(CLI::App* root, Parsed* p, const char* name, const char* help
                    const char* target) {
   CLI::App* app = root->add_subcommand(name, help);
   AddCommon(app, p);
-  app->add_flag("-y,--yes", p->common.yes, "do not ask");
+  app->add_flag("-y,--yes", p->common.yes, "do not ask for confirmation");
   app->add_flag("--no-wait", p->common.no_wait, "return as soon as the request is accepted");
-  app->add_option("--reason", p->common.reason, "for the audit log");
+  app->add_option("--reason", p->common.reason, "reason to record in the audit log");
   const bool of_agents = verb == rpc::AdminVerb::kForget || verb == rpc::AdminVerb::kSetDurability ||
                          verb == rpc::AdminVerb::kBroker;  // a coordinator has no such plan to show
   if (!of_agents)
     app->add_flag("--dry-run", p->common.dry_run, "with a coordinator: show the steps, change nothing");
   if (verb == rpc::AdminVerb::kRestart) {
     app->add_flag("--in-place", p->change.in_place,
-                  "restart the primary without a switchover, as is always done without a coordinator");
+                  "restart the primary without a switchover (always the case without a coordinator)");
     app->add_flag("--pending", p->change.pending_only,
-                  "with a coordinator: only members with settings that wait for a restart");
+                  "with a coordinator: only members with a pending restart");
   }
   if (verb == rpc::AdminVerb::kSwitchover)
-    app->add_option("--at", p->at, "with a coordinator: when, such as 2h or 2027-01-31T03:00:00Z");
+    app->add_option("--at", p->at, "with a coordinator: schedule it, such as 2h or 2027-01-31T03:00:00Z");
   if (target != nullptr) {
     CLI::Option* option = app->add_option("member", p->command.target, target);
-    if (!absl::StartsWith(target, "[")) option->required();
+    const bool optional = verb == rpc::AdminVerb::kSwitchover || verb == rpc::AdminVerb::kFailover ||
+                          verb == rpc::AdminVerb::kRestart || verb == rpc::AdminVerb::kReload;
+    option->required(!optional);
   }
   if (verb == rpc::AdminVerb::kFailover) {
     app->add_flag("--accept-loss,--force", p->command.accept_loss,
@@ -127,7 +129,8 @@ CLI::App* AddAdmin(CLI::App* root, Parsed* p, const char* name, const char* help
 // RabbitMQ's definitions; all of them are asked of the maintenance leader.
 void AddBroker(CLI::App* root, Parsed* p) {
   using rpc::BrokerTask;
-  CLI::App* broker = root->add_subcommand("broker", "RabbitMQ: declarations, definitions, feature flags");
+  CLI::App* broker =
+      root->add_subcommand("broker", "manage RabbitMQ's topology, definitions and feature flags");
   broker->require_subcommand(1);
   const auto add = [&](const char* name, const char* help, BrokerTask task, BrokerTask with_flag) {
     CLI::App* app = AddAdmin(broker, p, name, help, rpc::AdminVerb::kBroker, nullptr);
@@ -139,18 +142,19 @@ void AddBroker(CLI::App* root, Parsed* p) {
     if (task != with_flag) app->add_flag("--dry-run", p->common.dry_run, "only list, change nothing");
     return app;
   };
-  add("topology", "differences from the declared topology", BrokerTask::kTopology, BrokerTask::kApplyTopology)
+  add("topology", "list differences from the declared topology", BrokerTask::kTopology,
+      BrokerTask::kApplyTopology)
       ->add_flag("--apply", p->apply, "repair them; undeclared objects are left alone");
   add("backup", "back up the definitions now", BrokerTask::kBackup, BrokerTask::kBackup);
-  add("restore", "create what a backup has and the cluster lacks", BrokerTask::kRestore, BrokerTask::kRestore)
+  add("restore", "restore missing definitions from a backup", BrokerTask::kRestore, BrokerTask::kRestore)
       ->add_option("file", p->restored_file, "a backup, or output of `rabbitmqctl export_definitions`")
       ->required();
-  add("flags", "stable feature flags that are off", BrokerTask::kFlags, BrokerTask::kEnableFlags)
+  add("flags", "list stable feature flags that are disabled", BrokerTask::kFlags, BrokerTask::kEnableFlags)
       ->add_flag("--enable", p->enable, "enable them, once all members are upgraded; cannot be undone");
 }
 
 void AddCerts(CLI::App* root, Parsed* p) {
-  CLI::App* certs = root->add_subcommand("certs", "create an authority and certificates with roles");
+  CLI::App* certs = root->add_subcommand("certs", "manage a certificate authority and its certificates");
   certs->require_subcommand(1);
   CertsFlags* const f = &p->certs;
   const auto verb = [&](const char* name, const char* help) {
@@ -176,12 +180,12 @@ void AddCerts(CLI::App* root, Parsed* p) {
   issue->add_flag("--keep-key", f->keep_key, "keep this key at renewals; by default each creates a new one");
   CLI::App* renew = verb("renew", "renew certificates that are in the last third of their life");
   renew->add_option("which", f->which, "names from `certs status`; ca: the authority, which keeps its key");
-  renew->add_flag("--all", f->all, "all of them");
+  renew->add_flag("--all", f->all, "renew all certificates, due or not");
   renew->add_flag("--keep-key", f->keep_key, "keep their keys")
       ->excludes(
           renew->add_flag("--new-key", f->new_key, "create new keys, also for those issued with --keep-key"));
   days(renew, "validity in days (default: unchanged)");
-  verb("status", "all certificates with their expiry; exit code 1 if one is due for renewal")
+  verb("status", "list certificates with their expiry; exit code 1 if one is due for renewal")
       ->add_option("-o,--output", f->output, "text or json")
       ->check(CLI::IsMember({"text", "json"}))
       ->capture_default_str();
@@ -200,7 +204,7 @@ void AddPapers(CLI::App* root, CLI::App* config, Parsed* p) {
     app->callback([p, full] { p->verb = full; });
     return app;
   };
-  CLI::App* logs = verb(root, "logs", "logs", "the latest lines of the members' audit logs");
+  CLI::App* logs = verb(root, "logs", "logs", "show the latest lines of the members' audit logs");
   AddCommon(logs, p);
   logs->add_option("member", p->member, "member (default: all)");
   logs->add_option("-n,--lines", p->logs.lines, "lines per member")
@@ -208,7 +212,7 @@ void AddPapers(CLI::App* root, CLI::App* config, Parsed* p) {
       ->capture_default_str();
   logs->add_flag("-f,--follow", p->logs.follow, "print new lines as they appear, for --timeout at most");
   CLI::App* show =
-      verb(config, "show", "config show", "the settings in force at a running member, and the shared ones");
+      verb(config, "show", "config show", "show a running member's settings, and the shared ones");
   AddCommon(show, p);
   show->add_option("member", p->member, "member (default: the primary)");
   CLI::App* edit =
@@ -216,15 +220,16 @@ void AddPapers(CLI::App* root, CLI::App* config, Parsed* p) {
   AddCoordinatorVerb(edit, p);
   edit->add_option("--set", p->edit.set,
                    "path=value, such as postgresql.parameters.work_mem=8MB; repeatable");
-  edit->add_option("--unset", p->edit.unset, "path to return to the members' own files; repeatable");
+  edit->add_option("--unset", p->edit.unset,
+                   "remove this shared setting, so that the members' own files apply; repeatable");
   edit->add_option("--file", p->edit.file, "replace all shared settings by this YAML file");
-  edit->add_flag("-y,--yes", p->common.yes, "do not ask");
+  edit->add_flag("-y,--yes", p->common.yes, "do not ask for confirmation");
   edit->add_flag("--dry-run", p->common.dry_run, "show what would change, change nothing");
-  edit->add_option("--reason", p->common.reason, "for the audit log");
+  edit->add_option("--reason", p->common.reason, "reason to record in the audit log");
 }
 
 void AddContexts(CLI::App* root, Parsed* p) {
-  CLI::App* context = root->add_subcommand("context", "save how to reach a cluster under a name");
+  CLI::App* context = root->add_subcommand("context", "manage saved connection settings");
   context->require_subcommand(1);
   const auto verb = [&](const char* name, const char* help) {
     CLI::App* app = context->add_subcommand(name, help);
@@ -239,27 +244,26 @@ void AddContexts(CLI::App* root, Parsed* p) {
       ->add_option("context", p->context, "name of the context")
       ->required();
   verb("remove", "delete a context")->add_option("context", p->context, "name of the context")->required();
-  AddOutput(verb("list", "all contexts; * marks the default"), p);
+  AddOutput(verb("list", "list contexts; * marks the default"), p);
 }
 
 void AddAdmins(CLI::App* root, Parsed* p) {
   using rpc::AdminVerb;
-  AddAdmin(root, p, "switchover", "planned change of the primary; no acknowledged write is lost",
-           AdminVerb::kSwitchover, "[the new primary]");
-  AddAdmin(root, p, "failover", "unplanned change of the primary, also without the old one",
-           AdminVerb::kFailover, "[the new primary]");
+  AddAdmin(root, p, "switchover", "switch to another primary without losing an acknowledged write",
+           AdminVerb::kSwitchover, "the new primary (optional)");
+  AddAdmin(root, p, "failover", "promote a replica when the primary is down", AdminVerb::kFailover,
+           "the new primary (optional)");
   AddAdmin(root, p, "pause", "disable automatic failover until resume", AdminVerb::kPause, nullptr);
   AddAdmin(root, p, "resume", "enable automatic failover again", AdminVerb::kResume, nullptr);
-  AddAdmin(root, p, "restart", "restart a member's database in its role", AdminVerb::kRestart,
-           "[member; with a coordinator optional: then all, replicas first]");
+  AddAdmin(root, p, "restart", "restart a member's database, keeping its role", AdminVerb::kRestart,
+           "member (default with a coordinator: all, replicas first)");
   AddAdmin(root, p, "reload", "reload the configuration", AdminVerb::kReload,
-           "[member; with a coordinator optional: then all]");
+           "member (default with a coordinator: all)");
   AddAdmin(root, p, "reinit", "delete a replica's data and clone again", AdminVerb::kReinit, "member");
   AddAdmin(root, p, "fence", "stop a member's database and keep it stopped", AdminVerb::kFence, "member");
   AddAdmin(root, p, "unfence", "let a fenced member's database start again", AdminVerb::kUnfence, "member");
-  AddAdmin(root, p, "forget", "remove a member for good", AdminVerb::kForget, "member");
-  AddAdmin(root, p, "durability", "how many copies an acknowledged write has", AdminVerb::kSetDurability,
-           nullptr);
+  AddAdmin(root, p, "forget", "remove a member permanently", AdminVerb::kForget, "member");
+  AddAdmin(root, p, "durability", "set whether writes wait for standbys", AdminVerb::kSetDurability, nullptr);
 }
 
 }  // namespace
@@ -274,8 +278,8 @@ void BuildGrammar(CLI::App* root, Parsed* p) {
   AddAgentFlags(verb(root, "agent", "run the agent beside a database"), p);
   AddAgentFlags(verb(root, "coordinator", "run the coordinator of many clusters"), p);
   for (const auto& [name, help] :
-       {std::pair("clusters", "all clusters of a coordinator"),
-        std::pair("plans", "running and recent plans of a coordinator, with their steps")}) {
+       {std::pair("clusters", "list a coordinator's clusters"),
+        std::pair("plans", "list a coordinator's running and recent plans, with their steps")}) {
     CLI::App* app = verb(root, name, help);
     AddCoordinatorVerb(app, p);
     AddWatch(app, p);
@@ -285,42 +289,43 @@ void BuildGrammar(CLI::App* root, Parsed* p) {
   follow->add_option("plan", p->plan, "id of the plan")->required();
   CLI::App* cancel = verb(root, "cancel", "cancel a coordinator's plan between two steps");
   AddCoordinatorVerb(cancel, p);
-  cancel->add_option("plan", p->plan, "its id")->required();
-  cancel->add_option("--reason", p->common.reason, "for the audit log");
-  CLI::App* status = verb(root, "status", "the cluster: members, lock, durability, warnings");
+  cancel->add_option("plan", p->plan, "id of the plan")->required();
+  cancel->add_option("--reason", p->common.reason, "reason to record in the audit log");
+  CLI::App* status = verb(root, "status", "show members, lock, durability and warnings");
   AddCommon(status, p);
   AddWatch(status, p);
   status
-      ->add_flag(
-          "--check{primary}", p->status.check,
-          "exit code 1 unless a primary answers and accepts writes. --check=all: also if anything would "
-          "cause trouble at the next restart or failover, and name it")
+      ->add_flag("--check{primary}", p->status.check,
+                 "exit code 1 unless a primary answers and accepts writes; --check=all also fails on, and "
+                 "lists, risks to the next restart or failover")
       ->check(CLI::IsMember({"all", "primary"}));
   AddAdmins(root, p);
   AddBackupVerbs(root, &p->backup, &p->common, &p->verb);
   AddCoordinatorToBackups(root, p);
   AddBroker(root, p);
-  CLI::App* why = verb(root, "why", "the last decisions and their reasons");
+  CLI::App* why = verb(root, "why", "show the latest decisions and their reasons");
   AddCommon(why, p);
   why->add_option("member", p->member, "member (default: all)");
-  why->add_option("-n,--limit", p->limit, "how many")->check(CLI::Range(1, 100000))->capture_default_str();
-  CLI::App* fsm = verb(root, "fsm", "the table of the state machine");
+  why->add_option("-n,--limit", p->limit, "number of decisions to show")
+      ->check(CLI::Range(1, 100000))
+      ->capture_default_str();
+  CLI::App* fsm = verb(root, "fsm", "print the election's state machine");
   fsm->add_option("-o,--output", p->common.output, "text, json or mermaid")
       ->check(CLI::IsMember({"text", "json", "mermaid"}))
       ->capture_default_str();
   CLI::App* config =
       root->add_subcommand("config", "check, print, document, show or change the configuration");
   config->require_subcommand(1);
-  AddAgentFlags(verb(config, "check", "find all errors"), p);
-  CLI::App* print = verb(config, "print", "the settings in force");
+  AddAgentFlags(verb(config, "check", "validate a configuration and list all errors"), p);
+  CLI::App* print = verb(config, "print", "print the effective settings");
   AddAgentFlags(print, p);
-  print->add_flag("--origin", p->origin, "with the origin of each value");
-  verb(config, "docs", "all settings, as Markdown");
+  print->add_flag("--origin", p->origin, "show where each value comes from");
+  verb(config, "docs", "print the reference of all settings, as Markdown");
   AddPapers(root, config, p);
   AddCerts(root, p);
-  verb(root, "version", "the version");
+  verb(root, "version", "print the version");
   AddContexts(root, p);
-  verb(root, "completion", "completion for a shell")
+  verb(root, "completion", "print a shell completion script")
       ->add_option("shell", p->shell, "bash, zsh or fish")
       ->required()
       ->check(CLI::IsMember({"bash", "zsh", "fish"}));

@@ -97,7 +97,7 @@ class Change {
     const std::string name = cluster.reachable() ? cluster.best->cluster() : common_.cluster;
     if (command_.verb == rpc::AdminVerb::kRestart && command_.target.empty())
       return absl::StrCat("Restart all databases of ", Printable(name),
-                          ", one after the other, the primary last? Connections break.");
+                          ", one after the other, the primary last? Connections will be closed.");
     const std::string question =
         QuestionOf(command_, cluster.leader, cluster.reachable() ? cluster.best->engine() : "");
     return question.empty() ? "" : absl::StrCat("Cluster ", Printable(name), ": ", question);
@@ -129,9 +129,10 @@ class Change {
   // What ^C says.
   std::string GoesOn() const {
     const std::string of = common_.cluster.empty() ? "" : absl::StrCat(" --cluster ", common_.cluster);
-    return absl::StrCat("\nmainstay ", verb_, ": it goes on as plan ", ask_.meta.id(), "\n  mainstay follow ",
-                        ask_.meta.id(), of, "   shows how far it is\n  mainstay cancel ", ask_.meta.id(), of,
-                        "   ends it where that can be\n");
+    return absl::StrCat("\nmainstay ", verb_, ": it continues as plan ", ask_.meta.id(),
+                        "\n  mainstay follow ", ask_.meta.id(), of,
+                        "   shows its progress\n  mainstay cancel ", ask_.meta.id(), of,
+                        "   cancels it if that is still possible\n");
   }
 
   int Ended(const absl::Status& status) {
@@ -140,8 +141,8 @@ class Change {
       const std::string why = Left() < std::chrono::seconds(1)
                                   ? absl::StrCat("not finished within ", FormatDuration(common_.timeout))
                                   : "no coordinator answers any more";
-      return Say(kExitUnknown, absl::StrCat(why, "; it goes on as plan ", ask_.meta.id(),
-                                            ": `mainstay follow ", ask_.meta.id(), "` shows how far it is"));
+      return Say(kExitUnknown, absl::StrCat(why, "; it continues as plan ", ask_.meta.id(),
+                                            ": `mainstay follow ", ask_.meta.id(), "` shows its progress"));
     }
     return Explain(status);
   }
@@ -252,7 +253,7 @@ int ShowPlans(const Common& common, const Program& program) {
     for (const v1::Step& step : plan.steps())
       *program.out << "  " << LineOfStep(step, plan.steps_size()) << "\n";
   }
-  if (reply->plans().empty()) *program.out << "No plan is known.\n";
+  if (reply->plans().empty()) *program.out << "No plans.\n";
   return kExitOk;
 }
 

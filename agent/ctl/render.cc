@@ -237,7 +237,7 @@ namespace {
 void AddBrokerRisks(const Cluster& cluster, std::vector<std::string>* out) {
   for (const auto& [name, known] : cluster.members) {
     if (known.own == nullptr || known.own->broker().state() == "running") continue;
-    out->push_back(absl::StrCat(name, " does not serve as it should: ", known.own->broker().sentence()));
+    out->push_back(absl::StrCat(name, " is not healthy: ", known.own->broker().sentence()));
   }
 }
 

@@ -140,7 +140,8 @@ void OpenCertificates(rpc::TlsOptions tls, Seeds* out) {
     out->problem = absl::StrCat(
         why, names_it ? "" : absl::StrCat(" (of ", tls.ca, ", ", tls.cert, ", ", tls.key, ")"), "\n");
   } else if (tls.peer_name.empty()) {  // what the certificate would have told
-    out->problem = "which name do the members' certificates hold? Give --tls-name agent.CLUSTER.mainstay\n";
+    out->problem =
+        "the name in the members' certificates is unknown; give --tls-name agent.CLUSTER.mainstay\n";
   } else {
     out->tls = *std::move(files);
   }

@@ -67,7 +67,7 @@ class Run {
 
   int Go() {
     if (IsOfMember(command_.verb) && command_.target.empty())
-      return Say(kExitUsage, "which member? Give its name; all of them: by a coordinator (--coordinator)");
+      return Say(kExitUsage, "which member? Give its name, or use --coordinator for all members");
     const Seeds seeds = FindSeeds(common_, program_);
     if (!seeds.problem.empty()) return Say(kExitUsage, seeds.problem);
     seeds_ = seeds.addresses;
@@ -96,15 +96,14 @@ class Run {
     if (command_.target.empty() || cluster_.members.count(command_.target) > 0) return kExitOk;
     std::vector<std::string> names;
     for (const auto& [name, known] : cluster_.members) names.push_back(name);
-    return Say(kExitUsage, absl::StrCat(Printable(command_.target), " is no member; the members are ",
+    return Say(kExitUsage, absl::StrCat(Printable(command_.target), " is not a member; the members are ",
                                         absl::StrJoin(names, ", ")));
   }
 
   int Closed(const std::string& member) const {
     return Say(kExitUnreachable,
                absl::StrCat(Printable(member),
-                            " answers only by TLS; give --tls-ca, --tls-cert and --tls-key, "
-                            "or --config"));
+                            " requires TLS; give --tls-ca, --tls-cert and --tls-key, or --config"));
   }
 
   // Whom to ask.
@@ -170,7 +169,7 @@ class Run {
     began_ = BootClock().Now();
     const char* verb = rpc::ToString(command_.verb);
     const OnInterrupt goes_on(absl::StrCat(
-        "\nmainstay ", verb, ": what was asked for goes on; `mainstay status --watch` shows it\n"));
+        "\nmainstay ", verb, ": the operation continues; follow it with `mainstay status --watch`\n"));
     Progress progress(program_, verb);
     progress_ = &progress;
     progress.Doing("waiting for the agent's answer");
@@ -204,11 +203,11 @@ class Run {
         return Say(kExitRefused, message);
       case absl::StatusCode::kUnavailable:
         return Say(kExitUnreachable, absl::StrCat(address_, " does not answer: ", message,
-                                                  "; look at `mainstay status` before you try again"));
+                                                  "; check `mainstay status` before you try again"));
       case absl::StatusCode::kDeadlineExceeded:
       case absl::StatusCode::kCancelled:
         return Say(kExitUnknown, absl::StrCat("no answer within ", FormatDuration(common_.timeout),
-                                              ": it may or may not happen; look at `mainstay status`"));
+                                              ": it may or may not happen; check `mainstay status`"));
       default:
         return Say(kExitFailed, message);
     }
@@ -278,7 +277,7 @@ class Run {
       if (gone > 20) {
         return Say(kExitFailed,
                    absl::StrCat(old_leader_, " is primary again: it was rolled back; `mainstay why ",
-                                old_leader_, "` tells the reason"));
+                                old_leader_, "` shows the reason"));
       }
       std::this_thread::sleep_for(kPoll);
     }
@@ -312,17 +311,17 @@ std::string BrokerQuestion(const rpc::AdminCommand& command) {
   switch (command.verb) {
     case AdminVerb::kFailover:
       return absl::StrCat("Let ", member.empty() ? "a member" : member,
-                          " go on without the others? WHAT ONLY THEY HAVE IS LOST.");
+                          " continue without the others? DATA THAT ONLY THEY HAVE WILL BE LOST.");
     case AdminVerb::kReinit:
-      return absl::StrCat("Take ", member, " out of the cluster, delete its data and let it join again?",
+      return absl::StrCat("Remove ", member, " from the cluster, delete its data and let it join again?",
                           lost);
     case AdminVerb::kForget:
-      return absl::StrCat("Take ", member, " out of the cluster for good?", lost);
+      return absl::StrCat("Remove ", member, " from the cluster permanently?", lost);
     case AdminVerb::kFence:
       return absl::StrCat("Drain ", member, "? Its clients must connect to others until `mainstay unfence ",
                           member, "`.");
     case AdminVerb::kRestart:
-      return absl::StrCat("Restart the broker of ", member, " when the others can do without it?");
+      return absl::StrCat("Restart the broker of ", member, " as soon as that is safe?");
     default:
       return "";
   }
@@ -337,19 +336,20 @@ std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_
   const std::string leader = old_leader.empty() ? "nobody" : old_leader;
   switch (command.verb) {
     case AdminVerb::kSwitchover:
-      return absl::StrCat("Switch over from ", leader, " to ", to, "? Connections to ", leader, " break.");
+      return absl::StrCat("Switch over from ", leader, " to ", to, "? Connections to ", leader,
+                          " will be closed.");
     case AdminVerb::kFailover:
       return absl::StrCat("Fail over from ", leader, " to ", to, "?",
                           command.accept_loss ? " ACKNOWLEDGED WRITES MAY BE LOST." : "");
     case AdminVerb::kReinit:
-      return absl::StrCat("Throw away the data of ", to, " and clone them again?");
+      return absl::StrCat("Delete the data of ", to, " and clone it again?");
     case AdminVerb::kForget:
-      return absl::StrCat("Forget ", to, "? Its replication slot goes, too.");
+      return absl::StrCat("Forget ", to, "? Its replication slot will be dropped.");
     case AdminVerb::kFence:
       return absl::StrCat("Stop the database of ", to, " and keep it stopped?");
     case AdminVerb::kRestart:
       return absl::StrCat("Restart the database of ", to, "?",
-                          to == old_leader ? " It is the primary: connections break." : "");
+                          to == old_leader ? " It is the primary: connections will be closed." : "");
     case AdminVerb::kBroker:
       return command.task == rpc::BrokerTask::kEnableFlags
                  ? "Enable all stable feature flags? There is no way back to the version before the upgrade."

@@ -84,7 +84,7 @@ std::optional<http::Response> HttpAccess::Refuse(const http::Request& request, H
                             "certificates");
   }
   if (tls_ && !request.tls && !IsLoopbackHost(host))
-    return Forbidden("a password is taken by TLS only: use https");
+    return Forbidden("passwords are accepted only over TLS: use https");
   if (Knows(request.authorization)) {
     *actor = {user_, "basic", rpc::Role::kAdmin};
     return std::nullopt;

@@ -25,7 +25,7 @@ void Deny(const rpc::CallRecord& call, audit::Event* e) {
   e->outcome = audit::Outcome::kFailure;
   e->reason = "no-right";
   e->request->params.clear();
-  e->msg = "a request was refused: whoever sent it has no right to it";
+  e->msg = "a request was refused: the caller is not authorized";
   e->error = audit::Problem{"DENIED", call.refused};
 }
 

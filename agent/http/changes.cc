@@ -72,9 +72,9 @@ void HttpChanges::Answer(const http::Request& request, http::Reply reply) {
 bool HttpChanges::Forbids(const std::shared_ptr<Job>& job, AdminVerb verb) {
   const std::string method = rpc::MethodOf(verb);
   if (rpc::MayCall(job->actor.role, method)) return false;
-  const http::Response refused =
-      Plain(403, absl::StrCat("the role ", rpc::ToString(job->actor.role),
-                              " may not do that; it takes the role ", rpc::ToString(rpc::LeastRole(method))));
+  const http::Response refused = Plain(
+      403, absl::StrCat("the role ", rpc::ToString(job->actor.role),
+                        " may not do that; it requires the role ", rpc::ToString(rpc::LeastRole(method))));
   Denied(job->request, refused, job->actor.name);
   job->reply(refused);
   return true;
@@ -108,7 +108,7 @@ void HttpChanges::Dispatch(const std::shared_ptr<Job>& job) {
   }
   if (path == "/config") return Config(job, method == Method::kPut);
   if (method == Method::kDelete) return Unschedule(job, path == "/restart");
-  job->reply(Plain(501, absl::StrCat("Mainstay has no ", path, "; docs/ENDPOINTS.md tells why")));
+  job->reply(Plain(501, absl::StrCat("Mainstay has no ", path, "; docs/ENDPOINTS.md says why")));
 }
 
 // ---- asking ----
@@ -155,7 +155,7 @@ void HttpChanges::Hand(const AdminCommand& command, const std::string& to, const
   }
   if (to.empty() || address.empty()) {
     return answered({AdminStatus::kRefused,
-                     to.empty() ? "there is no primary that could do it now" : "no address of " + to});
+                     to.empty() ? "there is no primary to handle this request" : "no address of " + to});
   }
   AdminCommand passed = command;
   passed.reason = absl::StrCat("asked of ", view->member, " by HTTP by ", command.actor);

@@ -26,7 +26,7 @@ constexpr int64_t kStaleMs = 60 * 1000;
 void HttpChanges::Load() {
   absl::StatusOr<Schedules> loaded = LoadSchedules(parts_.schedule_file);
   if (!loaded.ok()) {
-    Log(LogLevel::kError, "http", "what was scheduled cannot be read", {{"error", loaded.status()}});
+    Log(LogLevel::kError, "http", "the schedule cannot be read", {{"error", loaded.status()}});
     return;
   }
   schedules_ = *std::move(loaded);
@@ -82,7 +82,7 @@ void HttpChanges::Due() {
   if (tasks.empty() || saving_) return ArmSchedule();
   Keep(std::move(next), [tasks](const absl::Status& status) {
     if (!status.ok()) {
-      Log(LogLevel::kError, "http", "what is due was not taken off the schedule: not done yet",
+      Log(LogLevel::kError, "http", "a scheduled operation is delayed: the schedule could not be updated",
           {{"error", status}});
       return;
     }
@@ -91,7 +91,7 @@ void HttpChanges::Due() {
 }
 
 void HttpChanges::Drop(const std::shared_ptr<Job>& job, AdminVerb verb, const std::string& why) {
-  Log(LogLevel::kWarn, "http", "what was scheduled is not done",
+  Log(LogLevel::kWarn, "http", "a scheduled operation was not carried out",
       {{"what", rpc::ToString(verb)}, {"why", why}});
   if (!parts_.audit) return;
   rpc::CallRecord record;

@@ -56,7 +56,7 @@ Judge MakeJudge(rpc::TokenJudge* tokens) {
 
 absl::Status CheckHost(const http::Request& request) {
   if (!IsThisMachine(request.peer))
-    return absl::PermissionDeniedError("in plaintext only this machine is answered; use https");
+    return absl::PermissionDeniedError("plain HTTP is accepted only from this machine; use https");
   if (IsThisMachine(request.host)) return absl::OkStatus();
   return absl::PermissionDeniedError(
       absl::StrCat("this port answers to localhost, 127.0.0.1 and [::1] only, not to ",
@@ -65,13 +65,13 @@ absl::Status CheckHost(const http::Request& request) {
 
 absl::Status CheckIntent(const http::Request& request) {
   if (request.intent != "change")
-    return absl::PermissionDeniedError("what changes something needs the header `X-Mainstay-Intent: change`");
+    return absl::PermissionDeniedError("a change needs the header `X-Mainstay-Intent: change`");
   if (request.origin.empty()) return absl::OkStatus();
   absl::string_view from = request.origin;
   if (!absl::ConsumePrefix(&from, "https://")) absl::ConsumePrefix(&from, "http://");
   if (absl::EqualsIgnoreCase(from, request.host)) return absl::OkStatus();
   return absl::PermissionDeniedError(
-      absl::StrCat("asked for by a page of another site, ", Cut(request.origin, 100)));
+      absl::StrCat("requested by a page of another site, ", Cut(request.origin, 100)));
 }
 
 }  // namespace mainstay::page

@@ -166,7 +166,7 @@ void Page::Read(const http::Request& request, const std::string& what, http::Rep
   const auto method = Readable().find(what);
   if (method == Readable().end())
     return reply(
-        ErrorAnswer(absl::NotFoundError("no such thing; there are me, clusters, cluster, history, why, "
+        ErrorAnswer(absl::NotFoundError("not found; the endpoints are me, clusters, cluster, history, why, "
                                         "plans, backups, events, change, cancel")));
   options_.judge(request, MethodNamed(method->second),
                  [this, request, what, reply = std::move(reply)](const absl::StatusOr<std::string>& name) {

@@ -22,9 +22,9 @@ std::optional<Refusal> Body(const http::Request& request, bool optional, Json* o
   if (!request.has_body && !optional) return Refuse(411, "a body is needed, with its Content-Length");
   if (request.body.empty() && optional) return std::nullopt;
   absl::StatusOr<Json> json = ParseJson(request.body, request.body.size());
-  if (!json.ok()) return Refuse(400, absl::StrCat("the body is no JSON: ", json.status().message()));
+  if (!json.ok()) return Refuse(400, absl::StrCat("the body is not valid JSON: ", json.status().message()));
   if (!json->is_object() || (json->empty() && !optional))
-    return Refuse(400, "the body must be an object of JSON that is not empty");
+    return Refuse(400, "the body must be a JSON object that is not empty");
   *out = *std::move(json);
   return std::nullopt;
 }
@@ -117,7 +117,7 @@ Asked<SwitchoverAsk> ReadSwitchover(const http::Request& request, const Facts& f
   std::string member;
   if (!Text(json, "leader", &ask.leader) || !Text(json, "candidate", &ask.candidate) ||
       !Text(json, "member", &member) || !Text(json, "scheduled_at", &at)) {
-    out.refusal = Refuse(400, "leader, candidate and scheduled_at are texts");
+    out.refusal = Refuse(400, "leader, candidate and scheduled_at must be strings");
     return out;
   }
   if (ask.candidate.empty()) ask.candidate = member;

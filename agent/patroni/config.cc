@@ -32,7 +32,7 @@ constexpr std::pair<const char*, const char*> kElsewhere[] = {
     {"check_timeline", "timelines are always checked"},
     {"slots", "Mainstay makes a slot for each member and leaves all others alone"},
     {"ignore_slots", "Mainstay leaves slots that are not its own alone"},
-    {"member_slots_ttl", "slots of members go with `mainstay forget`"},
+    {"member_slots_ttl", "`mainstay forget` drops a member's slot"},
     {"standby_cluster", "Mainstay has no standby clusters"},
 };
 
@@ -67,7 +67,7 @@ std::string Take(const std::string& key, const Json& value, const Facts& f, Want
     if (key == name) return absl::StrCat(key, " cannot be changed here: ", where);
   }
   return absl::StrCat(Cut(key, 64),
-                      " is no setting that Mainstay knows; here are pause, synchronous_mode and "
+                      " is not a setting that Mainstay knows; supported are pause, synchronous_mode and "
                       "synchronous_mode_strict");
 }
 
@@ -91,13 +91,13 @@ Asked<ConfigAsk> ReadConfig(const http::Request& request, const Facts& f, bool r
   };
   if (!request.has_body) return refuse(411, "a body is needed, with its Content-Length");
   const absl::StatusOr<Json> json = ParseJson(request.body, request.body.size());
-  if (!json.ok()) return refuse(400, absl::StrCat("the body is no JSON: ", json.status().message()));
+  if (!json.ok()) return refuse(400, absl::StrCat("the body is not valid JSON: ", json.status().message()));
   if (!json->is_object() || json->empty())
-    return refuse(400, "the body must be an object of JSON that is not empty");
+    return refuse(400, "the body must be a JSON object that is not empty");
   if (f.view.lock.record_changed_at.is_past())
     return refuse(503, "the cluster's record is not known here; ask another member");
   if (!request.if_match.empty() && request.if_match != "*" && request.if_match != ConfigTag(f))
-    return refuse(409, "the configuration is not the one of If-Match any more: read it again");
+    return refuse(409, "the configuration has changed and no longer matches If-Match: read it again");
   Wanted wanted;
   std::string wrong;
   for (const auto& [key, value] : json->items()) {

@@ -71,7 +71,7 @@ void AccessWatch::Shared::Remove(const std::string& name) {
   const std::string path = absl::StrCat(options.dir, "/", name);
   uint64_t held = 0;
   if (unlink(path.c_str()) != 0 && errno != ENOENT && limiter.Allow(BootClock().Now(), &held))
-    Log(LogLevel::kWarn, "audit", "an access log that was read stays on the disk",
+    Log(LogLevel::kWarn, "audit", "a processed access log could not be deleted",
         {{"error", ErrnoStatus(errno, "cannot remove", path)}});
 }
 
@@ -156,7 +156,7 @@ void AccessWatch::Shared::TellMissing() {
   if (missing.lines == 0) return;
   missing.reason = "rate-limit";
   missing.msg = absl::StrCat(missing.lines, " lines of the HTTP access log (", missing.bytes,
-                             " bytes) are missing here: more than audit.database_log_rate lets through");
+                             " bytes) are missing here: more than audit.database_log_rate allows");
   if (Put([this](const audit::Identity& who, uint64_t seq, int64_t unix_us) {
         return audit::Format(missing, who, seq, unix_us);
       }))

@@ -330,7 +330,8 @@ std::string RabbitAgent::Reload() {
   config_ = ApplyReload(config_, next.config);
   SetLog(config_);
   if (const absl::Status status = api_servers_->Configure(config_); !status.ok()) {
-    Log(mainstay::LogLevel::kError, "agent", "the HTTP port keeps its former rights", {{"error", status}});
+    Log(mainstay::LogLevel::kError, "agent", "the HTTP port keeps its previous access settings",
+        {{"error", status}});
   }
   config_watch_.Watch(WatchedFiles(options_.source, config_));
   outputs_->Configure(config_);
@@ -354,7 +355,7 @@ void RabbitAgent::OnSignal(int signal) {
   }
   if (ending_) code_ = kExitForced;
   if (!ending_) {
-    journal_->Life("agent.stop", audit::Stage::kStarted, "told to end; the broker goes on");
+    journal_->Life("agent.stop", audit::Stage::kStarted, "agent shutting down; the broker keeps running");
     if (api_servers_ != nullptr) api_servers_->SetServing(false);
   }
   ending_ = true;

@@ -50,8 +50,7 @@ std::vector<rabbitmq::cluster::MaintainerOptions::Peer> MembersOf(const Config& 
 }
 
 rpc::AdminAnswer AnswerOf(const absl::Status& status) {
-  if (status.ok())
-    return {election::AdminStatus::kAccepted, "it is begun; `mainstay status` shows each step"};
+  if (status.ok()) return {election::AdminStatus::kAccepted, "started; `mainstay status` shows each step"};
   const bool refused = absl::IsFailedPrecondition(status) || absl::IsUnavailable(status);
   return {refused ? election::AdminStatus::kRefused : election::AdminStatus::kFailed,
           std::string(status.message())};
@@ -155,18 +154,18 @@ const char* ClusteredNode::OfThisMember(const rpc::AdminCommand& command) {
   switch (command.verb) {
     case rpc::AdminVerb::kRestart:
       maintainer_->RequestRestart(RestartKind::kRestart);
-      return "asked for the restart token: restarts once nothing else is down and no queue needs it";
+      return "restart requested: it starts once no other member is down and no queue depends on this one";
     case rpc::AdminVerb::kFence:
       maintainer_->RequestRestart(RestartKind::kDrain);
-      return "asked for the restart token: drained once nothing else is down and no queue needs it, until "
-             "unfence or the broker's next start";
+      return "drain requested: it starts once no other member is down and no queue depends on this one, and "
+             "lasts until unfence or the broker's next start";
     case rpc::AdminVerb::kUnfence:
       maintainer_->CancelRequest();
-      return "serves again, and stays a member; leaders come back to it when all is quiet";
+      return "serves again, and stays a member; queue leaders are rebalanced once the cluster is stable";
     case rpc::AdminVerb::kReinit:
       maintainer_->RequestRestart(RestartKind::kReinitialize, command.accept_loss);
-      return "asked to begin anew: taken out once no queue needs it, its data thrown away, taken in again; "
-             "`mainstay status` shows each step and what it waits for";
+      return "reinit requested: once no queue depends on this member it is removed, wiped and added again; "
+             "`mainstay status` shows each step";
     default:
       return nullptr;
   }
@@ -180,29 +179,29 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
   const bool out = s.memory && !s.memory->cluster_id.empty() && s.memory->Find(config_.name) == nullptr;
   if (command.verb == rpc::AdminVerb::kUnfence && out && !s.facts.blank)
     return done(
-        {AdminStatus::kRefused, absl::StrCat(config_.name, " is out of the cluster: `mainstay reinit ",
-                                             config_.name, "` takes it in again, without its data")});
+        {AdminStatus::kRefused, absl::StrCat(config_.name, " was removed from the cluster: `mainstay reinit ",
+                                             config_.name, "` adds it again, without its data")});
   // A blank member has no data to throw away: it is the cluster that begins anew, which the leader decides.
   const bool reinitialize = command.verb == rpc::AdminVerb::kReinit && s.facts.blank;
   if (const char* accepted = reinitialize ? nullptr : OfThisMember(command))
     return done({AdminStatus::kAccepted, accepted});
   const bool force = command.verb == rpc::AdminVerb::kFailover;
   if (!force && !reinitialize && command.verb != rpc::AdminVerb::kForget)
-    return done({AdminStatus::kRefused,
-                 absl::StrCat("RabbitMQ has no primary: ", rpc::ToString(command.verb),
-                              " means nothing; there are restart, fence and unfence (drained, and serving "
-                              "again), reinit, forget, failover --accept-loss (a forced boot) and reload")});
-  if (!s.memory || s.memory->cluster_id.empty())
     return done(
-        {AdminStatus::kRefused, "no cluster is on record yet: nothing to take out, or to begin anew"});
+        {AdminStatus::kRefused, absl::StrCat("RabbitMQ has no primary: ", rpc::ToString(command.verb),
+                                             " does not apply; use restart, fence (drain), unfence, reinit, "
+                                             "forget, failover --accept-loss (a forced boot) or reload")});
+  if (!s.memory || s.memory->cluster_id.empty())
+    return done({AdminStatus::kRefused, "no cluster is on record yet: nothing to remove or reinitialize"});
   if (!s.leading)
     return done({AdminStatus::kRefused,
                  s.leader.empty()
-                     ? "there is no maintenance leader now: ask again in some seconds"
-                     : absl::StrCat("this member does not lead the maintenance: ask ", s.leader)});
+                     ? "there is no maintenance leader now: try again in a few seconds"
+                     : absl::StrCat("this member is not the maintenance leader: ask ", s.leader)});
   if (force && !command.accept_loss)
-    return done({AdminStatus::kRefused,
-                 "a forced boot may lose what only others have: say --accept-loss, and name the member"});
+    return done(
+        {AdminStatus::kRefused,
+         "a forced boot may lose data that only other members have: add --accept-loss, and name the member"});
   if (reinitialize)
     return AskLeader({.kind = Request::Kind::kReinitialize, .confirm = s.memory->cluster_id},
                      std::move(done));

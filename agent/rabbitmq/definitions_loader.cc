@@ -119,10 +119,10 @@ void DefinitionsLoader::TellLoaded() const {
   audit::Event event;
   event.action = "broker.maintenance";
   event.reason = "definitions";
-  event.msg = absl::StrCat(
-      "loaded ", report_->objects - std::min(report_->objects, refused), " of ", report_->objects,
-      " definitions of ", config_.definitions_file,
-      report_->unverified.empty() ? "" : "; what came of them is not known: ", report_->unverified);
+  event.msg =
+      absl::StrCat("loaded ", report_->objects - std::min(report_->objects, refused), " of ",
+                   report_->objects, " definitions of ", config_.definitions_file,
+                   report_->unverified.empty() ? "" : "; their result is unknown: ", report_->unverified);
   Log(LogLevel::kInfo, "rabbitmq", event.msg);
   if (parts_.audit != nullptr) parts_.audit->Write(event);
   event.outcome = audit::Outcome::kFailure;

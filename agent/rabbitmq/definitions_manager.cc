@@ -179,7 +179,7 @@ DefinitionsManager::Result DefinitionsManager::OfRestore(const Job& job) {
   out.answer = {AdminStatus::kDone,
                 absl::StrCat("made ", report->done.size(), " of ", report->declared, " objects",
                              report->drift.empty() ? "; the rest was there already"
-                                                   : "; these are other than in the file, and were left:"),
+                                                   : "; these differ from the file and were left unchanged:"),
                 Sentences(report->drift)};
   return out;
 }
@@ -241,17 +241,17 @@ void DefinitionsManager::Submit(const rpc::AdminCommand& command, Done done) {
   const auto refuse = [&](std::string why) { done({AdminStatus::kRefused, std::move(why)}); };
   const bool topology = command.task == BrokerTask::kTopology || command.task == BrokerTask::kApplyTopology;
   if (!parts_.leads())
-    return refuse("this member does not lead the maintenance: `mainstay status` says who does");
+    return refuse("this member is not the maintenance leader; `mainstay status` shows which one is");
   if (!parts_.node->View()->judgement.ready.ok)
     return refuse("this member's broker is not ready: try again when it is");
   if (topology && config_.topology_file.empty())
     return refuse("nothing is declared: rabbitmq.topology_file is not configured");
   if (command.task == BrokerTask::kBackup && config_.backup_dir.empty())
-    return refuse("there is no place for it: rabbitmq.backup_dir is not configured");
+    return refuse("cannot back up: rabbitmq.backup_dir is not configured");
   if (worker_ == nullptr) return Begin(command.task, false, command.definitions, std::move(done));
   // What the schedule began takes seconds.
   if (parts_.loop->Now() >= command.deadline)
-    return refuse("busy with the definitions all the time; try again");
+    return refuse("another operation on the definitions is still running; try again");
   parts_.loop->At(parts_.loop->Now() + std::chrono::milliseconds(100),
                   [this, command, done = std::move(done)] {
                     if (ended_) return done({AdminStatus::kRefused, "the agent is ending"});

@@ -231,8 +231,7 @@ void Node::KeepSettings() {
   node_facts_.SetEnded("");
   const absl::Status kept = parts_.settings->Ran();
   if (!kept.ok())
-    Log(LogLevel::kWarn, "rabbitmq", "the settings that this broker runs with could not be kept",
-        {{"error", kept}});
+    Log(LogLevel::kWarn, "rabbitmq", "the broker's working settings could not be saved", {{"error", kept}});
 }
 
 void Node::StartFailed() {
@@ -241,7 +240,7 @@ void Node::StartFailed() {
   parts_.loop->At(parts_.loop->Now() + kLastLines, [this, starts = node_facts_.starts()] {
     if (ended_ || starts != node_facts_.starts() || shim_.running) return;
     const std::string words = parts_.words == nullptr ? "" : parts_.words->Get();
-    const std::string why = words.empty() ? "its log tells why" : parts_.settings->Told(words);
+    const std::string why = words.empty() ? "its log says why" : parts_.settings->Told(words);
     if (parts_.settings->StartFailed(words))
       for (const std::string& problem : parts_.settings->Problems())
         Log(LogLevel::kError, "rabbitmq", problem);

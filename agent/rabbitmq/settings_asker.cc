@@ -33,7 +33,7 @@ void SettingsAsker::OnNode(const NodeView& view) {
       worker_->Stop(std::chrono::seconds(1));  // it has nothing left to do
       worker_.reset();
       if (!words.ok()) {
-        Log(LogLevel::kInfo, "rabbitmq", "the broker's parser did not judge the settings",
+        Log(LogLevel::kInfo, "rabbitmq", "the broker could not validate the settings",
             {{"error", words.status()}});
         return;
       }

@@ -42,7 +42,7 @@ absl::Status ShimBroker::OnLoop(std::function<void(NodePort*, NodePort::Done)> w
 
 absl::Status ShimBroker::Start(const rabbitmq::cluster::StartPlan& plan) {
   if (!pause_.Due(BootClock().Now()))
-    return absl::UnavailableError("it ended a moment ago: started again after a pause");
+    return absl::UnavailableError("it has just exited and will be restarted after a delay");
   const absl::Status status =
       OnLoop([plan](NodePort* node, NodePort::Done done) { node->Start(plan, std::move(done)); }, kStart);
   if (!status.ok()) pause_.Failed(BootClock().Now());

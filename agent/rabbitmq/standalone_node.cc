@@ -8,8 +8,8 @@ namespace mainstay::agent {
 void StandaloneNode::Configure(const Config& config) {
   if (!config.members.empty())
     Log(LogLevel::kWarn, "rabbitmq",
-        "this broker is not alone any more: restart the agent, so that it takes part in the maintenance (the "
-        "broker goes on)");
+        "this broker is no longer standalone: restart the agent so that it joins cluster maintenance (the "
+        "broker keeps running)");
 }
 
 void StandaloneNode::OnNode(const NodeView& view) {
@@ -34,9 +34,9 @@ void StandaloneNode::OnEnding(std::function<void()> may_stop) { may_stop(); }
 
 void StandaloneNode::Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
   done({election::AdminStatus::kRefused,
-        absl::StrCat("this broker is alone (its configuration names no other members), and RabbitMQ has no "
-                     "primary: ",
-                     rpc::ToString(command.verb), " means nothing here; there is reload")});
+        absl::StrCat(
+            "this broker is standalone (no other members are configured), and RabbitMQ has no primary: ",
+            rpc::ToString(command.verb), " does not apply; only reload does")});
 }
 
 }  // namespace mainstay::agent

@@ -79,7 +79,7 @@ void MakeRabbitEnvironment(char** environ_in, Options* o) {
     if (!Text(sets[i], sizeof sets[i]).Add("RABBITMQ_").Add(o->sets[i]).ok())
       Die("--set: too long: ", o->sets[i]);
     if (BeginsWithOneOf(sets[i], kRefused, sizeof kRefused / sizeof *kRefused))
-      Die("--set: Mainstay keeps this for itself: ", o->sets[i]);
+      Die("--set: reserved for Mainstay: ", o->sets[i]);
     AddEnv(sets[i], o);
   }
   const char* data = o->paths.data_dir;

@@ -93,7 +93,7 @@ size_t WriteError(ErrorOutput kind, const char* data, size_t size) {
 // Both ends are ours for as long as we live: the database's end outlives each database.
 void Shim::OpenLog() {
   int fds[2];
-  if (pipe2(fds, O_CLOEXEC) != 0) Die("no pipe to be had for the database's log");
+  if (pipe2(fds, O_CLOEXEC) != 0) Die("cannot create a pipe for the database's log");
   fcntl(fds[0], F_SETFL, O_NONBLOCK);
   fcntl(fds[1], F_SETPIPE_SZ, kWantedPipe);  // less is fine, too
   // Of its bytes, as lines can leave half of its pages unused.

@@ -97,7 +97,7 @@ Mode EnterMode(WantedMode wanted) {
   if (wanted == WantedMode::kNamespace)
     Die("cannot make a PID namespace: needs root or user namespaces; --mode=session is the weaker way");
   if (wanted == WantedMode::kAuto)
-    Complain("no PID namespace to be had: falling back to --mode=session (kills by walking /proc)");
+    Complain("cannot create a PID namespace: falling back to --mode=session (kills by walking /proc)");
   if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) Die("PR_SET_CHILD_SUBREAPER failed");
   return Mode::kSession;
 }

@@ -18,8 +18,9 @@ constexpr const char* kUsage =
     "  --bin-dir DIR             where postgres, initdb, pg_rewind, ... are, or redis-server, valkey-server, "
     "rabbitmq-server\n"
     "  --data-dir DIR            the data directory, a subdirectory of its volume\n"
-    "  --user NAME|UID:GID       whom database and tools run as (needed when the shim is root)\n"
-    "  --allow-uid UID           whose connections to accept besides root, the shim's and the database's "
+    "  --user NAME|UID:GID       user that runs the database and its tools (needed when the shim is root)\n"
+    "  --allow-uid UID           also accept connections from this user, besides root, the shim's and the "
+    "database's "
     "user; repeatable\n"
     "  --mode MODE               auto (default) | container (be PID 1 or refuse) | namespace (make one) | "
     "session (last resort)\n"
@@ -38,8 +39,9 @@ constexpr const char* kUsage =
     "switchover (0)\n"
     "  --horizon SECONDS         farthest deadline accepted (600)\n"
     "  --allow-inside            accept clients of the database's own PID namespace (debugging only)\n"
-    "  --install DIR             put a copy of this program into DIR and end (for a pod's init container)\n"
-    "  --options FILE            more of these, one 'NAME VALUE' a line, # for comments; may be given once\n"
+    "  --install DIR             put a copy of this program into DIR and exit (for a pod's init container)\n"
+    "  --options FILE            read options from FILE, one 'NAME VALUE' per line, # for comments; may be "
+    "given once\n"
     "  --version, --help\n";
 
 char g_file[4096];

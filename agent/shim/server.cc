@@ -37,7 +37,7 @@ void PrepareDirectory(const Options& o) {
 
 bool Served(const sockaddr& address, socklen_t size) {
   const int probe = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (probe < 0) Die("no unix socket to be had");
+  if (probe < 0) Die("cannot create a unix socket");
   const bool served = connect(probe, &address, size) == 0 || errno == EAGAIN;
   close(probe);
   return served;

@@ -22,7 +22,7 @@ void AdminRequests::Submit(const rpc::AdminCommand& command, Done done) {
     return;
   }
   if (loop_->Now() >= command.deadline) {
-    done({AdminStatus::kRefused, "its deadline had passed before it was begun: nothing was done"});
+    done({AdminStatus::kRefused, "the request timed out before it started: nothing was done"});
     return;
   }
   const std::string id = command.id;
@@ -58,7 +58,7 @@ void AdminRequests::Remember(const std::string& id, const rpc::AdminAnswer& answ
 void AdminRequests::Close() {
   while (!open_.empty()) {
     Answer(open_.begin()->first, AdminStatus::kFailed,
-           "the agent is ending; see `mainstay status` on another member");
+           "the agent is shutting down; run `mainstay status` on another member");
   }
 }
 

@@ -29,25 +29,26 @@ std::vector<std::string> Dangers(const std::string& data_dir, const Room& room, 
   if (room.total != 0 && room.free < room.total / kLeastFree) {
     out.push_back(absl::StrCat("The volume of ", data_dir, " is nearly full: ", room.free >> 20, " of ",
                                room.total >> 20,
-                               " MB are free. Make room, or make it larger, before writes fail."));
+                               " MB are free. Free up space or enlarge it before writes fail."));
   }
   const auto ends_soon = [&](int64_t issued, int64_t expires) {
     return expires != 0 && expires - now < std::min(kMostNotice, (expires - issued) / kNoticeShare);
   };
   if (ends_soon(dates.issued, dates.expires)) {
-    out.push_back(absl::StrCat(
-        "This member's certificate ends at ", FormatUtcSeconds(dates.expires * 1000),
-        ": the other members refuse it then. Renew it (`mainstay certs renew`, or whoever issues it)."));
+    out.push_back(absl::StrCat("This member's certificate expires at ",
+                               FormatUtcSeconds(dates.expires * 1000),
+                               "; the other members will then refuse it. Renew it (`mainstay certs renew`, "
+                               "or through its issuer)."));
   }
   if (ends_soon(dates.authority_issued, dates.authority_expires)) {
-    out.push_back(absl::StrCat("An authority in tls.ca ends at ",
+    out.push_back(absl::StrCat("An authority in tls.ca expires at ",
                                FormatUtcSeconds(dates.authority_expires * 1000),
-                               ": nobody accepts its certificates then. Replace it on all members."));
+                               "; its certificates will then be refused. Replace it on all members."));
   }
   if (ends_soon(dates.server_issued, dates.server_expires)) {
-    out.push_back(absl::StrCat("The database's own certificate ends at ",
-                               FormatUtcSeconds(dates.server_expires * 1000),
-                               ": clients that look at it refuse the server then. Renew it, and reload."));
+    out.push_back(absl::StrCat(
+        "The database's own certificate expires at ", FormatUtcSeconds(dates.server_expires * 1000),
+        "; clients that verify it will then refuse the server. Renew it, and reload."));
   }
   return out;
 }

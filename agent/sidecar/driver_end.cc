@@ -27,14 +27,14 @@ void Driver::OnPodEnding(const ShimFacts& facts, bool other_shim) {
 
 void Driver::TellPodWaits(const std::vector<election::Name>& whom) {
   journal_.Life("pod.end", audit::Stage::kStarted,
-                "the database's container was told to end: it waits for " + absl::StrJoin(whom, ", ") +
+                "the database's container is terminating: it waits for " + absl::StrJoin(whom, ", ") +
                     " to be well first");
 }
 
 void Driver::EndPod() {
   journal_.Life("pod.end", audit::Stage::kStarted,
-                state_.lead ? "the database's container was told to end: hand over first"
-                            : "the database's container was told to end: stop the database");
+                state_.lead ? "the database's container is terminating: hand over first"
+                            : "the database's container is terminating: stop the database");
   Handle(election::ShutdownAsked{});
 }
 
@@ -58,7 +58,7 @@ void Driver::ShutDownWhenHandedOver() {
   if (!pod_ending_ || !HandedOver()) return;
   if (!std::exchange(pod_end_told_, true))
     journal_.Life("pod.end", audit::Stage::kCompleted,
-                  "nothing leads here any more: the database is stopped");
+                  "this member is not the primary now: stopping the database");
   if (shut_down_ || !extras_.shim.connected || state_.db.state == election::DbState::kStopped) return;
   shut_down_ = true;
   parts_.fence->Shutdown();

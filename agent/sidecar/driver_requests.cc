@@ -65,7 +65,7 @@ void Driver::BeginAdmin(const rpc::AdminCommand& command) {
       return admin_.Answer(command.id, answer.status, std::move(answer.message));
     }
     case rpc::AdminVerb::kBroker:
-      admin_.Answer(command.id, election::AdminStatus::kRefused, "this is no RabbitMQ");
+      admin_.Answer(command.id, election::AdminStatus::kRefused, "this is not RabbitMQ");
       return;
   }
   Handle(std::move(asked));
@@ -102,8 +102,8 @@ void Driver::BeginTask(const rpc::AdminCommand& command, EngineTask task) {
   }
   if (task == EngineTask::kReinit && (state_.lead || state_.open_epoch != 0 || state_.db.writable)) {
     const bool alone = state_.view != nullptr && state_.view->members.size() < 2;
-    return refuse(alone ? "this is the only member: there is nobody whose data it could copy"
-                        : "this member is the primary: its data are the cluster's. Switch over first");
+    return refuse(alone ? "this is the only member: there is no other to clone from"
+                        : "this member is the primary, so its data cannot be deleted. Switch over first");
   }
   if (task == EngineTask::kReinit && state_.view != nullptr && state_.view->HasVoter(state_.set->self.name) &&
       state_.view->voters.size() == 1) {
@@ -113,7 +113,7 @@ void Driver::BeginTask(const rpc::AdminCommand& command, EngineTask task) {
     return refuse("this member is fenced: `mainstay unfence` first");
   std::string said = "done";
   if (task == EngineTask::kReinit)
-    said = "begun: the data are copied anew from the primary; `mainstay status` shows how far that is";
+    said = "started cloning from the primary; `mainstay status` shows the progress";
   if (task == EngineTask::kReload && reload_) {
     const std::string problem = reload_();
     if (!problem.empty()) return refuse("configuration not taken over: " + problem);

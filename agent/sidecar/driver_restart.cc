@@ -32,8 +32,8 @@ void Driver::LookAtDueRestart(const engine::Details& details, MonoTime now) {
           ? "restart the standby's database: it reads copies of the primary's logical slots at its start only"
       : state_.lead
           ? "restart the database in its role: its settings could not be lowered while it was a standby"
-          : "restart the database in its role: a standby must have as much as its primary, and no more "
-            "is configured";
+          : "restart the database in its role: its settings had been raised to the primary's, and lower ones "
+            "are configured";
   why.facts = facts.due;
   journal_.Decide(why, EpochNow());
   rpc::AdminCommand command;

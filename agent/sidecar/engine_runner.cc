@@ -129,8 +129,7 @@ void EngineRunner::Supersede() {
   if (!current_.has_value() || current_->superseded) return;
   current_->superseded = true;
   if (current_->task_done) {
-    std::exchange(current_->task_done,
-                  nullptr)(absl::AbortedError("an operation of the election went first"));
+    std::exchange(current_->task_done, nullptr)(absl::AbortedError("an election operation took priority"));
   }
   KeepCancelling();
 }
@@ -187,7 +186,7 @@ void EngineRunner::Dispatch() {
     Job job = std::move(tasks_.front());
     tasks_.pop_front();
     if (loop_->Now() >= job.deadline) {
-      job.task_done(absl::DeadlineExceededError("it was not begun in time: nothing was done"));
+      job.task_done(absl::DeadlineExceededError("it did not start in time: nothing was done"));
       Dispatch();
       return;
     }
@@ -327,11 +326,10 @@ void EngineRunner::Overdue(uint64_t serial, Duration bound) {
   const Job job = *current_;
   if (current_->task_done) {
     std::exchange(current_->task_done,
-                  nullptr)(absl::DeadlineExceededError("no end in time; it may still happen"));
+                  nullptr)(absl::DeadlineExceededError("timed out; it may still complete"));
   }
   Supersede();
-  if (job.kind == Kind::kOp && !told)
-    AnswerOp(job.op, false, "no end within its deadline; the engine's thread hangs");
+  if (job.kind == Kind::kOp && !told) AnswerOp(job.op, false, "timed out; the engine's thread hangs");
   if (next_op_.has_value() && next_op_->op.op != EngineOp::kKill) {
     const election::EngineRequest refused = std::exchange(next_op_, std::nullopt)->op;
     AnswerOp(refused, false, "the engine's thread hangs in an earlier operation");

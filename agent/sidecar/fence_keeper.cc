@@ -109,7 +109,7 @@ void FenceKeeper::Told(const shim::FenceEvent& event) {
     facts_.running = false;
     sink_->OnShim(facts_, false);
   } else if (const auto* ending = std::get_if<shim::Terminating>(&event)) {
-    Log(LogLevel::kWarn, "shim", "the shim was told to end: the database will be stopped");
+    Log(LogLevel::kWarn, "shim", "the shim is terminating: the database will be stopped");
     facts_.ending = true;
     facts_.stop_at = ending->stop_at;
     sink_->OnShim(facts_, false);
@@ -134,7 +134,8 @@ void FenceKeeper::Shutdown() {
   killer_->Run([client = kill_client_] {
     const absl::Status status =
         client->Signal(shim::SignalKind::kFast, std::nullopt, BootClock().Now() + std::chrono::seconds(1));
-    if (!status.ok()) Log(LogLevel::kWarn, "shim", "the clean shutdown was not taken", {{"error", status}});
+    if (!status.ok())
+      Log(LogLevel::kWarn, "shim", "the request for a clean shutdown failed", {{"error", status}});
   });
 }
 

@@ -35,7 +35,7 @@ void Incarnation::Connected(uint64_t shim_nonce) {
   const absl::Status status = AtomicWriteFile(file_, Hex(shim_nonce) + " " + id_ + "\n");
   if (!status.ok()) {
     // Then a restarted agent is another holder: it waits for the lease and opens the database anew.
-    Log(LogLevel::kWarn, "agent", "the incarnation cannot be remembered", {{"error", status}});
+    Log(LogLevel::kWarn, "agent", "the incarnation could not be saved", {{"error", status}});
     return;
   }
   known_ = shim_nonce;

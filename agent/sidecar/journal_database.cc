@@ -100,7 +100,7 @@ void Journal::EngineEnded(const election::State& state, const election::EngineDo
 }
 
 void Journal::Exited(const DatabaseExit& exit, election::Epoch epoch) {
-  const char* how = exit.kind == ExitKind::kUnasked  ? "The database ended and nobody asked for it"
+  const char* how = exit.kind == ExitKind::kUnasked  ? "The database exited unexpectedly"
                     : exit.kind == ExitKind::kFenced ? "The deadline passed: the shim killed the database"
                                                      : "The database ended as asked";
   Log(exit.kind == ExitKind::kAsked ? LogLevel::kInfo : LogLevel::kWarn, "shim", how,
@@ -130,8 +130,8 @@ void Journal::ShimChanged(const ShimFacts& facts, bool other_shim) {
   audit::Event event = Event(facts.connected ? Stage::kCompleted : Stage::kFailed,
                              facts.connected ? "shim.connected" : "shim.lost",
                              !facts.connected ? "The shim does not answer: it holds its deadline by itself"
-                             : other_shim     ? "Another shim answers: the database of the one before is gone"
-                                              : "The shim answers");
+                             : other_shim ? "The shim was restarted: its previous database process is gone"
+                                          : "The shim answers");
   event.reason = "";
   event.actor.type = "system";
   Write(event);

@@ -10,10 +10,9 @@ namespace mainstay::agent {
 namespace {
 
 std::string Sentence(const rpc::LossView& l, bool withheld) {
-  std::string out =
-      l.found == "takeover"
-          ? absl::StrCat(l.leader, " was opened after ", l.from, ", which handed nothing over. ")
-          : absl::StrCat("This member threw away what ", l.leader, " has not. ");
+  std::string out = l.found == "takeover"
+                        ? absl::StrCat(l.leader, " became primary after ", l.from, ", without a handover. ")
+                        : absl::StrCat("This member discarded writes that ", l.leader, " does not have. ");
   if (l.bytes.has_value()) {
     absl::StrAppend(&out, l.at_least ? "At least " : "", *l.bytes, " bytes of log");
   } else {
@@ -34,7 +33,7 @@ std::string Sentence(const rpc::LossView& l, bool withheld) {
   if (withheld)
     absl::StrAppend(
         &out,
-        "; with this durability no client was told that it is written, unless a failover accepted loss");
+        "; with this durability none of it was acknowledged to a client, unless a failover accepted loss");
   return out;
 }
 

@@ -137,7 +137,7 @@ void LogRelay::Shared::TellMissing() {
   if (limited.lines + overflowed.lines + overflowed.bytes == 0) return;
   told_at = time;
   tell(&overflowed, "overflow", "they came faster than they were read");
-  tell(&limited, "rate-limit", "there were more than audit.database_log_rate lets through");
+  tell(&limited, "rate-limit", "there were more than audit.database_log_rate allows");
 }
 
 LogRelay::LogRelay(std::string shim_socket, NewParser parser, audit::Log* out)

@@ -63,8 +63,9 @@ std::string Message(const RingEvent& e) {
     case RingEvent::Kind::kLatency:
       return absl::StrCat("latency event ", e.object);
     case RingEvent::Kind::kKill:
-      return absl::StrCat(e.count, e.object == "CLIENT KILL" ? " calls of CLIENT KILL; who asked is not told"
-                                                             : " clients were cut by maxmemory-clients");
+      return absl::StrCat(e.count, e.object == "CLIENT KILL"
+                                       ? " calls of CLIENT KILL; the caller is unknown"
+                                       : " clients were disconnected by maxmemory-clients");
   }
   return "";
 }
@@ -249,7 +250,7 @@ void RedisWatch::Shared::Tell(const redis::RingTurn& turn, const char* ring) {
   if (limited > 0)
     Missing(limited, "rate-limit",
             absl::StrCat(limited, " entries of the ", ring,
-                         " are missing here: there were more than audit.database_log_rate lets through"));
+                         " are missing here: there were more than audit.database_log_rate allows"));
 }
 
 void RedisWatch::Shared::Missing(uint64_t lines, const char* reason, std::string msg) {

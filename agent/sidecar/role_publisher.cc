@@ -203,7 +203,7 @@ struct LabelPublisher::Shared {
       if (done) break;  // Stop's patience is over
       uint64_t held = 0;
       if (limiter.Allow(now, &held)) {
-        Log(LogLevel::kWarn, "kubernetes", "the pod's role cannot be told; trying again",
+        Log(LogLevel::kWarn, "kubernetes", "the pod's role label could not be updated; trying again",
             {{"error", status}, {"held_back", held}});
       }
       wake.wait_for(lock, pause, [this] { return done; });

@@ -271,9 +271,9 @@ void Sidecar::OnSignal(int signal) {
   }
   ending_ = true;
   was_leading_ = driver_->state().lead;
-  driver_->journal().Life(
-      "agent.stop", audit::Stage::kStarted,
-      was_leading_ ? "told to end: hand over first" : "told to end; the database goes on");
+  driver_->journal().Life("agent.stop", audit::Stage::kStarted,
+                          was_leading_ ? "agent shutting down: hand over first"
+                                       : "agent shutting down; the database keeps running");
   api_servers_->SetServing(false);
   driver_->Leave();
   const Duration stop =
@@ -287,7 +287,7 @@ void Sidecar::AwaitHandover(MonoTime until) {
     loop_.At(loop_.Now() + milliseconds(was_leading_ ? 200 : 0), [this] { End(kExitStopped); });
   } else if (loop_.Now() >= until) {
     Log(mainstay::LogLevel::kError, "agent",
-        "the handover was not finished in time: ending all the same, the shim's deadline stops the database");
+        "the handover timed out: exiting anyway; the shim stops the database at its deadline");
     End(kExitHandoverLate);
   } else {
     loop_.At(loop_.Now() + milliseconds(20), [this, until] { AwaitHandover(until); });
@@ -319,7 +319,8 @@ std::string Sidecar::Reload() {
   driver_->SetOrigins(next.origin);
   SetLog(config_);
   if (const absl::Status status = api_servers_->Configure(config_); !status.ok()) {
-    Log(mainstay::LogLevel::kError, "agent", "the HTTP port keeps its former rights", {{"error", status}});
+    Log(mainstay::LogLevel::kError, "agent", "the HTTP port keeps its previous access settings",
+        {{"error", status}});
   }
   config_watch_.Watch(WatchedFiles(options_.source, config_));
   metrics_->Configure(config_);

@@ -99,7 +99,7 @@ void FillFromRecord(const State& s, rpc::MemberView* m) {
     m->no_failover = member->no_failover;
     m->peer_address = member->peer_address;
     m->db_address = member->db_address;
-    m->detail = "not heard of";
+    m->detail = "unreachable";
   }
 }
 
@@ -144,11 +144,11 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   auto warn = [v](std::string text) { v->warnings.push_back(std::move(text)); };
   if (!extras.shim.connected && s.set->database) {
     warn(
-        "The shim does not answer: the database cannot be started, stopped or fenced by this agent. Look at "
+        "The shim does not answer: the database cannot be started, stopped or fenced by this agent. Check "
         "its container's log.");
   }
   if (extras.engine_stuck)
-    warn("The engine's thread hangs: look at the database's log and at its file system.");
+    warn("The engine's thread hangs: check the database's log and at its file system.");
   if (s.store_failures > 0) {
     warn("The lock does not answer (" + std::to_string(s.store_failures) +
          " requests in a row): " + extras.store_problem);
@@ -157,10 +157,10 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
     warn("The lock is unreadable: " + s.lock_problem +
          ". Nobody is elected until it is repaired or deleted.");
   }
-  if (v->paused) warn("Paused: nobody takes over. `mainstay resume` ends it.");
+  if (v->paused) warn("Paused: automatic failover is off. Run `mainstay resume` to turn it on.");
   if (v->fenced) warn("This member is fenced: its database stays stopped until `mainstay unfence`.");
   if (v->durability.wished != v->durability.in_force && s.view != nullptr) {
-    warn(std::string("Durability in force is ") + ToString(v->durability.in_force) + ", wished is " +
+    warn(std::string("Durability in force is ") + ToString(v->durability.in_force) + ", requested is " +
          ToString(v->durability.wished) + ".");
   }
   if (v->durability.in_force == election::Durability::kGuarded && s.view != nullptr &&
@@ -169,24 +169,24 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   }
   if (v->leader.empty() && s.lock == election::LockView::kAbsent && s.db.empty && !s.set->expected.empty()) {
     warn(
-        "There is no cluster yet. It is founded when more than half of the members are there and have no "
+        "There is no cluster yet. It is created when more than half of the members are up and have no "
         "data: " +
         s.set->self.name + ", " + absl::StrJoin(s.set->expected, ", ") + ".");
   } else if (v->leader.empty() && now < election::NextOpeningAt(s)) {
     warn("There is no primary: the last " + std::to_string(s.view->failed_openings.size()) +
-         " openings failed. The next try is in " +
+         " promotions failed. The next try is in " +
          std::to_string((election::NextOpeningAt(s) - now) / std::chrono::seconds(1) + 1) +
-         " s; `mainstay failover` does not wait.");
+         " s; run `mainstay failover` to try now.");
   } else if (v->leader.empty() && s.lock != election::LockView::kUnread) {
     warn("There is no primary." +
-         (s.attempt.verdict.empty() ? std::string() : " Not taken over: " + s.attempt.verdict + "."));
+         (s.attempt.verdict.empty() ? std::string() : " No failover yet: " + s.attempt.verdict + "."));
   }
   if (extras.failure.times > 1) warn("Here " + Sentence(extras.failure) + ".");
   if (!extras.refused.empty()) warn(extras.refused);
   for (const std::string& doubt : extras.doubts) warn(Located(doubt, extras.origins));
   if (!extras.unseen_role.empty()) {
-    warn("The pods' labels are not as they should be, so Services may lead clients to the wrong member: " +
-         extras.unseen_role + ". It is tried again.");
+    warn("The pods' labels are out of date, so Services may send clients to the wrong member: " +
+         extras.unseen_role + ". The agent keeps trying.");
   }
   for (const std::string& problem : details.problems) warn(Located(problem, extras.origins) + ".");
   for (const std::string& danger : extras.dangers) warn(danger);
@@ -197,15 +197,18 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   if (extras.dumps != nullptr)
     for (std::string& w : DumpWarnings(*extras.dumps, extras.unix_ms)) warn(std::move(w));
   if (!details.restart_due.empty()) {
-    warn(
-        "This database has to start once more for " + details.restart_due +
-        ", because standbys must not have less than the primary. It does so by itself when all other members "
-        "are well.");
+    warn("This database needs one more restart for " + details.restart_due +
+         ", because standbys must not have lower values than the primary. It restarts automatically when all "
+         "other members are healthy.");
   }
   if (s.db.verdict == election::Verdict::kHung)
-    warn("The database is hung: it runs but does not prove that it writes.");
+    warn(
+        "The database is hung: it runs, but its health probe does not complete. Check its log and its "
+        "volume.");
   if (s.lead && s.fence_until < now + s.set->renew) {
-    warn("The fence is not armed as it should be: the shim has not confirmed the last deadlines.");
+    warn(
+        "The fence may not be armed: the shim has not confirmed the last deadlines. Check its container's "
+        "log.");
   }
 }
 

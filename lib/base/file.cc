@@ -56,7 +56,7 @@ Explained Explain(int error) {
       return {absl::StatusCode::kFailedPrecondition,
               "a part of the path is not a directory; correct the path"};
     case EIO:
-      return {absl::StatusCode::kInternal, "the disk reported an error; look at the kernel log"};
+      return {absl::StatusCode::kInternal, "the disk reported an error; check the kernel log"};
     default:
       return {absl::StatusCode::kInternal, "see the error"};
   }
@@ -167,7 +167,7 @@ absl::StatusOr<std::string> ReadFd(int fd, const std::string& path, size_t max_b
     if (out.size() > max_bytes) {
       return absl::ResourceExhaustedError(
           absl::StrCat("reading ", path, ": longer than ", max_bytes,
-                       " bytes; this is not a file of ours, look what wrote it"));
+                       " bytes; Mainstay did not write this file, check what did"));
     }
   }
 }

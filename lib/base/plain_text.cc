@@ -97,7 +97,7 @@ absl::StatusOr<std::string> PlainText(absl::string_view bytes) {
   if (const size_t at = out.find('\0'); at != std::string::npos) {
     const auto line = 1 + std::count(out.begin(), out.begin() + static_cast<std::ptrdiff_t>(at), '\n');
     return absl::InvalidArgumentError(
-        absl::StrCat("line ", line, " holds a zero byte, so it is no text; save the file as UTF-8"));
+        absl::StrCat("line ", line, " holds a zero byte, so it is not text; save the file as UTF-8"));
   }
   return out;
 }
@@ -158,7 +158,7 @@ std::string WhyUnreadable(absl::string_view text, int line, bool json) {
       return at + "is a comment, which JSON does not have: remove it";
     for (const absl::string_view word : {"NaN", "Infinity"})
       if (json && absl::StrContains(bare, word) && !absl::StrContains(bare, absl::StrCat("\"", word)))
-        return absl::StrCat(at, "has ", word, ", which is no number in JSON");
+        return absl::StrCat(at, "has ", word, ", which is not a number in JSON");
     if (!json && raw.substr(0, raw.find_first_not_of(" \t")).find('\t') != absl::string_view::npos &&
         !bare.empty())
       return at + "is indented with a tab: use spaces";

@@ -118,8 +118,8 @@ absl::Status CheckRequest(const CertificateRequest& request, const std::string& 
         i.role == rpc::Role::kAgent && i.cluster == kAllClusters
             ? "a member belongs to one cluster; say which with --cluster"
             : absl::StrCat(rpc::ToUri(i),
-                           " is no identity; a cluster's name is 1 to 40 of a-z 0-9 -, a name 1 "
-                           "to 64 of A-Z a-z 0-9 . _ @ -"));
+                           " is not a valid identity; a cluster's name is 1 to 40 of a-z 0-9 -, a name 1 to "
+                           "64 of A-Z a-z 0-9 . _ @ -"));
   }
   if (cluster != kAllClusters && i.cluster != cluster) {
     return absl::InvalidArgumentError(absl::StrCat("this authority signs for cluster ", cluster, ", not for ",
@@ -218,7 +218,7 @@ absl::StatusOr<Authority> Authority::Sign(const std::string& cluster, std::strin
 absl::StatusOr<Authority> Authority::Make(const std::string& cluster, int days, int64_t now) {
   if (!(rpc::ParseIdentity(absl::StrCat(kClusterUri, cluster, "/viewer/x")).cluster == cluster)) {
     return absl::InvalidArgumentError(absl::StrCat(
-        cluster, " is no name of a cluster; write 1 to 40 of a-z 0-9 -, or '*' for all clusters"));
+        cluster, " is not a valid cluster name; write 1 to 40 of a-z 0-9 -, or '*' for all clusters"));
   }
   MAINSTAY_ASSIGN_OR_RETURN(std::string key, NewKey());
   return Sign(cluster, std::move(key), days, now);

@@ -167,9 +167,9 @@ void Fleet::SetPlan(const ClusterKey& key, const std::string& plan_id) {
 // neither "no such cluster" nor "the only one" would be true.
 absl::Status Fleet::TooEarly() const {
   return absl::UnavailableError(
-      untried_ > 0 ? "this coordinator has not heard every agent yet; ask again in a second"
-                   : "no agent was heard by this coordinator; `mainstay clusters` shows those that were "
-                     "found, and their problems");
+      untried_ > 0 ? "this coordinator has not reached every agent yet; try again in a second"
+                   : "this coordinator has not reached any agent; `mainstay clusters` shows those it "
+                     "discovered, and their problems");
 }
 
 absl::StatusOr<ClusterKey> Fleet::Resolve(const v1::ClusterRef& ref) const {

@@ -34,10 +34,10 @@ bool LagOf(const ClusterNow& cluster, const Member& member, uint64_t* lag) {
 
 // "" or what is not as it should be with one member.
 std::string Trouble(const ClusterNow& cluster, const Member& m) {
-  if (!m.up())
-    return absl::StrCat(m.name, m.status() == nullptr ? " was never heard of" : " is not heard of");
+  if (!m.up()) return absl::StrCat(m.name, m.status() == nullptr ? " has never reported" : " is unreachable");
   const v1::Status& s = *m.status();
-  if (s.fenced()) return absl::StrCat(m.name, " is fenced; `mainstay unfence ", m.name, "` ends that");
+  if (s.fenced())
+    return absl::StrCat(m.name, " is fenced; `mainstay unfence ", m.name, "` lets it start again");
   if (IsRabbit(cluster)) {
     if (s.broker().ready()) return "";
     return absl::StrCat(m.name, " is ", s.broker().state().empty() ? "not ready" : s.broker().state());
@@ -46,7 +46,7 @@ std::string Trouble(const ClusterNow& cluster, const Member& m) {
     return absl::StrCat("the database of ", m.name, " does not run");
   if (s.database().verdict() == v1::VERDICT_HUNG) return absl::StrCat("the database of ", m.name, " hangs");
   if (cluster.leader != &m && s.database().streaming_from().empty())
-    return absl::StrCat(m.name, " streams from nobody");
+    return absl::StrCat(m.name, " is not streaming");
   return "";
 }
 
@@ -55,7 +55,7 @@ std::string SyncTrouble(const ClusterNow& cluster) {
   const v1::DurabilityStatus& d = cluster.leader->status()->durability();
   const int goal = SyncGoal(cluster);
   if (d.wished() != d.in_force() && (goal > 0 || d.wished() == v1::DURABILITY_ASYNC))
-    return "durability in force is not the one that is wished";
+    return "the durability in force is not the requested one";
   if (d.sync_k() < goal) return absl::StrCat("writes wait for ", d.sync_k(), " of ", goal, " standbys");
   return "";
 }
@@ -65,12 +65,12 @@ void Judge(const ClusterNow& cluster, v1::ClusterSummary* out) {
       std::any_of(cluster.members.begin(), cluster.members.end(), [](const Member& m) { return m.up(); });
   if (!heard) {
     out->set_health(v1::CLUSTER_HEALTH_UNKNOWN);
-    out->set_problem("none of its agents is heard of");
+    out->set_problem("none of its agents is reachable");
     return;
   }
   if (cluster.leader == nullptr && !IsRabbit(cluster)) {
     out->set_health(v1::CLUSTER_HEALTH_NO_LEADER);
-    out->set_problem("no member that is heard of leads; `mainstay why` tells what is waited for");
+    out->set_problem("no reachable member is the leader; run `mainstay why` for the reason");
     return;
   }
   std::string problem;
@@ -193,7 +193,7 @@ v1::AgentView View(const ClusterNow& cluster, const Member& member, MonoTime now
   out.set_member(member.name);
   out.set_address(member.address);
   if (member.agent == nullptr) {
-    out.set_problem("no finder of this coordinator knows its agent; only other members tell of it");
+    out.set_problem("this coordinator has not discovered its agent; only other members report it");
     return out;
   }
   const Agent& agent = *member.agent;

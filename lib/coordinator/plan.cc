@@ -59,7 +59,7 @@ absl::Status CheckMeta(const v1::ChangeMeta& meta) {
   if (id.size() < 8 || id.size() > kMaxPlanId || !std::all_of(id.begin(), id.end(), IsIdCharacter))
     return absl::InvalidArgumentError(
         absl::StrCat("meta.id = ", Cut(id, 80), ": want 8 to ", kMaxPlanId,
-                     " of A-Z a-z 0-9 . _ -; make up a new one for each change, a UUID for example"));
+                     " of A-Z a-z 0-9 . _ -; use a new one for each change, such as a UUID"));
   if (meta.reason().size() > kMaxReason)
     return absl::InvalidArgumentError(
         absl::StrCat("meta.reason: is longer than ", kMaxReason, " bytes; shorten it"));
@@ -73,11 +73,11 @@ absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterNow& cluster
     return absl::FailedPreconditionError(
         absl::StrCat("you expected ", Cut(meta.expected_leader(), 64), " to lead ", cluster.key.ToString(),
                      ", but ", cluster.leader == nullptr ? "nobody" : cluster.leader_name(),
-                     " does; look at `mainstay status` and ask again"));
+                     " does; check `mainstay status` and try again"));
   if (meta.expected_epoch() != 0 && meta.expected_epoch() != cluster.epoch)
     return absl::FailedPreconditionError(absl::StrCat("you expected epoch ", meta.expected_epoch(), " of ",
                                                       cluster.key.ToString(), ", but it is ", cluster.epoch,
-                                                      "; look at `mainstay status` and ask again"));
+                                                      "; check `mainstay status` and try again"));
   return absl::OkStatus();
 }
 
@@ -98,10 +98,9 @@ std::vector<v1::Progress> Events(const v1::Plan* before, const PlanSeen& now) {
   if (!now.dry_run && !waits && !HasEnded(now.plan.state())) return out;
   v1::PlanEnd* end = add().mutable_end();
   end->set_state(now.dry_run ? v1::STEP_STATE_SKIPPED : now.plan.state());
-  end->set_message(
-      now.dry_run ? "dry run: nothing was done"
-      : waits     ? absl::StrCat("recorded; `mainstay cancel ", now.plan.id(), "` ends it before its time")
-                  : now.plan.message());
+  end->set_message(now.dry_run ? "dry run: nothing was done"
+                   : waits     ? absl::StrCat("scheduled; `mainstay cancel ", now.plan.id(), "` cancels it")
+                               : now.plan.message());
   end->set_leader(now.leader);
   end->set_epoch(now.epoch);
   return out;

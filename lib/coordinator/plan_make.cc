@@ -30,21 +30,21 @@ void AddAsk(v1::Plan* plan, AdminVerb verb, const std::string& member, const std
 absl::Status NoSuchMember(const std::string& name, const ClusterNow& cluster) {
   std::vector<std::string> names;
   for (const Member& m : cluster.members) names.push_back(m.name);
-  return absl::NotFoundError(absl::StrCat(Cut(name, 64), " is no member of ", cluster.key.ToString(),
+  return absl::NotFoundError(absl::StrCat(Cut(name, 64), " is not a member of ", cluster.key.ToString(),
                                           "; its members are ", absl::StrJoin(names, ", ")));
 }
 
 absl::Status NotHeard(const Member& m) {
   const std::string why = m.agent == nullptr ? "its agent is not known here" : m.agent->problem;
   return absl::FailedPreconditionError(
-      absl::StrCat(m.name, " is not heard of", why.empty() ? "" : ": ", why, "; is its agent running?"));
+      absl::StrCat(m.name, " is unreachable", why.empty() ? "" : ": ", why, "; is its agent running?"));
 }
 
 // The leader, if it can be asked.
 absl::StatusOr<const Member*> LeaderOf(const ClusterNow& cluster) {
   if (cluster.leader == nullptr)
     return absl::FailedPreconditionError(
-        absl::StrCat("nobody that is heard of leads ", cluster.key.ToString(),
+        absl::StrCat("no reachable member leads ", cluster.key.ToString(),
                      "; wait for a new leader (`mainstay status --watch`), or try `mainstay failover`"));
   return cluster.leader;
 }
@@ -61,11 +61,11 @@ absl::Status CheckTarget(const std::string& target, const ClusterNow& cluster) {
 
 absl::Status Switchover(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan) {
   if (cluster.engine == "rabbitmq")
-    return absl::FailedPreconditionError("RabbitMQ has no primary: a switchover means nothing there");
+    return absl::FailedPreconditionError("RabbitMQ has no primary: a switchover does not apply");
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
   MAINSTAY_RETURN_IF_ERROR(CheckTarget(ask.target, cluster));
   if (cluster.members.size() < 2)
-    return absl::FailedPreconditionError(absl::StrCat(leader->name, " has nobody to hand over to"));
+    return absl::FailedPreconditionError(absl::StrCat(leader->name, " has no replica to hand over to"));
   const std::string to = ask.target.empty() ? "the best replica" : ask.target;
   AddAsk(plan, AdminVerb::kSwitchover, leader->name, absl::StrCat(leader->name, " hands over to ", to));
   Add(plan, v1::STEP_KIND_WAIT_LEADER, ask.target, absl::StrCat(to, " leads and accepts writes"));
@@ -85,7 +85,7 @@ absl::Status Failover(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan)
   }
   if (asked == nullptr)
     return absl::FailedPreconditionError(
-        absl::StrCat("no member of ", cluster.key.ToString(), " is heard of"));
+        absl::StrCat("no member of ", cluster.key.ToString(), " is reachable"));
   const std::string to = ask.target.empty() ? "the best replica" : ask.target;
   AddAsk(plan, AdminVerb::kFailover, asked->name,
          absl::StrCat("failover to ", to, ask.accept_loss ? ", acknowledged writes may be lost" : ""));
@@ -125,11 +125,11 @@ absl::Status OfMembers(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan
   for (const Member* m : chosen) {
     if (ask.verb == AdminVerb::kReinit && m == cluster.leader)
       return absl::FailedPreconditionError(
-          absl::StrCat(m->name, " leads: its data are the ones that others copy; name a replica"));
+          absl::StrCat(m->name, " is the primary, which the others clone from; name a replica"));
     const char* what = ask.verb == AdminVerb::kReload    ? " reads its configuration again"
-                       : ask.verb == AdminVerb::kFence   ? " is stopped and stays so"
+                       : ask.verb == AdminVerb::kFence   ? " is stopped until unfenced"
                        : ask.verb == AdminVerb::kUnfence ? " may run again"
-                                                         : " throws its data away and copies them again";
+                                                         : " deletes its data and clones again";
     AddAsk(plan, ask.verb, m->name, absl::StrCat(m->name, what));
     if (ask.verb == AdminVerb::kReinit)
       Add(plan, v1::STEP_KIND_WAIT_MEMBER, m->name, absl::StrCat(m->name, " has data and serves again"));
@@ -140,12 +140,12 @@ absl::Status OfMembers(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan
 void RestartOne(const ClusterNow& cluster, const std::string& name, bool leads, v1::Plan* plan) {
   AddAsk(plan, AdminVerb::kRestart, name, absl::StrCat("the database of ", name, " is restarted"));
   if (cluster.engine == "rabbitmq") {  // which restarts it when nothing else is down and no queue needs it
-    Add(plan, v1::STEP_KIND_WAIT_MEMBER, name, absl::StrCat(name, " had its turn and serves again"));
+    Add(plan, v1::STEP_KIND_WAIT_MEMBER, name, absl::StrCat(name, " has restarted and serves again"));
     return;
   }
   Add(plan, v1::STEP_KIND_WAIT_MEMBER, name,
       absl::StrCat(name, leads ? " runs and accepts writes again" : " runs and streams again"));
-  Add(plan, v1::STEP_KIND_WAIT_SYNC, "", "as many standbys acknowledge as are wished");
+  Add(plan, v1::STEP_KIND_WAIT_SYNC, "", "the requested number of standbys acknowledge writes");
 }
 
 // Replicas first, the primary last: as a replica, after a switchover.

@@ -42,9 +42,9 @@ bool LedAnew(const v1::Plan& plan, const ClusterNow& cluster) {
 
 // "" when it runs in its role, or what is missing.
 std::string NotBack(const ClusterNow& cluster, const Member* m, MonoTime answered_at) {
-  if (m == nullptr || !m->up()) return "is not heard of";
+  if (m == nullptr || !m->up()) return "is unreachable";
   const v1::Status& s = *m->status();
-  if (m->agent->heard_at <= answered_at) return "has not told anything since";
+  if (m->agent->heard_at <= answered_at) return "has not reported since";
   // Its agent took the order; the broker's turn comes later.
   const std::string& wish = s.broker().wish();
   if (wish == "restart" || wish == "anew")
@@ -54,15 +54,15 @@ std::string NotBack(const ClusterNow& cluster, const Member* m, MonoTime answere
   }
   if (s.has_broker()) return s.broker().ready() ? "" : "does not serve yet";
   if (m == cluster.leader) return s.database().writable() ? "" : "accepts no writes yet";
-  return s.database().streaming_from().empty() ? "streams from nobody yet" : "";
+  return s.database().streaming_from().empty() ? "is not streaming yet" : "";
 }
 
 std::string NotInSync(const ClusterNow& cluster) {
-  if (cluster.leader == nullptr) return "nobody that is heard of leads";
+  if (cluster.leader == nullptr) return "no reachable member is the leader";
   const int goal = SyncGoal(cluster);
   if (goal == 0) return "";
   const v1::DurabilityStatus& d = cluster.leader->status()->durability();
-  if (d.in_force() != d.wished()) return "durability in force is less than wished";
+  if (d.in_force() != d.wished()) return "the durability in force is weaker than requested";
   return d.sync_k() >= goal ? "" : absl::StrCat(d.sync_k(), " of ", goal, " standbys acknowledge");
 }
 
@@ -132,7 +132,7 @@ bool PlanRun::Cancel(const std::string& by) {
                        step->kind() == v1::STEP_KIND_WAIT_LEADER;
   const bool one_question = !IsRecorded(plan_) && plan_.verb() != MethodOf(AdminVerb::kBackup);
   if (step->state() == v1::STEP_STATE_RUNNING && (handing || one_question)) return false;
-  End(v1::STEP_STATE_CANCELLED, absl::StrCat("cancelled by ", by, "; what was done stays done"));
+  End(v1::STEP_STATE_CANCELLED, absl::StrCat("cancelled by ", by, "; completed steps are not undone"));
   return true;
 }
 
@@ -217,18 +217,19 @@ Next PlanRun::Asking(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
       cluster.engine != "rabbitmq" && cluster.leader != nullptr && cluster.leader->name == step->member();
   if (plan_.verb() == MethodOf(AdminVerb::kRestart) && verb == AdminVerb::kRestart && leads &&
       step->member() != plan_.leader()) {
-    Fail(absl::StrCat(step->member(),
-                      " leads since the plan was made, so it was not restarted; ask for the restart again"));
+    Fail(absl::StrCat(
+        step->member(),
+        " became the leader after the plan was made, so it was not restarted; request the restart again"));
     return {Next::Kind::kEnded, {}};
   }
   if (now - began_ > PatienceOf(verb)) {
     Fail(absl::StrCat(step->member(), " did not do it within ", FormatDuration(PatienceOf(verb)), ": ",
-                      step->message(), "; look at `mainstay status`"));
+                      step->message(), "; check `mainstay status`"));
     return {Next::Kind::kEnded, {}};
   }
   const Member* member = cluster.Find(step->member());
   if (member == nullptr || !member->up()) {
-    Say(step, absl::StrCat("waiting for ", step->member(), ", which is not heard of"));
+    Say(step, absl::StrCat("waiting for ", step->member(), ", which is unreachable"));
     return {};
   }
   if (now < ask_again_) return {};
@@ -295,8 +296,8 @@ Next PlanRun::Following(v1::Step* step, const ClusterNow& cluster, MonoTime now)
   } else if (now - unheard_since_ > (heard ? kJobIsNew : kMemberPatience)) {
     Fail(absl::StrCat(
         heard ? absl::StrCat("the agent of ", step->member(), " was restarted, which ended it")
-              : absl::StrCat(step->member(), " is not heard of after ", FormatDuration(kMemberPatience)),
-        unchanged, "; ask again"));
+              : absl::StrCat(step->member(), " is unreachable after ", FormatDuration(kMemberPatience)),
+        unchanged, "; try again"));
     return {Next::Kind::kEnded, {}};
   }
   if (now - began_ <= kJobPatience) return {};
@@ -317,7 +318,7 @@ Next PlanRun::Waiting(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
       } else if (RolledBack(cluster, now)) {
         const std::string why =
             absl::StrCat(plan_.leader(), " is primary again: it was rolled back; `mainstay why ",
-                         plan_.leader(), "` tells the reason");
+                         plan_.leader(), "` shows the reason");
         Finish(step, v1::STEP_STATE_ROLLED_BACK, why);
         return End(v1::STEP_STATE_ROLLED_BACK, why);
       } else {
@@ -341,7 +342,7 @@ Next PlanRun::Waiting(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
   }
   if (now - began_ <= PatienceOf(step->kind())) return {};
   Fail(absl::StrCat(missing, " after ", FormatDuration(PatienceOf(step->kind())),
-                    "; nothing more was done: look at `mainstay status` and ask again"));
+                    "; nothing more was done: check `mainstay status` and try again"));
   return {Next::Kind::kEnded, {}};
 }
 

@@ -13,8 +13,8 @@ namespace {
 
 constexpr int kMaxSteps = 256;
 constexpr char kRemedy[] =
-    "; put the former text back, or delete the object: plans that were under way are forgotten then, agents "
-    "go on";
+    "; restore the previous content, or delete the object: running plans are then lost, agents are not "
+    "affected";
 
 absl::Status Wrong(const std::string& what) {
   return absl::DataLossError(absl::StrCat("plans: ", what, kRemedy));
@@ -70,7 +70,7 @@ absl::StatusOr<std::vector<v1::Plan>> DecodePlans(const std::string& text) {
     out.push_back(std::move(plan));
   }
   if (running > 1) return Wrong("more than one runs");
-  if (planned > 1) return Wrong("more than one waits for its time");
+  if (planned > 1) return Wrong("more than one is scheduled");
   if (out.size() > kMaxKeptPlans) return Wrong(absl::StrCat("more than ", kMaxKeptPlans));
   return out;
 }

@@ -32,10 +32,10 @@ bool End(v1::Plan* plan, v1::StepState state, const std::string& why) {
 absl::Status CheckTime(int64_t at_unix_ms, int64_t unix_ms) {
   const std::string at = absl::StrCat("at = ", FormatUtcMillis(at_unix_ms), ": ");
   if (at_unix_ms <= unix_ms)
-    return absl::InvalidArgumentError(
-        absl::StrCat(at, "is over (it is ", FormatUtcMillis(unix_ms), " here); leave it out to do it now"));
+    return absl::InvalidArgumentError(absl::StrCat(at, "is in the past (it is ", FormatUtcMillis(unix_ms),
+                                                   " here); leave it out to do it now"));
   if (at_unix_ms - unix_ms > kFurthestMs)
-    return absl::InvalidArgumentError(absl::StrCat(at, "is more than 30 days ahead; ask again nearer to it"));
+    return absl::InvalidArgumentError(absl::StrCat(at, "is more than 30 days ahead; choose an earlier time"));
   return absl::OkStatus();
 }
 
@@ -54,13 +54,14 @@ bool TimeHasCome(v1::Plan* plan, const ClusterNow& cluster, int64_t unix_ms) {
   if (unix_ms - at > kLatestMs)
     return End(plan, v1::STEP_STATE_FAILED,
                absl::StrCat("its time passed more than 10 minutes ago and it could not be done (",
-                            step == nullptr ? "" : step->message(), "); nothing was done: ask again"));
+                            step == nullptr ? "" : step->message(), "); nothing was done: try again"));
   const std::string leader = cluster.leader_name();
   if (!leader.empty() && leader == plan->target())
     return End(plan, v1::STEP_STATE_SKIPPED, absl::StrCat(leader, " leads already"));
   if (!leader.empty() && plan->target().empty() && leader != plan->leader())
-    return End(plan, v1::STEP_STATE_SKIPPED,
-               absl::StrCat(leader, " leads since: it was ", plan->leader(), " that should hand over"));
+    return End(
+        plan, v1::STEP_STATE_SKIPPED,
+        absl::StrCat(leader, " is the leader now, but the switchover was scheduled from ", plan->leader()));
   Ask ask;
   if (!ParseMethod(plan->verb(), &ask.verb))
     return End(plan, v1::STEP_STATE_FAILED, absl::StrCat(plan->verb(), " is not known to this release"));

@@ -49,7 +49,7 @@ std::string Doubt(const State& s, const Record& r) {
   // Whoever has nothing worth keeping joins the cluster that there is.
   if (Worthless(s)) return "";
   if (OtherCluster(s, r))
-    return "the record is of cluster id " + r.cluster_id + ", these data are of " + m.cluster_id;
+    return "the record belongs to cluster id " + r.cluster_id + ", this member's data to " + m.cluster_id;
   if (r.epoch < m.record_epoch || (r.epoch == m.record_epoch && r.change < m.record_change))
     return "the record is older (epoch " + std::to_string(r.epoch) + " change " + std::to_string(r.change) +
            ") than what was seen (epoch " + std::to_string(m.record_epoch) + " change " +
@@ -83,7 +83,7 @@ void See(Context& c, const std::string& version, const Record& record, bool read
   }
   // (On probation there is no term yet, only the wait for an unbroken hold: this breaks it.)
   if (older && (s.lead || s.phase == Phase::kProbation))
-    doubt = "an older record was put back in the place of this holder's";
+    doubt = "this holder's record was replaced by an older one";
   if (older && doubt.empty() && !Worthless(s)) doubt = "the record is older than what was seen";
   s.foreign = OtherCluster(s, record);
   if (!doubt.empty()) {

@@ -17,7 +17,7 @@ void RolledBack(Context& c) {
   s.frozen = false;
   if (!s.attempt.self_frozen) return;
   s.attempt.self_frozen = false;
-  s.attempt.verdict = "the database was started anew since it was frozen";
+  s.attempt.verdict = "the database has restarted since it was frozen";
 }
 
 // The engine keeps with the data whose history they are of: it knows better than a memory that was written
@@ -215,7 +215,7 @@ void IngestEngine(Context& c, const EngineDone& e) {
       AnswerFreezeWaiters(c, false, e.detail, e.to_replay);
       if (s.attempt.ask == 0) break;
       s.attempt.replays = replays;
-      s.attempt.verdict = "own freeze failed: " + e.detail;
+      s.attempt.verdict = "local freeze failed: " + e.detail;
       break;
     case EngineOp::kBootstrap:
     case EngineOp::kPromote:

@@ -187,7 +187,7 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
   if (!s.lead || (s.phase != Phase::kPrimary)) {
     const std::string holder = Present(s) && !s.view->release.released ? s.view->holder_name : "";
     return holder.empty() || holder == c.set().self.name
-               ? "there is no primary that could do it now; see `mainstay status`"
+               ? "there is no primary to handle this request; see `mainstay status`"
                : "not the primary: ask " + holder;
   }
   if (e.kind == AdminKind::kSwitchover && !e.target.empty()) {
@@ -234,7 +234,7 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
     const bool accepts_loss = e.kind == AdminKind::kFailover && e.force;
     if (accepts_loss && s.admin->kind == AdminKind::kFailover && !s.admin->force) {
       // The next step of somebody whose failover waits for members that are gone.
-      FinishAdminRequest(c, AdminStatus::kFailed, "a failover that accepts losses was asked for instead");
+      FinishAdminRequest(c, AdminStatus::kFailed, "superseded by a failover with --accept-loss");
     }
   }
   if (s.admin.has_value()) {
@@ -247,7 +247,7 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
       if (s.lead || (alive && s.view->holder_name != c.set().self.name && !e.force)) {
         answer(AdminStatus::kRefused,
                "the primary " + s.view->holder_name +
-                   " holds a running lease: use switchover, or wait until its lease ends");
+                   " holds a valid lease: use switchover, or wait until its lease expires");
         return;
       }
       s.forced_until = c.now + LeaseWait(s) * 3;

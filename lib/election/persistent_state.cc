@@ -80,7 +80,7 @@ bool Names(const Json& j, const char* name, std::vector<Name>* out) {
 std::optional<PersistentState> DecodePersistentState(const std::string& text, std::string* problem) {
   constexpr size_t kMaxBytes = 64 * 1024;
   auto bad = [&](const std::string& what) -> std::optional<PersistentState> {
-    *problem = "the election's memory file is damaged (" + what +
+    *problem = "the election's state file is damaged (" + what +
                "): it holds promises that keep acknowledged writes safe; restore it, or re-initialise this "
                "member with `mainstay reinit`";
     return std::nullopt;

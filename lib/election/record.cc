@@ -20,9 +20,8 @@ constexpr size_t kMaxLeaderBytes = 16 * 1024;
 constexpr int64_t kMaxLeaseMs = 24 * 3600 * 1000;
 
 constexpr char kUndo[] =
-    "; put the former value back or, if it is lost, delete the lock object: the members write it anew from "
-    "what they "
-    "remember";
+    "; restore the previous value or, if it is lost, delete the lock object: the members recreate it from "
+    "their own state";
 
 // ---- writing ----
 
@@ -125,12 +124,12 @@ std::string CompareCheck(absl::string_view found, const Check& want) {
   if (found == Join(want)) return "";
   const bool shaped = found.size() == 50 && found[16] == '-' && found[33] == '-';
   if (!shaped || found.substr(0, 16) != want.state)
-    return absl::StrCat("state: does not fit its check: it was edited", kUndo);
+    return absl::StrCat("state: does not match its checksum: it was edited", kUndo);
   if (found.substr(17, 16) != want.holder) {
-    return absl::StrCat("leader.holderIdentity: does not fit the check in state: the holder was edited",
+    return absl::StrCat("leader.holderIdentity: does not match the checksum in state: the holder was edited",
                         kUndo);
   }
-  return absl::StrCat("renewal: does not fit the check in state: the counter was edited", kUndo);
+  return absl::StrCat("renewal: does not match the checksum in state: the counter was edited", kUndo);
 }
 
 // ---- reading ----

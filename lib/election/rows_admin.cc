@@ -31,7 +31,7 @@ void ActPauseDone(Context& c) {
   c.facts = paused ? "paused" : "resumed";
   FinishAdminRequest(
       c, AdminStatus::kDone,
-      paused ? "paused: nobody takes over until `mainstay resume`; the fence stays armed" : "resumed");
+      paused ? "paused: no automatic failover until `mainstay resume`; the fence stays armed" : "resumed");
   c.out.push_back(Notify{"", true, false});
 }
 
@@ -108,12 +108,12 @@ void ActAdminLate(Context& c) {
     c.s.forced_until = MonoTime();
   if (DurabilityRecorded(c.s)) {
     FinishAdminRequest(c, AdminStatus::kAccepted,
-                       "recorded, but not in force yet; `mainstay status` tells when it is");
+                       "recorded, but not in force yet; `mainstay status` shows when it is");
     return;
   }
   std::string why = SwitchoverWaitsFor(c);
   if (c.s.admin->kind == AdminKind::kSetDurability)
-    why = "the lock does not answer; `mainstay status` tells whether it was recorded";
+    why = "the lock does not answer; `mainstay status` shows whether it was recorded";
   if (why.empty()) why = c.s.attempt.verdict;
   FinishAdminRequest(c, AdminStatus::kFailed,
                      "not done in time" + (why.empty() ? std::string("; see `mainstay why`") : ": " + why));

@@ -40,7 +40,7 @@ bool CrashFailover(const Context& c) {
 
 void ActCrashFailover(Context& c) {
   State& s = c.s;
-  c.facts = c.set().volatile_data ? "its data died with it: whoever has most shall lead"
+  c.facts = c.set().volatile_data ? "in-memory data lost; the most up-to-date replica takes over"
             : s.reopen_tries >= 3 ? "restarted in place 3 times already"
                                   : "enough voters are alive: " + std::to_string(s.view->voters.size());
   NoteEnd(c, "it died");

@@ -26,17 +26,16 @@ const Row kRows[] = {
      false, Expired, ActExpired},
     // Only an unbroken hold makes a new record safe (R4).
     {"holder.probation-broken", In(Phase::kProbation), "the record that I made is gone or damaged",
-     "The missing record was made but did not stay: start over.", "replica", false, ProbationGone,
-     ActProbationGone},
+     "The recreated record was lost again: start over.", "replica", false, ProbationGone, ActProbationGone},
     // Not with a sync set: the lost record was the permission (R8, Q4).
     {"holder.recreate", In(Phase::kPrimary, Phase::kOpening),
      "the lock is missing, asynchronous, inside my permission",
-     "The lock was deleted: make it again under a new epoch and go on writing.", "", false, Recreate,
+     "The lock was deleted: recreate it under a new epoch and keep accepting writes.", "", false, Recreate,
      ActRecreate},
     // The agent restarted, or somebody started the server by hand.
     {"any.writable",
      In(Phase::kReplica, Phase::kFreezing, Phase::kAcquiring, Phase::kFenced, Phase::kReleasing),
-     "the own database accepts writes without the lock",
+     "the local database accepts writes without the lock",
      "This database is writable but the lock is not ours: kill it; it comes back as a standby.", "", false,
      ReplicaWritable, ActReplicaWritable},
     // Not before: a lock that is given up while the database writes is defect D6.
@@ -47,16 +46,16 @@ const Row kRows[] = {
      "Kill the database again: it is not known to be stopped.", "", false, StepdownRetry, StartKill},
     // Else the next primary would have to wait for this member.
     {"release.prove", In(Phase::kReleasing),
-     "the database could not be opened, and its log was known to its end before",
-     "Look whether anything was added to the log: if not, whoever has as much may lead next.", "", false,
+     "the database could not be opened, and the end of its log was known before",
+     "Check whether the log has grown: if not, any member at the same position may take over.", "", false,
      ProveEnd, ActProveEnd},
     // Inside the permission, over the own version, never as a create (R3, R6).
     {"release.write", In(Phase::kReleasing), "the database is stopped and the lock is still mine",
-     "Give the lock up, saying where the log ends, so that the next primary need not wait.", "", false,
+     "Release the lock and record the final log position, so that the next primary need not wait.", "", false,
      ReleaseNow, ActRelease},
     // A release without an answer may still land: the lock counts as given up.
     {"release.done", In(Phase::kReleasing), "the lock was given up, or may have been",
-     "The lock is given up: tell the others.", "replica fenced", true, Released, ActReleased},
+     "The lock is released: notify the other members.", "replica fenced", true, Released, ActReleased},
 
     // ---- This member won the lock: open its database ----
     // Programs that elect a leader and have no database (lib/lease/elector.h).
@@ -67,44 +66,43 @@ const Row kRows[] = {
      "Create a new database cluster; it stays closed until we may lead.", "", false, NeedsBootstrap,
      ActBootstrap},
     // The shim kept the fence while the agent was away: clients notice nothing.
-    {"open.adopt", In(Phase::kOpening), "the database is still open under this epoch, and the fence stands",
+    {"open.adopt", In(Phase::kOpening), "the database is still open under this epoch, and the fence is armed",
      "The agent restarted beside a running primary: adopt it.", "", false, AlreadyOpen, ActAlreadyOpen},
     // Clients are sent here from now on.
     {"open.done", In(Phase::kOpening), "the database accepts writes", "This member is the primary now.",
      "primary", false, IsOpen, ActPrimary},
     // Asked for between winning the lock and opening the database.
     {"open.unwanted", In(Phase::kOpening),
-     "a shutdown or a fence was asked for, or there is a cluster already and no data of it here",
-     "The database is not open yet and shall not be: give the lock up.", "releasing stepdown", false,
-     OpenUnwanted, ActOpenUnwanted},
+     "a shutdown or a fence was requested, or the cluster exists and this member has none of its data",
+     "The database must not be opened: release the lock.", "releasing stepdown", false, OpenUnwanted,
+     ActOpenUnwanted},
     // So that a record without a name never had a write.
-    {"open.name", In(Phase::kOpening), "the record does not say which cluster it is of",
+    {"open.name", In(Phase::kOpening), "the record has no cluster identifier",
      "Write the new cluster's identifier into the record before opening it.", "", true, Nameless, ActName},
     // A full disk, damaged data, a refused setting: another member may do better.
     {"open.failed", In(Phase::kOpening),
-     "the database could not be opened, or the process is gone whose data were to be opened",
-     "The database could not be opened: give the lock up and let another member lead.", "stepdown", false,
-     OpenFailed, ActOpenFailed},
+     "the database could not be opened, or the process that held its data is gone",
+     "The database could not be opened: release the lock and let another member take over.", "stepdown",
+     false, OpenFailed, ActOpenFailed},
     // Fence first: it ends this database even when the agent hangs.
-    {"open.start", In(Phase::kOpening), "the lock is mine and the fence stands",
+    {"open.start", In(Phase::kOpening), "the lock is mine and the fence is armed",
      "The lock is ours and the fence is armed: open the database for writes.", "", false, CanOpen, ActOpen},
 
     // ---- The primary's database failed ----
     // No timeout: the shim saw the processes end.
     {"primary.crash-failover", In(Phase::kPrimary),
-     "every process of the database is gone, and its data with it, or enough voters are alive and "
-     "the lock's store answers",
-     "The database died, and its data with it or synchronous standbys are ready: give the lock up "
-     "at once, that is faster and safer than a restart.",
+     "the database has exited, and either its data are lost, or enough voters are alive and the lock's store "
+     "answers",
+     "The database died, and either its in-memory data are lost or synchronous standbys are ready: release "
+     "the lock at once; a failover is faster and safer than a restart.",
      "releasing", false, CrashFailover, ActCrashFailover},
     // Recovery in place is the fastest way left.
-    {"primary.crash-reopen", In(Phase::kPrimary),
-     "every process of the database is gone, and nobody is ready to take over or could",
+    {"primary.crash-reopen", In(Phase::kPrimary), "the database has exited, and no member can take over",
      "The database died, and no standby is ready or could take the lock: restart it in place under "
      "the same lock.",
      "opening", false, Crashed, ActReopen},
     // For clients a database that cannot write is down.
-    {"primary.hung", In(Phase::kPrimary), "the database has not proven a write for too long",
+    {"primary.hung", In(Phase::kPrimary), "the write probe has not succeeded for too long",
      "The database is hung: it runs but cannot write. Kill it, then let a standby lead.", "stepdown", false,
      Hung, ActHung},
 
@@ -116,15 +114,15 @@ const Row kRows[] = {
      "", true, PauseAsked, ActPause},
     // In the record, so that it outlives this primary.
     {"admin.durability", In(Phase::kPrimary), "an administrator asked for another durability",
-     "Write the durability asked for into the record: it holds under later primaries, too.", "", false,
+     "Record the requested durability, so that it also applies to later primaries.", "", false,
      DurabilityAsked, ActDurability},
     // Any member may have been asked.
     {"admin.durability-done", In(Phase::kPrimary, Phase::kReplica), "the record says so",
-     "The durability asked for is in force.", "", false, DurabilityDone, ActDurabilityDone},
+     "The requested durability is in force.", "", false, DurabilityDone, ActDurabilityDone},
     {"admin.forget-done", In(Phase::kPrimary), "the record says so", "The member is no longer in the record.",
      "", true, ForgetDone, ActForgetDone},
     // A voter first has to leave the sync set.
-    {"admin.forget", In(Phase::kPrimary), "an administrator asked, and it is no voter",
+    {"admin.forget", In(Phase::kPrimary), "an administrator asked, and it is not a voter",
      "Take the member out of the record.", "", false, ForgetAsked, ActForget},
     // At once, while whoever asked still looks.
     {"switchover.refuse", In(Phase::kPrimary), "the target does not stream",
@@ -143,50 +141,52 @@ const Row kRows[] = {
     // The checkpoint runs while clients still write.
     {"handover.start", In(Phase::kPrimary),
      "a shutdown or a fence was asked for, or a switchover, and the successor says that it is ready",
-     "Hand over in good order: checkpoint first, so that the stop is short.", "handover releasing", false,
+     "Start a clean handover: checkpoint first, so that the shutdown is short.", "handover releasing", false,
      SwitchoverAsked, ActHandover},
     // A clean stop sends the log's last record to the standbys.
     // Nobody's shutdown waits for it, so neither need anybody's data be lost.
     {"handover.refused", In(Phase::kHandover),
-     "the database does not answer now, and its data would end with its process",
-     "A stop would lose writes: go on as the primary.", "primary", false, HandoverRefused,
+     "the database does not answer, and stopping it would lose its in-memory data",
+     "Stopping would lose writes: remain the primary.", "primary", false, HandoverRefused,
      ActHandoverRefused},
     {"handover.stop", In(Phase::kHandover), "the checkpoint is done (or failed)",
      "Stop the database cleanly.", "", false, HandoverStop, ActHandoverStop},
     // With the log's end in the record the successor need not ask anybody.
     {"handover.stopped", In(Phase::kHandover), "the database is stopped",
-     "The database is stopped: give the lock up to the successor.", "releasing", false, HandoverStopped,
+     "The database is stopped: release the lock to the successor.", "releasing", false, HandoverStopped,
      ActHandoverStopped},
     {"handover.failed", In(Phase::kHandover), "the database did not stop",
      "The clean stop failed: kill the database.", "stepdown", false, HandoverFailed, ActHandoverFailed},
 
     // ---- The primary's daily work ----
     // Members that promised an epoch follow nobody of a lower one (Q1).
-    {"primary.raise", In(Phase::kPrimary), "a member promised a higher epoch to a takeover that did not come",
+    {"primary.raise", In(Phase::kPrimary),
+     "a member promised a higher epoch to a takeover that was abandoned",
      "A takeover was begun and abandoned: raise the epoch so that its members may follow again.", "", false,
      RaiseNeeded, ActRaise},
     // Names contain the epoch and the standby's data: an old clone does not count.
     {"sync.reapply", In(Phase::kPrimary), "epoch, or a standby's data, changed",
-     "Name the standbys anew in the database.", "", true, SyncReapply, ActSyncReapply},
+     "Set the database's synchronous standbys again.", "", true, SyncReapply, ActSyncReapply},
     // Before the record when the set shrinks, after it when it grows (S2).
-    {"sync.database", In(Phase::kPrimary), "the record allows other names than the database has",
-     "Change which standbys acknowledge writes; done when every sender has read it.", "", false, SyncDatabase,
-     ActSyncDatabase},
+    {"sync.database", In(Phase::kPrimary),
+     "the record allows a different set of standbys than the database uses",
+     "Change which standbys acknowledge writes, and wait until every WAL sender has applied it.", "", false,
+     SyncDatabase, ActSyncDatabase},
     // Weakened only when the voters that stay have everything (S3).
     {"sync.record", In(Phase::kPrimary),
      "the sync set changed and the voters have everything acknowledged so far",
      "Write the new sync set into the record.", "", false, SyncRecord, ActSyncRecord},
     // Addresses, tags and new members, without waiting for the next renewal.
-    {"primary.members", In(Phase::kPrimary), "a member came or changed", "Write the members into the record.",
-     "", true, MembersChanged, ActRenew},
+    {"primary.members", In(Phase::kPrimary), "a member joined or changed",
+     "Write the members into the record.", "", true, MembersChanged, ActRenew},
     // The lease. Not for a database that does not prove itself: another shall lead.
-    {"holder.renew", kActing | In(Phase::kProbation),
-     "a renewal is due and the database proved that it writes", "Renew the lock.", "", true, RenewDue,
-     ActRenew},
+    {"holder.renew", kActing | In(Phase::kProbation), "a renewal is due and the write probe succeeded",
+     "Renew the lock.", "", true, RenewDue, ActRenew},
     // An outage of the Kubernetes API must not stop the database.
     {"holder.failsafe", kActing, "the lock's store does not answer",
-     "Ask every possible candidate to keep still, so that we may go on without the store.", "", true,
-     FailsafeDue, ActFailsafe},
+     "Ask every possible candidate not to take over, so that this primary can continue without the lock's "
+     "store.",
+     "", true, FailsafeDue, ActFailsafe},
 
     // ---- Requests that wait for others ----
     {"switchover.done", In(Phase::kReplica), "the record names the new primary", "The switchover is done.",
@@ -209,7 +209,7 @@ const Row kRows[] = {
      "the record names this incarnation, but not by its last acknowledged write",
      "A late write may have made this record: hold it for the lease duration before acting.", "acquiring",
      false, OwnStrange, ActOwnStrange},
-    {"join.ready", In(Phase::kJoining), "the lock and the own database are known",
+    {"join.ready", In(Phase::kJoining), "the state of the lock and of the local database is known",
      "The lock was read and the database probed: join.", "replica fenced", false, Joined, ActJoin},
     {"replica.fence", In(Phase::kReplica), "an administrator fenced this member",
      "Stop the database and keep it stopped until unfenced.", "fenced", false, FenceNow, ActFence},
@@ -223,9 +223,9 @@ const Row kRows[] = {
      "", true, HintStale, ActHintStale},
     // Quorum takeover: does not wait for the lease.
     {"replica.suspect", In(Phase::kReplica),
-     "lock and stream are silent, everybody who can be asked agrees, and the lock was looked at again",
-     "The primary is suspected: freeze enough of its synchronous standbys that it can acknowledge nothing "
-     "more.",
+     "lock and stream are silent, all reachable members agree, and the lock was read again",
+     "The primary seems to be down: freeze enough of its synchronous standbys that it cannot acknowledge any "
+     "more writes.",
      "freezing", false, TryQuorum, Try},
     // Lease takeover.
     {"replica.candidate", In(Phase::kReplica),
@@ -237,20 +237,20 @@ const Row kRows[] = {
      "No member can open its database: wait longer before the next one tries.", "", false, OpeningsFail,
      ActOpeningsFail},
     // A watch may be silent although the lock is renewed.
-    {"replica.confirm", In(Phase::kReplica), "a takeover seems due",
-     "Look at the lock once more before doing anything.", "", true, ConfirmFirst, SendRead},
+    {"replica.confirm", In(Phase::kReplica), "a takeover seems due", "Read the lock again before acting.", "",
+     true, ConfirmFirst, SendRead},
 
     // ---- A replica without data ----
-    {"replica.found", In(Phase::kReplica), "there is no record, and nobody who could be asked has data",
-     "There is no cluster yet: make the record, and hold it for the lease duration before opening "
-     "a database.",
+    {"replica.found", In(Phase::kReplica), "there is no record, and no reachable member has data",
+     "There is no cluster yet: create the record, and hold it for the lease duration before opening a "
+     "database.",
      "acquiring", false, BootstrapDue, ActBootstrapRecord},
     // Engines whose data live in the process, without persistence.
     {"replica.begin-anew", In(Phase::kReplica),
-     "data that lived in processes, and every member of the record says that it has none",
-     "Nothing is left of the cluster: begin a new one.", "acquiring", false, AllGone, ActBeginAnew},
+     "the data were in memory only, and every recorded member reports that it has none",
+     "All members have lost their data: create a new cluster.", "acquiring", false, AllGone, ActBeginAnew},
     {"replica.nobody", In(Phase::kReplica),
-     "the lock is free, this member has no data, and nobody who can be asked has any",
+     "the lock is free, and neither this member nor any reachable one has data",
      "There is no safe candidate: wait for a member that has data.", "", false, NobodyToLead,
      ActNobodyToLead},
 
@@ -260,46 +260,45 @@ const Row kRows[] = {
      false, FollowDue, ActFollow},
     // The primary may have removed the log that this member needs.
     {"replica.follow-again", In(Phase::kReplica), "the primary leads, and nothing is streamed from it",
-     "Nothing comes from the primary: compare the data with its own again.", "", false, StreamsNothing,
-     ActFollowAgain},
+     "Replication from the primary has stalled: check again whether this member has diverged.", "", false,
+     StreamsNothing, ActFollowAgain},
 
     // ---- A candidate: may it take the lock without losing a write? ----
     // The compare-and-swap would fail, and the freeze proves nothing any more (S5).
     {"candidate.moved", In(Phase::kFreezing), "the lock changed since the freeze began",
-     "The lock changed: the frozen positions were judged against an older one and are void.", "replica",
-     false, Moved, ActMoved},
+     "The lock changed during the freeze: discard the collected positions.", "replica", false, Moved,
+     ActMoved},
     // Enough voters frozen, the longest log here (Q3, S7).
-    {"candidate.take", In(Phase::kFreezing),
-     "enough members are frozen, and none of them has more than this one",
+    {"candidate.take", In(Phase::kFreezing), "enough members are frozen, and none is ahead of this one",
      "Nothing that was acknowledged can be missing here, and nothing more can be acknowledged "
      "elsewhere: take the lock.",
      "acquiring", false, Takes, ActTake},
-    {"candidate.yield", In(Phase::kFreezing), "enough members are frozen, but another has more",
+    {"candidate.yield", In(Phase::kFreezing), "enough members are frozen, but another is ahead",
      "Another member is ahead: let it take over.", "replica", false, Other, ActOther},
     // Waits rather than losing data; `mainstay why` names who is needed.
     {"candidate.blocked", In(Phase::kFreezing),
-     "too few members answered, or nobody who may lead has the data",
-     "Taking over could lose an acknowledged write, or the primary is alive: do not.", "replica", false,
+     "too few members answered, or no eligible member has the data",
+     "Do not take over: an acknowledged write could be lost, or the primary is alive.", "replica", false,
      Blocked, ActBlocked},
     {"acquire.won", In(Phase::kAcquiring), "the compare-and-swap was acknowledged", "The lock is ours.",
      "opening", false, Won, ActWon},
     // R4, R5.
     {"acquire.probation", In(Phase::kAcquiring), "the record was made, or names this member by a late write",
-     "The record is made: act only after it stayed for the lease duration.", "probation", false, OnProbation,
+     "The record was created: wait one lease duration before acting on it.", "probation", false, OnProbation,
      ActProbation},
-    {"acquire.lost", In(Phase::kAcquiring), "it was not acknowledged", "The lock was not taken: look again.",
-     "replica", false, LostRace, ActLostRace},
+    {"acquire.lost", In(Phase::kAcquiring), "it was not acknowledged",
+     "The lock was not acquired: read it again.", "replica", false, LostRace, ActLostRace},
     {"probation.over", In(Phase::kProbation), "the record stayed for the lease duration",
-     "The record stayed: the lock is ours.", "opening", false, ProbationOver, ActWon},
+     "The record lasted a full lease: the lock is ours.", "opening", false, ProbationOver, ActWon},
 
     // ---- Whenever nothing else is to be done ----
-    {"lock.read", kAnyPhase, "the lock must be looked at", "Read the lock.", "", true, ReadDue, SendRead},
+    {"lock.read", kAnyPhase, "the lock must be read", "Read the lock.", "", true, ReadDue, SendRead},
     {"lock.look", In(Phase::kJoining, Phase::kReplica, Phase::kFenced),
      "the lock was damaged when last seen, or not renewed for twice the lease duration",
-     "Look whether the lock is still as it was seen: a watch may be silent.", "", true, LookDue, SendRead},
+     "Read the lock again, in case the watch missed a change.", "", true, LookDue, SendRead},
     // Promises and fences are saved before they count; this is for the rest.
-    {"memory.save", In(Phase::kReplica, Phase::kPrimary, Phase::kFenced),
-     "what must survive a restart changed", "Make the memory durable.", "", true, SaveDue, ActSave},
+    {"memory.save", In(Phase::kReplica, Phase::kPrimary, Phase::kFenced), "the persistent state changed",
+     "Save the persistent state.", "", true, SaveDue, ActSave},
 };
 
 }  // namespace

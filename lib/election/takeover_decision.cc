@@ -120,7 +120,7 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
     if (!NoFailover(s, a->from) && (a->position.lineage != 0 || a->position.offset != 0)) able.push_back(a);
   }
   if (able.empty())
-    return {TakeoverDecision::kBlocked, "", "nobody who may lead has the data: " + Told(answers)};
+    return {TakeoverDecision::kBlocked, "", "no eligible member has the data: " + Told(answers)};
   const FreezeAnswered* best = Foremost(s, able, ranked);
   // (Offsets of different lineages cannot be compared: then the newest lineage must be had, and its end.)
   const bool stands = SyncMode(s) || !by_lineage;
@@ -133,7 +133,7 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
   if (best->from == s.set->self.name) return {TakeoverDecision::kTake, best->from, Told(answers)};
   if (WaitedEnough(s, *best, ranked, counted))
     return {TakeoverDecision::kTake, s.set->self.name,
-            best->from + " did not go when let go first; " + Told(answers)};
+            best->from + " had priority but did not take over; " + Told(answers)};
   return {TakeoverDecision::kYield, best->from, Told(answers)};
 }
 
@@ -148,8 +148,8 @@ const FreezeAnswered* Awaited(const State& s, const std::vector<FreezeAnswered>&
   return it == all.end() ? nullptr : &*it;
 }
 TakeoverDecision WaitFor(const FreezeAnswered& member, const std::vector<FreezeAnswered>& all) {
-  return {TakeoverDecision::kBlocked, "",
-          member.from + " may have more and is waited for: it replays its log (" + Told(all) + ")"};
+  return {TakeoverDecision::kBlocked, "waiting for ",
+          member.from + ", which may be ahead: it is still replaying its log (" + Told(all) + ")"};
 }
 
 // Nobody has data of a cluster, and several members have some of an earlier time. Of one history the longest
@@ -176,8 +176,8 @@ TakeoverDecision DecidePrior(const State& s, const std::vector<FreezeAnswered>& 
           (former ? "no member has data of the cluster that the lock names, and "
                   : "there is no cluster yet, and ") +
               names +
-              " have data of an earlier time that cannot be compared. Choose whose the cluster begins with: "
-              "mainstay failover MEMBER --accept-loss. The others put their files aside"};
+              " have pre-existing data that cannot be compared. Choose the member to start from: mainstay "
+              "failover MEMBER --accept-loss. The others move their files aside"};
 }
 
 TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& all, bool over, MonoTime now) {
@@ -203,7 +203,7 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
   if (!missing.empty() && !over) return {TakeoverDecision::kWait, "", "waiting for " + missing};
   if (!missing.empty() && needs_all && !forced)
     return {TakeoverDecision::kBlocked, "",
-            "the record is lost and only all known members together know what was acknowledged; missing: " +
+            "the record is lost, so all known members must answer to rule out data loss; missing: " +
                 missing + " (" + Told(all) + ")"};
   if (const auto* member = Awaited(s, all, true, now); member != nullptr) return WaitFor(*member, all);
   return DecidePrior(s, all, counted, forced);
@@ -315,8 +315,8 @@ TakeoverDecision DecideAsync(const State& s, const std::vector<FreezeAnswered>& 
       !BesideWhole(s, all)) {
     if (const Name ahead = MayBeAhead(s, all); !ahead.empty())
       return {TakeoverDecision::kBlocked, "",
-              "these data are what was saved before the database's process ended, and " + ahead +
-                  " may have more: it is waited for (" + Told(all) + ")"};
+              "this member has only what was saved before its database exited; waiting for " + ahead +
+                  ", which may be ahead (" + Told(all) + ")"};
   }
   return decision;
 }
@@ -327,7 +327,7 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
   if (!s.attempt.self_frozen) {
     if (!s.attempt.verdict.empty()) return {TakeoverDecision::kBlocked, "", s.attempt.verdict};
     return {over ? TakeoverDecision::kBlocked : TakeoverDecision::kWait, "",
-            "the own database is not frozen yet"};
+            "the local database is not frozen yet"};
   }
   const std::vector<FreezeAnswered> all = Answers(s);
   // A record without a cluster's name was made by a founder

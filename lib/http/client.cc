@@ -87,7 +87,7 @@ absl::StatusOr<UniqueFd> Connect(const GetRequest& request, MonoTime deadline, c
     v6->sin6_port = htons(request.port);
     size = sizeof *v6;
   } else {
-    return absl::InvalidArgumentError(absl::StrCat(who, ": is no address; names are not resolved"));
+    return absl::InvalidArgumentError(absl::StrCat(who, ": is not an address; names are not resolved"));
   }
   UniqueFd fd(socket(where.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!fd.valid()) return ErrnoStatus(errno, "opening a socket to", who);

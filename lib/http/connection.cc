@@ -286,7 +286,7 @@ void Connection::Send(Response response, bool keep) {
         .status = 503, .body = "too many answers wait to be read\n", .headers = {{"Retry-After", "1"}}};
   } else if (response.feed && s.feeds >= s.options.max_feeds) {
     response = {.status = 503,
-                .body = "too many watch already; close some, or try again later\n",
+                .body = "too many open watches; close some, or try again later",
                 .headers = {{"Retry-After", "5"}}};
   }
   if (response.feed) {

@@ -52,7 +52,7 @@ absl::StatusOr<Endpoint> Resolve(const std::string& address) {
   const auto ip = asio::ip::make_address(host, e);
   if (e) {
     return absl::InvalidArgumentError(
-        absl::StrCat("HTTP address ", address, ": ", host, " is no IP address; write one"));
+        absl::StrCat("HTTP address ", address, ": ", host, " is not an IP address; write one"));
   }
   out.generic = asio::ip::tcp::endpoint(ip, static_cast<uint16_t>(port));
   return out;

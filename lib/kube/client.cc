@@ -128,8 +128,7 @@ void Client::GoBack(Priority priority, std::unique_ptr<Pooled> old, const std::s
     certificates_again_ = BootClock().Now() + kCertificatesAgain;
   }
   PutBack(priority, std::move(old));
-  Log(LogLevel::kWarn, "kube",
-      "the first call with the new certificates failed: the connection with the old ones is used on",
+  Log(LogLevel::kWarn, "kube", "the first call with the new certificates failed: keeping the old connection",
       {{"problem", why}});
 }
 
@@ -192,7 +191,7 @@ bool Client::Admit(const Call& call, const std::string& what, Error* error) {
     if (now + wait >= call.deadline) {
       *error = {.reason = reason::kThrottled,
                 .message = absl::StrCat(what, ": not sent: more than ", options_.rate,
-                                        " calls a second; a free place comes in ", FormatDuration(wait)),
+                                        " calls a second; the next is allowed in ", FormatDuration(wait)),
                 .retry_after = wait};
       return false;
     }
@@ -326,7 +325,7 @@ Result Client::Run(const HttpRequest& request, const std::string& what, const Ca
     }
     out.error = {.code = code,
                  .reason = reason::kBadAnswer,
-                 .message = absl::StrCat(what, ": ", code, ", but its body is no JSON: ",
+                 .message = absl::StrCat(what, ": ", code, ", but its body is not valid JSON: ",
                                          std::string(json.status().message()), "; is it an API server?"),
                  .maybe_executed = true};
     return out;

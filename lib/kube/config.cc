@@ -19,13 +19,13 @@ constexpr size_t kMaxNamespaceBytes = 256;
 constexpr size_t kMaxHostBytes = 253;
 constexpr char kNotHere[] =
     "; give this pod a ServiceAccount token (automountServiceAccountToken), or name a kubeconfig in "
-    "kubernetes.kubeconfig when this is no pod";
+    "kubernetes.kubeconfig when this is not a pod";
 
 absl::Status ParsePort(absl::string_view text, absl::string_view what, uint16_t* out) {
   int port = 0;
   if (!absl::SimpleAtoi(text, &port) || port < 1 || port > 65535) {
     return absl::InvalidArgumentError(
-        absl::StrCat(what, ": the port \"", Cut(text, 40), "\" is no number from 1 to 65535"));
+        absl::StrCat(what, ": the port \"", Cut(text, 40), "\" is not a number from 1 to 65535"));
   }
   *out = static_cast<uint16_t>(port);
   return absl::OkStatus();
@@ -51,7 +51,7 @@ absl::Status BadServer(absl::string_view url, absl::string_view why) {
 absl::Status ParseServer(const std::string& url, ClusterConfig* out) {
   absl::string_view rest = url;
   if (absl::StartsWith(rest, "http://")) return BadServer(url, "plain http would send the token in clear");
-  if (!absl::ConsumePrefix(&rest, "https://")) return BadServer(url, "is no https URL");
+  if (!absl::ConsumePrefix(&rest, "https://")) return BadServer(url, "is not an https URL");
   const size_t slash = std::min(rest.find('/'), rest.size());
   absl::string_view authority = rest.substr(0, slash);
   absl::string_view path = rest.substr(slash);
@@ -90,7 +90,7 @@ absl::StatusOr<ClusterConfig> InClusterConfig(const std::function<const char*(co
   const char* port = env("KUBERNETES_SERVICE_PORT");
   if (host == nullptr || *host == 0 || port == nullptr || *port == 0) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "this is no pod of Kubernetes: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set",
+        "not running in a Kubernetes pod: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set",
         kNotHere));
   }
   ClusterConfig out;

@@ -49,7 +49,7 @@ class Reader {
     MAINSTAY_ASSIGN_OR_RETURN(const std::string data, Text(node, data_key.c_str(), path));
     if (!data.empty()) {
       if (!absl::Base64Unescape(data, &out.text) || out.text.empty())
-        return Problem(absl::StrCat(path, ".", data_key), "is no base64; copy it again");
+        return Problem(absl::StrCat(path, ".", data_key), "is not valid base64; copy it again");
       return out;
     }
     MAINSTAY_ASSIGN_OR_RETURN(const std::string file, Text(node, key.c_str(), path));
@@ -81,8 +81,8 @@ class Reader {
     MAINSTAY_ASSIGN_OR_RETURN(const bool insecure, Flag(c, "insecure-skip-tls-verify", path));
     if (insecure) {
       return Problem(absl::StrCat(path, ".insecure-skip-tls-verify"),
-                     "is refused: whoever answers in the server's place could give the lock to two; remove "
-                     "it and name the authority in certificate-authority");
+                     "is refused: an impostor of the server could give the lock to two members; remove it "
+                     "and name the authority in certificate-authority");
     }
     MAINSTAY_ASSIGN_OR_RETURN(const std::string proxy, Text(c, "proxy-url", path));
     if (!proxy.empty())
@@ -99,8 +99,8 @@ class Reader {
     };
     constexpr Refused kRefused[] = {
         {"exec",
-         "is not supported: this program starts no other; put a token of a ServiceAccount (kubectl create "
-         "token) or a client certificate into the user"},
+         "is not supported: Mainstay runs no credential plugins; put a token of a ServiceAccount (kubectl "
+         "create token) or a client certificate into the user"},
         {"auth-provider", "is not supported; put a token or a client certificate into the user"},
         {"username", "passwords are not supported; put a token or a client certificate into the user"},
         {"password", "passwords are not supported; put a token or a client certificate into the user"},
@@ -130,7 +130,7 @@ class Reader {
   }
 
   absl::StatusOr<ClusterConfig> Read(const YAML::Node& root, const std::string& wanted) const {
-    if (!root.IsMap()) return Problem("", "is no kubeconfig: no mapping");
+    if (!root.IsMap()) return Problem("", "is not a kubeconfig: no mapping");
     std::string context = wanted;
     if (context.empty()) {
       MAINSTAY_ASSIGN_OR_RETURN(context, Text(root, "current-context", ""));
@@ -172,8 +172,9 @@ absl::StatusOr<ClusterConfig> ParseKubeconfig(const std::string& text, const std
   } catch (const std::exception& e) {
     // Its text may quote a line, and a line may be a token: only where it was.
     const auto* yaml = dynamic_cast<const YAML::Exception*>(&e);
-    return reader.Problem("", yaml == nullptr ? absl::StrCat("cannot be read")
-                                              : absl::StrCat("is no YAML: line ", yaml->mark.line + 1));
+    return reader.Problem("", yaml == nullptr
+                                  ? absl::StrCat("cannot be read")
+                                  : absl::StrCat("is not valid YAML: line ", yaml->mark.line + 1));
   }
 }
 

@@ -44,7 +44,7 @@ std::string Remedy(const Error& e, const std::string& what) {
     case 429:
       return "; the API server is overloaded or limits this client";
     default:
-      return e.code >= 500 ? "; look at the API server, its admission webhooks and its etcd" : "";
+      return e.code >= 500 ? "; check the API server, its admission webhooks and its etcd" : "";
   }
 }
 

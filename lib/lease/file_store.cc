@@ -109,7 +109,7 @@ StoreAnswer ReadAt(int dir_fd, const std::string& dir, Own* own) {
             EditedVersion(st, text.ok() ? absl::string_view(*text) : ""),
             {},
             absl::StrCat("file store: ", path, " is damaged: ", parsed.status().message(),
-                         "; put a good copy back or delete it: the members write it anew")};
+                         "; put a good copy back or delete it: the members write it again")};
   }
   const std::string version = parsed->sound ? parsed->version : EditedVersion(st, *text);
   own->Read(st, version);
@@ -186,7 +186,7 @@ StoreAnswer Commit(int dir_fd, const std::string& dir, const FileStoreOptions& o
   if (!written.ok()) return Unknown(absl::StrCat(written.message(), " (nothing was changed)"));
   if (BootClock().Now() >= deadline) {  // the caller has gone: do not surprise it
     unlinkat(side->get(), kFile, 0);
-    return Unknown("the disk took longer than the deadline (nothing was changed); look at its load");
+    return Unknown("the disk took longer than the deadline (nothing was changed); check its load");
   }
   if (const int error = PutInPlace(side->get(), dir_fd, fresh); error != 0) {
     unlinkat(side->get(), kFile, 0);
@@ -300,12 +300,12 @@ StoreAnswer FileStore::Run(StoreAnswer (*call)(const std::string&, const FileSto
       return c->answer;
     case BoundedWorker::Ran::kHangs:
       return Unknown(
-          absl::StrCat("no answer from the disk under ", dir_, " by the deadline; look at its load"));
+          absl::StrCat("no answer from the disk under ", dir_, " by the deadline; check its load"));
     case BoundedWorker::Ran::kNotBegun:
       break;
   }
   return Unknown(absl::StrCat("an earlier request still hangs on the disk under ", dir_,
-                              " (nothing was changed); look at its load"));
+                              " (nothing was changed); check its load"));
 }
 
 StoreAnswer FileStore::Read(MonoTime deadline) { return Run(&DoRead, {}, "", deadline); }

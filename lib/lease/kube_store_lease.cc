@@ -126,7 +126,7 @@ StoreAnswer StateTexts::Add(const std::string& key, const std::string& text, Mon
           "",
           {},
           absl::StrCat("kube store: configmap ", resource_.name,
-                       " comes and goes; look who deletes it (the lock was not touched)")};
+                       " keeps disappearing; check what deletes it (the lock was not touched)")};
 }
 
 bool StateTexts::HasFormerLabels() {
@@ -177,7 +177,7 @@ StoreAnswer LeaseStore::Compose(const Held& held, MonoTime deadline, bool* key_i
     answer.document = {};
     answer.detail = absl::StrCat("kube store: the state that lease ", lock_.resource().name,
                                  " names is not in the configmap of the same name: ", got.detail,
-                                 "; put it back or leave it: the holder or its successor writes it anew");
+                                 "; put it back or leave it: the holder or its successor writes it again");
   }
   return answer;
 }
@@ -271,7 +271,7 @@ void LeaseStore::Verify(const StateRef& ref, MonoTime deadline) {
   const bool gone = got.outcome == StoreOutcome::kNotFound;
   if (texts_.HasFormerLabels()) return texts_.Forget(ref.key);  // so that it is written anew, without them
   if (!gone && (got.outcome != StoreOutcome::kOk || !known || *known == text)) return;
-  Log(LogLevel::kWarn, "store", "the state beside the lock was edited or deleted; it is written anew",
+  Log(LogLevel::kWarn, "store", "the state beside the lock was edited or deleted; it is written again",
       {{"lease", lock_.resource().name}, {"key", ref.key}});
   texts_.Forget(ref.key);
 }

@@ -258,7 +258,7 @@ void Acceptor::Cut(const Source& from) {
   if (uint64_t held = 0; limiter_.Allow(BootClock().Now(), &held)) {
     char text[INET6_ADDRSTRLEN] = "";
     inet_ntop(AF_INET6, from.data(), text, sizeof text);
-    Log(LogLevel::kWarn, "rpc", "a client sent more than anybody needs to: his connections were closed",
+    Log(LogLevel::kWarn, "rpc", "a client sent too much data: its connections were closed",
         {{"address", address_}, {"client", text}, {"more", held}});
   }
 }

@@ -11,7 +11,7 @@ namespace {
 constexpr size_t kMaxUnixPath = 107;  // sun_path without its 0
 
 std::string CheckUnix(const std::string& path) {
-  if (path.empty() || path[0] != '/') return "is no absolute path after unix:";
+  if (path.empty() || path[0] != '/') return "is not an absolute path after unix:";
   if (path.size() > kMaxUnixPath) return absl::StrCat("has a path of more than ", kMaxUnixPath, " bytes");
   return "";
 }
@@ -36,7 +36,7 @@ std::string Split(const std::string& address, std::string* host, uint32_t* port)
   }
   for (char c : *host) {
     if (!absl::ascii_isalnum(static_cast<unsigned char>(c)) && c != '-' && c != '.' && c != '_')
-      return "has a host that is no name";
+      return "has an invalid host name";
   }
   return "";
 }

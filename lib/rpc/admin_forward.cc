@@ -74,7 +74,7 @@ void Run(const std::shared_ptr<ForwardCalls>& calls, std::shared_ptr<Call> call,
     }
   }
   if (call == nullptr)
-    return done(absl::ResourceExhaustedError("too many requests are being handed on; try again later"));
+    return done(absl::ResourceExhaustedError("too many requests are being forwarded; try again later"));
   start(call->stub->async(), &call->context, &call->request, &call->reply,
         [calls, call, convert, done](const grpc::Status& status) {
           if (status.ok()) {

@@ -36,11 +36,11 @@ std::string CheckExpected(const v1::RequestMeta& meta, const StatusView& now) {
   if (!meta.expected_leader().empty() && meta.expected_leader() != now.leader) {
     return absl::StrCat("you expected ", meta.expected_leader(), " to lead, but ",
                         now.leader.empty() ? "nobody" : now.leader,
-                        " does; look at `mainstay status` and ask again");
+                        " does; check `mainstay status` and try again");
   }
   if (meta.expected_epoch() != 0 && meta.expected_epoch() != now.epoch) {
     return absl::StrCat("you expected epoch ", meta.expected_epoch(), ", but it is ", now.epoch,
-                        "; look at `mainstay status` and ask again");
+                        "; check `mainstay status` and try again");
   }
   return "";
 }

@@ -46,7 +46,7 @@ std::vector<std::string> Names(const Members& members) {
 
 absl::Status TooManyStreams() {
   return absl::ResourceExhaustedError(
-      absl::StrCat("there are ", kMaxStreams, " streams already; end some, or ask again later"));
+      absl::StrCat("there are ", kMaxStreams, " streams already; end some, or try again later"));
 }
 
 }  // namespace

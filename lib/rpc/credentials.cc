@@ -96,7 +96,7 @@ void CheckCall(void* user_data, grpc_auth_context* context, const grpc_metadata*
   const std::string why =
       who.role == Role::kNone ? who.problem
       : unknown               ? "this server has no such method"
-                : absl::StrCat("the role ", ToString(who.role), " may not do that; it takes the role ",
+                : absl::StrCat("the role ", ToString(who.role), " may not do that; it requires the role ",
                                ToString(LeastRole(method)));
   if (door.refused) door.refused(who, method, why);
   done(call, nullptr, 0, nullptr, 0, unknown ? GRPC_STATUS_UNIMPLEMENTED : GRPC_STATUS_PERMISSION_DENIED,

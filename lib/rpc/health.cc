@@ -28,7 +28,7 @@ struct Health::State : std::enable_shared_from_this<State> {
     const bool stands = now - turned > stalled_after;
     if (std::exchange(stalled, stands) != stands) {
       if (stands) {
-        Log(LogLevel::kError, "agent", "the loop stands still: the health service says so",
+        Log(LogLevel::kError, "agent", "the main loop is stalled: the health service reports not serving",
             {{"since", now - turned}});
       } else {
         Log(LogLevel::kInfo, "agent", "the loop turns again");

@@ -244,7 +244,7 @@ Caller Identify(const CertificateNames& names, const std::string& cluster, const
                                            "; this is cluster ", cluster)};
   }
   return {Role::kNone, Cut(names.common_name, 128),
-          absl::StrCat("the caller's certificate says no role: it holds neither mainstay://",
+          absl::StrCat("the caller's certificate contains no role: it holds neither mainstay://",
                        cluster.empty() ? kAllClusters : cluster, "/ROLE/NAME nor the DNS name ",
                        member_name.empty() ? "ROLE.mainstay" : member_name)};
 }

@@ -188,7 +188,7 @@ class ServerImpl : public Server {
   static absl::Status AddSocket(grpc::ServerBuilder* builder, const std::string& address, int* port) {
     if (SomebodyListens(address.substr(5))) {
       return absl::AlreadyExistsError(
-          absl::StrCat("gRPC server on ", address, ": somebody listens there; stop the other agent"));
+          absl::StrCat("gRPC server on ", address, ": the address is in use; stop the other agent"));
     }
     builder->AddListeningPort(address, grpc::InsecureServerCredentials(), port);
     return absl::OkStatus();
@@ -241,7 +241,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(Options options) {
   }
   if (!options.admin_address.empty() && !absl::StartsWith(options.admin_address, "unix:/")) {
     return absl::InvalidArgumentError(
-        absl::StrCat("gRPC address ", options.admin_address, " is no unix socket; write unix:/path"));
+        absl::StrCat("gRPC address ", options.admin_address, " is not a unix socket; write unix:/path"));
   }
   RouteGrpcLog(false);
   UseTimerEngine();

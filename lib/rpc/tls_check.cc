@@ -89,9 +89,8 @@ absl::Status CheckMember(X509* leaf, const std::string& peer_name) {
 absl::Status CheckCaller(X509* leaf, const std::string& pem, const std::string& peer_name) {
   if (!peer_name.empty() && Identities(certs::ReadNames(pem)).empty() && !HoldsName(leaf, peer_name)) {
     return Wrong(
-        "the certificate says no role, so nobody will answer it; issue one with `mainstay certs issue`, or "
-        "with "
-        "the URI mainstay://CLUSTER/ROLE/NAME as alternative name");
+        "the certificate contains no role, so every call will be refused; issue one with `mainstay certs "
+        "issue`, or with the URI mainstay://CLUSTER/ROLE/NAME as alternative name");
   }
   if (X509_check_purpose(leaf, X509_PURPOSE_SSL_CLIENT, 0) != 1) {
     return Wrong(
@@ -163,7 +162,7 @@ absl::StatusOr<TlsMaterial> CheckTls(const std::string& ca, const std::string& c
     out.warning = absl::StrCat("the certificate expired at ", FormatUtcSeconds(out.expires * 1000),
                                ": other members refuse it; renew it");
   } else if (NotYetValid(chain[0].get(), now)) {
-    out.warning = "the certificate is not valid yet: other members refuse it; look at the clocks";
+    out.warning = "the certificate is not valid yet: other members refuse it; check the clocks";
   } else if (!signer.empty()) {
     out.warning = absl::StrCat("tls.ca does not accept the certificate of tls.cert (", signer,
                                "): other members with the same authorities refuse it");

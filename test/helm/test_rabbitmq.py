@@ -249,7 +249,7 @@ class Refusals(RabbitmqCase):
 
     def test_what_the_chart_keeps(self):
         for name in ("load_definitions", "default_pass"):
-            self.refused({f"rabbitmq.parameters.{name}": "x"}, f"rabbitmq.parameters.{name} is kept by the chart")
+            self.refused({f"rabbitmq.parameters.{name}": "x"}, f"rabbitmq.parameters.{name} is managed by the chart")
         self.refused({"rabbitmq.defaultUser.name": "mainstay"}, "defaultUser")
         self.refused({"rabbitmq.extraEnv[0].name": "RABBITMQ_NODENAME"}, "extraEnv")
 

@@ -272,7 +272,7 @@ class Refusals(RedisCase):
 
     def test_what_mainstay_keeps(self):
         for name in ("replicaof", "requirepass", "port", "rename-command", "min-replicas-to-write"):
-            self.refused({f"redis.parameters.{name}": "x"}, f"redis.parameters.{name} is kept by Mainstay")
+            self.refused({f"redis.parameters.{name}": "x"}, f"redis.parameters.{name} is managed by Mainstay")
 
     def test_what_belongs_to_postgresql(self):
         self.refused({"mainstay.metrics.collect[0]": "bloat_table"}, "metrics")

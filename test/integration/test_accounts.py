@@ -99,7 +99,7 @@ class Accounts(unittest.TestCase):
         # A password that is not there yet: the role waits for it, everything else is done; the status says so.
         self.assertEqual(p.superuser("SELECT rolpassword IS NULL FROM pg_authid WHERE rolname = 'late'"), "t")
         c.wait("the status tells", lambda: "role late" in json.dumps((p.status() or {}).get("database")), BOUND)
-        self.assertIn("not all users and databases", self.log(p))
+        self.assertIn("some users or databases do not match", self.log(p))
         write(self.secret["late"], "at last", c)
         self.wait_login(p, "late", "at last")  # tried again by itself
         c.wait("the status is quiet again", lambda: "role late" not in json.dumps((p.status() or {}).get("database")), BOUND)

@@ -164,7 +164,7 @@ class Admin(ClusterCase):
     def test_reinit(self):
         load, target = self.start_load(), self.standby()
         before = target.superuser("SELECT pg_postmaster_start_time()")
-        self.assertIn("begun", target.ctl("reinit", target.name).stdout)
+        self.assertIn("started cloning", target.ctl("reinit", target.name).stdout)
         self.c.wait("cloned again", lambda: self.started(target) not in (None, before), BOUND)
         self.assertNotEqual(self.c.primary().ctl("reinit", self.c.primary().name, check=False).returncode, 0)
         self.finish(load)

@@ -36,7 +36,7 @@ class Reading(CoordinatorCase):
         self.assertRegex(text, rf"{target.name} +\S+ +no answer")
         out = self.c.ask("restart", target.name, check=False)
         self.assertEqual(out.returncode, 3, out.stderr)
-        self.assertIn(f"{target.name} is not heard of", out.stderr)
+        self.assertIn(f"{target.name} is unreachable", out.stderr)
         target.start()
         self.c.wait_ready(BOUND)
         self.c.wait("it is heard again", lambda: self.c.health() == "ok", BOUND, 0.3)
@@ -52,8 +52,8 @@ class Reading(CoordinatorCase):
 
     def test_errors_say_what_to_do(self):
         for args, code, text in ((("status", "--cluster", "nonesuch"), 2, "no cluster nonesuch is known; `mainstay clusters` lists them"),
-                                 (("switchover", "zz"), 2, "zz is no member of"),
-                                 (("reinit", self.c.primary().name), 3, "leads: its data are the ones"),
+                                 (("switchover", "zz"), 2, "zz is not a member of"),
+                                 (("reinit", self.c.primary().name), 3, "is the primary, which the others clone from"),
                                  (("forget", "a"), 2, "ask an agent: --address")):
             out = self.c.ask(*args, check=False)
             self.assertEqual(out.returncode, code, out.stderr)
@@ -103,7 +103,7 @@ class Verbs(CoordinatorCase):
         say(out)
         if refused and refused["code"]:
             self.assertEqual(refused["code"], 3, refused)
-            self.assertIn("is under way: wait for its end", refused["text"])
+            self.assertIn("is under way: wait for it to finish", refused["text"])
         after = self.started()
         self.assertEqual([m for m in before if before[m] == after[m]], [])
         self.assertIsNot(self.c.primary(), old)
@@ -179,7 +179,7 @@ class Papers(CoordinatorCase):
         self.assertRegex(shown, r"work_mem: \"7MB\" +# shared settings:")
         self.assertIn("#   ", shown)
         for change, text in ((["--set", "postgresql.parameters.wrk_mem"], "has no value"), (["--set", "cluster=x"], "cannot be shared"),
-                             (["--set", "postgresql.parameters.port=1"], "port"), ([], "what shall change?")):
+                             (["--set", "postgresql.parameters.port=1"], "port"), ([], "nothing to change; give --set")):
             out = self.c.ask("config edit", "-y", *change, check=False)
             self.assertEqual(out.returncode, 2, out.stdout + out.stderr)
             self.assertIn(text, out.stderr)
@@ -193,7 +193,7 @@ class Papers(CoordinatorCase):
         self.assertIn("recorded", out.stdout)
         again = self.c.ask("switchover", target.name, "-y", "--at", "1h", check=False)
         self.assertEqual(again.returncode, 3, again.stderr)
-        self.assertIn("waits for its time already", again.stderr)
+        self.assertIn("is already scheduled", again.stderr)
         leads.proc.kill()
         self.assertIs(self.c.primary(), old)
         self.c.wait("it was done at its time", lambda: self.c.primary() is target, 40, 0.2)

@@ -102,7 +102,7 @@ class Backups(CoordinatorCase):
         say(out)
         self.assertEqual(code, 0, err + out + self.c.describe())
         other = next(c for c in self.c.coordinators if c is not leads)
-        self.assertIn("a plan is taken up", other.logged())
+        self.assertIn("resuming a plan", other.logged())
         self.assertIs(self.c.wait_primary(BOUND), old)
         self.assertEqual(old.sql("SELECT count(*), max(id) FROM orders"), [(1500, 1500)])
         self.c.wait_ready(BOUND * 2)
@@ -167,14 +167,14 @@ class Backups(CoordinatorCase):
         self.c.wait("it sees the cluster", lambda: ask("viewer-eve", "backup", "list").returncode == 0, BOUND)
         out = ask("viewer-eve", "backup")
         self.assertEqual(out.returncode, 3, out.stderr)
-        self.assertIn("it takes the role operator", out.stderr)
+        self.assertIn("it requires the role operator", out.stderr)
         out = ask("operator-olga", "backup")
         self.assertEqual(out.returncode, 0, out.stderr)
         before = self.now()
         self.c.wait("that time is archived", lambda: ask("admin-ann", "restore", "--in-place", "--time", before, "--dry-run").returncode == 0, BOUND)
         out = ask("operator-olga", "restore", "--in-place", "--time", before, "--yes")
         self.assertEqual(out.returncode, 3, out.stderr)
-        self.assertIn("it takes the role admin", out.stderr)
+        self.assertIn("it requires the role admin", out.stderr)
 
 
 class WithoutBackups(CoordinatorCase):

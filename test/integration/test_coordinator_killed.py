@@ -36,7 +36,7 @@ class Killed(CoordinatorCase):
         wait_step(self, step, process, former)
         leads.proc.kill()
         _, other = self.finished(process, leads)
-        self.assertIn("a plan is taken up", other.logged())
+        self.assertIn("resuming a plan", other.logged())
         after = self.started()
         self.assertEqual([m for m in before if before[m] == after[m]], [], "not restarted")
         self.assertEqual(self.plan()["state"], "done")

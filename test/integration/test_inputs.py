@@ -150,10 +150,10 @@ class Inputs(unittest.TestCase):
         write, m.write_config = m.write_config, lambda: None
         m.start_agent()
         c.wait_ready(BOUND)
-        c.wait("the file's error is told", lambda: "is no YAML" in self.told(), BOUND)
+        c.wait("the file's error is told", lambda: "is not valid YAML" in self.told(), BOUND)
         m.write_config = write
         m.write_config()
-        c.wait("the corrected file is in force", lambda: "is no YAML" not in self.told(), BOUND)
+        c.wait("the corrected file is in force", lambda: "is not valid YAML" not in self.told(), BOUND)
 
     def test_files_that_are_empty_or_gone(self):
         """After a power cut, of one member's file; the shared settings are read by all."""

@@ -77,7 +77,7 @@ class OneCluster(CoordinatorCase):
             b.open(self.url())
             b.wait("it is healthy", lambda: "healthy" in b.text(".badge"))
             target.kill_all()
-            b.wait("it is missed", lambda: f"{target.name} is not heard of" in b.text(".problem"), BOUND)
+            b.wait("it is missed", lambda: f"{target.name} is unreachable" in b.text(".problem"), BOUND)
             b.wait("its line is cut", lambda: b.count(".edge.cut") == 1, BOUND)
             keep(b, "trouble")
             target.start()

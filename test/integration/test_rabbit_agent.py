@@ -307,8 +307,8 @@ class Configuration(unittest.TestCase):
         for overrides, words in (({"node": "rabbit"}, ["rabbitmq.node", "rabbit", "rabbit@HOST"]),
                                  ({"cookie_file": ""}, ["rabbitmq.cookie_file", "missing"]),
                                  ({"port": 70000}, ["rabbitmq.port", "70000"]),
-                                 ({"plugins": ["rabbitmq_peer_discovery_k8s"]}, ["rabbitmq.plugins", "second ones"]),
-                                 ({"parameters": {"log.file": "x"}}, ["rabbitmq.parameters.log.file", "kept by Mainstay"]),
+                                 ({"plugins": ["rabbitmq_peer_discovery_k8s"]}, ["rabbitmq.plugins", "can create a second"]),
+                                 ({"parameters": {"log.file": "x"}}, ["rabbitmq.parameters.log.file", "managed by Mainstay"]),
                                  ({"parameters": {"cluster_partition_handling": "autoheal"}}, ["autoheal"]),
                                  ({"probe_user_file": "/v/user"}, ["rabbitmq.probe_password_file", "missing"])):
             code, text = self.check(overrides)

@@ -196,7 +196,7 @@ class Definitions(unittest.TestCase):
         left = self.broker("topology", "--apply", check=1)[1][0]["left"]
         self.assertEqual(len(left), 2, left)
         self.assertIn("x-max-length is 9, declared 5 (cannot be changed in place)", " ".join(left))
-        self.assertIn("has 1 messages and 0 consumers: it is left", " ".join(left))
+        self.assertIn("has 1 messages and 0 consumers: not deleted", " ".join(left))
         connect(self.beside, "reader", "first secret").close()
         with_message.channel().queue_purge("old")
         with_message.close()

@@ -174,7 +174,7 @@ class OldFiles(RedisCase):
         old.kill_server()  # a start judges the settings
         self.c.wait_primary(BOUND, other_than=old)
         self.finish(load)
-        self.c.wait("status tells why", lambda: "append-only files of 7.0 and later" in self.c.primary().ctl("status").stdout, BOUND, 0.5)
+        self.c.wait("status tells why", lambda: "append-only files only from Redis 7.0 on" in self.c.primary().ctl("status").stdout, BOUND, 0.5)
         for m in self.c.members:
             self.assertEqual(m.info("persistence")["aof_enabled"], "0", m.name)
 

@@ -107,20 +107,20 @@ class Tokens(unittest.TestCase):
         r = self.ask(["clusters"], viewer)
         self.assertEqual(r.returncode, 0, r.stderr + read(self.path("c.log")))
         r = self.ask(["cancel", "x"], viewer)
-        self.assertIn("takes the verb operate on clusters.mainstay.io in namespace db", r.stderr)
+        self.assertIn("requires the verb operate on clusters.mainstay.io in namespace db", r.stderr)
         r = self.ask(["cancel", "x"], operator)
         self.assertNotIn("verb operate", r.stderr)  # there is no such plan
         r = self.ask(["clusters"], nobody)
-        self.assertIn("takes the verb view", r.stderr)
+        self.assertIn("requires the verb view", r.stderr)
         self.assertEqual(r.returncode, 3, r.stderr)
         # For the API server, not for us.
         r = self.ask(["clusters"], self.token("viewer", ("https://kubernetes.default.svc",)))
-        self.assertIn("does not know that token", r.stderr)
+        self.assertIn("rejected the token", r.stderr)
         made_up = self.path("made-up")
         with open(made_up, "w", encoding="utf-8") as f:
             f.write("x.y.z")
         os.chmod(made_up, 0o600)
-        self.assertIn("does not know that token", self.ask(["clusters"], made_up).stderr)
+        self.assertIn("rejected the token", self.ask(["clusters"], made_up).stderr)
         # Without a token: nobody.
         r = self.mainstay("clusters", "--coordinator", f"127.0.0.1:{self.port}", "--tls-ca", self.path("pki/ca.crt"), "--timeout", "5s")
         self.assertNotEqual(r.returncode, 0)
@@ -135,7 +135,7 @@ class Tokens(unittest.TestCase):
         self.assertEqual(self.ask(["clusters"], viewer).returncode, 0)
         self.server.stop()
         self.assertEqual(self.ask(["clusters"], viewer).returncode, 0)
-        self.assertIn("Kubernetes does not say who you are", self.ask(["clusters"], fresh).stderr)
+        self.assertIn("Kubernetes could not authenticate you", self.ask(["clusters"], fresh).stderr)
 
 
 if __name__ == "__main__":

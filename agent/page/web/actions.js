@@ -22,20 +22,20 @@ export function clusterVerbs(reply, context) {
   const add = (label, spec) => out.push({label, run: () => confirm({...spec, ...context, epoch: reply.summary.epoch})});
   if (engine !== 'rabbitmq' && leader && members > 1) {
     add('Switch over', {verb: 'switchover', title: 'Switch over to the best replica', button: 'Switch over',
-      text: `No acknowledged write is lost. Connections to ${leader} break.`});
+      text: `No acknowledged write is lost. Connections to ${leader} will be closed.`});
   }
   if (engine !== 'rabbitmq' && !leader && up > 0 && right > 1) add('Fail over', failover(''));
   add('Restart all', {verb: 'restart', title: 'Restart all databases, one after the other', button: 'Restart',
     text: 'Replicas first, the primary last, after a switchover.', options: [['pending_only', 'Only those with settings that wait for a restart']]});
   add('Reload', {verb: 'reload', title: 'Read the configuration again', button: 'Reload', text: 'Every member reads its files again. Nothing is restarted.'});
   if (engine === 'rabbitmq') return out;
-  if (paused) add('Resume', {verb: 'resume', title: 'Automatic failover again', button: 'Resume', text: 'From then on the cluster looks after itself.'});
+  if (paused) add('Resume', {verb: 'resume', title: 'Automatic failover again', button: 'Resume', text: 'A failed primary is replaced automatically again.'});
   else add('Pause', {verb: 'pause', title: 'No automatic failover until you resume', button: 'Pause', text: 'A primary that dies is not replaced meanwhile.'});
   return out;
 }
 
 const failover = (target) => ({verb: 'failover', target, title: target ? `Fail over to ${target}` : 'Fail over to the best replica', button: 'Fail over',
-  text: 'Without the consent of the former primary.', options: [['accept_loss', 'Go on although acknowledged writes may be lost']], danger: (o) => o.accept_loss});
+  text: 'Without the consent of the former primary.', options: [['accept_loss', 'Continue even though acknowledged writes may be lost']], danger: (o) => o.accept_loss});
 
 // Of one member.
 export function memberVerbs(m, context) {
@@ -46,7 +46,7 @@ export function memberVerbs(m, context) {
   const add = (label, spec) => out.push({label, run: () => confirm({...spec, key: context.key, epoch})});
   if (!m.leads && context.leader && !context.rabbit) {
     add('Make it the primary', {verb: 'switchover', target: name, title: `Switch over to ${name}`, button: 'Switch over',
-      text: `No acknowledged write is lost. Connections to ${context.leader} break.`});
+      text: `No acknowledged write is lost. Connections to ${context.leader} will be closed.`});
   }
   if (!context.leader && !context.rabbit && right > 1) add('Fail over to it', failover(name));
   if (m.view.fenced) {
@@ -54,11 +54,11 @@ export function memberVerbs(m, context) {
     return out;
   }
   add('Restart', {verb: 'restart', members: [name], title: `Restart ${name}`, button: 'Restart',
-    text: m.leads ? 'It leads: another member takes over first.' : 'It comes back in its role.', options: m.leads ? [['in_place', 'Where it is, without a switchover: writes stop meanwhile']] : []});
-  add('Fence', {verb: 'fence', members: [name], title: `Stop ${name} and keep it stopped`, button: 'Fence', text: 'Its database stays stopped until the fence is ended.'});
+    text: m.leads ? 'It leads: another member takes over first.' : 'It comes back in its role.', options: m.leads ? [['in_place', 'In place, without a switchover: writes stop meanwhile']] : []});
+  add('Fence', {verb: 'fence', members: [name], title: `Stop ${name} and keep it stopped`, button: 'Fence', text: 'Its database stays stopped until you unfence it.'});
   if (!m.leads && right > 1) {
     add('Throw its data away', {verb: 'reinit', members: [name], title: `Throw away the data of ${name} and clone again`, button: 'Reinitialise',
-      text: 'It has no data until the clone is through.', danger: () => true});
+      text: 'It has no data until the clone is complete.', danger: () => true});
   }
   return out;
 }

@@ -46,7 +46,7 @@ async function tellUnheard() {
   try {
     const {unheard, incomplete} = await get('clusters', {limit: 1});
     box.hidden = !unheard.length && !incomplete;
-    say(box, unheard.length ? `${unheard.length}${unheard.length === 100 ? ' or more' : ''} agents were never heard of` : 'Not every agent was tried yet');
+    say(box, unheard.length ? `${unheard.length}${unheard.length === 100 ? ' or more' : ''} agents have never reported` : 'Not every agent was tried yet');
     box.title = unheard.slice(0, 5).map((a) => `${a.address}: ${a.problem}`).join('\n');
   } catch {
     box.hidden = true;

@@ -17,7 +17,7 @@ function stateOf(m) {
   const {view, status, leads} = m;
   if (view.link !== 'up') {
     const since = view.age === undefined ? 'was never heard' : `not heard for ${span(view.age)}`;
-    return [view.link === 'unknown' ? 'only other members tell of it' : since, false];
+    return [view.link === 'unknown' ? 'only other members report it' : since, false];
   }
   if (view.fenced) return ['fenced: its database is kept stopped', false];
   const db = status.database || {};
@@ -135,4 +135,4 @@ export function draw(reply, context) {
 }
 
 const vacant = () => h('article', {class: 'member vacant'}, h('div', {class: 'top'}, h('b', {}, 'Nobody leads')),
-  h('p', {class: 'more'}, 'Writes wait. The newest decisions below say for what.'));
+  h('p', {class: 'more'}, 'Writes are blocked. The latest decisions below say why.'));

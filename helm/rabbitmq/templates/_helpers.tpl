@@ -127,7 +127,7 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{- $_ := merge $parameters (include "rabbitmq.tlsParameters" . | fromJson) -}}
 {{- $kept := include "rabbitmq.keptParameters" . -}}
 {{- range $name, $value := $r.parameters -}}
-{{- if contains (printf " %s " $name) $kept }}{{- fail (printf "rabbitmq.parameters.%s is kept by the chart: users are told by rabbitmq.defaultUser and rabbitmq.definitions" $name) -}}{{- end -}}
+{{- if contains (printf " %s " $name) $kept }}{{- fail (printf "rabbitmq.parameters.%s is managed by the chart: users are told by rabbitmq.defaultUser and rabbitmq.definitions" $name) -}}{{- end -}}
 {{- $_ := set $parameters $name (include "mainstay.plain" $value) -}}
 {{- end -}}
 {{- $out := dict

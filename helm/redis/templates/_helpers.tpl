@@ -90,7 +90,7 @@ user {{ $name }} on {{ ternary "nopass" (printf "passwords=/etc/mainstay/users/%
 {{- $parameters = merge $parameters (include "redis.tlsParameters" . | fromJson) -}}
 {{- $kept := include "redis.keptParameters" . -}}
 {{- range $name, $value := $r.parameters }}
-{{- if contains (printf " %s " $name) $kept }}{{- fail (printf "redis.parameters.%s is kept by Mainstay (docs/REDIS.md, Settings, says why): remove it" $name) -}}{{- end -}}
+{{- if contains (printf " %s " $name) $kept }}{{- fail (printf "redis.parameters.%s is managed by Mainstay (docs/REDIS.md, Settings, says why): remove it" $name) -}}{{- end -}}
 {{- $_ := set $parameters $name (ternary (ternary "yes" "no" (eq (toString $value) "true")) (include "mainstay.plain" $value) (kindIs "bool" $value)) -}}{{- end -}}
 {{- $out := dict
   "data_dir" (include "redis.dataDir" .)

@@ -23,7 +23,7 @@ absl::Status FenceGuard::AwaitArmed(shim::Client* shim, const Canceller& cancell
       continue;
     if (now >= patience)
       return absl::FailedPreconditionError(absl::StrCat("the shim holds no deadline for epoch ", epoch,
-                                                        ": not opened (the fence must stand first)"));
+                                                        ": not opened (the fence must be armed first)"));
     MAINSTAY_RETURN_IF_ERROR(canceller.Sleep(look, deadline));
   }
 }

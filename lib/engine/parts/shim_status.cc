@@ -19,7 +19,7 @@ absl::StatusOr<shim::State> ShimStatus::Ask(shim::Client* shim, MonoTime deadlin
   silent_ = true;
   if (uint64_t held = 0; limiter_.Allow(now, &held)) {
     Log(LogLevel::kError, "shim",
-        "it does not answer: nobody can fence this database now but its lock and its standbys",
+        "it does not answer: only the lock and the standbys can fence this database now",
         {{"error", state.status()}});
   }
   return *last_;

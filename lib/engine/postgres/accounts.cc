@@ -265,8 +265,7 @@ void AccountKeeper::End() {
   session_.Close();
   roles_.clear();
   if (failures_.empty()) {
-    if (failed_runs_ > 0)
-      Log(LogLevel::kInfo, "postgres", "users and databases are as the configuration wishes");
+    if (failed_runs_ > 0) Log(LogLevel::kInfo, "postgres", "users and databases match the configuration");
     phase_ = Phase::kSettled;
     problem_.clear();
     failed_runs_ = 0;
@@ -278,7 +277,7 @@ void AccountKeeper::End() {
   phase_ = Phase::kDue;
   const std::string all = absl::StrJoin(failures_, "; ");
   // The same again is told again only as its own pauses grow.
-  Log(LogLevel::kWarn, "postgres", "not all users and databases are as the configuration wishes",
+  Log(LogLevel::kWarn, "postgres", "some users or databases do not match the configuration",
       {{"problem", Cut(all, 1000)}, {"again_in", pause}});
   problem_ = absl::StrCat("users and databases: ", Cut(all, 300));
 }

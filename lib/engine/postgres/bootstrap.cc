@@ -91,10 +91,10 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(dir_.CheckData());
   if (!dir_.Empty())
     return absl::FailedPreconditionError(
-        absl::StrCat(dir_.path(), " holds data already: nothing is founded over them"));
+        absl::StrCat(dir_.path(), " holds data already: refusing to create a new cluster there"));
   if (dir_.Has(Marker::kReinit) && dir_.HasFiles()) {
     return absl::FailedPreconditionError(
-        "a reinit of this member was asked for: it clones another member and founds nothing");
+        "a reinit of this member was requested: it will clone another member, not create a cluster");
   }
   MAINSTAY_RETURN_IF_ERROR(CheckVersions(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));

@@ -36,14 +36,14 @@ void PostgresEngine::SendClientsAway(bool streams, MonoTime deadline) {
   static LogLimiter limiter(std::chrono::seconds(30));
   if (!rows.ok()) {
     if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
-      Log(LogLevel::kWarn, "postgres", "clients of the former primary may be left here",
+      Log(LogLevel::kWarn, "postgres", "clients of the former primary may still be connected here",
           {{"error", rows.status()}});
     return;
   }
   const int64_t cut = rows->number(0, 0);
   if (former) former_primary_.Looked(cut, streams, BootClock().Now());
   if (cut > 0)
-    Log(LogLevel::kInfo, "postgres", "sessions that wanted the primary were ended: it is another member",
+    Log(LogLevel::kInfo, "postgres", "closed sessions that need the primary, which is now another member",
         {{"sessions", cut}});
 }
 

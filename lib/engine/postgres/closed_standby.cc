@@ -56,7 +56,7 @@ absl::StatusOr<LogEnd> PostgresEngine::FreezeClosed(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Position at, PositionOnDisk(control, deadline));
   if (control.crashed()) return StillReplaying(at.to_replay);
-  Log(LogLevel::kInfo, "postgres", "takes no connections yet: its files tell where the log ends",
+  Log(LogLevel::kInfo, "postgres", "not accepting connections yet: reading the end of the log from its files",
       {{"end", FormatLsn(at.offset)}, {"timeline", at.timeline}});
   last_offset_ = at.offset;
   last_timeline_ = std::max(at.timeline, last_timeline_);
@@ -87,7 +87,8 @@ absl::Status PostgresEngine::AwaitRecovered(uint32_t starts, MonoTime deadline) 
 absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest& op, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Position before, PositionOnDisk(control, deadline));
-  Log(LogLevel::kWarn, "postgres", "takes no connections: opened by a restart", {{"epoch", op.epoch}});
+  Log(LogLevel::kWarn, "postgres", "not accepting connections: promoting by a restart",
+      {{"epoch", op.epoch}});
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> names, StandbyNames(op.sync, op.peers, op.epoch));
   MAINSTAY_RETURN_IF_ERROR(StopClean(deadline));
   RoleState role = StandbyRole(op.epoch);
@@ -129,8 +130,7 @@ absl::Status PostgresEngine::AwaitReplayedOnDisk(uint64_t end, MonoTime deadline
   MAINSTAY_RETURN_IF_ERROR(control.status());
   if (control->min_recovery >= end) return absl::OkStatus();
   if (control->crashed() || control->min_recovery != before)
-    return absl::UnavailableError(
-        "these data are rewound when all that they had received is replayed: that goes on");
+    return absl::UnavailableError("still replaying the received WAL; the rewind starts afterwards");
   MAINSTAY_RETURN_IF_ERROR(StopClean(BootClock().Now() + seconds(30)));
   MAINSTAY_ASSIGN_OR_RETURN(control, ReadControlData(BootClock().Now() + seconds(5)));
   if (control->min_recovery >= end) return absl::OkStatus();

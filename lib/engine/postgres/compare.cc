@@ -24,7 +24,8 @@ absl::StatusOr<uint32_t> PostgresEngine::TimelineAt(uint64_t offset, MonoTime de
   const std::string name = WalFileName(0, offset == 0 ? 0 : offset - 1, segment);
   const uint32_t best = NewestTimeline(dir_.In("pg_wal"), absl::string_view(name).substr(8));
   if (best == 0)
-    return absl::NotFoundError(absl::StrCat("no WAL file of these data holds their end ", FormatLsn(offset)));
+    return absl::NotFoundError(
+        absl::StrCat("no local WAL file contains the end position ", FormatLsn(offset)));
   return best;
 }
 
@@ -49,13 +50,12 @@ absl::StatusOr<Ancestry> PostgresEngine::CompareLogs(Connection* session, const 
       out.ancestor = false;
       out.log_gone = behind;
       if (behind)
-        out.why = absl::StrCat(target.member.name, " no longer has the log that these data need next, from ",
+        out.why = absl::StrCat(target.member.name, " no longer has the WAL that this member needs, from ",
                                FormatLsn(at.offset), " on");
       return out;
     }
-    out =
-        Ancestry{false, absl::StrCat("timeline ", at.timeline, " of these data and that of ",
-                                     target.member.name, " have the same number, but not the same content")};
+    out = Ancestry{false, absl::StrCat("timeline ", at.timeline, " here and on ", target.member.name,
+                                       " have the same number, but not the same content")};
   }
   // pg_rewind goes by the numbers, too: it may be used only
   // if both logs are the same where it sees them part.

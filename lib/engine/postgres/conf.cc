@@ -215,14 +215,14 @@ absl::string_view PresetOf(absl::string_view name) {
 }
 
 ConfProblem CheckParameter(absl::string_view name, absl::string_view value) {
-  if (!IsParameterName(name)) return {"is no parameter's name", "use letters, digits, _ and ."};
+  if (!IsParameterName(name)) return {"is not a valid parameter name", "use letters, digits, _ and ."};
   const std::string lower = absl::AsciiStrToLower(name);
   const std::string v = absl::AsciiStrToLower(absl::StripAsciiWhitespace(value));
   if (RepeatsOurs(lower, v)) return {};
   if (lower == "restore_command") return {};  // without effect, of which agent/config/doubtful.cc warns
   if (const char* reason = ReasonOfProtected(lower))
-    return {absl::StrCat("is kept by Mainstay, because ", reason), "remove it"};
-  if (absl::StartsWith(lower, "mainstay.")) return {"is kept by Mainstay", "remove it"};
+    return {absl::StrCat("is managed by Mainstay, because ", reason), "remove it"};
+  if (absl::StartsWith(lower, "mainstay.")) return {"is managed by Mainstay", "remove it"};
   if (!QuoteConf(value).ok()) return {"has a line break or a NUL in its value", "remove it"};
   // (archive and hot_standby are the server's former words for replica.)
   if (lower == "wal_level" && v != "replica" && v != "logical" && v != "hot_standby" && v != "archive")
@@ -235,7 +235,7 @@ ConfProblem CheckParameter(absl::string_view name, absl::string_view value) {
     if (lower != f.name) continue;
     int64_t n = 0;
     if (!absl::SimpleAtoi(v, &n) || n < f.least)
-      return {"is too small or no number", absl::StrCat("use at least ", f.least)};
+      return {"is too small or not a number", absl::StrCat("use at least ", f.least)};
   }
   return {};
 }

@@ -81,22 +81,22 @@ absl::Status PostgresEngine::WriteFiles(const std::string& dir, const RoleState&
   MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, ReadOrEmpty(dir + "/postgresql.conf"));
   const std::string readable = WithoutMissingIncludes(conf, dir);
   if (readable != conf)
-    Log(LogLevel::kWarn, "postgres", "postgresql.conf included what is not there: taken out",
+    Log(LogLevel::kWarn, "postgres", "removed an include of a missing file from postgresql.conf",
         {{"directory", dir}});
   MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/postgresql.conf", WithInclude(WithoutLeftovers(readable))));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string by_sql, ReadOrEmpty(dir + "/postgresql.auto.conf"));
   const std::string kept = WithoutProtected(by_sql);
   if (!by_sql.empty() && kept != by_sql) {
     Log(LogLevel::kWarn, "postgres",
-        "ALTER SYSTEM set parameters that the election keeps: taken out of postgresql.auto.conf");
+        "ALTER SYSTEM set parameters that Mainstay manages: removed from postgresql.auto.conf");
     MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/postgresql.auto.conf", kept));
   }
   if (role.primary && !role.recover) return absl::OkStatus();
   const std::string enough = WithoutLess(kept, minimums_);
   if (enough != kept) {
     Log(LogLevel::kWarn, "postgres",
-        "ALTER SYSTEM gave this standby less than its primary has, with which PostgreSQL does not start it: "
-        "taken out of postgresql.auto.conf");
+        "ALTER SYSTEM gave this standby lower values than its primary, so it could not start: removed from "
+        "postgresql.auto.conf");
     MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/postgresql.auto.conf", enough));
   }
   return absl::OkStatus();
@@ -125,7 +125,7 @@ absl::Status PostgresEngine::AwaitSetting(const char* name, const std::string& v
     absl::Status slept = canceller_.Sleep(std::chrono::milliseconds(1), deadline);
     if (absl::IsDeadlineExceeded(slept)) {
       return absl::DeadlineExceededError(
-          absl::StrCat("the database did not take over ", name, " = '", value, "': it has '", rows.text(0, 0),
+          absl::StrCat("the database did not apply ", name, " = '", value, "': it has '", rows.text(0, 0),
                        "'; see ALTER SYSTEM, ALTER ROLE ... SET, and its log"));
     }
     MAINSTAY_RETURN_IF_ERROR(slept);

@@ -23,7 +23,7 @@ absl::Status Missing(absl::string_view key, const Lines& lines) {
   return absl::InvalidArgumentError(
       absl::StrCat("pg_controldata: '", key, "' ",
                    it == lines.end() ? std::string("is missing")
-                                     : absl::StrCat("has the odd value '", Cut(it->second, 60), "'"),
+                                     : absl::StrCat("has the unexpected value '", Cut(it->second, 60), "'"),
                    "; is this PostgreSQL 13 to 18?"));
 }
 

@@ -140,8 +140,7 @@ absl::Status DataDir::CheckData() const {
     return refuse("is a link to a folder that is not there: mount its volume");
   for (const char* file : {"", "/PG_VERSION", "/global/pg_control"}) {
     if (access((path_ + file).c_str(), R_OK | W_OK) != 0 && errno == EACCES)
-      return refuse("is not this user's, which cannot use it: run `chown -R ", geteuid(), ":", getegid(), " ",
-                    path_, "`");
+      return refuse("belongs to another user: run `chown -R ", geteuid(), ":", getegid(), " ", path_, "`");
   }
   if (Complete()) return absl::OkStatus();
   if (const std::string below = ClusterBelow(path_, 2); !below.empty())
@@ -242,7 +241,7 @@ absl::StatusOr<PidFile> ParsePidFile(absl::string_view text) {
     return absl::InvalidArgumentError("postmaster.pid does not begin with a process id");
   }
   if (out.pid < -INT32_MAX || out.pid > INT32_MAX)
-    return absl::InvalidArgumentError("postmaster.pid begins with a number that is no process id");
+    return absl::InvalidArgumentError("postmaster.pid begins with a number that is not a process id");
   out.pid = std::max(out.pid, -out.pid);  // negative: a single-user backend
   if (lines.size() > 1) out.data_dir = std::string(absl::StripAsciiWhitespace(lines[1]));
   if (lines.size() > 3 && !absl::SimpleAtoi(absl::StripAsciiWhitespace(lines[3]), &out.port)) out.port = 0;

@@ -142,8 +142,9 @@ Details PostgresEngine::LastDetails() {
   out.server_certificate = server_certificate_;
   out.problems.insert(out.problems.end(), ahead_.begin(), ahead_.end());
   if (!failover_drops_.empty() && BootClock().Now() < slot_note_until_)
-    out.risks.push_back(absl::StrCat("a failover or switchover drops the logical slots ", failover_drops_,
-                                     ": their consumers begin anew (docs/POSTGRES.md, Replication slots)"));
+    out.risks.push_back(
+        absl::StrCat("a failover or switchover drops the logical slots ", failover_drops_,
+                     ": their consumers must start over (docs/POSTGRES.md, Replication slots)"));
   return out;
 }
 
@@ -157,8 +158,8 @@ absl::StatusOr<election::PersistentState> PostgresEngine::LoadPersistentState() 
   std::optional<election::PersistentState> memory = election::DecodePersistentState(*text, &problem);
   if (!memory.has_value()) {
     return absl::DataLossError(absl::StrCat(
-        "the election's memory ", dir_.MemoryPath(), " is damaged (", problem,
-        "): without its promises this member could undo a failover. Clone the member anew: move ",
+        "the election's state file ", dir_.MemoryPath(), " is damaged (", problem,
+        "): without its promises this member could undo a failover. To clone the member again, move ",
         dir_.path(), " and this file away"));
   }
   return *std::move(memory);
@@ -176,7 +177,7 @@ absl::Status PostgresEngine::Foreign(const std::string& cluster_id) {
   if (own == cluster_id || dir_.Unopened()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat("the data in ", dir_.path(), " have system identifier ", own, ", the cluster has ",
-                   cluster_id, ": they are of another cluster. Move the directory away to clone anew"));
+                   cluster_id, ": they belong to another cluster. Move the directory away to clone again"));
 }
 
 absl::StatusOr<int> PostgresEngine::BinaryMajor(MonoTime deadline) {
@@ -205,8 +206,8 @@ absl::Status PostgresEngine::CheckVersions(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const int data, dir_.Major());
   if (data == binaries) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      absl::StrCat("the data in ", dir_.path(), " are of PostgreSQL ", data, ", the programs of ", binaries,
-                   ": start ", data,
+      absl::StrCat("the data in ", dir_.path(), " are from PostgreSQL ", data, ", the binaries from ",
+                   binaries, ": start ", data,
                    " again (Kubernetes: image.tag). To change the version, move the data to a new cluster: "
                    "docs/KUBERNETES.md, Versions of the server"));
 }

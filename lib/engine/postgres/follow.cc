@@ -124,14 +124,14 @@ absl::Status PostgresEngine::FollowStopped(Connection* session, const Target& ta
     MAINSTAY_RETURN_IF_ERROR(EnsureSlotAtLeader(session, deadline));
     return StartAttached(target, deadline);
   }
-  Say("starting to see where these data end");
+  Say("starting to find the end of the local WAL");
   const absl::Status started =
       StartDetached(ClosedFrom(std::min(deadline, BootClock().Now() + ActiveSettings().start_timeout)));
   Say("");
   if (absl::IsDeadlineExceeded(started) && StillStarting())
     return FollowClosed(session, target, facts, deadline);
   if (absl::IsInternal(started) || absl::IsFailedPrecondition(started)) {
-    Log(LogLevel::kError, "postgres", "these data do not start as a standby", {{"error", started}});
+    Log(LogLevel::kError, "postgres", "the database does not start as a standby", {{"error", started}});
   }
   MAINSTAY_RETURN_IF_ERROR(started);
   return FollowRunning(session, target, facts, deadline);

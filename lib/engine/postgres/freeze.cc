@@ -214,7 +214,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
   }
   MAINSTAY_ASSIGN_OR_RETURN(const Position at, StandbyPosition(deadline));
   if (!at.in_recovery) return absl::FailedPreconditionError("this database was promoted meanwhile");
-  if (at.offset == 0) return absl::UnavailableError("the database does not tell how far it received");
+  if (at.offset == 0) return absl::UnavailableError("the database does not report its receive position");
   last_offset_ = at.offset;
   last_timeline_ = at.timeline;
   LogEnd end{at.offset, at.timeline, false};

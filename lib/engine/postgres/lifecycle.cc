@@ -22,8 +22,8 @@ absl::StatusOr<uint32_t> PostgresEngine::StartAs(shim::StartKind kind, election:
                                                  MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CheckVersions(deadline));
   if (dir_.Has(Marker::kRewinding)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        dir_.path(), " is half rewound and must not be started: it is cloned anew at the next follow"));
+    return absl::FailedPreconditionError(
+        absl::StrCat(dir_.path(), " is half rewound and must not be started: it will be cloned again"));
   }
   MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
   DropSessions();
@@ -68,7 +68,8 @@ bool PostgresEngine::LookAtDisks(MonoTime now) {
   std::string full = FullDisks();
   static LogLimiter limiter(std::chrono::minutes(1));
   if (uint64_t held = 0; !full.empty() && limiter.Allow(now, &held))
-    Log(LogLevel::kError, "postgres", "no room to write: the database ends, or will", {{"why", full}});
+    Log(LogLevel::kError, "postgres", "the disk is full: the database has stopped, or soon will",
+        {{"why", full}});
   const std::lock_guard<std::mutex> guard(mutex_);
   full_disks_ = std::move(full);
   return !full_disks_.empty();

@@ -167,9 +167,9 @@ absl::Status PostgresEngine::LookAtTransactionAge(std::vector<std::string>* prob
   MAINSTAY_ASSIGN_OR_RETURN(const std::string oldest, ReadNames(kOldest, deadline));
   if (!oldest.empty())
     problems->push_back(absl::StrCat(
-        "Transaction numbers run out: at 2144 million the server takes no more writes. Run VACUUM as "
+        "Transaction ID wraparound is near: at 2144 million the server refuses writes. Run VACUUM as "
         "superuser in ",
-        oldest, ". If that does not help, end old transactions, prepared ones and slots first"));
+        oldest, ". If that does not help, first end old and prepared transactions and drop stale slots"));
   return absl::OkStatus();
 }
 
@@ -192,7 +192,8 @@ void PostgresEngine::LookAhead(MonoTime deadline) {
     if (status.ok()) {
       seen_ahead_[i] = std::move(seen);
     } else {
-      Log(LogLevel::kDebug, "postgres", "not known what the next start would meet", {{"error", status}});
+      Log(LogLevel::kDebug, "postgres", "could not check for problems at the next start",
+          {{"error", status}});
     }
     found.insert(found.end(), seen_ahead_[i].begin(), seen_ahead_[i].end());
   }

@@ -100,7 +100,7 @@ absl::StatusOr<std::string> SyncNamesValue(const election::SyncNames& sync,
                                            election::Epoch epoch) {
   if (sync.k <= 0) return std::string();
   if (static_cast<size_t>(sync.k) > sync.names.size() && sync.names.empty()) {
-    return absl::InvalidArgumentError(absl::StrCat(sync.k, " standbys shall acknowledge, but none is named"));
+    return absl::InvalidArgumentError(absl::StrCat(sync.k, " standbys must acknowledge, but none is named"));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> names, StandbyNames(sync, peers, epoch));
   // More than there are names: PostgreSQL takes it, and

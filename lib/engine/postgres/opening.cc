@@ -19,7 +19,7 @@ absl::StatusOr<PostgresEngine::Position> PostgresEngine::PrimaryPosition(MonoTim
   out.offset = rows.lsn(0, 0);
   out.timeline = TimelineOfWalFile(rows.text(0, 1)).value_or(0);
   if (out.offset == 0 || out.timeline == 0)
-    return absl::InternalError("the primary does not tell its position");
+    return absl::InternalError("the primary does not report its position");
   return out;
 }
 

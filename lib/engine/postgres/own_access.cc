@@ -130,8 +130,7 @@ absl::Status OwnAccess::KeepRole(const Run& run, const Verify& verify, const Own
   for (const AccountStatement& statement : all) {
     MAINSTAY_RETURN_IF_ERROR(run(statement.sql.c_str(), {}).status());
     if (row >= 0)
-      Log(LogLevel::kWarn, "postgres",
-          "a role of Mainstay itself was not as the other members need it: it is mended",
+      Log(LogLevel::kWarn, "postgres", "repaired one of Mainstay's own roles, which the other members need",
           {{"role", name}, {"change", statement.done}});
   }
   return absl::OkStatus();

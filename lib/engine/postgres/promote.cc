@@ -63,8 +63,8 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
     if (absl::Status slept = canceller_.Sleep(pause, *deadline); !slept.ok()) {
       if (!absl::IsDeadlineExceeded(slept)) return slept;
       return absl::DeadlineExceededError(absl::StrCat(
-          "replay stands still at ", FormatLsn(replayed), ", ", (std::max(end, replayed) - replayed) >> 20,
-          " MB before the end of the log: the database's log tells why"));
+          "replay is stuck at ", FormatLsn(replayed), ", ", (std::max(end, replayed) - replayed) >> 20,
+          " MB before the end of the log: see the database's log"));
     }
     pause = std::min<Duration>(pause * 5 / 4, milliseconds(10));
   }

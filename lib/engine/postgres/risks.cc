@@ -47,8 +47,8 @@ std::string SlotRisk(const SlotFacts& slot, uint64_t cap) {
   const std::string limit = absl::StrCat("postgresql.slot_wal_cap (", cap >> 20, " MB)");
   if (slot.wal_status == "lost") {
     if (!slot.member.empty()) return "";  // it is made again, and the member is cloned if it needs that
-    return absl::StrCat("the replication slot ", slot.name, " is lost: it needed more log than ", limit,
-                        " keeps. Drop it, make it again, and let its consumer begin anew");
+    return absl::StrCat("the replication slot ", slot.name, " is lost: it needed more WAL than ", limit,
+                        " keeps. Drop and recreate it, then resynchronize its consumer");
   }
   const bool near = slot.safe_wal.has_value() && *slot.safe_wal < cap / kNearlyLost;
   if (slot.wal_status != "unreserved" && !near) return "";

@@ -110,7 +110,7 @@ void PostgresEngine::LookAtMinimums(bool standby, Details* details, MonoTime dea
     looked_at_minimums_ = now;
     const absl::Status read = ReadMinimums(standby, details->replay_paused, deadline);
     if (!read.ok() && !absl::IsCancelled(read))
-      Log(LogLevel::kWarn, "postgres", "not known whether this database has to start once more",
+      Log(LogLevel::kWarn, "postgres", "could not check whether this database needs another restart",
           {{"error", read}});
   }
   details->restart_due = restart_due_;
@@ -159,10 +159,10 @@ absl::Status PostgresEngine::StartEnded(MonoTime deadline) {
   const bool library =
       absl::StrContains(why, "could not access file") || absl::StrContains(why, "could not load library");
   const auto conf = ReadFile(dir_.In(kConfName), kMaxConf);
-  if (guard_.StartFailed(why.empty() ? "its log tells why" : why) ||
+  if (guard_.StartFailed(why.empty() ? "its log says why" : why) ||
       (library && guard_.Refuse(why, conf.value_or(""))))
     TellProblems();
-  if (why.empty()) return absl::InternalError("the database ended while it was starting: its log tells why");
+  if (why.empty()) return absl::InternalError("the database ended while it was starting: its log says why");
   return absl::InternalError(absl::StrCat("the database ended while it was starting: ", guard_.Told(why)));
 }
 

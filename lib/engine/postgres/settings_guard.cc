@@ -254,7 +254,7 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
   }
   problems_ = {absl::StrCat(
       "PostgreSQL does not start with the configured postgresql.parameters and postgresql.hba (",
-      ToldLocked(words), "). ", accepted_.has_value() ? "Those that it ran with last are" : "Defaults are",
+      ToldLocked(words), "). ", accepted_.has_value() ? "The last working settings are" : "Defaults are",
       " in force until they are corrected")};
   judged_ = true;
   return true;

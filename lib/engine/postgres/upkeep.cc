@@ -61,8 +61,8 @@ absl::Status PostgresEngine::RestoreHome(const std::string& directory, const abs
     const bool gone = rows.null(0, 1), half = !gone && rows.number(0, 1) == kHalfDropped;
     Log(LogLevel::kWarn, "postgres",
         gone || half
-            ? "the database postgres was dropped: Mainstay works in it, so it is made again, empty"
-            : "the database postgres took no connections: Mainstay works in it, so it is opened again");
+            ? "the database postgres was dropped: recreating it empty, because Mainstay needs it"
+            : "the database postgres refused connections: allowing them again, because Mainstay needs it");
     for (auto& [key, value] : options) {
       if (key == "options") absl::StrAppend(&value, " -c lock_timeout=0");
     }
@@ -104,7 +104,7 @@ void PostgresEngine::KeepPasswords(MonoTime now) {
                                                     ". Until it is corrected the former passwords stay");
   }
   if (changed.ok() && *changed)
-    Log(LogLevel::kInfo, "postgres", "the passwords of Mainstay's own roles are new ones",
+    Log(LogLevel::kInfo, "postgres", "the passwords of Mainstay's own roles have changed",
         {{"from", options_.password_source}});
 }
 

@@ -104,7 +104,8 @@ void RedisEngine::SendClientsAway(const Info& info, MonoTime deadline) {
   }
   static LogLimiter limiter(std::chrono::seconds(30));
   if (uint64_t held = 0; !status.ok() && limiter.Allow(BootClock().Now(), &held))
-    Log(LogLevel::kWarn, "redis", "clients of the former primary may be left here", {{"error", status}});
+    Log(LogLevel::kWarn, "redis", "clients of the former primary may still be connected here",
+        {{"error", status}});
 }
 
 }  // namespace mainstay::engine::redis

@@ -24,8 +24,8 @@ struct Kept {
   const char* why;
 };
 constexpr char kElection[] = "the election alone decides who replicates from whom";
-constexpr char kSection[] = "the section redis of the configuration says it";
-constexpr char kUsers[] = "users are told in redis.users_file";
+constexpr char kSection[] = "it is set in the redis section of the configuration";
+constexpr char kUsers[] = "users are defined in redis.users_file";
 constexpr char kProcess[] = "mainstay-shim runs the server in the foreground and takes its output";
 constexpr char kRename[] = "the agent needs the commands by their names; take them from users with ACL rules";
 constexpr Kept kKept[] = {
@@ -33,14 +33,14 @@ constexpr Kept kKept[] = {
     {"slaveof", kElection},
     {"masterauth", kElection},
     {"masteruser", kElection},
-    {"replica-serve-stale-data", "a member that was not opened by the election answers no client"},
-    {"slave-serve-stale-data", "a member that was not opened by the election answers no client"},
+    {"replica-serve-stale-data", "a member must not answer clients until the election opens it"},
+    {"slave-serve-stale-data", "a member must not answer clients until the election opens it"},
     {"replica-read-only", "a writable replica loses what is written there"},
     {"slave-read-only", "a writable replica loses what is written there"},
-    {"replica-announce-ip", "advertise.database of the configuration says it"},
-    {"replica-announce-port", "advertise.database of the configuration says it"},
-    {"slave-announce-ip", "advertise.database of the configuration says it"},
-    {"slave-announce-port", "advertise.database of the configuration says it"},
+    {"replica-announce-ip", "it is set by advertise.database"},
+    {"replica-announce-port", "it is set by advertise.database"},
+    {"slave-announce-ip", "it is set by advertise.database"},
+    {"slave-announce-port", "it is set by advertise.database"},
     {"min-replicas-to-write", "it is redis.min_replicas"},
     {"min-slaves-to-write", "it is redis.min_replicas"},
     {"port", kSection},
@@ -57,12 +57,12 @@ constexpr Kept kKept[] = {
     {"supervised", kProcess},
     {"pidfile", kProcess},
     {"logfile", kProcess},
-    {"include", "every setting must be seen to be checked: write them into redis.parameters"},
+    {"include", "included files cannot be checked: put their settings into redis.parameters"},
     {"rename-command", kRename},
     {"cluster-enabled", "Redis Cluster elects by itself"},
     {"shutdown-on-sigterm", "mainstay-shim stops the server by SIGTERM"},
     {"aof-timestamp-enabled",
-     "the length of the append-only file tells how far it reaches; times in it do not count"},
+     "the position is derived from the length of the append-only file, which timestamps would distort"},
     {"enable-debug-command", "DEBUG can change the data behind the election's back"},
     {"enable-protected-configs", "protected settings are the agent's"},
 };
@@ -73,8 +73,7 @@ struct Harmful {
   const char* instead;
   const char* why;
 };
-constexpr char kPriority[] =
-    "the election knows tags.priority, and tags.no_failover of a member that must not lead";
+constexpr char kPriority[] = "the election uses tags.priority and tags.no_failover instead";
 constexpr char kEvicts[] =
     "a replica would drop keys that the primary still has, and they are lost once it leads";
 constexpr char kTlsReplicas[] = "replicas would never join: the members' servers connect without TLS";
@@ -161,9 +160,10 @@ const char* ReasonOfProtected(absl::string_view name) {
 
 ConfProblem CheckParameter(absl::string_view name, absl::string_view value) {
   if (!IsParameterName(name))
-    return {"is no name of a parameter", "write it in lower case as in redis.conf, such as maxmemory-policy"};
+    return {"is not a valid parameter name",
+            "write it in lower case as in redis.conf, such as maxmemory-policy"};
   if (const char* why = ReasonOfProtected(name))
-    return {absl::StrCat("is kept by Mainstay: ", why), "remove it"};
+    return {absl::StrCat("is managed by Mainstay: ", why), "remove it"};
   if (value.size() > kMaxValue) return {absl::StrCat("is longer than ", kMaxValue, " bytes"), "shorten it"};
   if (HasControl(value)) return {"has a line break or another control character", "leave it out"};
   return {};

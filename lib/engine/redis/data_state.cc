@@ -144,8 +144,8 @@ absl::StatusOr<DataState> DecodeDataState(absl::string_view text) {
   absl::StatusOr<DataState> out = json.ok() ? Read(JsonView(&*json, "state")) : json.status();
   if (out.ok()) return out;
   return absl::DataLossError(
-      absl::StrCat("the file that tells what data this member holds is damaged (", out.status().message(),
-                   "): move it away and the member counts as empty and is copied anew"));
+      absl::StrCat("this member's data state file is damaged (", out.status().message(),
+                   "): move it away; the member then counts as empty and is copied again"));
 }
 
 bool AddHistory(DataState* data, const std::string& replid) {

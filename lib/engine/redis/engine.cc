@@ -128,9 +128,9 @@ absl::StatusOr<election::PersistentState> RedisEngine::LoadPersistentState() {
   std::optional<election::PersistentState> memory = election::DecodePersistentState(*text, &problem);
   if (!memory.has_value()) {
     return absl::DataLossError(absl::StrCat(
-        "the election's memory ", path, " is damaged (", problem,
+        "the election's state file ", path, " is damaged (", problem,
         "): without its promises this member could undo a failover. Move it, ", DataStatePath(options_),
-        " and ", options_.data_dir, " away: the member is then copied anew"));
+        " and ", options_.data_dir, " away: the member is then copied again"));
   }
   return *std::move(memory);
 }

@@ -103,8 +103,8 @@ absl::Status RedisEngine::PrepareFiles(const Saved& saved, bool with_users) {
   if (!saved.choice.problem.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat(saved.choice.problem, " (in ", options_.data_dir, "), and ", options_.program,
-                     " would not start with it. Put it back from a backup; or, when another member has "
-                     "the data, have this one copied anew: mainstay reinit ",
+                     " would not start with it. Put it back from a backup; or, when another member has the "
+                     "data, have this one copied again: mainstay reinit ",
                      options_.member));
   }
   // A manifest that cannot be read ends the server whatever it is to load.

@@ -122,7 +122,7 @@ absl::Status RedisEngine::AwaitSync(const Target& target, bool had_data, MonoTim
     } else if (now >= patience) {
       Say("");
       return absl::UnavailableError(absl::StrCat("no link to ", target.name, " at ", target.address_text,
-                                                 " came up; the server's log tells why"));
+                                                 " came up; the server's log says why"));
     }
     const absl::Status slept = canceller_.Sleep(milliseconds(had_data ? 5 : 20), deadline);
     if (!slept.ok()) {
@@ -151,7 +151,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
   if (leader.name == options_.member) return absl::InvalidArgumentError("a member cannot follow itself");
   const std::optional<HostPort> address = ParseHostPort(leader.db_address);
   if (!address.has_value())
-    return absl::InvalidArgumentError(absl::StrCat(leader.name, " tells '", leader.db_address,
+    return absl::InvalidArgumentError(absl::StrCat(leader.name, " reports '", leader.db_address,
                                                    "' as its database's address: want host:port"));
   if (cluster_id.empty()) return absl::UnavailableError("the record does not name its cluster yet");
   const Target target{leader.name, *address, leader.db_address, epoch, cluster_id};
@@ -170,10 +170,10 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
   NoteLastTerm();
   const bool had_data = !JudgeData(data_, info).empty && !data_.unopened;
   if (had_data && data_.cluster_id != cluster_id)
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the data of ", options_.data_dir, " are of cluster ", data_.cluster_id, ", the record's is ",
-        cluster_id,
-        ": they are of another cluster. Move the directory and the files beside it away to copy this one"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the data of ", options_.data_dir, " belong to cluster ", data_.cluster_id,
+                     ", but the record names another cluster, ", cluster_id,
+                     ". Move the directory and the files beside it away to copy from the primary"));
   DataState next = data_;
   if (!had_data) {
     // What was here is nothing of this cluster: it counts as empty until the copy is there.

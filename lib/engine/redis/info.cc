@@ -18,7 +18,7 @@ constexpr char kRemedy[] = "; is this Redis 6.2 to 8 or Valkey 7.2 to 9?";
 
 absl::Status Odd(absl::string_view key, absl::string_view value) {
   return absl::InvalidArgumentError(
-      absl::StrCat("INFO: '", Cut(key, 60), "' has the odd value '", Cut(value, 60), "'", kRemedy));
+      absl::StrCat("INFO: '", Cut(key, 60), "' has the unexpected value '", Cut(value, 60), "'", kRemedy));
 }
 
 absl::Status Missing(absl::string_view key) {
@@ -362,12 +362,11 @@ absl::StatusOr<Info> ParseInfo(absl::string_view text) {
 std::vector<std::string> DataProblems(const PersistenceFacts& facts, absl::string_view refusal) {
   std::vector<std::string> out;
   if (!facts.aof_write_ok)
-    out.push_back("Redis cannot write its append-only file, so it refuses writes: look at its volume");
+    out.push_back("Redis cannot write its append-only file, so it refuses writes: check its volume");
   if (!facts.bgsave_ok) {
     out.push_back(
         "the last save of dump.rdb failed: until one succeeds a restart may bring old data back, and writes "
-        "may "
-        "be refused. Look at the volume's room, at the memory that a fork needs, and at Redis' log");
+        "may be refused. Check free disk space, memory for the fork, and Redis' log");
   }
   if (!facts.aof_rewrite_ok)
     out.push_back("the last rewrite of the append-only file failed: it grows until one succeeds");

@@ -108,8 +108,8 @@ void RedisEngine::TellLost(Loss loss, const Target& target, const Info& own, con
   if (!loss.at_least) loss.keys_here = own.keys;  // (another process has what was saved)
   loss.keys_there = theirs.keys;
   Log(LogLevel::kWarn, "redis",
-      loss.bytes.has_value() ? "this member has writes that the new primary has not: they are thrown away"
-                             : "this member's history is not the new primary's: its data are replaced",
+      loss.bytes.has_value() ? "discarding writes that the new primary does not have"
+                             : "this member has diverged from the new primary: its data are replaced",
       {{"bytes", loss.bytes.value_or(0)}, {"primary", target.name}, {"epoch", loss.epoch}});
   losses_.Add(std::move(loss));
 }
@@ -126,8 +126,7 @@ void RedisEngine::DialReplicas(const ReplicationFacts& facts, MonoTime deadline)
     const MonoTime until = std::min(deadline, BootClock().Now() + milliseconds(300));
     const Endpoint at{"", replica.ip, static_cast<uint16_t>(replica.port), kPeerUser, *password};
     const absl::Status status = session->Connect(at, until);
-    if (!status.ok())
-      Log(LogLevel::kInfo, "redis", "a replica cannot be asked where it stands", {{"error", status}});
+    if (!status.ok()) Log(LogLevel::kInfo, "redis", "could not read a replica's offset", {{"error", status}});
     replicas_[absl::StrCat(replica.ip, ":", replica.port)] = std::move(session);
   }
 }

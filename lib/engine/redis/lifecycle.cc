@@ -51,12 +51,11 @@ absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
   const uint64_t end = ToPosition(paused.replication.value_or(ReplicationFacts{}).offset);
   const MonoTime until = std::min(deadline, BootClock().Now() + kReplicasWait);
   const absl::Status all = AwaitReplicas(end, until);
-  if (!all.ok())
-    Log(LogLevel::kWarn, "redis", "not every replica has all that was written", {{"error", all}});
+  if (!all.ok()) Log(LogLevel::kWarn, "redis", "not every replica has caught up", {{"error", all}});
   MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
   if (!info.replication.has_value() || info.replication->role != Role::kReplica)
-    return absl::InternalError(options_.program + " says that it is no replica after REPLICAOF");
+    return absl::InternalError(options_.program + " says that it is not a replica after REPLICAOF");
   const uint64_t last = ToPosition(info.replication->offset);
   handed_over_ = all.ok();
   if (handed_over_) lost_writes_.Clear();
@@ -115,7 +114,7 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
     next.floor_ms = UnixMillis();
     if (info->server.has_value() && info->server->run_id == data_.run_id) NoteFiles(*info, &next);
     if (absl::Status saved = SaveDataState(next); !saved.ok())
-      Log(LogLevel::kWarn, "redis", "the position at the end is not kept", {{"error", saved}});
+      Log(LogLevel::kWarn, "redis", "the final position could not be saved", {{"error", saved}});
   }
   Say("stopping");
   const absl::Status stopped = StopProcess(deadline);
@@ -133,7 +132,7 @@ absl::Status RedisEngine::Kill(MonoTime deadline) {
   if (fenced.ok()) fenced = Fence(std::min(deadline, BootClock().Now() + milliseconds(300)));
   if (fenced.ok()) return fenced;
   if (!absl::IsUnavailable(fenced))
-    Log(LogLevel::kWarn, "redis", "it does not give up writing by itself: killing it", {{"error", fenced}});
+    Log(LogLevel::kWarn, "redis", "the server still accepts writes: killing it", {{"error", fenced}});
   control_.Close();
   probe_.Close();
   return shim_.Kill(deadline);
@@ -147,7 +146,7 @@ absl::Status RedisEngine::Restart(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
   if (info.replication.has_value() && info.replication->role == Role::kPrimary)
     return absl::FailedPreconditionError(absl::StrCat(
-        "this member is the primary, and its data live in its process: ",
+        "this member is the primary, and its data are in memory: ",
         Alone()
             ? "add a second member and switch over first, or restart this one's container, which keeps them "
               "only if `save` or `appendonly` is on"

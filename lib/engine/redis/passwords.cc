@@ -30,7 +30,7 @@ absl::StatusOr<std::string> LoadPassword(const std::string& path) {
                                  [](char c) { return absl::ascii_isgraph(static_cast<unsigned char>(c)); });
   if (line.empty() || line.size() > kMaxPassword || !plain)
     return absl::FailedPreconditionError(absl::StrCat(
-        "the password file ", path, ": want one line of 1 to 512 visible ASCII characters without blanks"));
+        "the password file ", path, ": want one line of 1 to 512 visible ASCII characters without spaces"));
   return std::string(line);
 }
 

@@ -20,7 +20,7 @@ namespace {
 using std::chrono::seconds;
 
 constexpr char kOld[] = "old-";  // and the time in seconds: a folder in the data directory
-constexpr char kDelete[] = "delete it when nobody needs them any more";
+constexpr char kDelete[] = "delete it when it is no longer needed";
 
 bool IsOld(absl::string_view name) {
   return absl::ConsumePrefix(&name, kOld) && !name.empty() &&
@@ -53,7 +53,7 @@ void RedisEngine::SeePriorData(bool running) {
     // An append-only file does not tell of which history it is.
     const bool tells = aof.state == FileState::kMissing && !rdb.replid.empty();
     if (tells) AddHistory(&next, rdb.replid);
-    told = absl::StrCat(options_.data_dir, " has data of before the cluster, last written at ",
+    told = absl::StrCat(options_.data_dir, " has pre-existing data, last written at ",
                         FormatUtcSeconds(std::max(aof.changed_ns, rdb.changed_ns) / 1000000));
   }
   if (next != data_) Keep(next);
@@ -70,7 +70,7 @@ std::string RedisEngine::PriorHistory() const {
 absl::Status RedisEngine::PutPriorAside() {
   const std::string folder = absl::StrCat(kOld, UnixMillis() / 1000);
   MAINSTAY_RETURN_IF_ERROR(PutAside(folder));
-  Log(LogLevel::kWarn, "redis", "data of before this member joined the cluster were put aside",
+  Log(LogLevel::kWarn, "redis", "data from before this member joined the cluster were moved aside",
       {{"folder", absl::StrCat(options_.data_dir, "/", folder)}});
   next_old_look_ = MonoTime();
   return absl::OkStatus();
@@ -103,11 +103,12 @@ void RedisEngine::SeeOldFolders() {
        i.increment(error)) {
     const std::string path = i->path().string(), name = i->path().filename().string();
     if (IsOld(name))
-      told.push_back(absl::StrCat(path, " has the data of before this member joined the cluster: ", kDelete));
-    if (name == kDamagedFolder)
       told.push_back(
-          absl::StrCat(path, " has saved data with which ", options_.program, " did not start: ",
-                       damaged_.has_value() ? "they go when the copy of the primary is complete" : kDelete));
+          absl::StrCat(path, " has the data from before this member joined the cluster: ", kDelete));
+    if (name == kDamagedFolder)
+      told.push_back(absl::StrCat(
+          path, " has saved data with which ", options_.program, " did not start: ",
+          damaged_.has_value() ? "they are deleted when the copy from the primary is complete" : kDelete));
   }
   std::sort(told.begin(), told.end());
   const std::lock_guard<std::mutex> guard(mutex_);

@@ -31,8 +31,8 @@ constexpr Duration kFloorAge =
 constexpr Duration kFloorIdle = seconds(60);
 constexpr uint64_t kFloorStep = 4096;
 constexpr size_t kMaxCertificate = 256 * 1024;
-constexpr char kPaused[] = "CLIENT PAUSE holds the clients back: CLIENT UNPAUSE, or its time, ends that";
-constexpr char kBusy[] = "commands that run long keep the clients waiting: the server's slow log names them";
+constexpr char kPaused[] = "CLIENT PAUSE is blocking clients: run CLIENT UNPAUSE, or wait for its timeout";
+constexpr char kBusy[] = "long-running commands are blocking clients: see the server's slow log";
 
 }  // namespace
 
@@ -130,7 +130,7 @@ void RedisEngine::ReadPrimary(const Info& info, const Reply& written, DbReport* 
                    {UnixMillis(), info.replication->offset,
                     info.persistence.value_or(PersistenceFacts{}).changes_since_save});
   if (const absl::Status kept = Commit(info, nullptr); !kept.ok())
-    Log(LogLevel::kWarn, "redis", "what this member holds is not kept", {{"error", kept}});
+    Log(LogLevel::kWarn, "redis", "the data state could not be saved", {{"error", kept}});
 }
 
 void RedisEngine::ReadReplica(const Info& info, const Reply& user, DbReport* report) {
@@ -147,13 +147,13 @@ void RedisEngine::ReadReplica(const Info& info, const Reply& user, DbReport* rep
   report->streaming_epoch = as->epoch;
   report->stream_at = BootClock().Now() - seconds(std::max<int64_t>(r.last_io_seconds, 0));
   if (const absl::Status kept = Commit(info, nullptr); !kept.ok())
-    Log(LogLevel::kWarn, "redis", "what this member holds is not kept", {{"error", kept}});
+    Log(LogLevel::kWarn, "redis", "the data state could not be saved", {{"error", kept}});
 }
 
 // A note that is not kept is an older one: less is claimed after a restart than there is.
 void RedisEngine::Keep(const DataState& next) {
   if (const absl::Status kept = SaveDataState(next); !kept.ok())
-    Log(LogLevel::kWarn, "redis", "how far the data reach is not kept", {{"error", kept}});
+    Log(LogLevel::kWarn, "redis", "the data's position could not be saved", {{"error", kept}});
 }
 
 AofAge RedisEngine::AgeOfFiles(const Info& info) {
@@ -392,7 +392,7 @@ DbReport RedisEngine::Probe(MonoTime deadline) {
   DbReport report;
   report.at = BootClock().Now();
   if (const absl::Status held = LoadDataState(); !held.ok()) {
-    Log(LogLevel::kError, "redis", "cannot tell what this member holds", {{"error", held}});
+    Log(LogLevel::kError, "redis", "cannot determine which data this member has", {{"error", held}});
     return report;
   }
   NoteClosed();

@@ -21,19 +21,19 @@ absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   const bool copying = data_.reinit && data_.nonce.empty();
   if (data_.reinit && !copying)
     return absl::FailedPreconditionError(
-        "a reinit of this member was asked for: it copies another member and founds nothing");
+        "a reinit of this member was requested: it will copy another member, not create a cluster");
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!data_.cluster_id.empty() && !copying) {
     // Unless all of it is gone: the process that runs has nothing.
     const absl::StatusOr<Info> info = state.running() ? Facts(deadline) : absl::UnavailableError("");
     if (!info.ok() || !JudgeData(data_, *info).empty)
       return absl::FailedPreconditionError(
-          absl::StrCat(options_.data_dir, " holds data already: nothing is founded over them"));
+          absl::StrCat(options_.data_dir, " holds data already: refusing to create a new cluster there"));
   }
   const RdbFile rdb = ReadRdbFile(options_.data_dir);
   if (data_.cluster_id.empty() && HoldData(ReadAofFiles(options_.data_dir, AofName(ActiveSettings())), rdb))
     return absl::FailedPreconditionError(
-        absl::StrCat(options_.data_dir, " has data of before the cluster: nothing is founded over them"));
+        absl::StrCat(options_.data_dir, " has pre-existing data: refusing to create a new cluster there"));
   MAINSTAY_RETURN_IF_ERROR(EnsurePassword(options_.replication_password_file).status());
   if (state.running()) MAINSTAY_RETURN_IF_ERROR(StopProcess(deadline));
   // A file without a byte, with which the server would not start.
@@ -92,7 +92,7 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
 absl::StatusOr<LogEnd> RedisEngine::Opened(election::Epoch epoch, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
   if (!info.replication.has_value() || info.replication->role != Role::kPrimary)
-    return absl::InternalError(options_.program + " is no primary after REPLICAOF NO ONE");
+    return absl::InternalError(options_.program + " is not a primary after REPLICAOF NO ONE");
   MAINSTAY_RETURN_IF_ERROR(Commit(info, [&](DataState* data) {
     data->epoch = epoch;
     data->following = 0;
@@ -149,10 +149,11 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
   const Verdict verdict = JudgeData(data_, info);
   if (verdict.empty)
     return absl::FailedPreconditionError(
-        "this server came back without the cluster's data: it is not opened over the other members' copies");
+        "this server came back without the cluster's data: promoting it would wipe the other members' "
+        "copies");
   if (run.empty() || (run != data_.run_id && run != frozen_run_))
     return absl::FailedPreconditionError(
-        "the server was started anew since its data were judged: not opened with what it has now");
+        "the server has restarted since its data were compared: not promoting it");
   DataState next = data_;
   next.unopened = next.prior = false;
   next.run_id = run;
@@ -177,7 +178,7 @@ absl::StatusOr<LogEnd> RedisEngine::Reopen(const election::EngineRequest& op, Mo
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!state.running() && !data_.unopened)
     return absl::FailedPreconditionError(
-        "the data died with their process: what was saved of them is compared with the other members' first");
+        "in-memory data lost: the saved files are first compared with the other members' data");
   MAINSTAY_RETURN_IF_ERROR(EnsureStarted(deadline));
   if (data_.unopened) {
     MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
@@ -196,7 +197,7 @@ absl::StatusOr<LogEnd> RedisEngine::SetSync(const election::EngineRequest& op, M
   Members(op.peers);
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
   if (!info.replication.has_value() || info.replication->role != Role::kPrimary)
-    return absl::FailedPreconditionError("this server is no primary");
+    return absl::FailedPreconditionError("this server is not a primary");
   DataState next = data_;
   next.epoch = op.epoch;
   MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));

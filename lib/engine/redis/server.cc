@@ -80,7 +80,7 @@ absl::StatusOr<Info> RedisEngine::Ready(MonoTime deadline) {
     MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
     if (!state.running()) {
       Say("");
-      return absl::InternalError(options_.program + " ended while it started; its log tells why");
+      return absl::InternalError(options_.program + " ended while it started; its log says why");
     }
   }
 }
@@ -101,7 +101,7 @@ absl::Status RedisEngine::Start(MonoTime deadline) {
     if (!words.empty())
       started = absl::InternalError(
           absl::StrCat(options_.program, " ended while it started: ", guard_.Told(words)));
-    if (tries > 0 && !guard_.StartFailed(words.empty() ? "its log tells why" : words)) break;
+    if (tries > 0 && !guard_.StartFailed(words.empty() ? "its log says why" : words)) break;
   }
   MAINSTAY_RETURN_IF_ERROR(started);
   next_review_ = MonoTime();
@@ -145,7 +145,8 @@ void RedisEngine::KeepAof(const Info& info, MonoTime deadline) {
   const absl::Status set = SetParameter("appendonly", wanted ? "yes" : "no", deadline);
   static LogLimiter limiter(seconds(30));
   if (uint64_t held = 0; !set.ok() && limiter.Allow(BootClock().Now(), &held))
-    Log(LogLevel::kWarn, "redis", "appendonly is not as it is set", {{"wanted", wanted}, {"error", set}});
+    Log(LogLevel::kWarn, "redis", "appendonly differs from the configuration",
+        {{"wanted", wanted}, {"error", set}});
 }
 
 absl::Status RedisEngine::EnsureStarted(MonoTime deadline) {
@@ -217,15 +218,14 @@ absl::Status RedisEngine::Fence(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline, "replication"));
   if (!info.replication.has_value() || info.replication->role != Role::kReplica)
-    return absl::InternalError(options_.program + " says that it is no replica after REPLICAOF");
+    return absl::InternalError(options_.program + " says that it is not a replica after REPLICAOF");
   MAINSTAY_RETURN_IF_ERROR(Ask({"CONFIG", "SET", "replica-serve-stale-data", "no"}, deadline).status());
   MAINSTAY_RETURN_IF_ERROR(Ask({"CLIENT", "UNPAUSE"}, deadline).status());
   MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(0, deadline));
   MAINSTAY_RETURN_IF_ERROR(CutClients(deadline));
   // (A shim that does not answer keeps its deadline: it can only end a server that writes no more.)
   if (const absl::Status disarmed = Disarm(deadline); !disarmed.ok())
-    Log(LogLevel::kWarn, "redis", "the shim keeps the deadline of a term that is over",
-        {{"error", disarmed}});
+    Log(LogLevel::kWarn, "redis", "the shim still holds the deadline of a past term", {{"error", disarmed}});
   return absl::OkStatus();
 }
 

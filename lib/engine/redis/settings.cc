@@ -71,7 +71,8 @@ absl::Status RedisEngine::TrySettings(MonoTime deadline) {
     const std::vector<std::string> lines = absl::StrSplit(conf, '\n');
     if (static_cast<size_t>(trial->line) >= lines.size()) {  // it came to the end
       const bool old_aof = !HasAofFolder(server_version_) && WantsAof(settings);
-      if (old_aof && guard_.Refuse("appendonly", "Mainstay knows the append-only files of 7.0 and later"))
+      if (old_aof &&
+          guard_.Refuse("appendonly", "Mainstay supports append-only files only from Redis 7.0 on"))
         continue;
       guard_.Judged();
       break;
@@ -273,7 +274,8 @@ void RedisEngine::KeepSettings(MonoTime deadline) {
   if (reviewed_ || BootClock().Now() < next_review_) return;
   next_review_ = BootClock().Now() + seconds(10);
   if (const absl::Status reviewed = ReviewSettings(deadline); !reviewed.ok())
-    Log(LogLevel::kWarn, "redis", "the server could not be told its configuration", {{"error", reviewed}});
+    Log(LogLevel::kWarn, "redis", "the configuration could not be applied to the server",
+        {{"error", reviewed}});
 }
 
 std::vector<std::string> RedisEngine::Refused() const {

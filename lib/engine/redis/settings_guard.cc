@@ -176,7 +176,7 @@ void SettingsGuard::KeepDatabases() {
   }
   problems_.push_back(
       Replace({"redis", "Mainstay", kName,
-               "with fewer of them keys would come into the wrong one; it can be raised only"},
+               "with fewer databases keys would end up in the wrong one; it can only be raised"},
               &*accepted_, &active_.parameters));
 }
 
@@ -246,7 +246,7 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
   problems_.push_back(
       absl::StrCat("Redis does not start (", ToldLocked(words),
                    ") with one of these redis.parameters: ", Cut(absl::StrJoin(unproven, ", "), 400), ". ",
-                   before.empty() ? "Defaults are" : "Those that it ran with last are",
+                   before.empty() ? "Defaults are" : "The last working settings are",
                    " in force until they are corrected"));
   return true;
 }

@@ -37,7 +37,7 @@ std::string WrongPassword(absl::string_view line) {
   if (line.size() > kMaxUserPassword) return absl::StrCat("is longer than ", kMaxUserPassword, " characters");
   for (const char c : line) {
     const auto u = static_cast<unsigned char>(c);
-    if (absl::ascii_isspace(u)) return "has a blank in it";
+    if (absl::ascii_isspace(u)) return "has a space in it";
     if (absl::ascii_iscntrl(u)) return "has a control character in it";
     if (u < 0x80) continue;
     const std::string like = LookAlike(line, true);
@@ -56,7 +56,7 @@ absl::StatusOr<AclRules> PasswordRules(absl::string_view text) {
     if (const std::string wrong = WrongPassword(line); !wrong.empty())
       return absl::FailedPreconditionError(
           absl::StrCat("line ", number, " ", wrong,
-                       "; want passwords of 1 to 512 visible ASCII characters without blanks, a line each"));
+                       "; want passwords of 1 to 512 visible ASCII characters without spaces, a line each"));
     out.push_back(absl::StrCat(">", line));
   }
   if (out.empty() || out.size() > kMaxUserPasswords)
@@ -68,7 +68,7 @@ absl::StatusOr<AclRules> PasswordRules(absl::string_view text) {
 // "" : nothing is wrong with a line of these words.
 std::string WrongLine(absl::string_view line, const std::vector<std::string>& words) {
   if (std::any_of(line.begin(), line.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20; }))
-    return "has a control character; separate by blanks";
+    return "has a control character; separate by spaces";
   if (const std::string like = LookAlike(line, false); !like.empty())
     return absl::StrCat("has ", like, "; type a blank");
   if (words.size() < 2 || words[0] != "user") return "want: user NAME RULE RULE";
@@ -94,7 +94,7 @@ UsersFile ReadUsers(absl::string_view text) {
     const std::string name = words.size() > 1 ? words[1] : "";
     std::string wrong = WrongLine(line, words);
     if (wrong.empty() && !out.lines.emplace(name, number).second) {
-      wrong = "the user is there twice; tell all of it in one line";
+      wrong = "the user is defined twice; put all its rules on one line";
       twice.insert(name);
     }
     if (wrong.empty() && out.users.size() >= kMaxUsers) wrong = "too many users; at most 256";

@@ -52,7 +52,7 @@ Trouble Connection::ConnectPlain(const Endpoint& endpoint, const std::string& ad
   } else {
     return {.failure = Failure::kLocal,
             .code = 0,
-            .text = absl::StrCat(address, " is no address; names are not resolved")};
+            .text = absl::StrCat(address, " is not an address; names are not resolved")};
   }
   UniqueFd fd(socket(where.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   amqp_socket_t* tcp = fd.valid() ? amqp_tcp_socket_new(state_) : nullptr;
@@ -78,7 +78,7 @@ Trouble Connection::ConnectTls(const Endpoint& endpoint, const std::string& addr
       inet_pton(AF_INET6, address.c_str(), &scratch) != 1)
     return {.failure = Failure::kLocal,
             .code = 0,
-            .text = absl::StrCat(address, " is no address; names are not resolved")};
+            .text = absl::StrCat(address, " is not an address; names are not resolved")};
   amqp_socket_t* tls = amqp_ssl_socket_new(state_);
   if (tls == nullptr) return {.failure = Failure::kLocal, .code = 0, .text = "OpenSSL gives no context"};
   if (Trouble t = PrepareTls(tls, *endpoint.tls); !t.ok()) return t;

@@ -49,7 +49,8 @@ Trouble Connection::Room(MonoTime deadline) {
   if (state_ == nullptr) return {.failure = Failure::kLost, .code = 0, .text = "not connected"};
   pollfd p{amqp_get_sockfd(state_), POLLOUT, 0};
   if (poll(&p, 1, PollMillis(deadline)) > 0) return {};
-  return {.failure = Failure::kTimeout, .code = 0, .text = "the broker reads nothing any more"};
+  return {
+      .failure = Failure::kTimeout, .code = 0, .text = "the broker has stopped reading from the connection"};
 }
 
 Trouble Connection::Broken(int status, Step step) {

@@ -41,7 +41,7 @@ Trouble Local(const std::string& text) {
 Trouble PrepareTls(amqp_socket_t_* socket, const TlsFiles& files) {
   auto* context = static_cast<SSL_CTX*>(amqp_ssl_socket_get_context(socket));
   ERR_clear_error();
-  if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1) return Local("TLS 1.2 is not to be had");
+  if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1) return Local("TLS 1.2 is not available");
   if (SSL_CTX_load_verify_locations(context, files.ca.c_str(), nullptr) != 1)
     return Local(absl::StrCat("the authority's certificate ", files.ca, " cannot be used"));
   if (!files.cert.empty() &&

@@ -162,10 +162,10 @@ std::string Sentence(const Verdict& v, MonoTime now) {
     case State::kUnknown:
       return "not probed yet";
     case State::kOk:
-      return "a message makes the whole round";
+      return "a test message was published and delivered";
     case State::kBlocked:
       return absl::StrCat("blocked for ", age, ": ",
-                          v.blocked.text.empty() ? "the broker takes no publishes" : v.blocked.text);
+                          v.blocked.text.empty() ? "the broker blocks publishers" : v.blocked.text);
     case State::kFailed:
       break;
   }

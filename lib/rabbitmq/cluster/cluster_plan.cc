@@ -100,7 +100,7 @@ absl::StatusOr<ClusterPlan> Read(const Json& json) {
   const JsonView in(&json, "memory");
   MAINSTAY_RETURN_IF_ERROR(in.Int("v", 1, 1).status());
   MAINSTAY_ASSIGN_OR_RETURN(const std::string check, in.String("check", kMaxText));
-  if (check != CheckOf(json)) return in.Wrong("check", "the sum over the rest: it was edited by hand");
+  if (check != CheckOf(json)) return in.Wrong("check", "a matching checksum: it was edited by hand");
   ClusterPlan out;
   MAINSTAY_ASSIGN_OR_RETURN(out.epoch, in.Int("epoch", 0, std::numeric_limits<int64_t>::max()));
   MAINSTAY_ASSIGN_OR_RETURN(out.cluster_id, in.String("cluster_id", kMaxText));
@@ -169,10 +169,9 @@ absl::StatusOr<ClusterPlan> DecodeClusterPlan(absl::string_view text) {
   absl::StatusOr<Json> json = ParseJson(text, kMaxClusterPlanBytes);
   absl::StatusOr<ClusterPlan> out = json.ok() ? Read(*json) : json.status();
   if (out.ok()) return out;
-  return absl::DataLossError(absl::StrCat(
-      out.status().message(),
-      "; put the former text back or, if it is lost, delete the object: the leader writes it anew from what "
-      "the members know"));
+  return absl::DataLossError(absl::StrCat(out.status().message(),
+                                          "; restore the previous content or, if it is lost, delete the "
+                                          "object: the leader recreates it from the members' state"));
 }
 
 }  // namespace mainstay::rabbitmq::cluster

@@ -76,10 +76,9 @@ absl::Status Disk::Open() {
   if (!text.ok()) return text.status();
   absl::StatusOr<Note> note = DecodeNote(*text);
   if (!note.ok())
-    return absl::DataLossError(
-        absl::StrCat(note_path_, ": ", note.status().message(),
-                     "; put the former text back, or remove the file: the disk then counts as another one, "
-                     "with data that were there before"));
+    return absl::DataLossError(absl::StrCat(note_path_, ": ", note.status().message(),
+                                            "; restore the previous content, or remove the file: the disk "
+                                            "then counts as a new one with pre-existing data"));
   note_ = *std::move(note);
   return absl::OkStatus();
 }

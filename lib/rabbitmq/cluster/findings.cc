@@ -48,14 +48,14 @@ std::vector<std::string> Findings(const View& view, const std::optional<ClusterP
   for (const MemberFacts& f : view.members) {
     if (!f.named)
       out.push_back(absl::StrCat(f.name,
-                                 " is a member on record, and the configuration does not name it: "
-                                 "put it back, or take it out with `mainstay forget ",
+                                 " is a member on record, but is missing from the configuration: add it "
+                                 "back, or remove it with `mainstay forget ",
                                  f.name, "`"));
     else if (!f.heard)
       out.push_back(absl::StrCat("the agent of ", f.name, " does not answer"));
     if (f.ready() && memory && !memory->cluster_id.empty() && f.cluster_id != memory->cluster_id)
-      out.push_back(absl::StrCat("second cluster: ", f.name, " is of ", f.cluster_id, ", on record is ",
-                                 memory->cluster_id, "; it gets no clients"));
+      out.push_back(absl::StrCat("second cluster: ", f.name, " belongs to ", f.cluster_id,
+                                 ", but the recorded one is ", memory->cluster_id, "; it gets no clients"));
   }
   CutsNow(view, &out);
   if (memory) {
@@ -63,7 +63,7 @@ std::vector<std::string> Findings(const View& view, const std::optional<ClusterP
     OfQueues(Case{view, *memory, settings}, &out);
     if (memory->members.size() % 2 == 0 && !memory->members.empty())
       out.push_back(absl::StrCat(memory->members.size(),
-                                 " members: an even number bears no more losses than one fewer"));
+                                 " members: an even number adds no fault tolerance; use an odd number"));
   }
   return out;
 }
@@ -88,8 +88,8 @@ std::string BootPlan(const View& view) {
   }
   if (missing.empty()) return "";
   return absl::StrCat("waited for: ", absl::StrJoin(missing, ", "),
-                      ", which ran when others stopped; if it never returns: "
-                      "`mainstay failover MEMBER --accept-loss` of one that is there");
+                      ", which was running when others stopped; if it never returns, run `mainstay failover "
+                      "MEMBER --accept-loss` for a member that is up");
 }
 
 }  // namespace mainstay::rabbitmq::cluster

@@ -131,7 +131,7 @@ absl::Status Maintainer::WriteClusterPlan(const ClusterPlan& next) {
     return absl::OkStatus();
   }
   cell_.known = false;  // read again before anything else is done
-  return absl::AbortedError(absl::StrCat("the memory was not written: ",
+  return absl::AbortedError(absl::StrCat("the cluster plan could not be saved: ",
                                          answer.detail.empty() ? "somebody else changed it" : answer.detail));
 }
 
@@ -310,7 +310,7 @@ void Maintainer::Tell(const char* row, const std::string& sentence) {
 absl::StatusOr<std::string> Maintainer::Facts() const {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (published_.empty() || BootClock().Now() - published_at_ > kFresh)
-    return absl::UnavailableError("nothing fresh is known of the own broker");
+    return absl::UnavailableError("the local broker's status is out of date");
   return published_;
 }
 
@@ -362,8 +362,9 @@ void Maintainer::Ask(Request request, std::function<void(absl::Status)> done) {
       return;
     }
   }
-  done(absl::UnavailableError(
-      "this member does not lead, or is asked already: ask the maintenance leader, or again"));
+  done(
+      absl::UnavailableError("this member is not the maintenance leader, or is busy with another request: "
+                             "ask the leader, or try again"));
 }
 
 void Maintainer::Answer(const absl::Status& status) {

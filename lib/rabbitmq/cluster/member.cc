@@ -64,48 +64,49 @@ bool BeginsAnew(const Own& o) {
 Act StartWithData(const Own& o) {
   const MemberFacts& f = o.facts;
   if (!o.memory)
-    return Start("start.data", "has data: starts, whatever there is of lock and leader", f.begun);
+    return Start("start.data", "has data: starts without waiting for the lock or a leader", f.begun);
   const ClusterPlan& m = *o.memory;
   if (m.Forgotten(f.name, f.disk))
-    return Rest("stay.forgotten", absl::StrCat(f.name,
-                                               " was taken out of the cluster; its data may not come back: "
-                                               "`mainstay reinit ",
-                                               f.name, "` empties its disk, and it joins as a new member"));
+    return Rest(
+        "stay.forgotten",
+        absl::StrCat(f.name,
+                     " was removed from the cluster and cannot rejoin with its data: `mainstay reinit ",
+                     f.name, "` empties its disk, and it joins as a new member"));
   if (m.removal && m.removal->name == f.name && m.removal->step >= RemovalStep::kStop)
-    return Rest("stay.removed", "stopped for good: it is being taken out of the cluster");
+    return Rest("stay.removed", "stopped permanently: it is being removed from the cluster");
   if (!f.marker.empty() && !m.cluster_id.empty() && f.marker != m.cluster_id)
     return Rest("stay.foreign",
                 absl::StrCat("the data on this disk belong to cluster ", f.marker, ", not to ", m.cluster_id,
-                             ": it stays down; put the right disk in, or empty this one"));
+                             ": it stays down; attach the right disk, or empty this one"));
   const MemberEntry* entry = m.Find(f.name);
   if (f.begun == Begun::kBootstrap && f.marker.empty() && !m.cluster_id.empty() && !Mine(o, entry))
     return Rest("stay.second",
                 absl::StrCat("began a cluster that was never confirmed, while ", m.cluster_id,
                              " is the one on record: it stays down; empty its disk, and it joins that one"));
   if (Forced(o) && !o.forced)
-    return Make(Kind::kForceBoot, "start.forced", "a person confirmed: starts without waiting for anybody");
+    return Make(Kind::kForceBoot, "start.forced", "forced boot: starts without waiting for other members");
   return Start("start.data", "has data: starts", f.begun);
 }
 
 Act WhileStopped(const Own& o) {
   const MemberFacts& f = o.facts;
-  if (o.ending) return Rest("stay.ending", "this agent ends: the broker stays down");
+  if (o.ending) return Rest("stay.ending", "the agent is shutting down: the broker stays down");
   // Also when the wiping ended in the middle and what is left looks blank.
   if (BeginsAnew(o))
     return Make(Kind::kWipe, "wipe.anew",
-                "a person asked, and it is out of the cluster: its data are thrown away, and it joins anew");
+                "reinit: it has left the cluster, deletes its data and joins again");
   if (!f.blank && Unconfirmed(o)) {
     if (!o.memory_known)
-      return Rest("wait.memory", "its joining was never confirmed, and the memory cannot be read: waits");
+      return Rest("wait.memory", "its join was never confirmed, and the cluster plan cannot be read: waits");
     const MemberEntry* entry = o.memory ? o.memory->Find(f.name) : nullptr;
     if (!Mine(o, entry) || entry->state != MemberState::kMember)
-      return Make(
-          Kind::kWipe, "wipe.unconfirmed",
-          "its joining ended before it was confirmed: what it left behind is wiped, and it joins anew");
+      return Make(Kind::kWipe, "wipe.unconfirmed",
+                  "its join was interrupted: deletes the partial data and joins again");
   }
   if (!f.blank) return StartWithData(o);
   if (!o.memory_known)
-    return Rest("wait.memory", "blank, and the memory cannot be read: waits (a blank member founds nothing)");
+    return Rest("wait.memory",
+                "blank, and the cluster plan cannot be read: waits rather than create a second cluster");
   if (!o.memory) return Rest("wait.leader", "blank: waits for a maintenance leader");
   const ClusterPlan& m = *o.memory;
   if (m.cluster_id.empty()) {
@@ -153,7 +154,7 @@ std::optional<Act> WithToken(const Own& o) {
                                                f.leads == 1 ? " queue" : " queues"));
   // When another member goes down meanwhile it asks again (above) and serves until that one is back.
   if (f.ready() && f.wants(RestartKind::kDrain))
-    return Rest("token.hold", "is drained, as a person asked: takes no clients until `mainstay unfence`");
+    return Rest("token.hold", "is drained on request: takes no clients until `mainstay unfence`");
   return Make(Kind::kStop, "token.stop", "has the restart token, and is drained: stops");
 }
 
@@ -162,23 +163,23 @@ std::optional<Act> WhileRemoved(const Own& o) {
   const std::optional<Removal>& r = o.memory->removal;
   if (!r || r->name != f.name) return std::nullopt;
   if (!r->id.empty() && r->id == f.declined) {
-    const char* const sentence = "stays a member, as a person asked";
+    const char* const sentence = "stays a member: the removal was cancelled";
     // It had stopped already, but for its process.
     return f.broker == Broker::kPaused ? Make(Kind::kStop, "removal.back", sentence)
                                        : Rest("removal.back", sentence);
   }
   if (r->step >= RemovalStep::kStop && o.memory->LeavesPair())
     return f.ready()
-               ? Make(Kind::kStopApp, "removal.stop", "its replicas are elsewhere: stops serving for good")
+               ? Make(Kind::kStopApp, "removal.stop", "its replicas are elsewhere: stops serving permanently")
                : Rest("removal.leave", "has stopped; its process ends when the other member goes on alone");
   if (r->step >= RemovalStep::kStop)
-    return Make(Kind::kStop, "removal.stop", "its replicas are elsewhere: stops for good");
+    return Make(Kind::kStop, "removal.stop", "its replicas are elsewhere: stops permanently");
   // Not before the step says so: with fewer than three replicas a queue needs this one until it has another.
   if (r->step == RemovalStep::kDrain && f.ready() && !f.draining)
-    return Make(Kind::kDrain, "removal.drain", "is being taken out of the cluster: drains");
-  return Rest("removal.wait", absl::StrCat("is being taken out of the cluster: its replicas are taken away; "
-                                           "`mainstay unfence ",
-                                           f.name, "` ends that"));
+    return Make(Kind::kDrain, "removal.drain", "is being removed from the cluster: drains");
+  return Rest("removal.wait",
+              absl::StrCat("is being removed from the cluster, replicas first; `mainstay unfence ", f.name,
+                           "` cancels that"));
 }
 
 Act WhileRunning(const Own& o) {
@@ -188,40 +189,38 @@ Act WhileRunning(const Own& o) {
   // One of the others went on alone (a forced boot): a majority that has its data would be a second cluster.
   if ((f.khepri || f.broker == Broker::kPaused) && m.Forgotten(f.name, f.disk) && !Mine(o, m.Find(f.name))) {
     Act out =
-        Make(Kind::kStop, "forgotten.stop", "was taken out of the cluster while it ran or started: stops");
+        Make(Kind::kStop, "forgotten.stop", "was removed from the cluster while it ran or started: stops");
     out.in_service = false;
     return out;
   }
   if (f.ready() && !m.cluster_id.empty() && !f.cluster_id.empty() && f.cluster_id != m.cluster_id) {
     if (SameMembers(o))
       return Make(Kind::kSetIdentity, "identity",
-                  absl::StrCat("calls its cluster ", f.cluster_id,
-                               " since somebody imported the definitions of another "
-                               "one: it is ",
-                               m.cluster_id, " again"));
+                  absl::StrCat("imported definitions changed its cluster id to ", f.cluster_id,
+                               ": resetting it to ", m.cluster_id));
     Act out = Unconfirmed(o)
                   ? Make(Kind::kStop, "stray.stop", "came up in a cluster of its own: stops")
-                  : Rest("second", absl::StrCat("is of cluster ", f.cluster_id, ", while ", m.cluster_id,
-                                                " is on record: it gets no clients; a person "
-                                                "must say what of its data is worth keeping"));
+                  : Rest("second",
+                         absl::StrCat("belongs to cluster ", f.cluster_id, ", while ", m.cluster_id,
+                                      " is on record: it gets no clients; decide which of its data to keep"));
     out.in_service = false;
     return out;
   }
   if (std::optional<Act> act = WhileRemoved(o)) return *act;
   if (std::optional<Act> act = WithToken(o)) return *act;
   if (Forced(o) && !o.forced && (f.broker == Broker::kStarting || f.minority))
-    return Make(Kind::kForceBoot, "start.forced", "a person confirmed: goes on without waiting for anybody");
+    return Make(Kind::kForceBoot, "start.forced", "forced boot: continues without waiting for other members");
   if (!f.ready()) return Rest("run", absl::StrCat("is ", ToString(f.broker)));
   if (Forced(o) && !o.queues_alone && f.khepri && f.nodes.size() == 1)
     return Make(Kind::kQueuesAlone, "queues.alone",
-                "a person confirmed: its quorum queues go on with the replicas that are here");
+                "forced boot: its quorum queues continue with the local replicas");
   if (!m.cluster_id.empty() && f.cluster_id == m.cluster_id && f.marker != m.cluster_id) {
-    Act out = Make(Kind::kMark, "mark", "was seen in the cluster on record: its data count from now on");
+    Act out = Make(Kind::kMark, "mark", "has joined the recorded cluster: its data are kept from now on");
     out.marker = m.cluster_id;
     return out;
   }
   if (f.draining && o.drained_here)
-    return Make(Kind::kRevive, "revive", "was drained for what is not to be any more: serves again");
+    return Make(Kind::kRevive, "revive", "no longer needs to be drained: serves again");
   return Rest("run", "runs");
 }
 
@@ -259,7 +258,8 @@ const char* ToString(Act::Kind kind) {
 
 Act Decide(const Own& own) {
   if (own.facts.broker == Broker::kUnknown)
-    return Rest("unknown", "the broker's process does not answer: nothing is done about it from here");
+    return Rest("unknown",
+                "the broker's process does not answer: the agent takes no action; check the broker's log");
   return own.facts.broker == Broker::kStopped ? WhileStopped(own) : WhileRunning(own);
 }
 

@@ -15,8 +15,8 @@ std::optional<Step> Lead(const Case& c) {
   for (const MemberEntry& e : c.m.members) {
     if (e.name == c.v.self || !c.Usable(e)) continue;
     return Execute(Step::Kind::kYield, "yield",
-                   absl::StrCat("this broker cannot do the maintenance now, that of ", e.name,
-                                " can: gives the lead up"));
+                   absl::StrCat("this broker cannot do maintenance now, but that of ", e.name,
+                                " can: steps down as leader"));
   }
   const bool lost =
       !c.m.members.empty() && std::all_of(c.m.members.begin(), c.m.members.end(), [&](const auto& e) {
@@ -24,8 +24,8 @@ std::optional<Step> Lead(const Case& c) {
       });
   if (lost)
     return Wait("lost", absl::StrCat("every member of cluster ", c.m.cluster_id,
-                                     " lost its disk: nobody founds another by itself; put a disk back, or "
-                                     "begin anew: `mainstay reinit` of the leader's member"));
+                                     " lost its disk, and no new cluster is created automatically; restore a "
+                                     "disk, or start over with `mainstay reinit` on the maintenance leader"));
   const std::string plan = BootPlan(c.v);
   return Wait("boot", plan.empty() ? "no broker that could do the maintenance is ready" : plan);
 }
@@ -60,14 +60,15 @@ Step Plan(const View& view, const std::optional<ClusterPlan>& memory, const Sett
   if (!memory) return PlanWithoutMemory(view, view.epoch);
   const Case c{view, *memory, settings};
   if (memory->epoch > view.epoch)
-    return Execute(Step::Kind::kYield, "superseded",
-                   absl::StrCat("the memory was written under epoch ", memory->epoch, ", this lead is of ",
-                                view.epoch, ": stands again under a higher one"));
+    return Execute(
+        Step::Kind::kYield, "superseded",
+        absl::StrCat("the cluster plan was written under epoch ", memory->epoch, ", this leader has ",
+                     view.epoch, ": seeks re-election under a higher epoch"));
   if (memory->epoch < view.epoch) {
     ClusterPlan next = *memory;
     next.epoch = view.epoch;
     return Record("claim",
-                  "a new maintenance leader: what the former one still writes is refused from now on",
+                  "a new maintenance leader: late writes of the previous one are refused from now on",
                   std::move(next));
   }
   if (memory->cluster_id.empty()) return PlanFounding(c);
@@ -140,7 +141,7 @@ std::string Case::Unwhole(const std::string& but) const {
     if (e.state != MemberState::kMember) return absl::StrCat(e.name, " is joining");
     if (!f->ready()) return absl::StrCat("the broker of ", e.name, " is ", ToString(f->broker));
     if (f->minority) return absl::StrCat(e.name, " sees no majority of the members");
-    if (!Ready(e)) return absl::StrCat(e.name, " is of another cluster, or on another disk");
+    if (!Ready(e)) return absl::StrCat(e.name, " belongs to another cluster, or has another disk");
     if (f->draining) return absl::StrCat(e.name, " is drained");
     if (!f->partitions.empty())
       return absl::StrCat(e.name, " was cut off from ", absl::StrJoin(f->partitions, ", "));

@@ -35,33 +35,33 @@ void GoOnAlone(const Case& c, const std::string& name, ClusterPlan* next) {
 Step AskForceBoot(const Case& c, const Request& r) {
   const MemberFacts* f = c.v.Find(r.name);
   if (r.confirm != c.m.cluster_id)
-    return Refuse("a forced boot may lose what only others have: confirm it with the id of the cluster");
+    return Refuse(
+        "a forced boot may lose data that only other members have: confirm it with the id of the cluster");
   if (c.m.Find(r.name) == nullptr || f == nullptr || !f->heard || f->blank)
-    return Refuse(absl::StrCat(r.name, " is no member with data whose agent answers"));
+    return Refuse(absl::StrCat(r.name, " is not a reachable member with data"));
   for (const MemberFacts& o : c.v.members)
     if (o.ready() && !o.minority)
-      return Refuse(
-          absl::StrCat(o.name, " is ready: the others wait for nothing that a forced boot would give"));
+      return Refuse(absl::StrCat(o.name, " is ready: a forced boot is not needed"));
   ClusterPlan next = c.m;
   next.force_boot = NamedDisk{f->name, f->disk};
   if (f->khepri) GoOnAlone(c, f->name, &next);
   return Accept("force_boot",
-                absl::StrCat(f->name, " starts without waiting for anybody, as a person confirmed"),
+                absl::StrCat(f->name, " starts without waiting for other members (forced boot)"),
                 std::move(next));
 }
 
 Step AskReinitialize(const Case& c, const Request& r) {
-  if (r.confirm != c.m.cluster_id) return Refuse("beginning anew gives a cluster up: confirm it with its id");
+  if (r.confirm != c.m.cluster_id)
+    return Refuse("starting over abandons the cluster: confirm it with its id");
   for (const MemberFacts& f : c.v.members)
     if (!f.heard || !f.blank)
       return Refuse(absl::StrCat(f.name, f.heard ? " has data" : " does not answer",
-                                 ": a new cluster is begun only when every member is blank"));
+                                 ": a new cluster is created only when every member is blank"));
   ClusterPlan next;
   next.epoch = c.m.epoch;
-  return Accept(
-      "reinitialize",
-      absl::StrCat("cluster ", c.m.cluster_id, " is given up, as a person confirmed; a new one is founded"),
-      std::move(next));
+  return Accept("reinitialize",
+                absl::StrCat("cluster ", c.m.cluster_id, " is abandoned on request; a new one is created"),
+                std::move(next));
 }
 
 }  // namespace

@@ -67,7 +67,7 @@ Step Propose(const View& v, int64_t epoch, const char* row) {
   next.founding = Founding{.name = v.self, .disk = v.Find(v.self)->disk, .nonce = v.nonce};
   return Record(row,
                 absl::StrCat("every member is blank: ", v.self,
-                             " shall found the cluster, once everybody has seen that and is still blank"),
+                             " will create the cluster once all have confirmed that"),
                 std::move(next));
 }
 
@@ -82,8 +82,9 @@ Step PlanWithoutMemory(const View& view, int64_t epoch) {
              std::make_pair(b.second.ready, b.second.nodes.size());
     });
     if (!unheard.empty() && best->second.ready * 2 <= view.members.size())
-      return Wait("adopt.wait", absl::StrCat("a cluster runs and nothing is on record: waits for ",
-                                             absl::StrJoin(unheard, ", "), ", which may be of a larger one"));
+      return Wait("adopt.wait",
+                  absl::StrCat("a cluster runs and nothing is on record: waits for ",
+                               absl::StrJoin(unheard, ", "), ", which may belong to a larger one"));
     return Record("adopt",
                   absl::StrCat("nothing is on record, cluster ", best->first, " runs with ",
                                best->second.ready, " ready members: puts it on record"),
@@ -94,11 +95,12 @@ Step PlanWithoutMemory(const View& view, int64_t epoch) {
     return Wait("adopt.boot", absl::StrCat("nothing is on record, and ", absl::StrJoin(data, ", "),
                                            " have data: waits until they are up. ", BootPlan(view)));
   if (!unheard.empty())
-    return Wait("found.wait",
-                absl::StrCat("blank: founds nothing before every member was seen blank; not heard of: ",
-                             absl::StrJoin(unheard, ", ")));
+    return Wait(
+        "found.wait",
+        absl::StrCat("blank: creates no cluster until every member is known to be blank; unreachable: ",
+                     absl::StrJoin(unheard, ", ")));
   if (view.Find(view.self) == nullptr)
-    return Wait("found.stranger", "this member is not one of those in the configuration: founds nothing");
+    return Wait("found.stranger", "this member is not listed in the configuration: creates no cluster");
   return Propose(view, epoch, "found.propose");
 }
 
@@ -113,17 +115,18 @@ Step PlanFounding(const Case& c) {
     if (!data.empty() || blank_elsewhere) return PlanWithoutMemory(c.v, c.v.epoch);
     for (const MemberFacts& m : c.v.members) {
       if (m.heard && m.seen_founding == fo.nonce) continue;
-      return Wait("found.seen", absl::StrCat("waits until ", m.name, " has seen who founds"));
+      return Wait("found.seen",
+                  absl::StrCat("waits until ", m.name, " has seen which member creates the cluster"));
     }
     ClusterPlan next = c.m;
     next.founding->confirmed = true;
-    return Record("found.confirm",
-                  absl::StrCat("everybody has seen it and is still blank: ", fo.name, " founds"),
-                  std::move(next));
+    return Record(
+        "found.confirm",
+        absl::StrCat("all members have confirmed that they are blank: ", fo.name, " creates the cluster"),
+        std::move(next));
   }
   if (f == nullptr || !f->ready() || f->cluster_id.empty() || f->disk != fo.disk)
-    return Wait("found.boot",
-                absl::StrCat(fo.name, " founds the cluster; nobody else starts before it is up"));
+    return Wait("found.boot", absl::StrCat(fo.name, " creates the cluster; the others wait until it is up"));
   ClusterPlan next;
   next.epoch = c.m.epoch;
   next.cluster_id = f->cluster_id;

@@ -37,10 +37,10 @@ std::string OthersTrouble(const Case& c, const std::string& name) {
 }
 
 Step DropGhost(const char* row, const Case::Missing& ghost) {
-  return DeleteReplica(
-      row,
-      absl::StrCat(NameOf(*ghost.queue), " still counts a replica on ", ghost.node, ", which is no member"),
-      ghost);
+  return DeleteReplica(row,
+                       absl::StrCat(NameOf(*ghost.queue), " still counts a replica on ", ghost.node,
+                                    ", which is not a member"),
+                       ghost);
 }
 
 Step Forget(const Case& c, const MemberFacts& f) {
@@ -53,7 +53,7 @@ Step Forget(const Case& c, const MemberFacts& f) {
   const std::string others = OthersTrouble(c, f.name);
   if (!others.empty())
     return Wait("repair.others",
-                absl::StrCat(f.name, " has a blank disk; it is taken in when all others serve: ", others));
+                absl::StrCat(f.name, " has a blank disk; it is added when all others serve: ", others));
   for (const MemberEntry& e : c.m.members)
     if (c.Ready(e) && Contains(c.Facts(e)->running, f.node))
       return Wait("repair.alive", absl::StrCat(e.name, " still sees ", f.node, " run"));
@@ -64,7 +64,7 @@ Step Forget(const Case& c, const MemberFacts& f) {
   if (Contains(c.Self()->nodes, f.node)) {
     Step out =
         Execute(Step::Kind::kForget, "repair.forget",
-                absl::StrCat(f.name, " lost its disk: its former self is taken out of the cluster"), f.node);
+                absl::StrCat(f.name, " lost its disk: its old node is removed from the cluster"), f.node);
     out.next = std::move(next);
     return out;
   }
@@ -79,7 +79,7 @@ Step Join(const Case& c, const MemberFacts& f) {
   const MemberEntry* e = c.m.Find(f.name);
   if (e == nullptr || e->disk != f.disk)
     return To(c, RepairStep::kForget, "repair.again",
-              absl::StrCat(f.name, " is not where it was: begins anew"));
+              absl::StrCat(f.name, " does not have its recorded disk: its join starts over"));
   if (!f.ready() || f.cluster_id != c.m.cluster_id || !Contains(c.Self()->running, f.node))
     return Wait("repair.joining", absl::StrCat(f.name, " joins (its broker is ", ToString(f.broker), ")"));
   ClusterPlan next = c.m;
@@ -110,7 +110,7 @@ Step Sync(const Case& c, const MemberFacts& f) {
       return Wait("repair.sync", absl::StrCat(NameOf(q), " ", CatchesUp(q, f.name)));
   }
   return To(c, RepairStep::kRebalance, "repair.synced",
-            absl::StrCat(f.name, " has caught up; leaders are spread"));
+            absl::StrCat(f.name, " has caught up; queue leaders are rebalanced"));
 }
 
 Step Rebalance(const Case& c, const MemberFacts& f) {
@@ -118,7 +118,7 @@ Step Rebalance(const Case& c, const MemberFacts& f) {
   next.repair.reset();
   next.rebalance_due = false;
   Step out = Execute(Step::Kind::kRebalance, "repair.rebalance",
-                     absl::StrCat(f.name, " is whole: leaders are spread"));
+                     absl::StrCat(f.name, " is healthy: queue leaders are rebalanced"));
   out.next = std::move(next);
   return out;
 }
@@ -180,18 +180,19 @@ std::optional<Step> Repairs(const Case& c) {
   if (!c.m.repair) {
     if (first == c.v.members.end()) return std::nullopt;
     return Begin(c, *first, "repair.begin",
-                 absl::StrCat(first->name, " has a blank disk: it is taken in, step by step"));
+                 absl::StrCat(first->name, " has a blank disk: it is added, step by step"));
   }
   const MemberFacts* f = c.v.Find(c.m.repair->name);
   if (f != nullptr && f->heard && f->blank && f->disk != c.m.repair->disk)
-    return Begin(c, *f, "repair.again", absl::StrCat(f->name, " has another blank disk: begins anew"));
+    return Begin(c, *f, "repair.again",
+                 absl::StrCat(f->name, " has another blank disk: its join starts over"));
   if (f == nullptr || !f->heard) {
     if (first != c.v.members.end())
       return Begin(
           c, *first, "repair.other",
           absl::StrCat("the agent of ", c.m.repair->name, " does not answer: ", first->name, " first"));
-    return Wait("repair.silent", absl::StrCat("the agent of ", c.m.repair->name,
-                                              ", which is being taken in, does not answer"));
+    return Wait("repair.silent",
+                absl::StrCat("the agent of ", c.m.repair->name, ", which is being added, does not answer"));
   }
   return Continue(c, *f);
 }

@@ -48,7 +48,7 @@ std::string Loss(const Case& c, const MemberEntry& e) {
   const std::string accept =
       absl::StrCat("`mainstay ", anew ? "reinit " : "forget ", e.name, " --accept-loss`");
   if (const std::string unknown = CopiesUnknown(c, e); !unknown.empty())
-    return absl::StrCat(unknown, "; ask again, or lose them: ", accept);
+    return absl::StrCat(unknown, "; try again, or lose them: ", accept);
   const OnlyCopies* copies = c.CopiesOnlyOn(e.node);
   std::vector<std::string> lost;
   // Of one that runs they are moved first.
@@ -57,8 +57,9 @@ std::string Loss(const Case& c, const MemberEntry& e) {
       if (q.members.size() == 1 && q.members[0] == e.node) lost.push_back(NameOf(q));
   lost.insert(lost.end(), copies->queues.begin(), copies->queues.end());
   if (lost.empty()) return "";
-  return absl::StrCat("only ", e.name, " has ", Listed(lost),
-                      ": gone with all messages. Empty and delete them first, or lose them: ", accept);
+  return absl::StrCat(
+      "only ", e.name, " has ", Listed(lost),
+      ", which would be lost with all messages. Empty and delete them first, or accept the loss: ", accept);
 }
 
 // Why `e` may not be taken out; "": it may.
@@ -67,15 +68,15 @@ std::string RemovalDanger(const Case& c, const MemberEntry& e) {
   // One that went down for good in the middle of its removal is removed as a lost one.
   const bool again = down && c.m.removal && c.m.removal->name == e.name;
   if (c.m.repair || (c.m.removal && !again) || c.m.token)
-    return "a member is being taken in or out, restarts or is drained: ask again after that";
+    return "a member is being added, removed, restarted or drained: try again afterwards";
   if (c.m.members.size() < 2) return absl::StrCat(e.name, " is the last member");
-  if (!c.SelfUsable()) return "the broker of the maintenance leader is not ready: ask again when it is";
-  if (!c.v.queues_known) return absl::StrCat(c.QueuesUnknown(), "; ask again in a moment");
+  if (!c.SelfUsable()) return "the broker of the maintenance leader is not ready: try again when it is";
+  if (!c.v.queues_known) return absl::StrCat(c.QueuesUnknown(), "; try again in a moment");
   const MemberFacts* f = c.Facts(e);
   if (!down && (f == nullptr || !f->heard))
-    return absl::StrCat("the agent of ", e.name, " does not answer, and its broker runs, as that of ",
-                        c.v.self,
-                        " sees: let its agent be asked (configuration, network), or stop the broker");
+    return absl::StrCat(
+        "the agent of ", e.name, " does not answer, but ", c.v.self,
+        " sees its broker running: make the agent reachable (configuration, network), or stop the broker");
   const std::string trouble = c.Unwhole(down ? e.name : "");
   if (!trouble.empty()) return trouble;
   for (const QueueFacts& q : c.v.queues) {
@@ -119,7 +120,7 @@ Step Off(const Case& c, const char* row, std::string sentence) {
 // Nothing: it has no replica any more.
 std::optional<Step> Shrink(const Case& c, const MemberEntry& e) {
   if (!c.v.queues_known) return Wait("removal.queues", c.QueuesUnknown());
-  const std::string way_out = absl::StrCat("; `mainstay unfence ", e.name, "` ends the removal");
+  const std::string way_out = absl::StrCat("; `mainstay unfence ", e.name, "` cancels the removal");
   for (const QueueFacts& q : c.v.queues) {
     if (!Contains(q.members, e.node)) continue;
     // First one more elsewhere, so that it never has fewer than it shall have.
@@ -150,7 +151,7 @@ Step ForgetRemoved(const Case& c, const MemberEntry& e) {
   if (!Contains(c.Self()->nodes, e.node))
     return Record("removal.done", absl::StrCat(e.name, " is out of the cluster"), std::move(next));
   Step out = Execute(Step::Kind::kForget, "removal.forget",
-                     absl::StrCat(e.name, " is taken out of the cluster"), e.node);
+                     absl::StrCat(e.name, " is removed from the cluster"), e.node);
   out.next = std::move(next);
   return out;
 }
@@ -160,7 +161,7 @@ std::optional<Step> TakeBack(const Case& c, const MemberEntry& e) {
   const Removal& r = *c.m.removal;
   const MemberFacts* f = c.Facts(e);
   if (f != nullptr && f->heard && !r.id.empty() && f->declined == r.id && Contains(c.Self()->nodes, e.node))
-    return Off(c, "removal.back", absl::StrCat(r.name, " stays a member, as a person asked"));
+    return Off(c, "removal.back", absl::StrCat(r.name, " stays a member: the removal was cancelled"));
   if (r.step >= RemovalStep::kStop) return std::nullopt;
   for (const MemberFacts& o : c.v.members)
     if (o.name != r.name && c.NeedsRepair(o) && !c.m.Forgotten(o.name, o.disk))
@@ -175,7 +176,7 @@ Step DrainOrShrink(const Case& c, const MemberEntry& e, bool down) {
   if (r.step == RemovalStep::kDrain) {
     if (!drained) return Wait("removal.drain", absl::StrCat(r.name, " drains"));
     return To(c, RemovalStep::kShrink, "removal.drained",
-              absl::StrCat(r.name, " is drained: its replicas are taken away"));
+              absl::StrCat(r.name, " is drained: its replicas are removed"));
   }
   if (std::optional<Step> step = Shrink(c, e)) return *std::move(step);
   if (!drained)
@@ -211,12 +212,12 @@ std::vector<std::string> LeavingNodes(const View& view, const std::optional<Clus
 
 Step AskRemoval(const Case& c, const Request& r) {
   const MemberEntry* e = c.m.Find(r.name);
-  if (e == nullptr) return Refuse(absl::StrCat(r.name, " is no member on record"));
+  if (e == nullptr) return Refuse(absl::StrCat(r.name, " is not a member on record"));
   std::string danger = RemovalDanger(c, *e);
   if (danger.empty() && !r.accept_loss) danger = Loss(c, *e);
   if (!danger.empty()) return Refuse(absl::StrCat("not taken out: ", danger));
   Step out = BeginRemoval(c, *e, c.v.nonce, r.accept_loss, "removal.begin",
-                          absl::StrCat(e->name, " is taken out of the cluster, step by step"));
+                          absl::StrCat(e->name, " is removed from the cluster, step by step"));
   out.answers = true;
   return out;
 }
@@ -229,12 +230,11 @@ std::optional<Step> BeginAnew(const Case& c) {
     std::string danger = RemovalDanger(c, *e);
     if (danger.empty() && !f.accept_loss) danger = Loss(c, *e);
     if (!danger.empty())
-      return Wait("anew.wait",
-                  absl::StrCat(f.name, " waits to begin anew, without its data (`mainstay unfence ", f.name,
-                               "`: not any more): ", danger));
+      return Wait("anew.wait", absl::StrCat(f.name, " waits for its reinit (`mainstay unfence ", f.name,
+                                            "` cancels it): ", danger));
     return BeginRemoval(
         c, *e, f.request_id, f.accept_loss, "anew.begin",
-        absl::StrCat(f.name, " begins anew: taken out of the cluster, its data thrown away, taken in again"));
+        absl::StrCat(f.name, " is reinitialized: removed from the cluster, wiped and added again"));
   }
   return std::nullopt;
 }
@@ -246,7 +246,7 @@ std::optional<Step> ContinueRemoval(const Case& c) {
   if (e == nullptr) {
     ClusterPlan next = c.m;
     next.removal.reset();
-    return Record("removal.gone", absl::StrCat(r.name, " is no member any more"), std::move(next));
+    return Record("removal.gone", absl::StrCat(r.name, " is no longer a member"), std::move(next));
   }
   const MemberFacts* f = c.Facts(*e);
   const bool heard = f != nullptr && f->heard;
@@ -257,7 +257,8 @@ std::optional<Step> ContinueRemoval(const Case& c) {
       return DrainOrShrink(c, *e, !heard || f->broker == Broker::kStopped);
     case RemovalStep::kStop:
       if (!heard)
-        return Wait("removal.stop", absl::StrCat("the agent of ", r.name, " does not say that it stopped"));
+        return Wait("removal.stop",
+                    absl::StrCat("the agent of ", r.name, " has not confirmed that it stopped"));
       if (f->broker != Broker::kStopped && (f->ready() || f->broker == Broker::kUnknown || !c.m.LeavesPair()))
         return Wait("removal.stop", absl::StrCat(r.name, " stops"));
       return To(c, RemovalStep::kForget, "removal.stopped", absl::StrCat(r.name, " has stopped"));

@@ -22,7 +22,7 @@ Step Phase(const Case& c, TokenPhase phase, const char* row, std::string sentenc
 
 // What it was granted for is not to be any more. It may have been drained: its leaders are elsewhere.
 Step Unused(const Case& c, const MemberFacts& f) {
-  Step out = Drop(c, "token.unused", absl::StrCat(f.name, " does not want to go down any more"));
+  Step out = Drop(c, "token.unused", absl::StrCat(f.name, " withdrew its restart request"));
   out.next->rebalance_due = true;
   return out;
 }
@@ -37,7 +37,7 @@ Step Grant(const Case& c, const MemberFacts& f, const std::string& request_id, c
 // Why `f` may not go down now; "": it may.
 std::string Danger(const Case& c, const MemberFacts& f) {
   const MemberEntry* e = c.m.Find(f.name);
-  if (e == nullptr || e->state != MemberState::kMember) return absl::StrCat(f.name, " is no member yet");
+  if (e == nullptr || e->state != MemberState::kMember) return absl::StrCat(f.name, " is not a member yet");
   // A broker that is down already takes nothing with it.
   const std::string trouble = c.Unwhole(c.Ready(*e) ? "" : f.name);
   if (!trouble.empty() || !c.Ready(*e)) return trouble;
@@ -93,10 +93,10 @@ std::optional<Step> ContinueToken(const Case& c) {
         !f->draining)
       return Unused(c, *f);
     if (f->start == t.start && f->ready() && f->draining && f->wants(RestartKind::kDrain))
-      return Wait("token.hold", absl::StrCat(t.name,
-                                             " is drained, as a person asked: nobody else may go "
-                                             "down until `mainstay unfence ",
-                                             t.name, "`"));
+      return Wait(
+          "token.hold",
+          absl::StrCat(t.name, " is drained on request: no other member may go down until `mainstay unfence ",
+                       t.name, "`"));
     if (f->start == t.start || !c.Usable(*e))
       return Wait("token.out",
                   absl::StrCat(t.name, " has the restart token (its broker is ", ToString(f->broker), ")"));
@@ -123,15 +123,17 @@ std::optional<Step> ContinueToken(const Case& c) {
       return out;
     }
     if (!trouble.empty())
-      return Wait("token.sync",
-                  absl::StrCat(t.name, " is back; the token is kept until all is whole: ", trouble));
-    return Phase(c, TokenPhase::kRebalance, "token.whole", "all is whole again: leaders are spread");
+      return Wait(
+          "token.sync",
+          absl::StrCat(t.name, " is back; the token is kept until the cluster is healthy: ", trouble));
+    return Phase(c, TokenPhase::kRebalance, "token.whole",
+                 "the cluster is healthy again: queue leaders are rebalanced");
   }
   ClusterPlan next = c.m;
   next.token.reset();
   next.rebalance_due = false;
   Step out = Execute(Step::Kind::kRebalance, "token.rebalance",
-                     absl::StrCat("the restart of ", t.name, " is over: leaders are spread"));
+                     absl::StrCat("the restart of ", t.name, " is over: queue leaders are rebalanced"));
   out.next = std::move(next);
   return out;
 }
@@ -148,13 +150,13 @@ std::optional<Step> HealPartition(const Case& c) {
   std::stable_sort(cut.begin(), cut.end(),
                    [](auto* a, auto* b) { return a->partitions.size() > b->partitions.size(); });
   if (cut[0]->partitions.size() * 2 < c.m.members.size())
-    return Wait("heal.person", absl::StrCat("the network was cut into sides of the same size: ", cut[0]->name,
-                                            " and ", absl::StrJoin(cut[0]->partitions, ", "),
-                                            "; a person must say which one counts"));
+    return Wait("heal.person", absl::StrCat("the network was partitioned into sides of the same size: ",
+                                            cut[0]->name, " and ", absl::StrJoin(cut[0]->partitions, ", "),
+                                            "; an administrator must choose which side to keep"));
   return Grant(c, *cut[0], "", "heal.restart",
                absl::StrCat(cut[0]->name,
-                            " was on the smaller side of a cut: it restarts and takes what the others have; "
-                            "what was declared on it meanwhile is lost"));
+                            " was on the minority side of a partition: it restarts and syncs from the "
+                            "others; what was declared on it meanwhile is lost"));
 }
 
 std::optional<Step> GrantToken(const Case& c) {
@@ -163,7 +165,7 @@ std::optional<Step> GrantToken(const Case& c) {
   if (c.m.repair || c.m.removal)
     return Wait(
         "token.busy",
-        absl::StrCat(waiting[0]->name, " waits for the restart token: a member is being taken in or out"));
+        absl::StrCat(waiting[0]->name, " waits for the restart token: a member is being added or removed"));
   std::string danger;
   for (const MemberFacts* f : waiting) {
     const std::string of_this = Danger(c, *f);
@@ -183,13 +185,13 @@ std::optional<Step> RebalanceDue(const Case& c) {
   if (!c.m.rebalance_due || c.m.token || c.m.repair || c.m.removal) return std::nullopt;
   if (!c.Unwhole().empty() || !c.QueueTrouble().empty()) return std::nullopt;
   if (std::any_of(c.v.members.begin(), c.v.members.end(), [](const auto& f) { return f.heard && f.alarm; }))
-    return Wait("rebalance.alarm", "leaders are spread when there is no alarm");
+    return Wait("rebalance.alarm", "queue leaders are rebalanced when there is no alarm");
   if (c.v.calm < c.s.quiet)
-    return Wait("rebalance.quiet", "leaders are spread when nothing changed for a while");
+    return Wait("rebalance.quiet", "queue leaders are rebalanced when nothing changed for a while");
   ClusterPlan next = c.m;
   next.rebalance_due = false;
-  Step out =
-      Execute(Step::Kind::kRebalance, "rebalance", "a member returned, and all is quiet: leaders are spread");
+  Step out = Execute(Step::Kind::kRebalance, "rebalance",
+                     "a member returned and the cluster is stable: queue leaders are rebalanced");
   out.next = std::move(next);
   return out;
 }

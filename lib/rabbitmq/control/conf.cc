@@ -24,7 +24,7 @@ constexpr Kept kKept[] = {
     {"log.file", "a log file would fill the data's disk; the agent writes the log to its standard output"},
     {"log.exchange",
      "what is logged may name messages' users; the agent writes the log to its standard output"},
-    {"cluster_formation", "a node that forms clusters by itself founds second ones"},
+    {"cluster_formation", "peer discovery can create a second cluster"},
     {"cluster_name", "it follows from cluster"},
     {"mnesia_table_loading_retry_limit", "a node that gives up waiting for its peers only starts again"},
 };
@@ -48,26 +48,27 @@ ConfProblem CheckParameter(absl::string_view name, absl::string_view value) {
   const bool spelt = !name.empty() && name.size() <= 256 && std::all_of(name.begin(), name.end(), [](char c) {
     return absl::ascii_isgraph(static_cast<unsigned char>(c)) && c != '=' && c != '#';
   });
-  if (!spelt) return {"is no name of rabbitmq.conf", "write it as vm_memory_high_watermark.relative"};
+  if (!spelt) return {"is not a valid rabbitmq.conf key", "write it as vm_memory_high_watermark.relative"};
   if (value.size() > kLongestValue || std::any_of(value.begin(), value.end(), [](char c) {
         return absl::ascii_iscntrl(static_cast<unsigned char>(c));
       }))
-    return {"is no value for one line", "give at most 4096 characters without line breaks"};
+    return {"is not a single-line value", "give at most 4096 characters without line breaks"};
   if (name == "cluster_partition_handling" && value == "autoheal")
-    return {"throws away what the losing side of a partition took",
+    return {"discards the writes on the losing side of a partition",
             "leave it out (pause_minority), or see RabbitMQ's guide on partitions"};
   const bool free = std::any_of(std::begin(kFree), std::end(kFree), [&](const char* f) { return name == f; });
   for (const Kept& kept : kKept) {
     if (!free && Under(name, kept.name))
-      return {absl::StrCat("is kept by Mainstay: ", kept.why), "leave it out"};
+      return {absl::StrCat("is managed by Mainstay: ", kept.why), "leave it out"};
   }
   return {};
 }
 
 ConfProblem CheckPlugin(absl::string_view name) {
-  if (!IsAtomText(name)) return {"is no name of a plugin", "write it as rabbitmq_management"};
+  if (!IsAtomText(name)) return {"is not a valid plugin name", "write it as rabbitmq_management"};
   if (absl::StartsWith(name, "rabbitmq_peer_discovery_"))
-    return {"forms clusters by itself, and founds second ones", "leave it out: Mainstay says who joins whom"};
+    return {"forms clusters by itself, and can create a second one",
+            "leave it out: Mainstay forms the cluster"};
   return {};
 }
 

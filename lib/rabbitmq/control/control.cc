@@ -199,7 +199,7 @@ absl::Status Control::Rebalance() {
                                 {Term::Atom("all"), Term::String(".*"), Term::String(".*")}));
   const absl::Status done = ParseDone(answer);
   if (absl::StrContains(done.message(), "rebalance_in_progress"))
-    return absl::AbortedError("a rebalance is under way; ask again when it is over");
+    return absl::AbortedError("a rebalance is under way; try again when it is over");
   return In(done, "rebalancing");
 }
 

@@ -197,11 +197,11 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
   before_failure_ = Blame{active_, problems_};
   suspected_ = true;
   active_ = before;
-  problems_.push_back(
-      absl::StrCat("RabbitMQ does not start (", ToldLocked(words), ") with what is new in rabbitmq: ",
-                   Cut(unproven.empty() ? "something was taken out" : absl::StrJoin(unproven, ", "), 400),
-                   ". ", accepted_.has_value() ? "What it ran with last is" : "Defaults are",
-                   " in force until it is corrected, or tried again by `mainstay reload`"));
+  problems_.push_back(absl::StrCat(
+      "RabbitMQ does not start (", ToldLocked(words), ") with the changed settings in rabbitmq: ",
+      Cut(unproven.empty() ? "something was taken out" : absl::StrJoin(unproven, ", "), 400), ". ",
+      accepted_.has_value() ? "The last working configuration is" : "Defaults are",
+      " in force until it is corrected, or tried again by `mainstay reload`"));
   return true;
 }
 

@@ -130,7 +130,7 @@ absl::StatusOr<Traits> TraitsOf(const Version& version, bool* assumed) {
     return newest;
   }
   return absl::FailedPreconditionError(
-      absl::StrCat("RabbitMQ ", version.ToString(), " is not known; 3.10 to 3.13 and 4.0 to 4.3 are"));
+      absl::StrCat("RabbitMQ ", version.ToString(), " is not supported; use 3.10 to 3.13 or 4.0 to 4.3"));
 }
 
 }  // namespace mainstay::rabbitmq

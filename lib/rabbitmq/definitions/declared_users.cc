@@ -61,7 +61,7 @@ class Resolver {
     if (std::find(user.rotation.begin(), user.rotation.end(), name) != user.rotation.end()) return name;
     return absl::InvalidArgumentError(
         absl::StrCat(user.username_file, " names ", Cut(name, 120),
-                     ", who is none of its rotation: ", absl::StrJoin(user.rotation, ", ")));
+                     ", who is not in its rotation: ", absl::StrJoin(user.rotation, ", ")));
   }
 
   absl::Status Add(const DeclaredUser& user) {

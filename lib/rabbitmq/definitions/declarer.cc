@@ -127,11 +127,11 @@ absl::Status Declarer::RemoveQueue(const Term& name) {
   const Term* consumers = info.Find("consumers");
   if (messages == nullptr || consumers == nullptr || messages->kind() != Term::Kind::kInteger ||
       consumers->kind() != Term::Kind::kInteger)
-    return absl::UnavailableError("its messages and consumers are not known now: it is left");
+    return absl::UnavailableError("its message and consumer counts are unknown: not deleted");
   if (messages->integer() > 0 || consumers->integer() > 0)
     return absl::FailedPreconditionError(absl::StrCat("has ", messages->integer(), " messages and ",
                                                       consumers->integer(),
-                                                      " consumers: it is left; empty it first"));
+                                                      " consumers: not deleted; empty it first"));
   // Not under a condition of the broker's: quorum queues know none.
   return Removed(Ask("rabbit_amqqueue", "delete",
                      {queue, Term::Boolean(false), Term::Boolean(false), Term::Binary(kActor)}));
@@ -175,7 +175,7 @@ absl::Status Declarer::RemoveVhost(const std::string& name) {
   if (!queues.IsList()) return ParseDone(queues);
   if (!queues.items().empty())
     return absl::FailedPreconditionError(
-        absl::StrCat("has ", queues.items().size(), " queues: it is left; delete them first"));
+        absl::StrCat("has ", queues.items().size(), " queues: not deleted; delete them first"));
   return Removed(Ask("rabbit_vhost", "delete", {Term::Binary(name), Term::Binary(kActor)}, kImportDeadline));
 }
 

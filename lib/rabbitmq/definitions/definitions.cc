@@ -212,7 +212,7 @@ absl::StatusOr<ForeignDefinitions> ReadForeignDefinitions(absl::string_view text
     if (list == document.end()) continue;
     Json& kept = out.definitions[kind.key] = Json::array();
     if (!list->is_array()) {
-      out.problems.push_back(absl::StrCat(kind.key, " is no list"));
+      out.problems.push_back(absl::StrCat(kind.key, " is not a list"));
       continue;
     }
     for (size_t i = 0; i < list->size(); ++i) {
@@ -221,8 +221,8 @@ absl::StatusOr<ForeignDefinitions> ReadForeignDefinitions(absl::string_view text
       if (!HasIdentity(kind, object)) {
         out.problems.push_back(
             absl::StrCat(place,
-                         " lacks what names it (vhost, name, ...); "
-                         "definitions of a single vhost have no vhost: export those of the whole cluster"));
+                         " lacks an identifying field (vhost, name, ...); definitions of a single vhost have "
+                         "no vhost: export those of the whole cluster"));
         continue;
       }
       if (IsInternal(kind, object) || IsClusterName(kind, object)) continue;

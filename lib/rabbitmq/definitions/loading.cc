@@ -106,7 +106,7 @@ absl::StatusOr<LoadReport> LoadDefinitions(Declarer* declarer, absl::string_view
     if (const auto list = wanted.find(kind.key); list != wanted.end())
       for (const Json& object : *list)
         if (there.count({kind.key, ObjectKey(kind, object)}) == 0)
-          tell(kind, object, "the broker took it and has not made it");
+          tell(kind, object, "the broker accepted it but did not create it");
   return out;
 }
 

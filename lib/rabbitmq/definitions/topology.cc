@@ -126,7 +126,7 @@ const std::vector<Section>& Sections() {
 const char* ToString(Want want) {
   switch (want) {
     case Want::kText:
-      return "a text (in quotes when it looks like a number)";
+      return "a string (in quotes when it looks like a number)";
     case Want::kBool:
       return "true or false";
     case Want::kNumber:
@@ -173,7 +173,8 @@ class Reader {
  public:
   absl::StatusOr<Topology> Read(const Json& document) {
     if (!document.is_object())
-      return absl::InvalidArgumentError("is no mapping: write 'queues:', 'users:', ... and lists under them");
+      return absl::InvalidArgumentError(
+          "is not a mapping: write 'queues:', 'users:', ... and lists under them");
     for (const auto& [key, list] : document.items()) MAINSTAY_RETURN_IF_ERROR(ReadSection(key, list));
     for (Json& queue : out_.definitions["queues"]) SetQueueType(&queue);
     MAINSTAY_RETURN_IF_ERROR(CheckTwice());
@@ -186,7 +187,7 @@ class Reader {
       // operatorPolicies are `parameters` in an export, which have other things as well.
       if (key != s.name && (key != s.definition || absl::string_view(s.definition) == "parameters")) continue;
       if (list.is_null()) return absl::OkStatus();
-      if (!list.is_array()) return absl::InvalidArgumentError(absl::StrCat(key, ": is no list"));
+      if (!list.is_array()) return absl::InvalidArgumentError(absl::StrCat(key, ": is not a list"));
       for (size_t i = 0; i < list.size(); ++i) {
         const std::string where = absl::StrCat(key, "[", i, "]");
         MAINSTAY_RETURN_IF_ERROR(ReadObject(s, where, list[i]));
@@ -302,7 +303,8 @@ class Reader {
       return absl::InvalidArgumentError(absl::StrCat(where, ".rotation: write the names of two users"));
     for (const std::string& file : {user.password_file, user.username_file})
       if (!file.empty() && file[0] != '/')
-        return absl::InvalidArgumentError(absl::StrCat(where, ": ", Cut(file, 120), " is no absolute path"));
+        return absl::InvalidArgumentError(
+            absl::StrCat(where, ": ", Cut(file, 120), " is not an absolute path"));
     user.fields = {{"tags", object["tags"]}};
     if (object.contains("limits")) {
       for (const auto& [name, value] : object["limits"].items())

@@ -53,14 +53,14 @@ class Converter {
         out.push_back(*std::move(value));
         continue;
       }
-      if (!item.first.IsScalar()) return AtLine(item.first.Mark(), "a key must be a text");
+      if (!item.first.IsScalar()) return AtLine(item.first.Mark(), "a key must be a string");
       const std::string& key = item.first.Scalar();
       if (out.contains(key)) return AtLine(item.first.Mark(), absl::StrCat(Cut(key, 80), " is there twice"));
       // {max-length:10} is a name without a value.
       if (item.second.IsNull() && item.first.Tag() != "!" && key.find_first_of(":= ") != std::string::npos)
         return AtLine(
             item.first.Mark(),
-            absl::StrCat(Cut(key, 80), " has no value; write 'name: value', with a blank after the colon"));
+            absl::StrCat(Cut(key, 80), " has no value; write 'name: value', with a space after the colon"));
       auto value = Convert(item.second, depth + 1);
       if (!value.ok()) return value;
       out[key] = *std::move(value);

@@ -23,17 +23,17 @@ absl::StatusOr<std::string> ReadCookie(const std::string& path) {
     return absl::PermissionDeniedError(
         absl::StrCat("the Erlang cookie in ", path, " has mode 0", absl::Hex((about.st_mode >> 6) & 7),
                      absl::Hex((about.st_mode >> 3) & 7), absl::Hex(about.st_mode & 7),
-                     "; make it 0400: who reads it owns the node"));
+                     "; make it 0400: anyone who can read it controls the node"));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadFd(fd.get(), path, kMaxCookie + 2));
   const absl::string_view cookie = absl::StripAsciiWhitespace(text);
   if (cookie.empty() || cookie.size() > kMaxCookie)
     return absl::InvalidArgumentError(absl::StrCat("the Erlang cookie in ", path, " has ", cookie.size(),
-                                                   " bytes; 1 to ", kMaxCookie, " it must"));
+                                                   " bytes; it must have 1 to ", kMaxCookie));
   for (const char c : cookie)
     if (!absl::ascii_isgraph(static_cast<unsigned char>(c)))
-      return absl::InvalidArgumentError(absl::StrCat(
-          "the Erlang cookie in ", path, " has a character that none has (a space, a line break?)"));
+      return absl::InvalidArgumentError(
+          absl::StrCat("the Erlang cookie in ", path, " has an invalid character (a space, a line break?)"));
   return std::string(cookie);
 }
 

@@ -92,7 +92,8 @@ ei_socket_callbacks* Callbacks() {
 absl::Status CheckName(const std::string& name) {
   const std::vector<std::string> parts = absl::StrSplit(name, '@');
   if (parts.size() != 2 || parts[0].empty() || parts[1].empty() || name.size() > kMaxName)
-    return absl::InvalidArgumentError(absl::StrCat("\"", name, "\" is no node's name; one is alive@host"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", name, "\" is not a valid node name; write name@host"));
   return absl::OkStatus();
 }
 
@@ -108,8 +109,8 @@ absl::Status Refused(const Wire& wire, const LinkNames& names) {
     return absl::DeadlineExceededError("it accepts connections but does not answer the handshake");
   if (!seen.name.empty())
     return absl::UnauthenticatedError(absl::StrCat(seen.name,
-                                                   " ended the handshake when it had what the cookie makes: "
-                                                   "the cookie is not its own (or it died just then)"));
+                                                   " closed the connection during authentication: the Erlang "
+                                                   "cookie does not match (or the node just died)"));
   return absl::UnavailableError(
       absl::StrCat("the handshake ended early", wire.failed.ok() ? "" : ": ", wire.failed.message()));
 }

@@ -38,7 +38,7 @@ absl::Status FromReason(const Term& reason) {
     return absl::UnimplementedError(absl::StrCat("that version has no such function: ", exit.ToString(200)));
   if (NotRunning(exit))
     return absl::FailedPreconditionError(
-        absl::StrCat("what answers is not running; wait until the node is up: ", exit.ToString(200)));
+        absl::StrCat("the called process is not running; wait until the node is up: ", exit.ToString(200)));
   return absl::InternalError(absl::StrCat("it failed: ", exit.ToString()));
 }
 
@@ -59,7 +59,7 @@ std::string EncodeCall(const Term& self, absl::string_view module, absl::string_
 
 absl::StatusOr<std::optional<Term>> DecodeMessage(absl::string_view frame, const Term& self) {
   if (frame.empty() || frame[0] != kPassThrough)
-    return absl::DataLossError("a message of a form that was not agreed on");
+    return absl::DataLossError("a message in an unexpected format");
   frame.remove_prefix(1);
   size_t used = 0;
   MAINSTAY_ASSIGN_OR_RETURN(const Term control, Decode(frame, {}, &used));
@@ -92,7 +92,7 @@ std::string EpmdQuestion(absl::string_view alive) {
 
 absl::StatusOr<uint16_t> ParseEpmdAnswer(absl::string_view bytes) {
   if (bytes.size() < 2 || bytes[0] != kPort2Response)
-    return absl::DataLossError("what answers there is no epmd");
+    return absl::DataLossError("the service on that port is not epmd");
   if (bytes[1] != 0)
     return absl::NotFoundError("it knows no node of that name: it is not started, or not yet");
   if (bytes.size() < 4) return absl::DataLossError("epmd's answer is cut");

@@ -35,7 +35,7 @@ absl::StatusOr<SocketAddress> Parse(const std::string& address, uint16_t port) {
     out.size = sizeof *v6;
   } else {
     return absl::InvalidArgumentError(
-        absl::StrCat("\"", address, "\" is no IPv4 or IPv6 address; give a numeric one"));
+        absl::StrCat("\"", address, "\" is not an IPv4 or IPv6 address; give a numeric one"));
   }
   return out;
 }

@@ -51,7 +51,7 @@ TEST_F(PriorData, AClusterBeginsWithThem) {
   EXPECT_TRUE(r.unopened);
   EXPECT_FALSE(r.rolled_back);
   EXPECT_NE(r.prior_history, "");
-  EXPECT_FALSE(c_[0].engine->Bootstrap(In(seconds(5))).ok()) << "nothing is founded over them";
+  EXPECT_FALSE(c_[0].engine->Bootstrap(In(seconds(5))).ok()) << "refusing to create a new cluster there";
   c_.cluster_id = r.system_id;
   const auto end = c_[0].engine->Freeze(c_.MemoryOf(1), In(seconds(8)));
   ASSERT_OK(end);

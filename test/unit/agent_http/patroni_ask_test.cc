@@ -127,7 +127,7 @@ TEST(Patroni, Config) {
               StartsWith("422 ttl cannot be changed here: it is election.lease"));
   EXPECT_THAT(Refused(say(R"({"postgresql": {"parameters": {"work_mem": "8MB"}}})")),
               HasSubstr("postgresql.parameters"));
-  EXPECT_THAT(Refused(say(R"({"colour": 1, "ttl": 20})")), HasSubstr("colour is no setting"));
+  EXPECT_THAT(Refused(say(R"({"colour": 1, "ttl": 20})")), HasSubstr("colour is not a setting"));
   EXPECT_EQ(Refused(say(R"({"colour": null, "slots": null})")), "");
   EXPECT_THAT(Refused(say(R"({"pause": "maybe"})")), StartsWith("422"));
   EXPECT_THAT(Refused(say("{}")), StartsWith("400"));

@@ -37,7 +37,7 @@ TEST(PlainText, LettersOfUtf16) {
 
 TEST(PlainText, AZeroByteIsNoText) {
   const auto plain = PlainText(std::string("ab\nc\0d", 6));
-  EXPECT_EQ(plain.status().message(), "line 2 holds a zero byte, so it is no text; save the file as UTF-8");
+  EXPECT_EQ(plain.status().message(), "line 2 holds a zero byte, so it is not text; save the file as UTF-8");
 }
 
 TEST(LookAlike, NamesTheCharacter) {

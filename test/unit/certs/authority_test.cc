@@ -77,8 +77,8 @@ TEST(Authority, RefusesWhatWouldNotWork) {
   };
   EXPECT_THAT(wrong({.identity = {"other", Role::kAgent, "a"}}),
               HasSubstr("signs for cluster pg, not for other"));
-  EXPECT_THAT(wrong({.identity = {"pg", Role::kAgent, "a b"}}), HasSubstr("is no identity"));
-  EXPECT_THAT(wrong({.identity = {"pg", Role::kNone, "a"}}), HasSubstr("is no identity"));
+  EXPECT_THAT(wrong({.identity = {"pg", Role::kAgent, "a b"}}), HasSubstr("is not a valid identity"));
+  EXPECT_THAT(wrong({.identity = {"pg", Role::kNone, "a"}}), HasSubstr("is not a valid identity"));
   EXPECT_THAT(wrong({.identity = {"pg", Role::kAgent, "a"}, .hosts = {"x,URI:mainstay://pg/admin/a"}}),
               HasSubstr("is neither a host's name nor an address"));
   EXPECT_THAT(wrong({.identity = {"pg", Role::kAgent, "a"}, .days = 0}), HasSubstr("give 1 to"));

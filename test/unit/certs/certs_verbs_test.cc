@@ -70,7 +70,7 @@ TEST_F(Certs, FromNothingToAMemberAndAPerson) {
   EXPECT_EQ(Mode("/agent-a/tls.key"), 0600u);
   EXPECT_EQ(Run({"issue", "agent", "a"}).code, 2);
   EXPECT_EQ(Run({"issue", "viewer", "alice"}).code, 0);
-  EXPECT_THAT(Run({"issue", "king", "a"}).err, HasSubstr("king is no role"));
+  EXPECT_THAT(Run({"issue", "king", "a"}).err, HasSubstr("king is not a role"));
   EXPECT_THAT(Run({"issue", "admin", "a", "--cluster", "other"}).err, HasSubstr("signs for cluster pg"));
   r = Run({"status"});
   EXPECT_EQ(r.code, 0) << r.err;

@@ -67,7 +67,7 @@ TEST(AddressList, OfRabbitmqIsOneAddress) {
     EXPECT_EQ(c.config.rabbitmq.bind, written);
   }
   for (const char* wrong : {"localhost", "*", "127.0.0.1,::1", "127.0.0.1:5672", "10.0.0.300"})
-    EXPECT_THAT(LoadWith("rabbitmq", "rabbitmq.bind", wrong).Problems(), HasSubstr("is no IP address"))
+    EXPECT_THAT(LoadWith("rabbitmq", "rabbitmq.bind", wrong).Problems(), HasSubstr("is not an IP address"))
         << wrong;
 }
 

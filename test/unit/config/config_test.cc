@@ -191,15 +191,15 @@ durability: [a]
 )");
   const std::string all = c.Problems();
   for (const char* want :
-       {"m.yaml:1: cluster = Demo is no name", "m.yaml:2: nam is unknown; did you mean name?",
+       {"m.yaml:1: cluster = Demo is not a valid name", "m.yaml:2: nam is unknown; did you mean name?",
         "m.yaml:4: election.lease = \"10\" has no unit (did you mean 10s?)",
         "m.yaml:5: election.lock = leese is unknown (did you mean lease?)",
         "m.yaml:6: election.takeover = quorom is unknown (did you mean quorum?)",
         "m.yaml:7: lease is unknown; did you mean election.lease?",
         "m.yaml:8: listen.grpc = \"0.0.0.0:7400\" is not loopback",
-        "m.yaml:10: postgresql.port = many is no whole number",
-        "m.yaml:11: postgresql.slot_wal_cap = \"3 parsecs\" is no size",
-        "m.yaml:12: postgresql.hba is no list", "m.yaml:13: durability must be a single value",
+        "m.yaml:10: postgresql.port = many is not a whole number",
+        "m.yaml:11: postgresql.slot_wal_cap = \"3 parsecs\" is not a size",
+        "m.yaml:12: postgresql.hba is not a list", "m.yaml:13: durability must be a single value",
         "shim.socket is missing", "name is missing"}) {
     EXPECT_THAT(all, HasSubstr(want));
   }
@@ -213,7 +213,7 @@ TEST(Config, DatabaseSettingsThatTheEngineRefusesAreToldBeforeItStarts) {
 )";
   const std::string problems = Load(text).Problems();
   EXPECT_THAT(problems,
-              HasSubstr("m.yaml:14: postgresql.parameters.fsync = \"off\" is kept by Mainstay, because an "
+              HasSubstr("m.yaml:14: postgresql.parameters.fsync = \"off\" is managed by Mainstay, because an "
                         "acknowledged write must survive a crash; remove it"));
   EXPECT_THAT(problems, HasSubstr("postgresql.parameters.max_connections = \"2\" is too small"));
   EXPECT_THAT(problems,
@@ -239,9 +239,9 @@ tags: {labels: {"x y": z}}
 advertise: {http: "unix:/run/x"}
 )");
   for (const char* what :
-       {"http.password_file is missing", "http.user = a:b is no name", "has no certificates",
-        "10.0.0.0/40\" is no address", "tags.labels.x y = z is no tag",
-        "advertise.http = unix:/run/x is no address that others could dial"}) {
+       {"http.password_file is missing", "http.user = a:b is not a valid user name", "has no certificates",
+        "10.0.0.0/40\" is not an IP address", "tags.labels.x y = z is not a tag",
+        "advertise.http = unix:/run/x is not an address that others can connect to"}) {
     EXPECT_THAT(bad.Problems(), HasSubstr(what));
   }
 }
@@ -249,7 +249,7 @@ advertise: {http: "unix:/run/x"}
 TEST(Config, ATextThatIsNoYamlIsTheOnlyProblem) {
   const LoadedConfig c = Load("cluster: {demo\nname: a\n");
   ASSERT_EQ(c.problems.size(), 1u) << c.Problems();
-  EXPECT_THAT(c.Problems(), HasSubstr("is no YAML"));
+  EXPECT_THAT(c.Problems(), HasSubstr("is not valid YAML"));
 }
 
 TEST(Config, UnsafeTimingsAreRefusedWithTheArithmetic) {
@@ -355,8 +355,9 @@ TEST(Config, AReloadTellsWhatChangedAndTakesOnlyWhatMayChange) {
   EXPECT_FALSE(after.ok());  // a reload with problems is not applied; here only the comparison matters
   const ConfigChange change = Compare(before.config, after.config);
   EXPECT_TRUE(change.needs_restart());
-  EXPECT_THAT(change.ToString(),
-              HasSubstr("election.renew: 2s -> 1s (needs a restart of the agent; the database goes on)"));
+  EXPECT_THAT(
+      change.ToString(),
+      HasSubstr("election.renew: 2s -> 1s (needs a restart of the agent; the database keeps running)"));
   EXPECT_THAT(change.ToString(),
               HasSubstr("postgresql.parameters.work_mem: 8MB -> 9MB (given to the server)"));
   EXPECT_THAT(change.ToString(), HasSubstr("log.level: info -> debug (in effect)"));

@@ -106,17 +106,18 @@ TEST(Places, GrpcLeavesTheMachineOnlyWithMutualTls) {
 
 TEST(Places, HalfOfTlsIsNone) {
   const std::string all = LoadPlaces(kPod, kEnvironment, {{"tls.ca", ""}, {"tls.key", "tls.key"}}).Problems();
-  EXPECT_THAT(all, HasSubstr("tls.ca is missing; give the authorities' file as well"));
-  EXPECT_THAT(all, HasSubstr("tls.key = tls.key is no absolute path"));
+  EXPECT_THAT(all, HasSubstr("tls.ca is missing; give the CA file as well"));
+  EXPECT_THAT(all, HasSubstr("tls.key = tls.key is not an absolute path"));
   EXPECT_THAT(all, Not(HasSubstr("tls.cert")));
 }
 
 TEST(Places, OthersNeedAnAddressThatLeadsHere) {
   const std::string all = LoadPlaces(kPod, {"MAINSTAY_NAME=pg-0"}).Problems();
-  EXPECT_THAT(all,
-              HasSubstr("advertise.peer is missing, and 0.0.0.0:7400 is nothing that others could dial"));
-  EXPECT_THAT(all,
-              HasSubstr("advertise.database is missing, and others cannot reach 127.0.0.1:5432 of here"));
+  EXPECT_THAT(all, HasSubstr("advertise.peer is missing, and other members cannot connect to 0.0.0.0:7400"));
+  EXPECT_THAT(
+      all,
+      HasSubstr(
+          "advertise.database is missing, and other members cannot reach 127.0.0.1:5432 on this machine"));
   // A host of its own can be dialled.
   EXPECT_TRUE(LoadPlaces(kPod, {"MAINSTAY_NAME=pg-0", "MAINSTAY_LISTEN_GRPC=10.0.0.7:7400",
                                 "MAINSTAY_ADVERTISE_DATABASE=10.0.0.7:5432"})
@@ -134,11 +135,12 @@ TEST(Places, AllProblemsOfAPodAtOnce) {
                                       {"listen.admin", "127.0.0.1:1"}})
                               .Problems();
   for (const char* want :
-       {"kubernetes.namespace = a.b is no name of a namespace",
-        "kubernetes.lock_name = \"-x\" is no name of an object",
-        "kubernetes.pod = a..b is no name of an object", "kubernetes.role_label = /role is no key of a label",
-        "kubernetes.kubeconfig = config is no absolute path", "tls.peer_name = a_b is no DNS name",
-        "listen.admin = \"127.0.0.1:1\" is no unix socket"}) {
+       {"kubernetes.namespace = a.b is not a valid namespace name",
+        "kubernetes.lock_name = \"-x\" is not a valid object name",
+        "kubernetes.pod = a..b is not a valid object name",
+        "kubernetes.role_label = /role is not a valid label key",
+        "kubernetes.kubeconfig = config is not an absolute path", "tls.peer_name = a_b is not a DNS name",
+        "listen.admin = \"127.0.0.1:1\" is not a unix socket"}) {
     EXPECT_THAT(all, HasSubstr(want));
   }
   EXPECT_THAT(LoadPlaces(kPod, kEnvironment, {{"listen.grpc", "unix:/run/mainstay/agent.sock"}}).Problems(),
@@ -224,10 +226,10 @@ TEST(Accounts, NamesThatAreTakenAreRefusedWithTheReason) {
         "users[1].name = pg_x begins with pg_",
         "users[2].name = mainstay_agent begins with mainstay_",
         "users[3].name = mainstay_x begins with mainstay_",
-        "users[4].name = public is a word",
+        "users[4].name = public is a reserved word",
         "users[5].name is missing",
-        "users[6].password_file = app is no absolute path",
-        "users[6].connection_limit = \"-2\" is no limit",
+        "users[6].password_file = app is not an absolute path",
+        "users[6].connection_limit = \"-2\" is not a limit",
         "users[6].member_of[0] = a is the role itself",
         "users[6].member_of[1] = mainstay_repl begins with",
         "users[6].member_of[2] = postgres is the superuser",
@@ -235,9 +237,9 @@ TEST(Accounts, NamesThatAreTakenAreRefusedWithTheReason) {
         "is longer than PostgreSQL keeps",
         "users[9].name = \"line\\x0abreak\" holds a control character",
         "users[9].password is unknown; did you mean postgresql.users[9].password_file?",
-        "databases[0].name = template1 is kept for",
-        "databases[1].name = mainstay_x is kept for",
-        "databases[2].encoding = \"UTF8'; --\" is no encoding",
+        "databases[0].name = template1 is reserved for",
+        "databases[1].name = mainstay_x is reserved for",
+        "databases[2].encoding = \"UTF8'; --\" is not an encoding",
         "databases[2].locale = \"a b\" is no",
         "databases[2].extensions[0] is missing",
         "databases[3].name = b is there twice"}) {

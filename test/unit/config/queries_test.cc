@@ -65,8 +65,8 @@ TEST(Queries, ProblemsSayWhereAndWhatToDo) {
   EXPECT_TRUE(LoadIt(good).ok());
   EXPECT_TRUE(LoadIt("---\n" + good + "---\n").ok());
   EXPECT_THAT(FirstProblem(good + "---\nb: {query: SELECT 2}\n"), HasSubstr("q.yaml:5: would not be read"));
-  EXPECT_THAT(FirstProblem("a: [1"), HasSubstr("q.yaml:1: is no YAML"));
-  EXPECT_THAT(FirstProblem("- a"), HasSubstr("q.yaml:1: is no mapping"));
+  EXPECT_THAT(FirstProblem("a: [1"), HasSubstr("q.yaml:1: is not valid YAML"));
+  EXPECT_THAT(FirstProblem("- a"), HasSubstr("q.yaml:1: is not a mapping"));
   EXPECT_THAT(FirstProblem(good + good), HasSubstr("q.yaml:4: a is there twice"));
   EXPECT_THAT(FirstProblem(good + "  cache: 3\n"), HasSubstr("q.yaml:4: a.cache is not known; remove it"));
   EXPECT_THAT(FirstProblem("a:\n  metrics: [{v: {usage: GAUGE}}]\n"), HasSubstr("a has no query"));
@@ -74,11 +74,11 @@ TEST(Queries, ProblemsSayWhereAndWhatToDo) {
   EXPECT_THAT(FirstProblem("a:\n  query: SELECT 1\n  metrics: [{v: {usage: GAGE}}]\n"),
               HasSubstr("has the usage 'GAGE'"));
   EXPECT_THAT(FirstProblem("a-b:\n  query: SELECT 1\n  metrics: [{v: {usage: GAUGE}}]\n"),
-              HasSubstr("cannot begin a metric's name"));
+              HasSubstr("is not a valid metric name prefix"));
   EXPECT_THAT(
       FirstProblem(
           "a:\n  query: SELECT 1\n  metrics: [{v: {usage: LABEL, name: __x}}, {w: {usage: GAUGE}}]\n"),
-      HasSubstr("makes no name for Prometheus"));
+      HasSubstr("is not a valid Prometheus name"));
   EXPECT_THAT(
       FirstProblem("a:\n  query: SELECT 1\n  runonserver: newest\n  metrics: [{v: {usage: GAUGE}}]\n"),
       HasSubstr("a.runonserver 'newest' is no version"));

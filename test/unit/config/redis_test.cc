@@ -50,8 +50,7 @@ TEST(RedisConfig, TheFastProfileIsItsOwn) {
 TEST(RedisConfig, RefusesDurabilityThatRedisCannotPromise) {
   for (const char* mode : {"guarded", "strict"}) {
     const LoadedConfig c = LoadRedis(std::string(kGoodRedis) + "durability: " + mode + "\n");
-    EXPECT_THAT(c.Problems(),
-                HasSubstr("durability = " + std::string(mode) + " is nothing that Redis can promise"));
+    EXPECT_THAT(c.Problems(), HasSubstr("durability = " + std::string(mode) + " is not possible with Redis"));
   }
 }
 

@@ -67,7 +67,8 @@ TEST_F(Shared, OnlyWhatAReloadTakesUpAndIsNoMembersOwn) {
     EXPECT_FALSE(loaded.ok()) << text;
     EXPECT_THAT(loaded.Problems(), HasSubstr("shared settings:1: ")) << text;
   }
-  EXPECT_THAT(Load({.file = "", .flags = {}, .shared = "redis: ["}).Problems(), HasSubstr("is no YAML"));
+  EXPECT_THAT(Load({.file = "", .flags = {}, .shared = "redis: ["}).Problems(),
+              HasSubstr("is not valid YAML"));
   EXPECT_TRUE(Load({.file = "", .flags = {}, .shared = "probe: {interval: 500ms}"}).ok());
 }
 

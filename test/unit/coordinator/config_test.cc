@@ -27,7 +27,7 @@ TEST(CoordinatorConfig, ProblemsHaveLinePathAndRemedy) {
   EXPECT_THAT(Load("").Problems(), HasSubstr("agents is empty"));
   const std::string off = Load("agents: ['10.0.0.7:7400']\nlisten:\n  grpc: 0.0.0.0:7500\n").Problems();
   EXPECT_THAT(off, HasSubstr("c.yaml:3: listen.grpc"));
-  EXPECT_THAT(off, HasSubstr("agents[0] = \"10.0.0.7:7400\" is another machine's"));
+  EXPECT_THAT(off, HasSubstr("agents[0] = \"10.0.0.7:7400\" is on another machine"));
   EXPECT_THAT(Load("directry: /run\n").Problems(), HasSubstr("did you mean directory?"));
   EXPECT_THAT(Load("directory: run\n").Problems(), HasSubstr("begin it with /"));
   EXPECT_THAT(Load("directory: /run\nlock: {path: /l, lease: 1s}\n").Problems(), HasSubstr("give 3s to 5m"));

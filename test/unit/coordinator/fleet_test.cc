@@ -37,12 +37,12 @@ TEST(Fleet, AMemberThatIsLostOrLags) {
   fleet.Failed(AddressOf("pg", "c"), "connection refused");
   v1::ClusterSummary s = fleet.Summary(kPg, At(10));
   EXPECT_EQ(s.health(), v1::CLUSTER_HEALTH_DEGRADED);
-  EXPECT_THAT(s.problem(), HasSubstr("c is not heard of"));
+  EXPECT_THAT(s.problem(), HasSubstr("c is unreachable"));
   EXPECT_EQ(s.members_up(), 2);
   EXPECT_EQ(fleet.Members(kPg, At(10))[2].problem(), "connection refused");
   Tell(&fleet, Healthy("pg", "c", "a", 5), At(20),
        [](v1::Status* st) { st->mutable_database()->clear_streaming_from(); });
-  EXPECT_THAT(fleet.Summary(kPg, At(20)).problem(), HasSubstr("c streams from nobody"));
+  EXPECT_THAT(fleet.Summary(kPg, At(20)).problem(), HasSubstr("c is not streaming"));
   Tell(&fleet, Healthy("pg", "c", "a", 5), At(30));
   Tell(&fleet, Healthy("pg", "a", "a", 5), At(30),
        [](v1::Status* st) { st->mutable_durability()->set_sync_k(0); });
@@ -72,8 +72,8 @@ TEST(Fleet, MembersThatOnlyOthersKnow) {
   ASSERT_EQ(members.size(), 3u);
   EXPECT_EQ(members[2].member(), "c");
   EXPECT_EQ(members[2].address(), "127.0.0.1:74c");
-  EXPECT_THAT(members[2].problem(), HasSubstr("no finder"));
-  EXPECT_THAT(fleet.Summary(kPg, At(0)).problem(), HasSubstr("b was never heard of"));
+  EXPECT_THAT(members[2].problem(), HasSubstr("has not discovered its agent"));
+  EXPECT_THAT(fleet.Summary(kPg, At(0)).problem(), HasSubstr("b has never reported"));
 }
 
 TEST(Fleet, OneMemberByTwoAddresses) {

@@ -63,7 +63,7 @@ TEST_F(KubeTokensTest, WhoMayIsAskedOnce) {
   EXPECT_EQ(asked_, 2);
   const absl::Status no = Ask(&tokens, "t-alice", kSwitchover);
   EXPECT_EQ(no.code(), absl::StatusCode::kPermissionDenied);
-  EXPECT_THAT(std::string(no.message()), HasSubstr("alice may not do that: it takes the verb operate"));
+  EXPECT_THAT(std::string(no.message()), HasSubstr("alice may not do that: it requires the verb operate"));
   EXPECT_EQ(asked_, 3);
 }
 

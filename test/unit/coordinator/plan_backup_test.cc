@@ -170,7 +170,7 @@ TEST_F(BackupPlans, FailuresSayThatNothingChanged) {
   EXPECT_EQ(gone.plan().state(), v1::STEP_STATE_RUNNING);
   now_ += minutes(2);
   Look(&gone);
-  EXPECT_THAT(gone.plan().message(), HasSubstr("a is not heard of after 10m"));
+  EXPECT_THAT(gone.plan().message(), HasSubstr("a is unreachable after 10m"));
 }
 
 TEST_F(BackupPlans, CancellingEndsTheJobAndNoHandover) {

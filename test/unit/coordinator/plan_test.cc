@@ -266,7 +266,7 @@ TEST_F(Plans, ARestartEndsWhenTheRolesChangedUnderIt) {
       },
       200);
   EXPECT_EQ(run.plan().state(), v1::STEP_STATE_FAILED);
-  EXPECT_THAT(run.plan().message(), HasSubstr("c leads since the plan was made"));
+  EXPECT_THAT(run.plan().message(), HasSubstr("c became the leader after the plan was made"));
 }
 
 TEST_F(Plans, MembersByNameInPlaceAndPendingOnly) {
@@ -294,7 +294,7 @@ TEST_F(Plans, WhatIsRefusedSaysWhatToDo) {
   ask = An(AdminVerb::kSwitchover);
   ask.target = "z";
   EXPECT_THAT(std::string(Refused(ask).message()),
-              HasSubstr("z is no member of pg; its members are a, b, c"));
+              HasSubstr("z is not a member of pg; its members are a, b, c"));
   ask.target = "a";
   EXPECT_THAT(std::string(Refused(ask).message()), HasSubstr("leads already"));
   fleet_.Failed(AddressOf("pg", "b"), "connection refused");
@@ -310,7 +310,7 @@ TEST_F(Plans, WhatIsRefusedSaysWhatToDo) {
   EXPECT_THAT(std::string(Refused(ask).message()), HasSubstr("meta.id = short"));
   fleet_.Failed(AddressOf("pg", "a"), "gone");
   EXPECT_THAT(std::string(Refused(An(AdminVerb::kPause)).message()),
-              HasSubstr("nobody that is heard of leads pg"));
+              HasSubstr("no reachable member leads pg"));
 }
 
 TEST_F(Plans, AFailoverNeedsNoLeader) {
@@ -337,7 +337,7 @@ TEST_F(Plans, AMemberThatNeverComesBackEndsThePlan) {
   now_ += kMemberPatience;
   Drive(&run, obey_);
   EXPECT_EQ(run.plan().state(), v1::STEP_STATE_FAILED);
-  EXPECT_THAT(run.plan().message(), HasSubstr("b is not heard of after 10m"));
+  EXPECT_THAT(run.plan().message(), HasSubstr("b is unreachable after 10m"));
   EXPECT_EQ(run.plan().steps(4).state(), v1::STEP_STATE_CANCELLED);
 }
 
@@ -404,7 +404,7 @@ TEST_F(PlansAtATime, WhatIsNoLongerWantedOrTooLateIsNotDone) {
   TellAll(&fleet_, "pg", "b", 6, now_);
   EXPECT_TRUE(TimeHasCome(&plan, Cluster(), kNow + 60000));
   EXPECT_EQ(plan.state(), v1::STEP_STATE_SKIPPED);
-  EXPECT_THAT(plan.message(), HasSubstr("b leads since"));
+  EXPECT_THAT(plan.message(), HasSubstr("b is the leader now"));
   plan = Planned("c");
   TellAll(&fleet_, "pg", "c", 7, now_);
   EXPECT_TRUE(TimeHasCome(&plan, Cluster(), kNow + 60000));

@@ -107,14 +107,14 @@ TEST_F(ContextsTest, YieldToWhatIsSaidNearer) {
 
 TEST_F(ContextsTest, SayWhatIsWrong) {
   EXPECT_EQ(Run("add", "prod"), kExitUsage);
-  EXPECT_THAT(err_.str(), HasSubstr("whom shall it ask?"));
+  EXPECT_THAT(err_.str(), HasSubstr("a context needs an address"));
   EXPECT_EQ(Run("add", "a b"), kExitUsage);
-  EXPECT_THAT(err_.str(), HasSubstr("a b is no name"));
+  EXPECT_THAT(err_.str(), HasSubstr("a b is not a valid name"));
   std::filesystem::create_directories(dir_ + "/config/mainstay");
   std::ofstream(dir_ + "/config/mainstay/contexts.json") << R"({"contexts": {"a": {"cluster": 7}}})";
   EXPECT_EQ(Run("list", ""), kExitUsage);
   EXPECT_THAT(err_.str(), HasSubstr("contexts.json: contexts.a.cluster"));
-  EXPECT_THAT(err_.str(), HasSubstr("mend it, or delete it"));
+  EXPECT_THAT(err_.str(), HasSubstr("correct it, or delete it"));
 }
 
 TEST_F(ContextsTest, KeepEveryPath) {

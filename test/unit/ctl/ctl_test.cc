@@ -176,7 +176,7 @@ TEST_F(Cluster3, RequestsForAMemberGoToIt) {
   EXPECT_EQ(agents_["b"]->port.commands()[0].verb, rpc::AdminVerb::kRestart);
   const Result r = Invoke({"restart", "x", "--address", Address("a")});
   EXPECT_EQ(r.code, 2);
-  EXPECT_THAT(r.err, HasSubstr("x is no member; the members are a, b, c"));
+  EXPECT_THAT(r.err, HasSubstr("x is not a member; the members are a, b, c"));
 }
 
 TEST_F(Cluster3, ASwitchoverIsFollowedToItsEnd) {
@@ -235,7 +235,7 @@ TEST_F(Cluster3, WithoutALeaderOnlyAFailoverIsPossible) {
 TEST_F(Cluster3, ATerminalIsAskedFirst) {
   Result r = RunWith({"reinit", "b", "--address", Address("a")}, {}, true, "n");
   EXPECT_EQ(r.code, 3);
-  EXPECT_THAT(r.err, HasSubstr("Throw away the data of b"));
+  EXPECT_THAT(r.err, HasSubstr("Delete the data of b"));
   EXPECT_TRUE(agents_["b"]->port.commands().empty());
   EXPECT_THAT(r.err, HasSubstr("Type the cluster's name, demo, to go on"));
   EXPECT_EQ(RunWith({"reinit", "b", "--address", Address("a")}, {}, true, "y").code, 3);

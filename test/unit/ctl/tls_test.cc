@@ -92,8 +92,8 @@ TEST_F(TlsCluster3, TheSocketAloneShowsTheClusterAsItsMemberSeesIt) {
   EXPECT_THAT(r.out, Not(HasSubstr("does not answer")));
   r = RunWith({"pause"}, {socket.c_str()});
   EXPECT_EQ(r.code, 4);
-  EXPECT_THAT(r.err, HasSubstr("a answers only by TLS; give --tls-ca"));
-  EXPECT_THAT(RunWith({"restart", "c"}, {socket.c_str()}).err, HasSubstr("c answers only by TLS"));
+  EXPECT_THAT(r.err, HasSubstr("a requires TLS; give --tls-ca"));
+  EXPECT_THAT(RunWith({"restart", "c"}, {socket.c_str()}).err, HasSubstr("c requires TLS"));
   EXPECT_EQ(RunWith({"restart", "b"}, {socket.c_str()}).code, 0);  // its own
 }
 

@@ -39,7 +39,7 @@ TEST(Warnings, BrokersAllTakeWrites) {
 
 TEST(Warnings, BrokersThatNobodyCaresForGoOn) {
   const Cluster cluster = TwoThatTakeWrites("rabbitmq", "");
-  EXPECT_THAT(cluster.warnings, Contains(HasSubstr("nobody does the maintenance")));
+  EXPECT_THAT(cluster.warnings, Contains(HasSubstr("no maintenance leader")));
   EXPECT_THAT(cluster.warnings, Not(Contains(HasSubstr("no writes are accepted"))));
   EXPECT_THAT(TwoThatTakeWrites("postgresql", "").warnings, Contains(HasSubstr("no writes are accepted")));
 }

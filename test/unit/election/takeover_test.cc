@@ -131,7 +131,7 @@ TEST(Takeover, WhereItsLogMayCountAMemberThatReplaysIsWaitedFor) {
   EXPECT_THAT(Decided(s, Replaying()),
               HasSubstr("candidate.blocked: an acknowledged write could be missing"));
   s = Candidate(Durability::kAsync);
-  EXPECT_THAT(Decided(s, Replaying()), HasSubstr("candidate.blocked: c may have more and is waited for"));
+  EXPECT_THAT(Decided(s, Replaying()), HasSubstr("candidate.blocked: waiting for c, which may be ahead"));
   EXPECT_LE(Step(s, Replaying(), kNow).state.next_attempt, kNow + seconds(1)) << "asked again soon";
   s.attempts = 9;
   EXPECT_LE(Step(s, Replaying(), kNow).state.next_attempt, kNow + seconds(1)) << "however often";

@@ -112,7 +112,7 @@ TEST_F(SettingsGuardTest, ARunningServerTellsThatALineOfHbaWasToBlame) {
   guard.Configure(With({{"work_mem", "9MB"}}, {"local all trust"}));
   guard.Take();
   guard.Judged();
-  ASSERT_TRUE(guard.StartFailed("its log tells why"));
+  ASSERT_TRUE(guard.StartFailed("its log says why"));
   EXPECT_EQ(guard.Active().parameters.at("work_mem"), "8MB");
   guard.TryHbaAgain();
   EXPECT_THAT(guard.Active().hba, ElementsAre("local all trust"));

@@ -163,18 +163,20 @@ TEST(Info, OddLinesAreNamed) {
   const struct {
     const char *from, *to, *named;
   } cases[] = {
-      {"role:master", "role:leader", "'role' has the odd value 'leader'"},
+      {"role:master", "role:leader", "'role' has the unexpected value 'leader'"},
       {"role:master\r\n", "", "'role' is missing"},
-      {"master_repl_offset:187", "master_repl_offset:18q", "'master_repl_offset' has the odd value '18q'"},
-      {"master_repl_offset:187", "master_repl_offset:-9", "'master_repl_offset' has the odd value '-9'"},
+      {"master_repl_offset:187", "master_repl_offset:18q",
+       "'master_repl_offset' has the unexpected value '18q'"},
+      {"master_repl_offset:187", "master_repl_offset:-9",
+       "'master_repl_offset' has the unexpected value '-9'"},
       {"master_repl_offset:187", "master_repl_offset:99999999999999999999", "'master_repl_offset'"},
       {"master_replid:0b69", "master_replid:xx69", "'master_replid'"},
-      {"loading:0", "loading:maybe", "'loading' has the odd value 'maybe'"},
-      {"port=7802", "port=", "'slave0' has the odd value"},
-      {"offset=187,lag=0", "lag=0", "'slave0' has the odd value"},
-      {"db0:keys=3", "db0:keys=-3", "'db0' has the odd value"},
-      {"errorstat_ERR:count=1", "errorstat_ERR:n=1", "'errorstat_ERR' has the odd value"},
-      {"cluster_enabled:0", "cluster_enabled:2", "'cluster_enabled' has the odd value '2'"},
+      {"loading:0", "loading:maybe", "'loading' has the unexpected value 'maybe'"},
+      {"port=7802", "port=", "'slave0' has the unexpected value"},
+      {"offset=187,lag=0", "lag=0", "'slave0' has the unexpected value"},
+      {"db0:keys=3", "db0:keys=-3", "'db0' has the unexpected value"},
+      {"errorstat_ERR:count=1", "errorstat_ERR:n=1", "'errorstat_ERR' has the unexpected value"},
+      {"cluster_enabled:0", "cluster_enabled:2", "'cluster_enabled' has the unexpected value '2'"},
   };
   for (const auto& c : cases) {
     const std::string text = absl::StrReplaceAll(good, {{c.from, c.to}});

@@ -82,8 +82,8 @@ TEST_F(RedisSettings, WhatDoesHarmHereIsNotInForce) {
   const std::vector<std::string> told = guard.Harmful();
   ASSERT_EQ(told.size(), 5u);
   EXPECT_EQ(told[3],
-            "redis.parameters.replica-priority = '0' is not in force: the election knows tags.priority, and "
-            "tags.no_failover of a member that must not lead. Remove it");
+            "redis.parameters.replica-priority = '0' is not in force: the election uses tags.priority and "
+            "tags.no_failover instead. Remove it");
   EXPECT_TRUE(guard.Problems().empty()) << "the server refuses nothing";
   guard.Configure(With({{"timeout", "5"}}));
   guard.Take();
@@ -118,8 +118,8 @@ TEST_F(RedisSettings, ThereAreNeverFewerDatabases) {
   EXPECT_EQ(fresh.Active().parameters.count("databases"), 0u);
   EXPECT_EQ(fresh.Problems(),
             (std::vector<std::string>{
-                "redis.parameters.databases = '4' is refused by Mainstay (with fewer of them keys would come "
-                "into the wrong one; it can be raised only). It is left out until it is corrected"}));
+                "redis.parameters.databases = '4' is refused by Mainstay (with fewer databases keys would "
+                "end up in the wrong one; it can only be raised). It is left out until it is corrected"}));
   SettingsGuard more(Path(), With({{"databases", "32"}}));
   more.Judge();
   ASSERT_TRUE(more.Ran(more.Active().parameters).ok());
@@ -168,7 +168,7 @@ TEST_F(RedisSettings, AServerThatDoesNotStartWithoutTellingWhy) {
                                              "stays in force until it is corrected"),
                                    {{{"timeout", "6"}, {"hz", "20"}},
                                     "Redis does not start (odd) with one of these redis.parameters: hz, "
-                                    "timeout. Those that it ran with last are "
+                                    "timeout. The last working settings are "
                                     "in force until they are corrected"}}) {
     guard.Configure(With(next));
     guard.Take();

@@ -263,7 +263,7 @@ TEST(Conf, RefusesWhatTheElectionKeepsAndSaysWhy) {
   for (const char* name :
        {"replicaof", "masterauth", "dir", "aclfile", "requirepass", "rename-command", "include"}) {
     const ConfProblem problem = CheckParameter(name, "x");
-    EXPECT_TRUE(absl::StrContains(problem.what, "is kept by Mainstay: ")) << name;
+    EXPECT_TRUE(absl::StrContains(problem.what, "is managed by Mainstay: ")) << name;
     EXPECT_FALSE(problem.remedy.empty());
   }
   EXPECT_FALSE(CheckParameter("max memory", "1").what.empty());

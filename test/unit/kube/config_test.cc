@@ -62,7 +62,7 @@ TEST_F(InCluster, WhatIsMissingIsNamed) {
   EXPECT_THAT(
       std::string(
           Load({{"KUBERNETES_SERVICE_HOST", "a"}, {"KUBERNETES_SERVICE_PORT", "x"}}).status().message()),
-      HasSubstr("\"x\" is no number"));
+      HasSubstr("\"x\" is not a number"));
   EXPECT_FALSE(Load({{"KUBERNETES_SERVICE_HOST", "a b"}, {"KUBERNETES_SERVICE_PORT", "1"}}).ok());
   std::filesystem::remove(dir_ + "/namespace");
   EXPECT_THAT(
@@ -164,18 +164,19 @@ TEST(Kubeconfig, WhatIsRefusedSaysWhyAndWhatToDo) {
                 "insecure-skip-tls-verify: is refused"},
            Case{With(good + ", proxy-url: \"http://p\"", "token: t"), "proxies are not supported"},
            Case{With("server: \"http://a\"", "token: t"), "plain http"},
-           Case{With(good, "exec: {command: aws}"), "exec: is not supported: this program starts no other"},
+           Case{With(good, "exec: {command: aws}"),
+                "exec: is not supported: Mainstay runs no credential plugins"},
            Case{With(good, "auth-provider: {name: gcp}"), "auth-provider: is not supported"},
            Case{With(good, "username: u, password: hunter2"), "username: passwords are not supported"},
            Case{With(good, "token: t, as: root"), "impersonation"},
            Case{With(good, "client-certificate: c"), "client-certificate without client-key"},
-           Case{With(good + ", certificate-authority-data: \"%%%\"", "token: t"), "is no base64"},
+           Case{With(good + ", certificate-authority-data: \"%%%\"", "token: t"), "is not valid base64"},
            Case{With(good, "token: [1]"), "users[u].user.token: must be a text"},
            Case{"current-context: x\ncontexts: []\n", "has no entry named \"x\""},
            Case{"contexts: []\n", "current-context: is not set"},
            Case{"- a\n", "no mapping"},
            Case{"", "no mapping"},
-           Case{"a: [\nb: hunter2: {", "is no YAML: line"},
+           Case{"a: [\nb: hunter2: {", "is not valid YAML: line"},
        }) {
     const auto parsed = Parse(c.text);
     ASSERT_FALSE(parsed.ok()) << c.text;

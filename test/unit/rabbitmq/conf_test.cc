@@ -13,7 +13,7 @@ TEST(RabbitConf, WhatMainstayKeepsAndWhatIsTheUsers) {
   for (const char* kept :
        {"listeners.tcp", "listeners.tcp.default", "prometheus.tcp.ip", "log.console", "log.console.formatter",
         "log.file.level", "cluster_formation.k8s.host", "cluster_name", "mnesia_table_loading_retry_limit"})
-    EXPECT_THAT(CheckParameter(kept, "x").what, HasSubstr("kept by Mainstay")) << kept;
+    EXPECT_THAT(CheckParameter(kept, "x").what, HasSubstr("managed by Mainstay")) << kept;
   for (const char* free :
        {"listeners.ssl.default", "vm_memory_high_watermark.relative", "log.console.level",
         "log.connection.level", "cluster_formation.target_cluster_size_hint", "listeners.tcpx"})

@@ -42,10 +42,9 @@ TEST(Removal, RefusedForQueuesThatOnlyItHas) {
   c.AddClassic("n2", "bills");
   c.view.request = Request{Request::Kind::kRemove, "n2"};
   EXPECT_EQ(c.Next().kind, Kind::kRefuse);
-  EXPECT_EQ(
-      c.Next().sentence,
-      "not taken out: only n2 has queue 'bills' in vhost '/': gone with all messages. Empty and delete them "
-      "first, or lose them: `mainstay forget n2 --accept-loss`");
+  EXPECT_EQ(c.Next().sentence,
+            "not taken out: only n2 has queue 'bills' in vhost '/', which would be lost with all messages. "
+            "Empty and delete them first, or accept the loss: `mainstay forget n2 --accept-loss`");
   c.view.request->accept_loss = true;
   EXPECT_EQ(c.Take(), "removal.begin");
   c["n2"].draining = true;
@@ -148,7 +147,7 @@ TEST(Removal, OneThatRunsIsNotLost) {
   c["n2"].heard = false;
   c.view.request = Request{Request::Kind::kRemove, "n2"};
   EXPECT_EQ(c.Next().kind, Kind::kRefuse);
-  EXPECT_NE(c.Next().sentence.find("its broker runs"), std::string::npos) << c.Next().sentence;
+  EXPECT_NE(c.Next().sentence.find("sees its broker running"), std::string::npos) << c.Next().sentence;
 }
 
 TEST(Removal, WhatWasOnlyOnALostMemberIsNamed) {

@@ -152,7 +152,7 @@ TEST_F(Users, AFileThatCannotBeReadChangesNothing) {
   EXPECT_THAT(w.problems[0].ToString(), HasSubstr("/p"));
   EXPECT_TRUE(Compare(w.definitions, {}, there, false).drift.empty());
   files_ = {{"/u", "somebody"}, {"/p", "one"}};
-  EXPECT_THAT(Resolve(there).problems[0].problem, HasSubstr("none of its rotation: shop-a, shop-b"));
+  EXPECT_THAT(Resolve(there).problems[0].problem, HasSubstr("not in its rotation: shop-a, shop-b"));
 }
 
 TEST_F(Users, NoHashIsEverShown) {

@@ -77,8 +77,9 @@ TEST_F(Loading, AVhostWithoutADefaultTypeIsMade) {
 TEST_F(Loading, WhatABrokerTakesAndDoesNotMakeIsToldUntilItIsThere) {
   broker.definitions["vhosts"] = {{{"name", "/"}}};
   broker.ignores = "orders";
-  EXPECT_THAT(Refused(R"({"queues": [{"vhost": "/", "name": "orders"}, {"vhost": "/", "name": "q"}]})"),
-              ElementsAre("queues[0] (queue orders in vhost /): the broker took it and has not made it"));
+  EXPECT_THAT(
+      Refused(R"({"queues": [{"vhost": "/", "name": "orders"}, {"vhost": "/", "name": "q"}]})"),
+      ElementsAre("queues[0] (queue orders in vhost /): the broker accepted it but did not create it"));
   ASSERT_TRUE(LookAgain(&declarer, &last).ok());
   EXPECT_EQ(last.refused.size(), 1u);
   broker.definitions["queues"].push_back({{"vhost", "/"}, {"name", "orders"}});
@@ -97,7 +98,7 @@ TEST_F(Loading, WhatNeedsSomethingThatWasRefusedSaysSo) {
               ElementsAre(HasSubstr("(exchange delayed in vhost /): no: "),
                           HasSubstr("needs exchange delayed, which was refused"),
                           HasSubstr("needs exchange gone, which is not there"),
-                          HasSubstr("the broker took it and has not made it")));
+                          HasSubstr("the broker accepted it but did not create it")));
 }
 
 // Loaded again and again, they would undo what people change meanwhile.
@@ -135,7 +136,7 @@ TEST_F(Loading, UsersAreRefusedWithoutSecretsAndTheAgentsOwnIsNotTaken) {
   broker.refuses = "\"bob\"";
   EXPECT_THAT(Refused(R"({"users": [{"name": "mainstay", "password_hash": "h"}, {"password_hash": "h"},
                                     {"name": "bob", "password_hash": "hash"}]})"),
-              ElementsAre(HasSubstr("users[1] lacks what names it"),
+              ElementsAre(HasSubstr("users[1] lacks an identifying field"),
                           "users[2] (user bob): refused; the broker's log says why"));
   EXPECT_TRUE(broker.definitions.value("users", Json::array()).empty());
 }

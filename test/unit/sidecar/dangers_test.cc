@@ -28,22 +28,22 @@ TEST(Dangers, ACertificateThatEnds) {
     return Dangers("", {}, {kNow + left - lives, kNow + left, kNow - 1000 * kDay, kNow + 1000 * kDay}, kNow);
   };
   EXPECT_THAT(with(365 * kDay, 15 * kDay), IsEmpty());
-  EXPECT_THAT(with(365 * kDay, 13 * kDay), ElementsAre(HasSubstr("certificate ends at 2026-01-14")));
+  EXPECT_THAT(with(365 * kDay, 13 * kDay), ElementsAre(HasSubstr("certificate expires at 2026-01-14")));
   // One for a day is renewed each day.
   EXPECT_THAT(with(kDay, kDay / 3), IsEmpty());
-  EXPECT_THAT(with(kDay, kDay / 6), ElementsAre(HasSubstr("certificate ends at")));
-  EXPECT_THAT(with(kDay, -1), ElementsAre(HasSubstr("certificate ends at"))) << "it is over";
+  EXPECT_THAT(with(kDay, kDay / 6), ElementsAre(HasSubstr("certificate expires at")));
+  EXPECT_THAT(with(kDay, -1), ElementsAre(HasSubstr("certificate expires at"))) << "it is over";
 }
 
 TEST(Dangers, AnAuthorityThatEnds) {
   EXPECT_THAT(Dangers("", {}, {kNow - kDay, kNow + 300 * kDay, kNow - 3650 * kDay, kNow + kDay}, kNow),
-              ElementsAre(HasSubstr("An authority in tls.ca ends at 2026-01-02")));
+              ElementsAre(HasSubstr("An authority in tls.ca expires at 2026-01-02")));
 }
 
 TEST(Dangers, TheDatabasesOwnCertificateThatEnds) {
   const CertificateDates dates{.server_issued = kNow - 80 * kDay, .server_expires = kNow + 10 * kDay};
   EXPECT_THAT(Dangers("/v/data", {}, dates, kNow),
-              ElementsAre(HasSubstr("The database's own certificate ends at")));
+              ElementsAre(HasSubstr("The database's own certificate expires at")));
   EXPECT_THAT(Dangers("/v/data", {}, dates, kNow - 10 * kDay), IsEmpty());
 }
 
