@@ -1,12 +1,10 @@
 #include "lib/engine/postgres/conf.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -14,105 +12,12 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/parameter_floors.h"
 #include "lib/engine/postgres/standby_minimums.h"
 #include "lib/engine/postgres/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {
-
-struct Protected {
-  const char* name;
-  const char* reason;
-};
-constexpr const char* kRole = "the election decides it";
-constexpr const char* kPlace =
-    "it is part of the member's configuration (postgresql.port, .socket_dir, .listen_addresses, .data_dir)";
-constexpr Protected kProtected[] = {
-    {"synchronous_standby_names", kRole},
-    {"primary_conninfo", kRole},
-    {"primary_slot_name", kRole},
-    {"promote_trigger_file", "only the election may promote"},
-    {"recovery_target_timeline", "standbys must follow the newest timeline"},
-    {"recovery_target", "a standby must not stop before the end of the log"},
-    {"recovery_target_lsn", "a standby must not stop before the end of the log"},
-    {"recovery_target_name", "a standby must not stop before the end of the log"},
-    {"recovery_target_time", "a standby must not stop before the end of the log"},
-    {"recovery_target_xid", "a standby must not stop before the end of the log"},
-    {"recovery_target_action", "a standby must not stop before the end of the log"},
-    {"recovery_min_apply_delay", "a delayed member could not be promoted in time"},
-    {"restore_command", "members get what they lack from the primary"},
-    {"restart_after_crash", "after a crash the election decides between failover and restart in place"},
-    {"hot_standby", "probes need connections to a standby"},
-    {"wal_log_hints", "pg_rewind needs it"},
-    {"full_page_writes", "pg_rewind and crash safety need it"},
-    {"fsync", "an acknowledged write must survive a crash"},
-    {"wal_receiver_timeout", "failover needs it short"},
-    {"wal_sender_timeout", "failover needs it short"},
-    {"wal_receiver_status_interval", "lag is measured by it"},
-    {"wal_retrieve_retry_interval", "failover needs it short"},
-    {"allow_alter_system", "ALTER SYSTEM could override the election"},
-    {"port", kPlace},
-    {"listen_addresses", kPlace},
-    {"unix_socket_directories", kPlace},
-    {"unix_socket_permissions", kPlace},
-    {"data_directory", kPlace},
-    {"hba_file", "pg_hba.conf is written by Mainstay: use postgresql.hba"},
-    {"ident_file", "pg_ident.conf is written by Mainstay"},
-    {"config_file", "mainstay.conf must be included"},
-    {"external_pid_file", "the shim knows the process"},
-    {"include", "mainstay.conf holds everything"},
-    {"include_dir", "mainstay.conf holds everything"},
-    {"include_if_exists", "mainstay.conf holds everything"},
-};
-
-// Ours unless the configuration says otherwise; with the least that Mainstay needs.
-struct Floor {
-  const char* name;
-  int64_t least;
-  const char* preset;
-};
-constexpr Floor kFloors[] = {
-    {"max_wal_senders", 5, "20"},
-    {"max_replication_slots", 4, "20"},
-    {"superuser_reserved_connections", 3, "5"},
-    {"max_connections", 10, "100"},
-    {"max_worker_processes", 1, "8"},
-};
-
-// What Mainstay sets itself: a configuration that says the same, in any of the server's words, is not wrong.
-constexpr std::pair<const char*, bool> kSwitches[] = {
-    {"hot_standby", true}, {"wal_log_hints", true},        {"full_page_writes", true},
-    {"fsync", true},       {"restart_after_crash", false}, {"allow_alter_system", false}};
-
-// As the server reads a switch: whole words or their beginnings.
-std::optional<bool> Switch(absl::string_view value) {
-  for (const auto& [word, on] : {std::pair<absl::string_view, bool>{"on", true},
-                                 {"off", false},
-                                 {"true", true},
-                                 {"false", false},
-                                 {"yes", true},
-                                 {"no", false},
-                                 {"1", true},
-                                 {"0", false}}) {
-    const bool unique = value.size() > 1 || word[0] != 'o';
-    if (!value.empty() && unique && absl::StartsWith(word, value)) return on;
-  }
-  return std::nullopt;
-}
-
-bool RepeatsOurs(absl::string_view name, absl::string_view value) {
-  for (const auto& [ours, on] : kSwitches)
-    if (name == ours && Switch(value) == on) return true;
-  return name == "recovery_target_timeline" && value == "latest";
-}
-
-bool IsParameterName(absl::string_view name) {
-  if (name.empty() || name.size() > 120 || absl::ascii_isdigit(static_cast<unsigned char>(name[0])))
-    return false;
-  return std::all_of(name.begin(), name.end(), [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '.';
-  });
-}
 
 std::string RoleJson(const RoleState& r) {
   OrderedJson j;
@@ -192,80 +97,7 @@ absl::Status PutReserved(std::string* out, const ConfInput& input) {
   return Put(out, "reserved_connections", "3");
 }
 
-bool IsSimpleRole(absl::string_view name) {
-  return !name.empty() && name.size() <= kMaxNameBytes && std::all_of(name.begin(), name.end(), [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '-';
-  });
-}
-
 }  // namespace
-
-const char* ReasonOfProtected(absl::string_view name) {
-  const std::string lower = absl::AsciiStrToLower(name);
-  for (const Protected& p : kProtected) {
-    if (lower == p.name) return p.reason;
-  }
-  return nullptr;
-}
-
-absl::string_view PresetOf(absl::string_view name) {
-  for (const Floor& f : kFloors)
-    if (name == f.name) return f.preset;
-  return "";
-}
-
-ConfProblem CheckParameter(absl::string_view name, absl::string_view value) {
-  if (!IsParameterName(name)) return {"is not a valid parameter name", "use letters, digits, _ and ."};
-  const std::string lower = absl::AsciiStrToLower(name);
-  const std::string v = absl::AsciiStrToLower(absl::StripAsciiWhitespace(value));
-  if (RepeatsOurs(lower, v)) return {};
-  if (lower == "restore_command") return {};  // without effect, of which agent/config/doubtful.cc warns
-  if (const char* reason = ReasonOfProtected(lower))
-    return {absl::StrCat("is managed by Mainstay, because ", reason), "remove it"};
-  if (absl::StartsWith(lower, "mainstay.")) return {"is managed by Mainstay", "remove it"};
-  if (!QuoteConf(value).ok()) return {"has a line break or a NUL in its value", "remove it"};
-  // (archive and hot_standby are the server's former words for replica.)
-  if (lower == "wal_level" && v != "replica" && v != "logical" && v != "hot_standby" && v != "archive")
-    return {"makes standbys impossible", "use replica or logical"};
-  if (lower == "synchronous_commit" && v != "remote_apply" && Switch(v) != true) {
-    return {"acknowledges writes that a failover can lose",
-            "use on or remote_apply here, and set less per session or role"};
-  }
-  for (const Floor& f : kFloors) {
-    if (lower != f.name) continue;
-    int64_t n = 0;
-    if (!absl::SimpleAtoi(v, &n) || n < f.least)
-      return {"is too small or not a number", absl::StrCat("use at least ", f.least)};
-  }
-  return {};
-}
-
-ConfProblem CheckHbaLine(absl::string_view line) {
-  if (line.find_first_of(absl::string_view("\n\r\0", 3)) != absl::string_view::npos)
-    return {"has a line break or a NUL", "write one entry a line"};
-  const std::vector<std::string> words = absl::StrSplit(line, absl::ByAnyChar(" \t,"), absl::SkipEmpty());
-  const bool host = !words.empty() && absl::StartsWith(words[0], "host");
-  if (host && std::any_of(words.begin(), words.end(), [](std::string w) {
-        w.erase(std::remove(w.begin(), w.end(), '"'), w.end());
-        return absl::EqualsIgnoreCase(w, "trust");
-      })) {
-    return {"lets anybody in over the network", "use scram-sha-256"};
-  }
-  if (!words.empty() && absl::StartsWith(words[0], "include"))
-    return {"includes a file that cannot be checked", "list the lines here"};
-  return {};
-}
-
-std::string CheckParameters(const std::map<std::string, std::string>& parameters) {
-  std::string out;
-  for (const auto& [name, value] : parameters) {
-    const ConfProblem problem = CheckParameter(name, value);
-    if (problem.what.empty()) continue;
-    absl::StrAppend(&out, out.empty() ? "" : "\n", "postgresql.parameters.", Cut(name, 80), " = ",
-                    Cut(value, 40), " ", problem.what, "; ", problem.remedy);
-  }
-  return out;
-}
 
 absl::StatusOr<std::string> BuildConf(const ConfInput& input, const RoleState& role) {
   const Options& o = *input.options;
@@ -353,45 +185,6 @@ absl::StatusOr<RoleState> ParseRole(absl::string_view conf) {
     return r;
   }
   return absl::NotFoundError("mainstay.conf has no role line: it was not written by Mainstay");
-}
-
-absl::StatusOr<std::string> BuildHba(const Options& o, const Settings& s, const std::string& os_user) {
-  for (const std::string* role : {&o.superuser, &o.agent_role, &o.replication_role}) {
-    if (!IsSimpleRole(*role)) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("role '", *role, "': want letters, digits, _ and -, at most 63"));
-    }
-  }
-  const std::string own = absl::StrCat(QuoteIdentifier(o.superuser), ",", QuoteIdentifier(o.agent_role));
-  const std::string repl = QuoteIdentifier(o.replication_role);
-  std::string out =
-      "# Written by Mainstay; put lines into its configuration (postgresql.hba). The first line that fits "
-      "counts.\n";
-  absl::StrAppend(&out, "local all ", own, os_user.empty() ? " scram-sha-256\n" : " peer map=mainstay\n");
-  absl::StrAppend(&out, "local replication ", QuoteIdentifier(o.superuser),
-                  os_user.empty() ? " scram-sha-256\n" : " peer map=mainstay\n");
-  // The superuser and the agent's role never over the network.
-  absl::StrAppend(&out, "host all,replication ", own, " all reject\n");
-  absl::StrAppend(&out, "host replication ", repl, " all scram-sha-256\nhost postgres ", repl,
-                  " all scram-sha-256\n");
-  absl::StrAppend(&out, "host all ", repl, " all reject\n");
-  for (const std::string& line : s.hba) {
-    if (const ConfProblem problem = CheckHbaLine(line); !problem.what.empty()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("postgresql.hba: '", Cut(line, 80), "' ", problem.what, "; ", problem.remedy));
-    }
-    absl::StrAppend(&out, line, "\n");
-  }
-  return absl::StrCat(out, "local all all scram-sha-256\nhost all all all scram-sha-256\n");
-}
-
-std::string BuildIdent(const Options& o, const std::string& os_user) {
-  std::string out = "# Written by Mainstay.\n";
-  if (os_user.empty()) return out;
-  for (const std::string* role : {&o.superuser, &o.agent_role}) {
-    absl::StrAppend(&out, "mainstay ", QuoteIdentifier(os_user), " ", QuoteIdentifier(*role), "\n");
-  }
-  return out;
 }
 
 std::string WithInclude(absl::string_view text) {
