@@ -26,7 +26,6 @@
 namespace mainstay::backup {
 namespace {
 
-constexpr size_t kNamesPage = 1000;
 constexpr size_t kMaxDumpFiles = 10000;
 constexpr size_t kMaxPlainName = 63;
 constexpr uint64_t kMaxDumpBytes = uint64_t{1} << 60;
@@ -62,21 +61,14 @@ absl::StatusOr<DumpInfo::File> ReadFileInfo(const JsonView& view) {
   return out;
 }
 
-absl::StatusOr<std::vector<std::string>> ListFolder(store::ObjectStore* store, const std::string& folder) {
-  std::vector<std::string> out;
-  for (std::string after;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> page,
-                              store->List({folder, after, kNamesPage}, PartUntil()));
-    for (const store::ObjectInfo& object : page) out.push_back(object.name.substr(folder.size()));
-    if (page.size() < kNamesPage) return out;
-    after = page.back().name;
-  }
-}
-
 // From the list first, so an end at any moment leaves nothing that looks complete and is not.
 absl::Status DeleteDump(store::ObjectStore* store, const std::string& folder) {
   MAINSTAY_RETURN_IF_ERROR(store->Delete(folder + "done.json", PartUntil()));
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> names, ListFolder(store, folder));
+  std::vector<std::string> names;
+  const auto add = [&](const store::ObjectInfo& object) {
+    names.push_back(object.name.substr(folder.size()));
+  };
+  MAINSTAY_RETURN_IF_ERROR(store->ListAll(folder, "", add, PartUntil()));
   for (const std::string& name : names)
     if (IsOfDump(name)) MAINSTAY_RETURN_IF_ERROR(store->Delete(folder + name, PartUntil()));
   return absl::OkStatus();

@@ -1,6 +1,7 @@
 #include "lib/base/secrets.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -42,22 +43,32 @@ std::string ShownValue(absl::string_view name, absl::string_view value) {
   return IsSecretName(name) && !value.empty() ? kStars : std::string(value);
 }
 
-std::string WithoutSecrets(absl::string_view words, const std::map<std::string, std::string>& settings) {
+std::string WithoutValues(absl::string_view words, std::vector<std::string> secrets, size_t shortest) {
+  // A secret may begin with another one.
+  std::sort(secrets.begin(), secrets.end(), [](const auto& a, const auto& b) { return a.size() > b.size(); });
   std::string out(words);
-  for (const auto& [name, value] : settings) {
-    if (value.empty() || !IsSecretName(name)) continue;
-    if (value.size() < kPiece) {  // may be a part of any word
+  for (const std::string& value : secrets) {
+    if (value.size() < shortest) {
       for (const char* quote : {"'", "\""})
         absl::StrReplaceAll({{absl::StrCat(quote, value, quote), kStars}}, &out);
       continue;
     }
     absl::StrReplaceAll({{value, kStars}}, &out);
     HideBeginning(value, &out);
-    // Quotes and blanks in it may have been escaped.
+  }
+  // Quotes and blanks in a secret may have been escaped.
+  for (const std::string& value : secrets) {
     for (const absl::string_view piece : absl::StrSplit(value, absl::ByAnyChar("'\"\\ \t\n")))
       if (piece.size() >= kPiece) absl::StrReplaceAll({{piece, kStars}}, &out);
   }
   return out;
+}
+
+std::string WithoutSecrets(absl::string_view words, const std::map<std::string, std::string>& settings) {
+  std::vector<std::string> secrets;
+  for (const auto& [name, value] : settings)
+    if (!value.empty() && IsSecretName(name)) secrets.push_back(value);
+  return WithoutValues(words, std::move(secrets), kPiece);
 }
 
 }  // namespace mainstay

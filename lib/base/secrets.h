@@ -7,6 +7,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "absl/strings/string_view.h"
 
@@ -18,6 +19,9 @@ std::string ShownValue(absl::string_view name, absl::string_view value);
 
 // The words of a server about these settings, which may repeat a value, also a part of it.
 std::string WithoutSecrets(absl::string_view words, const std::map<std::string, std::string>& settings);
+// The same for a list of secrets. One of fewer than `shortest` bytes may be part of any word, so it is hidden
+// only where it is quoted.
+std::string WithoutValues(absl::string_view words, std::vector<std::string> secrets, size_t shortest);
 
 }  // namespace mainstay
 

@@ -1,10 +1,9 @@
 #include "lib/rabbitmq/definitions/secrets.h"
 
-#include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "lib/audit/redact.h"
 #include "lib/base/secrets.h"
 
@@ -57,11 +56,7 @@ Json WithoutSecrets(const Json& value, absl::string_view field) {
 std::string WithoutSecretsOf(const Json& object, absl::string_view reason) {
   std::vector<std::string> secrets;
   Collect(object, "", &secrets);
-  // A secret may begin with another one.
-  std::sort(secrets.begin(), secrets.end(), [](const auto& a, const auto& b) { return a.size() > b.size(); });
-  std::string out(reason);
-  for (const std::string& secret : secrets) out = absl::StrReplaceAll(out, {{secret, audit::kStars}});
-  return audit::Redact(out);
+  return audit::Redact(WithoutValues(reason, std::move(secrets), kShortest));
 }
 
 }  // namespace mainstay::rabbitmq

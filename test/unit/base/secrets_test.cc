@@ -37,5 +37,11 @@ TEST(Secrets, OfARefusedSetting) {
   EXPECT_EQ(active["app.password"], "geheim1");
 }
 
+TEST(WithoutSecrets, HidesAllOfASecretThatBeginsWithAnother) {
+  EXPECT_EQ(WithoutSecrets("bad value hunter2-and-more here",
+                           {{"a_pass", "hunter2"}, {"b_pass", "hunter2-and-more"}}),
+            "bad value *** here");
+}
+
 }  // namespace
 }  // namespace mainstay
