@@ -24,7 +24,7 @@ ConfigWatch::Mark ConfigWatch::Now(const std::string& file) {
 }
 
 void ConfigWatch::Watch(const std::vector<std::string>& files) {
-  std::map<std::string, Known> next;
+  std::map<std::string, FileState> next;
   for (const std::string& file : files) {
     const auto it = files_.find(file);
     // One that is watched already may have changed since: that is still to be told.
@@ -32,7 +32,7 @@ void ConfigWatch::Watch(const std::vector<std::string>& files) {
       next.insert(*it);
     } else if (!file.empty()) {
       const Mark now = Now(file);
-      next.emplace(file, Known{now, now, 0});
+      next.emplace(file, FileState{now, now, 0});
     }
   }
   files_ = std::move(next);

@@ -41,14 +41,14 @@ class ConfigWatch {
     friend bool operator==(const Mark&, const Mark&) = default;
     bool SameFile(const Mark& other) const { return device == other.device && inode == other.inode; }
   };
-  struct Known {
+  struct FileState {
     Mark told;
     Mark seen;     // at the last look
     int gone = 0;  // looks in a row
   };
   static Mark Now(const std::string& file);
 
-  std::map<std::string, Known> files_;
+  std::map<std::string, FileState> files_;
 };
 
 // What a reload reads: the configuration's file and those of passwords that it names.

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "agent/coordinator/plan_book.h"
+#include "agent/coordinator/plan_record.h"
 #include "agent/sidecar/loop.h"
 #include "agent/sidecar/worker.h"
 #include "lib/coordinator/fleet.h"

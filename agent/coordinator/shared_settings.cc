@@ -84,14 +84,14 @@ absl::StatusOr<SharedSettings::Scene> SharedSettings::Look(const v1::ClusterRef&
     }
   }
   std::stable_partition(scene.up.begin(), scene.up.end(),
-                        [&](const Asked& a) { return a.member == scene.leader; });
+                        [&](const Target& a) { return a.member == scene.leader; });
   if (scene.up.empty())
     return absl::FailedPreconditionError(
         absl::StrCat("no member of ", scene.key.ToString(), " is reachable"));
   return scene;
 }
 
-SharedSettings::Replies SharedSettings::AskAll(const std::vector<Asked>& members,
+SharedSettings::Replies SharedSettings::AskAll(const std::vector<Target>& members,
                                                const v1::SettingsRequest& request, MonoTime deadline) const {
   const Duration patience = std::min<Duration>(kAsk, deadline - BootClock().Now());
   auto answers = std::make_shared<Answers<v1::SettingsReply>>(members.size());
@@ -107,7 +107,7 @@ SharedSettings::Replies SharedSettings::AskAll(const std::vector<Asked>& members
 
 // ---- reading ----
 
-absl::StatusOr<v1::GetConfigReply> SharedSettings::GetNow(const Scene& scene, const Asked& member) const {
+absl::StatusOr<v1::GetConfigReply> SharedSettings::GetNow(const Scene& scene, const Target& member) const {
   const Replies replies = AskAll({member}, {}, scene.deadline);
   if (!replies[0].ok()) return replies[0].status();
   v1::GetConfigReply out;
@@ -129,7 +129,7 @@ void SharedSettings::Get(const v1::GetConfigRequest& request, MonoTime deadline,
                          const Done<v1::GetConfigReply>& done) {
   const absl::StatusOr<Scene> scene = Look(request.cluster(), deadline);
   if (!scene.ok()) return done(scene.status());
-  const auto asked = std::find_if(scene->up.begin(), scene->up.end(), [&](const Asked& a) {
+  const auto asked = std::find_if(scene->up.begin(), scene->up.end(), [&](const Target& a) {
     return request.member().empty() || a.member == request.member();
   });
   if (asked == scene->up.end()) {

@@ -39,7 +39,7 @@ class SharedSettings {
             const Done<v1::EditConfigReply>& done);
 
  private:
-  struct Asked {
+  struct Target {
     std::string member;
     std::string address;
   };
@@ -48,16 +48,16 @@ class SharedSettings {
     coordinator::ClusterKey key;
     std::string leader;
     LockPlace lock;
-    std::vector<Asked> up;  // the leader first
+    std::vector<Target> up;  // the leader first
     std::vector<std::string> down;
     MonoTime deadline;
   };
   using Replies = std::vector<absl::StatusOr<v1::SettingsReply>>;
 
   absl::StatusOr<Scene> Look(const v1::ClusterRef& cluster, MonoTime deadline) const;
-  Replies AskAll(const std::vector<Asked>& members, const v1::SettingsRequest& request,
+  Replies AskAll(const std::vector<Target>& members, const v1::SettingsRequest& request,
                  MonoTime deadline) const;
-  absl::StatusOr<v1::GetConfigReply> GetNow(const Scene& scene, const Asked& member) const;
+  absl::StatusOr<v1::GetConfigReply> GetNow(const Scene& scene, const Target& member) const;
   absl::StatusOr<v1::EditConfigReply> EditNow(const Scene& scene, const v1::EditConfigRequest& request,
                                               const std::string& actor) const;
   std::vector<std::string> ReloadAll(const Scene& scene, const v1::EditConfigRequest& request,

@@ -44,14 +44,14 @@ struct Answer {
 struct Cluster {
   std::vector<Answer> answers;
   // Member name -> the best that is known of it, and where.
-  struct Known {
+  struct MemberInfo {
     v1::MemberStatus row;             // merged
     std::string address;              // of its agent; "" when not known
     const v1::Status* own = nullptr;  // its own answer, when it answered
     std::string error;                // why it did not answer
     bool unasked = false;             // for want of a certificate: `row` is what another member told
   };
-  std::map<std::string, Known> members;
+  std::map<std::string, MemberInfo> members;
   const v1::Status* best = nullptr;  // whose view is the newest; null: nobody answered
   std::string leader;                // who leads; "" when nobody is known to
   bool leader_answers = false;

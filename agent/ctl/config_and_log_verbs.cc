@@ -98,8 +98,8 @@ class AgentLogs {
   }
 
  private:
-  void Ask(const std::string& name, const Cluster::Known& known, const std::shared_ptr<rpc::TlsFiles>& tls,
-           std::vector<v1::LogLine>* lines) {
+  void Ask(const std::string& name, const Cluster::MemberInfo& known,
+           const std::shared_ptr<rpc::TlsFiles>& tls, std::vector<v1::LogLine>* lines) {
     const auto [next, first] = next_.try_emplace(name);
     next->second.set_lines(flags_.lines);
     const auto reply =

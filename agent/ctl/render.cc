@@ -13,7 +13,7 @@
 namespace mainstay::ctl {
 namespace {
 
-std::string StateText(const Cluster::Known& known) {
+std::string StateText(const Cluster::MemberInfo& known) {
   if (known.unasked) return WordOf(v1::DbState_descriptor(), known.row.state());
   if (known.own == nullptr) return "no answer";
   const auto& db = known.own->database();
@@ -26,7 +26,7 @@ std::string StateText(const Cluster::Known& known) {
   return WordOf(v1::DbState_descriptor(), db.state());
 }
 
-Colour RowColour(const Cluster::Known& known) {
+Colour RowColour(const Cluster::MemberInfo& known) {
   const std::string state = StateText(known);
   if (state == "no answer" || state == "dead" || state == "hung") return Colour::kRed;
   if (state == "streaming" || (state == "running" && known.row.role() == v1::ROLE_PRIMARY))
@@ -42,7 +42,7 @@ std::string SyncText(const v1::MemberStatus& row) {
 }
 
 // What -o wide adds to a line.
-void Widen(const Cluster::Known& known, std::vector<std::string>* cells) {
+void Widen(const Cluster::MemberInfo& known, std::vector<std::string>* cells) {
   const v1::Status* own = known.own;
   const auto or_dash = [](const std::string& text) {
     return text.empty() ? std::string("-") : Printable(text);

@@ -108,8 +108,8 @@ std::string CheckNames(const SwitchoverAsk& ask, const std::string& at, const Fa
 
 }  // namespace
 
-Asked<SwitchoverAsk> ReadSwitchover(const http::Request& request, const Facts& f, bool failover) {
-  Asked<SwitchoverAsk> out;
+ParseResult<SwitchoverAsk> ReadSwitchover(const http::Request& request, const Facts& f, bool failover) {
+  ParseResult<SwitchoverAsk> out;
   Json json;
   if ((out.refusal = Body(request, false, &json))) return out;
   SwitchoverAsk& ask = out.value;
@@ -154,8 +154,8 @@ bool RestartMatches(const ScheduledRestart& what, const Facts& f) {
   return !what.pending_only || !db.pending_restart.empty();
 }
 
-Asked<RestartAsk> ReadRestart(const http::Request& request, const Facts& f) {
-  Asked<RestartAsk> out;
+ParseResult<RestartAsk> ReadRestart(const http::Request& request, const Facts& f) {
+  ParseResult<RestartAsk> out;
   Json json;
   if ((out.refusal = Body(request, true, &json))) return out;
   ScheduledRestart& what = out.value.what;
@@ -196,8 +196,8 @@ Asked<RestartAsk> ReadRestart(const http::Request& request, const Facts& f) {
   return out;
 }
 
-Asked<ReinitAsk> ReadReinit(const http::Request& request) {
-  Asked<ReinitAsk> out;
+ParseResult<ReinitAsk> ReadReinit(const http::Request& request) {
+  ParseResult<ReinitAsk> out;
   Json json;
   if ((out.refusal = Body(request, true, &json))) return out;
   const auto flag = [&json](const char* key) {

@@ -18,7 +18,7 @@ struct Refusal {
   std::string text;
 };
 template <typename T>
-struct Asked {
+struct ParseResult {
   T value;
   std::optional<Refusal> refusal;  // then `value` means nothing
 };
@@ -30,20 +30,20 @@ struct SwitchoverAsk {
   bool failover = false;              // nobody leads: the candidate shall take over
 };
 // Of POST /switchover, or with `failover` of POST /failover.
-Asked<SwitchoverAsk> ReadSwitchover(const http::Request& request, const Facts& f, bool failover);
+ParseResult<SwitchoverAsk> ReadSwitchover(const http::Request& request, const Facts& f, bool failover);
 
 struct RestartAsk {
   ScheduledRestart what;  // at_unix_ms 0: now
   bool matches = true;    // its conditions hold now
 };
-Asked<RestartAsk> ReadRestart(const http::Request& request, const Facts& f);
+ParseResult<RestartAsk> ReadRestart(const http::Request& request, const Facts& f);
 bool RestartMatches(const ScheduledRestart& what, const Facts& f);
 
 struct ReinitAsk {
   bool force = false;        // Mainstay always cancels what is under way,
   bool from_leader = false;  // and always clones from the leader
 };
-Asked<ReinitAsk> ReadReinit(const http::Request& request);
+ParseResult<ReinitAsk> ReadReinit(const http::Request& request);
 
 // What is to be changed; absent: left as it is.
 struct ConfigAsk {
@@ -51,7 +51,7 @@ struct ConfigAsk {
   std::optional<election::Durability> durability;
 };
 // Of PATCH /config, or with `replace` of PUT /config. If-Match, when given, must be ConfigTag(f).
-Asked<ConfigAsk> ReadConfig(const http::Request& request, const Facts& f, bool replace);
+ParseResult<ConfigAsk> ReadConfig(const http::Request& request, const Facts& f, bool replace);
 // ETag of /config: another text for another content.
 std::string ConfigTag(const Facts& f);
 

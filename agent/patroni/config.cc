@@ -83,8 +83,8 @@ std::string ConfigTag(const Facts& f) {
   return absl::StrCat("\"", absl::Hex(hash, absl::kZeroPad16), "\"");
 }
 
-Asked<ConfigAsk> ReadConfig(const http::Request& request, const Facts& f, bool replace) {
-  Asked<ConfigAsk> out;
+ParseResult<ConfigAsk> ReadConfig(const http::Request& request, const Facts& f, bool replace) {
+  ParseResult<ConfigAsk> out;
   const auto refuse = [&out](int status, std::string text) {
     out.refusal = Refusal{status, std::move(text)};
     return out;

@@ -174,7 +174,7 @@ std::shared_ptr<const NodeView> Node::View() const {
   return view_;
 }
 
-rabbitmq::Judgement Node::JudgeNow() const {
+rabbitmq::NodeHealth Node::JudgeNow() const {
   return rabbitmq::Judge(node_facts_.Now(parts_.loop->Now()), limits_);
 }
 
@@ -200,7 +200,7 @@ void Node::Publish() {
   parts_.changed();
 }
 
-void Node::Tell(const rabbitmq::Judgement& j) {
+void Node::Tell(const rabbitmq::NodeHealth& j) {
   if (j.state == told_) return;
   const bool bad = !j.live.ok || j.state == NodeState::kFailing || j.state == NodeState::kPaused;
   Log(bad ? LogLevel::kWarn : LogLevel::kInfo, "rabbitmq", "state of the node",

@@ -68,7 +68,7 @@ class Node : public NodePort, public FenceSink {
   // Of now; for /metrics.
   void WriteMetrics(metrics::Writer& w) const;
   // Judged now, not with the last look: an age that passed a limit counts.
-  rabbitmq::Judgement JudgeNow() const;
+  rabbitmq::NodeHealth JudgeNow() const;
 
  private:
   struct Threads;
@@ -79,7 +79,7 @@ class Node : public NodePort, public FenceSink {
   void BeginProbe();
   void EndProbe(const amqp::Result& result);
   void Publish();
-  void Tell(const rabbitmq::Judgement& judgement);
+  void Tell(const rabbitmq::NodeHealth& judgement);
   void KeepSettings();
   void StartFailed();
 

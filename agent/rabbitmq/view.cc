@@ -79,7 +79,7 @@ rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime 
 }
 
 rpc::BrokerView ShowBroker(const NodeView& view, const std::string& node) {
-  const rabbitmq::Judgement& j = view.judgement;
+  const rabbitmq::NodeHealth& j = view.judgement;
   rpc::BrokerView out;
   out.node = node;
   out.state = ToString(j.state);
@@ -111,7 +111,7 @@ rpc::DatabaseView ShowDatabase(const NodeView& view) {
 }
 
 std::vector<std::string> ShowWarnings(const NodeView& view) {
-  const rabbitmq::Judgement& j = view.judgement;
+  const rabbitmq::NodeHealth& j = view.judgement;
   std::vector<std::string> out = j.notes;
   const auto add = [&out](const std::string& sentence) {
     if (std::find(out.begin(), out.end(), sentence) == out.end()) out.push_back(sentence);
@@ -124,7 +124,7 @@ std::vector<std::string> ShowWarnings(const NodeView& view) {
 }
 
 std::string ViewKey(const NodeView& v) {
-  const rabbitmq::Judgement& j = v.judgement;
+  const rabbitmq::NodeHealth& j = v.judgement;
   return absl::StrCat(ToString(j.state), j.live.ok, j.ready.ok, j.started.ok, v.shim_connected, v.running,
                       v.blank, v.pod_ending, v.version, v.cluster_id, "|", j.notes.size(), "|", v.facts.doing,
                       "|", v.facts.taken_out, "|", absl::StrJoin(v.members.running, ","));

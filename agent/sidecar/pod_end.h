@@ -24,12 +24,12 @@ namespace mainstay::agent {
 
 class PodEnd {
  public:
-  struct Told {
+  struct Callbacks {
     std::function<std::vector<election::Name>()> unwell;                 // other members, of now
     std::function<void(const std::vector<election::Name>& whom)> waits;  // once, when it does
     std::function<void()> go;                                            // once
   };
-  PodEnd(Loop* loop, RolePublisher* publisher, Told told)
+  PodEnd(Loop* loop, RolePublisher* publisher, Callbacks told)
       : loop_(loop), publisher_(publisher), told_(std::move(told)) {}
   ~PodEnd() { Withdraw(); }
 
@@ -42,7 +42,7 @@ class PodEnd {
 
   Loop* const loop_;
   RolePublisher* const publisher_;
-  const Told told_;
+  const Callbacks told_;
   // What the publisher's answer finds again; gone with this.
   std::shared_ptr<PodEnd*> self_ = std::make_shared<PodEnd*>(this);
   uint64_t round_ = 0;  // of the question whose answer counts

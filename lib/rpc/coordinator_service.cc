@@ -24,12 +24,12 @@ using PlanFeed = FeedCall<v1::Progress>;
 using ClusterFeed = FeedCall<v1::ClusterEvent>;
 
 // What one client was told of one plan.
-struct Told {
+struct SentProgress {
   bool begun = false;
   v1::Plan plan;
 };
 
-PlanFeed::Portion NextPortion(Told* told, PlanSeen seen) {
+PlanFeed::Portion NextPortion(SentProgress* told, PlanSeen seen) {
   PlanFeed::Portion out;
   out.messages = coordinator::Events(told->begun ? &told->plan : nullptr, seen);
   out.last =
@@ -132,7 +132,8 @@ CoordinatorService::Progress* CoordinatorService::FollowPlan(Context* context,
   if (const auto deadline = CallDeadline(context); !deadline.ok())
     return RefuseStream<v1::Progress>(ToGrpc(deadline.status()));
   if (!TakeStream()) return RefuseStream<v1::Progress>(ToGrpc(TooManyStreams()));
-  const auto ask = [port = port_, request = *request, told = std::make_shared<Told>()](PlanFeed::Done done) {
+  const auto ask = [port = port_, request = *request,
+                    told = std::make_shared<SentProgress>()](PlanFeed::Done done) {
     port->Plan(request, [told, done = std::move(done)](absl::StatusOr<PlanSeen> seen) {
       done(seen.ok() ? NextPortion(told.get(), *std::move(seen))
                      : absl::StatusOr<PlanFeed::Portion>(seen.status()));
@@ -151,7 +152,7 @@ CoordinatorService::Progress* CoordinatorService::Change(Context* context, const
   ask.actor = Actor(*context, "", tokens_);
   // The first answer is the plan as it began; from then on it is followed.
   const auto next = [port = port_, cluster, ask = std::move(ask),
-                     told = std::make_shared<Told>()](PlanFeed::Done done) {
+                     told = std::make_shared<SentProgress>()](PlanFeed::Done done) {
     auto take = [told, done = std::move(done)](absl::StatusOr<PlanSeen> seen) {
       done(seen.ok() ? NextPortion(told.get(), *std::move(seen))
                      : absl::StatusOr<PlanFeed::Portion>(seen.status()));

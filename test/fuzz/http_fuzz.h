@@ -84,7 +84,7 @@ inline agent::patroni::Facts FuzzFacts(bool primary) {
 }
 
 template <typename T>
-void CheckRefusal(const agent::patroni::Asked<T>& asked, const std::string& text) {
+void CheckRefusal(const agent::patroni::ParseResult<T>& asked, const std::string& text) {
   if (!asked.refusal) return;
   if (asked.refusal->status < 400 || asked.refusal->status > 503 || asked.refusal->text.empty())
     HttpFuzzFail("a refusal without a code or a word", text);

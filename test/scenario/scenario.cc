@@ -60,8 +60,8 @@ bool When(const std::string& word, Moment* moment) {
 bool Target(const std::string& word, int8_t* target) {
   if (word == "primary")
     *target = sim::kPrimaryTarget;
-  else if (word == "doer")
-    *target = sim::kMomentTarget;  // whoever reached the moment
+  else if (word == "member")
+    *target = sim::kMomentTarget;  // "that member": the one that reached the moment after `when`
   else if (word == "voter")
     *target = sim::kVoterTarget;
   else if (word == "standby")
@@ -127,7 +127,7 @@ bool ParseFault(const std::vector<std::string>& w, Scenario* s, std::string* pro
   uint32_t cut = 2 | 2 << 2 | 1 << 4;  // everything, both ways, the store too
   if (f.kind == FaultKind::switchover) f.r = 1;
   for (size_t i = 3; i < w.size(); i++) {
-    if (w[i] == "of" || w[i] == "the" || w[i] == "a") continue;
+    if (w[i] == "of" || w[i] == "the" || w[i] == "that" || w[i] == "a") continue;
     if (w[i] == "for" && i + 1 < w.size() && Time(w[i + 1], &dur))
       i++;
     else if (w[i] == "after" && i + 1 < w.size() && Time(w[i + 1], &delay))

@@ -36,7 +36,7 @@ absl::string_view ToNumber(absl::string_view value) {
 }
 
 // What a line cannot be shown without knowing the others.
-struct Known {
+struct InfoContext {
   std::string master_host, master_port, read_only, role;
   std::map<std::string, std::string, std::less<>> labels;  // of redis_instance_info
   int64_t uptime = -1, last_save = -1, server_usec = 0, databases = 0;
@@ -62,7 +62,7 @@ class InfoReader {
 
   const InfoOptions& options_;
   Families* const out_;
-  Known known_;
+  InfoContext known_;
   InfoSummary summary_;
   CommandRows commands_;
   LabelText of_primary_;

@@ -113,16 +113,16 @@ Want DeniedReader::Read(const std::string& run_id, size_t asked, bool last_step,
   }
   bool known = false;
   std::vector<RingEvent> fresh;
-  std::map<std::string, Seen> next;
+  std::map<std::string, LastEntry> next;
   for (const Reply& item : reply.items) {  // newest first
     AclEntry entry;
     if (!ReadAcl(item, &entry)) continue;
     RingEvent& e = entry.event;
     e.unix_ms = now_ms - static_cast<int64_t>(entry.age * 1000);
     const auto seen = seen_.find(entry.key);
-    const bool newest = next.emplace(entry.key, Seen{e.unix_ms, e.count, e.id}).second;
+    const bool newest = next.emplace(entry.key, LastEntry{e.unix_ms, e.count, e.id}).second;
     if (seen != seen_.end()) {
-      const Seen& s = seen->second;
+      const LastEntry& s = seen->second;
       const bool same_id = e.id >= 0 ? e.id == s.id : std::llabs(e.unix_ms - s.at_ms) <= kSame;
       if ((same_id && e.count == s.count) || (e.id < 0 && e.unix_ms < s.at_ms - kSame) ||
           (e.id >= 0 && e.id < s.id)) {

@@ -62,13 +62,13 @@ class DeniedReader {
             const Reply& reply, RingTurn* out);
 
  private:
-  struct Seen {
+  struct LastEntry {
     int64_t at_ms = 0, count = 0, id = -1;
   };
   static constexpr size_t kMostKeys = 2048;
 
   std::string run_id_;
-  std::map<std::string, Seen> seen_;
+  std::map<std::string, LastEntry> seen_;
   int64_t ahead_ = 0;  // told, and not yet in the counters that were read
   int64_t refused_ = -1;
 };

@@ -19,7 +19,7 @@
 
 namespace mainstay::rabbitmq::cluster {
 
-struct Note {
+struct DiskNote {
   std::string disk;
   Begun begun = Begun::kNo;
   std::string marker;
@@ -28,10 +28,10 @@ struct Note {
   RestartKind restart_kind = RestartKind::kRestart;
   bool accept_loss = false;  // of kReinitialize
   bool drained = false;      // this agent drained it
-  friend bool operator==(const Note&, const Note&) = default;
+  friend bool operator==(const DiskNote&, const DiskNote&) = default;
 };
-std::string EncodeNote(const Note& note);
-absl::StatusOr<Note> DecodeNote(absl::string_view text);
+std::string EncodeNote(const DiskNote& note);
+absl::StatusOr<DiskNote> DecodeNote(absl::string_view text);
 
 class Disk {
  public:
@@ -40,8 +40,8 @@ class Disk {
 
   // Reads the note, or makes one.
   absl::Status Open();
-  const Note& note() const { return note_; }
-  absl::Status Write(const Note& note);
+  const DiskNote& note() const { return note_; }
+  absl::Status Write(const DiskNote& note);
 
   // Whether there is anything that RabbitMQ itself would not take for blank.
   absl::StatusOr<bool> HasData() const;
@@ -55,7 +55,7 @@ class Disk {
 
  private:
   const std::string data_, note_path_;
-  Note note_;
+  DiskNote note_;
 };
 
 }  // namespace mainstay::rabbitmq::cluster

@@ -179,7 +179,7 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
   if (asked && *asked != RestartKind::kReinitialize && facts->wants(RestartKind::kReinitialize)) return;
   // A broker that is down has nothing to restart, and a blank one nothing to throw away.
   if (asked && (*asked == RestartKind::kReinitialize ? facts->blank : facts->start.empty())) return;
-  Note note = disk_.note();
+  DiskNote note = disk_.note();
   // What was granted for the former request counts for the later one: a drained member may restart. What was
   // taken back does not.
   const bool keeps = !facts->request_id.empty() && facts->request_id != declined_;
@@ -239,7 +239,7 @@ void Maintainer::Publish(const MemberFacts& facts, const Act& act) {
 }
 
 absl::Status Maintainer::Carry(const Act& act, const MemberFacts& facts) {
-  Note note = disk_.note();
+  DiskNote note = disk_.note();
   switch (act.kind) {
     case Act::Kind::kNothing:
       return absl::OkStatus();
@@ -358,7 +358,7 @@ void Maintainer::Ask(Request request, std::function<void(absl::Status)> done) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!stop_ && status_.leading && !asked_) {
-      asked_ = Asked{std::move(request), std::move(done)};
+      asked_ = PendingRequest{std::move(request), std::move(done)};
       return;
     }
   }
@@ -368,7 +368,7 @@ void Maintainer::Ask(Request request, std::function<void(absl::Status)> done) {
 }
 
 void Maintainer::Answer(const absl::Status& status) {
-  std::optional<Asked> asked;
+  std::optional<PendingRequest> asked;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     asked = std::exchange(asked_, std::nullopt);

@@ -107,7 +107,7 @@ class Maintainer {
     std::optional<ClusterPlan> memory;
     std::string problem;
   };
-  struct Asked {
+  struct PendingRequest {
     Request request;
     std::function<void(absl::Status)> done;
   };
@@ -181,7 +181,7 @@ class Maintainer {
   bool accept_loss_ = false;  // of requested_
   bool cancelled_ = false;
   bool ending_ = false;
-  std::optional<Asked> asked_;
+  std::optional<PendingRequest> asked_;
   std::optional<std::vector<MaintainerOptions::Peer>> new_members_;
   std::string published_;
   MonoTime published_at_;

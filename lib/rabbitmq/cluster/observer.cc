@@ -12,7 +12,7 @@ absl::Status Observer::OfDisk(MemberFacts* f) {
   // Read each time: the volume may have been replaced under a running agent.
   MAINSTAY_RETURN_IF_ERROR(disk_.Open());
   MAINSTAY_ASSIGN_OR_RETURN(const bool data, disk_.HasData());
-  const Note& note = disk_.note();
+  const DiskNote& note = disk_.note();
   f->disk = note.disk;
   f->begun = note.begun;
   f->marker = note.marker;

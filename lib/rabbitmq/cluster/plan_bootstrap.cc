@@ -24,16 +24,16 @@ std::vector<std::string> WithData(const View& v) {
 }
 
 // A running cluster, as those of its members see it that are ready.
-struct Seen {
+struct RunningCluster {
   size_t ready = 0;
   std::vector<std::string> nodes;
 };
 
-std::map<std::string, Seen> ClustersOf(const View& v) {
-  std::map<std::string, Seen> out;
+std::map<std::string, RunningCluster> ClustersOf(const View& v) {
+  std::map<std::string, RunningCluster> out;
   for (const MemberFacts& f : v.members) {
     if (!f.ready() || f.cluster_id.empty()) continue;
-    Seen& seen = out[f.cluster_id];
+    RunningCluster& seen = out[f.cluster_id];
     ++seen.ready;
     for (const std::string& n : f.nodes)
       if (!Contains(seen.nodes, n)) seen.nodes.push_back(n);
@@ -43,7 +43,7 @@ std::map<std::string, Seen> ClustersOf(const View& v) {
 
 // The memory of a cluster that runs, without knowing what was under way: repairs begin anew from what is
 // seen, a token is gone (and nobody is granted one before all are whole).
-ClusterPlan Adopted(const View& v, const std::string& id, const Seen& seen, int64_t epoch) {
+ClusterPlan Adopted(const View& v, const std::string& id, const RunningCluster& seen, int64_t epoch) {
   ClusterPlan out;
   out.epoch = epoch;
   out.cluster_id = id;
@@ -75,7 +75,7 @@ Step Propose(const View& v, int64_t epoch, const char* row) {
 
 Step PlanWithoutMemory(const View& view, int64_t epoch) {
   const std::vector<std::string> unheard = Unheard(view);
-  const std::map<std::string, Seen> clusters = ClustersOf(view);
+  const std::map<std::string, RunningCluster> clusters = ClustersOf(view);
   if (!clusters.empty()) {
     const auto best = std::max_element(clusters.begin(), clusters.end(), [](const auto& a, const auto& b) {
       return std::make_pair(a.second.ready, a.second.nodes.size()) <

@@ -12,13 +12,14 @@
 namespace mainstay::rabbitmq {
 namespace {
 
-struct Looked {
+struct Inspection {
   UpkeepReport report;
   Comparison comparison;
 };
 
 // Whoever is connected stays; whoever was idle for long enough is a difference.
-absl::Status LookAtFormer(Declarer* declarer, const FormerUser& user, const Declared& declared, Looked* out) {
+absl::Status LookAtFormer(Declarer* declarer, const FormerUser& user, const Declared& declared,
+                          Inspection* out) {
   const std::string object = absl::StrCat("user ", user.name);
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t connections, declarer->Connections(user.name));
   if (connections == 0) out->report.idle.push_back(user.name);
@@ -33,8 +34,8 @@ absl::Status LookAtFormer(Declarer* declarer, const FormerUser& user, const Decl
   return absl::OkStatus();
 }
 
-absl::StatusOr<Looked> LookAt(Declarer* declarer, const Topology& topology, const Declared& declared) {
-  Looked out;
+absl::StatusOr<Inspection> LookAt(Declarer* declarer, const Topology& topology, const Declared& declared) {
+  Inspection out;
   out.report.declared = topology.size();
   MAINSTAY_ASSIGN_OR_RETURN(const Json actual, declarer->Read());
   WantedDefinitions wanted = ResolveUsers(topology, actual, declared.read);
@@ -69,13 +70,13 @@ std::map<std::string, std::string> Reasons(const std::vector<Refusal>& refused) 
 
 absl::StatusOr<UpkeepReport> Compared(Declarer* declarer, const Declared& declared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Topology topology, ParseTopology(declared.topology));
-  MAINSTAY_ASSIGN_OR_RETURN(Looked looked, LookAt(declarer, topology, declared));
+  MAINSTAY_ASSIGN_OR_RETURN(Inspection looked, LookAt(declarer, topology, declared));
   return std::move(looked.report);
 }
 
 absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declared& declared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Topology topology, ParseTopology(declared.topology));
-  MAINSTAY_ASSIGN_OR_RETURN(const Looked before, LookAt(declarer, topology, declared));
+  MAINSTAY_ASSIGN_OR_RETURN(const Inspection before, LookAt(declarer, topology, declared));
   if (before.report.drift.empty()) return before.report;
   std::map<std::string, std::string> failures;  // object -> why it is left
   const auto refused = declarer->Import(before.comparison.repair);
@@ -84,7 +85,7 @@ absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declared& declar
     const absl::Status removed = declarer->Remove(r);
     if (!removed.ok()) failures[ObjectName(*FindKind(r.kind), r.object)] = std::string(removed.message());
   }
-  MAINSTAY_ASSIGN_OR_RETURN(Looked after, LookAt(declarer, topology, declared));
+  MAINSTAY_ASSIGN_OR_RETURN(Inspection after, LookAt(declarer, topology, declared));
   for (Drift& d : after.report.drift) {
     if (const auto why = failures.find(d.object); why != failures.end())
       absl::StrAppend(&d.problem, "; ", why->second);

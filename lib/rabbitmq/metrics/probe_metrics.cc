@@ -73,7 +73,7 @@ void ProbeInstruments::Write(metrics::Writer& w) const {
   w.Sample(static_cast<double>(stale_nacks));
 }
 
-void WriteNodeMetrics(const Facts& f, const Judgement& j, metrics::Writer& w) {
+void WriteNodeMetrics(const Facts& f, const NodeHealth& j, metrics::Writer& w) {
   const bool up =
       j.state == NodeState::kRunning || j.state == NodeState::kBlocked || j.state == NodeState::kFailing;
   Gauge(w, "mainstay_rabbitmq_up", "1 while RabbitMQ runs in this node, also when it takes no publishes.",

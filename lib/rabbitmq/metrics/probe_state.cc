@@ -176,7 +176,7 @@ std::vector<std::string> Notes(const Facts& f, NodeState state) {
   return out;
 }
 
-void Answers(const Facts& f, Judgement* j) {
+void Answers(const Facts& f, NodeHealth* j) {
   const NodeState s = j->state;
   const bool serves = s == NodeState::kRunning || s == NodeState::kBlocked || s == NodeState::kFailing;
   j->live = {s != NodeState::kDead && s != NodeState::kHung, j->sentence};
@@ -220,8 +220,8 @@ const char* ToString(NodeState state) {
   return "unknown";
 }
 
-Judgement Judge(const Facts& facts, const Limits& limits) {
-  Judgement out;
+NodeHealth Judge(const Facts& facts, const Limits& limits) {
+  NodeHealth out;
   Found found = Find(facts, limits);
   out.state = found.state;
   out.sentence = std::move(found.sentence);
@@ -230,7 +230,7 @@ Judgement Judge(const Facts& facts, const Limits& limits) {
   return out;
 }
 
-std::string Verbose(const Judgement& judgement) {
+std::string Verbose(const NodeHealth& judgement) {
   std::string out = absl::StrCat(judgement.sentence, "\n");
   for (const std::string& note : judgement.notes) absl::StrAppend(&out, note, "\n");
   return out;

@@ -1,7 +1,7 @@
 // In what state a RabbitMQ node is, by everything that its agent knows of it: one pure function from facts to
 // a state, the sentence that says why, and what the three probes answer.
 //
-//   Judgement j = Judge(facts);
+//   NodeHealth j = Judge(facts);
 //   j.state == NodeState::kBlocked; j.ready.ok == true; j.sentence == "blocked: low on memory on rabbit@b"
 //
 // Why the probes are as they are (docs/RABBITMQ.md): a liveness probe that looks at anything but "the process
@@ -97,16 +97,16 @@ struct Answer {
   std::string why;  // one line for people, also when ok
 };
 
-struct Judgement {
+struct NodeHealth {
   NodeState state = NodeState::kUnknown;
   std::string sentence;
   std::vector<std::string> notes;  // true beside the state: partitions, a probe's login that is refused, ...
   Answer live, ready, started;
 };
 
-Judgement Judge(const Facts& facts, const Limits& limits = Limits());
+NodeHealth Judge(const Facts& facts, const Limits& limits = Limits());
 // For /readyz?verbose and its like: the sentence and the notes, a line each.
-std::string Verbose(const Judgement& judgement);
+std::string Verbose(const NodeHealth& judgement);
 
 }  // namespace mainstay::rabbitmq
 

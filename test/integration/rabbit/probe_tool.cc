@@ -121,7 +121,7 @@ void Answer(Known* known, const agent::MetricsPage& page, rabbitmq::DetailPages*
     return page.Answer(request, rpc::StatusView(), now, server->counters(), reply);
   if (rabbitmq::DetailPages::Takes(request.path)) return details->Answer(request, now, reply);
   const std::lock_guard<std::mutex> lock(known->mutex);
-  const rabbitmq::Judgement j = rabbitmq::Judge(known->Now());
+  const rabbitmq::NodeHealth j = rabbitmq::Judge(known->Now());
   reply({.status = j.ready.ok ? 200 : 503,
          .body = absl::StrCat(rabbitmq::ToString(j.state), "\n", rabbitmq::Verbose(j)),
          .headers = {}});

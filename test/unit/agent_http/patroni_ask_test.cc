@@ -25,7 +25,7 @@ http::Request Post(const std::string& body) {
 
 // "" or code and the beginning of the text.
 template <typename T>
-std::string Refused(const Asked<T>& asked) {
+std::string Refused(const ParseResult<T>& asked) {
   return asked.refusal ? std::to_string(asked.refusal->status) + " " + asked.refusal->text : "";
 }
 

@@ -268,7 +268,7 @@ TEST(RabbitmqProbeState, Table) {
     SCOPED_TRACE(row.what);
     Facts f = Well();
     row.change(&f);
-    const Judgement j = Judge(f);
+    const NodeHealth j = Judge(f);
     EXPECT_STREQ(ToString(j.state), ToString(row.state));
     EXPECT_EQ(j.live.ok, row.live) << j.live.why;
     EXPECT_EQ(j.ready.ok, row.ready) << j.ready.why;
@@ -290,7 +290,7 @@ TEST(RabbitmqProbeState, NothingKnownIsNeverHeldAgainstIt) {
   for (const auto& take : less) {
     Facts f = Well();
     take(&f);
-    const Judgement j = Judge(f);
+    const NodeHealth j = Judge(f);
     EXPECT_EQ(j.state, NodeState::kRunning) << j.sentence;
     EXPECT_TRUE(j.ready.ok && j.live.ok && j.started.ok);
   }

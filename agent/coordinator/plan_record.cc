@@ -1,4 +1,4 @@
-#include "agent/coordinator/plan_book.h"
+#include "agent/coordinator/plan_record.h"
 
 #include "lib/base/result.h"
 #include "lib/coordinator/plan.h"

@@ -1,7 +1,7 @@
 // The record of a cluster's plans beside its lock
 // (lock_document.h, whose errors and thread rules hold here, too).
-#ifndef MAINSTAY_AGENT_COORDINATOR_PLAN_BOOK_H_
-#define MAINSTAY_AGENT_COORDINATOR_PLAN_BOOK_H_
+#ifndef MAINSTAY_AGENT_COORDINATOR_PLAN_RECORD_H_
+#define MAINSTAY_AGENT_COORDINATOR_PLAN_RECORD_H_
 
 #include <string>
 #include <vector>
@@ -25,4 +25,4 @@ absl::StatusOr<std::string> WritePlans(const LockPlace& lock, const std::vector<
 
 }  // namespace mainstay::agent
 
-#endif  // MAINSTAY_AGENT_COORDINATOR_PLAN_BOOK_H_
+#endif  // MAINSTAY_AGENT_COORDINATOR_PLAN_RECORD_H_

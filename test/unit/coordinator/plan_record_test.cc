@@ -1,4 +1,4 @@
-#include "agent/coordinator/plan_book.h"
+#include "agent/coordinator/plan_record.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@
 namespace mainstay::agent {
 namespace {
 
-class PlanBook : public ::testing::Test {
+class PlanRecords : public ::testing::Test {
  protected:
   void SetUp() override {
     char path[] = "/tmp/mainstay_book_XXXXXX";
@@ -34,7 +34,7 @@ class PlanBook : public ::testing::Test {
   std::string root_;
 };
 
-TEST_F(PlanBook, IsEmptyThenHoldsWhatWasWritten) {
+TEST_F(PlanRecords, IsEmptyThenHoldsWhatWasWritten) {
   auto record = ReadPlans(where(), Soon());
   ASSERT_TRUE(record.ok()) << record.status();
   EXPECT_TRUE(record->plans.empty());
@@ -47,7 +47,7 @@ TEST_F(PlanBook, IsEmptyThenHoldsWhatWasWritten) {
   EXPECT_EQ(record->plans[0].id(), "plan-one");
 }
 
-TEST_F(PlanBook, OfTwoWritersOneIsTold) {
+TEST_F(PlanRecords, OfTwoWritersOneIsTold) {
   ASSERT_TRUE(WritePlans(where(), {APlan("plan-one")}, "", Soon()).ok());
   EXPECT_EQ(WritePlans(where(), {APlan("plan-two")}, "", Soon()).status().code(), absl::StatusCode::kAborted);
   EXPECT_EQ(ReadPlans(where(), Soon())->plans[0].id(), "plan-one");
@@ -56,7 +56,7 @@ TEST_F(PlanBook, OfTwoWritersOneIsTold) {
 }
 
 // The same path on two machines.
-TEST_F(PlanBook, NeverBesideTheLockOfAnotherCluster) {
+TEST_F(PlanRecords, NeverBesideTheLockOfAnotherCluster) {
   const std::string lock = R"({"state":"{\"cluster\":\"shop\",\"cluster_id\":\"7001\"}"})";
   ASSERT_TRUE(AtomicWriteFile(root_ + "/lock.json", lock).ok());
   LockPlace place = where();
@@ -69,7 +69,7 @@ TEST_F(PlanBook, NeverBesideTheLockOfAnotherCluster) {
   }
 }
 
-TEST_F(PlanBook, WhatRootWritesBelongsToTheLocksOwner) {
+TEST_F(PlanRecords, WhatRootWritesBelongsToTheLocksOwner) {
   if (geteuid() != 0) GTEST_SKIP() << "only root can try";
   constexpr uid_t kNobody = 65534;
   ASSERT_EQ(chown(root_.c_str(), kNobody, kNobody), 0);
@@ -83,7 +83,7 @@ TEST_F(PlanBook, WhatRootWritesBelongsToTheLocksOwner) {
   }
 }
 
-TEST_F(PlanBook, OnlyBesideALockThatIsThere) {
+TEST_F(PlanRecords, OnlyBesideALockThatIsThere) {
   EXPECT_EQ(ReadPlans({"file:" + root_ + "/none"}, Soon()).status().code(),
             absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(ReadPlans({"configmap:db/pg-mainstay"}, Soon()).status().code(),
