@@ -192,10 +192,10 @@ void World::BeginMember(const Fault& f, int m, int64_t dur) {
       StopAgent(m);
       Push(now_ + std::min<int64_t>(dur, 20 * kSec), Ev::kAgentStart, m);
       break;
-    case K::crash_mid:
-    case K::pause_mid:
+    case K::crash_mid_step:
+    case K::pause_mid_step:
       n.trip = 1 + static_cast<int>(f.r % 4);
-      n.trip_crash = f.kind == K::crash_mid;
+      n.trip_crash = f.kind == K::crash_mid_step;
       n.trip_ms = f.dur_ms;
       break;
     case K::db_crash:
@@ -301,7 +301,7 @@ void World::End(const Fault& f, int m, int n) {
     case K::db_pause: Resume(m, 2); break;
     case K::machine_pause: Resume(m, 2), Resume(m, 0), Resume(m, 1); break;  // the database may run
                                                                              // before the shim does
-    case K::pause_mid:
+    case K::pause_mid_step:
       if (nodes_[m].trip > 0 && !nodes_[m].trip_crash) nodes_[m].trip = 0;
       else Resume(m, 0);
       break;

@@ -36,7 +36,7 @@ inline constexpr int kMaxNodes = 7;
 #define MAINSTAY_SIM_FAULTS(X)                                                                             \
   X(agent_pause)                                                                                           \
   X(shim_pause)                                                                                            \
-  X(db_pause) X(machine_pause) X(agent_crash) X(crash_mid) X(pause_mid) X(db_crash) X(node_death) X(wipe)  \
+  X(db_pause) X(machine_pause) X(agent_crash) X(crash_mid_step) X(pause_mid_step) X(db_crash) X(node_death) X(wipe)  \
       X(cut_pair) X(isolate) X(cut_store) X(store_down) X(store_slow) X(store_mute) X(store_zombie)        \
           X(watch_broken) X(delete_lock) X(edit_lock) X(restore_lock) X(net_bad) X(wal_slow) X(engine_bad) \
               X(switchover) X(failover) X(failover_force) X(pause) X(resume) X(durability) X(fence)        \

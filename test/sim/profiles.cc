@@ -45,14 +45,14 @@ struct Profile {
 
 const std::vector<Weight>& Everything() {
   static const std::vector<Weight> all = {
-      {K::agent_pause, 10}, {K::db_pause, 8},    {K::agent_crash, 10}, {K::crash_mid, 12},
-      {K::pause_mid, 12},   {K::db_crash, 10},   {K::node_death, 10},  {K::wipe, 2},
-      {K::cut_pair, 10},    {K::isolate, 12},    {K::cut_store, 10},   {K::store_down, 6},
-      {K::store_slow, 6},   {K::store_mute, 8},  {K::store_zombie, 8}, {K::watch_broken, 4},
-      {K::delete_lock, 4},  {K::edit_lock, 3},   {K::net_bad, 6},      {K::wal_slow, 8},
-      {K::engine_bad, 6},   {K::switchover, 12}, {K::failover, 3},     {K::pause, 3},
-      {K::resume, 4},       {K::durability, 3},  {K::fence, 2},        {K::forget, 1},
-      {K::shutdown, 6},     {K::tags, 2},
+      {K::agent_pause, 10},    {K::db_pause, 8},    {K::agent_crash, 10}, {K::crash_mid_step, 12},
+      {K::pause_mid_step, 12}, {K::db_crash, 10},   {K::node_death, 10},  {K::wipe, 2},
+      {K::cut_pair, 10},       {K::isolate, 12},    {K::cut_store, 10},   {K::store_down, 6},
+      {K::store_slow, 6},      {K::store_mute, 8},  {K::store_zombie, 8}, {K::watch_broken, 4},
+      {K::delete_lock, 4},     {K::edit_lock, 3},   {K::net_bad, 6},      {K::wal_slow, 8},
+      {K::engine_bad, 6},      {K::switchover, 12}, {K::failover, 3},     {K::pause, 3},
+      {K::resume, 4},          {K::durability, 3},  {K::fence, 2},        {K::forget, 1},
+      {K::shutdown, 6},        {K::tags, 2},
   };
   return all;
 }
@@ -69,7 +69,7 @@ void AddGeneral(std::vector<Profile>& p) {
   p.push_back({.name = "calm", .members_lo = 2, .members_hi = 5, .noise = 0, .per_minute = 2, .storage_pm = 500, .gone_pm = 700, .weights = {{K::switchover, 1}, {K::node_death, 1}}});
   // Data that die with their process, in part or wholly (Redis).
   p.push_back({.name = "volatile", .members_lo = 2, .members_hi = 5, .durability = 1, .takeover = 2, .volatile_data = true, .storage_pm = 500, .gone_pm = 300, .weights = {
-      {K::db_crash, 20}, {K::node_death, 14}, {K::switchover, 14}, {K::agent_crash, 8}, {K::crash_mid, 10}, {K::agent_pause, 6}, {K::db_pause, 6},
+      {K::db_crash, 20}, {K::node_death, 14}, {K::switchover, 14}, {K::agent_crash, 8}, {K::crash_mid_step, 10}, {K::agent_pause, 6}, {K::db_pause, 6},
       {K::isolate, 8}, {K::cut_pair, 6}, {K::cut_store, 6}, {K::store_down, 3}, {K::shutdown, 5}, {K::wal_slow, 4}, {K::failover, 2}, {K::engine_bad, 3}, {K::wipe, 3}, {K::tags, 3}}});
   // Pauses of shims and whole machines: what only the sync set makes safe.
   p.push_back({.name = "pauses", .members_lo = 2, .members_hi = 5, .storage_pm = 500, .weights = {
@@ -79,9 +79,9 @@ void AddGeneral(std::vector<Profile>& p) {
       {K::agent_crash, 6}, {K::isolate, 6}, {K::store_down, 4}, {K::switchover, 3}}});
   p.push_back({.name = "sync", .members_lo = 3, .members_hi = 5, .durability = 6, .takeover = 1, .storage_pm = 500, .gone_pm = 500, .weights = {
       {K::cut_pair, 10}, {K::isolate, 10}, {K::wal_slow, 10}, {K::db_crash, 8}, {K::node_death, 8}, {K::agent_pause, 8},
-      {K::crash_mid, 8}, {K::pause_mid, 8}, {K::store_mute, 5}, {K::store_zombie, 5}, {K::switchover, 5}, {K::wipe, 1}}});
+      {K::crash_mid_step, 8}, {K::pause_mid_step, 8}, {K::store_mute, 5}, {K::store_zombie, 5}, {K::switchover, 5}, {K::wipe, 1}}});
   p.push_back({.name = "takeover", .members_lo = 3, .members_hi = 5, .aimed_pm = 700, .storage_pm = 500, .gone_pm = 500, .weights = {
-      {K::node_death, 15}, {K::isolate, 10}, {K::crash_mid, 15}, {K::pause_mid, 15}, {K::agent_crash, 8}, {K::switchover, 8},
+      {K::node_death, 15}, {K::isolate, 10}, {K::crash_mid_step, 15}, {K::pause_mid_step, 15}, {K::agent_crash, 8}, {K::switchover, 8},
       {K::cut_pair, 8}, {K::store_zombie, 8}, {K::db_crash, 5}}});
   p.push_back({.name = "people", .members_lo = 2, .members_hi = 5, .storage_pm = 500, .weights = {
       {K::switchover, 10}, {K::failover, 4}, {K::pause, 4}, {K::resume, 6}, {K::durability, 6}, {K::fence, 4}, {K::forget, 3},
@@ -92,20 +92,20 @@ void AddGeneral(std::vector<Profile>& p) {
       {K::restore_lock, 8}, {K::isolate, 6}, {K::node_death, 6}, {K::agent_crash, 6}, {K::delete_lock, 3}}});
   // An administrator puts data of an earlier time in place.
   p.push_back({.name = "earlier", .members_lo = 1, .members_hi = 5, .storage_pm = 500, .weights = {
-      {K::restore_data, 20}, {K::node_death, 6}, {K::agent_crash, 6}, {K::crash_mid, 10}, {K::pause_mid, 6}, {K::db_crash, 5}, {K::isolate, 8},
+      {K::restore_data, 20}, {K::node_death, 6}, {K::agent_crash, 6}, {K::crash_mid_step, 10}, {K::pause_mid_step, 6}, {K::db_crash, 5}, {K::isolate, 8},
       {K::store_zombie, 6}, {K::store_mute, 4}, {K::cut_store, 5}, {K::shutdown, 4}, {K::switchover, 4}, {K::delete_lock, 2}, {K::engine_bad, 4}}});
   // Everybody loses power, disks are full, replay lags.
   p.push_back({.name = "power", .members_lo = 2, .members_hi = 5, .storage_pm = 1000, .gone_pm = 200, .weights = {
       {K::power_cut, 12}, {K::disk_full, 6}, {K::replay_held, 8}, {K::node_death, 8}, {K::db_crash, 6}, {K::isolate, 8}, {K::cut_pair, 6},
-      {K::wal_slow, 6}, {K::switchover, 6}, {K::agent_crash, 4}, {K::crash_mid, 4}}});
+      {K::wal_slow, 6}, {K::switchover, 6}, {K::agent_crash, 4}, {K::crash_mid_step, 4}}});
 }
 
 // Aimed at mistakes (mistakes_test.cc says which).
 void AddAimed(std::vector<Profile>& p) {
   p.push_back({.name = "lease2", .members_lo = 2, .members_hi = 3, .durability = 1, .takeover = 2, .per_minute = 20, .fast_pm = 1000, .weights = {
-      {K::cut_store, 12}, {K::isolate, 12}, {K::store_mute, 8}, {K::agent_pause, 10}, {K::store_slow, 8}, {K::pause_mid, 6}}});
+      {K::cut_store, 12}, {K::isolate, 12}, {K::store_mute, 8}, {K::agent_pause, 10}, {K::store_slow, 8}, {K::pause_mid_step, 6}}});
   p.push_back({.name = "release2", .members_lo = 2, .members_hi = 3, .durability = 1, .takeover = 2, .per_minute = 30, .fast_pm = 1000, .weights = {
-      {K::shutdown, 10}, {K::switchover, 15}, {K::agent_pause, 8}, {K::pause_mid, 8}, {K::store_zombie, 8}, {K::cut_store, 5}, {K::delete_lock, 4}}});
+      {K::shutdown, 10}, {K::switchover, 15}, {K::agent_pause, 8}, {K::pause_mid_step, 8}, {K::store_zombie, 8}, {K::cut_store, 5}, {K::delete_lock, 4}}});
   p.push_back({.name = "delete2", .members_lo = 2, .members_hi = 3, .durability = 1, .takeover = 2, .per_minute = 40, .fast_pm = 1000, .weights = {
       {K::delete_lock, 20}, {K::store_zombie, 10}, {K::cut_store, 10}, {K::agent_pause, 8}, {K::isolate, 6}, {K::store_mute, 6}}});
   p.push_back({.name = "late2", .members_lo = 2, .members_hi = 3, .durability = 1, .takeover = 2, .per_minute = 60, .fast_pm = 1000, .weights = {
@@ -137,9 +137,9 @@ void AddAimed(std::vector<Profile>& p) {
   p.push_back({.name = "edit2", .members_lo = 2, .members_hi = 3, .durability = 1, .takeover = 2, .per_minute = 30, .fast_pm = 1000, .weights = {
       {K::edit_lock, 15}, {K::delete_lock, 8}, {K::cut_store, 10}, {K::agent_pause, 10}}});
   p.push_back({.name = "quorum3", .members_lo = 3, .members_hi = 4, .durability = 2, .takeover = 1, .per_minute = 30, .aimed_pm = 500, .fast_pm = 1000, .weights = {
-      {K::isolate, 15}, {K::cut_pair, 12}, {K::wal_slow, 12}, {K::agent_pause, 10}, {K::pause_mid, 10}, {K::node_death, 6}, {K::store_mute, 4}}});
+      {K::isolate, 15}, {K::cut_pair, 12}, {K::wal_slow, 12}, {K::agent_pause, 10}, {K::pause_mid_step, 10}, {K::node_death, 6}, {K::store_mute, 4}}});
   p.push_back({.name = "quorum2", .members_lo = 2, .members_hi = 3, .durability = 2, .takeover = 1, .per_minute = 30, .aimed_pm = 500, .fast_pm = 1000, .weights = {
-      {K::cut_pair, 15}, {K::isolate, 10}, {K::agent_pause, 8}, {K::agent_crash, 10}, {K::crash_mid, 8}, {K::db_crash, 10}, {K::node_death, 5}, {K::store_mute, 5}}});
+      {K::cut_pair, 15}, {K::isolate, 10}, {K::agent_pause, 8}, {K::agent_crash, 10}, {K::crash_mid_step, 8}, {K::db_crash, 10}, {K::node_death, 5}, {K::store_mute, 5}}});
 }
 
 // What engines believe too early.
