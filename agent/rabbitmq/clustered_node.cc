@@ -154,10 +154,12 @@ const char* ClusteredNode::OfThisMember(const rpc::AdminCommand& command) {
   switch (command.verb) {
     case rpc::AdminVerb::kRestart:
       maintainer_->RequestRestart(RestartKind::kRestart);
-      return "restart requested: it starts once no other member is down and no queue depends on this one";
+      return "requested the restart token: restarts once no other member is down and no queue depends on "
+             "this one";
     case rpc::AdminVerb::kFence:
       maintainer_->RequestRestart(RestartKind::kDrain);
-      return "drain requested: it starts once no other member is down and no queue depends on this one, and "
+      return "requested the restart token: the drain starts once no other member is down and no queue "
+             "depends on this one, and "
              "lasts until unfence or the broker's next start";
     case rpc::AdminVerb::kUnfence:
       maintainer_->CancelRequest();

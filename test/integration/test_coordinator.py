@@ -190,7 +190,7 @@ class Papers(CoordinatorCase):
     def test_a_switchover_at_a_time_of_a_coordinator_that_is_gone_then(self):
         load, old, target, leads = self.start_load(), self.c.primary(), self.standby(), self.c.leading_coordinator()
         out = self.c.ask("switchover", target.name, "-y", "--at", "12s")
-        self.assertIn("recorded", out.stdout)
+        self.assertIn("scheduled; ", out.stdout)
         again = self.c.ask("switchover", target.name, "-y", "--at", "1h", check=False)
         self.assertEqual(again.returncode, 3, again.stderr)
         self.assertIn("is already scheduled", again.stderr)
