@@ -1,7 +1,7 @@
 // Where the copy of an accepted configuration is, also for a file that can no longer say it: one that is damaged,
 // cut, empty or gone.
 //
-// Errors: none; a place that is not found is left out. Thread rules: none.
+// Errors: none; a place that is not found is left out.
 #ifndef MAINSTAY_AGENT_CONFIG_ACCEPTED_PLACES_H_
 #define MAINSTAY_AGENT_CONFIG_ACCEPTED_PLACES_H_
 

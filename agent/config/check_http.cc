@@ -1,3 +1,4 @@
+// Validates the section http and related settings.
 // Bounds and forms of the section http and of what belongs to it elsewhere.
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"

@@ -1,4 +1,4 @@
-// What the engine rabbitmq wants of the configuration: its section, and what the others may say with it.
+// Validates the section rabbitmq, and other sections' settings for that engine.
 #include "absl/strings/str_cat.h"
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"

@@ -1,4 +1,4 @@
-// Values that the servers take, but hardly as they were meant: `slot_wal_cap: 10240` is 10 kB.
+// Warnings about valid settings that are probably mistakes: `slot_wal_cap: 10240` is 10 kB.
 #ifndef MAINSTAY_AGENT_CONFIG_DOUBTFUL_H_
 #define MAINSTAY_AGENT_CONFIG_DOUBTFUL_H_
 

@@ -1,5 +1,5 @@
-// Reads a file of own queries for /metrics (docs/METRICS.md),
-// in the format that CloudNativePG and postgres_exporter share:
+// Reads a file of own queries for /metrics (docs/METRICS.md), in the format that CloudNativePG and
+// postgres_exporter share:
 //
 //   pg_orders:
 //     query: "SELECT status, count(*) AS n FROM public.orders GROUP BY 1"
@@ -9,7 +9,7 @@
 //       - n: {usage: GAUGE, description: "Orders"}
 //
 // All problems at once, each with its line. A file with problems is not used at all.
-// Thread rules: none; reads the file when it is called.
+// Reads the file when it is called.
 #ifndef MAINSTAY_AGENT_CONFIG_QUERIES_H_
 #define MAINSTAY_AGENT_CONFIG_QUERIES_H_
 

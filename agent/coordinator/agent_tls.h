@@ -1,4 +1,4 @@
-// Which certificate an agent is shown, and by which name its own is known: both hang on its cluster.
+// Per cluster: the client certificate for its agents, and the name expected in theirs.
 //
 //   AgentTls tls(own_files, {.directory = "/etc/mainstay/clusters"});
 //   tls.SetCluster("10.0.0.7:7400", "pg");      // as it was found; "" : an agent of this machine, plaintext

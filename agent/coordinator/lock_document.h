@@ -4,7 +4,7 @@
 //   lock "file:/run/pg"                 ->  directory /run/pg/plan
 //   lock "configmap:db/pg-mainstay"     ->  ConfigMap db/pg-mainstay-plan, key `state`
 //
-// Thread rules: none; blocks until `deadline` at most (a worker's job). Errors: kFailedPrecondition (a lock
+// Blocks until `deadline` at most (a worker's job). Errors: kFailedPrecondition (a lock
 // that this coordinator cannot reach), kUnavailable (the store does not answer), kDataLoss (damaged),
 // kAborted (another coordinator wrote it).
 #ifndef MAINSTAY_AGENT_COORDINATOR_LOCK_DOCUMENT_H_

@@ -1,5 +1,5 @@
-// What completion offers beside the grammar: names that are
-// asked for, quickly or not at all. Thread rules: one thread.
+// What completion offers beside the grammar: names that are asked for, quickly or not at all. Thread rules:
+// one thread.
 #ifndef MAINSTAY_AGENT_CTL_NAMES_H_
 #define MAINSTAY_AGENT_CTL_NAMES_H_
 

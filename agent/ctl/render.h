@@ -1,4 +1,4 @@
-// What `status` and `why` print. Thread rules: pure functions.
+// What `status` and `why` print.
 #ifndef MAINSTAY_AGENT_CTL_RENDER_H_
 #define MAINSTAY_AGENT_CTL_RENDER_H_
 

@@ -1,4 +1,4 @@
-// Whom to ask first, and with which certificate.
+// Which agent the command line contacts first, and with which certificate.
 #include <unistd.h>
 
 #include <optional>

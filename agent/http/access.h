@@ -1,4 +1,4 @@
-// Who may change something by HTTP. Reading needs no right.
+// Authentication of HTTP requests that change something.
 //
 // In this order: an address outside http.allow gets 403. Over a unix socket (its file mode protects it)
 // everything may be done, with a client certificate what its role may over gRPC (lib/rpc/rights.h). Then

@@ -1,4 +1,4 @@
-// HttpChanges: what was asked for at a later time.
+// Runs the switchovers and restarts that were scheduled through Patroni's API.
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <utility>

@@ -1,4 +1,5 @@
-// What the HTTP pages say, as pure functions of a view. Used by api_servers.cc and its tests.
+// The checks of /livez, /readyz and /startupz, and the agent's gauges, as pure functions of a view. Used by
+// api_servers.cc and its tests.
 #ifndef MAINSTAY_AGENT_HTTP_HEALTH_CHECKS_H_
 #define MAINSTAY_AGENT_HTTP_HEALTH_CHECKS_H_
 

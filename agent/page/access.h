@@ -1,5 +1,5 @@
-// Who asks the page for something, and whether he may. Thread
-// rules: pure functions; a Judge answers on any thread.
+// Who asks the page for something, and whether he may. Thread rules: pure functions; a Judge answers on any
+// thread.
 #ifndef MAINSTAY_AGENT_PAGE_ACCESS_H_
 #define MAINSTAY_AGENT_PAGE_ACCESS_H_
 

@@ -1,4 +1,4 @@
-// The files of web/, compiled in (cmake/MainstayEmbed.cmake). Thread rules: constants.
+// The files of web/, compiled in (cmake/MainstayEmbed.cmake).
 #ifndef MAINSTAY_AGENT_PAGE_FILES_H_
 #define MAINSTAY_AGENT_PAGE_FILES_H_
 

@@ -1,7 +1,7 @@
 // The coordinator's live page and the JSON beside it (docs/COORDINATOR.md, "The page"): clusters, members,
 // decisions, and what operators may do.
 //
-//   page::Page page({.port = desk, .name = "c1", .judge = page::MakeJudge(nullptr)});
+//   page::Page page({.port = api, .name = "c1", .judge = page::MakeJudge(nullptr)});
 //   http::Server::Start(loop, options, [&](const auto& r, auto reply) { page.Answer(r, reply); });
 //
 // Who may do what is asked of `judge` for each request, by the rights of the same gRPC method; what changes

@@ -1,4 +1,4 @@
-// The door of RabbitMQ's agent for other threads (gRPC's): rpc::Port over its view and its care for clusters.
+// The thread-safe API of RabbitMQ's agent: rpc::Port over its view and its cluster maintenance.
 //
 // Thread rules: any thread, as rpc::Port says; Put on the loop.
 #ifndef MAINSTAY_AGENT_RABBITMQ_AGENT_API_H_

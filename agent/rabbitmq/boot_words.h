@@ -1,4 +1,4 @@
-// What the broker wrote since its last start, as far as it can tell why that failed.
+// Keeps the broker's output since its last start, to explain a failed boot.
 //
 // Thread rules: any thread.
 #ifndef MAINSTAY_AGENT_RABBITMQ_BOOT_WORDS_H_

@@ -1,4 +1,4 @@
-// The door of the loop for other threads (gRPC's): rpc::Port over a Driver.
+// The agent's thread-safe API, for gRPC's threads: rpc::Port over a Driver.
 //
 // Thread rules: any thread, as rpc::Port says. Close() on the
 // loop before the driver goes; later calls are not answered.

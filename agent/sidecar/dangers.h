@@ -1,5 +1,4 @@
-// What will hurt later though all is well now: a volume that fills up, a certificate that ends. Told while
-// there is time.
+// Early warnings: a volume that fills up, a certificate that expires. Told while there is time.
 //
 // Thread rules: pure functions, but VolumeRoom, which may block
 // on a disk that hangs. Units: bytes, seconds since 1970.

@@ -1,4 +1,4 @@
-// How a member ends: with its pod, or the agent alone.
+// Shutdown: a terminating pod hands over first; the agent can also exit alone.
 #include <algorithm>
 #include <utility>
 

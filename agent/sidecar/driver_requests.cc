@@ -1,4 +1,4 @@
-// The driver's requests of people and of other members.
+// Handles requests of administrators (such as reinit and reload) and of other members.
 #include "agent/sidecar/driver.h"
 
 #include <utility>

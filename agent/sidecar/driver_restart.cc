@@ -1,4 +1,4 @@
-// A restart that the database still needs after everybody has done his part (due_restart.h).
+// Restarts the database automatically when a setting still needs that (due_restart.h).
 #include <algorithm>
 #include <string>
 
@@ -43,7 +43,7 @@ void Driver::LookAtDueRestart(const engine::Details& details, MonoTime now) {
   command.deadline = now + std::chrono::minutes(2);
   command.actor = "mainstay";
   command.reason = facts.due;
-  Submit(command, [](const rpc::AdminAnswer&) {});  // the desk tells how it ended
+  Submit(command, [](const rpc::AdminAnswer&) {});  // AdminRequests reports how it ended
 }
 
 }  // namespace mainstay::agent

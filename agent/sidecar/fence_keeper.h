@@ -1,4 +1,4 @@
-// The fence, for real: the shim's connection on the loop, and a way to kill past everything.
+// Sends the fence's deadline to the shim, and kills the database even when the engine's thread hangs.
 //
 // Arming never blocks (a frame on a unix socket); a lost connection is tried again (FenceLink::next_try), the
 // shim holds its deadline meanwhile. Kill uses a connection and a thread of its own, made at first use:

@@ -1,5 +1,5 @@
 // What an agent prints on standard output (docs/AUDIT.md): the audit log, the database's log and, of Redis,
-// what its rings remember.
+// its slow log, ACL log and latency events.
 //
 //   Outputs out(config, boot);       // before anything that tells something
 //   out.WatchRings(config, kills);   // Redis: when its engine is there

@@ -22,7 +22,7 @@ namespace {
 
 constexpr size_t kSteps = std::size(redis::kRingSteps);
 
-// What the rings are read with.
+// What the server's logs are read with.
 struct Counters {
   std::string run_id;
   int64_t now_ms = 0;

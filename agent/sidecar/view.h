@@ -1,4 +1,4 @@
-// The view: what the agent shows of itself, made from the core's state. Pure.
+// Builds this member's status and its warnings from the core's state. Pure.
 //
 // Thread rules: BuildView on the loop; ViewBoard from any thread.
 #ifndef MAINSTAY_AGENT_SIDECAR_VIEW_H_

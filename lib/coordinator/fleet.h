@@ -5,7 +5,7 @@
 //   fleet.Heard("unix:/run/a.sock", status, now);   // by the agent's stream
 //   fleet.List(request, now)
 //
-// Pure: time comes in with each call. Thread rules: none, one thread at a time. Errors: kNotFound and
+// Pure: time comes in with each call. Not thread-safe. Errors: kNotFound and
 // kInvalidArgument (a name that two namespaces have), kUnavailable (too early to tell), each with its remedy.
 #ifndef MAINSTAY_LIB_COORDINATOR_FLEET_H_
 #define MAINSTAY_LIB_COORDINATOR_FLEET_H_

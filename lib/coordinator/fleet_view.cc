@@ -1,4 +1,4 @@
-// What a coordinator tells of a cluster, out of what its agents told last.
+// A cluster's health (ok, degraded, no_leader) and summary, from its agents' latest reports.
 #include <algorithm>
 #include <utility>
 

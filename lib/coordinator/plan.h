@@ -10,7 +10,7 @@
 //     ... kAsk: record run.plan(), ask the agent, run.Answered(...)
 //   }
 //
-// Pure: time comes in with each call. Thread rules: none, one thread at a time.
+// Pure: time comes in with each call. Not thread-safe.
 #ifndef MAINSTAY_LIB_COORDINATOR_PLAN_H_
 #define MAINSTAY_LIB_COORDINATOR_PLAN_H_
 

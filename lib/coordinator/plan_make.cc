@@ -1,4 +1,4 @@
-// From a request to the steps of its plan.
+// Turns a request into a plan's steps: switchover, rolling restart, backup, restore.
 #include <algorithm>
 #include <utility>
 

@@ -1,4 +1,4 @@
-// Plans that wait for their time.
+// Scheduled plans: `mainstay switchover --at`.
 #include <utility>
 
 #include "absl/strings/str_cat.h"

@@ -2,7 +2,7 @@
 // to one could stop the primary of the other. Agents tell no identity of their cluster, so what their
 // statuses contradict each other in is compared.
 //
-// Pure. Thread rules: none. Errors: none.
+// Pure. Errors: none.
 #ifndef MAINSTAY_LIB_COORDINATOR_SAME_NAME_H_
 #define MAINSTAY_LIB_COORDINATOR_SAME_NAME_H_
 

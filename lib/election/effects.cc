@@ -1,3 +1,4 @@
+// Helpers by which rows change the state and emit actions: phases, lock writes, the holder's permission.
 #include <algorithm>
 
 #include "lib/election/core_internal.h"
@@ -120,7 +121,7 @@ void Remember(Context& c, const Record& r) {
 
 void Grant(Context& c, MonoTime sent_at) {
   State& s = c.s;
-  // D3: the permission counts from before the request was sent, never from the answer.
+  // The permission counts from before the request was sent, never from the answer.
   const MonoTime from = InjectedBug(Bug::kRespTime) ? c.now : sent_at;
   s.permit_until = std::max(s.permit_until, from + c.set().validity);
   if (!s.lead) return;

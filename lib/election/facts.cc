@@ -1,3 +1,4 @@
+// Read-only questions about the state that the rows share: is the lease valid, when does it expire.
 #include <algorithm>
 #include <cstdio>
 

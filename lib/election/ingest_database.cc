@@ -1,4 +1,4 @@
-// What the own database is seen to be, and what became of operations on it.
+// Updates the state from probes of the local database and from the results of operations on it.
 #include <algorithm>
 
 #include "lib/election/core_internal.h"

@@ -1,4 +1,4 @@
-// What other members and people ask and say.
+// Handles peers' heartbeats, freeze and promise requests, and accepts or refuses administrators' requests.
 #include <algorithm>
 
 #include "lib/election/core_internal.h"

@@ -1,4 +1,4 @@
-// Rows admin.*: requests of administrators.
+// Rows admin.*: pause, resume, durability and forget, and requests that time out.
 #include <algorithm>
 
 #include "lib/election/rows_internal.h"

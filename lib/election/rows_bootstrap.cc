@@ -1,4 +1,4 @@
-// Rows replica.found, replica.begin-anew and replica.nobody: nobody has data, or nobody who can be asked.
+// Rows replica.found, replica.begin-anew and replica.nobody: who bootstraps when no member has data.
 #include <algorithm>
 
 #include "lib/election/rows_internal.h"

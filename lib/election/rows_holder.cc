@@ -1,4 +1,4 @@
-// Rows holder.* and any.*: the lock is renewed, lost or missing; a database writes without it.
+// Rows holder.* and any.*: lease renewal and expiry, a deleted lock, failsafe in an API outage, split brain.
 #include "lib/election/rows_internal.h"
 
 namespace mainstay::election {

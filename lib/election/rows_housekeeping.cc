@@ -1,4 +1,4 @@
-// Rows lock.* and memory.*: the lock is looked at, what must survive a restart is saved.
+// Rows lock.* and memory.*: the lock is read again, the persistent state is saved.
 #include <algorithm>
 
 #include "lib/election/rows_internal.h"

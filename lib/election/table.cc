@@ -38,7 +38,7 @@ const Row kRows[] = {
      "the local database accepts writes without the lock",
      "This database is writable but the lock is not ours: kill it; it comes back as a standby.", "", false,
      ReplicaWritable, ActReplicaWritable},
-    // Not before: a lock that is given up while the database writes is defect D6.
+    // Not before: a lock that is given up while the database writes allows two primaries.
     {"stepdown.done", In(Phase::kStepdown), "every database process is gone", "The database is stopped.",
      "releasing replica fenced", true, StepdownDone, ActStepdownDone},
     // The answer to a kill may be lost; nothing goes on before it came.

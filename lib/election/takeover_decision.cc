@@ -1,5 +1,5 @@
-// How frozen positions are judged: who may take the lock with
-// what is known (rules Q1-Q4, S5-S7: docs/ARCHITECTURE.md).
+// How frozen positions are judged: who may take the lock with what is known (rules Q1-Q4, S5-S7:
+// docs/ARCHITECTURE.md).
 #include <algorithm>
 #include <functional>
 #include <utility>

@@ -7,7 +7,7 @@
 // - Names are not resolved, redirections not followed.
 // - A body of more than max_body bytes is cut there and the connection closed: Answer::cut.
 //
-// Thread rules: none; blocks the calling thread.
+// Blocks the calling thread.
 // Errors: DeadlineExceeded, Unavailable (refused, reset, closed in the middle), InvalidArgument (not HTTP, a
 // wrong address or target), ResourceExhausted (a header of more than 16 KiB).
 #ifndef MAINSTAY_LIB_HTTP_CLIENT_H_

@@ -1,3 +1,4 @@
+// TLS for the HTTP server's connections (transport.h).
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 

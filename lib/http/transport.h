@@ -1,4 +1,4 @@
-// The bytes of one connection, plain or by TLS, behind one face. Only for lib/http.
+// The bytes of one connection, plain or by TLS, behind one interface. Only for lib/http.
 //
 // Thread rules: loop only. One operation at a time. Close makes what is under way end with
 // operation_aborted; callbacks run on the loop, never before the call returned, and own what they need: the

@@ -1,5 +1,5 @@
 // Idempotency: the same id again gets the same answer, and the thing is done once. A request that repeats a
-// running one waits for it.
+// running one waits for it. Refusals are replayed too, as agent.proto promises: a new attempt needs a new id.
 //
 // Bounds: the last kMaxAnswers ids for kKeepAnswers; of a running one at most kMaxWaiters repetitions.
 // Thread rules: any thread; answers are delivered without a lock held.

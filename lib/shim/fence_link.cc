@@ -1,3 +1,4 @@
+// The agent's connection that sends the fence's deadline to the shim (client.h).
 #include <optional>
 #include <utility>
 

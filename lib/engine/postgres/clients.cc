@@ -1,5 +1,5 @@
-// Clients that want the primary and were led to a standby. PostgreSQL's pools keep such a session for ever:
-// it works, and every write is refused.
+// Disconnects clients that want the primary but were routed to a standby. PostgreSQL's pools keep such a
+// session for ever: it works, and every write is refused.
 #include <set>
 
 #include "absl/strings/str_cat.h"

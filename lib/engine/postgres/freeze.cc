@@ -1,5 +1,5 @@
-// Freezing: from the answer on this standby receives nothing,
-// whatever its processes were doing when it was asked.
+// Freezing: from the answer on this standby receives nothing, whatever its processes were doing when it was
+// asked.
 //
 // Emptying primary_conninfo and seeing no walreceiver is not enough: one that is just being started is in no
 // view, and the startup process may not have read the new file yet. So the startup process is made to prove

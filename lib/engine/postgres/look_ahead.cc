@@ -1,4 +1,5 @@
-// Now and then a running database is asked for what would hurt at its next start, or at a failover (risks.h).
+// Periodic checks that warn of trouble at the next restart or failover (risks.h): missing libraries, md5
+// passwords, subscriptions, transaction ID wraparound.
 #include <algorithm>
 #include <iterator>
 

@@ -1,4 +1,4 @@
-// Queries of one's own for /metrics: what a file of them says (agent/config_queries reads it), checked.
+// Queries of one's own for /metrics: what a file of them says (agent/config/queries.h reads it), checked.
 //
 // A query is run as `SELECT * FROM (<query>) q LIMIT <n>` in a read-only transaction of its own that is
 // rolled back, with search_path = pg_catalog, pg_temp, as a member of pg_monitor: so it must name schemas

@@ -1,5 +1,5 @@
-// Sessions with the own database: the superuser's for actions,
-// and waiting until a started database takes connections.
+// Sessions with the own database: the superuser's for actions, and waiting until a started database takes
+// connections.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

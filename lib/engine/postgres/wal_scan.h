@@ -6,7 +6,7 @@
 //   if (scan.passed()) ...                // the rest of the log is not needed
 //
 // The format is that of PostgreSQL 13 to 18 with its default page of 8 KiB. What makes no sense is passed over until
-// the next page. Thread rules: a value.
+// the next page.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_WAL_SCAN_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_WAL_SCAN_H_
 

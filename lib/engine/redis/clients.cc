@@ -1,4 +1,4 @@
-// Clients of a server that is no primary any more, or never was one.
+// Disconnects clients from a demoted primary, or from a replica that they took for the primary.
 #include <algorithm>
 #include <set>
 #include <string>

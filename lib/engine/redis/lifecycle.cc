@@ -1,4 +1,4 @@
-// Stopping, handing over, and what an administrator may ask for.
+// Stop, switchover (clients are paused), restart and reinit of a Redis server.
 #include <algorithm>
 #include <iterator>
 

@@ -1,3 +1,4 @@
+// Per-command metrics of Redis (metrics_parts.h).
 #include <algorithm>
 
 #include "absl/strings/numbers.h"

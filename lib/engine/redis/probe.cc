@@ -1,6 +1,6 @@
-// What the server is and whether it proves its work. One round over the reserved session: INFO, whom it logs
-// in as, and the deletion of a key that never exists: that passes every check that a client's write passes
-// (READONLY, MISCONF, NOREPLICAS, a busy script) and changes nothing.
+// The health probe of Redis: its role, its position, and whether it accepts a write. One round over the
+// reserved session: INFO, whom it logs in as, and the deletion of a key that never exists: that passes every
+// check that a client's write passes (READONLY, MISCONF, NOREPLICAS, a busy script) and changes nothing.
 //
 // Verdicts of one probe (how long a bad one must last is decided elsewhere): kOk, a write was taken;
 // kSaturated, the server answers but refuses writes for now (a script runs, the disk is full, too few

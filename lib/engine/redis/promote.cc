@@ -1,4 +1,4 @@
-// Freezing, founding, opening: from a closed server with data to one that writes.
+// Freeze, bootstrap and promotion of a Redis server.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

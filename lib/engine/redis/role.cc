@@ -1,3 +1,4 @@
+// Parses the reply to ROLE (info.h).
 #include <utility>
 
 #include "absl/strings/numbers.h"

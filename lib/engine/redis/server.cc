@@ -1,4 +1,4 @@
-// The own server: asking it, starting it, and taking its right to write away.
+// The local Redis server: commands, start, and fencing.
 #include <algorithm>
 
 #include "absl/strings/match.h"

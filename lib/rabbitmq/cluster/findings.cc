@@ -1,5 +1,5 @@
-// What people should know of a cluster, and for whom a full stop waits: sentences out of the facts. Nothing
-// hangs on them.
+// RabbitMQ's warnings in `mainstay status`: partitions, a second cluster, whom a cold start waits for.
+// Nothing hangs on them.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

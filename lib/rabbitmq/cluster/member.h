@@ -1,6 +1,6 @@
-// What a member's agent does with its own broker: out of its own facts and
-// the memory as it was last read. No leader is asked, so a broker with data
-// starts whether or not a leader, a lock or the API server is there. Pure.
+// What a member's agent does with its own broker: out of its own facts and the memory as it was last read. No
+// leader is asked, so a broker with data starts whether or not a leader, a lock or the API server is there.
+// Pure.
 //
 // Errors: none; what cannot be done is said in the sentence.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_MEMBER_H_

@@ -1,4 +1,4 @@
-// Formation with a memory: who founds, and what is made of a memory that is missing.
+// Cluster formation: which node creates the cluster, and how a lost cluster plan is rebuilt.
 #include <algorithm>
 #include <map>
 

@@ -1,4 +1,4 @@
-// Members: what is learned of them, a lost disk repaired, a new one taken in, replicas kept at their number.
+// Adds new members, repairs one that lost its disk, and keeps queues at their number of replicas.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

@@ -1,4 +1,5 @@
-// The restart token: two members are never down together by our hand. Healing and rebalancing after a return.
+// Rolling restarts: the restart token lets one member go down at a time. Healing and rebalancing after a
+// return.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

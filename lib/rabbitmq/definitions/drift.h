@@ -1,4 +1,4 @@
-// Declared beside what there is: what is otherwise, and what would have to be imported or removed.
+// Drift between the declared topology and the broker's, and what must be imported or removed to repair it.
 //
 //   WantedDefinitions wanted = ResolveUsers(topology, actual, ReadSecretFile);  // declared_users.h
 //   Comparison c = Compare(wanted.definitions, topology.absent, actual, /*only_missing=*/false);

@@ -1,4 +1,4 @@
-// Passwords out of what people are told of definitions: those of shovels and federation stand in their URIs.
+// Redacts passwords in definitions, including those in the URIs of shovels and federation.
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_SECRETS_H_
 #define MAINSTAY_LIB_RABBITMQ_DEFINITIONS_SECRETS_H_
 
