@@ -1,22 +1,23 @@
-# docs/COORDINATOR.md says what a coordinator does, README.md what each value makes.
+# docs/COORDINATOR.md says what a coordinator does, README.md what the chart creates.
 
 # -- Replaces the release's name in the names of all objects; at most 22 characters (a pod's name is in the lock).
 fullnameOverride: ""
-# -- Appended to the release's name. Without either: the release's name; as one of several dependencies of a chart <release>-coordinator.
+# -- Appended to the release's name. If neither override is set, objects are named after the release or, as one of several subcharts,
+# <release>-coordinator.
 nameOverride: ""
 # -- Labels of every object but pods.
 commonLabels: {}
 # -- Annotations of every object but pods.
 commonAnnotations: {}
 
-# -- The clusters that it looks after, of all three engines: at least one. Each: name (of the chart's release, or its fullnameOverride); namespace
-# (the coordinator's own when missing); tlsSecret (the cluster's Secret with ca.crt, tls.crt and tls.key, <name>-tls when missing). A Secret must be
-# in the coordinator's namespace: copy that of a cluster elsewhere, or let one authority sign for all (tls below).
+# -- The clusters to manage, of any engine: at least one. Each: name (of the chart's release, or its fullnameOverride); namespace (the
+# coordinator's own when missing); tlsSecret (the cluster's Secret with ca.crt, tls.crt and tls.key, <name>-tls when missing). A Secret must
+# be in the coordinator's namespace: copy it from the cluster's namespace, or let one authority sign for all (tls below).
 clusters: []
 #  - {name: pg}
 #  - {name: orders, namespace: shop, tlsSecret: shop-orders-tls}
 
-# -- Replicas: one makes changes, all answer what is asked.
+# -- Replicas: one makes changes, all answer queries.
 replicas: 2
 
 image:
@@ -30,12 +31,12 @@ image:
   pullPolicy: IfNotPresent
 # -- Names of Secrets to pull images with: [{name: registry}].
 imagePullSecrets: []
-# -- User and group that it runs as.
-# null, both: whatever the platform chooses, as OpenShift does ("" from a chart that has this one as a dependency: Helm 3.14 to 3.16 ignore null).
+# -- User and group that it runs as. Set both to null to let the platform choose, as OpenShift does (use "" in a parent chart: Helm 3.14 to
+# 3.16 ignore null).
 uid: 999
 gid: 999
 
-# -- CPU and memory. 3,000 clusters want more than these.
+# -- CPU and memory. 3,000 clusters need more than this.
 resources:
   requests: {cpu: 20m, memory: 48Mi}
   limits: {memory: 256Mi}
@@ -51,43 +52,44 @@ log:
   format: json
 
 service:
-  # -- ClusterIP, NodePort or LoadBalancer: where people outside of the cluster reach it. Without a certificate nobody gets in.
+  # -- ClusterIP, NodePort or LoadBalancer: how users outside the cluster reach it. They need a certificate.
   type: ClusterIP
   # -- Its port.
   port: 7400
-  # -- Fixed port of the nodes, for NodePort and LoadBalancer.
+  # -- Fixed node port, for NodePort and LoadBalancer.
   nodePort: null
   # -- Annotations, such as a load balancer's.
   annotations: {}
-  # -- Client networks of a load balancer.
+  # -- Client networks that the load balancer allows.
   loadBalancerSourceRanges: []
 
 tls:
-  # -- Secret with ca.crt, tls.crt and tls.key of the coordinator: the DNS name coordinator.mainstay, good for client and server; ca.crt signs the
-  # certificates of people. Empty: the chart makes an authority and all of these, and keeps them.
+  # -- Secret with ca.crt, tls.crt and tls.key of the coordinator: the DNS name coordinator.mainstay, valid for client and server
+  # authentication; ca.crt signs the users' certificates. Empty: the chart creates an authority and all of these, and keeps them.
   existingSecret: ""
   # -- Days that generated certificates are valid.
   days: 3650
-  # -- Certificates that the chart makes for people, by name: viewer, operator or admin. Each is a Secret <name of the coordinator>-<name>.
+  # -- Certificates that the chart creates for people, by name: viewer, operator or admin. Each is a Secret <name of the
+  # coordinator>-<name>.
   people: {admin: admin}
   certManager:
-    # -- Let cert-manager make them.
+    # -- Let cert-manager issue them.
     enabled: false
     # -- {name, kind, group} of the issuer. Its CA must sign nothing else.
     issuerRef: {}
-    # -- Lifetime and time before its end when it is renewed.
+    # -- Lifetime, and how long before expiry it is renewed.
     duration: 2160h
     renewBefore: 720h
 
 rbac:
-  # -- Make the Roles and their bindings, also in the clusters' namespaces.
+  # -- Create the Roles and their bindings, also in the clusters' namespaces.
   create: true
 serviceAccount:
-  # -- Make the service account. false: the pods wait until there is one of that name.
+  # -- Create the service account. false: the pods wait until there is one of that name.
   create: true
   # -- Its name; that of the coordinator when empty.
   name: ""
-  # -- Annotations of it.
+  # -- Its annotations.
   annotations: {}
 # -- Seconds that its token is valid.
 tokenExpirationSeconds: 7200
@@ -97,9 +99,9 @@ podDisruptionBudget:
   enabled: true
 
 networkPolicy:
-  # -- Make a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
+  # -- Create a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
   enabled: false
-  # -- Peers ({podSelector, namespaceSelector, ipBlock}) that may ask it. Empty: everybody who has a certificate.
+  # -- Peers ({podSelector, namespaceSelector, ipBlock}) that may connect. Empty: everybody who has a certificate.
   clients: []
   # -- Peers that are the API server (an ipBlock). Empty: any address, on apiServerPorts.
   apiServer: []

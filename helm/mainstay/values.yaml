@@ -1,5 +1,5 @@
-# Values of the library. In a chart that depends on it they stand below `mainstay:`.
-# Durations are written with a unit ("10s", "500ms"); sizes as Kubernetes writes them ("32Mi").
+# Values of the library. In a chart that depends on it they go under `mainstay:`. Durations are written with a unit ("10s", "500ms"); sizes
+# as Kubernetes writes them ("32Mi").
 
 image:
   # -- Image with the agent and the shim. The database's own image is not touched.
@@ -11,7 +11,7 @@ image:
   # -- Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
 
-# -- CPU and memory of the agent's container. No CPU limit: a throttled agent renews its permission late.
+# -- CPU and memory of the agent's container. No CPU limit: a throttled agent renews its lease late.
 resources:
   requests: {cpu: 20m, memory: 32Mi}
   limits: {memory: 96Mi}
@@ -25,17 +25,17 @@ shim:
   resources:
     requests: {cpu: 10m, memory: 16Mi}
     limits: {memory: 64Mi}
-  # -- Seconds that the shim leaves to the agent for a switchover when the pod is told to end. More than election.handover.
+  # -- Seconds that the shim leaves to the agent for a switchover when the pod terminates. Must exceed election.handover.
   termWait: 12
-  # -- Seconds that the end of a pod waits before that for the other members to be well, so that two are not down at once. It does not wait
-  # when they are, nor when their pods are being deleted as well. RabbitMQ: never, its restart token is had only while all others serve.
+  # -- Seconds that a terminating pod first waits for the other members to be healthy, so that two are not down at once. Members whose pods
+  # are also being deleted are not waited for. Not used by RabbitMQ, whose restart token does the same.
   othersWait: 60
   # -- Seconds that a fast shutdown of the database may then take before everything is killed.
   stopTimeout: 60
   # -- More options of mainstay-shim, such as ["--horizon=300"].
   extraArgs: []
 
-# -- Seconds between telling a pod to end and killing it; 0: computed, othersWait + termWait + stopTimeout + 15.
+# -- Seconds that a terminating pod gets before it is killed; 0: computed, othersWait + termWait + stopTimeout + 15.
 terminationGracePeriodSeconds: 0
 
 election:
@@ -45,10 +45,10 @@ election:
   profile: default
   # -- quorum: take over as soon as the old primary can acknowledge nothing more; lease: always wait for the lease's end.
   takeover: quorum
-  # -- Go on without the API server while all members promise to keep still.
+  # -- Keep the primary running during an API server outage, as long as all members promise not to take over.
   failsafe: true
-  # -- Single timings that differ from the profile: lease, validity, fence, renew, suspicion, freeze_wait, sync_patience, handover,
-  # heartbeat. `mainstay config check` refuses unsafe ones with the arithmetic.
+  # -- Individual timings that override the profile: lease, validity, fence, renew, suspicion, freeze_wait, sync_patience, handover,
+  # heartbeat. `mainstay config check` refuses unsafe ones and shows why.
   timings: {}
 
 # -- How many copies an acknowledged write has: guarded (a standby has it while there is one), strict (blocks without one) or async.
@@ -57,11 +57,11 @@ durability: guarded
 syncCount: 1
 
 probe:
-  # -- Between probes of the database. Empty: the profile's.
+  # -- Interval between probes of the database. Empty: the profile's.
   interval: ""
-  # -- Bound of one probe. Empty: the profile's.
+  # -- Timeout of one probe. Empty: the profile's.
   timeout: ""
-  # -- No proof of writing for this long: the database hangs. Empty: the profile's.
+  # -- The database counts as hung when the write probe has not succeeded for this long. Empty: the profile's.
   hungAfter: ""
 
 log:
@@ -77,40 +77,40 @@ audit:
   probes: false
   # -- Pass the database's log (and pgaudit's lines) on to the agent's standard output as JSON lines.
   databaseLog: true
-  # -- Least severity that is passed on: debug, info, warn or error; pgaudit's lines always.
+  # -- Lowest severity that is passed on: debug, info, warn or error; pgaudit's lines always.
   databaseLogLevel: info
   # -- Lines a second that are passed on; what is held back is counted. 0: no limit.
   databaseLogRate: 1000
-  # -- Lines that are passed on at once before the rate counts.
+  # -- Burst of lines allowed before the rate limit applies.
   databaseLogBurst: 5000
 
 http:
-  # -- Answer Patroni's endpoints, too (docs/ENDPOINTS.md). Reading needs no right.
+  # -- Answer Patroni's endpoints, too (docs/ENDPOINTS.md). Reading needs no authentication.
   patroni: true
-  # -- Name for requests that change something (basic authentication). Empty: none can, but with a client certificate (tls below).
+  # -- User name for requests that change something (basic authentication). Empty: changes need a client certificate (tls below).
   user: ""
   # -- Secret with its password. Empty: generated into <cluster>-http (username, password).
   existingSecret: ""
   # -- Key of the password in existingSecret.
   existingSecretKey: password
-  # -- TLS on the HTTP port, too: passwords are taken by TLS only, a client certificate of the agents' authority that holds their name may
-  # change things. Plaintext still reads, so probes and scrapes stay as they are.
+  # -- TLS on the HTTP port, too: passwords are then accepted only over TLS, and a client certificate with the agents' name, signed by their
+  # CA, may make changes. Reads still work over plain HTTP, so probes and scrapes are not affected.
   tls: false
-  # -- Addresses (192.0.2.7) and networks (10.0.0.0/8) from which changes are taken. Empty: anywhere.
+  # -- Addresses (192.0.2.7) and networks (10.0.0.0/8) from which changes are accepted. Empty: anywhere.
   allow: []
 
 # What /metrics shows of the database (docs/METRICS.md); all of it is reloaded while it runs.
 metrics:
   # -- Patroni's metric names (patroni_*), too.
   patroni: false
-  # -- Collectors that are off by default and shall run.
+  # -- Collectors to enable in addition to the default ones.
   collect: []
-  # -- Collectors that shall not run.
+  # -- Collectors to disable.
   omit: []
   # -- Databases whose tables and indexes are collected, * for any characters in a name. Empty: all that take connections.
   databases: []
-  # -- Own queries in the format of CloudNativePG and postgres_exporter, by name. They run as the agent's role.
-  # (Helm takes an unquoted n, y, no, yes, on or off for a truth, also as a column's name: quote it.)
+  # -- Custom queries in the format of CloudNativePG and postgres_exporter, by name. They run as the agent's role. (Helm takes an unquoted
+  # n, y, no, yes, on or off for a boolean, even as a column name: quote it.)
   queries: {}
   #  pg_orders:
   #    query: SELECT status, count(*) AS orders FROM public.orders GROUP BY 1
@@ -118,32 +118,32 @@ metrics:
   #    metrics:
   #      - status: {usage: LABEL, description: Status of the order}
   #      - orders: {usage: GAUGE, description: Orders}
-  # -- ConfigMap with own queries under the key queriesKey, instead of the map above.
+  # -- ConfigMap with custom queries under the key queriesKey, instead of the map above.
   existingQueries: ""
   # -- Its key.
   queriesKey: queries.yaml
-  # -- In front of the names that own queries make, such as cnpg_.
+  # -- Prefix for the metric names of custom queries, such as cnpg_.
   queriesPrefix: ""
-  # -- What walks the disk (sizes, files of the log, bloat) is measured at most this often. Empty: 2m.
+  # -- Metrics that scan the disk (sizes, WAL files, bloat) are collected at most this often. Empty: 2m.
   slowInterval: ""
   # -- A query that takes longer is ended by the server. Empty: 10s.
   queryTimeout: ""
-  # -- Samples of the database in an answer; more are dropped and counted.
+  # -- Maximum number of database samples per scrape; more are dropped and counted.
   maxSamples: 10000
-  # -- Samples of one of its families.
+  # -- Maximum number of samples per metric family.
   maxFamilySamples: 1000
 
 # -- Any other setting of the agent's configuration (docs/CONFIGURATION.md), merged over what the chart writes.
 extraConfig: {}
 
 ports:
-  # -- Agents among each other (gRPC, mutual TLS).
+  # -- Traffic between agents (gRPC, mutual TLS).
   grpc: 7400
   # -- Probes, metrics, status and Patroni's endpoints (HTTP).
   http: 7401
 
 probes:
-  # -- Liveness of the agent: its loop turns and its shim answers. Never the database, the peers or the API server.
+  # -- Liveness of the agent: its main loop runs and its shim answers. It does not depend on the database, the peers or the API server.
   liveness: {enabled: true, initialDelaySeconds: 30, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
   # -- Readiness of the pod: the database serves in its role.
   readiness: {enabled: true, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2}
@@ -154,53 +154,52 @@ probes:
 
 tls:
   # -- Secret with ca.crt, tls.crt and tls.key for the agents; every certificate must hold the DNS name agent.<cluster>.mainstay and be
-  # good for client and server. Empty: the chart makes one and keeps it.
+  # valid for client and server authentication. Empty: the chart creates one and keeps it.
   existingSecret: ""
   # -- Days that generated certificates are valid.
   days: 3650
   certManager:
-    # -- Let cert-manager make the certificate.
+    # -- Let cert-manager issue the certificate.
     enabled: false
     # -- {name, kind, group} of the issuer. Its CA must sign nothing else: whoever has a certificate of it with the name may ask for a
     # switchover.
     issuerRef: {}
-    # -- Lifetime and time before its end when it is renewed. Agents read new files by themselves.
+    # -- Lifetime, and how long before expiry it is renewed. Agents read new files by themselves.
     duration: 2160h
     renewBefore: 720h
 
 rbac:
-  # -- Make the Role and its binding.
+  # -- Create the Role and its binding.
   create: true
-  # -- Pods that the Role names: <fullname>-0 up to this number less one, so that a change of the number of members needs no other
-  # rights in its course.
+  # -- How many pods the Role names, from <fullname>-0 on, so that scaling up to this number needs no RBAC change.
   maxMembers: 9
 
 serviceAccount:
-  # -- Make the service account. false: the pods wait until there is one of that name.
+  # -- Create the service account. false: the pods wait until there is one of that name.
   create: true
   # -- Its name; the cluster's when empty.
   name: ""
-  # -- Annotations of it.
+  # -- Its annotations.
   annotations: {}
 
-# -- Seconds that the agent's token is valid. The kubelet does not renew it while a pod ends.
+# -- Seconds that the agent's token is valid. The kubelet does not renew it while a pod terminates.
 tokenExpirationSeconds: 7200
 
 podMonitor:
-  # -- Make a PodMonitor (Prometheus operator).
+  # -- Create a PodMonitor (Prometheus operator).
   enabled: false
   # -- Labels by which Prometheus finds it.
   labels: {}
-  # -- Between scrapes.
+  # -- Interval between scrapes.
   interval: 15s
-  # -- Bound of one scrape, less than the interval.
+  # -- Timeout of one scrape, less than the interval.
   scrapeTimeout: 10s
-  # -- Most samples of one scrape; 0: no bound.
+  # -- Maximum samples per scrape; 0: no limit.
   sampleLimit: 0
   # -- Relabelings of the endpoint.
   relabelings: []
   # -- Relabelings of the metrics.
   metricRelabelings: []
 
-# -- More environment of the agent, such as [{name: MAINSTAY_LOG_LEVEL, value: debug}].
+# -- Extra environment variables for the agent, such as [{name: MAINSTAY_LOG_LEVEL, value: debug}].
 extraEnv: []

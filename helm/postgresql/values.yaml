@@ -1,10 +1,11 @@
-# Values of the chart. What is below `mainstay:` has its defaults and comments in ../mainstay/values.yaml
-# (`helm show values helm/mainstay`). docs/KUBERNETES.md explains what they make.
+# Values of the chart. What is below `mainstay:` has its defaults and comments in ../mainstay/values.yaml (`helm show values
+# helm/mainstay`). docs/KUBERNETES.md explains what the chart creates.
 
 # -- Replaces the release's name in the names of all objects; a cluster's name has at most 37 characters. The lock, the volumes and the
 # replication slots are found by it: it cannot be changed later.
 fullnameOverride: ""
-# -- Appended to the release's name. Without either: the release's name; as one of several dependencies of a chart <release>-postgresql.
+# -- Appended to the release's name. If neither override is set, objects are named after the release or, as one of several subcharts,
+# <release>-postgresql.
 nameOverride: ""
 # -- Labels of every object but pods.
 commonLabels: {}
@@ -17,7 +18,7 @@ instances: 3
 image:
   # -- Image of the database, upstream's Debian image: unchanged, only its command is replaced.
   repository: docker.io/library/postgres
-  # -- Tag. Empty: what an installed release has, else 18. Data cannot be used with another major version.
+  # -- Tag. Empty: an installed release keeps its version, a new one gets 18. Data cannot be used with another major version.
   tag: ""
   # -- Digest (sha256:...); wins over the tag.
   digest: ""
@@ -27,24 +28,24 @@ image:
   binDir: ""
 # -- Names of Secrets to pull images with: [{name: registry}].
 imagePullSecrets: []
-# -- User and group that everything runs as: postgres in the image (999 on Debian, 70 on Alpine).
-# null, both: whatever the platform chooses, as OpenShift does ("" from a chart that has this one as a dependency: Helm 3.14 to 3.16 ignore null).
+# -- User and group that everything runs as: postgres in the image (999 on Debian, 70 on Alpine). Set both to null to let the platform
+# choose, as OpenShift does (use "" in a parent chart: Helm 3.14 to 3.16 ignore null).
 uid: 999
 gid: 999
 
 postgresql:
-  # -- Server parameters. Those that the server can take over while it runs are reloaded within about a minute and a half; a change of
-  # one that needs a restart (shared_buffers, max_connections, ...) restarts the members one after the other.
+  # -- Server parameters. Reloadable ones take effect within about a minute and a half; a change of one that needs a restart
+  # (shared_buffers, max_connections, ...) restarts the members one after the other.
   parameters: {}
   #  shared_buffers: 256MB
   # -- Lines of pg_hba.conf between Mainstay's own and the closing `host all all all scram-sha-256`.
   hba: []
-  # -- Roles that the primary makes and keeps, by name. Nothing is ever dropped. Each: options (any of superuser, createdb, createrole,
-  # replication, nologin, noinherit), memberOf, connectionLimit, existingSecret, existingSecretKey (password), password: false for none.
-  # Without existingSecret a password is generated into the Secret <cluster>-user-<name>.
+  # -- Roles that the primary creates and maintains, by name. Nothing is ever dropped. Each: options (any of superuser, createdb,
+  # createrole, replication, nologin, noinherit), memberOf, connectionLimit, existingSecret, existingSecretKey (password), password: false
+  # for none. Without existingSecret a password is generated into the Secret <cluster>-user-<name>.
   users: {}
   #  app: {options: [createdb]}
-  # -- Databases that the primary makes and keeps, by name. Each: owner (made as a plain role unless it is in users), extensions,
+  # -- Databases that the primary creates and maintains, by name. Each: owner (made as a plain role unless it is in users), extensions,
   # encoding, locale.
   databases: {}
   #  app: {owner: app, extensions: [pg_trgm]}
@@ -56,7 +57,7 @@ postgresql:
   agentRole: mainstay_agent
   # -- Role of the standbys.
   replicationRole: mainstay_repl
-  # -- More options of initdb (only when a cluster is founded).
+  # -- More options of initdb (only when a cluster is created).
   initdb: [--encoding=UTF8, --locale=C.UTF-8, --data-checksums]
   # -- WAL that a member's slot may retain. Keep it well below the volume's size.
   slotWalCap: 4GB
@@ -135,13 +136,13 @@ persistence:
   size: 10Gi
   # -- Storage class; the cluster's default when empty, none with "-".
   storageClass: ""
-  # -- Access modes. ReadWriteOncePod keeps a second pod off a volume for certain.
+  # -- Access modes. ReadWriteOncePod guarantees that only one pod mounts a volume.
   accessModes: [ReadWriteOnce]
   # -- Annotations of the claims.
   annotations: {}
   # -- Retain or Delete the claims when the StatefulSet is deleted.
   whenDeleted: Retain
-  # -- Retain or Delete a member's claim when it is scaled away.
+  # -- Retain or Delete a member's claim when you scale down.
   whenScaled: Retain
 
 # -- Size of /dev/shm (memory; counts for the database's limit). Empty: as much as the pod may have.
@@ -155,11 +156,11 @@ service:
     type: ClusterIP
     # -- Its port.
     port: 5432
-    # -- Fixed port of the nodes, for NodePort and LoadBalancer.
+    # -- Fixed node port, for NodePort and LoadBalancer.
     nodePort: null
     # -- Annotations, such as a load balancer's.
     annotations: {}
-    # -- Client networks of a load balancer.
+    # -- Client networks that the load balancer allows.
     loadBalancerSourceRanges: []
     # -- Cluster or Local.
     externalTrafficPolicy: ""
@@ -181,7 +182,7 @@ service:
     annotations: {}
     loadBalancerSourceRanges: []
     externalTrafficPolicy: ""
-# -- IPv4 or IPv6: the family of the pods' first address. Agents find it out by themselves; this remains for older ones.
+# -- IPv4 or IPv6: the family of the pods' first address. Agents detect it; only older agents need this.
 ipFamily: IPv4
 
 updateStrategy:
@@ -191,9 +192,9 @@ updateStrategy:
   # -- RollingUpdate: only pods with at least this ordinal (a canary).
   partition: 0
   # -- Restart pods also while a member is not ready. false: such an upgrade is refused, because Kubernetes takes the highest ordinal first,
-  # whatever the others are like, and so a healthy member beside the one that is down.
+  # whatever the state of the others, and could stop a healthy member while another is down.
   allowDegraded: false
-  # -- Go on with another major version of the server than the one that is installed. false: refused, with what to do.
+  # -- Allow a change of the server's major version. false: the upgrade is refused, with instructions.
   allowMajorChange: false
 # -- Seconds that a restarted member must have been ready before the next one is restarted: time to be in the sync set again.
 # Kubernetes before 1.34 does not wait; mainstay.shim.othersWait does on every version.
@@ -205,13 +206,13 @@ revisionHistoryLimit: 5
 nodeSelector: {}
 # -- Taints that are tolerated.
 tolerations: []
-# -- Seconds until the pods of an unreachable node are given up (a failover does not wait for it). null: Kubernetes' own 300.
+# -- Seconds until the pods of an unreachable node are evicted (a failover does not wait for it). null: Kubernetes' own 300.
 nodeLossTolerationSeconds: 60
 # -- soft: prefer different nodes; hard: insist on them; none.
 podAntiAffinity: soft
 # -- Affinity. A podAntiAffinity of your own replaces the preset.
 affinity: {}
-# -- Spread; the label selector is filled in.
+# -- Topology spread constraints; the label selector is filled in.
 topologySpreadConstraints:
   - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, nodeTaintsPolicy: Honor}
   - {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway, nodeTaintsPolicy: Honor}
@@ -230,7 +231,7 @@ podDisruptionBudget:
   maxUnavailable: 1
 
 networkPolicy:
-  # -- Make a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
+  # -- Create a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
   enabled: false
   # -- Peers ({podSelector, namespaceSelector, ipBlock}) that may use the database. Empty: everybody.
   clients: []
@@ -268,7 +269,7 @@ test:
     limits: {memory: 128Mi}
 
 alerts:
-  # -- Make a PrometheusRule (Prometheus operator); it needs mainstay.podMonitor.
+  # -- Create a PrometheusRule (Prometheus operator); it needs mainstay.podMonitor.
   enabled: false
   # -- Labels by which Prometheus finds it.
   labels: {}

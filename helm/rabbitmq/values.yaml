@@ -1,23 +1,24 @@
-# Values of the chart. What is below `mainstay:` has its defaults and comments in ../mainstay/values.yaml
-# (`helm show values helm/mainstay`). docs/KUBERNETES.md explains what they make.
+# Values of the chart. What is below `mainstay:` has its defaults and comments in ../mainstay/values.yaml (`helm show values
+# helm/mainstay`). docs/KUBERNETES.md explains what the chart creates.
 
 # -- Replaces the release's name in the names of all objects; a cluster's name has at most 37 characters. The lock and the volumes
 # are found by it: it cannot be changed later.
 fullnameOverride: ""
-# -- Appended to the release's name. Without either: the release's name; as one of several dependencies of a chart <release>-rabbitmq.
+# -- Appended to the release's name. If neither override is set, objects are named after the release or, as one of several subcharts,
+# <release>-rabbitmq.
 nameOverride: ""
 # -- Labels of every object but pods.
 commonLabels: {}
 # -- Annotations of every object but pods.
 commonAnnotations: {}
 
-# -- Members. An odd number: of two, both stop when they lose each other. To take one out: `mainstay forget` first (README.md).
+# -- Members. Use an odd number: with two, both stop when they lose contact. To remove one, run `mainstay forget` first (README.md).
 instances: 3
 
 image:
   # -- Image of the broker, upstream's, 3.10 or later: unchanged, only its command is replaced.
   repository: docker.io/library/rabbitmq
-  # -- Tag. Empty: what an installed release has, else 4.2-management.
+  # -- Tag. Empty: an installed release keeps its version, a new one gets 4.2-management.
   tag: ""
   # -- Digest (sha256:...); wins over the tag.
   digest: ""
@@ -27,17 +28,17 @@ image:
   binDir: /opt/rabbitmq/sbin
 # -- Names of Secrets to pull images with: [{name: registry}].
 imagePullSecrets: []
-# -- User and group that everything runs as: rabbitmq in the image (999 on Debian; Alpine has others).
-# null, both: whatever the platform chooses, as OpenShift does ("" from a chart that has this one as a dependency: Helm 3.14 to 3.16 ignore null).
+# -- User and group that everything runs as: rabbitmq in the image (999 on Debian; Alpine has others). Set both to null to let the platform
+# choose, as OpenShift does (use "" in a parent chart: Helm 3.14 to 3.16 ignore null).
 uid: 999
 gid: 999
 
 rabbitmq:
-  # -- Settings of rabbitmq.conf: vm_memory_high_watermark.relative: "0.5". Each change restarts the members, one after the other. What Mainstay
-  # keeps for itself (cluster_formation, listeners.tcp, log.console, ...) is refused (docs/RABBITMQ.md has the list).
+  # -- Settings of rabbitmq.conf: vm_memory_high_watermark.relative: "0.5". Each change restarts the members, one after the other. Any
+  # setting that Mainstay manages (cluster_formation, listeners.tcp, log.console, ...) is refused (docs/RABBITMQ.md has the list).
   parameters: {}
   # -- Plugins besides rabbitmq_prometheus and rabbitmq_event_exchange. Ports of management, mqtt, stomp, stream, web_mqtt and web_stomp are
-  # opened where the plugin stands here.
+  # opened if the plugin is listed here.
   additionalPlugins: [rabbitmq_management]
   # -- More ports of plugins, for the pods and the Service: [{name: tcp-mine, port: 1234}].
   additionalPorts: []
@@ -49,22 +50,22 @@ rabbitmq:
     existingSecret: ""
     # -- Key of the password in existingSecret: one line.
     existingSecretKey: password
-  # -- Definitions (`rabbitmqctl export_definitions`: users with password_hash, vhosts, permissions, policies, queues, exchanges, bindings) that each
-  # broker takes up when it starts, before clients come: what is missing is made, what is there is set to this, nothing is deleted. An export of
-  # another cluster may be given as it is: its identity and its user of defaultUser.name are left out, and what this version of RabbitMQ refuses is
-  # named by `mainstay status`.
+  # -- Definitions (`rabbitmqctl export_definitions`: users with password_hash, vhosts, permissions, policies, queues, exchanges, bindings)
+  # that each broker imports at its start, before it accepts clients: missing objects are created, existing ones updated, nothing is
+  # deleted. An export of another cluster may be given as it is: its identity and its user of defaultUser.name are left out, and what this
+  # version of RabbitMQ refuses is named by `mainstay status`.
   definitions: {}
   #  vhosts: [{name: shop}]
   #  policies: [{vhost: shop, name: limit, pattern: ".*", apply-to: queues, priority: 0, definition: {max-length: 100000}}]
-  # The same from a Secret, for those with password hashes or with URIs of shovels and federation: `definitions` are in a ConfigMap. A change is taken
-  # up when a broker starts (`mainstay restart`).
+  # The same from a Secret, for those with password hashes or with URIs of shovels and federation: `definitions` are in a ConfigMap. A
+  # change is picked up when a broker starts (`mainstay restart`).
   definitionsSecret:
     # -- Its name. Not together with `definitions`.
     name: ""
     # -- Its key.
     key: definitions.json
-  # What there shall be, compared with what there is by the maintenance leader: docs/RABBITMQ_DEFINITIONS.md. Unlike `definitions` a change restarts
-  # nothing, and what is otherwise is told (`mainstay status`, metrics).
+  # The desired topology, which the maintenance leader compares with the actual one: docs/RABBITMQ_DEFINITIONS.md. Unlike `definitions` a
+  # change restarts nothing, and drift is reported (`mainstay status`, metrics).
   topology:
     # -- vhosts, users, permissions, topicPermissions, policies, operatorPolicies, exchanges, queues, bindings: lists with the fields of RabbitMQ's
     # topology operator.
@@ -73,69 +74,70 @@ rabbitmq:
     #  users: [{name: shop, passwordFile: /etc/mainstay/users/shop-login/password}]
     #  permissions: [{user: shop, vhost: shop, permissions: {write: ".*", read: ".*"}}]
     #  queues: [{name: orders, vhost: shop}]
-    # -- Repair what is otherwise by itself. false: `mainstay broker topology --apply` does.
+    # -- Repair drift automatically. false: `mainstay broker topology --apply` does.
     apply: false
-    # -- Between two looks.
+    # -- Interval between checks.
     interval: 60s
-    # -- Of users with a rotation: how long nobody must have been connected as the former one until it is removed.
+    # -- For users with a rotation: how long the previous user must have had no connections before it is removed.
     rotationGrace: 10m
     # -- Secrets with users' names and passwords; the key KEY of SECRET is the file /etc/mainstay/users/SECRET/KEY.
     secrets: []
-  # The definitions, kept by the maintenance leader.
+  # Backups of the definitions, taken by the maintenance leader.
   backup:
-    # -- Keep them.
+    # -- Enable them.
     enabled: false
-    # -- Between two backups.
+    # -- Interval between backups.
     interval: 1h
-    # -- How many different ones.
+    # -- How many distinct backups to keep.
     keep: 24
-    # -- Claim that all members mount (ReadWriteMany). Empty: beside the data of the member that leads; they go with its volume.
+    # -- Claim that all members mount (ReadWriteMany). Empty: beside the data of the member that leads; they are lost with its volume.
     existingClaim: ""
   # TLS for clients of AMQP (5671) and of management (15671).
   tls:
-    # -- Secret with tls.crt and tls.key (cert-manager's have them). A renewed one is taken up by the broker for new connections.
+    # -- Secret with tls.crt and tls.key (cert-manager's have them). A renewed one is picked up by the broker for new connections.
     secretName: ""
     # -- Secret with ca.crt: clients' certificates are verified against it (those of clients that show one).
     caSecretName: ""
     # -- Nothing listens in plain text but AMQP on loopback, for the agent's probe.
     disableNonTLSListeners: false
-  # The Erlang cookie: who has it may do everything in every broker.
+  # The Erlang cookie: anyone who has it controls every broker.
   cookie:
     # -- Secret with it. Empty: generated into <cluster>-erlang-cookie.
     existingSecret: ""
     # -- Its key.
     existingSecretKey: .erlang.cookie
-  # -- Liveness of the broker's container, asked of the agent: restarts a broker whose process is there and whose virtual machine has stopped
-  # answering. Off: an agent that is away for a minute would take a healthy broker with it. A hung one gets no clients either way.
+  # -- Liveness of the broker's container, asked of the agent: restarts a broker whose process is there and whose virtual machine has
+  # stopped answering. Off: otherwise an agent that is down for a minute would get a healthy broker restarted. A hung one gets no clients
+  # either way.
   livenessProbe: {enabled: false, initialDelaySeconds: 60, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 12, terminationGracePeriodSeconds: 20}
-  # -- Seconds after which a member whose machine acknowledges nothing any more (no power, no network) counts as gone, for Erlang: until then new
+  # -- Seconds after which Erlang considers a member down whose machine no longer responds (no power, no network): until then new
   # connections to the others hang. 0: only netTickTime counts.
   netUserTimeout: 5
-  # -- The same for one whose machine answers and that says nothing itself (frozen, or far too busy). RabbitMQ's own default is 60.
+  # -- The same for a broker that is silent although its machine responds (frozen, or far too busy). RabbitMQ's own default is 60.
   netTickTime: 15
-  # -- More environment of the broker: [{name: RABBITMQ_DISTRIBUTION_BUFFER_SIZE, value: "256000"}].
+  # -- Extra environment variables for the broker: [{name: RABBITMQ_DISTRIBUTION_BUFFER_SIZE, value: "256000"}].
   extraEnv: []
 
-# -- CPU and memory of the broker. RabbitMQ is told the limit less a fifth (at most 2Gi) as the memory that there is.
+# -- CPU and memory of the broker. RabbitMQ's total memory is set to the limit minus a fifth (minus 2Gi at most).
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 2Gi}
 
 persistence:
-  # -- A volume claim for each member. false: the data die with their pod: its member is repaired as after a lost disk.
+  # -- A volume claim for each member. false: the data are lost with the pod: its member is repaired as after a lost disk.
   enabled: true
   # -- Size of each member's volume.
   size: 10Gi
   # -- Storage class; the cluster's default when empty, none with "-".
   storageClass: ""
-  # -- Access modes. ReadWriteOncePod keeps a second pod off a volume for certain.
+  # -- Access modes. ReadWriteOncePod guarantees that only one pod mounts a volume.
   accessModes: [ReadWriteOnce]
   # -- Annotations of the claims.
   annotations: {}
   # -- Retain or Delete the claims when the StatefulSet is deleted.
   whenDeleted: Retain
-  # -- Retain or Delete a member's claim when it is scaled away. The data of a member that was taken out may not come back: delete its claim
-  # before you scale up again.
+  # -- Retain or Delete a member's claim when you scale down. A removed member cannot rejoin with its old data: delete its claim before you
+  # scale up again.
   whenScaled: Retain
   # -- Without claims: the emptyDir of the data ({medium: Memory}, {sizeLimit: 2Gi}).
   emptyDir: {}
@@ -148,11 +150,11 @@ service:
     type: ClusterIP
     # -- Its port of AMQP; with rabbitmq.tls.disableNonTLSListeners always 5671. Those of plugins and of TLS are the same as in the pods.
     port: 5672
-    # -- Fixed port of the nodes for AMQP, for NodePort and LoadBalancer.
+    # -- Fixed node port for AMQP, for NodePort and LoadBalancer.
     nodePort: null
     # -- Annotations, such as a load balancer's.
     annotations: {}
-    # -- Client networks of a load balancer.
+    # -- Client networks that the load balancer allows.
     loadBalancerSourceRanges: []
     # -- Cluster or Local.
     externalTrafficPolicy: ""
@@ -166,9 +168,9 @@ updateStrategy:
   # -- RollingUpdate: only pods with at least this ordinal (a canary).
   partition: 0
   # -- Restart pods also while a member is not ready. false: such an upgrade is refused, because Kubernetes takes the highest ordinal first,
-  # whatever the others are like, and so a healthy member beside the one that is down.
+  # whatever the state of the others, and could stop a healthy member while another is down.
   allowDegraded: false
-  # -- Go on with another major version of the server than the one that is installed. false: refused, with what to do.
+  # -- Allow a change of the server's major version. false: the upgrade is refused, with instructions.
   allowMajorChange: false
 # -- Seconds that a restarted member must have been ready before the next one is restarted: time to have caught up.
 # Kubernetes before 1.34 does not wait; mainstay.shim.othersWait does on every version.
@@ -180,13 +182,13 @@ revisionHistoryLimit: 5
 nodeSelector: {}
 # -- Taints that are tolerated.
 tolerations: []
-# -- Seconds until the pods of an unreachable node are given up (the other members go on). null: Kubernetes' own 300.
+# -- Seconds until the pods of an unreachable node are evicted (the other members go on). null: Kubernetes' own 300.
 nodeLossTolerationSeconds: 60
 # -- soft: prefer different nodes; hard: insist on them; none.
 podAntiAffinity: soft
 # -- Affinity. A podAntiAffinity of your own replaces the preset.
 affinity: {}
-# -- Spread; the label selector is filled in.
+# -- Topology spread constraints; the label selector is filled in.
 topologySpreadConstraints:
   - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, nodeTaintsPolicy: Honor}
   - {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway, nodeTaintsPolicy: Honor}
@@ -205,7 +207,7 @@ podDisruptionBudget:
   maxUnavailable: 1
 
 networkPolicy:
-  # -- Make a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
+  # -- Create a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
   enabled: false
   # -- Peers ({podSelector, namespaceSelector, ipBlock}) that may use the database. Empty: everybody.
   clients: []
@@ -242,10 +244,10 @@ test:
     requests: {cpu: 50m, memory: 64Mi}
     limits: {memory: 256Mi}
 
-# -- Agent, shim, election, TLS among the agents, rights, monitoring: see ../mainstay/values.yaml. durability, syncCount, election.takeover and
-# election.failsafe mean nothing here: there is no primary.
+# -- Agent, shim, election, TLS among the agents, rights, monitoring: see ../mainstay/values.yaml. durability, syncCount, election.takeover
+# and election.failsafe do not apply: there is no primary.
 mainstay:
   shim:
-    # -- Seconds that the end of a pod waits for the restart token; after that the broker stops without it. It is had at once while all is whole. When
-    # all pods end together (uninstall), only the first gets it and the others wait this long.
+    # -- Seconds that a terminating pod waits for the restart token; after that the broker stops without it. A healthy cluster grants it at
+    # once. When all pods end together (uninstall), only the first gets it and the others wait this long.
     termWait: 300

@@ -1,10 +1,11 @@
-# Values of the chart. What is below `mainstay:` has its defaults and comments in ../mainstay/values.yaml
-# (`helm show values helm/mainstay`). docs/KUBERNETES.md explains what they make.
+# Values of the chart. What is below `mainstay:` has its defaults and comments in ../mainstay/values.yaml (`helm show values
+# helm/mainstay`). docs/KUBERNETES.md explains what the chart creates.
 
 # -- Replaces the release's name in the names of all objects; a cluster's name has at most 37 characters. The lock and the volumes
 # are found by it: it cannot be changed later.
 fullnameOverride: ""
-# -- Appended to the release's name. Without either: the release's name; as one of several dependencies of a chart <release>-redis.
+# -- Appended to the release's name. If neither override is set, objects are named after the release or, as one of several subcharts,
+# <release>-redis.
 nameOverride: ""
 # -- Labels of every object but pods.
 commonLabels: {}
@@ -21,7 +22,7 @@ image:
   # -- Image of the server, upstream's: Redis 6.2, Valkey 7.2 or later, unchanged, only its command is replaced. Empty: docker.io/library/redis,
   # docker.io/valkey/valkey.
   repository: ""
-  # -- Tag. Empty: what an installed release has, else 8.8 of Redis, 9.1 of Valkey.
+  # -- Tag. Empty: an installed release keeps its version, a new one gets Redis 8.8 or Valkey 9.1.
   tag: ""
   # -- Digest (sha256:...); wins over the tag.
   digest: ""
@@ -31,15 +32,15 @@ image:
   binDir: /usr/local/bin
 # -- Names of Secrets to pull images with: [{name: registry}].
 imagePullSecrets: []
-# -- User and group that everything runs as: redis in the image (999 on Debian).
-# null, both: whatever the platform chooses, as OpenShift does ("" from a chart that has this one as a dependency: Helm 3.14 to 3.16 ignore null).
+# -- User and group that everything runs as: redis in the image (999 on Debian). Set both to null to let the platform choose, as OpenShift
+# does (use "" in a parent chart: Helm 3.14 to 3.16 ignore null).
 uid: 999
 gid: 999
 
 redis:
-  # -- Server parameters, as in redis.conf. Those that the server can take over while it runs are set within about a minute and a half; a
-  # change of one that needs a restart (databases, io-threads, ...) restarts the members one after the other. What Mainstay keeps for itself
-  # (replicaof, port, requirepass, ...) is refused (docs/REDIS.md has the list).
+  # -- Server parameters, as in redis.conf. Reloadable ones take effect within about a minute and a half; a change of one that needs a
+  # restart (databases, io-threads, ...) restarts the members one after the other. Any setting that Mainstay manages (replicaof, port,
+  # requirepass, ...) is refused (docs/REDIS.md has the list).
   parameters: {}
   #  maxmemory: 768mb
   #  maxmemory-policy: allkeys-lru
@@ -47,12 +48,13 @@ redis:
   #  appendonly: "yes"
   # -- Load the modules of the image as its own entry point does: JSON, search, time series and probabilistic types of Redis 8.
   modules: true
-  # -- The primary takes writes only while so many replicas are connected (min-replicas-to-write). 1 bounds what an isolated primary takes.
+  # -- The primary accepts writes only while this many replicas are connected (min-replicas-to-write). 1 limits the writes to an isolated
+  # primary.
   minReplicas: 0
   # -- Users (ACL), by name. Each: rules (ACL rules without passwords; none: ~* &* +@all -@admin), existingSecret, existingSecretKey
-  # (password), password: false for none. Without existingSecret a password is generated into the Secret <cluster>-user-<name>. Each line
-  # of the Secret's key is a password that lets in: for a change put the new one above the old one, later take the old one away.
-  # `default` is who gives a password without a name; null takes a user away ("" from a chart that has this one as a dependency).
+  # (password), password: false for none. Without existingSecret a password is generated into the Secret <cluster>-user-<name>. Each line of
+  # the Secret's key is a valid password: to rotate, add the new one above the old one and remove the old one later. `default` is the user
+  # for clients that send only a password; null removes a user (use "" in a parent chart).
   users:
     default: {}
   #  app: {rules: "~app:* +@all -@admin -@dangerous"}
@@ -60,13 +62,13 @@ redis:
   existingSecret: ""
   # -- Its key.
   existingSecretKey: password
-  # A second port of the server, for clients by TLS, in the Services as well. Members go on among themselves on 6379.
+  # A second port of the server, for clients by TLS, in the Services as well. Replication stays on 6379.
   tls:
     # -- Secret with tls.crt, tls.key and ca.crt, such as cert-manager's. Empty: no TLS.
     existingSecret: ""
     # -- Its number.
     port: 6380
-    # -- Let in only clients with a certificate of ca.crt.
+    # -- Require client certificates signed by ca.crt.
     clientCertificates: false
 
 # A port for clients that know only Sentinel (docs/SENTINEL.md). No Sentinel runs.
@@ -77,7 +79,7 @@ sentinel:
   port: 26379
   # -- Names under which clients ask for the cluster, besides its own.
   names: [mymaster]
-  # -- Secret with the passwords that let in, a line each. Empty: no password.
+  # -- Secret with the accepted passwords, one per line. Empty: no password.
   existingSecret: ""
   # -- Its key.
   existingSecretKey: password
@@ -95,19 +97,19 @@ resources:
   limits: {memory: 1Gi}
 
 persistence:
-  # -- A volume claim for each member. false: the data die with their pod, and live on in the other members.
+  # -- A volume claim for each member. false: the data are lost with the pod; the other members keep their copies.
   enabled: true
   # -- Size of each member's volume.
   size: 8Gi
   # -- Storage class; the cluster's default when empty, none with "-".
   storageClass: ""
-  # -- Access modes. ReadWriteOncePod keeps a second pod off a volume for certain.
+  # -- Access modes. ReadWriteOncePod guarantees that only one pod mounts a volume.
   accessModes: [ReadWriteOnce]
   # -- Annotations of the claims.
   annotations: {}
   # -- Retain or Delete the claims when the StatefulSet is deleted.
   whenDeleted: Retain
-  # -- Retain or Delete a member's claim when it is scaled away.
+  # -- Retain or Delete a member's claim when you scale down.
   whenScaled: Retain
   # -- Without claims: the emptyDir of the data ({medium: Memory}, {sizeLimit: 2Gi}).
   emptyDir: {}
@@ -120,11 +122,11 @@ service:
     type: ClusterIP
     # -- Its port.
     port: 6379
-    # -- Fixed port of the nodes, for NodePort and LoadBalancer.
+    # -- Fixed node port, for NodePort and LoadBalancer.
     nodePort: null
     # -- Annotations, such as a load balancer's.
     annotations: {}
-    # -- Client networks of a load balancer.
+    # -- Client networks that the load balancer allows.
     loadBalancerSourceRanges: []
     # -- Cluster or Local.
     externalTrafficPolicy: ""
@@ -146,7 +148,7 @@ service:
     annotations: {}
     loadBalancerSourceRanges: []
     externalTrafficPolicy: ""
-# -- IPv4 or IPv6: the family of the pods' first address. Agents find it out by themselves; this remains for older ones.
+# -- IPv4 or IPv6: the family of the pods' first address. Agents detect it; only older agents need this.
 ipFamily: IPv4
 
 updateStrategy:
@@ -156,9 +158,9 @@ updateStrategy:
   # -- RollingUpdate: only pods with at least this ordinal (a canary).
   partition: 0
   # -- Restart pods also while a member is not ready. false: such an upgrade is refused, because Kubernetes takes the highest ordinal first,
-  # whatever the others are like, and so a healthy member beside the one that is down.
+  # whatever the state of the others, and could stop a healthy member while another is down.
   allowDegraded: false
-  # -- Go on with another major version of the server than the one that is installed. false: refused, with what to do.
+  # -- Allow a change of the server's major version. false: the upgrade is refused, with instructions.
   allowMajorChange: false
 # -- Seconds that a restarted member must have been ready before the next one is restarted: time to have caught up.
 # Kubernetes before 1.34 does not wait; mainstay.shim.othersWait does on every version.
@@ -170,13 +172,13 @@ revisionHistoryLimit: 5
 nodeSelector: {}
 # -- Taints that are tolerated.
 tolerations: []
-# -- Seconds until the pods of an unreachable node are given up (a failover does not wait for it). null: Kubernetes' own 300.
+# -- Seconds until the pods of an unreachable node are evicted (a failover does not wait for it). null: Kubernetes' own 300.
 nodeLossTolerationSeconds: 60
 # -- soft: prefer different nodes; hard: insist on them; none.
 podAntiAffinity: soft
 # -- Affinity. A podAntiAffinity of your own replaces the preset.
 affinity: {}
-# -- Spread; the label selector is filled in.
+# -- Topology spread constraints; the label selector is filled in.
 topologySpreadConstraints:
   - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, nodeTaintsPolicy: Honor}
   - {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway, nodeTaintsPolicy: Honor}
@@ -195,7 +197,7 @@ podDisruptionBudget:
   maxUnavailable: 1
 
 networkPolicy:
-  # -- Make a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
+  # -- Create a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
   enabled: false
   # -- Peers ({podSelector, namespaceSelector, ipBlock}) that may use the database. Empty: everybody.
   clients: []
@@ -233,6 +235,6 @@ test:
     limits: {memory: 128Mi}
 
 # -- Agent, shim, election, TLS among the agents, rights, monitoring: see ../mainstay/values.yaml. Redis answers a write before any replica
-# has it: another durability than async is refused.
+# has it: any durability other than async is refused.
 mainstay:
   durability: async

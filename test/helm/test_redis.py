@@ -281,8 +281,8 @@ class Refusals(RedisCase):
     def test_users(self):
         self.refused({"redis.users.mainstay-agent.rules": "~*"}, "Mainstay's own")
         self.refused({"redis.users.a.rules": "~* >secret"}, "rules")
-        self.refused({"redis.users.a.rules": "~* nopass"}, "passwords are told by")
-        self.refused({"redis.users.a.rules": "passwords=/etc/x ~*"}, "passwords are told by")
+        self.refused({"redis.users.a.rules": "~* nopass"}, "passwords are set by")
+        self.refused({"redis.users.a.rules": "passwords=/etc/x ~*"}, "passwords are set by")
         self.refused({"redis.users.a_b.rules": "~*", "redis.users.a-b.rules": "~*"}, "the same Secret")
 
     def test_contradictions(self):

@@ -5,7 +5,7 @@
 {{- $names := list "coordinator.mainstay" $full $service "localhost" -}}
 {{- if and $t.existingSecret $t.certManager.enabled }}{{ fail "tls: existingSecret and certManager.enabled exclude each other: choose one" }}{{ end -}}
 {{- range $person, $role := $t.people }}
-{{- if not (has $role (list "viewer" "operator" "admin")) }}{{ fail (printf "tls.people.%s: %v is no role: write viewer, operator or admin" $person $role) }}{{ end }}
+{{- if not (has $role (list "viewer" "operator" "admin")) }}{{ fail (printf "tls.people.%s: %v is not a role: write viewer, operator or admin" $person $role) }}{{ end }}
 {{- if has $person (list "ca" "tls" "config" "lock" "clusters") }}{{ fail (printf "tls.people.%s: the name is taken by another object: choose another" $person) }}{{ end }}
 {{- end }}
 {{- if $t.certManager.enabled }}

@@ -11,7 +11,7 @@ What is seen from outside: the sections http, metrics and audit of the agent's c
 {{- $h := .Values.mainstay.http -}}
 {{- $out := dict "patroni" $h.patroni "patroni_metrics" .Values.mainstay.metrics.patroni "tls" $h.tls -}}
 {{- if $h.user }}{{- $_ := set $out "user" $h.user -}}{{- $_ := set $out "password_file" "/etc/mainstay/http/password" -}}{{- end -}}
-{{- if and $h.existingSecret (not $h.user) }}{{- fail "mainstay.http.existingSecret is of nobody: set mainstay.http.user as well" -}}{{- end -}}
+{{- if and $h.existingSecret (not $h.user) }}{{- fail "mainstay.http.existingSecret has no effect on its own: set mainstay.http.user as well" -}}{{- end -}}
 {{- with $h.allow }}{{- $_ := set $out "allow" . -}}{{- end -}}
 {{- toJson $out -}}
 {{- end -}}

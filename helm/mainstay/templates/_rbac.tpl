@@ -8,7 +8,7 @@ optional).
 {{- define "mainstay.serviceAccountNote" -}}
 {{- if not (or .Values.mainstay.serviceAccount.create .Values.mainstay.serviceAccount.name) }}
 
-NOTE: no pod starts until the service account {{ include "mainstay.fullname" . }} exists: make it, or set mainstay.serviceAccount.name.
+NOTE: no pod starts until the service account {{ include "mainstay.fullname" . }} exists: create it, or set mainstay.serviceAccount.name.
 {{- end }}
 {{- end -}}
 

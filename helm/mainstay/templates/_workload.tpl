@@ -74,7 +74,7 @@ there has it as an annotation, so an upgrade that restarts nothing goes through)
 {{- /* An update that hangs at its first pod: the next one, which may mend it, begins with the same pod. */ -}}
 {{- $first := and (ne (dig "status" "currentRevision" "" $set) (dig "status" "updateRevision" "" $set)) (le (int (dig "status" "updatedReplicas" 0 $set)) 1) (eq $ready (sub $members 1 | int)) -}}
 {{- if and $restarts (gt $ready 0) (lt $ready $members) (not $first) -}}
-{{- fail (printf "%d of %d members of %s are ready, and this upgrade restarts pods: Kubernetes would take a healthy member down beside the one that is not ready. Bring that one back first (`mainstay status`, `mainstay why`), or go on all the same with --set updateStrategy.allowDegraded=true" $ready $members (include "mainstay.fullname" .root)) -}}
+{{- fail (printf "%d of %d members of %s are ready, and this upgrade restarts pods: Kubernetes would take a healthy member down beside the one that is not ready. Bring that one back first (`mainstay status`, `mainstay why`), or continue anyway with --set updateStrategy.allowDegraded=true" $ready $members (include "mainstay.fullname" .root)) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -55,7 +55,7 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{- $number := regexFind "^[0-9.]+" $text -}}
 {{- $unit := trimPrefix $number $text -}}
 {{- $factors := dict "" 1 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
-{{- if not (hasKey $factors $unit) }}{{- fail (printf "resources.limits.memory: %q is no size: write it as 2Gi" $text) -}}{{- end -}}
+{{- if not (hasKey $factors $unit) }}{{- fail (printf "resources.limits.memory: %q is not a size: write it as 2Gi" $text) -}}{{- end -}}
 {{- mulf (float64 $number) (get $factors $unit) | floor | int64 -}}
 {{- end -}}
 
@@ -91,7 +91,7 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 
 {{- define "rabbitmq.checkTls" -}}
 {{- $r := .Values.rabbitmq -}}
-{{- if and (not $r.tls.secretName) (or $r.tls.caSecretName $r.tls.disableNonTLSListeners) }}{{- fail "rabbitmq.tls: caSecretName and disableNonTLSListeners are of nobody without secretName: name the Secret with tls.crt and tls.key" -}}{{- end -}}
+{{- if and (not $r.tls.secretName) (or $r.tls.caSecretName $r.tls.disableNonTLSListeners) }}{{- fail "rabbitmq.tls: caSecretName and disableNonTLSListeners have no effect without secretName: name the Secret with tls.crt and tls.key" -}}{{- end -}}
 {{- if $r.tls.disableNonTLSListeners -}}
 {{- range $plugin := list "rabbitmq_mqtt" "rabbitmq_stomp" "rabbitmq_stream" "rabbitmq_web_mqtt" "rabbitmq_web_stomp" -}}
 {{- if has $plugin $r.additionalPlugins }}{{- fail (printf "rabbitmq.tls.disableNonTLSListeners: %s would still listen in plain text: this chart sets TLS up for AMQP and management; leave one of the two out" $plugin) -}}{{- end -}}
@@ -127,7 +127,7 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{- $_ := merge $parameters (include "rabbitmq.tlsParameters" . | fromJson) -}}
 {{- $kept := include "rabbitmq.keptParameters" . -}}
 {{- range $name, $value := $r.parameters -}}
-{{- if contains (printf " %s " $name) $kept }}{{- fail (printf "rabbitmq.parameters.%s is managed by the chart: users are told by rabbitmq.defaultUser and rabbitmq.definitions" $name) -}}{{- end -}}
+{{- if contains (printf " %s " $name) $kept }}{{- fail (printf "rabbitmq.parameters.%s is managed by the chart: users are set by rabbitmq.defaultUser and rabbitmq.definitions" $name) -}}{{- end -}}
 {{- $_ := set $parameters $name (include "mainstay.plain" $value) -}}
 {{- end -}}
 {{- $out := dict

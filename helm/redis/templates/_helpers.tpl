@@ -37,7 +37,7 @@
 {{- range $name, $u := .Values.redis.users }}{{- if kindIs "map" $u }}{{- $_ := set $out $name $u -}}{{- end -}}{{- end -}}
 {{- range $name, $u := $out }}
 {{- if hasPrefix "mainstay-" $name }}{{- fail (printf "redis.users.%s: names that begin with mainstay- are Mainstay's own: choose another name" $name) -}}{{- end -}}
-{{- if regexMatch "(^| )(nopass|resetpass|reset|on|off|passwords=.*)( |$)" ($u.rules | default "") }}{{- fail (printf "redis.users.%s.rules: passwords are told by existingSecret and password, a user that is off by leaving it out" $name) -}}{{- end -}}
+{{- if regexMatch "(^| )(nopass|resetpass|reset|on|off|passwords=.*)( |$)" ($u.rules | default "") }}{{- fail (printf "redis.users.%s.rules: passwords are set by existingSecret and password; to disable a user, leave it out" $name) -}}{{- end -}}
 {{- end -}}
 {{- include "mainstay.checkUserSecrets" (dict "users" (include "redis.withPassword" $out | fromJson) "where" "redis.users") -}}
 {{- toJson $out -}}
@@ -109,7 +109,7 @@ user {{ $name }} on {{ ternary "nopass" (printf "passwords=/etc/mainstay/users/%
 {{- $_ := set $out "sentinel_names" .names -}}
 {{- if .existingSecret }}{{- $_ := set $out "sentinel_password_file" "/etc/mainstay/sentinel/passwords" -}}{{- end -}}
 {{- else if .existingSecret -}}
-{{- fail "sentinel.existingSecret is of nobody: set sentinel.enabled as well" -}}
+{{- fail "sentinel.existingSecret has no effect on its own: set sentinel.enabled as well" -}}
 {{- end -}}
 {{- end -}}
 {{- toJson (dict "redis" $out) -}}
