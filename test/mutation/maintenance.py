@@ -20,7 +20,7 @@ TESTS = ("unit_rabbitmq_cluster", "unit_rabbitmq_cluster_sim")
 D = "lib/rabbitmq/cluster/"
 # name, file, the exact text, what it becomes, what that breaks
 MUTATIONS = [
-    ("found-unheard", "plan_bootstrap.cc", "  if (!unheard.empty())\n    return Wait(\"found.wait\"", "  if (false)\n    return Wait(\"found.wait\"",
+    ("found-unheard", "plan_bootstrap.cc", "if (!unheard.empty())\n    return Wait(\n        \"found.wait\"", "if (false)\n    return Wait(\"found.wait\"",
      "nobody founds before all were seen blank"),
     ("found-unseen", "plan_bootstrap.cc", "if (m.heard && m.seen_founding == fo.nonce) continue;", "if (m.heard) continue;",
      "everybody must have seen a founding before it is confirmed"),
@@ -38,7 +38,7 @@ MUTATIONS = [
     ("grant-unwhole", "plan_restart.cc", "const std::string trouble = c.Unwhole(c.Ready(*e) ? \"\" : f.name);", "const std::string trouble;",
      "nobody may go while somebody is down"),
     ("grant-critical", "plan_restart.cc", "if (!f.critical.empty())", "if (false)", "nobody may go whom a queue needs"),
-    ("grant-behind", "plan.cc", "if (!q.behind.empty()) return", "if (false) return", "online is not caught up"),
+    ("grant-behind", "plan_queues.cc", "return behind.empty() ?", "return true ?", "online is not caught up"),
     ("silent-holder", "plan_restart.cc", "if (f == nullptr || !f->heard)\n    return Wait(\"token.silent\"", "if (f == nullptr || !f->heard)\n    return Drop(c, \"token.silent\"",
      "a holder that does not answer keeps the token"),
     ("lost-holder", "plan_restart.cc", "if (e == nullptr || c.Lost(*e) || (f->blank && f->broker == Broker::kStopped))", "if (e == nullptr)",
@@ -52,13 +52,14 @@ MUTATIONS = [
     ("no-claim", "plan.cc", "if (memory->epoch < view.epoch) {", "if (false) {", "a former leader's writes are refused"),
     ("adopt-minority", "plan_bootstrap.cc", "if (!unheard.empty() && best->second.ready * 2 <= view.members.size())", "if (false)",
      "a minority is not put on record as the cluster"),
-    ("remove-critical", "plan_admin.cc", "if (q.leader.empty() || !KeepsQuorum(q, e.node))", "if (false)", "a removal that breaks a quorum is refused"),
+    ("remove-critical", "plan_removal.cc", "if (q.leader.empty() || !KeepsQuorum(q, e.node))\n      return absl", "if (false)\n      return absl",
+     "a removal that breaks a quorum is refused"),
     ("anew-member", "member.cc", "  return o.memory->Forgotten(f.name, f.disk) ||\n", "  return true ||\n", "data of a member on record are never wiped"),
     ("anew-unasked", "member.cc", "if (!f.wants(RestartKind::kReinitialize) || !o.memory_known", "if (!o.memory_known", "nobody is wiped who did not ask"),
-    ("anew-danger", "plan_admin.cc", "    if (!danger.empty())\n      return Wait(\"anew.wait\"", "    if (false)\n      return Wait(\"anew.wait\"", "nobody begins anew while a queue needs it"),
+    ("anew-danger", "plan_removal.cc", "    if (!danger.empty())\n      return Wait(\"anew.wait\"", "    if (false)\n      return Wait(\"anew.wait\"", "nobody begins anew while a queue needs it"),
     ("drain-stops", "member.cc", "if (f.ready() && f.wants(RestartKind::kDrain))", "if (false)", "a drain does not stop the broker"),
-    ("drain-forgotten", "plan_restart.cc", "out.next->rebalance_due = true;", "", "leaders come back after a drain"),
-    ("reinit-unconfirmed", "plan_admin.cc", "if (r.confirm != c.m.cluster_id) return Refuse(\"beginning", "if (false) return Refuse(\"beginning",
+    ("drain-forgotten", "plan_restart.cc", "\n  out.next->rebalance_due = true;", "", "leaders come back after a drain"),
+    ("reinit-unconfirmed", "plan_admin.cc", "if (r.confirm != c.m.cluster_id)\n    return Refuse(\"starting", "if (false) return Refuse(\"starting",
      "beginning anew needs the id"),
 ]
 
