@@ -1,4 +1,4 @@
-// What `status` and `why` print.
+// Formats the output of `mainstay status` and `mainstay why`, and the risks of `status --check=all`.
 #ifndef MAINSTAY_AGENT_CTL_RENDER_H_
 #define MAINSTAY_AGENT_CTL_RENDER_H_
 

@@ -1,4 +1,4 @@
-// Text tables for terminals.
+// Text tables with aligned columns, for terminals.
 #ifndef MAINSTAY_AGENT_CTL_TABLE_H_
 #define MAINSTAY_AGENT_CTL_TABLE_H_
 

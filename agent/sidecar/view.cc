@@ -147,8 +147,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
         "The shim does not answer: the database cannot be started, stopped or fenced by this agent. Check "
         "its container's log.");
   }
-  if (extras.engine_stuck)
-    warn("The engine's thread hangs: check the database's log and at its file system.");
+  if (extras.engine_stuck) warn("The engine's thread hangs: check the database's log and its file system.");
   if (s.store_failures > 0) {
     warn("The lock does not answer (" + std::to_string(s.store_failures) +
          " requests in a row): " + extras.store_problem);
@@ -160,8 +159,8 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   if (v->paused) warn("Paused: automatic failover is off. Run `mainstay resume` to turn it on.");
   if (v->fenced) warn("This member is fenced: its database stays stopped until `mainstay unfence`.");
   if (v->durability.wished != v->durability.in_force && s.view != nullptr) {
-    warn(std::string("Durability in force is ") + ToString(v->durability.in_force) + ", requested is " +
-         ToString(v->durability.wished) + ".");
+    warn(std::string("Durability in force is ") + ToString(v->durability.in_force) + ", but " +
+         ToString(v->durability.wished) + " was requested.");
   }
   if (v->durability.in_force == election::Durability::kGuarded && s.view != nullptr &&
       s.view->voters.empty() && s.lead) {
@@ -202,13 +201,9 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
          "other members are healthy.");
   }
   if (s.db.verdict == election::Verdict::kHung)
-    warn(
-        "The database is hung: it runs, but its health probe does not complete. Check its log and its "
-        "volume.");
+    warn("The database is hung: it runs, but its probe does not complete. Check its log and its volume.");
   if (s.lead && s.fence_until < now + s.set->renew) {
-    warn(
-        "The fence may not be armed: the shim has not confirmed the last deadlines. Check its container's "
-        "log.");
+    warn("The fence may not be armed: the shim has not confirmed the last deadlines. Check its log.");
   }
 }
 
