@@ -148,8 +148,9 @@ const FreezeAnswered* Awaited(const State& s, const std::vector<FreezeAnswered>&
   return it == all.end() ? nullptr : &*it;
 }
 TakeoverDecision WaitFor(const FreezeAnswered& member, const std::vector<FreezeAnswered>& all) {
-  return {TakeoverDecision::kBlocked, "waiting for ",
-          member.from + ", which may be ahead: it is still replaying its log (" + Told(all) + ")"};
+  return {TakeoverDecision::kBlocked, "",
+          "waiting for " + member.from + ", which may be ahead: it is still replaying its log (" + Told(all) +
+              ")"};
 }
 
 // Nobody has data of a cluster, and several members have some of an earlier time. Of one history the longest

@@ -123,8 +123,8 @@ TEST_F(Certs, StatusTellsWhatIsDue) {
   EXPECT_THAT(r.out, HasSubstr("renew"));
   EXPECT_THAT(r.err, HasSubstr("mainstay certs renew --dir " + dir_));
   r = Run({"renew"});
-  EXPECT_THAT(r.out, HasSubstr("agent-a: good until"));
-  EXPECT_THAT(r.out, Not(HasSubstr("ca: good until")));
+  EXPECT_THAT(r.out, HasSubstr("agent-a: valid until"));
+  EXPECT_THAT(r.out, Not(HasSubstr("ca: valid until")));
   EXPECT_EQ(Run({"status"}).code, 0);
 }
 

@@ -116,7 +116,7 @@ TEST(Config, WarnsOfACapThatDoesNotHold) {
   EXPECT_TRUE(warnings("10GB", "1GB").empty());
   for (const char* kept : {"65", "1GB"}) {
     ASSERT_EQ(warnings("64MB", kept).size(), 1u) << kept;
-    EXPECT_THAT(warnings("64MB", kept)[0], HasSubstr("postgresql.slot_wal_cap = 64MB does not hold"));
+    EXPECT_THAT(warnings("64MB", kept)[0], HasSubstr("postgresql.slot_wal_cap = 64MB has no effect"));
   }
 }
 

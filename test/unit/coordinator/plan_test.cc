@@ -436,7 +436,7 @@ TEST_F(PlansAtATime, CanBeCancelledAndIsRecorded) {
 
 TEST_F(PlansAtATime, ItsTimeIsAheadAndNotTooFar) {
   EXPECT_TRUE(CheckTime(kNow + 1, kNow).ok());
-  EXPECT_THAT(std::string(CheckTime(kNow, kNow).message()), HasSubstr("is over"));
+  EXPECT_THAT(std::string(CheckTime(kNow, kNow).message()), HasSubstr("is in the past"));
   EXPECT_THAT(std::string(CheckTime(kNow + kFurthestMs + 1, kNow).message()), HasSubstr("30 days"));
 }
 

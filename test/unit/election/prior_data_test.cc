@@ -73,7 +73,7 @@ TEST(PriorData, OfOneHistoryTheLongestBegins) {
 TEST(PriorData, OfSeveralHistoriesSomebodyChooses) {
   State s = First("x", 700);
   const std::string told = Decided(s, Answer("a", "", 0), Answer("c", "y", 9000));
-  EXPECT_THAT(told, HasSubstr("candidate.blocked: there is no cluster yet, and b, c have data"));
+  EXPECT_THAT(told, HasSubstr("candidate.blocked: there is no cluster yet, and b, c have pre-existing data"));
   EXPECT_THAT(told, HasSubstr("mainstay failover MEMBER --accept-loss"));
   s.forced_until = kNow + seconds(20);
   EXPECT_THAT(Decided(s, Answer("a", "", 0), Answer("c", "y", 9000)), HasSubstr("candidate.blocked"))

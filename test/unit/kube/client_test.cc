@@ -192,7 +192,7 @@ TEST_F(KubeClient, WhatIsNoAnswer) {
   }
   Always(Answer(200, "<html>a portal</html>"));
   Make();
-  EXPECT_THAT(Get().error.message, HasSubstr("no JSON"));
+  EXPECT_THAT(Get().error.message, HasSubstr("not valid JSON"));
 }
 
 TEST_F(KubeClient, RedirectsAreNotFollowed) {

@@ -58,7 +58,8 @@ TEST_F(InCluster, FromTheEnvironment) {
 
 TEST_F(InCluster, WhatIsMissingIsNamed) {
   EXPECT_THAT(std::string(Load({}).status().message()),
-              AllOf(HasSubstr("no pod"), HasSubstr("KUBERNETES_SERVICE_HOST"), HasSubstr("kubeconfig")));
+              AllOf(HasSubstr("not running in a Kubernetes pod"), HasSubstr("KUBERNETES_SERVICE_HOST"),
+                    HasSubstr("kubeconfig")));
   EXPECT_THAT(
       std::string(
           Load({{"KUBERNETES_SERVICE_HOST", "a"}, {"KUBERNETES_SERVICE_PORT", "x"}}).status().message()),
