@@ -174,7 +174,7 @@ std::shared_ptr<const NodeView> Node::View() const {
   return view_;
 }
 
-rabbitmq::Judgement Node::JudgeNow() const {
+rabbitmq::NodeHealth Node::JudgeNow() const {
   return rabbitmq::Judge(node_facts_.Now(parts_.loop->Now()), limits_);
 }
 
@@ -200,7 +200,7 @@ void Node::Publish() {
   parts_.changed();
 }
 
-void Node::Tell(const rabbitmq::Judgement& j) {
+void Node::Tell(const rabbitmq::NodeHealth& j) {
   if (j.state == told_) return;
   const bool bad = !j.live.ok || j.state == NodeState::kFailing || j.state == NodeState::kPaused;
   Log(bad ? LogLevel::kWarn : LogLevel::kInfo, "rabbitmq", "state of the node",
@@ -231,8 +231,7 @@ void Node::KeepSettings() {
   node_facts_.SetEnded("");
   const absl::Status kept = parts_.settings->Ran();
   if (!kept.ok())
-    Log(LogLevel::kWarn, "rabbitmq", "the settings that this broker runs with could not be kept",
-        {{"error", kept}});
+    Log(LogLevel::kWarn, "rabbitmq", "the broker's working settings could not be saved", {{"error", kept}});
 }
 
 void Node::StartFailed() {
@@ -241,7 +240,7 @@ void Node::StartFailed() {
   parts_.loop->At(parts_.loop->Now() + kLastLines, [this, starts = node_facts_.starts()] {
     if (ended_ || starts != node_facts_.starts() || shim_.running) return;
     const std::string words = parts_.words == nullptr ? "" : parts_.words->Get();
-    const std::string why = words.empty() ? "its log tells why" : parts_.settings->Told(words);
+    const std::string why = words.empty() ? "its log says why" : parts_.settings->Told(words);
     if (parts_.settings->StartFailed(words))
       for (const std::string& problem : parts_.settings->Problems())
         Log(LogLevel::kError, "rabbitmq", problem);

@@ -272,7 +272,7 @@ class Refusals(RedisCase):
 
     def test_what_mainstay_keeps(self):
         for name in ("replicaof", "requirepass", "port", "rename-command", "min-replicas-to-write"):
-            self.refused({f"redis.parameters.{name}": "x"}, f"redis.parameters.{name} is kept by Mainstay")
+            self.refused({f"redis.parameters.{name}": "x"}, f"redis.parameters.{name} is managed by Mainstay")
 
     def test_what_belongs_to_postgresql(self):
         self.refused({"mainstay.metrics.collect[0]": "bloat_table"}, "metrics")
@@ -281,8 +281,8 @@ class Refusals(RedisCase):
     def test_users(self):
         self.refused({"redis.users.mainstay-agent.rules": "~*"}, "Mainstay's own")
         self.refused({"redis.users.a.rules": "~* >secret"}, "rules")
-        self.refused({"redis.users.a.rules": "~* nopass"}, "passwords are told by")
-        self.refused({"redis.users.a.rules": "passwords=/etc/x ~*"}, "passwords are told by")
+        self.refused({"redis.users.a.rules": "~* nopass"}, "passwords are set by")
+        self.refused({"redis.users.a.rules": "passwords=/etc/x ~*"}, "passwords are set by")
         self.refused({"redis.users.a_b.rules": "~*", "redis.users.a-b.rules": "~*"}, "the same Secret")
 
     def test_contradictions(self):

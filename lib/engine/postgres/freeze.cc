@@ -1,5 +1,5 @@
-// Freezing: from the answer on this standby receives nothing,
-// whatever its processes were doing when it was asked.
+// Freezing: from the answer on this standby receives nothing, whatever its processes were doing when it was
+// asked.
 //
 // Emptying primary_conninfo and seeing no walreceiver is not enough: one that is just being started is in no
 // view, and the startup process may not have read the new file yet. So the startup process is made to prove
@@ -214,7 +214,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
   }
   MAINSTAY_ASSIGN_OR_RETURN(const Position at, StandbyPosition(deadline));
   if (!at.in_recovery) return absl::FailedPreconditionError("this database was promoted meanwhile");
-  if (at.offset == 0) return absl::UnavailableError("the database does not tell how far it received");
+  if (at.offset == 0) return absl::UnavailableError("the database does not report its receive position");
   last_offset_ = at.offset;
   last_timeline_ = at.timeline;
   LogEnd end{at.offset, at.timeline, false};

@@ -131,7 +131,7 @@ absl::Status Maintainer::WriteClusterPlan(const ClusterPlan& next) {
     return absl::OkStatus();
   }
   cell_.known = false;  // read again before anything else is done
-  return absl::AbortedError(absl::StrCat("the memory was not written: ",
+  return absl::AbortedError(absl::StrCat("the cluster plan could not be saved: ",
                                          answer.detail.empty() ? "somebody else changed it" : answer.detail));
 }
 
@@ -179,7 +179,7 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
   if (asked && *asked != RestartKind::kReinitialize && facts->wants(RestartKind::kReinitialize)) return;
   // A broker that is down has nothing to restart, and a blank one nothing to throw away.
   if (asked && (*asked == RestartKind::kReinitialize ? facts->blank : facts->start.empty())) return;
-  Note note = disk_.note();
+  DiskNote note = disk_.note();
   // What was granted for the former request counts for the later one: a drained member may restart. What was
   // taken back does not.
   const bool keeps = !facts->request_id.empty() && facts->request_id != declined_;
@@ -239,7 +239,7 @@ void Maintainer::Publish(const MemberFacts& facts, const Act& act) {
 }
 
 absl::Status Maintainer::Carry(const Act& act, const MemberFacts& facts) {
-  Note note = disk_.note();
+  DiskNote note = disk_.note();
   switch (act.kind) {
     case Act::Kind::kNothing:
       return absl::OkStatus();
@@ -310,7 +310,7 @@ void Maintainer::Tell(const char* row, const std::string& sentence) {
 absl::StatusOr<std::string> Maintainer::Facts() const {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (published_.empty() || BootClock().Now() - published_at_ > kFresh)
-    return absl::UnavailableError("nothing fresh is known of the own broker");
+    return absl::UnavailableError("the local broker's status is out of date");
   return published_;
 }
 
@@ -358,16 +358,17 @@ void Maintainer::Ask(Request request, std::function<void(absl::Status)> done) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!stop_ && status_.leading && !asked_) {
-      asked_ = Asked{std::move(request), std::move(done)};
+      asked_ = PendingRequest{std::move(request), std::move(done)};
       return;
     }
   }
-  done(absl::UnavailableError(
-      "this member does not lead, or is asked already: ask the maintenance leader, or again"));
+  done(
+      absl::UnavailableError("this member is not the maintenance leader, or is busy with another request: "
+                             "ask the leader, or try again"));
 }
 
 void Maintainer::Answer(const absl::Status& status) {
-  std::optional<Asked> asked;
+  std::optional<PendingRequest> asked;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     asked = std::exchange(asked_, std::nullopt);
