@@ -2,7 +2,7 @@
 #   rpc_port   Port and StatusView, addresses: plain data
 #   rpc_wire   proto <-> plain data, JSON
 #   rpc        the gRPC server and clients; the only place besides agent/ctl that includes .grpc.pb.h
-mainstay_library(NAME rpc_port SOURCES address.cc port.cc rights.cc DEPS mainstay::base mainstay::election)
+mainstay_library(NAME rpc_port SOURCES address.cc admin_command.cc port.cc rights.cc DEPS mainstay::base mainstay::election)
 mainstay_library(NAME rpc_wire SOURCES convert.cc convert_status.cc json.cc DEPS mainstay::rpc_port mainstay::proto)
 if(NOT MAINSTAY_RPC)
   return()

@@ -1,0 +1,251 @@
+// What an agent tells of itself and its cluster, as plain data. A StatusView is immutable once published.
+#ifndef MAINSTAY_LIB_RPC_STATUS_VIEW_H_
+#define MAINSTAY_LIB_RPC_STATUS_VIEW_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/base/time.h"
+#include "lib/election/action.h"
+#include "lib/election/event.h"
+#include "lib/election/record.h"
+
+namespace mainstay::rpc {
+
+enum class LockHealth : uint8_t { kUnknown, kOk, kUnreachable, kMissing, kUnreadable };
+
+// One line of the cluster's table, as this member knows it.
+struct MemberView {
+  election::Name name;
+  election::Role role = election::Role::kUnknown;
+  election::DbState state = election::DbState::kUnknown;
+  uint32_t timeline = 0;
+  uint64_t offset = 0;
+  std::optional<uint64_t> lag_bytes;  // behind the leader, when known
+  bool voter = false;                 // in the sync set of the record
+  bool sync = false;                  // the primary's database waits for it now
+  int32_t priority = 100;
+  bool no_failover = false;
+  MonoTime heard_at;  // own clock; the distant past: never
+  std::string peer_address;
+  std::string db_address;
+  bool in_record = false;
+  std::string detail;  // "cloning from a: 45 %"
+};
+
+// A decision of the core, kept in a ring (bounded by the driver: at most kMaxDecisions).
+struct DecisionView {
+  std::string row;
+  std::string sentence;
+  std::string facts;
+  election::Epoch epoch = 0;
+  int64_t unix_ms = 0;  // wall clock, for people
+};
+inline constexpr size_t kMaxDecisions = 256;
+
+struct LockView {
+  std::string where;  // Store::Describe()
+  LockHealth health = LockHealth::kUnknown;
+  std::string problem;
+  std::string version;
+  MonoTime record_changed_at;  // own clock; the distant past: never seen
+  MonoTime permitted_until;    // leader only; the distant past otherwise
+  int64_t renewal = 0;
+};
+
+// A standby as the primary's database sees it.
+struct ReplicaView {
+  election::Name name;
+  std::string state;  // "streaming"
+  uint64_t flushed = 0;
+  uint64_t replayed = 0;
+  bool sync = false;
+};
+
+// A line of log that the database left for the next one (PostgreSQL's timelines).
+struct FormerTimeline {
+  uint32_t timeline = 0;
+  uint64_t end = 0;
+  std::string reason;              // in the database's words
+  election::Epoch next_epoch = 0;  // of the promotion that began the next one; 0: not known here
+};
+using FormerTimelines = std::shared_ptr<const std::vector<FormerTimeline>>;  // oldest first; null: none known
+
+// Acknowledged writes that a failover left behind, as far
+// as one member can tell. What is not known stays empty.
+struct LossView {
+  // "takeover": told by the successor when it was opened, from what it last heard of the primary before.
+  // "rejoin": told by the member that lost them, when it joined its successor.
+  std::string found;
+  int64_t unix_ms = 0;              // when it was found
+  election::Epoch epoch = 0;        // of the term whose end is lost; 0: not known
+  election::Name from;              // who led then; "" : not known
+  election::Name leader;            // whose data the cluster goes on with
+  std::optional<uint64_t> bytes;    // of log
+  bool at_least = false;            // there may have been more than `bytes`
+  int64_t since_ms = 0;             // made after this: what was written until then is kept; 0: not known
+  int64_t until_ms = 0;             // and before this; 0: not known
+  std::optional<uint64_t> changes;  // keys or rows written or deleted, at most so many
+  std::optional<int64_t> keys_here, keys_there;  // that the lost data had, and the leader's
+};
+inline constexpr size_t kMaxLosses = 16;
+
+struct LossesView {
+  uint64_t takeovers = 0, rejoins = 0;  // since the agent started
+  uint64_t bytes_unknown = 0;           // of them, those whose bytes are not known
+  std::vector<LossView> newest;         // oldest first, at most kMaxLosses
+};
+
+struct DatabaseView {
+  election::DbState state = election::DbState::kUnknown;
+  bool writable = false;
+  election::Verdict verdict = election::Verdict::kUnknown;
+  bool empty = false;
+  std::string system_id;
+  std::string version;
+  uint64_t offset = 0;
+  uint64_t replay_offset = 0;
+  uint64_t lost_bytes = 0;  // log that was written here and thrown away for a rejoin, since the agent started
+  uint32_t timeline = 0;
+  election::Name streaming_from;
+  std::string activity;
+  std::vector<std::string> pending_restart;
+  int64_t start_unix_ms = 0;
+  int64_t replayed_unix_ms = 0;  // standby: when the last transaction that it replayed was committed; 0: none
+  bool replay_paused = false;
+  FormerTimelines former_timelines;
+  std::vector<ReplicaView> replicas;  // primary: who streams from it
+  MonoTime probed_at;
+};
+
+// PostgreSQL's archive on the storage (docs/BACKUP.md), as the primary's agent knows it. Times: Unix, 0: not
+// known or none.
+// What the last restore drill found.
+struct DrillView {
+  int64_t proven_ms = 0;  // when the last one ended that found no problem; 0: there was none
+  int64_t target_ms = 0,
+          took_ms = 0;    // the second that it restored (0: the newest state), and how long that took
+  int64_t failed_ms = 0;  // when a later one ended that did; 0: there was none
+  std::string problem;    // that it found
+  int64_t again_ms = 0;   // how often there should be one; 0: nobody knows
+};
+inline bool IsOverdue(const DrillView& d, int64_t unix_ms) {
+  return d.again_ms != 0 && d.proven_ms != 0 && unix_ms - d.proven_ms > 2 * d.again_ms;
+}
+
+struct ArchiveView {
+  std::string where;  // the storage, without credentials
+  std::string id;
+  uint64_t stored = 0, flushed = 0;  // the log up to here is stored; and there is so much
+  int64_t complete_ms = 0;           // what was acknowledged until then is stored
+  int64_t since_ms = 0;              // from then on any second can be restored
+  std::string problem;               // why WAL is not stored; "" : it is
+  int64_t failing_ms = 0;            // since when
+  uint64_t cap = 0;                  // so much WAL waits at most, then the server gives it up; 0: no limit
+
+  std::string backup;  // the newest complete base backup; "" : there is none
+  int64_t backup_ms = 0, backup_took_ms = 0;
+  uint64_t backup_bytes = 0, backup_stored_bytes = 0;
+  Duration backup_interval{};  // 0: none by schedule
+  bool backing_up = false;
+  std::string backup_problem;  // of the last one by schedule; "" : it went well
+  std::string not_expired;     // why old ones could not be deleted
+  std::string bad_source;      // a member that could not be read for one, and why
+  std::string other_cluster;   // that writes to the same place
+
+  // Why this archive does not go on where the one before ended. "" : there was none, or none is kept.
+  std::string gap;
+  int64_t gap_from_ms = 0, gap_to_ms = 0;  // what was written in between cannot be restored
+  DrillView drill;
+};
+
+// Logical dumps by schedule (docs/BACKUP.md#logical-dumps), as the primary's agent and that which makes them know
+// them.
+struct DumpView {
+  int64_t since_ms = 0;   // this agent looks since then (Unix)
+  int64_t newest_ms = 0;  // when the newest complete one was begun; 0: there is none
+  Duration interval{};
+  std::string problem;  // of the last one that was made here; "" : it went well
+};
+
+// None was made for two times the interval.
+inline bool IsOverdue(const DumpView& d, int64_t unix_ms) {
+  const int64_t last_ms = d.newest_ms != 0 ? d.newest_ms : d.since_ms;
+  return unix_ms - last_ms > 2 * std::chrono::duration_cast<std::chrono::milliseconds>(d.interval).count();
+}
+
+struct DurabilityView {
+  election::Durability configured = election::Durability::kGuarded;  // of this member
+  election::Durability wished =
+      election::Durability::kGuarded;  // that, or what an administrator asked for since
+  election::Durability in_force = election::Durability::kGuarded;
+  int32_t sync_count = 1;
+  std::vector<election::Name> voters;  // of the record
+  int32_t freeze = 0;
+  election::SyncNames sync;  // what the database waits for now
+};
+
+// Of RabbitMQ, which has no primary: what its node is at (docs/RABBITMQ.md).
+struct BrokerView {
+  std::string node;   // "rabbit@a"
+  std::string state;  // "running", "blocked", ...
+  std::string sentence;
+  std::vector<std::string> notes;
+  bool live = false, ready = false, started = false;
+  std::string live_why, ready_why, started_why;  // a line each, also when it is so
+  std::string cluster_id;                        // "" : not known
+  std::vector<std::string> members, running;     // nodes of its cluster, as it sees them
+  std::vector<std::string> work;                 // what is done to the cluster, a sentence each
+  std::string wish;                              // "restart", "drain", "anew": asked for, and not over yet
+  std::vector<std::string> upkeep;               // declarations, backups, feature flags: a sentence each
+  std::vector<std::string> drift;                // otherwise than declared, a sentence each
+};
+
+// What the agent does, or did lately, for somebody who asked: a base backup, or data of an earlier time.
+struct BackupJobView {
+  std::string id;         // of the command
+  bool restores = false;  // kPrepareRestore
+  bool ended = false, ok = false;
+  std::string message;  // how far it is, or how it ended
+};
+
+struct StatusView {
+  uint64_t serial = 0;  // rises with each publication
+  std::string cluster;
+  election::Name member;
+  std::string identity;
+  std::string engine;  // "postgresql", "fake"
+  std::string agent_version;
+  election::Role role = election::Role::kUnknown;
+  std::string phase;  // election::ToString(Phase)
+  election::Epoch epoch = 0;
+  election::Name leader;  // "" when nobody is known to lead
+  LockView lock;
+  DatabaseView database;
+  DurabilityView durability;
+  std::vector<MemberView> members;  // sorted by name, self included
+  bool paused = false;
+  bool fenced = false;
+  bool shim_connected = false;
+  std::optional<election::Pending> pending;
+  std::vector<election::HistoryEntry> history;
+  LossesView losses;
+  std::shared_ptr<const BrokerView> broker;    // null: another engine
+  std::shared_ptr<const ArchiveView> archive;  // null: this member does not archive now
+  std::shared_ptr<const DumpView> dumps;       // null: this member has nothing to do with them
+  std::vector<BackupJobView> backup_jobs;      // newest last
+  std::vector<DecisionView> decisions;         // newest last
+  std::vector<std::string> warnings;           // sentences that say what to do
+  std::vector<std::string> risks;              // what would hurt at the next restart or failover
+  std::string failing;    // the operation on the database that failed last and has not worked since: "follow"
+  int failing_times = 0;  // in a row
+  uint64_t disk_total = 0, disk_free = 0;  // bytes of the data's volume; 0: not known
+  MonoTime started_at;                     // of the agent
+};
+
+}  // namespace mainstay::rpc
+
+#endif  // MAINSTAY_LIB_RPC_STATUS_VIEW_H_
