@@ -102,7 +102,7 @@ class RabbitAgent {
   std::string refused_;                         // problems of the configuration's file; "" : it is in force
   std::map<std::string, std::string> origins_;  // where each setting was read
   std::unique_ptr<Outputs> outputs_;
-  std::unique_ptr<Journal> journal_;
+  std::unique_ptr<AgentJournal> journal_;
   std::unique_ptr<FenceKeeper> shim_;
   std::unique_ptr<Node> node_;
   std::unique_ptr<Maintenance> maintenance_;
@@ -148,7 +148,7 @@ absl::Status RabbitAgent::Build() {
   signals_.emplace(io_, [this](int signal) { OnSignal(signal); });
   started_at_ = loop_.Now();
   outputs_ = std::make_unique<Outputs>(config_, nonce_);
-  journal_ = std::make_unique<Journal>(outputs_->audit(), nullptr, "none");
+  journal_ = std::make_unique<AgentJournal>(outputs_->audit());
   shim_ = std::make_unique<FenceKeeper>(io_, &loop_, config_.shim_socket);
   settings_ = std::make_shared<rabbitmq::SettingsGuard>(config_.rabbitmq.data_dir + ".settings.json",
                                                         SettingsOf(config_));

@@ -15,8 +15,8 @@
 #include "agent/rabbitmq/interfaces.h"
 #include "agent/rabbitmq/node_facts.h"
 #include "agent/rabbitmq/node_keeper.h"
+#include "agent/sidecar/agent_journal.h"
 #include "agent/sidecar/interfaces.h"
-#include "agent/sidecar/journal.h"
 #include "lib/rabbitmq/amqp/probe.h"
 #include "lib/rabbitmq/metrics/probe_metrics.h"
 
@@ -33,7 +33,7 @@ class Node : public NodePort, public FenceSink {
   struct Parts {
     Loop* loop = nullptr;
     audit::Log* audit = nullptr;  // null: none
-    Journal* journal = nullptr;
+    AgentJournal* journal = nullptr;
     std::function<void()> changed;                      // after each look, start and end
     std::function<void()> ending;                       // the container was told to end; once
     std::shared_ptr<rabbitmq::SettingsGuard> settings;  // with which it is started

@@ -100,41 +100,11 @@ void Journal::EngineEnded(const election::State& state, const election::EngineDo
 }
 
 void Journal::Exited(const DatabaseExit& exit, election::Epoch epoch) {
-  const char* how = exit.kind == ExitKind::kUnasked  ? "The database exited unexpectedly"
-                    : exit.kind == ExitKind::kFenced ? "The deadline passed: the shim killed the database"
-                                                     : "The database ended as asked";
-  Log(exit.kind == ExitKind::kAsked ? LogLevel::kInfo : LogLevel::kWarn, "shim", how,
-      {{"detail", exit.detail}});
   if (exit.kind == ExitKind::kFenced) {
     instruments_->fence_kills.Increment();
     instruments_->fence_seconds.Observe(exit.latency);
   }
-  audit::Event event = Event(exit.kind == ExitKind::kUnasked ? Stage::kFailed : Stage::kCompleted,
-                             exit.kind == ExitKind::kFenced ? "fence.kill" : "database.exit",
-                             std::string(how) + (exit.detail.empty() ? "" : ": " + exit.detail));
-  event.reason = exit.kind == ExitKind::kUnasked  ? "database-died"
-                 : exit.kind == ExitKind::kFenced ? "deadline"
-                                                  : last_row_;
-  audit::Standing before;
-  before.role = ToString(role_);
-  before.epoch = epoch;
-  event.before = before;
-  if (exit.kind == ExitKind::kFenced) event.took = exit.latency;
-  Write(event);
-}
-
-void Journal::ShimChanged(const ShimFacts& facts, bool other_shim) {
-  Log(facts.connected ? LogLevel::kInfo : LogLevel::kWarn, "shim",
-      facts.connected ? "connected" : "connection lost: it still holds its deadline",
-      {{"database_runs", facts.running}, {"another_shim", other_shim}});
-  audit::Event event = Event(facts.connected ? Stage::kCompleted : Stage::kFailed,
-                             facts.connected ? "shim.connected" : "shim.lost",
-                             !facts.connected ? "The shim does not answer: it holds its deadline by itself"
-                             : other_shim ? "The shim was restarted: its previous database process is gone"
-                                          : "The shim answers");
-  event.reason = "";
-  event.actor.type = "system";
-  Write(event);
+  AgentJournal::Exited(exit, epoch);
 }
 
 }  // namespace mainstay::agent
