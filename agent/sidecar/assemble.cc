@@ -9,6 +9,8 @@
 #include "agent/sidecar/pod_api.h"
 #include "agent/sidecar/restore_source.h"
 #include "lib/audit/pg_stderr.h"
+#include "lib/backup/kept_wal.h"
+#include "lib/backup/postgres_primary.h"
 #include "lib/base/result.h"
 #include "lib/engine/fake/fake_engine.h"
 #include "lib/engine/postgres/engine.h"
@@ -106,7 +108,13 @@ engine::postgres::Options PostgresOptions(const Config& config, audit::Log* log,
   o.replication_role = p.replication_role;
   o.initdb = p.initdb;
   o.archives = !config.backup.url.empty();
-  if (o.archives) o.incremental_for = config.backup.full_interval;
+  if (o.archives) {
+    o.incremental_for = config.backup.full_interval;
+    o.inherit_archive = [data_dir = p.data_dir](engine::postgres::Connection* session, MonoTime deadline) {
+      backup::PostgresPrimary leader(session);
+      return backup::InheritSlot(data_dir, &leader, deadline);
+    };
+  }
   FoundFromArchive(config, &o);
   if (config.database_log.enabled) o.log_prefix = audit::kPgPrefix;
   o.told = TellAudit<engine::postgres::DataWork>(log);

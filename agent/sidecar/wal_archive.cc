@@ -99,6 +99,7 @@ struct WalArchive::Shared : BackgroundThread {
   const Look look;
   backup::PostgresPrimary primary;
   // Of the thread, on a standby.
+  bool was_standby = false;
   MonoTime keep_look_again;
   struct Kept {
     std::string slot;
@@ -130,7 +131,10 @@ void WalArchive::Shared::Turn() {
       archiver = std::make_unique<backup::WalArchiver>(archiver_options, &primary, store.get());
     }
   }
-  if (archiver != nullptr) status = archiver->Step();
+  if (archiver != nullptr) {
+    if (std::exchange(was_standby, false)) archiver->WasStandby();
+    status = archiver->Step();
+  }
   if (status.ok() || absl::IsCancelled(status)) return;
   if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
     Log(mainstay::LogLevel::kError, "backup",
@@ -180,6 +184,7 @@ void WalArchive::Shared::Run() {
     const auto view = look();
     if (!view->database.writable) {
       next = MonoTime();
+      if (!view->database.streaming_from.empty()) was_standby = true;
       KeepWalOfLeader(*view);
       continue;
     }

@@ -8,15 +8,18 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "lib/backup/layout.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/logical_slots.h"
 #include "lib/engine/postgres/lsn.h"
 #include "lib/engine/postgres/volumes.h"
 #include "lib/engine/postgres/wal_records.h"
@@ -25,6 +28,7 @@ namespace mainstay::backup {
 namespace {
 
 using engine::postgres::Lineage;
+using Deadline = std::function<MonoTime()>;  // of the next request
 
 constexpr uint64_t kPiece = 128 << 10;
 constexpr char kUnfinished[] = ".new";
@@ -48,20 +52,19 @@ uint64_t Oldest(const std::vector<std::string>& files, uint64_t from, uint64_t s
 }
 
 absl::Status CopySegment(Primary* leader, const std::string& file, uint64_t start, uint64_t segment,
-                         const std::string& to, Duration patience) {
+                         const std::string& to, const Deadline& deadline) {
   const std::string unfinished = to + kUnfinished;
   const UniqueFd fd(open(unfinished.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600));
   if (!fd.valid()) return ErrnoStatus(errno, "creating", unfinished);
   for (uint64_t at = 0; at < segment;) {
-    MAINSTAY_ASSIGN_OR_RETURN(
-        const std::string piece,
-        leader->ReadWal(file, at, std::min(kPiece, segment - at), BootClock().Now() + patience));
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string piece,
+                              leader->ReadWal(file, at, std::min(kPiece, segment - at), deadline()));
     uint64_t address = 0;
     if (piece.size() >= kAddressAt + sizeof address)
       memcpy(&address, piece.data() + kAddressAt, sizeof address);
     // Once its WAL is archived the leader uses a file again.
     if (piece.empty() || (at == 0 && address != start))
-      return absl::UnavailableError(absl::StrCat("the leader no longer has ", file));
+      return absl::NotFoundError(absl::StrCat("the leader no longer has ", file));
     MAINSTAY_RETURN_IF_ERROR(WriteFd(fd.get(), piece, unfinished));
     at += piece.size();
   }
@@ -70,10 +73,71 @@ absl::Status CopySegment(Primary* leader, const std::string& file, uint64_t star
   return SyncDir(DirName(to));
 }
 
+// The segments from `from` to `to` that the leader has; `kept`: its KeptWal. The newest first: no hole is left in
+// pg_wal, and the oldest may be archived meanwhile.
+absl::Status CopyWal(Primary* leader, const PrimaryFacts& facts, const std::vector<std::string>& kept,
+                     uint64_t from, uint64_t to, const std::string& dir, const Deadline& deadline) {
+  if (from >= to) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const Lineage lineage, LineageOf(leader, facts.timeline, deadline()));
+  std::vector<std::pair<uint64_t, std::string>> missing;
+  for (uint64_t end = to; end > from; end -= facts.segment) {
+    const uint64_t at = end - facts.segment;
+    std::string file =
+        engine::postgres::WalFileName(TimelineOfSegment(lineage, at, facts.segment), at, facts.segment);
+    if (access(absl::StrCat(dir, "/", file).c_str(), F_OK) != 0) missing.emplace_back(at, std::move(file));
+  }
+  if (missing.empty()) return absl::OkStatus();
+  // As much again stays free: the database itself needs room more than the archive does.
+  MAINSTAY_RETURN_IF_ERROR(
+      engine::postgres::CheckRoom({{dir, missing.size() * facts.segment + (to - from)}}));
+  if (access(dir.c_str(), F_OK) != 0) MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir, 0700));
+  const std::string statuses = dir + "/archive_status/";
+  for (const auto& [at, file] : missing) {
+    const std::string path = absl::StrCat(dir, "/", file);
+    const bool there = std::find(kept.begin(), kept.end(), file) != kept.end();
+    const absl::Status copied = CopySegment(leader, there ? absl::StrCat(kKeptWalFolder, "/", file) : file,
+                                            at, facts.segment, path, deadline);
+    if (!copied.ok()) unlink((path + kUnfinished).c_str());
+    if (absl::IsNotFound(copied)) continue;  // archived: a slot may be behind the storage
+    MAINSTAY_RETURN_IF_ERROR(copied);
+    // As pg_basebackup does: a user's archive_command gets the file from the leader, not once more from here.
+    if (access(statuses.c_str(), F_OK) == 0)
+      MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(absl::StrCat(statuses, file, ".done"), "", {.mode = 0600}));
+  }
+  Log(LogLevel::kInfo, "backup", "WAL that is not archived yet is kept here, too",
+      {{"from", engine::postgres::FormatLsn(from)}, {"to", engine::postgres::FormatLsn(to)}, {"in", dir}});
+  return absl::OkStatus();
+}
+
+// Of "START WAL LOCATION: 0/4000028 (file ...)"; 0: these data were started before.
+uint64_t ReplayStart(const std::string& data_dir) {
+  const std::string label = ReadFile(data_dir + "/backup_label", 64 << 10).value_or("");
+  const std::vector<absl::string_view> words = absl::StrSplit(label, ' ');
+  return words.size() > 3 ? engine::postgres::ParseLsn(words[3]).value_or(0) : 0;
+}
+
 }  // namespace
 
 std::string KeptWalDir(const std::string& data_dir) {
   return absl::StrCat(data_dir, "/pg_wal/", kKeptWalFolder);
+}
+
+absl::Status InheritSlot(const std::string& data_dir, Primary* leader, MonoTime deadline) {
+  const uint64_t start = ReplayStart(data_dir);
+  if (start == 0) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryFacts facts, leader->Look(deadline));
+  const auto slot = std::max_element(facts.slots.begin(), facts.slots.end(),
+                                     [](const Slot& a, const Slot& b) { return a.name < b.name; });
+  if (slot == facts.slots.end() || slot->lost) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string file, leader->ReadSlot(slot->name, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> kept, leader->KeptWal(deadline));
+  const uint64_t from = slot->restart - slot->restart % facts.segment;
+  const Deadline of_all = [deadline] { return deadline; };
+  MAINSTAY_RETURN_IF_ERROR(
+      CopyWal(leader, facts, kept, from, start - start % facts.segment, data_dir + "/pg_wal", of_all));
+  MAINSTAY_RETURN_IF_ERROR(
+      CopyWal(leader, facts, kept, Oldest(kept, from, facts.segment), from, KeptWalDir(data_dir), of_all));
+  return engine::postgres::PlaceSlotFile(data_dir, slot->name, file);
 }
 
 absl::StatusOr<uint64_t> KeepWal(const std::string& dir, const Slot& own, Primary* leader,
@@ -93,22 +157,8 @@ absl::StatusOr<uint64_t> KeepWal(const std::string& dir, const Slot& own, Primar
     ForgetKeptWal(dir);
     return keeps;
   }
-  // As much again stays free: the database itself needs room more than the archive does.
-  MAINSTAY_RETURN_IF_ERROR(engine::postgres::CheckRoom({{dir, 2 * (to - from)}}));
-  MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir, 0700));
-  MAINSTAY_ASSIGN_OR_RETURN(const Lineage lineage,
-                            LineageOf(leader, facts.timeline, BootClock().Now() + patience));
-  for (uint64_t at = from; at < to; at += facts.segment) {
-    const std::string file =
-        engine::postgres::WalFileName(TimelineOfSegment(lineage, at, facts.segment), at, facts.segment);
-    const std::string path = absl::StrCat(dir, "/", file);
-    if (access(path.c_str(), F_OK) == 0) continue;
-    const bool there = std::find(kept.begin(), kept.end(), file) != kept.end();
-    MAINSTAY_RETURN_IF_ERROR(CopySegment(leader, there ? absl::StrCat(kKeptWalFolder, "/", file) : file, at,
-                                         facts.segment, path, patience));
-  }
-  Log(LogLevel::kInfo, "backup", "WAL that is not archived yet is kept here, too",
-      {{"from", engine::postgres::FormatLsn(from)}, {"to", engine::postgres::FormatLsn(to)}, {"in", dir}});
+  MAINSTAY_RETURN_IF_ERROR(
+      CopyWal(leader, facts, kept, from, to, dir, [&] { return BootClock().Now() + patience; }));
   return keeps;
 }
 

@@ -1,7 +1,8 @@
-// WAL that is not archived yet and that a standby does not have, since it was cloned or rewound later: copies of
-// the leader's files in pg_wal/unarchived. Without them a failover would end the archive, as nobody else has that
-// WAL. The server passes that folder over, and a base backup does not have it.
+// WAL that is not archived yet and that a standby does not have, since it was cloned or rewound later. Without
+// copies of the leader's files a failover would end the archive, as nobody else has that WAL. What is before the
+// standby's slot lies in pg_wal/unarchived: the server passes that folder over, and a base backup does not have it.
 //
+//   before the first start: InheritSlot(data_dir, &leader, deadline)
 //   on a standby: KeepWal(KeptWalDir(data_dir), own_slot, &leader, patience)
 //   on a primary: WalArchiver reads the folder (Options::kept_dir) and removes it once all of it is stored
 //
@@ -19,6 +20,10 @@ namespace mainstay::backup {
 
 inline constexpr char kKeptWalFolder[] = "unarchived";  // in pg_wal
 std::string KeptWalDir(const std::string& data_dir);
+
+// For data that pg_basebackup or pg_rewind has just made: the leader's slot, and the WAL from there to where replay
+// begins. Only as a file can a slot be that far back. After an error there is no slot, and KeepWal does the work.
+absl::Status InheritSlot(const std::string& data_dir, Primary* leader, MonoTime deadline);
 
 // `own`: the standby's copy of the archive's slot. Returns from where on its server keeps WAL itself, which
 // holds until another member leads. `patience`: with one request.

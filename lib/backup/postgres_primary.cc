@@ -31,10 +31,8 @@ constexpr char kSlots[] =
     " WHERE slot_type OPERATOR(pg_catalog.=) 'physical' AND NOT temporary"
     " AND pg_catalog.starts_with(slot_name::text, $1)";
 
-constexpr char kReadWal[] =
-    "SELECT pg_catalog.encode(pg_catalog.pg_read_binary_file(pg_catalog.concat('pg_wal/', $1::text), "
-    "$2::int8,"
-    " $3::int8, true), 'hex')";
+constexpr char kReadFile[] =
+    "SELECT pg_catalog.encode(pg_catalog.pg_read_binary_file($1::text, $2::int8, $3::int8, true), 'hex')";
 
 }  // namespace
 
@@ -59,6 +57,7 @@ ConnectOptions ConnectTo(const ServerLogin& login, bool replication) {
 
 absl::StatusOr<Rows> PostgresPrimary::Sql(const char* sql, const std::vector<std::string>& parameters,
                                           MonoTime deadline) {
+  if (borrowed_ != nullptr) return borrowed_->Query(sql, parameters, deadline);
   // A session that the server ended meanwhile is noticed only by using it: once more with a new one.
   for (int attempt = 0;; ++attempt) {
     const bool fresh = !session_.open();
@@ -98,7 +97,7 @@ absl::StatusOr<PrimaryFacts> PostgresPrimary::Look(MonoTime deadline) {
   facts.segment = static_cast<uint64_t>(rows.number(0, 4));
   facts.system_id = rows.text(0, 5);
   facts.redo = rows.lsn(0, 6);
-  facts.server_version = session_.server_version();
+  facts.server_version = (borrowed_ != nullptr ? *borrowed_ : session_).server_version();
   if (facts.flushed == 0 || facts.timeline == 0 || facts.segment == 0)
     return absl::InternalError("the server does not say where its log ends");
   MAINSTAY_ASSIGN_OR_RETURN(facts.slots, Slots(deadline));
@@ -121,6 +120,12 @@ absl::Status PostgresPrimary::AdvanceSlot(const std::string& name, uint64_t to, 
       .status();
 }
 
+absl::StatusOr<std::string> PostgresPrimary::ReadSlot(const std::string& name, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const Rows rows, Sql(kReadFile, {absl::StrCat("pg_replslot/", name, "/state"), "0", "4096"}, deadline));
+  return absl::HexStringToBytes(rows.view(0, 0));
+}
+
 absl::StatusOr<std::vector<std::string>> PostgresPrimary::KeptWal(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql("SELECT pg_catalog.pg_ls_dir($1, true, false)",
                                                  {absl::StrCat("pg_wal/", kKeptWalFolder)}, deadline));
@@ -131,8 +136,8 @@ absl::StatusOr<std::vector<std::string>> PostgresPrimary::KeptWal(MonoTime deadl
 
 absl::StatusOr<std::string> PostgresPrimary::ReadWal(const std::string& file, uint64_t from, uint64_t bytes,
                                                      MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                            Sql(kReadWal, {file, absl::StrCat(from), absl::StrCat(bytes)}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const Rows rows, Sql(kReadFile, {"pg_wal/" + file, absl::StrCat(from), absl::StrCat(bytes)}, deadline));
   return absl::HexStringToBytes(rows.view(0, 0));
 }
 

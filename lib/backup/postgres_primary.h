@@ -27,11 +27,15 @@ engine::postgres::ConnectOptions ConnectTo(const ServerLogin& login, bool replic
 class PostgresPrimary : public Primary {
  public:
   explicit PostgresPrimary(ServerLogin login) : login_(std::move(login)), session_(&canceller_) {}
+  // Over a session of the caller, who also cancels it.
+  explicit PostgresPrimary(engine::postgres::Connection* borrowed)
+      : session_(&canceller_), borrowed_(borrowed) {}
 
   absl::StatusOr<PrimaryFacts> Look(MonoTime deadline) override;
   absl::StatusOr<Slot> CreateSlot(const std::string& name, MonoTime deadline) override;
   absl::Status DropSlot(const std::string& name, MonoTime deadline) override;
   absl::Status AdvanceSlot(const std::string& name, uint64_t to, MonoTime deadline) override;
+  absl::StatusOr<std::string> ReadSlot(const std::string& name, MonoTime deadline) override;
   absl::StatusOr<std::vector<std::string>> KeptWal(MonoTime deadline) override;
   absl::StatusOr<std::string> ReadWal(const std::string& file, uint64_t from, uint64_t bytes,
                                       MonoTime deadline) override;
@@ -48,6 +52,7 @@ class PostgresPrimary : public Primary {
   const ServerLogin login_;
   engine::Canceller canceller_;
   engine::postgres::Connection session_;
+  engine::postgres::Connection* const borrowed_ = nullptr;
 };
 
 }  // namespace mainstay::backup

@@ -41,6 +41,8 @@ class Primary {
   virtual absl::Status DropSlot(const std::string& name, MonoTime deadline) = 0;
   // WAL before `to` is no longer needed.
   virtual absl::Status AdvanceSlot(const std::string& name, uint64_t to, MonoTime deadline) = 0;
+  // pg_replslot/NAME/state, as of the last checkpoint.
+  virtual absl::StatusOr<std::string> ReadSlot(const std::string& name, MonoTime deadline) = 0;
   // The names of the files in pg_wal/unarchived (kept_wal.h).
   virtual absl::StatusOr<std::vector<std::string>> KeptWal(MonoTime deadline) = 0;
   // At most `bytes` of a file below pg_wal; fewer at its end, "" when it is not there.

@@ -170,8 +170,14 @@ absl::Status WalArchiver::Confirm(uint64_t to, MonoTime deadline) {
 absl::Status WalArchiver::StoreSegment(MonoTime deadline) {
   const std::string file = FileOf(next_);
   absl::StatusOr<UniqueFd> segment = OpenSegment(next_);
-  if (absl::IsNotFound(segment.status()))
-    return GiveUp(absl::StrCat(file, " is no longer on this member's disk and was not stored"), deadline);
+  if (absl::IsNotFound(segment.status())) {
+    // A slot that the server has read from its file is as old as a checkpoint.
+    MAINSTAY_ASSIGN_OR_RETURN(const std::optional<uint64_t> stored, FirstStored(next_, deadline));
+    if (!stored)
+      return GiveUp(absl::StrCat(file, " is no longer on this member's disk and was not stored"), deadline);
+    next_ = *stored;
+    return FinishSegment(deadline);
+  }
   if (!segment.ok()) return segment.status();
   MAINSTAY_ASSIGN_OR_RETURN(segment, WithoutPadding(*std::move(segment), next_, info_.segment,
                                                     [&] { return OpenSpool(options_.spool_dir); }));
@@ -186,8 +192,12 @@ absl::Status WalArchiver::StoreSegment(MonoTime deadline) {
     return GiveUp(absl::StrCat(object, " is there with other content: ", stored.message()), deadline);
   MAINSTAY_RETURN_IF_ERROR(stored);
   MAINSTAY_RETURN_IF_ERROR(CheckPlace(object, deadline));
+  return FinishSegment(deadline);
+}
+
+absl::Status WalArchiver::FinishSegment(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Confirm(next_ + info_.segment, deadline));
-  if (tail_ > 0) old_tails_.push_back(TailFolder(file));
+  if (tail_ > 0) old_tails_.push_back(TailFolder(FileOf(next_)));
   next_ += info_.segment;
   tail_ = 0;
   tails_.clear();

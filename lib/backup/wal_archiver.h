@@ -63,6 +63,8 @@ class WalArchiver {
 
   // Stores everything that the server has flushed until now. Nothing on a standby.
   absl::Status Step();
+  // The server has streamed from another member: its next timeline begins by a failover, not by a restore.
+  void WasStandby() { was_standby_ = true; }
   ArchiveStatus status() const;
 
  private:
@@ -79,6 +81,8 @@ class WalArchiver {
   absl::Status Settle(const PrimaryFacts& facts, MonoTime deadline);
   absl::Status Begin(const PrimaryFacts& facts, const std::string& reason, MonoTime deadline);
   absl::Status Open(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);
+  // The former primary's archive, if this member can continue it without a slot; "" : there is none.
+  absl::StatusOr<std::string> FindContinuable(const PrimaryFacts& facts, MonoTime deadline);
   // Writes archive.json of a new one.
   absl::StatusOr<ArchiveInfo> MakeInfo(const PrimaryFacts& facts, MonoTime deadline);
   absl::Status ReadInfo(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);
@@ -90,6 +94,8 @@ class WalArchiver {
   absl::Status CheckPlace(const std::string& object, MonoTime deadline);
   absl::StatusOr<std::string> FindFormer(const std::string& id, MonoTime deadline);
   absl::StatusOr<bool> IsStored(uint64_t segment_start, MonoTime deadline);
+  // The first stored segment at `from` or later. They are stored in order: all before it are stored, or expired.
+  absl::StatusOr<std::optional<uint64_t>> FirstStored(uint64_t from, MonoTime deadline);
   // The WAL that comes next cannot be had: this archive ends.
   absl::Status GiveUp(const std::string& why, MonoTime deadline);
 
@@ -101,6 +107,7 @@ class WalArchiver {
     return options_.recipients.empty() ? object : object + kAgeSuffix;
   }
   absl::Status StoreSegment(MonoTime deadline);
+  absl::Status FinishSegment(MonoTime deadline);
   absl::Status SameContent(const std::string& object, int segment_fd, MonoTime deadline);
   absl::Status StoreTail(const PrimaryFacts& facts, MonoTime deadline);
   void CleanTails(MonoTime deadline);
@@ -124,6 +131,7 @@ class WalArchiver {
   std::vector<Tail> tails_;             // what that consists of
   std::vector<std::string> old_tails_;  // folders of segments that are stored whole
   bool kept_ = true;                    // there may be WAL in kept_dir
+  bool was_standby_ = false;            // and has had no slot since
   std::string ended_;                   // the archive that was given up, and why
   std::string ended_because_;
 

@@ -27,10 +27,20 @@ absl::Status WalArchiver::Settle(const PrimaryFacts& facts, MonoTime deadline) {
   }
   if (slots.empty()) {
     const bool restored = BeganByRestore(options_.wal_dir, facts.timeline);
+    if (was_standby_ && !restored) {
+      MAINSTAY_ASSIGN_OR_RETURN(const std::string id, FindContinuable(facts, deadline));
+      if (!id.empty()) {
+        MAINSTAY_ASSIGN_OR_RETURN(const Slot slot, primary_->CreateSlot(kArchiveSlotPrefix + id, deadline));
+        was_standby_ = false;
+        return Open(facts, slot, deadline);
+      }
+    }
+    was_standby_ = false;
     return Begin(
         facts, restored ? "the data were restored to an earlier time" : "no member has a place in an archive",
         deadline);
   }
+  was_standby_ = false;
   if (slots[0].lost) {
     ended_ = slots[0].name.substr(strlen(kArchiveSlotPrefix));
     return Begin(facts, "the storage was out of reach for so long that the server gave up WAL (slot_wal_cap)",
@@ -38,6 +48,23 @@ absl::Status WalArchiver::Settle(const PrimaryFacts& facts, MonoTime deadline) {
   }
   if (slots[0].name == slot_ && facts.timeline == lineage_.current) return absl::OkStatus();
   return Open(facts, slots[0], deadline);
+}
+
+// Standbys copy the slot of a new archive within seconds, and a failover may come sooner.
+absl::StatusOr<std::string> WalArchiver::FindContinuable(const PrimaryFacts& facts, MonoTime deadline) {
+  slot_.clear();
+  MAINSTAY_ASSIGN_OR_RETURN(std::string id, FindFormer("", deadline));
+  if (id.empty()) return id;
+  MAINSTAY_ASSIGN_OR_RETURN(info_, ReadArchiveInfo(store_, options_.cluster, id, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(lineage_, ReadLineage(options_.wal_dir, facts.timeline));
+  MAINSTAY_ASSIGN_OR_RETURN(const bool ours, EndsOnParentTimeline(store_, info_, lineage_, deadline));
+  if (!ours) return "";
+  uint64_t oldest = facts.redo - facts.redo % info_.segment;
+  while (oldest > info_.begin && OpenSegment(oldest - info_.segment).ok()) oldest -= info_.segment;
+  if (oldest <= info_.begin) return id;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::optional<uint64_t> joins,
+                            FirstStored(oldest - info_.segment, deadline));
+  return joins ? id : "";
 }
 
 // archive.json comes first: so when there is a slot and no archive.json, the storage has lost it, or is another one.
@@ -184,6 +211,22 @@ absl::StatusOr<bool> WalArchiver::IsStored(uint64_t segment_start, MonoTime dead
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> found,
                             store_->List({.prefix = object, .limit = 1}, deadline));
   return !found.empty();
+}
+
+absl::StatusOr<std::optional<uint64_t>> WalArchiver::FirstStored(uint64_t from, MonoTime deadline) {
+  const std::string folder = info_.Folder();
+  store::ListQuery query{folder + "wal/", absl::StrCat(folder, "wal/", FileOf(from)), 100};
+  for (;;) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> page, store_->List(query, deadline));
+    for (const store::ObjectInfo& object : page) {
+      const auto wal = ParseWalObject(absl::string_view(object.name).substr(folder.size()), info_.segment);
+      if (wal && wal->kind == WalObject::Kind::kSegment && wal->start >= from &&
+          wal->timeline == TimelineOfSegment(lineage_, wal->start, info_.segment))
+        return wal->start;
+    }
+    if (page.size() < query.limit) return std::nullopt;
+    query.after = page.back().name;
+  }
 }
 
 absl::Status WalArchiver::Open(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "lib/backup/catalog.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/lsn.h"
@@ -75,10 +77,31 @@ absl::StatusOr<Lineage> StoreHistories(store::ObjectStore* store, const ArchiveI
   return lineage;
 }
 
+absl::StatusOr<Lineage> ReadLineage(const std::string& wal_dir, uint32_t timeline) {
+  if (timeline == 1) return Lineage{1, {}};
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadHistoryFile(wal_dir, timeline));
+  return engine::postgres::ParseHistory(timeline, text);
+}
+
+absl::StatusOr<bool> EndsOnParentTimeline(store::ObjectStore* store, const ArchiveInfo& info,
+                                          const Lineage& lineage, MonoTime deadline) {
+  if (lineage.ancestors.empty() || lineage.ancestors.back().end < info.begin) return false;
+  const uint32_t parent = lineage.ancestors.back().timeline;
+  const std::string folder = info.Folder() + "wal/";
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::vector<store::ObjectInfo> later,
+      store->List({folder, absl::StrFormat("%s%08X", folder, parent + 1), 1}, deadline));
+  if (!later.empty()) return false;
+  if (parent == 1) return true;
+  absl::StatusOr<bool> same = HasHistory(store, info, lineage, parent, deadline);
+  if (absl::IsAlreadyExists(same.status()) || absl::IsInvalidArgument(same.status()) ||
+      IsDamage(same.status()))
+    return false;
+  return same;
+}
+
 bool BeganByRestore(const std::string& wal_dir, uint32_t timeline) {
-  const absl::StatusOr<std::string> text = ReadHistoryFile(wal_dir, timeline);
-  if (!text.ok()) return false;
-  const absl::StatusOr<Lineage> lineage = engine::postgres::ParseHistory(timeline, *text);
+  const absl::StatusOr<Lineage> lineage = ReadLineage(wal_dir, timeline);
   return lineage.ok() && !lineage->ancestors.empty() &&
          engine::postgres::LeftByRestore(*lineage, lineage->ancestors.back().timeline);
 }

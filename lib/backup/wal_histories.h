@@ -22,6 +22,12 @@ absl::StatusOr<engine::postgres::Lineage> StoreHistories(store::ObjectStore* sto
 // Whether an administrator's restore to an earlier time began this timeline.
 bool BeganByRestore(const std::string& wal_dir, uint32_t timeline);
 
+absl::StatusOr<engine::postgres::Lineage> ReadLineage(const std::string& wal_dir, uint32_t timeline);
+
+// Whether the archive's newest timeline is the one that `lineage` was promoted from.
+absl::StatusOr<bool> EndsOnParentTimeline(store::ObjectStore* store, const ArchiveInfo& info,
+                                          const engine::postgres::Lineage& lineage, MonoTime deadline);
+
 }  // namespace mainstay::backup
 
 #endif  // MAINSTAY_LIB_BACKUP_WAL_HISTORIES_H_

@@ -87,11 +87,11 @@ class Faults(Archive):
     OPTIONS = {"n": 3, "profile": "fast"}
 
     def test_failovers_and_outages(self):
-        """In any order, and both at once."""
+        """In any order, and both at once. MAINSTAY_ROUNDS=50 for a long run."""
         chance = random.Random(23)
         self.c.primary().archive("backup")
         load = self.start_load()
-        for i in range(10):
+        for i in range(int(os.environ.get("MAINSTAY_ROUNDS", "10"))):
             away = chance.random() < 0.6
             self.storage(**(AWAY if away else {"faults": [chance.choice(["503", "lost", "refuse", ""]) for _ in range(20)]}))
             time.sleep(chance.uniform(0.5, 4))
@@ -166,16 +166,9 @@ class Clones(Archive):
             self.c.wait_primary(BOUND, other_than=old)
             old.start()
             self.c.wait_ready(BOUND, self.c.members)
-            time.sleep(12)  # each looks every 5 s what it lacks, once it has copied the slots
         self.storage(faults=[])
         self.finish(load)
         self.check("after-two")
-
-        def checkpoint():  # then a standby's slots are on its disk, where its agent reads them
-            for m in [self.c.primary()] + self.c.members:
-                m.superuser("CHECKPOINT")
-            return not any(os.path.exists(m.data_dir + "/pg_wal/unarchived") for m in self.c.members)
-        self.c.wait("what is archived is kept no longer", checkpoint, BOUND, 5)
 
 
 class Memory(Archive):

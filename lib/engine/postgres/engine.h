@@ -231,6 +231,7 @@ class PostgresEngine : public Engine {
   absl::Status DropStaleSlots(MonoTime deadline);
   void NameSlotsWithoutCopies(MonoTime deadline);
   void OpenSlots(MonoTime deadline);
+  void InheritArchiveSlot(const election::Member& leader, MonoTime deadline);
   void CutOffConsumers(MonoTime deadline);
 
   // leader.cc

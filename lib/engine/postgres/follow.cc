@@ -53,6 +53,7 @@ absl::Status PostgresEngine::StartAttached(const Target& target, MonoTime deadli
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, RoleFor(target, nonce));
   MAINSTAY_RETURN_IF_ERROR(SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
+  InheritArchiveSlot(target.member, deadline);
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kStandby, 0, deadline));
   Say("starting");
   const absl::Status status = WaitAccepting(options_.socket_dir, starts,

@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/slot_plan.h"
 
 namespace mainstay::engine::postgres {
@@ -89,8 +90,9 @@ absl::Status PlaceSlotFile(const std::string& data_dir, const std::string& name,
   const bool good = std::all_of(name.begin(), name.end(), [](unsigned char c) {
     return absl::ascii_islower(c) || absl::ascii_isdigit(c) || c == '_';
   });
-  if (slot.name != name || !slot.logical || !good)
-    return absl::InvalidArgumentError(absl::StrCat("no file of the logical slot ", name));
+  const bool copied_as_file = slot.logical || absl::StartsWith(name, kArchiveSlotPrefix);
+  if (slot.name != name || !copied_as_file || !good)
+    return absl::InvalidArgumentError(absl::StrCat("no file of the slot ", name));
   const std::string folder = SlotFolder(data_dir, name);
   if (ReadFile(folder + "/state", 4096).value_or("") == file) return absl::OkStatus();
   // The server removes *.tmp at its start, and does not start with a slot that has no file.

@@ -62,7 +62,7 @@ bool IsOfTableCopy(absl::string_view name);
 uint64_t BeginOfLogFile(absl::string_view name, uint64_t segment_bytes);
 
 // The server finds a whole slot or none, whenever it starts. InvalidArgument: no file of a logical slot of
-// that name.
+// that name, nor of the archive's.
 absl::Status PlaceSlotFile(const std::string& data_dir, const std::string& name, absl::string_view file);
 // One that no server has loaded.
 absl::Status RemoveSlotFile(const std::string& data_dir, const std::string& name);

@@ -18,6 +18,8 @@
 
 namespace mainstay::engine::postgres {
 
+class Connection;
+
 // A role that is created and kept as told, never dropped (accounts.h).
 struct UserSpec {
   std::string name;
@@ -103,6 +105,8 @@ struct Options {
   std::function<void()> restored;  // it has opened; may be empty
   // WAL is archived: without, slots that were kept for it are dropped.
   bool archives = false;
+  // Gives cloned or rewound data, before their first start, what the leader keeps for the archive; may be empty.
+  std::function<absl::Status(Connection* leader, MonoTime deadline)> inherit_archive;
   // So old may a backup be of which another one has only what changed since; 0: all have everything.
   Duration incremental_for{};
   std::shared_ptr<RefusedWrites> refused_writes;  // as the log tells; may be null

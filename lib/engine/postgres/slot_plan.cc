@@ -98,9 +98,12 @@ SlotSteps PlanSlots(const std::vector<SlotAt>& wanted, const std::vector<SlotAt>
   const auto find = [](const std::vector<SlotAt>& list, const std::string& name) {
     return std::find_if(list.begin(), list.end(), [&](const SlotAt& s) { return s.name == name; });
   };
+  const auto ours = [&](const std::string& name) {
+    return copies.count(name) != 0 || absl::StartsWith(name, kSlotPrefix) ||
+           absl::StartsWith(name, kArchiveSlotPrefix);
+  };
   for (const SlotAt& slot : here) {
-    const bool ours = copies.count(slot.name) != 0 || absl::StartsWith(slot.name, kSlotPrefix);
-    if (ours && !slot.active && (slot.lost || find(wanted, slot.name) == wanted.end()))
+    if (ours(slot.name) && !slot.active && (slot.lost || find(wanted, slot.name) == wanted.end()))
       steps.drop.push_back(slot.name);
   }
   for (const SlotAt& slot : wanted) {
@@ -109,7 +112,7 @@ SlotSteps PlanSlots(const std::vector<SlotAt>& wanted, const std::vector<SlotAt>
     const bool dropped = std::find(steps.drop.begin(), steps.drop.end(), slot.name) != steps.drop.end();
     if (at == here.end() || dropped) {
       steps.create.push_back(slot.name);
-    } else if (copies.count(slot.name) != 0 || absl::StartsWith(slot.name, kSlotPrefix)) {
+    } else if (ours(slot.name)) {
       const uint64_t to = std::min(slot.restart, replayed);
       if (to > at->restart && !at->active) steps.advance.emplace_back(slot.name, to);
     }

@@ -19,6 +19,9 @@ constexpr char kWithoutCopy[] =
     "SELECT pg_catalog.string_agg(slot_name, ', ') FROM pg_catalog.pg_replication_slots"
     " WHERE slot_type OPERATOR(pg_catalog.=) 'logical' AND NOT temporary AND NOT failover";
 
+// The cluster needs its standby more than the archive does.
+constexpr Duration kInheritPatience = std::chrono::seconds(30);
+
 }  // namespace
 
 void PostgresEngine::DropSlot(const std::string& name, MonoTime deadline) {
@@ -91,6 +94,22 @@ void PostgresEngine::CopySlots(const election::DbReport& report, uint64_t replay
   const std::lock_guard<std::mutex> guard(mutex_);
   slot_note_ = absl::StrCat("no copy yet of logical slots: ", names);
   slot_note_until_ = BootClock().Now() + std::chrono::seconds(15);
+}
+
+// pg_basebackup and pg_rewind leave no slots, and this member may have to lead as soon as it streams.
+void PostgresEngine::InheritArchiveSlot(const election::Member& leader, MonoTime deadline) {
+  if (!options_.inherit_archive) return;
+  const MonoTime now = BootClock().Now();
+  deadline = now + std::min(kInheritPatience, (deadline - now) / 2);
+  Say("copying WAL that is not archived yet");
+  const auto session = ConnectLeader(leader, deadline);
+  const absl::Status status =
+      session.ok() ? options_.inherit_archive(session->get(), deadline) : session.status();
+  Say("");
+  if (status.ok() || absl::IsCancelled(status)) return;
+  Log(LogLevel::kWarn, "postgres",
+      "starting without the WAL that is not archived yet: it is copied in the background",
+      {{"error", status}});
 }
 
 void PostgresEngine::OpenSlots(MonoTime deadline) {

@@ -92,6 +92,10 @@ class FakePrimary : public Primary {
     }
     return absl::OkStatus();
   }
+  absl::StatusOr<std::string> ReadSlot(const std::string& name, MonoTime) override {
+    std::string file(200, '\0');
+    return file.replace(0, 4, "\xA1\x1C\x05\x01").replace(16, name.size(), name);
+  }
   absl::StatusOr<std::vector<std::string>> KeptWal(MonoTime) override {
     std::vector<std::string> out;
     std::error_code none;
