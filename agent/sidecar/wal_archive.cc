@@ -184,7 +184,9 @@ void WalArchive::Shared::Run() {
     const auto view = look();
     if (!view->database.writable) {
       next = MonoTime();
-      if (!view->database.streaming_from.empty()) was_standby = true;
+      // pg_rewind may be at work, and fails over files that come and go.
+      if (view->database.streaming_from.empty()) continue;
+      was_standby = true;
       KeepWalOfLeader(*view);
       continue;
     }

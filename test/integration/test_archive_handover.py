@@ -3,6 +3,7 @@
 import concurrent.futures
 import os
 import signal
+import time
 
 import procs
 from base import BOUND, main
@@ -64,7 +65,7 @@ class Handover(Archive):
         self.check("restored")
 
 
-class Reinit(Handover):
+class OfThree(Handover):
     OPTIONS = {**Handover.OPTIONS, "n": 3}
 
     def test_after_reinit(self):
@@ -75,6 +76,19 @@ class Reinit(Handover):
         self.await_start(self.second)
         self.stop_copying(self.first)
         self.catch_up(self.switch_to(self.second))
+
+    def test_stopped_data_are_left_alone(self):
+        """pg_rewind fails when a file goes while it works, and the member needs a clone."""
+        self.c.wait("a copy of the slot", lambda: self.second.superuser(f"SELECT count(*) {SLOT}") == "1", BOUND)
+        self.c.await_archived()
+        self.c.wait("a fence", lambda: self.first.ctl("fence", self.second.name, check=False).returncode == 0, BOUND, 1)
+        self.c.wait("its server stops", lambda: not os.path.exists(self.second.data_dir + "/postmaster.pid"), BOUND)
+        self.second.agent.terminate(20)
+        kept = self.second.data_dir + "/pg_wal/unarchived"
+        os.makedirs(kept, exist_ok=True)
+        self.second.start_agent()
+        time.sleep(12)  # two turns of the agent
+        self.assertTrue(os.path.exists(kept))
 
 
 class Behind(Handover):
