@@ -1,5 +1,8 @@
 #include "lib/backup/recover.h"
 
+#include <filesystem>
+#include <system_error>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -42,8 +45,29 @@ absl::StatusOr<engine::postgres::ControlData> ControlOf(const std::string& dir, 
   return engine::postgres::ParseControlData(said.out);
 }
 
+absl::Status CheckNewTablespaces(const RestorePlan& plan, const Restore& restore) {
+  const auto& scan = restore.scan();
+  if (!scan) return absl::OkStatus();
+  const std::string version = absl::StrCat("PG_", plan.backup.server_version / 10000, "_");
+  for (const auto& [folder, position] : scan->tablespaces()) {
+    if (position < plan.backup.start) continue;
+    std::error_code error;
+    for (std::filesystem::directory_iterator it(folder, error), end; !error && it != end;
+         it.increment(error)) {
+      if (!absl::StartsWith(it->path().filename().string(), version)) continue;
+      return absl::FailedPreconditionError(
+          absl::StrCat("a tablespace was created after the backup ", plan.backup.id,
+                       ", and replaying that would overwrite the files in ", it->path().string(),
+                       ". Restore on another machine, with an empty folder for it, or choose a time "
+                       "before CREATE TABLESPACE or after the next backup"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std::string& dir,
                      shim::Client* shim, const std::function<void(const RestoreProgress&)>& tell) {
+  MAINSTAY_RETURN_IF_ERROR(CheckNewTablespaces(plan, restore));
   const std::string conf = dir + "/postgresql.auto.conf";
   const absl::StatusOr<std::string> kept = ReadFile(conf, kMaxConf);
   if (!kept.ok() && !absl::IsNotFound(kept.status())) return kept.status();
@@ -59,7 +83,8 @@ absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std:
   MAINSTAY_RETURN_IF_ERROR(engine::postgres::Touch(dir + "/recovery.signal"));
   RestoreProgress progress{"replaying WAL", 0, WalBytes(plan)};
   const auto hear = [&](int, absl::string_view text) {
-    if (absl::StrContains(text, kReplays)) progress.stored_bytes += plan.archive.segment;
+    for (size_t at = text.find(kReplays); at != absl::string_view::npos; at = text.find(kReplays, at + 1))
+      progress.stored_bytes += plan.archive.segment;
     tell(progress);
   };
   shim::ToolRequest request;

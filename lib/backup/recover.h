@@ -25,6 +25,10 @@ namespace mainstay::backup {
 absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std::string& dir,
                      shim::Client* shim, const std::function<void(const RestoreProgress&)>& tell);
 
+// The server replays CREATE TABLESPACE with the folder that it had then, and writes over what is there.
+// FailedPrecondition: on this machine that would be another copy's files.
+absl::Status CheckNewTablespaces(const RestorePlan& plan, const Restore& restore);
+
 absl::StatusOr<engine::postgres::ControlData> ControlOf(const std::string& dir, shim::Client* shim);
 
 // The last thing that a server's program wrote, without the time before it; the last FATAL if there is one.

@@ -52,6 +52,7 @@ class Restore {
   std::string Settings() const;
 
   const std::string& dir() const { return dir_; }
+  const std::optional<engine::postgres::WalScan>& scan() const { return scan_; }  // after Fetch
   std::string WalDir() const { return beside_ + ".wal"; }
   std::string TablespaceDir() const { return beside_ + ".tablespaces"; }
 

@@ -12,7 +12,9 @@ namespace mainstay::engine::postgres {
 namespace {
 
 constexpr size_t kScanHeader = 24, kPreviousAt = 8, kOperationAt = 16, kManagerAt = 17;
-constexpr size_t kHead = 64;                   // the time stands within
+constexpr size_t kHead = 64;                // the time stands within
+constexpr size_t kLongHead = kHead + 1024;  // and a tablespace's folder within this
+constexpr uint8_t kTablespaceManager = 5;
 constexpr int64_t kEpochMs = 946'684'800'000;  // 2000-01-01
 
 template <typename T>
@@ -120,7 +122,10 @@ void WalScan::ReadPage() {
 
 void WalScan::ReadPart(size_t* at) {
   const size_t taken = std::min<size_t>(left_, kWalPage - *at);
-  head_.append(page_, *at, std::min(taken, kHead - head_.size()));
+  const size_t first = std::min(taken, kHead - std::min(kHead, head_.size()));
+  head_.append(page_, *at, first);
+  if (first < taken && static_cast<uint8_t>(head_[kManagerAt]) == kTablespaceManager)
+    head_.append(page_, *at + first, std::min(taken - first, kLongHead - head_.size()));
   left_ -= static_cast<uint32_t>(taken);
   *at = NextRecord(*at + taken);
   if (left_ == 0) ReadRecord(page_at_ + *at);
@@ -140,6 +145,9 @@ void WalScan::ReadRecord(uint64_t end) {
     newest_ms_ = std::max(newest_ms_, time_ms);
     passed_ = passed_ || (begin_ >= from_ && time_ms > target_ms_);
   }
+  if (const size_t folder = *data + sizeof(uint32_t);  // behind its number
+      manager == kTablespaceManager && (operation & 0xF0) == 0 && !passed_ && folder < head_.size())
+    tablespaces_[head_.substr(folder, head_.find('\0', folder) - folder)] = begin_;
   if (ChangesSettings(manager, operation) && *data + sizeof(int32_t) * std::size(kChanged) <= head_.size()) {
     for (size_t i = 0; i < std::size(kChanged); ++i) {
       int64_t& most = minimums_[kChanged[i]];

@@ -11,6 +11,7 @@
 #define MAINSTAY_LIB_ENGINE_POSTGRES_WAL_SCAN_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "absl/strings/string_view.h"
@@ -35,6 +36,8 @@ class WalScan {
   uint64_t switched() const { return switched_; }
   // The most that any server had that wrote this log; of those whose settings changed within.
   const StandbyMinimums& minimums() const { return minimums_; }
+  // The folders of CREATE TABLESPACE until the target, each with where its last record begins.
+  const std::map<std::string, uint64_t>& tablespaces() const { return tablespaces_; }
 
  private:
   void ReadPage();
@@ -57,6 +60,7 @@ class WalScan {
   uint64_t switched_ = 0;
   int64_t newest_ms_ = 0;
   StandbyMinimums minimums_;
+  std::map<std::string, uint64_t> tablespaces_;
 };
 
 }  // namespace mainstay::engine::postgres

@@ -89,6 +89,19 @@ WalScan Scan(const LogWriter& log, uint64_t from, int64_t target_ms, size_t byte
   return out;
 }
 
+TEST(WalScan, TablespacesUntilTheTime) {
+  const std::string folder = "/" + std::string(900, 'x');
+  for (size_t before = 7000; before < 8200; before += 8) {  // a page ends anywhere in the record
+    LogWriter log(3 * kFileOfLog);
+    log.Fill(before);
+    const uint64_t at = log.Add(5, 0, LogWriter::Number(16400) + folder + '\0');
+    log.Add(5, 0x10, LogWriter::Number(16400));  // dropped
+    log.Commit(kNoonMs + 1000);
+    log.Add(5, 0, LogWriter::Number(16401) + "/later" + '\0');
+    ASSERT_EQ(Scan(log, 0, kNoonMs).tablespaces(), (std::map<std::string, uint64_t>{{folder, at}})) << before;
+  }
+}
+
 TEST(WalScan, StopsAtTheFirstTransactionAfterTheTime) {
   LogWriter log(3 * kFileOfLog);
   log.Fill(100);
