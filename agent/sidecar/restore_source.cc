@@ -4,12 +4,15 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "lib/backup/decrypting_store.h"
 #include "lib/backup/restore.h"
 #include "lib/backup/restore_plan.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/wal_volume.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::agent {
@@ -26,9 +29,27 @@ void RemoveAll(const std::string& path) {
   if (error) Log(mainstay::LogLevel::kWarn, "backup", "a folder could not be deleted", {{"path", path}});
 }
 
+// Where initdb would put pg_wal; "" : into the data directory. As for initdb, it must be empty.
+absl::StatusOr<std::string> FreeWalFolder(const Config& config) {
+  std::string folder;
+  for (absl::string_view option : config.postgresql.initdb) {
+    if (absl::ConsumePrefix(&option, "--waldir=")) folder = AbsolutePath(std::string(option));
+  }
+  if (folder.empty()) return folder;
+  const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
+  if (data.Founding() && engine::postgres::LinkedWal(data.path()) == folder)  // and that was interrupted
+    MAINSTAY_RETURN_IF_ERROR(engine::postgres::RemoveWal(folder, BootClock().Now() + kPlanPatience));
+  if (!engine::postgres::DataDir(folder, config.name).HasFiles()) return folder;
+  return absl::FailedPreconditionError(
+      absl::StrCat(folder,
+                   " (--waldir in postgresql.initdb) is not empty: move its files away; "
+                   "they may have WAL that the archive lacks"));
+}
+
 absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string& dir, int major,
                                         const std::function<void(std::string)>& say) {
   const RestoreConfig& r = config.restore;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string wal_folder, FreeWalFolder(config));
   MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<store::ObjectStore> store,
                             store::OpenObjectStore({r.url, r.credentials, r.ca}));
   MAINSTAY_ASSIGN_OR_RETURN(store, backup::ReadEncrypted(std::move(store), r.identity));
@@ -57,6 +78,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
     say(absl::StrCat(now.doing, " of ", r.cluster, ", ", now.stored_bytes >> 20, " of ", now.of >> 20,
                      " MB"));
   }));
+  if (!wal_folder.empty()) MAINSTAY_RETURN_IF_ERROR(engine::postgres::LinkWal(dir, wal_folder));
   return restore.Settings();
 }
 

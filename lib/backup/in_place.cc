@@ -1,8 +1,12 @@
 #include "lib/backup/in_place.h"
 
+#include <errno.h>
+#include <stdio.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <system_error>
+#include <thread>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -15,6 +19,7 @@
 #include "lib/engine/postgres/slot_plan.h"
 #include "lib/engine/postgres/tablespaces.h"
 #include "lib/engine/postgres/volumes.h"
+#include "lib/engine/postgres/wal_volume.h"
 
 namespace mainstay::backup {
 namespace {
@@ -24,6 +29,15 @@ namespace postgres = engine::postgres;
 constexpr Duration kSoon = std::chrono::minutes(1);
 
 MonoTime In(Duration wait) { return BootClock().Now() + wait; }
+
+// The shim runs one program at a time, and the replay of a restore that was killed takes a moment to end.
+absl::Status RemoveWhenFree(shim::Client* shim, const std::string& dir) {
+  for (const MonoTime until = In(std::chrono::seconds(10));;) {
+    absl::Status removed = shim->RemoveStale(dir, In(kSoon * 10));
+    if (shim::RefusalCode(removed) != shim::wire::Code::kBusy || BootClock().Now() >= until) return removed;
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+}
 
 }  // namespace
 
@@ -50,10 +64,57 @@ InPlace::InPlace(Options options, RestorePlan plan, store::ObjectStore* store)
       data_(options_.data_dir, options_.member),
       shim_(options_.shim_socket) {}
 
+// A second restore would take the files of the first for leftovers.
+absl::Status InPlace::Lock() {
+  if (lock_) return absl::OkStatus();
+  absl::StatusOr<FileLock> lock = FileLock::AcquireDir(data_.path(), In(std::chrono::seconds(2)));
+  if (absl::IsDeadlineExceeded(lock.status()))
+    return absl::FailedPreconditionError(
+        "another restore is under way here: wait for its end, or interrupt it");
+  MAINSTAY_ASSIGN_OR_RETURN(lock_, std::move(lock));
+  return absl::OkStatus();
+}
+
+// After a power cut in the middle of the swap, the former data have the name of the restored ones.
+absl::Status InPlace::KeepSwapped() const {
+  const postgres::DataDir earlier(data_.Earlier(), options_.member);
+  if (earlier.Nonce().empty() || !earlier.SystemId().ok() || postgres::Exists(earlier.In("backup_label")))
+    return absl::OkStatus();
+  std::string old;
+  for (int64_t second = UnixMillis() / 1000; old.empty() || postgres::Exists(old); --second)
+    old = absl::StrCat(data_.path(), ".old-", second);
+  if (rename(earlier.path().c_str(), old.c_str()) != 0) return ErrnoStatus(errno, "renaming", earlier.path());
+  return SyncDir(DirName(old));
+}
+
+// By the present data, and by former ones that nobody has deleted yet.
+absl::StatusOr<std::vector<postgres::Tablespace>> InPlace::TablespacesInUse() const {
+  MAINSTAY_ASSIGN_OR_RETURN(std::vector<postgres::Tablespace> out, postgres::LinkedTablespaces(data_.path()));
+  for (const std::string& old : data_.OldOnes()) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> more, postgres::LinkedTablespaces(old));
+    out.insert(out.end(), more.begin(), more.end());
+  }
+  return out;
+}
+
 absl::Status InPlace::RemoveLeftovers() {
+  MAINSTAY_RETURN_IF_ERROR(Lock());
+  shim_.ClearCancel();
+  // First: what is half deleted must not count as complete.
+  MAINSTAY_RETURN_IF_ERROR(postgres::Remove(data_.Earlier() + postgres::kRestoredFile));
+  MAINSTAY_RETURN_IF_ERROR(KeepSwapped());
   for (const std::string& left :
        {data_.Earlier(), data_.Earlier() + ".wal", data_.Earlier() + ".tablespaces"})
-    MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(left, In(kSoon * 10)));
+    MAINSTAY_RETURN_IF_ERROR(RemoveWhenFree(&shim_, left));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string system_id, data_.SystemId());
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> used, TablespacesInUse());
+  const postgres::CopyFolders folders(options_.member, system_id);
+  for (const postgres::Tablespace& t : used)
+    MAINSTAY_RETURN_IF_ERROR(folders.RemoveLeftovers(t.folder, used, In(kSoon * 10)));
+  const auto wal = postgres::WalFolderForCopy(data_.path(), In(kSoon * 10), data_.OldOnes());
+  wal_folder_ = wal.value_or("");
+  if (!absl::IsFailedPrecondition(wal.status())) return wal.status();
+  why_wal_moves_ = std::string(wal.status().message());
   return absl::OkStatus();
 }
 
@@ -78,8 +139,7 @@ absl::Status InPlace::Check() {
 
 // Each on the volume where it is, beside the present one.
 absl::Status InPlace::PlaceTablespaces() {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> present,
-                            postgres::LinkedTablespaces(options_.data_dir));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> present, TablespacesInUse());
   const postgres::CopyFolders folders(options_.member, plan_.archive.system_id);
   for (const BackupStream& stream : plan_.backup.streams) {
     if (!absl::StartsWith(stream.location, "/"))
@@ -102,6 +162,7 @@ absl::Status InPlace::CheckRoom() const {
     }
   }
   room.push_back({DirName(options_.data_dir), inside + LeastWalBytes(plan_)});
+  if (!wal_folder_.empty()) room.push_back({wal_folder_, kRoomForServer});
   const absl::Status status = postgres::CheckRoom(room);
   if (!absl::IsResourceExhausted(status)) return status;
   return absl::ResourceExhaustedError(
@@ -125,15 +186,22 @@ absl::Status InPlace::CopyHistories() const {
                : absl::OkStatus();
 }
 
+void InPlace::Cancel() {
+  shim_.Cancel();
+  store_->Interrupt();
+}
+
 absl::Status InPlace::Run(const std::function<void(const RestoreProgress&)>& tell) {
   const std::string dir = data_.Earlier();
   Restore restore(plan_, dir, store_, dir, folders_);
   restore.KeepFree(kRoomForServer);
   MAINSTAY_RETURN_IF_ERROR(restore.Fetch(tell));
   MAINSTAY_RETURN_IF_ERROR(CopyHistories());
+  if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(postgres::LinkWal(dir, wal_folder_));
   MAINSTAY_RETURN_IF_ERROR(Recover(plan_, restore, dir, &shim_, tell));
   MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(restore.WalDir(), In(kSoon * 10)));
   MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(dir));
+  if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(wal_folder_));
   for (const auto& [name, folder] : folders_) MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(folder));
   // Last: without this file the agent does not take the directory for complete.
   const std::string what = absl::StrCat(plan_.backup.id, " ", FormatUtcMillis(plan_.target_ms), "\n");

@@ -8,19 +8,22 @@
 // Nothing of the running server is touched: when Run fails or is interrupted, all is as before, and the next
 // one begins anew. The log is replayed by the server's own program, without a postmaster, through the shim.
 //
-// Errors: FailedPrecondition (another cluster's archive, another major version); ResourceExhausted (no room
+// Errors: FailedPrecondition (another cluster's archive, another major version, another restore); ResourceExhausted (no room
 // beside the present data); of the storage, of files, of the server's program. Thread rules: one thread.
 #ifndef MAINSTAY_LIB_BACKUP_IN_PLACE_H_
 #define MAINSTAY_LIB_BACKUP_IN_PLACE_H_
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/backup/restore.h"
 #include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/tablespaces.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::backup {
@@ -37,10 +40,16 @@ class InPlace {
   // Whether these data can be restored here, by what can be known beforehand.
   absl::Status Check();
   absl::Status Run(const std::function<void(const RestoreProgress&)>& tell);
+  void Cancel();  // ends Run; from any thread
   // What one that was interrupted, or whose data nobody wants any more, left beside the data directory.
   absl::Status RemoveLeftovers();
+  // After Check: why pg_wal cannot stay on its own volume; "" : it does, or has none.
+  const std::string& why_wal_moves() const { return why_wal_moves_; }
 
  private:
+  absl::Status Lock();
+  absl::Status KeepSwapped() const;
+  absl::StatusOr<std::vector<engine::postgres::Tablespace>> TablespacesInUse() const;
   absl::Status PlaceTablespaces();
   absl::Status CheckRoom() const;
   absl::Status CopyHistories() const;
@@ -51,6 +60,9 @@ class InPlace {
   const engine::postgres::DataDir data_;
   shim::Client shim_;
   std::map<std::string, std::string> folders_;
+  std::string wal_folder_;  // "" : in the data directory
+  std::string why_wal_moves_;
+  std::optional<FileLock> lock_;
 };
 
 // Of the archives those of the cluster whose data are in `data_dir`: others may have written there, too.

@@ -1,9 +1,14 @@
 // Data that `mainstay restore --in-place` recovered to an earlier time beside the present ones take their place.
+#include <errno.h>
+#include <unistd.h>
+
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
+#include "lib/engine/postgres/former_data.h"
 #include "lib/engine/postgres/names.h"
 
 namespace mainstay::engine::postgres {
@@ -51,13 +56,20 @@ absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   // Everything that makes it ours before it takes its place, as for a clone.
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir).status());
   MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir, StandbyRole(0)));
-  MAINSTAY_RETURN_IF_ERROR(Remove(dir + kRestoredFile));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Tablespace> tablespaces, LinkedTablespaces(dir_.path()));
+  CopyPlan replaced;
+  for (const Tablespace& t : tablespaces) replaced.own.push_back(t.folder);
+  // Who removes this file has the directory: another restore does so before it deletes anything.
+  if (unlink((dir + kRestoredFile).c_str()) != 0) return ErrnoStatus(errno, "removing", dir + kRestoredFile);
+  MAINSTAY_RETURN_IF_ERROR(SyncDir(dir));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string former, shim_.SwapDataDir(dir, deadline));
+  NoteOwnFolders(former, replaced);
   role_known_ = false;
   last_offset_ = 0;
   last_timeline_ = 0;
   Log(LogLevel::kWarn, "postgres", "the data of an earlier time are in place",
-      {{"former data", former}, {"remove them", "when nobody needs them"}});
+      {{"former data", absl::StrJoin(FoldersOfFormer(former, dir_.path()), " ")},
+       {"remove them", "when nobody needs them"}});
   return absl::OkStatus();
 }
 

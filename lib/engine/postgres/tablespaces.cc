@@ -133,12 +133,10 @@ absl::StatusOr<std::string> CopyFolders::Choose(const std::string& at_leader,
                                                       ", cannot be written (", strerror(errno),
                                                       "): give it to the database's user"));
   }
-  for (const char* number : {"1", "2"}) {
+  for (int number = 1;; ++number) {
     std::string folder = absl::StrCat(common, "/", prefix_, number);
     if (!IsLinked(present, folder)) return folder;
   }
-  return absl::FailedPreconditionError(absl::StrCat("two tablespaces of the present copy are in folders of ",
-                                                    common, ": another copy has no place there"));
 }
 
 absl::Status CopyFolders::RemoveLeftovers(const std::string& at_leader,

@@ -2,10 +2,10 @@
 // one has taken its place.
 //
 // A tablespace has the same folder on all members, say /fast. A copy uses that folder itself when it is free;
-// else, because the present copy's files are in it, one of two folders below:
+// else, because the present copy's files are in it, a folder below:
 //
 //   /fast/PG_15_202209061/...                       the present copy
-//   /fast/mainstay-b-7512345678901234567-1/...      the new one (member, system identifier, 1 or 2)
+//   /fast/mainstay-b-7512345678901234567-1/...      the new one (member, system identifier, a free number)
 //
 // Each data directory has its links (pg_tblspc) to its own files, so a swap of data directories is a swap of
 // everything. Files only; no process, no SQL.

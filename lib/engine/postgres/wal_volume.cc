@@ -14,12 +14,19 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "lib/base/file.h"
+#include "lib/base/result.h"
 
 namespace mainstay::engine::postgres {
 namespace {
 
-// Two names that take turns: one is in use while the other is filled.
-constexpr absl::string_view kOne = ".mainstay-1", kOther = ".mainstay-2";
+// With a number: one is in use while another is filled.
+constexpr absl::string_view kNumbered = ".mainstay-";
+
+// "/x/wal" of that and of "/x/wal.mainstay-2".
+absl::string_view WithoutNumber(absl::string_view folder) {
+  absl::string_view rest = folder.substr(0, folder.find_last_not_of("0123456789") + 1);
+  return rest.size() < folder.size() && absl::ConsumeSuffix(&rest, kNumbered) ? rest : folder;
+}
 
 dev_t DeviceOf(const std::string& path) {
   struct stat st {};
@@ -45,7 +52,8 @@ std::string LinkedWal(const std::string& data_dir) {
   return realpath(link.c_str(), target) == nullptr ? "" : target;
 }
 
-absl::StatusOr<std::string> WalFolderForCopy(const std::string& data_dir, MonoTime deadline) {
+absl::StatusOr<std::string> WalFolderForCopy(const std::string& data_dir, MonoTime deadline,
+                                             const std::vector<std::string>& kept) {
   const std::string present = LinkedWal(data_dir);
   if (present.empty()) return std::string();
   const std::string beside = DirName(present);
@@ -55,10 +63,26 @@ absl::StatusOr<std::string> WalFolderForCopy(const std::string& data_dir, MonoTi
                                                       "it: link pg_wal to a folder on that volume, in one ",
                                                       "of the database's user"));
   }
-  const absl::string_view first = absl::StripSuffix(absl::StripSuffix(present, kOne), kOther);
-  std::string next = absl::StrCat(first, absl::EndsWith(present, kOne) ? kOther : kOne);
-  if (const absl::Status removed = RemoveWal(next, deadline); !removed.ok()) return removed;
-  return next;
+  for (int number = 1;; ++number) {
+    std::string next = absl::StrCat(WithoutNumber(present), kNumbered, number);
+    const auto uses = [&next](const std::string& dir) {
+      std::error_code absent;
+      return std::filesystem::equivalent(dir + "/pg_wal", next, absent);
+    };
+    if (next == present || uses(data_dir) || std::any_of(kept.begin(), kept.end(), uses)) continue;
+    MAINSTAY_RETURN_IF_ERROR(RemoveWal(next, deadline));
+    return next;
+  }
+}
+
+absl::Status LinkWal(const std::string& data_dir, const std::string& folder) {
+  const std::string link = data_dir + "/pg_wal";
+  MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));  // the server makes those below
+  MAINSTAY_RETURN_IF_ERROR(SyncDir(DirName(folder)));
+  std::error_code error;
+  std::filesystem::remove_all(link, error);
+  if (!error) std::filesystem::create_directory_symlink(folder, link, error);
+  return error ? ErrnoStatus(error.value(), "linking", link) : SyncDir(data_dir);
 }
 
 absl::Status RemoveWal(const std::string& folder, MonoTime deadline) {
