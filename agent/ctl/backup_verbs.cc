@@ -13,11 +13,13 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/schema.h"
 #include "agent/ctl/archive_access.h"
+#include "agent/ctl/backup_forecast.h"
 #include "agent/ctl/data.h"
 #include "agent/ctl/drill_verb.h"
 #include "agent/ctl/dump_verbs.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/restore_in_place.h"
+#include "agent/ctl/restore_to.h"
 #include "agent/ctl/table.h"
 #include "lib/backup/in_place.h"
 #include "lib/backup/make_backup.h"
@@ -33,10 +35,6 @@
 
 namespace mainstay::ctl {
 namespace {
-
-std::string Percent(uint64_t part, uint64_t of) {
-  return of == 0 ? "" : absl::StrCat(", ", std::min<uint64_t>(100, part * 100 / of), " %");
-}
 
 // ---- backup ----
 
@@ -89,11 +87,13 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
   const absl::StatusOr<backup::MakeBackup::Options> options = MakeOptions(flags, *archive);
   if (!options.ok()) return FailVerb("backup", options.status(), program);
   backup::MakeBackup make(*options, archive->store.get());
+  const OnInterrupt given_up(
+      "\nmainstay backup: given up; an unfinished backup is not listed, and its parts expire\n");
+  const uint64_t expected = flags.worker || IsData(common) ? 0 : ForecastBackup(*archive, program);
   Progress progress(program, "backup", flags.worker);
   progress.Doing("waiting for the server's checkpoint");
-  const absl::StatusOr<backup::BackupInfo> made = make.Run([&](const backup::BackupProgress& now) {
-    progress.Doing(absl::StrCat(now.doing, ": ", Bytes(now.bytes), ", stored as ", Bytes(now.stored_bytes)));
-  });
+  const absl::StatusOr<backup::BackupInfo> made =
+      make.Run([&](const backup::BackupProgress& now) { progress.Counting(now.doing, now.bytes, expected); });
   progress.Clear();
   if (!made.ok()) return FailVerb("backup", made.status(), program);
   if (IsData(common)) {
@@ -116,24 +116,27 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
 
 // ---- backup list ----
 
+absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Program& program) {
+  Progress progress(program, "backup list");
+  progress.Doing("listing the storage");
+  store::ObjectStore* const store = archive.store.get();
+  const auto until = [] { return BootClock().Now() + kListPatience; };
+  backup::Listing out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.catalog, backup::ReadCatalog(store, archive.cluster, until()));
+  MAINSTAY_ASSIGN_OR_RETURN(out.dumps, backup::ReadDumps(store, archive.cluster, until()));
+  MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store, archive.cluster, "", until(), &out.drills));
+  return out;
+}
+
 int List(const BackupFlags& flags, const Common& common, const Program& program) {
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
   if (!archive.ok()) return FailVerb("backup list", archive.status(), program);
   if (flags.worker) BeWorker();
-  const absl::StatusOr<backup::Catalog> catalog =
-      backup::ReadCatalog(archive->store.get(), archive->cluster, BootClock().Now() + kListPatience);
-  if (!catalog.ok()) return FailVerb("backup list", catalog.status(), program);
-  const absl::StatusOr<std::vector<backup::DumpInfo>> dumps =
-      backup::ReadDumps(archive->store.get(), archive->cluster, BootClock().Now() + kListPatience);
-  if (!dumps.ok()) return FailVerb("backup list", dumps.status(), program);
-  backup::DrillLog drills;
-  const absl::Status read = backup::RefreshDrills(archive->store.get(), archive->cluster, "",
-                                                  BootClock().Now() + kListPatience, &drills);
-  if (!read.ok()) return FailVerb("backup list", read, program);
-  const backup::Listing listing{*catalog, *dumps, drills};
+  const absl::StatusOr<backup::Listing> listing = ReadListing(*archive, program);
+  if (!listing.ok()) return FailVerb("backup list", listing.status(), program);
   if (!flags.worker)
-    return PrintListing(listing, archive->cluster, archive->store->Describe(), common, program);
-  const absl::StatusOr<std::string> packed = backup::PackListing(listing);
+    return PrintListing(*listing, archive->cluster, archive->store->Describe(), common, program);
+  const absl::StatusOr<std::string> packed = backup::PackListing(*listing);
   if (!packed.ok()) return FailVerb("backup list", packed.status(), program);
   *program.out << *packed;
   return kExitOk;
@@ -225,40 +228,17 @@ int Verify(const BackupFlags& flags, const Common& common, const Program& progra
   if (!archive.ok()) return FailVerb("backup verify", archive.status(), program);
   const absl::StatusOr<backup::RestorePlan> plan = Plan(*archive, 0, flags.backup);
   if (!plan.ok()) return FailVerb("backup verify", plan.status(), program);
+  const OnInterrupt given_up("\nmainstay backup verify: given up, nothing was changed\n");
+  ForecastVerify(*plan, program);
   Progress progress(program, "backup verify");
-  const absl::Status good =
-      backup::VerifyBackup(*plan, archive->store.get(), [&](const backup::RestoreProgress& now) {
-        progress.Doing(absl::StrCat("reading: ", Bytes(now.stored_bytes), Percent(now.stored_bytes, now.of)));
-      });
+  const absl::Status good = backup::VerifyBackup(
+      *plan, archive->store.get(),
+      [&](const backup::RestoreProgress& now) { progress.Counting(now.doing, now.stored_bytes, now.of); });
   progress.Clear();
   if (!good.ok()) return FailVerb("backup verify", good, program);
   *program.out << plan->backup.id << " and the WAL after it are whole: " << Bytes(plan->stored_bytes())
                << " read\n";
   return kExitOk;
-}
-
-void PrintPlan(const backup::RestorePlan& plan, const backup::DrillResult& drill, const std::string& to,
-               const Program& program) {
-  const uint64_t wal = backup::WalBytes(plan);
-  const char* const most =
-      wal == backup::LeastWalBytes(plan) ? "" : "up to ";  // the wanted time is somewhere in it
-  const size_t before = plan.backup.Chain().size() - 1;
-  const std::string others =
-      before == 0 ? "" : absl::StrCat(", and ", before, " before it: this one has only what changed since");
-  const std::string lost = plan.target_ms == 0 && !plan.wal.missing.empty()
-                               ? "\nLOST         what was written later: WAL is missing, " + plan.wal.missing
-                               : "";
-  *program.out << "state of     "
-               << (plan.target_ms == 0 ? "the end of the archive, " + FormatUtcMillis(plan.wal.complete_ms)
-                                       : FormatUtcMillis(plan.target_ms))
-               << lost << "\nbase backup  " << plan.backup.id << ", " << Bytes(plan.backup.bytes()) << others
-               << "\nWAL          " << most << wal / plan.archive.segment << " segments, " << Bytes(wal)
-               << "\nto copy      " << most << Bytes(plan.stored_bytes()) << "\nserver       PostgreSQL "
-               << plan.backup.server_version / 10000 << "\ninto         " << to << "\n";
-  if (!drill.id.empty()) {
-    *program.out << "last drill   " << Bytes(drill.bytes) << " in "
-                 << Ago(static_cast<double>(drill.restored_ms) / 1000) << "\n";
-  }
 }
 
 int RunRestore(const BackupFlags& flags, const Common& common, const Program& program) {
@@ -287,28 +267,19 @@ int RunRestore(const BackupFlags& flags, const Common& common, const Program& pr
       Plan(*archive, target_ms, flags.backup, flags.in_place ? data_dir : "");
   if (!plan.ok()) return FailVerb("restore", plan.status(), program);
   if (flags.worker && !flags.dry_run) return PrepareRestore(flags, *plan, archive->store.get(), program);
-  backup::DrillLog drills;  // tells how long it may take; without it there is just no such line
+  backup::DrillLog drills;  // tells how long it may take; without it the backup does
   backup::RefreshDrills(archive->store.get(), archive->cluster, plan->archive.system_id,
                         BootClock().Now() + kListPatience, &drills)
       .IgnoreError();
-  PrintPlan(*plan, drills.good, flags.in_place ? "this cluster" : AbsolutePath(flags.to), program);
+  ForecastRestore(*plan, drills.good, flags.in_place ? "this cluster" : AbsolutePath(flags.to), program);
   if (flags.dry_run) return kExitOk;
   if (flags.in_place) {
     const absl::StatusOr<int> code =
         RestoreInPlace(*archive->config, *plan, archive->store.get(), common, program);
     return code.ok() ? *code : FailVerb("restore", code.status(), program);
   }
-  backup::Restore restore(*plan, flags.to, archive->store.get());
-  Progress progress(program, "restore");
-  const absl::Status done = restore.Run([&](const backup::RestoreProgress& now) {
-    progress.Doing(absl::StrCat(now.doing, ": ", Bytes(now.stored_bytes), Percent(now.stored_bytes, now.of)));
-  });
-  progress.Clear();
-  if (!done.ok()) return FailVerb("restore", done, program);
-  *program.out << "The data are there. Start PostgreSQL " << plan->backup.server_version / 10000 << " on "
-               << restore.dir() << ": it recovers to that time and opens. Then " << restore.WalDir()
-               << " may be deleted.\n";
-  return kExitOk;
+  const absl::Status done = RestoreTo(flags.to, *plan, archive->store.get(), program);
+  return done.ok() ? kExitOk : FailVerb("restore", done, program);
 }
 
 }  // namespace

@@ -148,7 +148,10 @@ class Change {
 
   bool Took(const v1::Progress& p) {
     heard_ = true;
-    progress_.Clear();
+    // How far a long one is goes into the line of its progress alone.
+    const bool same = p.has_step() && p.step().kind() == v1::STEP_KIND_WAIT_JOB &&
+                      p.step().state() == v1::STEP_STATE_RUNNING && running_ == p.step().number();
+    if (!same) progress_.Clear();
     if (p.has_plan()) {
       begun_ = true;
       steps_ = p.plan().steps_size();
@@ -163,9 +166,6 @@ class Change {
       told_ = true;
       if (common_.no_wait && !common_.dry_run) return false;
     }
-    // How far a long one is goes into the line of its progress alone.
-    const bool same = p.has_step() && p.step().kind() == v1::STEP_KIND_WAIT_JOB &&
-                      p.step().state() == v1::STEP_STATE_RUNNING && running_ == p.step().number();
     if (p.has_step()) running_ = p.step().number();
     if (p.has_step() && text() && !same) *program_.out << LineOfStep(p.step(), steps_) << "\n" << std::flush;
     if (p.has_step())

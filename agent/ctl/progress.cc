@@ -1,10 +1,13 @@
 #include "agent/ctl/progress.h"
 
+#include <errno.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstring>
 #include <ostream>
 #include <utility>
@@ -18,11 +21,18 @@ namespace {
 
 constexpr Duration kQuick = std::chrono::seconds(2);  // what is done by then needs no word
 constexpr auto kRedraw = std::chrono::seconds(1);
+constexpr Duration kLineEvery = std::chrono::seconds(10);
 constexpr char kWipe[] = "\r\033[K";
 
 // For the handler: a signal must not touch a std::string.
 std::array<char, 1024> interrupted_text;
 size_t interrupted_size = 0;
+std::atomic<sem_t*> interrupted_wakes = nullptr;  // who cancels; taken by the first ^C
+
+// "copying: 5 MB" goes on after "copying: 4 MB".
+absl::string_view BeforeNumbers(absl::string_view what) {
+  return what.substr(0, what.find_first_of("0123456789"));
+}
 
 // An agent reads its worker's output from a file (HelperProcess): written anew each time, it does not grow.
 void TellAgent(const std::string& what) {
@@ -34,7 +44,9 @@ void TellAgent(const std::string& what) {
 
 void Interrupted(int /*signal*/) {
   (void)!write(STDERR_FILENO, interrupted_text.data(), interrupted_size);
-  _exit(kExitInterrupted);
+  sem_t* const wake = interrupted_wakes.exchange(nullptr);
+  if (wake == nullptr) _exit(kExitInterrupted);
+  sem_post(wake);
 }
 
 }  // namespace
@@ -57,11 +69,30 @@ Progress::~Progress() {
 void Progress::Doing(const std::string& what) {
   std::lock_guard lock(mu_);
   if (what == what_) return;
-  WipeLocked();
   if (worker_) TellAgent(what);
+  if (what_.empty() || BeforeNumbers(what) != BeforeNumbers(what_)) {
+    WipeLocked();
+    since_ = BootClock().Now();
+  }
   what_ = what;
-  since_ = BootClock().Now();
-  changed_.notify_all();
+}
+
+void Progress::Counting(const std::string& what, uint64_t bytes, uint64_t of) {
+  const MonoTime now = BootClock().Now();
+  if (std::exchange(of_, of) != of || bytes < first_bytes_) {
+    first_at_ = now;
+    first_bytes_ = bytes;
+  }
+  std::string text = absl::StrCat(what, ": ", Bytes(bytes), of == 0 || bytes > of ? "" : " of " + Bytes(of));
+  if (bytes > first_bytes_ && bytes < of && now - first_at_ >= kQuick) {
+    const double left = static_cast<double>(of - bytes) / static_cast<double>(bytes - first_bytes_);
+    absl::StrAppend(&text, " (", Ago(std::chrono::duration<double>(now - first_at_).count() * left),
+                    " left)");
+  }
+  Doing(text);
+  if (program_.out_is_terminal || worker_ || now - line_at_ < kLineEvery) return;
+  line_at_ = now;
+  *program_.err << verb_ << ": " << text << "\n" << std::flush;
 }
 
 void Progress::Clear() {
@@ -90,16 +121,38 @@ void Progress::Draw() {
 
 struct OnInterrupt::Saved {
   struct sigaction action;
+  sem_t wake;
+  std::atomic<bool> unneeded = false;
+  std::thread canceller;
 };
 
-OnInterrupt::OnInterrupt(const std::string& text) : saved_(std::make_unique<Saved>()) {
+OnInterrupt::OnInterrupt(const std::string& text, std::function<void()> cancel)
+    : saved_(std::make_unique<Saved>()) {
+  if (cancel) {
+    sem_init(&saved_->wake, 0, 0);
+    interrupted_wakes = &saved_->wake;
+    saved_->canceller = std::thread([this, cancel = std::move(cancel)] {
+      while (sem_wait(&saved_->wake) != 0 && errno == EINTR) continue;
+      if (!saved_->unneeded) cancel();
+    });
+  }
   interrupted_size = std::min(text.size(), interrupted_text.size());
   std::memcpy(interrupted_text.data(), text.data(), interrupted_size);
   struct sigaction action = {};
   action.sa_handler = Interrupted;
+  action.sa_flags = SA_RESTART;
   sigaction(SIGINT, &action, &saved_->action);
 }
 
-OnInterrupt::~OnInterrupt() { sigaction(SIGINT, &saved_->action, nullptr); }
+OnInterrupt::~OnInterrupt() {
+  sigaction(SIGINT, &saved_->action, nullptr);
+  if (!saved_->canceller.joinable()) return;
+  if (interrupted_wakes.exchange(nullptr) != nullptr) {
+    saved_->unneeded = true;
+    sem_post(&saved_->wake);
+  }
+  saved_->canceller.join();
+  sem_destroy(&saved_->wake);
+}
 
 }  // namespace mainstay::ctl

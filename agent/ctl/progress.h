@@ -9,6 +9,8 @@
 #define MAINSTAY_AGENT_CTL_PROGRESS_H_
 
 #include <condition_variable>
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -27,6 +29,9 @@ class Progress {
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
   void Doing(const std::string& what);
+  // Doing, of work that may take hours: adds how far it is and the time left (`of`: 0 if nobody knows). Without a
+  // terminal, as in `kubectl exec` or a job, it prints a line now and then.
+  void Counting(const std::string& what, uint64_t bytes, uint64_t of);
   void Clear();
 
  private:
@@ -40,6 +45,9 @@ class Progress {
   std::condition_variable changed_;
   std::string what_;
   MonoTime since_;
+  // Of Counting: the speed is that since `first_at_`, when `first_bytes_` of `of_` were done.
+  MonoTime first_at_, line_at_ = BootClock().Now();
+  uint64_t first_bytes_ = 0, of_ = 0;
   bool shown_ = false;
   bool ended_ = false;
   std::thread drawer_;
@@ -48,7 +56,8 @@ class Progress {
 // While it lives, ^C prints `text` and ends the program with code 130: what was asked for goes on elsewhere.
 class OnInterrupt {
  public:
-  explicit OnInterrupt(const std::string& text);
+  // With `cancel`, the first ^C calls that in another thread instead, so that the work can be undone.
+  explicit OnInterrupt(const std::string& text, std::function<void()> cancel = nullptr);
   ~OnInterrupt();
   OnInterrupt(const OnInterrupt&) = delete;
   OnInterrupt& operator=(const OnInterrupt&) = delete;

@@ -15,12 +15,14 @@
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/former_data.h"
 
 namespace mainstay::ctl {
 namespace {
 
 constexpr Duration kSwapPatience =
     std::chrono::minutes(5);  // the server stops, and starts with the other data
+constexpr char kWalMoves[] = "pg_wal moves into the data directory: ";
 
 // The data are prepared on the primary's volumes, so nobody else can do it.
 absl::Status BesidePrimary(const agent::Config& config, const Common& common, const Program& program) {
@@ -38,9 +40,15 @@ absl::Status BesidePrimary(const agent::Config& config, const Common& common, co
                                                     " -c mainstay -- mainstay restore --in-place ...`"));
 }
 
-std::string HowFar(const backup::RestoreProgress& now) {
-  return absl::StrCat(now.doing, ": ", Bytes(now.stored_bytes), " of ", Bytes(now.of),
-                      "; clients go on meanwhile");
+// Deleting the directory alone would leave its WAL and tablespaces on their volumes.
+void PrintFormerData(const agent::Config& config, const Program& program) {
+  const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
+  const std::vector<std::string> former = data.OldOnes();
+  if (!former.empty()) *program.out << "When nobody needs the former data any more, delete:\n";
+  for (const std::string& old : former) {
+    for (const std::string& folder : engine::postgres::FoldersOfFormer(old, data.path()))
+      *program.out << "  " << Printable(folder) << "\n";
+  }
 }
 
 }  // namespace
@@ -68,7 +76,9 @@ int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, st
   Progress progress(program, "restore", true);
   progress.Doing("looking for room beside the present data");
   absl::Status done = restore.Check();
-  if (done.ok()) done = restore.Run([&](const backup::RestoreProgress& now) { progress.Doing(HowFar(now)); });
+  if (done.ok())
+    done = restore.Run(
+        [&](const backup::RestoreProgress& now) { progress.Counting(now.doing, now.stored_bytes, now.of); });
   if (done.ok()) {
     done = AtomicWriteFile(
         engine::postgres::DataDir(flags.data_dir, flags.member).Earlier() + engine::postgres::kPreparedByFile,
@@ -77,6 +87,8 @@ int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, st
   progress.Clear();
   if (!done.ok()) return FailVerb("restore", done, program);
   *program.out << "the data of " << FormatUtcMillis(plan.target_ms) << " are ready, from " << plan.backup.id
+               << (restore.why_wal_moves().empty() ? ""
+                                                   : "; " + std::string(kWalMoves) + restore.why_wal_moves())
                << "\n";
   return kExitOk;
 }
@@ -94,17 +106,29 @@ absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::Re
   MAINSTAY_RETURN_IF_ERROR(BesidePrimary(config, common, program));
   backup::InPlace restore({config.postgresql.data_dir, config.shim_socket, config.name}, plan, store);
   MAINSTAY_RETURN_IF_ERROR(restore.Check());
+  if (!restore.why_wal_moves().empty()) *program.err << kWalMoves << restore.why_wal_moves() << "\n";
   const std::string question =
       absl::StrCat("All databases go back to ", FormatUtcMillis(plan.target_ms),
                    ". WHAT WAS WRITTEN SINCE IS GONE from them; the archive keeps it.");
   if (!Confirmed(question, config.cluster, common, program))
     return absl::FailedPreconditionError("not confirmed; nothing was done");
+  absl::Status prepared;
+  bool interrupted = false;
   {
     const OnInterrupt unchanged(
-        "\nmainstay restore: given up, nothing was changed; the next one begins anew\n");
+        "\nmainstay restore: given up, nothing was changed; deleting what was copied\n", [&] {
+          interrupted = true;
+          restore.Cancel();
+        });
     Progress progress(program, "restore");
-    MAINSTAY_RETURN_IF_ERROR(
-        restore.Run([&](const backup::RestoreProgress& now) { progress.Doing(HowFar(now)); }));
+    prepared = restore.Run(
+        [&](const backup::RestoreProgress& now) { progress.Counting(now.doing, now.stored_bytes, now.of); });
+  }
+  if (interrupted || !prepared.ok()) {
+    const absl::Status removed = restore.RemoveLeftovers();  // the primary needs the room
+    if (!removed.ok()) FailVerb("restore", removed, program);
+    if (interrupted) return kExitInterrupted;
+    return prepared;
   }
   *program.out << "The data of " << FormatUtcMillis(plan.target_ms)
                << " are ready: the database stops and starts with them.\n"
@@ -114,7 +138,9 @@ absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::Re
   command.target = config.name;
   Common patient = common;
   patient.timeout = std::max<Duration>(common.timeout, kSwapPatience);
-  return RunAdminVerb(command, patient, program);
+  const int code = RunAdminVerb(command, patient, program);
+  if (code == kExitOk) PrintFormerData(config, program);
+  return code;
 }
 
 }  // namespace mainstay::ctl

@@ -42,6 +42,11 @@ absl::StatusOr<std::string> SetAside(const std::string& dir) {
   return former;
 }
 
+bool HasSetAside(const std::string& dir) {
+  std::error_code error;
+  return std::filesystem::exists(absl::StrCat(dir, "/", kFolder), error);
+}
+
 absl::Status DeleteTree(const std::string& path) {
   std::error_code error;
   std::filesystem::remove_all(path, error);

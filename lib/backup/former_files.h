@@ -17,6 +17,7 @@
 namespace mainstay::backup {
 
 absl::StatusOr<std::string> SetAside(const std::string& dir);
+bool HasSetAside(const std::string& dir);
 absl::Status DeleteTree(const std::string& path);
 
 // backup_label of a data directory that is complete: with the lines of an increment the server refuses to start on it.

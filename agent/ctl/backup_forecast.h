@@ -1,0 +1,24 @@
+// What `backup`, `backup verify` and `restore` say beforehand: what they will do, and how long that took before.
+#ifndef MAINSTAY_AGENT_CTL_BACKUP_FORECAST_H_
+#define MAINSTAY_AGENT_CTL_BACKUP_FORECAST_H_
+
+#include <cstdint>
+#include <string>
+
+#include "agent/ctl/archive_access.h"
+#include "agent/ctl/ctl.h"
+#include "lib/backup/drill_log.h"
+#include "lib/backup/restore_plan.h"
+
+namespace mainstay::ctl {
+
+// Returns how many bytes to expect; 0: nobody knows.
+uint64_t ForecastBackup(const Archive& archive, const Program& program);
+void ForecastVerify(const backup::RestorePlan& plan, const Program& program);
+// `drill`: the last good one, if it has an id.
+void ForecastRestore(const backup::RestorePlan& plan, const backup::DrillResult& drill, const std::string& to,
+                     const Program& program);
+
+}  // namespace mainstay::ctl
+
+#endif  // MAINSTAY_AGENT_CTL_BACKUP_FORECAST_H_
