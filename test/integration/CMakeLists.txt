@@ -52,6 +52,8 @@ mainstay_cluster_test(backup_trouble 900 clusters)
 # Where the server is PostgreSQL 17 or later (./dev test --versions).
 mainstay_cluster_test(incremental 600 clusters)
 mainstay_cluster_test(restore_in_place 600 clusters)
+mainstay_cluster_test(restore_volumes 900 clusters)
+mainstay_cluster_test(backup_verbs 900 clusters)
 mainstay_cluster_test(drill 600 clusters)
 mainstay_cluster_test(archive 1200 clusters)
 mainstay_cluster_test(by_hand 280 clusters)

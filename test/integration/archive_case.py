@@ -1,8 +1,11 @@
 """Clusters that archive, and servers started on what is restored from them."""
+import contextlib
+import json
 import os
 import pwd
 import subprocess
 import sys
+import threading
 import time
 
 import procs
@@ -25,9 +28,10 @@ class ArchivingMember(Member):
         with open(self.agent_log, encoding="utf-8", errors="replace") as f:
             return f.read()
 
-    def begin_archive(self, *args):
+    def begin_archive(self, *args, output=None):
         """The same as archive, not waited for."""
-        return subprocess.Popen(self.archive_argv(*args), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, cwd="/", env=self.cluster.environment())
+        return subprocess.Popen(self.archive_argv(*args), stdin=subprocess.DEVNULL, stdout=output or subprocess.DEVNULL, stderr=output, text=True, cwd="/",
+                                env=self.cluster.environment())
 
     def archive(self, *args, timeout=120, check=True):
         """mainstay VERB ... with this member's configuration, as its user."""
@@ -79,6 +83,34 @@ class ArchivingCluster(Cluster):
         target = primary.superuser("SELECT pg_current_wal_flush_lsn()")
         self.wait(f"{target} is archived", lambda: primary.superuser(
             f"SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'mainstay_archive_%' AND restart_lsn >= '{target}'") == "1", timeout)
+
+    def restorable_now(self, timeout=60):
+        """The present time, once it can be restored."""
+        primary = self.wait_primary()
+        time.sleep(1)  # behind the second in which a backup ended
+        now = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
+        self.wait(f"the archive has {now}", lambda: any((a["restorable_to"] or "").replace("T", " ")[:19] > now for a in json.loads(
+            primary.archive("backup", "list", "-o", "json").stdout)["archives"]), timeout, 0.5)
+        return now
+
+    @contextlib.contextmanager
+    def held(self, member, verb, part, *args):
+        """`mainstay ARGS`, while the storage holds back its answer to the first `verb` of a name with `part` in it."""
+        reached, go_on = threading.Event(), threading.Event()
+
+        def hold(asked, path):
+            if asked == verb and part in path.partition("?")[0] and not reached.is_set():
+                reached.set()
+                go_on.wait(300)
+        self.storage.storage.before = hold
+        process = member.begin_archive(*args, output=subprocess.PIPE)
+        try:
+            if not reached.wait(60):
+                process.kill()
+                raise Failure(f"no {verb} of {part}: {process.communicate()}")
+            yield process
+        finally:
+            go_on.set()
 
 
 class RestoredServer:

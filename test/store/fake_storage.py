@@ -18,7 +18,7 @@ import json
 import sys
 import threading
 import time
-from typing import Any
+from typing import Any, Callable
 from xml.sax.saxutils import escape
 
 
@@ -34,6 +34,7 @@ class Storage:
         self.keys = keys
         self.ignore_conditions = False
         self.clock_offset = 0.0
+        self.before: Callable[[str, str], None] = lambda _verb, _path: None  # of a test in this process: may wait, or raise Refused
         self.identity: dict[str, Any] = {"token": "token-of-the-pod", "life": 3600, "machine": True}
 
     def control(self, wanted: dict[str, Any]) -> dict[str, Any]:
@@ -160,6 +161,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 raise Refused(int(fault), "SlowDown" if fault == "503" else "InternalError")
             if fault == "hang":
                 time.sleep(2)
+            self.storage.before(self.command, self.path)
             self.act(body)
         except Refused as why:
             text = f"<?xml version='1.0'?><Error><Code>{why.code}</Code><Message>{escape(why.text)}</Message></Error>".encode()

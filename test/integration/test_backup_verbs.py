@@ -1,0 +1,179 @@
+#!/usr/bin/python3
+"""`backup`, `backup verify` and `restore --to` as a person meets them: what they say, interruptions, a storage that deletes nothing."""
+import json
+import os
+import pty
+import select
+import shutil
+import signal
+import subprocess
+import time
+
+from archive_case import ArchivingCluster, RestoredServer, s3_server
+from base import BOUND, ClusterCase, main, say
+from coordinator_case import ClusterWithCoordinators, CoordinatorCase
+
+
+class Case(ClusterCase):
+    CLUSTER = ArchivingCluster
+    OPTIONS = {"n": 1, "profile": "fast"}
+
+    def setUp(self):
+        super().setUp()
+        self.m, self.storage = self.c.primary(), self.c.storage.storage
+        self.addCleanup(setattr, self.storage, "before", self.storage.before)
+        self.to = self.c.folder(self.id().rpartition(".")[2]) + "/data"
+        self.m.sql("DROP TABLE IF EXISTS orders")
+        self.m.sql("CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
+        self.m.archive("backup", "--full")
+
+    def backups(self):
+        return [b for a in json.loads(self.m.archive("backup", "list", "-o", "json").stdout)["archives"] for b in a["backups"]]
+
+    def restored(self, *args):
+        self.m.archive("restore", "--to", self.to, *args)
+        server = RestoredServer(self.c, self.to)
+        rows = server.sql("SELECT count(*) FROM orders")[0][0]
+        server.stop()
+        return rows
+
+
+class Verbs(Case):
+    def interrupt(self, verb, part, args, beforehand):
+        for how, code in ((signal.SIGINT, 130), (signal.SIGKILL, -signal.SIGKILL)):
+            with self.c.held(self.m, verb, part, *args) as process:
+                process.send_signal(how)
+                out, err = process.communicate(timeout=BOUND)
+            say(out + err)
+            self.assertRegex(out, beforehand)
+            self.assertEqual((process.returncode, "given up" in err), (code, how == signal.SIGINT))
+
+    def test_backup_and_verify_again(self):
+        before = len(self.backups())
+        self.interrupt("PUT", "/backup_manifest-", ["backup"], r"Backing up demo to s3://.*\nThe last full backup took \d")
+        self.assertEqual(len(self.backups()), before)
+        self.m.archive("backup")
+        self.assertEqual(len(self.backups()), before + 1)
+        self.interrupt("GET", "/base-0", ["backup", "verify"], r"Reading .* about \d")
+        self.m.archive("backup", "verify")
+
+    def test_restore_again(self):
+        restore = ["restore", "--to", self.to]
+        for part in ("/base-0", "/wal/0"):
+            self.interrupt("GET", part, restore, r"takes +about \d")
+        with self.c.held(self.m, "GET", "/wal/0", *restore) as process:
+            self.assertIn("is under way", self.m.archive(*restore, check=False).stderr)
+            process.kill()
+            process.communicate()
+        os.rename(self.to, self.to + ".aside")
+        os.makedirs(self.to + "/somebody's")
+        self.c.own(self.to)
+        self.assertIn("is not empty", self.m.archive(*restore, check=False).stderr)
+        shutil.rmtree(self.to)
+        os.rename(self.to + ".aside", self.to)
+        for last in ("backup_label", "global/pg_control"):  # as in the middle of a large backup
+            os.unlink(f"{self.to}/{last}")
+        self.assertEqual(self.restored(), 1000)
+        self.assertIn("is not empty", self.m.archive(*restore, check=False).stderr)
+
+    def test_object_lock(self):
+        """No deletion succeeds: archive, backups and restores go on, and what was refused goes when the lock has ended."""
+        def locked(verb, _path):
+            if verb == "DELETE":
+                raise s3_server.Refused(403, "AccessDenied", "Access Denied because object protected by object lock.")
+        unlocked, self.storage.before = self.storage.before, locked
+        with self.storage.lock:
+            part = max(name for name in self.storage.objects if name.endswith("/base-000001.tar.zst"))
+            old = part.partition("/base/")[0] + "/base/20200101t000000z_0000/base-000001.tar.zst"
+            self.storage.objects[old] = self.storage.objects[part]
+        before = len(self.backups())
+        self.assertIn("the storage refused", self.m.archive("backup", "--expire", "1h", check=False).stderr)
+        self.assertEqual(len(self.backups()), before + 1)
+        for _ in range(5):
+            self.m.sql("INSERT INTO orders VALUES (0)")
+            self.c.await_archived()
+        self.assertIn("mainstay_archive_failing 0", self.m.http("/metrics")[1])
+        self.m.archive("backup", "verify")
+        self.assertEqual(self.restored(), 1005)
+        self.storage.before = unlocked
+        self.m.archive("backup", "--expire", "1h")
+        self.assertNotIn(old, self.storage.objects)
+
+    def test_parent_and_copy_side_by_side(self):
+        """Both archive to one storage, and each gets its own rows back."""
+        shared = {key: self.c.overrides[key] for key in ("backup/url", "backup/credentials")}
+        with ArchivingCluster(1, profile="fast", name="copy", storage="directory") as fresh:
+            fresh.overrides.update({**shared, "restore/cluster": "demo"})
+            fresh.start()
+            for member, rows in ((fresh.wait_ready(2 * BOUND), 10), (self.m, 20)):
+                member.archive("backup", "--expire", "1h")
+                member.sql(f"DELETE FROM orders WHERE id > {rows}")
+                member.cluster.await_archived()
+            self.assertEqual(self.restored("--cluster", "copy"), 10)
+            self.to += "-parent"
+            self.assertEqual(self.restored(), 20)
+
+
+class Fleet(ClusterWithCoordinators, ArchivingCluster):
+    pass
+
+
+class Progress(Case, CoordinatorCase):
+    CLUSTER = Fleet
+
+    def on_a_terminal(self, argv):
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, screen)
+        self.addCleanup(os.close, terminal)
+        process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal, cwd="/", env=self.c.environment())
+        self.addCleanup(process.kill)
+        shown, end = "", time.monotonic() + 3 * BOUND
+        while process.poll() is None and time.monotonic() < end:
+            if select.select([screen], [], [], 0.1)[0]:
+                shown += os.read(screen, 1 << 16).decode(errors="replace")
+        say(shown.replace("\r\033[K", "\n"))
+        self.assertEqual(process.returncode, 0)
+        return shown
+
+    def test_of_objects_that_follow_each_other_quickly(self):
+        for _ in range(24):
+            self.m.superuser("SELECT pg_logical_emit_message(true, 'a', string_agg(md5(i::text), '')) FROM generate_series(1, 10000) AS i")
+            self.m.superuser("SELECT pg_switch_wal()")
+        when = self.c.restorable_now()
+        self.storage.before = lambda verb, path: time.sleep(0.5 if verb == "GET" and path.endswith(".zst") and ".tail/" not in path else 0)
+        with self.subTest("a terminal"):
+            self.assertRegex(self.on_a_terminal(self.m.archive_argv("backup", "verify")), r"verify: reading: .* of .* left\)")
+        with self.subTest("none"):
+            self.assertRegex(self.m.archive("backup", "verify").stderr, r"verify: reading: .* of .* left\)")
+        with self.subTest("a coordinator"):
+            self.assertRegex(self.on_a_terminal(self.c.argv("restore", "--in-place", "--yes", "--time", when, timeout=180)), r"step \d of \d, .*copying WAL")
+
+
+class Promotion(Case):
+    OPTIONS = {"n": 2, "profile": "fast"}
+
+    def test_in_the_middle_of_a_backup(self):
+        """The standby that is read becomes the primary: that backup is dropped, and another is made."""
+        standby = next(m for m in self.c.members if m is not self.m)
+        self.c.standbys_have(self.m)
+        process = standby.begin_archive("backup", "--full", "--host", standby.run_dir, "--port", str(standby.pg_port), "--user", "postgres",
+                                        "--password-file", self.c.password_file, "--rate", str(4 << 20))
+        self.addCleanup(process.kill)
+
+        def copies():  # the files themselves, or what the server sends
+            with open(f"/proc/{process.pid}/io", encoding="ascii") as f:
+                read = int(f.readline().split()[1])
+            return read > 2 << 20 or standby.superuser("SELECT count(*) FROM pg_stat_progress_basebackup WHERE backup_streamed > 0") == "1"
+        self.c.wait("it copies", copies, BOUND)
+        process.send_signal(signal.SIGSTOP)
+        self.m.ctl("switchover")
+        self.c.wait_primary(BOUND, other_than=self.m)
+        process.send_signal(signal.SIGCONT)
+        self.assertEqual(process.wait(2 * BOUND), 0)
+        self.assertEqual([b["from_standby"] for b in self.backups()], [False, False])
+        self.assertEqual({n.split("/")[4] for n in list(self.storage.objects) if "/base/" in n}, {b["backup"] for b in self.backups()})
+        self.assertEqual(self.restored(), 1000)
+
+
+if __name__ == "__main__":
+    main()
