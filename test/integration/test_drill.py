@@ -97,7 +97,7 @@ class Found(Drills):
         self.assertEqual(self.primary.archive("backup", "list").stdout.partition("The drill")[2], told.partition("The drill")[2], "that is no fault of the backups")
 
     def test_damaged(self):
-        """A flipped bit in a part of the backup, and in the WAL after it."""
+        """A flipped bit in a part of the backup, in its manifest, and in the WAL after it."""
         self.filled()
         self.primary.superuser("SELECT pg_switch_wal()")
         switched = self.primary.superuser("SELECT clock_timestamp()")
@@ -106,7 +106,8 @@ class Found(Drills):
         time.sleep(1)
         newest = max(n for n in objects if "/base/" in n and n.endswith("/done.json")).rsplit("/", 1)[0]
         whole = {}
-        for name in (newest + "/base-000001.tar.zst", max(n for n in objects if "/wal/" in n and n.endswith(".zst") and ".tail/" not in n)):
+        for name in (newest + "/base-000001.tar.zst", newest + "/backup_manifest-000001.zst",
+                     max(n for n in objects if "/wal/" in n and n.endswith(".zst") and ".tail/" not in n)):
             content, *rest = objects[name]
             whole[name] = objects[name]
             flipped = bytearray(content)
@@ -115,6 +116,7 @@ class Found(Drills):
             out = self.drill("--time", self.later(), check=False)
             self.assertEqual(out.returncode, 1, name)
             self.assertIn(os.path.basename(name), out.stderr)
+            self.assertIn(os.path.basename(name), self.primary.archive("backup", "verify", check=False).stderr)
             objects[name] = whole[name]
         self.assertIn("found a problem", self.primary.archive("backup", "list").stdout)
         self.drill()
