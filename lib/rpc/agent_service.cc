@@ -28,7 +28,7 @@ absl::Status CheckCluster(const std::string& theirs, const std::string& ours) {
 std::string Content(const AdminCommand& c) {
   return absl::StrCat(ToString(c.verb), "|", c.target, "|", c.accept_loss, "|",
                       static_cast<int>(c.durability), "|", ToString(c.task), "|", Fnv1a64(c.definitions), "|",
-                      c.time_ms, "|", c.backup, "|", c.job);
+                      c.time_ms, "|", c.backup, "|", c.job, "|", c.order.archive, "|", c.order.full);
 }
 
 // "" or why what the caller believes of the cluster is wrong.
@@ -36,11 +36,11 @@ std::string CheckExpected(const v1::RequestMeta& meta, const StatusView& now) {
   if (!meta.expected_leader().empty() && meta.expected_leader() != now.leader) {
     return absl::StrCat("you expected ", meta.expected_leader(), " to lead, but ",
                         now.leader.empty() ? "nobody" : now.leader,
-                        " does; look at `mainstay status` and ask again");
+                        " does; check `mainstay status` and try again");
   }
   if (meta.expected_epoch() != 0 && meta.expected_epoch() != now.epoch) {
     return absl::StrCat("you expected epoch ", meta.expected_epoch(), ", but it is ", now.epoch,
-                        "; look at `mainstay status` and ask again");
+                        "; check `mainstay status` and try again");
   }
   return "";
 }
@@ -390,7 +390,8 @@ AgentService::Reactor* AgentService::RestoreData(Context* context, const v1::Res
 
 AgentService::Reactor* AgentService::Backup(Context* context, const v1::MakeBackupRequest* request,
                                             v1::AdminReply* reply) {
-  return AdminOfMember(context, request, reply, AdminVerb::kBackup);
+  return AdminOfMember(context, request, reply, AdminVerb::kBackup,
+                       {.order = {request->archive(), request->full(), request->storage()}});
 }
 
 AgentService::Reactor* AgentService::PrepareRestore(Context* context,

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/match.h"
+#include "lib/backup/restore_plan.h"
 #include "lib/base/result.h"
 #include "test/unit/backup/retention_case.h"
 

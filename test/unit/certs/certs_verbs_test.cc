@@ -70,7 +70,7 @@ TEST_F(Certs, FromNothingToAMemberAndAPerson) {
   EXPECT_EQ(Mode("/agent-a/tls.key"), 0600u);
   EXPECT_EQ(Run({"issue", "agent", "a"}).code, 2);
   EXPECT_EQ(Run({"issue", "viewer", "alice"}).code, 0);
-  EXPECT_THAT(Run({"issue", "king", "a"}).err, HasSubstr("king is no role"));
+  EXPECT_THAT(Run({"issue", "king", "a"}).err, HasSubstr("king is not a role"));
   EXPECT_THAT(Run({"issue", "admin", "a", "--cluster", "other"}).err, HasSubstr("signs for cluster pg"));
   r = Run({"status"});
   EXPECT_EQ(r.code, 0) << r.err;
@@ -123,8 +123,8 @@ TEST_F(Certs, StatusTellsWhatIsDue) {
   EXPECT_THAT(r.out, HasSubstr("renew"));
   EXPECT_THAT(r.err, HasSubstr("mainstay certs renew --dir " + dir_));
   r = Run({"renew"});
-  EXPECT_THAT(r.out, HasSubstr("agent-a: good until"));
-  EXPECT_THAT(r.out, Not(HasSubstr("ca: good until")));
+  EXPECT_THAT(r.out, HasSubstr("agent-a: valid until"));
+  EXPECT_THAT(r.out, Not(HasSubstr("ca: valid until")));
   EXPECT_EQ(Run({"status"}).code, 0);
 }
 
