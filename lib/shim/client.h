@@ -114,7 +114,7 @@ struct State {
 
 struct ToolRequest {
   Tool tool = Tool::kControldata;
-  // Checked one by one by the shim (table in docs/SHIM.md). Long options as "--name=value" or "--name",
+  // Checked one by one by the shim (agent/shim/tools.cc). Long options as "--name=value" or "--name",
   // "value"; short ones separate ("-D", "/x"). No passwords: use `passfile`.
   std::vector<std::string> args;
   std::string passfile;  // PGPASSFILE; below the data directory's parent (or a --path of the shim)

@@ -97,7 +97,7 @@ bool Fits(absl::string_view pattern, absl::string_view value) {
   return pattern == value;
 }
 
-// What is set unless the user sets it (sources of the values: docs/REDIS.md).
+// What is set unless the user sets it.
 constexpr std::pair<const char*, const char*> kPresets[] = {
     {"repl-diskless-sync", "yes"}, {"repl-diskless-sync-delay", "0"},
     {"repl-backlog-size", "64mb"}, {"repl-backlog-ttl", "0"},
