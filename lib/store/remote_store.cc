@@ -97,13 +97,15 @@ absl::Status RemoteStore::SameThere(const std::string& name, const Content& cont
 
 absl::Status RemoteStore::PutNew(const std::string& name, const Content& content, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CheckName(name));
-  MAINSTAY_ASSIGN_OR_RETURN(const bool refuses, RefusesOverwrites(deadline));
+  // Keys for one folder, as a drill's, may not write the probe: then both precautions are taken.
+  const absl::StatusOr<bool> refuses = RefusesOverwrites(deadline);
+  if (!refuses.ok() && !absl::IsPermissionDenied(refuses.status())) return refuses.status();
   std::string md5;
   MAINSTAY_ASSIGN_OR_RETURN(ApiRequest request, MakePut(name, content, &md5));
-  if (refuses) {
-    request.http.headers.push_back(client_.api().OnlyNew());
-  } else {  // some answer 501 to the condition
+  if (refuses.value_or(true)) request.http.headers.push_back(client_.api().OnlyNew());
+  if (!refuses.value_or(false)) {  // some answer 501 to the condition
     const absl::Status there = SameThere(name, content, md5, deadline);
+    if (!refuses.ok() && absl::IsPermissionDenied(there)) return refuses.status();  // HEAD tells no reason
     if (!absl::IsNotFound(there)) return there;
   }
   const ApiClient::Expected taken = [&](const net::HttpAnswer& a) { return client_.api().IsTaken(a); };

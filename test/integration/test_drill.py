@@ -5,7 +5,7 @@ import os
 import subprocess
 import time
 
-from archive_case import ArchivingCluster, as_user
+from archive_case import ArchivingCluster, as_user, s3_server
 from base import BOUND, ClusterCase, main, say
 from harness import PG_BIN
 
@@ -120,6 +120,18 @@ class Found(Drills):
             objects[name] = whole[name]
         self.assertIn("found a problem", self.primary.archive("backup", "list").stdout)
         self.drill()
+
+    def test_keys_that_may_write_only_the_result(self):
+        def rights(verb, path):
+            if verb == "DELETE" or (verb == "PUT" and "/demo/drills/" not in path):
+                raise s3_server.Refused(403, "AccessDenied")
+        self.filled()
+        storage = self.c.storage.storage
+        self.addCleanup(setattr, storage, "before", storage.before)
+        storage.before = rights
+        before = set(storage.objects)
+        self.assertRegex(self.drill().stdout, "^proven: ")
+        self.assertEqual(len([name for name in set(storage.objects) - before if "/drills/" in name]), 1)
 
 
 class Shapes(Drills):
