@@ -244,6 +244,10 @@ void BackupSchedule::Shared::Turn() {
     const std::lock_guard<std::mutex> lock(mutex);
     run.doing = "deleting old backups";
     if (!expirer.running()) run.doing = standby.running() ? standby.doing() : worker.Doing();
+    if (const backup::BackupInfo& last = status.archive.newest; !last.id.empty() && !run.doing.empty()) {
+      const auto took = std::chrono::seconds((last.ended_ms - last.started_ms + 999) / 1000);
+      absl::StrAppend(&run.doing, "; the last one took ", FormatDuration(took));
+    }
   }
   if (!now.active || now.complete_ms == 0) return;
   if (now.archive != known_archive) {

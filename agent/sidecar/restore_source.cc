@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "lib/backup/decrypting_store.h"
+#include "lib/backup/recover.h"
 #include "lib/backup/restore.h"
 #include "lib/backup/restore_plan.h"
 #include "lib/base/log.h"
@@ -46,6 +47,13 @@ absl::StatusOr<std::string> FreeWalFolder(const Config& config) {
                    "they may have WAL that the archive lacks"));
 }
 
+std::string TimeLeft(const backup::RestoreProgress& now, Duration spent) {
+  if (now.stored_bytes == 0 || now.stored_bytes >= now.of) return "";
+  const double times = static_cast<double>(now.of - now.stored_bytes) / static_cast<double>(now.stored_bytes);
+  return absl::StrCat(", about ", std::chrono::ceil<std::chrono::minutes>(spent * times).count(),
+                      " min left");
+}
+
 absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string& dir, int major,
                                         const std::function<void(std::string)>& say) {
   const RestoreConfig& r = config.restore;
@@ -56,7 +64,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
   const MonoTime until = BootClock().Now() + kPlanPatience;
   MAINSTAY_ASSIGN_OR_RETURN(const backup::ArchiveName name, backup::ParseArchiveName(r.cluster));
   MAINSTAY_ASSIGN_OR_RETURN(const backup::Catalog catalog, backup::ReadCatalogOf(store.get(), name, until));
-  MAINSTAY_ASSIGN_OR_RETURN(backup::RestorePlan plan,
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::RestorePlan plan,
                             backup::PlanRestore(store.get(), catalog, r.time_ms, until));
   if (const int wanted = plan.backup.server_version / 10000; wanted != major) {
     return absl::FailedPreconditionError(
@@ -71,13 +79,18 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
     Log(mainstay::LogLevel::kError, "backup", "what was written later is lost: WAL is missing",
         {{"missing", plan.wal.missing}});
   }
-  backup::Restore restore(std::move(plan), dir, store.get(), Beside(config));
+  backup::Restore restore(plan, dir, store.get(), Beside(config));
   RemoveAll(restore.WalDir());  // of a founding that was interrupted
   RemoveAll(restore.TablespaceDir());
+  const MonoTime begun = BootClock().Now();
   MAINSTAY_RETURN_IF_ERROR(restore.Fetch([&](const backup::RestoreProgress& now) {
-    say(absl::StrCat(now.doing, " of ", r.cluster, ", ", now.stored_bytes >> 20, " of ", now.of >> 20,
-                     " MB"));
+    say(absl::StrCat(now.doing, " of ", r.cluster, ", ", now.stored_bytes >> 20, " of ", now.of >> 20, " MB",
+                     TimeLeft(now, BootClock().Now() - begun)));
   }));
+  MAINSTAY_RETURN_IF_ERROR(backup::CheckNewTablespaces(plan, restore));
+  // The replay of CREATE TABLESPACE stops the server if the folder is missing, as on a new volume.
+  for (const auto& [folder, position] : restore.scan()->tablespaces())
+    if (position >= plan.backup.start && !folder.empty()) MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));
   if (!wal_folder.empty()) MAINSTAY_RETURN_IF_ERROR(engine::postgres::LinkWal(dir, wal_folder));
   return restore.Settings();
 }

@@ -257,6 +257,26 @@ class Founding(ClusterCase):
         type(self).cluster.close()
         type(self).cluster = None
 
+    def test_a_tablespace_that_is_newer_than_the_backup(self):
+        """Its replay must not write over the files of the parent, and needs a folder once they are gone."""
+        with ArchivingCluster(1, profile="fast", storage="directory") as parent:
+            parent.start()
+            parent.prepare()
+            old, folder = parent.wait_ready(120), os.path.join(parent.folder("volume"), "fast")
+            os.mkdir(folder)
+            parent.own(folder)
+            old.archive("backup")
+            old.superuser(f"CREATE TABLESPACE fast OWNER app LOCATION '{folder}'")
+            old.sql("CREATE TABLE orders TABLESPACE fast AS SELECT generate_series(1, 1000)")
+            parent.await_archived()
+            old.kill_all()
+            with ArchivingCluster(1, profile="fast", storage="directory", name="next",
+                                  overrides={"restore/cluster": "demo", "restore/url": f"file://{parent.backups}"}) as fresh:
+                fresh.start()
+                fresh.wait("the refusal", lambda: "would overwrite the files" in fresh.members[0].agent_text(), BOUND)
+                os.rename(folder, folder + ".lost")
+                self.assertEqual(fresh.wait_ready(120).sql("SELECT count(*) FROM orders"), [(1000,)])
+
 
 class Schedule(ClusterCase):
     CLUSTER = ArchivingCluster
