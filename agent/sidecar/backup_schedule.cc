@@ -16,6 +16,7 @@
 #include "agent/sidecar/standby_backup.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/names.h"
 #include "lib/net/backoff.h"

@@ -20,8 +20,9 @@ class Packer {
   Packer(const std::vector<AgeRecipient>& recipients, const Sink& sink,
          std::optional<AgeMark> mark = std::nullopt)
       : compressor_(recipients.empty() ? sink : Sink([this](absl::string_view piece) {
-          return sealed_->Write(piece);
-        })) {
+                      return sealed_->Write(piece);
+                    }),
+                    kFastLevel, kShortFrame) {
     if (!recipients.empty()) sealed_.emplace(recipients, sink, std::move(mark));
   }
   Packer(const Packer&) = delete;

@@ -43,6 +43,12 @@ absl::Status AddSettings(const std::string& dir, const std::string& lines) {
   return AtomicWriteFile(path, former.value_or("") + lines, {.mode = 0600});
 }
 
+absl::Status CheckLength(const BackupInfo& backup, const BackupStream& stream, uint64_t bytes) {
+  if (bytes == stream.bytes) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(stream.name, " of the backup ", backup.id, " has ", bytes,
+                                          " bytes, and ", stream.bytes, " were written"));
+}
+
 absl::Status SyncFileSystem(const std::string& dir) {
   const UniqueFd fd(open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd.valid() || syncfs(fd.get()) != 0) return ErrnoStatus(errno, "syncing", dir);
@@ -71,18 +77,28 @@ absl::Status Restore::Read(const std::string& object, const store::Sink& sink) {
     progress_.stored_bytes += piece.size();
     return sink(piece);
   };
-  const absl::Status status = store_->Get(object, {}, counted, BootClock().Now() + kObjectPatience);
+  // Each frame of zstd has a checksum, and the callers compare the length.
+  const absl::Status status =
+      store_->Get(object, {.checksum = false}, counted, BootClock().Now() + kObjectPatience);
   tell_(progress_);
   return Named(status, object);
 }
 
-absl::Status Restore::ReadParts(const BackupInfo& backup, const BackupStream& stream, Decompressor* plain) {
+absl::Status Restore::ReadParts(const BackupInfo& backup, const BackupStream& stream,
+                                const store::Sink& sink) {
+  uint64_t bytes = 0;
+  Decompressor plain([&](absl::string_view piece) {
+    bytes += piece.size();
+    return sink(piece);
+  });
   for (uint32_t part = 1; part <= stream.parts; ++part) {
     const std::string object = backup.Folder(plan_.archive) + PartName(stream, part);
     MAINSTAY_RETURN_IF_ERROR(
-        Needed(Read(object, [&](absl::string_view piece) { return plain->Write(piece); })));
+        Needed(Read(object, [&](absl::string_view piece) { return plain.Write(piece); })));
   }
-  return Named(plain->Finish(), backup.Folder(plan_.archive) + PartName(stream, stream.parts));
+  MAINSTAY_RETURN_IF_ERROR(
+      Named(plain.Finish(), backup.Folder(plan_.archive) + PartName(stream, stream.parts)));
+  return CheckLength(backup, stream, bytes);
 }
 
 absl::Status Restore::Unpack(const BackupInfo& backup, const BackupStream& stream, const std::string& dir) {
@@ -94,8 +110,8 @@ absl::Status Restore::Unpack(const BackupInfo& backup, const BackupStream& strea
     former.tablespace = stream.name != kBase;
   }
   TarReader tar(dir, former);
-  Decompressor plain([&](absl::string_view piece) { return tar.Write(piece); });
-  MAINSTAY_RETURN_IF_ERROR(ReadParts(backup, stream, &plain));
+  MAINSTAY_RETURN_IF_ERROR(
+      ReadParts(backup, stream, [&](absl::string_view piece) { return tar.Write(piece); }));
   MAINSTAY_RETURN_IF_ERROR(tar.Finish());
   return former.dir.empty() ? absl::OkStatus() : DeleteTree(former.dir);
 }
@@ -126,8 +142,8 @@ absl::Status Restore::CopyManifest(const BackupStream& stream) {
   const std::string path = absl::StrCat(dir_, "/", kManifest);
   const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!fd.valid()) return ErrnoStatus(errno, "creating", path);
-  Decompressor plain([&](absl::string_view piece) { return WriteFd(fd.get(), piece, path); });
-  return ReadParts(plan_.backup, stream, &plain);
+  return ReadParts(plan_.backup, stream,
+                   [&](absl::string_view piece) { return WriteFd(fd.get(), piece, path); });
 }
 
 // The server makes its links from this file when the recovery begins.

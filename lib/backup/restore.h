@@ -60,7 +60,7 @@ class Restore {
   std::string FolderOf(const BackupStream& tablespace) const;
   absl::Status MakeEmpty(const std::string& dir) const;
   absl::Status CheckRoom() const;
-  absl::Status ReadParts(const BackupInfo& backup, const BackupStream& stream, Decompressor* plain);
+  absl::Status ReadParts(const BackupInfo& backup, const BackupStream& stream, const store::Sink& sink);
   absl::Status Unpack(const BackupInfo& backup, const BackupStream& stream, const std::string& dir);
   absl::Status FetchBackup(const BackupInfo& backup);
   absl::Status DropTablespaces(const BackupInfo& backup) const;
@@ -89,6 +89,9 @@ std::string QuoteSetting(const std::string& text);
 
 // Everything that was written to the file system of `dir` outlasts a power cut.
 absl::Status SyncFileSystem(const std::string& dir);
+
+// DataLoss unless `bytes`, as read, are as many as were written.
+absl::Status CheckLength(const BackupInfo& backup, const BackupStream& stream, uint64_t bytes);
 
 }  // namespace mainstay::backup
 

@@ -74,9 +74,7 @@ class Verifier {
       MAINSTAY_RETURN_IF_ERROR(Needed(Read(object, &plain)));
     }
     MAINSTAY_RETURN_IF_ERROR(Named(plain.Finish(), object));
-    if (bytes == stream.bytes) return absl::OkStatus();
-    return absl::DataLossError(absl::StrCat(stream.name, " of the backup ", backup.id, " has ", bytes,
-                                            " bytes, and ", stream.bytes, " were written"));
+    return CheckLength(backup, stream, bytes);
   }
 
   absl::Status OfWal(const WalObject& piece) {

@@ -10,7 +10,7 @@
 namespace mainstay::backup {
 namespace {
 
-constexpr size_t kBuffer = 64 * 1024;
+constexpr size_t kBuffer = 128 * 1024;  // a block of zstd
 // Frames of others may want more memory; ours never do.
 constexpr int kMaxWindowLog = 23;
 
@@ -24,10 +24,11 @@ Compressor::Compressor(Sink sink, int level, size_t frame)
   ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_compressionLevel, level);
   ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_checksumFlag, 1);
   in_.reserve(frame);
-  buffer_.resize(frame == 0 ? kBuffer : ZSTD_compressBound(frame));
+  if (frame == 0) buffer_.resize(kBuffer);
 }
 
 absl::Status Compressor::WriteFrame() {
+  buffer_.resize(ZSTD_compressBound(in_.size()));
   const size_t size = ZSTD_compress2(context_.get(), buffer_.data(), buffer_.size(), in_.data(), in_.size());
   if (ZSTD_isError(size) != 0)
     return absl::InternalError(absl::StrCat("compressing: ", ZSTD_getErrorName(size)));

@@ -26,6 +26,8 @@ using Sink = std::function<absl::Status(absl::string_view)>;
 inline constexpr int kFastLevel = 1;  // 0.6 MB of memory, 300 MB/s and more
 // For what is long: frames of so many bytes take a tenth less time than one stream, and two of them as memory.
 inline constexpr size_t kLongFrame = 1 << 20;
+// In the agent: no more memory than one stream. Up to 256 KiB zstd would choose slower parameters.
+inline constexpr size_t kShortFrame = 384 << 10;
 
 class Compressor {
  public:

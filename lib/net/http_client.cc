@@ -97,12 +97,14 @@ IoStatus HttpClient::Open(MonoTime deadline, bool* reused) {
 
 absl::Status HttpClient::Write(const HttpRequest& request, MonoTime deadline, IoStatus* io) {
   bool sent = false;
+  stream_.Cork(true);  // after an error the connection is not used again
   *io = stream_.Write(Head(request, options_.url.Authority()), Until(deadline), &sent);
   std::string piece;
   for (uint64_t at = 0; io->ok() && at < request.body.size(); at += piece.size()) {
     MAINSTAY_RETURN_IF_ERROR(request.body.Read(at, kStep, &piece));
     *io = stream_.Write(piece, Until(deadline), &sent);
   }
+  stream_.Cork(false);
   return absl::OkStatus();
 }
 

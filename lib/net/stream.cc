@@ -216,6 +216,8 @@ IoStatus Stream::Failed(int ssl_error, const char* doing) const {
   return {Io::kTlsFailed, absl::StrCat(doing, " ", peer_, ": ", buffer)};
 }
 
+void Stream::Cork(bool on) { SetOption(socket_.get(), IPPROTO_TCP, TCP_CORK, on ? 1 : 0); }
+
 IoStatus Stream::Write(absl::string_view bytes, MonoTime deadline, bool* sent) {
   if (ssl_ == nullptr) return WritePlain(bytes, deadline, sent);
   while (!bytes.empty()) {

@@ -72,6 +72,8 @@ class Stream {
   IoStatus Connect(const StreamTarget& target, const std::shared_ptr<SSL_CTX>& context, MonoTime deadline);
   // All of `bytes`. *sent: whether any of it may have left.
   IoStatus Write(absl::string_view bytes, MonoTime deadline, bool* sent);
+  // While it is on, only full packets leave, not one for each TLS record.
+  void Cork(bool on);
   // Appends at least one byte to `out`.
   IoStatus Read(std::string* out, MonoTime deadline);
   // A connection that was left alone: still open and silent, as far as is known here.

@@ -43,6 +43,7 @@ struct ObjectInfo {
 struct Range {
   uint64_t offset = 0;
   uint64_t length = UINT64_MAX;  // as much as there is
+  bool checksum = true;  // false: the caller verifies the content, so the storage's checksum is not computed
 };
 
 struct ListQuery {

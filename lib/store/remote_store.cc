@@ -143,6 +143,7 @@ absl::Status RemoteStore::Get(const std::string& name, const Range& range, const
                               MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CheckName(name));
   if (range.length == 0) return absl::OkStatus();
+  const bool checked = range.checksum && range.offset == 0 && range.length == UINT64_MAX;
   Hasher md5(EVP_md5());
   uint64_t got = 0;
   int code = 200;
@@ -160,7 +161,7 @@ absl::Status RemoteStore::Get(const std::string& name, const Range& range, const
   };
   const Sink counted = [&](absl::string_view piece) {
     got += piece.size();
-    md5.Add(piece);
+    if (checked) md5.Add(piece);
     return sink(piece);
   };
   const auto beyond = [](const net::HttpAnswer& a) { return a.code == 416; };
@@ -169,8 +170,7 @@ absl::Status RemoteStore::Get(const std::string& name, const Range& range, const
   if (answer.code != code)
     return absl::FailedPreconditionError(absl::StrCat(Describe(), " cannot read a part of an object"));
   const std::string written = client_.api().WrittenMd5(answer);
-  const bool whole = range.offset == 0 && range.length == UINT64_MAX;
-  if (!whole || written.empty() || written == Hex(md5.Finish())) return absl::OkStatus();
+  if (!checked || written.empty() || written == Hex(md5.Finish())) return absl::OkStatus();
   return absl::DataLossError(
       absl::StrCat(name, " in ", Describe(), " is damaged: it has another MD5 than when it was written"));
 }
