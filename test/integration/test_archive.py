@@ -156,6 +156,7 @@ class Clones(Archive):
         write(first)
         for m in self.c.members:
             if m is not first:
+                self.c.wait("both standbys are voters", lambda m=m: len((m.status() or {}).get("durability", {}).get("voters", [])) == 2, BOUND)
                 first.ctl("reinit", m.name)
                 self.c.wait(f"{m.name} has what was written before it was cloned", lambda m=m: "is kept here, too" in m.agent_text(), 2 * BOUND, 1)
                 self.c.wait_ready(BOUND, self.c.members)
