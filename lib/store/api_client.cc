@@ -35,6 +35,7 @@ struct ApiClient::Tries {
   int clock = 0, credentials = 0;       // corrections
   std::string used;                     // the credentials of the last try
   std::optional<absl::Status> refused;  // why they were refused; the same ones are not sent again
+  absl::Status last;                    // why the try before failed
 };
 
 ApiClient::ApiClient(std::unique_ptr<StorageApi> api)
@@ -95,6 +96,7 @@ absl::StatusOr<net::HttpAnswer> ApiClient::Run(const Make& make, const Expected&
                                                const Sink& sink) {
   Tries tries;
   for (;;) {
+    const bool last_moment = BootClock().Now() + std::chrono::seconds(2) > deadline;
     ApiRequest request = make();
     const std::string what =
         absl::StrCat(request.http.method, " ", request.http.target.substr(0, request.http.target.find('?')));
@@ -123,7 +125,10 @@ absl::StatusOr<net::HttpAnswer> ApiClient::Run(const Make& make, const Expected&
       problem = absl::Status(answer.status().code(), absl::StrCat(what, " in ", api_->place().url, ": ",
                                                                   std::string(answer.status().message())));
     }
+    // A try just before the deadline has no chance, and must not hide what the storage said.
+    if (absl::IsDeadlineExceeded(problem) && last_moment && !tries.last.ok()) return tries.last;
     if (!MayPass(problem) || !Pause(pause, deadline)) return problem;
+    tries.last = problem;
   }
 }
 

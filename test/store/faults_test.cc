@@ -36,6 +36,12 @@ TEST_P(StorageFaultsTest, TriesAgainWhatMayPass) {
   EXPECT_LE(storage_->Control({{"faults", Json::array()}})["requests"].size(), 10u) << "no pauses";
 }
 
+TEST_P(StorageFaultsTest, ATryThatTheDeadlineCutsShortHidesNoReason) {
+  ASSERT_TRUE(store_->RefusesOverwrites(In(10s)).value());
+  Faults({"503", "hang"});
+  EXPECT_THAT(Put("a", "1", 1500ms).ToString(), HasSubstr("SlowDown"));
+}
+
 // The answer to a PUT is lost: the second try meets its own object and must not call it a stranger's.
 TEST_P(StorageFaultsTest, ALostAnswerIsNoConflict) {
   ASSERT_TRUE(store_->RefusesOverwrites(In(10s)).value());
