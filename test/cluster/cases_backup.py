@@ -1,6 +1,7 @@
 """All members and their volumes are lost, and a new release has the data of the archive: docs/BACKUP.md in pods."""
 import json
 import os
+import subprocess
 import sys
 import time
 
@@ -14,9 +15,9 @@ KEYS = "backup-keys"
 MOST_LOST = 10.0  # seconds, which docs/BACKUP.md promises with the default backup.lag
 
 
-def _archive(w):
+def _listed(w):
     told = w.kubectl("exec", w.primary(), "-c", "mainstay", "--", "mainstay", "backup", "list", "-o", "json", timeout=60)
-    return json.loads(told)["archives"]
+    return json.loads(told)
 
 
 def _storage(w, m):
@@ -28,7 +29,7 @@ def _storage(w, m):
     m.undo(server.shutdown)
     w.kubectl("delete", "secret", KEYS, "--ignore-not-found")
     w.kubectl("create", "secret", "generic", KEYS, "--from-literal=AWS_ACCESS_KEY_ID=test-id", "--from-literal=AWS_SECRET_ACCESS_KEY=test-secret")
-    return f"s3://backups/all?endpoint=http://{node.address}:{server.server_port}"
+    return f"s3://backups/all?endpoint=http://{node.address}:{server.server_port}", server.storage.objects
 
 
 def _drill(w, m):
@@ -49,10 +50,15 @@ def _drill(w, m):
 def all_lost(w, m):
     """release, Secrets and volumes are deleted; a new release is installed with `restore.cluster`"""
     m.may_lose = True
-    w.values["backup"] = {"url": _storage(w, m), "existingSecret": KEYS,
+    url, objects = _storage(w, m)
+    w.values["backup"] = {"url": url, "existingSecret": KEYS, "dumps": {"interval": "24h"},
                           "drill": {"schedule": "0 4 * * 0", "checks": ["postgres=SELECT count(*) > 0 FROM pg_database WHERE datname = 'app'"]}}
     w.helm("upgrade")
-    w.wait("a base backup is there", lambda: any(a["backups"] for a in _archive(w)), 240, 1)
+    w.wait("a base backup is there", lambda: any(a["backups"] for a in _listed(w)["archives"]), 240, 1)
+    w.wait("a logical dump is there", lambda: _listed(w).get("dumps"), 240, 1)
+    tar = next(content for name, (content, _) in sorted(objects.items()) if name.endswith("/base-000001.tar.zst"))
+    if subprocess.run(["zstd", "-dc"], input=tar, capture_output=True, check=True, timeout=60).stdout.startswith(b"backup_label"):
+        m.problem("the server sent the backup's files: the agent's container does not see them")  # only BASE_BACKUP begins with the label
     w.wait_well()
     _drill(w, m)
     m.begin_again()

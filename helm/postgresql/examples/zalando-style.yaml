@@ -32,3 +32,9 @@ resources: # resources
 
 tolerations: # tolerations
   - {key: postgres, operator: Exists, effect: NoSchedule}
+
+# For enableLogicalBackup, name your storage (docs/BACKUP.md):
+# backup:
+#   url: s3://company-backups/databases?region=eu-central-1
+#   existingSecret: backup-keys
+#   dumps: {interval: 24h}
