@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "lib/backup/cache_restorer.h"
 #include "lib/backup/data_files.h"
 #include "lib/backup/tar_header.h"
 #include "lib/backup/tar_reader.h"
@@ -89,12 +90,14 @@ absl::Status DataCopier::CopyFile(const std::string& name) {
   posix_fadvise(fd.get(), 0, 0, POSIX_FADV_SEQUENTIAL);
   MAINSTAY_RETURN_IF_ERROR(BeginEntry(name, file));
   const auto size = static_cast<uint64_t>(file.st_size);  // what is added later is in the WAL
+  CacheRestorer cache(fd.get(), size);
   uint32_t crc32c = 0;
   for (uint64_t at = 0; at < size; at += kReadStep) {
     const auto step = static_cast<size_t>(std::min<uint64_t>(kReadStep, size - at));
     MAINSTAY_RETURN_IF_ERROR(ReadPadded(fd.get(), at, buffer_.data(), step, path));
     for (size_t page = 0; relation && options_.checksums && page + kPageBytes <= step; page += kPageBytes)
       MAINSTAY_RETURN_IF_ERROR(CheckPage(fd.get(), path, relation->segment, at + page, &buffer_[page]));
+    cache.ReadUpTo(at + step);
     const absl::string_view piece(buffer_.data(), step);
     crc32c = engine::postgres::Crc32c(crc32c, piece);
     MAINSTAY_RETURN_IF_ERROR(tar_(piece));

@@ -1,13 +1,17 @@
 // A data directory that changes while it is copied. test_local_backup.py compares with real servers.
 #include "lib/backup/data_copier.h"
 
+#include <fcntl.h>
+#include <unistd.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstring>
 #include <filesystem>
 
 #include "absl/strings/match.h"
+#include "lib/backup/cache_restorer.h"
 #include "lib/backup/data_files.h"
 #include "lib/backup/tar_header.h"
 #include "lib/backup/tar_reader.h"
@@ -69,6 +73,21 @@ class CopiedData : public testing::Test {
   std::optional<store::TempDir> to_;
   std::function<void()> in_pause_ = [] {}, at_header_ = [] {};
 };
+
+TEST_F(CopiedData, TheKernelCachesWhatItCachedBefore) {
+  constexpr int kSize = (9 << 20) + 100;
+  Put("base/5/1", std::string(kSize, 'r'));
+  const UniqueFd fd(open(Path("base/5/1").c_str(), O_RDONLY | O_CLOEXEC));
+  ASSERT_EQ(fsync(fd.get()), 0);
+  ASSERT_EQ(posix_fadvise(fd.get(), 2 << 20, 0, POSIX_FADV_DONTNEED), 0);
+  const auto cached_bytes = [&] {
+    const std::vector<unsigned char> pages = CachedPages(fd.get(), kSize);
+    return static_cast<double>(std::count(pages.begin(), pages.end(), 1) * getpagesize());
+  };
+  if (cached_bytes() != 2 << 20) GTEST_SKIP() << "this file system takes no advice about its cache";
+  ASSERT_TRUE(Copy(false).ok());
+  EXPECT_NEAR(cached_bytes(), 2 << 20, 1 << 20);  // it is only advice
+}
 
 TEST_F(CopiedData, AFileShrinksOrGrows) {
   Put("base/5/1", Page(0) + Page(1));
