@@ -29,6 +29,7 @@ struct BackupStream {
   uint64_t data_bytes = 0;  // of an increment: of all files when they are complete
   bool encrypted = false;   // its parts' names end with ".age"
 };
+inline constexpr uint32_t kMaxParts = 999999;  // six digits, so that the names sort
 inline constexpr char kManifest[] = "backup_manifest";
 inline constexpr char kFileList[] = "file_list";
 std::string PartName(const BackupStream& stream, uint32_t part);

@@ -34,7 +34,7 @@ absl::StatusOr<BackupStream> ReadStream(const JsonView& view) {
   if (!store::IsObjectName(out.name) || out.name.find('/') != std::string::npos)
     return view.Wrong("name", "a part of an object's name");
   MAINSTAY_ASSIGN_OR_RETURN(out.location, view.StringOr("location", 4096, ""));
-  MAINSTAY_ASSIGN_OR_RETURN(const uint64_t parts, view.Uint("parts", 999999));
+  MAINSTAY_ASSIGN_OR_RETURN(const uint64_t parts, view.Uint("parts", kMaxParts));
   out.parts = static_cast<uint32_t>(parts);
   MAINSTAY_ASSIGN_OR_RETURN(out.bytes, view.Uint("bytes", kMaxBytes));
   MAINSTAY_ASSIGN_OR_RETURN(out.stored_bytes, view.Uint("stored_bytes", kMaxBytes));

@@ -53,7 +53,7 @@ absl::StatusOr<DumpInfo::File> ReadFileInfo(const JsonView& view) {
   MAINSTAY_ASSIGN_OR_RETURN(out.database, view.StringOr("database", 256, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.stream.name, view.String("name", 64));
   if (!IsPlain(out.stream.name)) return view.Wrong("name", "letters, digits and _");
-  MAINSTAY_ASSIGN_OR_RETURN(const uint64_t parts, view.Uint("parts", 999999));
+  MAINSTAY_ASSIGN_OR_RETURN(const uint64_t parts, view.Uint("parts", kMaxParts));
   out.stream.parts = static_cast<uint32_t>(parts);
   MAINSTAY_ASSIGN_OR_RETURN(out.stream.bytes, view.Uint("bytes", kMaxDumpBytes));
   MAINSTAY_ASSIGN_OR_RETURN(out.stream.stored_bytes, view.Uint("stored_bytes", kMaxDumpBytes));

@@ -1,7 +1,6 @@
 #include "lib/backup/part_writer.h"
 
 #include <algorithm>
-#include <map>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
@@ -9,12 +8,11 @@
 namespace mainstay::backup {
 namespace {
 
-constexpr size_t kPartsPage = 1000;
+constexpr size_t kLargerParts = 5;  // times: then a stream holds 17 TB
 
 }  // namespace
 
 void PartWriter::Begin(BackupStream stream, std::string doing) {
-  part_.reserve(options_.part_bytes + 2 * kLongFrame);  // or it would double
   stream.encrypted = !options_.recipients.empty();
   streams_.push_back(std::move(stream));
   progress_.doing = std::move(doing);
@@ -33,7 +31,13 @@ absl::Status PartWriter::End() {
   return Store();
 }
 
+size_t PartWriter::PartBytes() const {
+  return options_.part_bytes * (streams_.back().parts < options_.max_parts / 10 ? 1 : kLargerParts);
+}
+
 absl::Status PartWriter::Append(absl::string_view piece) {
+  const size_t room = PartBytes() + 2 * kLongFrame;
+  if (part_.capacity() < room) part_.reserve(room);  // or it would double
   part_.append(piece.data(), piece.size());
   return absl::OkStatus();
 }
@@ -42,7 +46,7 @@ absl::Status PartWriter::Add(absl::string_view piece) {
   if (!options_.recipients.empty() && !sealed_)
     sealed_.emplace(options_.recipients, [this](absl::string_view sealed) { return Append(sealed); });
   MAINSTAY_RETURN_IF_ERROR(sealed_ ? sealed_->Write(piece) : Append(piece));
-  return part_.size() >= options_.part_bytes ? Store() : absl::OkStatus();
+  return part_.size() >= PartBytes() ? Store() : absl::OkStatus();
 }
 
 absl::Status PartWriter::Store() {
@@ -50,6 +54,10 @@ absl::Status PartWriter::Store() {
   sealed_.reset();
   if (part_.empty()) return absl::OkStatus();
   BackupStream& stream = streams_.back();
+  if (stream.parts == options_.max_parts) {
+    return absl::OutOfRangeError(absl::StrCat(stream.name, " is too large: at most ", stream.stored_bytes >> 30,
+        " GB can be stored in one piece; spread the data over more tablespaces (for a dump: databases)"));
+  }
   const std::string name = folder_ + name_of_(stream, ++stream.parts);
   MAINSTAY_RETURN_IF_ERROR(
       store_->PutNew(name, store::Content::OfText(part_), BootClock().Now() + kPartPatience));
@@ -62,17 +70,15 @@ absl::Status PartWriter::Store() {
 
 absl::Status CheckParts(store::ObjectStore* store, const std::string& folder, PartWriter::Namer name_of,
                         const std::vector<BackupStream>& streams) {
-  std::map<std::string, uint64_t> stored;
-  std::vector<store::ObjectInfo> page;
-  do {
-    const std::string after = page.empty() ? "" : page.back().name;
-    MAINSTAY_ASSIGN_OR_RETURN(page,
-                              store->List({folder, after, kPartsPage}, BootClock().Now() + kPartPatience));
-    for (const store::ObjectInfo& object : page) stored[object.name.substr(folder.size())] = object.size;
-  } while (page.size() == kPartsPage);
   for (const BackupStream& stream : streams) {
     uint64_t bytes = 0;
-    for (uint32_t part = 1; part <= stream.parts; ++part) bytes += stored[name_of(stream, part)];
+    uint32_t next = 1;  // they are listed in order
+    const auto count = [&](const store::ObjectInfo& object) {
+      while (next <= stream.parts && folder + name_of(stream, next) < object.name) ++next;
+      if (next <= stream.parts && folder + name_of(stream, next) == object.name) bytes += object.size;
+    };
+    MAINSTAY_RETURN_IF_ERROR(
+        store->ListAll(absl::StrCat(folder, stream.name, "-"), "", count, BootClock().Now() + kPartPatience));
     if (bytes == stream.stored_bytes) continue;
     return absl::DataLossError(absl::StrCat(
         "parts of the backup in ", folder, " were deleted while it was made (", stream.name, " has ", bytes,

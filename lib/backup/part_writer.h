@@ -4,7 +4,7 @@
 //   writer.Begin({"base", location}); writer.Data(piece); ... writer.End();
 //   ... MAINSTAY_RETURN_IF_ERROR(CheckParts(store, folder, PartName, writer.streams()));
 //
-// Memory: two parts. Errors: of the storage. Thread rules: one thread.
+// Memory: two parts. Errors: of the storage; OutOfRange: too many parts. Thread rules: one thread.
 #ifndef MAINSTAY_LIB_BACKUP_PART_WRITER_H_
 #define MAINSTAY_LIB_BACKUP_PART_WRITER_H_
 
@@ -26,6 +26,7 @@ namespace mainstay::backup {
 struct BackupProgress {
   std::string doing;  // "copying", "waiting for the WAL up to 0/5000100"
   uint64_t bytes = 0, stored_bytes = 0;
+  uint64_t of = 0;  // about how many bytes there will be; 0: unknown
 };
 using TellProgress = std::function<void(const BackupProgress&)>;
 
@@ -35,8 +36,10 @@ class PartWriter {
  public:
   using Namer = std::string (*)(const BackupStream& stream, uint32_t part);
   struct Options {
-    size_t part_bytes = 16 << 20;          // compressed
+    // Compressed. Each is sent in one burst, for which commits wait if they share a link or a disk with it.
+    size_t part_bytes = 4 << 20;
     std::vector<AgeRecipient> recipients;  // none: not encrypted
+    uint32_t max_parts = kMaxParts;  // of a stream; after a tenth of them they are larger
   };
   PartWriter(store::ObjectStore* store, std::string folder, Namer name_of, Options options, TellProgress tell)
       : store_(store),
@@ -51,6 +54,7 @@ class PartWriter {
   const std::vector<BackupStream>& streams() const { return streams_; }
 
  private:
+  size_t PartBytes() const;
   absl::Status Append(absl::string_view piece);
   absl::Status Add(absl::string_view piece);
   absl::Status Store();

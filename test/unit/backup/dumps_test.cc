@@ -77,6 +77,22 @@ class DumpsTest : public ::testing::Test {
   std::unique_ptr<store::ObjectStore> store_ = store::MakeDirectoryStore(dir_.path());
 };
 
+TEST_F(DumpsTest, PartsGrowThenEndAtTheLastNumberAndEachIsMissed) {
+  PartWriter writer(store_.get(), "pg/", DumpPartName, {1000, {}, 20}, [](const BackupProgress&) {});
+  writer.Begin({"app"});
+  absl::Status written;
+  for (uint64_t i = 0; written.ok() && i < 100000; ++i) written = writer.Data(std::to_string(i * 0x9e3779b97f4a7c15));
+  EXPECT_TRUE(absl::IsOutOfRange(written)) << written;
+  const auto parts = store_->List({.prefix = "pg/"}, In(10s));
+  ASSERT_EQ(parts->size(), 20u);
+  EXPECT_LT((*parts)[1].size, 2000u);
+  EXPECT_GE((*parts)[2].size, 5000u);
+  Put((*parts)[6].name + ".copy", std::string((*parts)[6].size, 'x'));
+  EXPECT_TRUE(CheckParts(store_.get(), "pg/", DumpPartName, writer.streams()).ok());
+  ASSERT_TRUE(store_->Delete((*parts)[6].name, In(10s)).ok());
+  EXPECT_TRUE(absl::IsDataLoss(CheckParts(store_.get(), "pg/", DumpPartName, writer.streams())));
+}
+
 TEST_F(DumpsTest, ComeBackAsTheyWere) {
   const std::string text = Random(2'000'000);
   const DumpInfo dump = Store(kFirstDump, text);
