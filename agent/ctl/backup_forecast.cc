@@ -11,6 +11,8 @@
 namespace mainstay::ctl {
 namespace {
 
+constexpr uint64_t kAssumedRate = 100 << 20;  // of a first backup: what a small cloud volume reads in a second
+
 // How long `bytes` take, when `then_bytes` took `then_ms`.
 std::string TimeFor(uint64_t bytes, uint64_t then_bytes, int64_t then_ms) {
   return Ago(static_cast<double>(then_ms) / 1000 * static_cast<double>(bytes) /
@@ -28,24 +30,59 @@ std::string SizeAndTime(const backup::BackupInfo& b) {
   return absl::StrCat(Ago(static_cast<double>(b.ended_ms - b.started_ms) / 1000), " for ", Bytes(b.bytes()));
 }
 
+std::string TimeByDrill(const backup::BackupInfo& b, const backup::DrillResult& drill) {
+  return absl::StrCat("about ", TimeFor(b.data_bytes(), drill.bytes, drill.restored_ms), " at the speed of the last drill");
+}
+
+// Oldest first. What is wrong with the storage is for the backup itself to tell.
+std::vector<backup::BackupInfo> EarlierBackups(const Archive& archive) {
+  const MonoTime until = BootClock().Now() + kForecastPatience;
+  const auto ids = backup::ListArchives(archive.store.get(), archive.cluster, until);
+  if (!ids.ok() || ids->empty()) return {};
+  return backup::ReadBackups(archive.store.get(), absl::StrCat(archive.cluster, "/", ids->back(), "/"), until)
+      .value_or(std::vector<backup::BackupInfo>());
+}
+
+// False: there is none.
+bool TellLastBackups(const std::vector<backup::BackupInfo>& all, const Program& program) {
+  const auto full = std::find_if(all.rbegin(), all.rend(), [](const backup::BackupInfo& b) { return b.builds_on.empty(); });
+  if (full == all.rend()) return false;
+  *program.out << "The last full backup took " << SizeAndTime(*full)
+               << (full == all.rbegin() ? "" : ", the last incremental one " + SizeAndTime(all.back())) << ".\n"
+               << std::flush;
+  return true;
+}
+
 }  // namespace
 
-uint64_t ForecastBackup(const Archive& archive, const Program& program) {
+void ForecastBackup(const Archive& archive, uint64_t bytes, uint64_t max_rate, const Program& program) {
   *program.out << "Backing up " << archive.cluster << " to " << archive.store->Describe()
                << "; clients go on.\n"
                << std::flush;
-  // What is wrong with the storage is for the backup itself to tell.
-  const MonoTime until = BootClock().Now() + std::chrono::seconds(5);
-  const auto ids = backup::ListArchives(archive.store.get(), archive.cluster, until);
-  if (!ids.ok() || ids->empty()) return 0;
-  const auto all =
-      backup::ReadBackups(archive.store.get(), absl::StrCat(archive.cluster, "/", ids->back(), "/"), until);
-  if (!all.ok() || all->empty()) return 0;
-  const backup::BackupInfo& last = all->back();
-  *program.out << "The last full backup took " << SizeAndTime(*last.Chain().front())
-               << (last.builds_on.empty() ? "" : ", the last incremental one " + SizeAndTime(last)) << ".\n"
-               << std::flush;
-  return last.file_list.parts == 0 ? last.bytes() : 0;  // else this one may be incremental
+  if (TellLastBackups(EarlierBackups(archive), program) || bytes == 0) return;
+  const uint64_t rate = max_rate == 0 ? kAssumedRate : std::min(max_rate, kAssumedRate);
+  *program.out << Bytes(bytes) << " to copy: about " << TimeFor(bytes, rate, 1000) << ", assuming " << Bytes(rate)
+               << " a second.\n" << std::flush;
+}
+
+void ForecastBackup(const backup::Listing& listing, const Program& program) {
+  const std::vector<backup::ArchiveEntry>& archives = listing.catalog.archives;
+  for (auto archive = archives.rbegin(); archive != archives.rend(); ++archive)
+    if (TellLastBackups(archive->backups, program)) return;
+}
+
+void ForecastRestore(const backup::Listing& listing, int64_t target_ms, const Program& program) {
+  const backup::BackupInfo* full = nullptr;
+  for (const backup::ArchiveEntry& archive : listing.catalog.archives) {
+    for (const backup::BackupInfo& b : archive.backups)
+      if (b.builds_on.empty() && b.ended_ms <= target_ms) full = &b;
+  }
+  if (full == nullptr) return;
+  *program.out << "It takes "
+               << (listing.drills.good.id.empty()
+                       ? absl::StrCat("about ", SizeAndTime(*full), " at the speed of the backup, plus the replay of WAL")
+                       : TimeByDrill(*full, listing.drills.good))
+               << ".\n" << std::flush;
 }
 
 void ForecastVerify(const backup::RestorePlan& plan, const Program& program) {
@@ -75,9 +112,7 @@ void ForecastRestore(const backup::RestorePlan& plan, const backup::DrillResult&
   *program.out << "takes        "
                << (drill.id.empty()
                        ? TimeToRead(plan) + ", plus the replay of WAL"
-                       : absl::StrCat("about ",
-                                      TimeFor(plan.backup.data_bytes(), drill.bytes, drill.restored_ms),
-                                      " at the speed of the last drill"))
+                       : TimeByDrill(plan.backup, drill))
                << "\n"
                << std::flush;
 }

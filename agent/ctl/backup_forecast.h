@@ -8,16 +8,23 @@
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/ctl.h"
 #include "lib/backup/drill_log.h"
+#include "lib/backup/listing.h"
 #include "lib/backup/restore_plan.h"
 
 namespace mainstay::ctl {
 
-// Returns how many bytes to expect; 0: nobody knows.
-uint64_t ForecastBackup(const Archive& archive, const Program& program);
+inline constexpr Duration kForecastPatience = std::chrono::seconds(5);  // then the work begins without one
+
+// `bytes`: of all databases, 0 if unknown. `max_rate`: bytes a second, 0 for no limit.
+void ForecastBackup(const Archive& archive, uint64_t bytes, uint64_t max_rate, const Program& program);
 void ForecastVerify(const backup::RestorePlan& plan, const Program& program);
 // `drill`: the last good one, if it has an id.
 void ForecastRestore(const backup::RestorePlan& plan, const backup::DrillResult& drill, const std::string& to,
                      const Program& program);
+
+// The same through a coordinator, which has only the list of backups.
+void ForecastBackup(const backup::Listing& listing, const Program& program);
+void ForecastRestore(const backup::Listing& listing, int64_t target_ms, const Program& program);
 
 }  // namespace mainstay::ctl
 

@@ -93,11 +93,11 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
   backup::MakeBackup make(*options, archive->store.get());
   const OnInterrupt given_up(
       "\nmainstay backup: given up; an unfinished backup is not listed, and its parts expire\n");
-  const uint64_t expected = flags.worker || IsData(common) ? 0 : ForecastBackup(*archive, program);
+  if (!flags.worker && !IsData(common)) ForecastBackup(*archive, make.DataBytes(), options->max_rate, program);
   Progress progress(program, "backup", flags.worker);
   progress.Doing("waiting for the server's checkpoint");
   const absl::StatusOr<backup::BackupInfo> made =
-      make.Run([&](const backup::BackupProgress& now) { progress.Counting(now.doing, now.bytes, expected); });
+      make.Run([&](const backup::BackupProgress& now) { progress.Counting(now.doing, now.bytes, now.of); });
   progress.Clear();
   if (!made.ok()) return FailVerb("backup", made.status(), program);
   if (IsData(common)) {

@@ -6,6 +6,7 @@
 #include "agent/config/schema.h"
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/ask_coordinator.h"
+#include "agent/ctl/backup_forecast.h"
 #include "agent/ctl/contexts.h"
 #include "agent/ctl/coordinator_verbs.h"
 #include "agent/ctl/data.h"
@@ -18,13 +19,26 @@ namespace {
 
 constexpr Duration kUntilItEnds = std::chrono::hours(24 * 7);
 
-int List(const Common& common, const Program& program) {
-  const auto reply =
+absl::StatusOr<v1::ListBackupsReply> AskForBackups(const Common& common, const Program& program) {
+  return
       AskAny<v1::ListBackupsReply>(common, program, kToRead, [&](rpc::CoordinatorClient* c, Duration left) {
         v1::ListBackupsRequest request;
         *request.mutable_cluster() = RefOf(common);
         return c->ListBackups(request, left);
       });
+}
+
+// Empty if nobody reads a forecast, or it cannot be had.
+backup::Listing ListForForecast(Common common, const Program& program) {
+  if (IsData(common)) return {};
+  common.timeout = std::min(common.timeout, kForecastPatience);
+  const auto reply = AskForBackups(common, program);
+  if (!reply.ok()) return {};
+  return backup::UnpackListing(reply->catalog()).value_or(backup::Listing());
+}
+
+int List(const Common& common, const Program& program) {
+  const auto reply = AskForBackups(common, program);
   if (!reply.ok()) return ExplainCoordinator("backup list", reply.status(), common, program);
   const auto listing = backup::UnpackListing(reply->catalog());
   if (!listing.ok()) return FailVerb("backup list", listing.status(), program);
@@ -48,6 +62,7 @@ int Restore(const BackupFlags& flags, const Common& common, const Program& progr
   Program first = program;
   if (quiet) first.out = &unread;
   const int code = RunCoordinatorVerb(command, {.preview = !flags.dry_run}, plan, first);
+  if (code == kExitOk) ForecastRestore(ListForForecast(common, program), *time, program);
   return code != kExitOk || flags.dry_run ? code : RunCoordinatorVerb(command, {}, common, program);
 }
 
@@ -92,6 +107,7 @@ int RunCoordinatorBackupVerb(const std::string& verb, const BackupFlags& flags, 
     const absl::Status meant = CheckConsent(flags, common, program);
     return meant.ok() ? Restore(flags, common, program) : FailVerb(verb, meant, program);
   }
+  ForecastBackup(ListForForecast(common, program), program);
   rpc::AdminCommand command;
   command.verb = rpc::AdminVerb::kBackup;
   return RunCoordinatorVerb(command, {}, common, program);

@@ -19,12 +19,14 @@ namespace {
 
 constexpr Duration kLookEvery = std::chrono::seconds(1);
 constexpr int kAttempts = 3;
-constexpr size_t kListPart = 4 << 20;  // of the manifest and the list of files, which are small
 
 constexpr char kBuild[] =
     "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('server_version_num'),"
     " pg_catalog.current_setting('block_size'),"
     " (SELECT setting FROM pg_catalog.pg_settings WHERE name OPERATOR(pg_catalog.=) 'segment_size')";
+
+constexpr char kDataBytes[] =
+    "SELECT pg_catalog.sum(pg_catalog.pg_database_size(oid)) FROM pg_catalog.pg_database";
 
 class Receiver : public BaseBackupReceiver {
  public:
@@ -62,6 +64,14 @@ class Receiver : public BaseBackupReceiver {
 void MakeBackup::Cancel() {
   canceller_.Cancel();
   store_->Interrupt();
+}
+
+uint64_t MakeBackup::DataBytes() {
+  if (!data_bytes_) {
+    const auto rows = PostgresPrimary(options_.server).Sql(kDataBytes, {}, BootClock().Now() + std::chrono::seconds(5));
+    data_bytes_ = rows.ok() ? static_cast<uint64_t>(rows->number(0, 0)) : 0;
+  }
+  return *data_bytes_;
 }
 
 // The primary's slot names it, and every member has a copy of that.
@@ -173,10 +183,14 @@ absl::StatusOr<BackupInfo> MakeBackup::Begin(const ArchiveInfo& archive) {
 absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, const TellProgress& tell,
                                  bool* begun) {
   const std::string folder = info->Folder(archive);
-  PartWriter writer(store_, folder, PartName, options_.parts, tell);
+  const uint64_t expected = info->former == nullptr ? DataBytes() : 0;
+  PartWriter writer(store_, folder, PartName, options_.parts, [&](BackupProgress now) {
+    now.of = expected;
+    tell(now);
+  });
   const TellProgress quiet = [](const BackupProgress&) {};
-  PartWriter manifest_writer(store_, folder, PartName, {kListPart, options_.parts.recipients}, quiet);
-  PartWriter list(store_, folder, PartName, {kListPart, {}}, quiet);
+  PartWriter manifest_writer(store_, folder, PartName, options_.parts, quiet);
+  PartWriter list(store_, folder, PartName, {}, quiet);
   const bool others_follow = engine::postgres::HasIncrementalBackups(info->server_version / 10000);
   Receiver data(&writer, nullptr), manifest(&manifest_writer, others_follow ? &list : nullptr);
   BaseBackupRequest request{options_.max_rate, nullptr, 0};

@@ -11,6 +11,7 @@
 #ifndef MAINSTAY_LIB_BACKUP_MAKE_BACKUP_H_
 #define MAINSTAY_LIB_BACKUP_MAKE_BACKUP_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,8 @@ class MakeBackup {
 
   absl::StatusOr<BackupInfo> Run(const TellProgress& tell);
   void Cancel();
+  // The size of all databases; 0: the server does not tell it in time.
+  uint64_t DataBytes();
   // Why it is a full backup although others are possible; "": it is none, or nobody expects anything else.
   const std::string& why_full() const { return why_full_; }
 
@@ -56,6 +59,7 @@ class MakeBackup {
   store::ObjectStore* const store_;
   engine::Canceller canceller_;
   std::string why_full_;
+  std::optional<uint64_t> data_bytes_;
   uint32_t end_timeline_ = 0;  // of the backup that was received last
 };
 

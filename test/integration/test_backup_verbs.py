@@ -146,7 +146,21 @@ class Progress(Case, CoordinatorCase):
         with self.subTest("none"):
             self.assertRegex(self.m.archive("backup", "verify").stderr, r"verify: reading: .* of .* left\)")
         with self.subTest("a coordinator"):
-            self.assertRegex(self.on_a_terminal(self.c.argv("restore", "--in-place", "--yes", "--time", when, timeout=180)), r"step \d of \d, .*copying WAL")
+            self.assertRegex(self.on_a_terminal(self.c.argv("restore", "--in-place", "--yes", "--time", when, timeout=180)),
+                             r"(?s)It takes about \d.*step \d of \d, [^\r]*copying WAL")
+
+    def test_of_a_backup_and_a_new_cluster(self):
+        self.m.sql("CREATE TABLE noise AS SELECT sha512(i::text::bytea) FROM generate_series(1, 400000) AS i")
+        self.addCleanup(self.m.sql, "DROP TABLE noise")
+        self.storage.before = lambda verb, path: time.sleep(1.5 if "/base-0" in path else 0)
+        self.assertRegex(self.on_a_terminal(self.c.argv("backup", timeout=180)), r"(?s)The last full backup took \d.* left\)")
+        shared = {key: self.c.overrides[key] for key in ("backup/url", "backup/credentials")}
+        with ArchivingCluster(1, profile="fast", name="copy", storage="directory") as fresh:
+            fresh.overrides.update({**shared, "restore/cluster": "demo"})
+            fresh.start()
+            fresh.wait("status has the time left", lambda: "min left" in fresh.members[0].ctl("status", check=False).stdout, BOUND)
+            first = fresh.wait_ready(2 * BOUND).archive_argv("backup")
+            self.assertRegex(self.on_a_terminal(first), r"(?s)MB to copy: about \d.* left\)")
 
 
 class Promotion(Case):
