@@ -55,9 +55,16 @@ class TlsMinio(storages.Minio):
         self.options = ("--certs-dir", str(certificates))
         self.curl_options = ("--cacert", str(self.ca))
 
+    def files(self, folder: str) -> "list[os.stat_result]":
+        """On its disk, of objects with such a folder in their names."""
+        return [path.stat() for path in (self.folder / "data" / storages.BUCKET).rglob(f"{folder}/**/*") if path.is_file()]
+
     def stored(self, folder: str) -> int:
-        """Bytes on its disk, of objects with such a folder in their names."""
-        return sum(path.stat().st_size for path in (self.folder / "data" / storages.BUCKET).rglob(f"{folder}/**/*") if path.is_file())
+        return sum(file.st_size for file in self.files(folder))
+
+    def copied_until(self, folder: str) -> float:
+        """When the last data came. After that a tool only waits for its WAL, and such idle seconds would flatter its latency."""
+        return max(file.st_mtime for file in self.files(folder) if file.st_size > 1 << 20)
 
 
 class Server(ArchivingCluster):

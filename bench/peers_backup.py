@@ -5,7 +5,7 @@ bench/backup_server.py says what is in the database, bench/backup_tools.py how e
 
   WAL       rows change here and there until ten segments are full; CPU of what stores them, until the last one is stored
   backup    CPU of the tool and of the whole server, of which nobody else wants anything; most memory of the tool's processes; what it stored
-  latency   the same again, while pgbench works at a steady rate; its transactions before and during the backup
+  latency   the same again, while pgbench works at a steady rate; its transactions before the backup, and while that copies
   restore   of that backup and all WAL after it: time until the restored server answers; CPU of tool and server until then
 
 The storage's own CPU is not counted. MinIO, pgBackRest and Barman are fetched once, into --tools.
@@ -112,10 +112,10 @@ def one_run(tool: Tool, server: Server, o: argparse.Namespace) -> dict:
             time.sleep(QUIET)
             begun = time.time()
             make_backup(tool, server, log)
-            ended = time.time()
             clients.stop()
+            ended = storage.copied_until(tool.backups)
             for when, latencies in (("before", clients.latencies(begun - QUIET + 2, begun)), ("during", clients.latencies(begun, ended))):
-                r.update({f"p50_{when}_ms": statistics.median(latencies), f"p99_{when}_ms": latencies[int(len(latencies) * 0.99)]})
+                r.update({f"p{percent}_{when}_ms": latencies[len(latencies) * percent // 100] for percent in (50, 90, 99)})
             return {**r, "backup_s": ended - begun, **restore(tool, server, log)}
         finally:
             server.archive("/bin/true")

@@ -9,8 +9,9 @@ JSON_FILE = os.path.join(ROOT, "docs", "peers_backup.json")
 BEGIN, END = "<!-- backup peers: begin (written by ./dev bench --backup --write-docs) -->", "<!-- backup peers: end -->"
 ROWS = {"cpu_s_per_gb": ("backup: CPU, s for each GB", ".1f"), "peak_mib": ("backup: memory, MiB", ".0f"), "stored_mb": ("backup: stored, MB", ".0f"),
         "wal_cpu_s": ("a segment of WAL: CPU, s", ".3f"), "restore_cpu_s": ("restore: CPU until it answers, s", ".1f"),
-        "restore_s": ("restore: time until it answers, s", ".0f"), "p50_before_ms p99_before_ms": ("latency without a backup, ms: median, 99 %", ".0f"),
-        "p50_during_ms p99_during_ms": ("latency during a backup, ms", ".0f")}
+        "restore_s": ("restore: time until it answers, s", ".0f"),
+        "p50_before_ms p90_before_ms p99_before_ms": ("latency without a backup, ms: median, 90 %, 99 %", ".0f"),
+        "p50_during_ms p90_during_ms p99_during_ms": ("latency during a backup, ms", ".0f")}
 
 
 def ratio(data: dict, what: str, ours: str, theirs: str) -> float:
