@@ -13,7 +13,7 @@ namespace {
 void CheckRestore(const v1::AgentConfig& m, const AddProblem& add) {
   const v1::Restore& r = m.restore();
   if (!r.time().empty() && !ParseUtc(r.time()))
-    add("restore.time", r.time(), "is no date and time with a zone", "write it as 2026-12-23T14:03:00Z");
+    add("restore.time", r.time(), "must be a date and time with a zone", "write it as 2026-12-23T14:03:00Z");
   if (!r.identity().empty())
     CheckAbsolute("restore.identity", r.identity(), "the file of the private key", add);
   if (r.cluster().empty()) return;
@@ -43,10 +43,10 @@ void CheckBackup(const v1::AgentConfig& m, const AddProblem& add) {
     CheckBounded("backup.dumps.interval", b.dumps().interval(), std::chrono::minutes(1),
                  std::chrono::hours(24 * 31), add);
   if (b.dumps().keep() < 1 || b.dumps().keep() > 100000)
-    add("backup.dumps.keep", absl::StrCat(b.dumps().keep()), "is no number of dumps", "give 1 to 100000");
+    add("backup.dumps.keep", absl::StrCat(b.dumps().keep()), "is out of range", "give 1 to 100000");
   CheckBounded("backup.keep", b.keep(), std::chrono::hours(1), std::chrono::hours(24 * 365), add);
   if (!b.credentials().empty())
-    CheckAbsolute("backup.credentials", b.credentials(), "the directory of the keys' files", add);
+    CheckAbsolute("backup.credentials", b.credentials(), "the directory of the credentials", add);
   for (const std::string& text : b.recipients()) {
     const absl::Status good = backup::ParseRecipient(text).status();
     if (!good.ok()) add("backup.recipients", "", std::string(good.message()), "see docs/BACKUP.md");

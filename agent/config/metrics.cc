@@ -21,7 +21,7 @@ void CheckCollectors(const std::string& path, const google::protobuf::RepeatedPt
   for (const std::string& name : names) {
     if (engine::postgres::FindMetricCollector(name) != nullptr) continue;
     const std::string near = schema::Nearest(name, known);
-    add(path, name, "is no collector",
+    add(path, name, "is not a known collector",
         near.empty() ? absl::StrCat("use one of ", absl::StrJoin(known, ", "))
                      : absl::StrCat("did you mean ", near));
   }

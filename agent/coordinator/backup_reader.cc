@@ -32,7 +32,8 @@ absl::StatusOr<coordinator::Member> WhoReads(const coordinator::ClusterNow& clus
     if (m.up()) return m;
   }
   return absl::FailedPreconditionError(
-      absl::StrCat("no agent of ", cluster.key.ToString(), " is heard of, and only they read the storage"));
+      absl::StrCat("no agent of ", cluster.key.ToString(),
+                   " is reachable, and only agents read the storage; check that they run"));
 }
 
 }  // namespace

@@ -80,10 +80,10 @@ void AddStorage(CLI::App* app, BackupFlags* f, Common* common) {
   app->add_option("--config", common->config_file, "the agent's configuration file; its backup.* are used");
   app->add_option("--url", f->url,
                   "another storage, such as file:///DIRECTORY or s3://BUCKET/PREFIX (docs/BACKUP.md)");
-  app->add_option("--credentials", f->credentials, "of --url: the directory of the keys' files");
-  app->add_option("--ca", f->ca, "of --url: file of the authorities that sign the storage's certificate");
+  app->add_option("--credentials", f->credentials, "with --url: the directory of the credentials");
+  app->add_option("--ca", f->ca, "with --url: the storage's CA file");
   app->add_option("--cluster", f->cluster,
-                  "whose archive; the configuration's cluster by default; CLUSTER/ARCHIVE: that one");
+                  "CLUSTER or CLUSTER/ARCHIVE to read (default: the configuration's cluster)");
 }
 
 void AddIdentity(CLI::App* app, BackupFlags* f) {

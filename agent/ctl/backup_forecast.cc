@@ -32,7 +32,7 @@ std::string SizeAndTime(const backup::BackupInfo& b) {
 
 uint64_t ForecastBackup(const Archive& archive, const Program& program) {
   *program.out << "Backing up " << archive.cluster << " to " << archive.store->Describe()
-               << "; clients go on.\n"
+               << "; the database stays online.\n"
                << std::flush;
   // What is wrong with the storage is for the backup itself to tell.
   const MonoTime until = BootClock().Now() + std::chrono::seconds(5);

@@ -78,7 +78,7 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
   const auto keep = agent::schema::ParseDurationText(flags.expire);
   if (!flags.expire.empty() && (!keep || *keep < std::chrono::hours(1))) {
     return FailVerb("backup",
-                    absl::InvalidArgumentError("--expire is no length of time of at least 1h; write 720h"),
+                    absl::InvalidArgumentError("--expire must be a duration of at least 1h, such as 720h"),
                     program);
   }
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, !flags.worker, program);
@@ -241,7 +241,7 @@ int Verify(const BackupFlags& flags, const Common& common, const Program& progra
       [&](const backup::RestoreProgress& now) { progress.Counting(now.doing, now.stored_bytes, now.of); });
   progress.Clear();
   if (!good.ok()) return FailVerb("backup verify", good, program);
-  *program.out << plan->backup.id << " and the WAL after it are whole: " << Bytes(plan->stored_bytes())
+  *program.out << plan->backup.id << " and the WAL after it are intact: " << Bytes(plan->stored_bytes())
                << " read\n";
   return kExitOk;
 }
@@ -257,7 +257,7 @@ int RunRestore(const BackupFlags& flags, const Common& common, const Program& pr
   if (flags.in_place ? !flags.to.empty() || target_ms == 0 : flags.to.empty()) {
     return FailVerb(
         "restore",
-        absl::InvalidArgumentError("say where to: --to DIRECTORY makes a new data directory; --in-place "
+        absl::InvalidArgumentError("choose a target: --to DIRECTORY makes a new data directory; --in-place "
                                    "--time TIME puts this cluster back to that time"),
         program);
   }
@@ -292,7 +292,7 @@ int RunRestore(const BackupFlags& flags, const Common& common, const Program& pr
 absl::StatusOr<int64_t> ReadPastTime(const std::string& text) {
   if (const std::optional<int64_t> time = ParseUtc(text)) return *time;
   return absl::InvalidArgumentError(
-      absl::StrCat("--time ", text, " is no date and time with a zone; write '2026-12-23 14:03:00Z'"));
+      absl::StrCat("--time ", text, " must be a date and time with a zone; write '2026-12-23 14:03:00Z'"));
 }
 
 void AddBackupVerbs(CLI::App* root, BackupFlags* f, Common* common, std::string* verb) {
@@ -300,7 +300,7 @@ void AddBackupVerbs(CLI::App* root, BackupFlags* f, Common* common, std::string*
   AddStorage(backup, f, common);
   AddFormat(backup, common);
   backup->add_option("--expire", f->expire,
-                     "then delete what is not needed to restore any second of this long, such as 720h");
+                     "then delete backups and WAL not needed to restore this far back, such as 720h");
   AddWorker(backup, f);
   backup->add_flag("--full", f->full,
                    "copy everything, not only what changed since the last one (PostgreSQL 17 and later)");
@@ -313,8 +313,8 @@ void AddBackupVerbs(CLI::App* root, BackupFlags* f, Common* common, std::string*
   });
   AddDumpVerbs(backup, f, common, verb);
   AddDrillVerb(backup, f, common, verb);
-  CLI::App* list = backup->add_subcommand(
-      "list", "base backups and dumps, and from when to when any second can be restored");
+  CLI::App* list =
+      backup->add_subcommand("list", "list base backups, dumps and the time ranges that can be restored");
   AddStorage(list, f, common);
   AddFormat(list, common);
   AddWorker(list, f);
@@ -323,17 +323,16 @@ void AddBackupVerbs(CLI::App* root, BackupFlags* f, Common* common, std::string*
       backup->add_subcommand("verify", "read a base backup and all WAL after it, and compare checksums");
   AddStorage(verify, f, common);
   AddIdentity(verify, f);
-  verify->add_option("backup", f->backup, "which; the newest by default");
+  verify->add_option("backup", f->backup, "its id (default: the newest)");
   verify->callback([verb] { *verb = "backup verify"; });
-  CLI::App* restore =
-      root->add_subcommand("restore", "PostgreSQL: make a data directory as the data were at any second");
+  CLI::App* restore = root->add_subcommand("restore", "PostgreSQL: restore the data to a point in time");
   AddStorage(restore, f, common);
   AddIdentity(restore, f);
   restore->add_option("--time", f->time, "such as '2026-12-23 14:03:00Z'; the newest state by default");
-  restore->add_option("--to", f->to, "the directory to make; what is there is never touched");
-  restore->add_flag(
-      "--in-place", f->in_place,
-      "put this cluster back to --time, while clients go on; beside the primary, or with --coordinator");
+  restore->add_option("--to", f->to, "the directory to make; existing files are never overwritten");
+  restore->add_flag("--in-place", f->in_place,
+                    "put this cluster back to --time, online until the switch; run beside the primary, or "
+                    "with --coordinator");
   restore->add_flag("-y,--yes", common->yes, "do not ask for confirmation");
   restore->add_flag("--dry-run", f->dry_run, "show what would be done, do nothing");
   AddRestoreWorker(restore, f);

@@ -41,10 +41,10 @@ One YAML file: `mainstay agent --config FILE`. [Shared settings](COORDINATOR.md#
 | see what is in force, and from where | `mainstay config print --origin` |
 | reload | change the file or the password files of `postgresql.users` (checked every 10 s), `mainstay reload MEMBER`, or SIGHUP. Settings marked R take effect at once, others when the agent restarts, which leaves the database running |
 
-**A file that has errors, is empty or is gone stops no agent.** It starts with the last accepted configuration, and `mainstay status` shows the errors.
-Only a first start, and errors in flags and variables, end it. The copies are `<data>.accepted.yaml` and, of the shared settings,
-`<data>.accepted.shared.yaml`, or `mainstay.accepted*.yaml` in `state_dir`. Where they are is noted in `~/.local/state/mainstay`
-(`$XDG_STATE_HOME/mainstay`) of the agent's user; a user without a home needs `--set postgresql.data_dir=DIR` for a file that no longer says it.
+**If the file is invalid, empty or missing**, the agent uses the last accepted configuration, and `mainstay status` shows the errors.
+It exits only at a first start, or for invalid flags or variables. The copies are `<data>.accepted.yaml` and, of the shared settings,
+`<data>.accepted.shared.yaml`, or `mainstay.accepted*.yaml` in `state_dir`. Their location is noted in `~/.local/state/mainstay`
+(`$XDG_STATE_HOME/mainstay`) of the agent's user; a user without a home needs `--set postgresql.data_dir=DIR` if the file lacks it.
 
 **Timings.** `profile: fast` sets lease 3s, validity 2s, fence 900ms, renew 500ms, suspicion 1s, heartbeat 250ms, freeze_wait 500ms, sync_patience
 500ms, probe.interval 250ms, probe.timeout 500ms, probe.hung_after 2s; your own values win. Unsafe timings are refused with the arithmetic:

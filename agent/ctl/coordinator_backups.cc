@@ -83,7 +83,7 @@ int RunCoordinatorBackupVerb(const std::string& verb, const BackupFlags& flags, 
   if (!flags.timeout.empty()) {
     const auto timeout = agent::schema::ParseDurationText(flags.timeout);
     if (!timeout || *timeout < std::chrono::seconds(1) || *timeout > kUntilItEnds)
-      return FailVerb(verb, absl::InvalidArgumentError("--timeout is no length of time from 1s to 168h"),
+      return FailVerb(verb, absl::InvalidArgumentError("--timeout must be a duration from 1s to 168h"),
                       program);
     common.timeout = verb == "backup list" ? std::min(common.timeout, *timeout) : *timeout;
   }

@@ -49,7 +49,7 @@ absl::StatusOr<backup::Drill::Options> DrillOptions(const BackupFlags& flags, co
   }
   if (!flags.every.empty()) {
     const auto every = agent::schema::ParseDurationText(flags.every);
-    if (!every) return absl::InvalidArgumentError("--every is no length of time; write 168h for a week");
+    if (!every) return absl::InvalidArgumentError("--every must be a duration, such as 168h for a week");
     out.again_ms = std::chrono::duration_cast<std::chrono::milliseconds>(*every).count();
   }
   MAINSTAY_ASSIGN_OR_RETURN(out.checks, ReadChecks(flags.checks));
@@ -105,7 +105,7 @@ void AddDrillVerb(CLI::App* backup, BackupFlags* f, Common* common, std::string*
           "DATABASE=SQL, such as 'app=SELECT count(*) > 0 FROM orders': has to answer true; repeatable")
       ->allow_extra_args(false);
   drill->add_flag("--dump", f->with_dump, "also make the logical dump of the copy");
-  drill->add_option("--keep", f->keep, "of --dump: then delete all but so many of the newest dumps")
+  drill->add_option("--keep", f->keep, "with --dump: then keep only this many of the newest dumps")
       ->check(CLI::Range(1, 100000));
   drill->add_option(
       "--every", f->every,
@@ -128,8 +128,8 @@ int RunDrill(const BackupFlags& flags, const Common& common, const Program& prog
     if (flags.to.empty() || bin_dir.empty()) {
       return FailVerb(kVerb,
                       absl::InvalidArgumentError(
-                          "say where there is room for the data, --in DIRECTORY, and without a configuration "
-                          "where PostgreSQL's programs are, --bin-dir /usr/lib/postgresql/18/bin"),
+                          "give --in DIRECTORY with room for the data and, without a configuration, "
+                          "PostgreSQL's programs: --bin-dir /usr/lib/postgresql/18/bin"),
                       program);
     }
     if (const absl::Status started = own.Start(AbsolutePath(flags.to), AbsolutePath(bin_dir)); !started.ok())

@@ -56,7 +56,7 @@ void AddDumpVerbs(CLI::App* backup, BackupFlags* f, Common* common, std::string*
       "make a logical dump now, from this standby: globals, and a file for pg_restore of each database");
   AddStorage(dump, f, common);
   AddFormat(dump, common);
-  dump->add_option("--keep", f->keep, "then delete all but so many of the newest dumps")
+  dump->add_option("--keep", f->keep, "then keep only this many of the newest dumps")
       ->check(CLI::Range(1, 100000));
   AddWorker(dump, f);
   dump->add_option("--shim", f->shim)->group("");
@@ -65,8 +65,8 @@ void AddDumpVerbs(CLI::App* backup, BackupFlags* f, Common* common, std::string*
   CLI::App* fetch = backup->add_subcommand("fetch", "write the files of a logical dump into a directory");
   AddStorage(fetch, f, common);
   AddIdentity(fetch, f);
-  fetch->add_option("dump", f->backup, "which; the newest by default");
-  fetch->add_option("--to", f->to, "the directory; what is there is never touched")->required();
+  fetch->add_option("dump", f->backup, "its id (default: the newest)");
+  fetch->add_option("--to", f->to, "the directory; existing files are never overwritten")->required();
   fetch->callback([verb] { *verb = "backup fetch"; });
 }
 

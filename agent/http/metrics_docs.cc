@@ -89,7 +89,7 @@ std::string OwnPage() {
 }  // namespace
 
 std::string MetricsDocs() {
-  std::string out = "## Of Mainstay itself\n\n| name | type | {labels}, help |\n|---|---|---|\n";
+  std::string out = "## Mainstay\n\n| name | type | {labels}, help |\n|---|---|---|\n";
   for (const Family& f : Read(OwnPage())) {
     std::set<std::string> labels = f.labels;
     if (f.type == "histogram") labels.erase("le");
@@ -99,7 +99,7 @@ std::string MetricsDocs() {
     const std::string by = labels.empty() ? "" : absl::StrCat("{", absl::StrJoin(labels, ", "), "} ");
     absl::StrAppend(&out, "| `", f.name, "` | ", f.type, " | ", by, f.help, " |\n");
   }
-  return absl::StrCat(out, "\n## Of PostgreSQL\n", engine::postgres::MetricsPage());
+  return absl::StrCat(out, "\n## PostgreSQL\n", engine::postgres::MetricsPage());
 }
 
 }  // namespace mainstay::agent

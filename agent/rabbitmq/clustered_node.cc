@@ -263,7 +263,7 @@ void ClusteredNode::WriteMetrics(metrics::Writer& w) {
   w.Sample({{"work", "repair"}}, m.repair ? 1 : 0);
   w.Sample({{"work", "restart"}}, m.token ? 1 : 0);
   w.Family("mainstay_rabbitmq_maintenance_trouble", metrics::Type::kGauge,
-           "1 while the last thing that the maintenance tried here failed, or its memory cannot be read.");
+           "1 if the last maintenance step here failed, or the saved plan cannot be read.");
   w.Sample(maintainer_ == nullptr || !s.trouble.empty() ? 1 : 0);
 }
 

@@ -319,10 +319,10 @@ void DefinitionsManager::WriteMetrics(metrics::Writer& w) const {
   w.Family("mainstay_rabbitmq_topology_drift", Type::kGauge, "Declared objects that are not as declared.");
   if (leads && drift_) w.Sample(static_cast<double>(drift_->size()));
   w.Family("mainstay_rabbitmq_topology_trouble", Type::kGauge,
-           "1 while the declarations cannot be compared with what there is.");
+           "1 while the declared topology cannot be compared with the broker's.");
   if (leads && !config_.topology_file.empty()) w.Sample(topology_problem_.empty() ? 0 : 1);
   w.Family("mainstay_rabbitmq_definitions_backup_age_seconds", Type::kGauge,
-           "Since the definitions were kept, or found to be as in the newest backup.");
+           "Time since the definitions were backed up or found unchanged.");
   if (leads && backup_unix_ms_)
     w.Sample(std::max(0.0, static_cast<double>(UnixMillis() - *backup_unix_ms_) / 1000));
   w.Family("mainstay_rabbitmq_feature_flags_off", Type::kGauge, "Stable feature flags that are not enabled.");

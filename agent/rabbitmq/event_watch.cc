@@ -175,7 +175,7 @@ void WriteEventMetrics(const EventWatch::Counts& counts, metrics::Writer& w) {
            "1 while this agent reads the broker's events, or waits for its turn.");
   w.Sample(counts.connected ? 1 : 0);
   w.Family("mainstay_rabbitmq_audit_events_total", metrics::Type::kCounter,
-           "Events of the broker that this agent told.");
+           "Broker events that this agent wrote to the audit log.");
   for (const auto& [event, n] : counts.events) w.Sample({{"event", event}}, static_cast<double>(n));
 }
 

@@ -30,7 +30,7 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
   if (!a.problem.empty()) {
     out.push_back(absl::StrCat(
         "WAL is not archived", a.failing_ms == 0 ? "" : " since " + FormatUtcSeconds(a.failing_ms), ", ",
-        MegaBytes(behind), " wait: ", a.problem, ". It is tried again all the time; the database goes on."));
+        MegaBytes(behind), " wait: ", a.problem, ". The agent keeps retrying; the database stays online."));
   } else if (a.complete_ms != 0 && unix_ms - a.complete_ms > kSlowMs) {
     out.push_back(
         absl::StrCat("The archive is ", (unix_ms - a.complete_ms) / 60'000, " minutes and ",
@@ -44,13 +44,14 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
         "raise postgresql.slot_wal_cap."));
   }
   if (!a.backup_problem.empty())
-    out.push_back(absl::StrCat("The last base backup failed: ", a.backup_problem, ". It is tried again."));
+    out.push_back(absl::StrCat("The last base backup failed: ", a.backup_problem, ". The agent will retry."));
   if (!a.bad_source.empty() && a.backup_problem.empty()) {
     out.push_back(
-        absl::StrCat("Another member is read for base backups, as one could not be read: ", a.bad_source,
-                     ". If it has a damaged page, `mainstay reinit` copies its data anew."));
+        absl::StrCat("Base backups now use another member, because one could not be read: ", a.bad_source,
+                     ". If it has a damaged page, `mainstay reinit` clones it again."));
   }
-  if (!a.not_expired.empty()) out.push_back(absl::StrCat("Old backups stay and take room: ", a.not_expired));
+  if (!a.not_expired.empty())
+    out.push_back(absl::StrCat("Old backups could not be deleted: ", a.not_expired));
   if (!a.other_cluster.empty()) {
     out.push_back(absl::StrCat("Another cluster writes to the same place in ", a.where, ": ", a.other_cluster,
                                ". Give one of them another backup.url; if it is gone, delete its folder."));
@@ -58,10 +59,9 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
   const int64_t interval_ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(a.backup_interval).count();
   if (interval_ms != 0 && a.backup_ms != 0 && unix_ms - a.backup_ms > 2 * interval_ms) {
-    out.push_back(
-        absl::StrCat("The newest base backup is of ", FormatUtcSeconds(a.backup_ms),
-                     ", older than two times backup.interval. `mainstay backup` makes one now and says "
-                     "what is wrong."));
+    out.push_back(absl::StrCat("The newest base backup is from ", FormatUtcSeconds(a.backup_ms),
+                               ", older than twice backup.interval. `mainstay backup` makes one now and says "
+                               "what is wrong."));
   }
   if (a.drill.failed_ms != 0) {
     out.push_back(absl::StrCat(

@@ -105,7 +105,7 @@ AdminAnswer BackupJobs::Shared::Begin(const rpc::AdminCommand& command) {
     if (job.view.ended || job.ordered_in != 0 || job.view.restores != restores) continue;
     return {AdminStatus::kRefused,
             absl::StrCat(restores ? "a restore" : "a base backup", " is under way here already, as request ",
-                         job.view.id, ": ", job.view.message, "; wait for its end")};
+                         job.view.id, ": ", job.view.message, "; wait until it ends")};
   }
   if (!view->database.writable)
     return {AdminStatus::kRefused, view->leader.empty() || view->leader == view->member
@@ -157,7 +157,7 @@ AdminAnswer BackupJobs::Shared::End(const std::string& id) {
   Job& job = Add(id);
   job.view.ended = true;
   job.view.message = "it was cancelled before it began";
-  return {AdminStatus::kDone, "nothing of that id is under way here"};
+  return {AdminStatus::kDone, "no backup or restore with that id is running here"};
 }
 
 void BackupJobs::Shared::Finish(Job* job, bool ok, const std::string& message) {
@@ -165,7 +165,7 @@ void BackupJobs::Shared::Finish(Job* job, bool ok, const std::string& message) {
   job->view.ok = ok;
   job->view.message = message;
   Log(ok ? mainstay::LogLevel::kInfo : mainstay::LogLevel::kWarn, "backup",
-      job->view.restores ? "what a restore needs was prepared" : "a base backup that was asked for has ended",
+      job->view.restores ? "preparing a restore has ended" : "a requested base backup has ended",
       {{"id", job->view.id}, {"result", message}});
 }
 
@@ -227,7 +227,8 @@ void BackupJobs::Shared::CleanUp() {
   std::vector<std::string> arguments = Beside();
   arguments.insert(arguments.begin(), {"mainstay", "restore", "--worker", "--forget"});
   if (const absl::Status started = cleaner.Start(std::move(arguments)); !started.ok())
-    Log(mainstay::LogLevel::kWarn, "backup", "what a restore left is not removed", {{"error", started}});
+    Log(mainstay::LogLevel::kWarn, "backup", "cannot remove the files left by a restore",
+        {{"error", started}});
 }
 
 std::vector<std::string> BackupJobs::Shared::Beside() const {
@@ -320,7 +321,8 @@ void BackupJobs::Shared::Run() {
     LookAtReads();
     LookAtJobs();
     if (const auto end = cleaner.Ended(); end && !end->ok)
-      Log(mainstay::LogLevel::kWarn, "backup", "what a restore left is not removed", {{"error", end->said}});
+      Log(mainstay::LogLevel::kWarn, "backup", "cannot remove the files left by a restore",
+          {{"error", end->said}});
   }
   copier.Kill();
   restorer.Kill();
@@ -359,7 +361,8 @@ void BackupJobs::Read(rpc::BackupQuestion question, MonoTime deadline,
       done = nullptr;
     }
   }
-  if (done) return done(absl::ResourceExhaustedError("too many questions wait for the storage; ask again"));
+  if (done)
+    return done(absl::ResourceExhaustedError("too many requests are waiting for the storage; try again"));
   shared_->Wake();
 }
 

@@ -159,7 +159,7 @@ void BackupSchedule::Shared::Begin(const std::string& archive_id) {
   if (const absl::Status started = StartCopy(archive_id); !started.ok()) {
     Ended(false, std::string(started.message()));
     due = BootClock().Now() + again.Next();
-    Log(mainstay::LogLevel::kError, "backup", "no process for a base backup", {{"error", started}});
+    Log(mainstay::LogLevel::kError, "backup", "cannot start the base backup process", {{"error", started}});
     return;
   }
   Log(mainstay::LogLevel::kInfo, "backup", "a base backup begins",

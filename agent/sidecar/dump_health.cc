@@ -19,11 +19,12 @@ bool MakesDumps(const rpc::StatusView& view) {
 std::vector<std::string> DumpWarnings(const rpc::DumpView& d, int64_t unix_ms) {
   std::vector<std::string> out;
   if (!d.problem.empty())
-    out.push_back(absl::StrCat("The last logical dump failed: ", d.problem, ". It is tried again."));
+    out.push_back(absl::StrCat("The last logical dump failed: ", d.problem, ". The agent will retry."));
   if (rpc::IsOverdue(d, unix_ms)) {
-    const std::string newest = absl::StrCat("The newest logical dump is of ", FormatUtcSeconds(d.newest_ms));
+    const std::string newest =
+        absl::StrCat("The newest logical dump is from ", FormatUtcSeconds(d.newest_ms));
     out.push_back(absl::StrCat(d.newest_ms == 0 ? "There is no logical dump" : newest,
-                               ", and two times backup.dumps.interval are over. `mainstay backup dump` on a "
+                               ", and twice backup.dumps.interval has passed. `mainstay backup dump` on a "
                                "standby makes one now and says what is wrong."));
   }
   return out;

@@ -71,7 +71,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
         absl::StrCat("the backup ", plan.backup.id, " is of PostgreSQL ", wanted, ", and ", major,
                      " runs here: start with that version (Helm: --set image.tag=", wanted, ")"));
   }
-  Log(mainstay::LogLevel::kInfo, "backup", "the cluster is founded with the data of another",
+  Log(mainstay::LogLevel::kInfo, "backup", "bootstrapping from another cluster's backup",
       {{"cluster", r.cluster},
        {"backup", plan.backup.id},
        {"time", FormatUtcMillis(r.time_ms == 0 ? plan.wal.complete_ms : r.time_ms)}});

@@ -172,8 +172,8 @@ void WalArchive::Shared::KeepWalOfLeader(const rpc::StatusView& view) {
   if (uint64_t held = 0;
       absl::IsResourceExhausted(until.status()) && limiter.Allow(BootClock().Now(), &held)) {
     Log(mainstay::LogLevel::kWarn, "backup",
-        "no room for the WAL that the archive does not have yet: if this member has to lead before it does, "
-        "the archive gets a gap",
+        "no room to keep unarchived WAL: if this member becomes primary now, the archive gets a gap; enlarge "
+        "the volume or repair the storage",
         {{"error", until.status()}});
   }
 }

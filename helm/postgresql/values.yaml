@@ -61,7 +61,7 @@ postgresql:
   initdb: [--encoding=UTF8, --locale=C.UTF-8, --data-checksums]
   # -- WAL that a member's slot may retain. Keep it well below the volume's size.
   slotWalCap: 4GB
-  # -- Limit of a clone in bytes per second, with a unit; 0: none.
+  # -- Limit of clones and base backups in bytes per second, with a unit; 0: none.
   cloneRate: "0"
   # -- Secret with tls.crt and tls.key (and ca.crt, if clients have certificates) for TLS of the clients' connections.
   serverTlsSecret: ""
@@ -82,18 +82,18 @@ backup:
   # -- Audience of a token of the pod, for a login without keys: sts.amazonaws.com, api://AzureADTokenExchange, or that of a Google pool's provider.
   # Only the agent sees the token, in /etc/mainstay/identity/token (docs/BACKUP.md).
   tokenAudience: ""
-  # -- Between two uploads of new WAL: as much is lost at most when all members and their volumes are.
+  # -- WAL upload interval: the most that losing all members and volumes costs.
   lag: 10s
-  # -- Between two base backups; 0s: only `mainstay backup` makes some.
+  # -- Base backup interval; 0s: only by `mainstay backup`.
   interval: 24h
-  # -- Between two base backups that are full: those in between have only what changed (PostgreSQL 17 and later); 0s: all are full.
+  # -- Full backup interval; those in between are incremental (PostgreSQL 17 and later); 0s: all are full.
   fullInterval: 168h
-  # -- Any second since then can be restored: 720h are 30 days.
+  # -- How far back restores reach: 720h are 30 days.
   keep: 720h
   dumps:
-    # -- Between two logical dumps (pg_dump) of all databases, made on a standby, such as 24h; 0s: none.
+    # -- Interval of logical dumps (pg_dump) of all databases, made on a standby, such as 24h; 0s: none.
     interval: 0s
-    # -- So many of the newest dumps are kept.
+    # -- How many dumps to keep.
     keep: 14
   drill:
     # -- When the newest backup is restored to a random second, in a pod and on a volume of its own, and checked: cron, such as "0 4 * * 0". Empty: never.
@@ -118,10 +118,10 @@ backup:
       limits: {memory: 1Gi}
 
 restore:
-  # -- Found the cluster with the data of this one's archive in backup.url: the full name of a release, also of a former one of the same name.
+  # -- Bootstrap from this cluster's archive in backup.url: the full name of a release, also of a former one of the same name.
   # Without effect once the cluster exists.
   cluster: ""
-  # -- As they were then, such as 2026-12-23T14:03:00Z. Empty: the newest state.
+  # -- Target time, such as 2026-12-23T14:03:00Z. Empty: the newest state.
   time: ""
   # -- Secret with the key `identity`: the private key of an encrypted archive. May be deleted once the cluster exists.
   identitySecret: ""

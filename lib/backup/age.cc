@@ -210,7 +210,7 @@ absl::Status Decryptor::Open(absl::string_view sealed, bool last) {
   const std::optional<std::string> plain = OpenPiece(key_, NonceOf(count_++, last), sealed);
   // Only a stream without content ends with an empty piece.
   if (!plain || (plain->empty() && count_ > 1))
-    return absl::DataLossError("encrypted data are damaged, or end in the middle");
+    return absl::DataLossError("encrypted data are damaged or truncated");
   return plain->empty() ? absl::OkStatus() : sink_(*plain);
 }
 

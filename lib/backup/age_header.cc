@@ -33,7 +33,7 @@ std::optional<absl::string_view> Line(absl::string_view* text) {
 }  // namespace
 
 absl::StatusOr<std::optional<AgeHeader>> ParseAgeHeader(absl::string_view text) {
-  const absl::Status wrong = absl::DataLossError("the encrypted data have no header of age");
+  const absl::Status wrong = absl::DataLossError("the encrypted data have no age header");
   if (!absl::StartsWith(text, kFirst.substr(0, text.size()))) return wrong;
   if (text.size() < kFirst.size()) return std::nullopt;
   AgeHeader out;

@@ -108,9 +108,9 @@ absl::StatusOr<AgeRecipient> ParseRecipient(absl::string_view text) {
   if (out.key.size() == kKeyBytes) return out;
   if (absl::AsciiStrToLower(text).rfind(kIdentityPrefix, 0) == 0)
     return absl::InvalidArgumentError(
-        "a private key stands where a public one (age1...) belongs; take it out, and make a new pair");
+        "this is a private key, not a public one (age1...); remove it and make a new pair");
   return absl::InvalidArgumentError(absl::StrCat(
-      "\"", Cut(text, 80), "\" is no public key of age; copy the line age1... that age-keygen prints"));
+      "\"", Cut(text, 80), "\" is not an age public key; copy the line age1... that age-keygen prints"));
 }
 
 absl::StatusOr<std::vector<AgeRecipient>> ParseRecipients(const std::vector<std::string>& texts) {
@@ -132,11 +132,11 @@ absl::StatusOr<std::vector<AgeIdentity>> ParseIdentities(absl::string_view text)
     AgeIdentity identity{DecodeBech32(line, kIdentityPrefix), ""};
     if (identity.key.size() != kKeyBytes)
       return absl::InvalidArgumentError(
-          absl::StrCat("line ", number, " is no private key of age (AGE-SECRET-KEY-1...)"));
+          absl::StrCat("line ", number, " is not an age private key (AGE-SECRET-KEY-1...)"));
     identity.public_key = PublicKeyOf(identity.key);
     out.push_back(std::move(identity));
   }
-  if (out.empty()) return absl::InvalidArgumentError("there is no private key of age (AGE-SECRET-KEY-1...)");
+  if (out.empty()) return absl::InvalidArgumentError("there is no age private key (AGE-SECRET-KEY-1...)");
   return out;
 }
 

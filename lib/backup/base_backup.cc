@@ -75,7 +75,7 @@ absl::Status BaseBackup::Upload(const std::function<absl::Status(const Sink&)>& 
   MAINSTAY_RETURN_IF_ERROR(Command("UPLOAD_MANIFEST"));
   MAINSTAY_ASSIGN_OR_RETURN(const Result begun, Next());
   if (PQresultStatus(begun.raw.get()) != PGRES_COPY_IN)
-    return absl::InternalError("the server does not take the list of the former backup's files");
+    return absl::InternalError("the server rejects the previous backup's manifest");
   const Sink put = [&](absl::string_view piece) -> absl::Status {
     if (PQputCopyData(conn, piece.data(), static_cast<int>(piece.size())) != 1)
       return absl::UnavailableError(OneLine(PQerrorMessage(conn)));
@@ -88,7 +88,7 @@ absl::Status BaseBackup::Upload(const std::function<absl::Status(const Sink&)>& 
   while (PQisBusy(conn) != 0) MAINSTAY_RETURN_IF_ERROR(AwaitInput());
   const Result last{std::unique_ptr<pg_result, Result::Clear>(PQgetResult(conn))};
   return last.raw == nullptr ? absl::OkStatus()
-                             : absl::InternalError("the server answers more than was asked");
+                             : absl::InternalError("the server sent an unexpected extra result");
 }
 
 absl::Status BaseBackup::Send(const BaseBackupRequest& request) {
@@ -167,7 +167,7 @@ absl::Status BaseBackup::ReceiveTyped(BaseBackupReceiver* data, BaseBackupReceiv
 absl::Status BaseBackup::ReceiveStream(const Tablespace& tablespace, BaseBackupReceiver* receiver) {
   MAINSTAY_ASSIGN_OR_RETURN(const Result begun, Next());
   if (PQresultStatus(begun.raw.get()) != PGRES_COPY_OUT)
-    return absl::InternalError("the server sends no data where they are due");
+    return absl::InternalError("the server did not send the expected backup data");
   MAINSTAY_RETURN_IF_ERROR(receiver->Begin(tablespace.name, tablespace.location));
   absl::string_view piece;
   for (;;) {
@@ -212,7 +212,7 @@ absl::StatusOr<BaseBackupEnds> BaseBackup::Run(const ServerLogin& login, const B
   if (ends.server_version >= kTypedSince) {
     MAINSTAY_ASSIGN_OR_RETURN(const Result begun, Next());
     if (PQresultStatus(begun.raw.get()) != PGRES_COPY_OUT)
-      return absl::InternalError("the server sends no data where they are due");
+      return absl::InternalError("the server did not send the expected backup data");
     MAINSTAY_RETURN_IF_ERROR(ReceiveTyped(data, manifest));
   } else {
     MAINSTAY_RETURN_IF_ERROR(ReceivePlain(tablespaces, data, manifest));

@@ -116,7 +116,7 @@ absl::Status Drill::CheckVersion(int wanted) {
   if (here == wanted) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat("the backup is of PostgreSQL ", wanted,
                                                     ", and the programs here are of ", here,
-                                                    "; --bin-dir names others"));
+                                                    "; give the matching --bin-dir"));
 }
 
 absl::Status Drill::CheckPages() {
@@ -208,11 +208,11 @@ absl::Status Drill::Try(const std::function<void(const std::string&)>& tell) {
   const postgres::DataDir data(options_.data_dir, "drill");
   if (postgres::Exists(options_.data_dir)) {
     return absl::FailedPreconditionError(
-        absl::StrCat(options_.data_dir, " is there already: a drill needs a place where no data are"));
+        absl::StrCat(options_.data_dir, " already exists; give the drill a directory without data"));
   }
   MAINSTAY_RETURN_IF_ERROR(AwaitShim());
   const MonoTime began = BootClock().Now();
-  tell("looking what there is");
+  tell("listing the backups");
   MAINSTAY_ASSIGN_OR_RETURN(const RestorePlan plan, Plan());
   MAINSTAY_RETURN_IF_ERROR(CheckVersion(plan.backup.server_version / 10000));
   result_.backup = plan.backup.id;

@@ -52,9 +52,9 @@ absl::StatusOr<Catalog> OwnArchives(const Catalog& all, const std::string& data_
                                     [&](const ArchiveEntry& a) { return a.info.system_id != here; }),
                      out.archives.end());
   if (!out.archives.empty() || all.archives.empty()) return out;
-  return absl::FailedPreconditionError(
-      absl::StrCat("the archive ", DescribeArchive(all.archives.back()), " is of another cluster than this (",
-                   here, "): found a new cluster with its data, by restore.cluster"));
+  return absl::FailedPreconditionError(absl::StrCat("the archive ", DescribeArchive(all.archives.back()),
+                                                    " is of another cluster than this (", here,
+                                                    "): restore it into a new cluster with restore.cluster"));
 }
 
 InPlace::InPlace(Options options, RestorePlan plan, store::ObjectStore* store)
@@ -70,7 +70,7 @@ absl::Status InPlace::Lock() {
   absl::StatusOr<FileLock> lock = FileLock::AcquireDir(data_.path(), In(std::chrono::seconds(2)));
   if (absl::IsDeadlineExceeded(lock.status()))
     return absl::FailedPreconditionError(
-        "another restore is under way here: wait for its end, or interrupt it");
+        "another restore is under way here: wait until it ends, or interrupt it");
   MAINSTAY_ASSIGN_OR_RETURN(lock_, std::move(lock));
   return absl::OkStatus();
 }
@@ -121,10 +121,9 @@ absl::Status InPlace::RemoveLeftovers() {
 absl::Status InPlace::Check() {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string here, data_.SystemId());
   if (here != plan_.archive.system_id) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the archive ", plan_.archive.id, " is of another cluster (system identifier ",
-                     plan_.archive.system_id, ", here ", here,
-                     "): found a new cluster with its data, by restore.cluster"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the archive ", plan_.archive.id, " is of another cluster (system identifier ",
+        plan_.archive.system_id, ", here ", here, "): restore it into a new cluster with restore.cluster"));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const int major, data_.Major());
   if (major != plan_.backup.server_version / 10000) {
@@ -167,8 +166,8 @@ absl::Status InPlace::CheckRoom() const {
   if (!absl::IsResourceExhausted(status)) return status;
   return absl::ResourceExhaustedError(
       absl::StrCat(status.message(),
-                   ". The restored data are prepared beside the present ones: enlarge the volume, or found a "
-                   "new cluster with them, by restore.cluster"));
+                   ". The restored data are prepared beside the present ones: enlarge the volume, or restore "
+                   "into a new cluster with restore.cluster"));
 }
 
 // The new timeline gets a number that no other has: also of those that are not on the storage yet.

@@ -38,7 +38,7 @@ absl::StatusOr<std::optional<IncrementHeader>> ParseIncrementHeader(absl::string
                                                                     uint32_t block_bytes,
                                                                     uint64_t file_bytes) {
   if (text.size() < kFixed) return std::nullopt;
-  if (NumberAt(text, 0) != kMagic) return absl::DataLossError("it does not begin as an increment does");
+  if (NumberAt(text, 0) != kMagic) return absl::DataLossError("it has no valid increment header");
   const uint32_t count = NumberAt(text, kNumber);
   IncrementHeader out;
   out.kept = NumberAt(text, 2 * kNumber);
@@ -53,7 +53,7 @@ absl::StatusOr<std::optional<IncrementHeader>> ParseIncrementHeader(absl::string
   out.blocks.reserve(count);
   for (size_t at = kFixed; at < numbers_end; at += kNumber) {
     const uint32_t block = NumberAt(text, at);
-    if (block >= kMaxFileBlocks) return absl::DataLossError("an increment has a block that no file can have");
+    if (block >= kMaxFileBlocks) return absl::DataLossError("an increment has a block number out of range");
     out.blocks.push_back(block);
   }
   return out;
@@ -122,7 +122,7 @@ absl::Status IncrementWriter::Write(absl::string_view piece) {
 absl::Status IncrementWriter::Finish() const {
   if (header_ && padding_ == 0 && done_ == header_->blocks.size() * uint64_t{block_bytes_})
     return absl::OkStatus();
-  return absl::DataLossError(path_ + ": an increment ends in the middle");
+  return absl::DataLossError(path_ + ": an increment is truncated");
 }
 
 }  // namespace mainstay::backup

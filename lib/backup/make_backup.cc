@@ -82,7 +82,7 @@ absl::StatusOr<ArchiveInfo> MakeBackup::FindArchive() {
     if (absl::IsCancelled(slept)) return slept;
     if (!slept.ok() || BootClock().Now() + kLookEvery >= until) {
       return absl::FailedPreconditionError(
-          "nothing archives the WAL of this cluster, and without it a base backup is worth nothing; set "
+          "nothing archives the WAL of this cluster, and without it a base backup cannot be restored; set "
           "backup.url in the "
           "configuration of the agents, and look at `mainstay status`");
     }

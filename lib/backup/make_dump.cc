@@ -67,7 +67,7 @@ absl::Status Copy(DumpPipe* pipe, const std::atomic<bool>& ended, PartWriter* wr
 absl::Status Explain(const absl::StatusOr<shim::ToolResult>& result, const std::string& what) {
   if (absl::IsInvalidArgument(result.status())) {
     return absl::FailedPreconditionError(absl::StrCat(
-        what, ": this member's shim is of an older version; restart the member with that of this one"));
+        what, ": this member's shim is older than its agent; restart the member with the current shim"));
   }
   if (!result.ok()) return result.status();
   if (result->ok()) return absl::OkStatus();
@@ -95,9 +95,9 @@ absl::Status MakeDump::CheckRole(DumpInfo* info) {
   info->system_id = rows.text(0, 3);
   const auto standby = engine::postgres::ParseStandbyName(rows.text(0, 2));
   if (info->from_standby || !standby) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "this member is the primary, which dumps never burden while there is a standby; run this on ",
-      standby->member));
+  return absl::FailedPreconditionError(
+      absl::StrCat("this member is the primary, and dumps run on a standby if there is one; run this on ",
+                   standby->member));
 }
 
 absl::Status MakeDump::Dump(shim::Tool tool, const std::string& database, PartWriter* writer) {

@@ -36,7 +36,7 @@ absl::Status HasContent(store::ObjectStore* store, const std::string& object, co
   MAINSTAY_RETURN_IF_ERROR(store->Get(object, {0, kMaxAgeHeader}, sink, deadline));
   const absl::StatusOr<std::optional<AgeHeader>> header = ParseAgeHeader(text);
   const std::optional<AgeMark> mark = header.ok() && *header ? MarkOf(**header) : std::nullopt;
-  if (!mark) return absl::AlreadyExistsError("it does not tell what is in it");
+  if (!mark) return absl::AlreadyExistsError("it has no content mark");
   MAINSTAY_ASSIGN_OR_RETURN(const std::string digest, Digest(mark->salt, content));
   return digest == mark->digest ? absl::OkStatus() : absl::AlreadyExistsError("its content differs");
 }

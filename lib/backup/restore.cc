@@ -208,7 +208,7 @@ absl::Status Restore::FetchWal() {
   if (!absl::IsDataLoss(status) || scan_->newest_ms() <= plan_.backup.ended_ms) return status;
   return absl::DataLossError(absl::StrCat(status.message(), ". Until ",
                                           FormatUtcSeconds(scan_->newest_ms() - 1),
-                                          " all is whole: give a time up to then"));
+                                          " the WAL is intact: give a time up to then"));
 }
 
 std::string Restore::Settings() const {

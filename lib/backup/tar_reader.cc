@@ -72,10 +72,10 @@ absl::StatusOr<TarEntry> ParseTarHeader(absl::string_view block) {
   const std::string name = absl::StrCat(prefix, prefix.empty() ? "" : "/", Field(block, 0, 100));
   for (const absl::string_view part : absl::StrSplit(name, '/', absl::SkipEmpty())) {
     if (part == ".") continue;
-    if (part == "..") return absl::DataLossError("a name in a tar leads out of it");
+    if (part == "..") return absl::DataLossError("a path in a tar points outside its directory");
     absl::StrAppend(&out.name, out.name.empty() ? "" : "/", part);
   }
-  if (name[0] == '/') return absl::DataLossError("a name in a tar leads out of it");
+  if (name[0] == '/') return absl::DataLossError("a path in a tar points outside its directory");
   out.target = Field(block, 157, 100);
   const char type = block[156];
   if (type == '5') {
@@ -85,7 +85,7 @@ absl::StatusOr<TarEntry> ParseTarHeader(absl::string_view block) {
   } else if (type == '0' || type == '\0') {
     out.kind = TarEntry::Kind::kFile;
     MAINSTAY_ASSIGN_OR_RETURN(out.size, Number(block.substr(124, 12)));
-    if (out.size > (uint64_t{1} << 50)) return absl::DataLossError("a file in a tar is larger than can be");
+    if (out.size > (uint64_t{1} << 50)) return absl::DataLossError("a file in a tar is too large");
   } else {
     return absl::DataLossError("a tar has an entry of an unknown kind");
   }
@@ -181,7 +181,7 @@ absl::Status TarReader::Write(absl::string_view piece) {
 
 absl::Status TarReader::Finish() {
   if (left_ == 0 && padding_ == 0 && block_.empty() && ended_) return absl::OkStatus();
-  return absl::DataLossError("a tar ends in the middle");
+  return absl::DataLossError("a tar is truncated");
 }
 
 }  // namespace mainstay::backup

@@ -49,7 +49,7 @@ class Verifier {
     return absl::DataLossError(absl::StrCat(
         damaged_, damaged_ == 1 ? " object is" : " objects are",
         " damaged or missing: ", absl::StrJoin(names_, "; "), damaged_ > kMostNamed ? "; ..." : "",
-        ". `mainstay backup --full` makes a backup that needs none of what is there"));
+        ". `mainstay backup --full` makes a backup that does not depend on them"));
   }
 
   absl::Status Read(const std::string& object, Decompressor* plain) {

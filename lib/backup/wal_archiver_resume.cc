@@ -36,9 +36,9 @@ absl::Status WalArchiver::Settle(const PrimaryFacts& facts, MonoTime deadline) {
       }
     }
     was_standby_ = false;
-    return Begin(
-        facts, restored ? "the data were restored to an earlier time" : "no member has a place in an archive",
-        deadline);
+    return Begin(facts,
+                 restored ? "the data were restored to an earlier time" : "no member has an archive slot",
+                 deadline);
   }
   was_standby_ = false;
   if (slots[0].lost) {
@@ -80,7 +80,7 @@ absl::Status WalArchiver::Begin(const PrimaryFacts& facts, const std::string& re
   if (slot.restart >= info.begin + info.segment) {
     MAINSTAY_RETURN_IF_ERROR(primary_->DropSlot(slot.name, deadline));
     store_->Delete(info.Folder() + "archive.json", deadline).IgnoreError();
-    return absl::AbortedError("a checkpoint came between; a new archive begins with the next turn");
+    return absl::AbortedError("a checkpoint interfered; a new archive begins at the next attempt");
   }
   Log(info.former.empty() ? LogLevel::kInfo : LogLevel::kError, "backup",
       "a new archive begins; it needs a base backup",
@@ -180,7 +180,7 @@ absl::Status WalArchiver::Gone(MonoTime deadline) {
   }
   away_since_ = MonoTime::Never();
   return GiveUp(absl::StrCat(object, " is no longer in ", store_->Describe(),
-                             ": the storage is another one, or a rule deletes objects"),
+                             ": the storage was replaced, or a lifecycle rule deletes objects"),
                 deadline);
 }
 
@@ -264,7 +264,7 @@ absl::Status WalArchiver::GiveUp(const std::string& why, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(primary_->DropSlot(slot_, deadline));
   slot_.clear();
   return absl::DataLossError(absl::StrCat("the archive ", ended_, " ends at ", FormatLsn(next_), ": ", why,
-                                          "; another one begins with the next turn"));
+                                          "; another one begins at the next attempt"));
 }
 
 }  // namespace mainstay::backup

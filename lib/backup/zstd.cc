@@ -77,7 +77,7 @@ absl::Status Decompressor::Write(absl::string_view piece) {
     ZSTD_outBuffer out{buffer_.data(), buffer_.size(), 0};
     const size_t left = ZSTD_decompressStream(context_.get(), &out, &in);
     if (ZSTD_isError(left) != 0)
-      return absl::DataLossError(absl::StrCat("not what zstd wrote: ", ZSTD_getErrorName(left)));
+      return absl::DataLossError(absl::StrCat("invalid zstd data: ", ZSTD_getErrorName(left)));
     any_ = true;
     between_frames_ = left == 0;
     full = out.pos == out.size && !between_frames_;
@@ -88,7 +88,7 @@ absl::Status Decompressor::Write(absl::string_view piece) {
 
 absl::Status Decompressor::Finish() const {
   if (any_ && between_frames_) return absl::OkStatus();
-  return absl::DataLossError("compressed data end in the middle");
+  return absl::DataLossError("compressed data are truncated");
 }
 
 }  // namespace mainstay::backup

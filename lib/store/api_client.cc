@@ -85,8 +85,8 @@ absl::Status ApiClient::Explain(const net::HttpAnswer& answer, const StorageErro
   if (const std::string advice = api_->Advice(answer, error); !advice.empty())
     return absl::FailedPreconditionError(absl::StrCat(text, "; ", advice));
   if (answer.code == 401 || answer.code == 403) {
-    return absl::PermissionDeniedError(absl::StrCat(text, "; look whether ", api_->Credentials(),
-                                                    " may read, write, list and delete there"));
+    return absl::PermissionDeniedError(
+        absl::StrCat(text, "; check that ", api_->Credentials(), " may read, write, list and delete there"));
   }
   if (MayPass(answer.code, error)) return absl::UnavailableError(text);
   return absl::FailedPreconditionError(text);

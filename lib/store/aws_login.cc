@@ -93,7 +93,7 @@ class AwsInstanceLogin : public RenewedLogin {
     TokenService::Question question;
     question.target = kRolePath;
     question.headers = {{"X-aws-ec2-metadata-token", token}};
-    if (!IsCredential(token)) return absl::FailedPreconditionError("the metadata service answers no token");
+    if (!IsCredential(token)) return absl::FailedPreconditionError("the metadata service returned no token");
     MAINSTAY_ASSIGN_OR_RETURN(const std::string role, service().Ask(question, deadline));
     if (!IsCredential(role))
       return absl::FailedPreconditionError(
@@ -108,7 +108,7 @@ absl::StatusOr<S3Keys> Checked(S3Keys keys, const std::string& expiration, int64
   const std::optional<int64_t> end = ParseUtc(expiration);
   const bool good =
       end && IsCredential(keys.id) && IsCredential(keys.secret) && IsCredential(keys.session_token);
-  if (!good) return absl::FailedPreconditionError("the service for credentials answers no keys that end");
+  if (!good) return absl::FailedPreconditionError("the credentials service returned no keys with an expiry");
   *valid = std::chrono::milliseconds(std::clamp<int64_t>(*end - unix_ms, 0, 366LL * 86400 * 1000));
   return keys;
 }

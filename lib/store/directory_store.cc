@@ -95,7 +95,7 @@ class DirectoryStore : public ObjectStore {
 
 absl::Status DirectoryStore::Check(const std::string& name, MonoTime deadline) const {
   if (!name.empty() && !IsObjectName(name))
-    return absl::InvalidArgumentError(absl::StrCat("\"", name, "\" is no name of an object"));
+    return absl::InvalidArgumentError(absl::StrCat("\"", name, "\" is not a valid object name"));
   if (interrupted_) return absl::CancelledError("interrupted");
   if (BootClock().Now() >= deadline)
     return absl::DeadlineExceededError(absl::StrCat(Describe(), ": the deadline has passed"));

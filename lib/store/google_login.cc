@@ -111,7 +111,7 @@ absl::StatusOr<std::string> GoogleFileLogin::Impersonate(const std::string& url,
   MAINSTAY_ASSIGN_OR_RETURN(std::string access, view.String("accessToken", kMaxGoogleKey));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string expires, view.String("expireTime", 64));
   const std::optional<int64_t> end = ParseUtc(expires);
-  if (!end || !IsCredential(access)) return view.Wrong("accessToken", "a token that ends");
+  if (!end || !IsCredential(access)) return view.Wrong("accessToken", "a token with an expiry");
   const int64_t left = *end - UnixMillis() - service->clock_offset_ms();
   *valid = std::chrono::milliseconds(std::clamp<int64_t>(left, 0, 43'200'000));
   return access;

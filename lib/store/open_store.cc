@@ -60,7 +60,7 @@ absl::StatusOr<Place> BucketPlace(const net::Url& url, const std::string& usual_
   MAINSTAY_ASSIGN_OR_RETURN(place.server, settings->TakeEndpoint("endpoint", usual_endpoint));
   if (place.server.path.size() > 1)
     return absl::InvalidArgumentError(
-        "the endpoint of the storage's URL has a path; it is https://HOST[:PORT]");
+        "the endpoint of the storage's URL has a path; write https://HOST[:PORT]");
   place.server.path.clear();
   place.url = absl::StrCat(url.scheme, "://", place.bucket, place.prefix.empty() ? "" : "/", place.prefix);
   return place;
@@ -70,12 +70,14 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenS3(const net::Url& url, const S
   UrlSettings settings(url.query);
   S3Options s3;
   s3.region = settings.Take("region", "us-east-1");
-  if (!IsWord(s3.region)) return absl::InvalidArgumentError("the region of the storage's URL is no region");
+  if (!IsWord(s3.region))
+    return absl::InvalidArgumentError(
+        "the region of the storage's URL is invalid; write one such as region=eu-west-1");
   const std::string path_style = settings.Take("path-style", settings.Has("endpoint") ? "true" : "false");
   MAINSTAY_ASSIGN_OR_RETURN(
       Place place, BucketPlace(url, absl::StrCat("https://s3.", s3.region, ".amazonaws.com"), &settings));
   if (path_style != "true" && path_style != "false")
-    return absl::InvalidArgumentError("path-style of the storage's URL is true or false");
+    return absl::InvalidArgumentError("path-style of the storage's URL must be true or false");
   s3.path_style = path_style == "true";
   if (place.server.scheme == "https" || settings.Has("login")) {
     MAINSTAY_ASSIGN_OR_RETURN(place.context, MakeContext(options));

@@ -39,7 +39,7 @@ class Hasher {
 
 absl::Status CheckName(const std::string& name) {
   if (IsObjectName(name)) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("\"", name, "\" is no name of an object"));
+  return absl::InvalidArgumentError(absl::StrCat("\"", name, "\" is not a valid object name"));
 }
 
 }  // namespace

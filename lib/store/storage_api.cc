@@ -39,7 +39,7 @@ absl::StatusOr<std::string> ReadOptionalCredential(const std::string& dir, const
   if (!text.ok()) return text.status();
   std::string out(absl::StripAsciiWhitespace(*text));
   if (!IsCredential(out))
-    return absl::FailedPreconditionError(absl::StrCat(path, " has no key in it; write it anew"));
+    return absl::FailedPreconditionError(absl::StrCat(path, " has no key in it; write the key into it"));
   return out;
 }
 

@@ -210,7 +210,7 @@ class DamagedStandby(Trouble):
             os.fsync(f.fileno())
         before = len(self.backups())
         self.c.wait("a backup of the primary", lambda: [b for b in self.backups()[before:] if not b["from_standby"]], 6 * BOUND, 2)
-        self.c.wait("which the status explains", lambda: f"as one could not be read: {standby.name}: " in " ".join(self.m.ctl("status").stdout.split()), BOUND)
+        self.c.wait("which the status explains", lambda: f"because one could not be read: {standby.name}: " in " ".join(self.m.ctl("status").stdout.split()), BOUND)
         base = os.path.join(os.path.dirname(self.wal()[0]), "base")
         self.assertEqual(sorted(os.listdir(base)), sorted(b["backup"] for b in self.backups()), "parts of what failed")
 

@@ -131,7 +131,7 @@ MetricCollector DatabaseSize() {
 }
 
 MetricCollector Wal() {
-  MetricCollector c{.name = "wal", .about = "files of the log", .pace = CollectorPace::kSlow};
+  MetricCollector c{.name = "wal", .about = "WAL files", .pace = CollectorPace::kSlow};
   c.source = "pg_ls_waldir() f";
   c.tail = "WHERE f.name ~ '^[0-9A-F]{24}$'";
   c.columns = {
@@ -142,7 +142,7 @@ MetricCollector Wal() {
 }
 
 MetricCollector ProgressVacuum() {
-  MetricCollector c{.name = "stat_progress_vacuum", .about = "vacuums that run"};
+  MetricCollector c{.name = "stat_progress_vacuum", .about = "running vacuums"};
   c.source =
       "(SELECT p.*, d.datname, CASE WHEN d.datname = current_database() THEN p.relid::regclass::text"
       " ELSE p.relid::text END AS relname FROM pg_stat_get_progress_info('VACUUM') p"
@@ -176,7 +176,7 @@ MetricCollector ProgressVacuum() {
 MetricCollector VacuumPhase() {
   MetricCollector c = ProgressVacuum();
   c.name = "stat_progress_vacuum_phase";
-  c.about = "the phase of vacuums that run";
+  c.about = "phase of running vacuums";
   c.source =
       "(SELECT p.param1, d.datname, CASE WHEN d.datname = current_database() THEN p.relid::regclass::text"
       " ELSE p.relid::text END AS relname FROM pg_stat_get_progress_info('VACUUM') p"

@@ -178,20 +178,19 @@ absl::Status CheckQueries(const std::vector<UserQuery>& queries) {
       if (c.use == QueryUse::kLabel) {
         if (!labels.insert(c.name).second) {
           return absl::InvalidArgumentError(
-              absl::StrCat(what, "label ", c.name, " is there twice: name one of them otherwise"));
+              absl::StrCat(what, "label ", c.name, " is there twice: rename one of them"));
         }
         continue;
       }
       values = true;
       if (taken.count(c.name) > 0 || Reserved(c.name)) {
-        return absl::InvalidArgumentError(absl::StrCat(
-            what, c.name, " is made by Mainstay itself: name the query otherwise, or leave it out"));
+        return absl::InvalidArgumentError(
+            absl::StrCat(what, c.name, " is made by Mainstay itself: rename the query, or leave it out"));
       }
       const auto [first, last] = own.equal_range(c.name);
       if (std::any_of(first, last,
                       [&](const auto& other) { return Meet(other.second->versions, q.versions); })) {
-        return absl::InvalidArgumentError(
-            absl::StrCat(what, c.name, " is made twice: name one of them otherwise"));
+        return absl::InvalidArgumentError(absl::StrCat(what, c.name, " is made twice: rename one of them"));
       }
       own.emplace(c.name, &q);
     }

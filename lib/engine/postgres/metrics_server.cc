@@ -179,7 +179,7 @@ MetricCollector Replication() {
       {"mainstay_standby_sent_lag_bytes", Use::kGauge, "e.lsn - s.sent_lsn",
        "Log that was not sent to this standby yet"},
       {"mainstay_standby_flush_lag_bytes", Use::kGauge, "e.lsn - s.flush_lsn",
-       "Log that this standby has not on its disk yet"},
+       "Log that this standby has not flushed yet"},
       {"mainstay_standby_replay_lag_bytes", Use::kGauge, "e.lsn - s.replay_lsn",
        "Log that this standby has not replayed yet"},
       {"mainstay_standby_write_lag_seconds", Use::kGauge, "coalesce(extract(epoch FROM s.write_lag), 0)",
@@ -241,7 +241,7 @@ MetricCollector SlotDetails() {
 }
 
 MetricCollector SlotStatus() {
-  MetricCollector c{.name = "replication_slot_status", .about = "whether the log that a slot needs is there"};
+  MetricCollector c{.name = "replication_slot_status", .about = "whether a slot's WAL still exists"};
   c.source = "pg_replication_slots s";
   c.tail = "WHERE s.wal_status IS NOT NULL";
   c.columns = {
@@ -310,7 +310,7 @@ MetricCollector Static() {
 
 MetricCollector ServerSettings() {
   MetricCollector c{.name = "settings",
-                    .about = "parameters that are numbers or truths",
+                    .about = "parameters that are numbers or booleans",
                     .pace = CollectorPace::kChange,
                     .server_label = true};
   c.source = "pg_settings s";

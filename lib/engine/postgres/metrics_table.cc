@@ -44,9 +44,9 @@ const char* PaceText(CollectorPace pace) {
     case CollectorPace::kScrape:
       return "";
     case CollectorPace::kChange:
-      return "; asked when they changed";
+      return "; read on change";
     case CollectorPace::kSlow:
-      return "; asked every `metrics.slow_interval`";
+      return "; every `metrics.slow_interval`";
   }
   return "";
 }
@@ -96,9 +96,9 @@ void PrintCollector(const MetricCollector& c, std::string* out) {
   }
   if (c.server_label) labels.emplace_back("server");
   absl::StrAppend(out, "\n### ", c.name, "\n\n", c.about, PaceText(c.pace),
-                  c.scope == CollectorScope::kDatabases ? "; in each database" : "",
+                  c.scope == CollectorScope::kDatabases ? "; per database" : "",
                   c.preset ? "" : "; off unless `metrics.collect` names it",
-                  *c.extension == '\0' ? "" : absl::StrCat("; needs the extension ", c.extension),
+                  *c.extension == '\0' ? "" : absl::StrCat("; needs ", c.extension),
                   labels.empty() ? "" : absl::StrCat(". Labels: ", absl::StrJoin(labels, ", ")), ".\n\n");
   if (std::string(c.name) == "settings") {
     absl::StrAppend(
@@ -191,10 +191,8 @@ constexpr OwnMetricText kOwn[] = {
      "Total number of times PostgreSQL was scraped for metrics."},
     {"pg_exporter_user_queries_load_error", MetricUse::kGauge, "filename",
      "Whether the user queries file was loaded and parsed successfully (1 for error, 0 for success)."},
-    {"mainstay_disk_size_bytes", MetricUse::kGauge, "volume",
-     "Size of the volume that holds the data, or the log."},
-    {"mainstay_disk_available_bytes", MetricUse::kGauge, "volume",
-     "What is left of the volume that holds the data, or the log."},
+    {"mainstay_disk_size_bytes", MetricUse::kGauge, "volume", "Size of the data or WAL volume."},
+    {"mainstay_disk_available_bytes", MetricUse::kGauge, "volume", "Free space on the data or WAL volume."},
 };
 
 }  // namespace
@@ -203,34 +201,31 @@ const OwnMetricText& TextOf(OwnMetric metric) { return kOwn[static_cast<size_t>(
 
 const std::vector<Deviation>& Deviations() {
   static const std::vector<Deviation> all = {
-      {"go_*", "absent", "of the Go runtime: there is none"},
-      {"promhttp_*", "absent", "of the exporter's HTTP server; here mainstay_http_*"},
-      {"postgres_exporter_*", "absent", "the exporter's build; here mainstay_build_info"},
-      {"process_*", "absent", "of another process"},
+      {"go_*", "absent", "no Go runtime"},
+      {"promhttp_*", "absent", "replaced by mainstay_http_*"},
+      {"postgres_exporter_*", "absent", "replaced by mainstay_build_info"},
+      {"process_*", "absent", "describes the exporter's process"},
       {"pg_exporter_user_queries_load_error", "absent",
-       "only when there is a file of queries; the label hashsum is left out"},
-      {"pg_stat_replication_*", "labels",
-       "slot_name is the name of the slot; the exporter puts the process id of the walsender there"},
+       "only with metrics.queries, and without the label hashsum"},
+      {"pg_stat_replication_*", "labels", "slot_name is the slot's name, not the walsender's process id"},
       {"pg_stat_replication_reply_time", "absent",
-       "not a column of later exporters; a clock of another machine"},
+       "later exporters omit it; it uses another machine's clock"},
       {"pg_scrape_collector_*", "labels", "other collectors; those of a database have the label datname"},
-      {"pg_exporter_*", "value", "of another collection"},
+      {"pg_exporter_*", "value", "describes Mainstay's scrapes"},
       {"pg_stat_progress_vacuum_max_dead_tuples", "absent",
        "PostgreSQL 17 and later have a limit in bytes: pg_stat_progress_vacuum_max_dead_tuple_bytes"},
-      {"pg_stat_activity_*", "value", "the session that asks is not counted, as in later exporters"},
-      {"pg_locks_count", "value", "the locks of the session that asks are not counted"},
+      {"pg_stat_activity_*", "value", "the scrape's session is not counted, as in later exporters"},
+      {"pg_locks_count", "value", "the scrape's own locks are not counted"},
       {"pg_settings_extra_float_digits", "value", "the exporter sets it for its own session"},
-      {"pg_settings_tcp_keepalives_*", "value", "of the session: here it comes over a unix socket"},
-      {"pg_settings_tcp_user_timeout_seconds", "value", "of the session: here it comes over a unix socket"},
-      {"*", "null",
-       "what the server has no value of (NULL) is NaN in Debian's exporter and left out here, as in later "
-       "ones"},
+      {"pg_settings_tcp_keepalives_*", "value", "the scrape uses a unix socket"},
+      {"pg_settings_tcp_user_timeout_seconds", "value", "the scrape uses a unix socket"},
+      {"*", "null", "NULL is omitted, as in later exporters; Debian's reports NaN"},
   };
   return all;
 }
 
 std::string MetricsPage() {
-  std::string out = "\n### Of the collection itself\n\n| name | type | {labels}, help |\n|---|---|---|\n";
+  std::string out = "\n### Scrapes and disks\n\n| name | type | {labels}, help |\n|---|---|---|\n";
   for (const OwnMetricText& own : kOwn) {
     const std::string by = *own.labels == '\0' ? "" : absl::StrCat("{", own.labels, "} ");
     absl::StrAppend(&out, "| `", own.name, "` | ", TypeText(own.use), " | ", by, own.help, " |\n");

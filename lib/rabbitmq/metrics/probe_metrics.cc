@@ -87,7 +87,7 @@ void WriteNodeMetrics(const Facts& f, const NodeHealth& j, metrics::Writer& w) {
   w.Sample(j.ready.ok ? 1 : 0);
   WriteBlocked(f, w);
   Gauge(w, "mainstay_rabbitmq_drained", "1 while this node is in maintenance.", Flag(f.draining));
-  Gauge(w, "mainstay_rabbitmq_partitioned", "Nodes that this one remembers to have been cut off from.",
+  Gauge(w, "mainstay_rabbitmq_partitioned", "Nodes that this one reports a network partition from.",
         Count(f.partitions));
   Gauge(w, "rabbitmq_running", "1 while RabbitMQ runs in this node (rabbitmq_exporter's name).", up ? 1 : 0);
   Gauge(w, "rabbitmq_partitions",
@@ -98,14 +98,14 @@ void WriteNodeMetrics(const Facts& f, const NodeHealth& j, metrics::Writer& w) {
   Gauge(w, "mainstay_rabbitmq_peers_awaited", "Members of the cluster that this node's boot waits for.",
         static_cast<double>(f.awaited.size()));
   Gauge(w, "mainstay_rabbitmq_answer_age_seconds",
-        "Since this node last answered a call by Erlang distribution.", Age(f.answered, f.now));
+        "Time since this node last answered a call by Erlang distribution.", Age(f.answered, f.now));
   w.Family("mainstay_rabbitmq_probe_state", Type::kGauge,
            "State of the end-to-end probe; 1 for the current one.");
   for (const amqp::State s :
        {amqp::State::kUnknown, amqp::State::kOk, amqp::State::kBlocked, amqp::State::kFailed})
     w.Sample({{"state", ToString(s)}}, s == f.amqp.state ? 1 : 0);
-  Gauge(w, "mainstay_rabbitmq_probe_age_seconds", "Since a message of the end-to-end probe last came back.",
-        Age(f.amqp.last_ok, f.now));
+  Gauge(w, "mainstay_rabbitmq_probe_age_seconds",
+        "Time since a message of the end-to-end probe last came back.", Age(f.amqp.last_ok, f.now));
 }
 
 }  // namespace mainstay::rabbitmq

@@ -115,7 +115,7 @@ metrics::SnapshotPtr Relay::Show(Fetched fetched, MonoTime began, MonoTime last_
       .AddNumber(none, ok ? 1 : 0);
   metrics::Family& states =
       list.Append("mainstay_rabbitmq_plugin_answer", Type::kGauge,
-                  "What rabbitmq_prometheus answered this scrape; 1 for the one that it is.");
+                  "What rabbitmq_prometheus answered this scrape; 1 for the current answer.");
   for (const PluginAnswer a : kAnswers) {
     metrics::LabelText label;
     label.Add("state", ToString(a));

@@ -46,7 +46,7 @@ TEST(ArchiveHealth, Warnings) {
   a.backup_ms = kNowMs - 49 * kHourMs;
   a.backup_problem = "the disk is full";
   EXPECT_THAT(ArchiveWarnings(a, kNowMs), ElementsAre(HasSubstr("failed: the disk is full"),
-                                                      HasSubstr("older than two times backup.interval")));
+                                                      HasSubstr("older than twice backup.interval")));
   a.backup_problem.clear();
   a.backup_interval = {};
   EXPECT_THAT(ArchiveWarnings(a, kNowMs), IsEmpty()) << "only people make backups";
@@ -59,7 +59,7 @@ TEST(ArchiveHealth, WhatBackupsMet) {
   a.other_cluster = "pg/20261224t001500z_7f3a (system identifier 7)";
   EXPECT_THAT(
       ArchiveWarnings(a, kNowMs),
-      ElementsAre(HasSubstr("b: checksum verification failure"), HasSubstr("stay and take room: 403"),
+      ElementsAre(HasSubstr("b: checksum verification failure"), HasSubstr("could not be deleted: 403"),
                   HasSubstr("Another cluster writes to the same place in s3://backups/all: pg/2026")));
 }
 

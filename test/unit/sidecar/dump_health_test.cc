@@ -60,7 +60,7 @@ TEST(DumpHealth, Warnings) {
   d.newest_ms = kLookedMs - 49 * kDumpHourMs;
   d.problem = "exit code 1";
   EXPECT_THAT(DumpWarnings(d, kLookedMs),
-              ElementsAre(HasSubstr("failed: exit code 1"), HasSubstr("is of 2025-12-29T23:00:00Z")));
+              ElementsAre(HasSubstr("failed: exit code 1"), HasSubstr("is from 2025-12-29T23:00:00Z")));
 }
 
 TEST(DumpHealth, FailuresAndTheirEndAreNews) {
