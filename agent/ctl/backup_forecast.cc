@@ -57,7 +57,7 @@ bool TellLastBackups(const std::vector<backup::BackupInfo>& all, const Program& 
 
 void ForecastBackup(const Archive& archive, uint64_t bytes, uint64_t max_rate, const Program& program) {
   *program.out << "Backing up " << archive.cluster << " to " << archive.store->Describe()
-               << "; clients go on.\n"
+               << "; the database stays online.\n"
                << std::flush;
   if (TellLastBackups(EarlierBackups(archive), program) || bytes == 0) return;
   const uint64_t rate = max_rate == 0 ? kAssumedRate : std::min(max_rate, kAssumedRate);
