@@ -11,7 +11,8 @@
 namespace mainstay::ctl {
 namespace {
 
-constexpr uint64_t kAssumedRate = 100 << 20;  // of a first backup: what a small cloud volume reads in a second
+constexpr uint64_t kAssumedRate = 100
+                                  << 20;  // of a first backup: what a small cloud volume reads in a second
 
 // How long `bytes` take, when `then_bytes` took `then_ms`.
 std::string TimeFor(uint64_t bytes, uint64_t then_bytes, int64_t then_ms) {
@@ -31,7 +32,8 @@ std::string SizeAndTime(const backup::BackupInfo& b) {
 }
 
 std::string TimeByDrill(const backup::BackupInfo& b, const backup::DrillResult& drill) {
-  return absl::StrCat("about ", TimeFor(b.data_bytes(), drill.bytes, drill.restored_ms), " at the speed of the last drill");
+  return absl::StrCat("about ", TimeFor(b.data_bytes(), drill.bytes, drill.restored_ms),
+                      " at the speed of the last drill");
 }
 
 // Oldest first. What is wrong with the storage is for the backup itself to tell.
@@ -45,10 +47,12 @@ std::vector<backup::BackupInfo> EarlierBackups(const Archive& archive) {
 
 // False: there is none.
 bool TellLastBackups(const std::vector<backup::BackupInfo>& all, const Program& program) {
-  const auto full = std::find_if(all.rbegin(), all.rend(), [](const backup::BackupInfo& b) { return b.builds_on.empty(); });
+  const auto full =
+      std::find_if(all.rbegin(), all.rend(), [](const backup::BackupInfo& b) { return b.builds_on.empty(); });
   if (full == all.rend()) return false;
   *program.out << "The last full backup took " << SizeAndTime(*full)
-               << (full == all.rbegin() ? "" : ", the last incremental one " + SizeAndTime(all.back())) << ".\n"
+               << (full == all.rbegin() ? "" : ", the last incremental one " + SizeAndTime(all.back()))
+               << ".\n"
                << std::flush;
   return true;
 }
@@ -61,8 +65,9 @@ void ForecastBackup(const Archive& archive, uint64_t bytes, uint64_t max_rate, c
                << std::flush;
   if (TellLastBackups(EarlierBackups(archive), program) || bytes == 0) return;
   const uint64_t rate = max_rate == 0 ? kAssumedRate : std::min(max_rate, kAssumedRate);
-  *program.out << Bytes(bytes) << " to copy: about " << TimeFor(bytes, rate, 1000) << ", assuming " << Bytes(rate)
-               << " a second.\n" << std::flush;
+  *program.out << Bytes(bytes) << " to copy: about " << TimeFor(bytes, rate, 1000) << ", assuming "
+               << Bytes(rate) << " a second.\n"
+               << std::flush;
 }
 
 void ForecastBackup(const backup::Listing& listing, const Program& program) {
@@ -80,9 +85,11 @@ void ForecastRestore(const backup::Listing& listing, int64_t target_ms, const Pr
   if (full == nullptr) return;
   *program.out << "It takes "
                << (listing.drills.good.id.empty()
-                       ? absl::StrCat("about ", SizeAndTime(*full), " at the speed of the backup, plus the replay of WAL")
+                       ? absl::StrCat("about ", SizeAndTime(*full),
+                                      " at the speed of the backup, plus the replay of WAL")
                        : TimeByDrill(*full, listing.drills.good))
-               << ".\n" << std::flush;
+               << ".\n"
+               << std::flush;
 }
 
 void ForecastVerify(const backup::RestorePlan& plan, const Program& program) {
@@ -110,9 +117,8 @@ void ForecastRestore(const backup::RestorePlan& plan, const backup::DrillResult&
                << "\nto copy      " << most << Bytes(plan.stored_bytes()) << "\nserver       PostgreSQL "
                << plan.backup.server_version / 10000 << "\ninto         " << to << "\n";
   *program.out << "takes        "
-               << (drill.id.empty()
-                       ? TimeToRead(plan) + ", plus the replay of WAL"
-                       : TimeByDrill(plan.backup, drill))
+               << (drill.id.empty() ? TimeToRead(plan) + ", plus the replay of WAL"
+                                    : TimeByDrill(plan.backup, drill))
                << "\n"
                << std::flush;
 }

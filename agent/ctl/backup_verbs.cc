@@ -93,7 +93,8 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
   backup::MakeBackup make(*options, archive->store.get());
   const OnInterrupt given_up(
       "\nmainstay backup: given up; an unfinished backup is not listed, and its parts expire\n");
-  if (!flags.worker && !IsData(common)) ForecastBackup(*archive, make.DataBytes(), options->max_rate, program);
+  if (!flags.worker && !IsData(common))
+    ForecastBackup(*archive, make.DataBytes(), options->max_rate, program);
   Progress progress(program, "backup", flags.worker);
   progress.Doing("waiting for the server's checkpoint");
   const absl::StatusOr<backup::BackupInfo> made =

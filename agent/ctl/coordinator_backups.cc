@@ -20,12 +20,12 @@ namespace {
 constexpr Duration kUntilItEnds = std::chrono::hours(24 * 7);
 
 absl::StatusOr<v1::ListBackupsReply> AskForBackups(const Common& common, const Program& program) {
-  return
-      AskAny<v1::ListBackupsReply>(common, program, kToRead, [&](rpc::CoordinatorClient* c, Duration left) {
-        v1::ListBackupsRequest request;
-        *request.mutable_cluster() = RefOf(common);
-        return c->ListBackups(request, left);
-      });
+  return AskAny<v1::ListBackupsReply>(common, program, kToRead,
+                                      [&](rpc::CoordinatorClient* c, Duration left) {
+                                        v1::ListBackupsRequest request;
+                                        *request.mutable_cluster() = RefOf(common);
+                                        return c->ListBackups(request, left);
+                                      });
 }
 
 // Empty if nobody reads a forecast, or it cannot be had.

@@ -68,7 +68,8 @@ void MakeBackup::Cancel() {
 
 uint64_t MakeBackup::DataBytes() {
   if (!data_bytes_) {
-    const auto rows = PostgresPrimary(options_.server).Sql(kDataBytes, {}, BootClock().Now() + std::chrono::seconds(5));
+    const auto rows =
+        PostgresPrimary(options_.server).Sql(kDataBytes, {}, BootClock().Now() + std::chrono::seconds(5));
     data_bytes_ = rows.ok() ? static_cast<uint64_t>(rows->number(0, 0)) : 0;
   }
   return *data_bytes_;

@@ -55,7 +55,8 @@ absl::Status PartWriter::Store() {
   if (part_.empty()) return absl::OkStatus();
   BackupStream& stream = streams_.back();
   if (stream.parts == options_.max_parts) {
-    return absl::OutOfRangeError(absl::StrCat(stream.name, " is too large: at most ", stream.stored_bytes >> 30,
+    return absl::OutOfRangeError(absl::StrCat(
+        stream.name, " is too large: at most ", stream.stored_bytes >> 30,
         " GB can be stored in one piece; spread the data over more tablespaces (for a dump: databases)"));
   }
   const std::string name = folder_ + name_of_(stream, ++stream.parts);

@@ -39,7 +39,7 @@ class PartWriter {
     // Compressed. Each is sent in one burst, for which commits wait if they share a link or a disk with it.
     size_t part_bytes = 4 << 20;
     std::vector<AgeRecipient> recipients;  // none: not encrypted
-    uint32_t max_parts = kMaxParts;  // of a stream; after a tenth of them they are larger
+    uint32_t max_parts = kMaxParts;        // of a stream; after a tenth of them they are larger
   };
   PartWriter(store::ObjectStore* store, std::string folder, Namer name_of, Options options, TellProgress tell)
       : store_(store),

@@ -2,9 +2,9 @@
 #include "lib/backup/data_copier.h"
 
 #include <fcntl.h>
-#include <unistd.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstring>

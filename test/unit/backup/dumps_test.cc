@@ -81,7 +81,8 @@ TEST_F(DumpsTest, PartsGrowThenEndAtTheLastNumberAndEachIsMissed) {
   PartWriter writer(store_.get(), "pg/", DumpPartName, {1000, {}, 20}, [](const BackupProgress&) {});
   writer.Begin({"app"});
   absl::Status written;
-  for (uint64_t i = 0; written.ok() && i < 100000; ++i) written = writer.Data(std::to_string(i * 0x9e3779b97f4a7c15));
+  for (uint64_t i = 0; written.ok() && i < 100000; ++i)
+    written = writer.Data(std::to_string(i * 0x9e3779b97f4a7c15));
   EXPECT_TRUE(absl::IsOutOfRange(written)) << written;
   const auto parts = store_->List({.prefix = "pg/"}, In(10s));
   ASSERT_EQ(parts->size(), 20u);
