@@ -76,22 +76,6 @@ void ForecastBackup(const backup::Listing& listing, const Program& program) {
     if (TellLastBackups(archive->backups, program)) return;
 }
 
-void ForecastRestore(const backup::Listing& listing, int64_t target_ms, const Program& program) {
-  const backup::BackupInfo* full = nullptr;
-  for (const backup::ArchiveEntry& archive : listing.catalog.archives) {
-    for (const backup::BackupInfo& b : archive.backups)
-      if (b.builds_on.empty() && b.ended_ms <= target_ms) full = &b;
-  }
-  if (full == nullptr) return;
-  *program.out << "It takes "
-               << (listing.drills.good.id.empty()
-                       ? absl::StrCat("about ", SizeAndTime(*full),
-                                      " at the speed of the backup, plus the replay of WAL")
-                       : TimeByDrill(*full, listing.drills.good))
-               << ".\n"
-               << std::flush;
-}
-
 void ForecastVerify(const backup::RestorePlan& plan, const Program& program) {
   *program.out << "Reading " << plan.backup.id << " and the WAL after it: " << Bytes(plan.stored_bytes())
                << ", " << TimeToRead(plan) << ".\n"

@@ -17,14 +17,12 @@ inline constexpr Duration kForecastPatience = std::chrono::seconds(5);  // then 
 
 // `bytes`: of all databases, 0 if unknown. `max_rate`: bytes a second, 0 for no limit.
 void ForecastBackup(const Archive& archive, uint64_t bytes, uint64_t max_rate, const Program& program);
+// Through a coordinator, which has only the list of backups.
+void ForecastBackup(const backup::Listing& listing, const Program& program);
 void ForecastVerify(const backup::RestorePlan& plan, const Program& program);
 // `drill`: the last good one, if it has an id.
 void ForecastRestore(const backup::RestorePlan& plan, const backup::DrillResult& drill, const std::string& to,
                      const Program& program);
-
-// The same through a coordinator, which has only the list of backups.
-void ForecastBackup(const backup::Listing& listing, const Program& program);
-void ForecastRestore(const backup::Listing& listing, int64_t target_ms, const Program& program);
 
 }  // namespace mainstay::ctl
 

@@ -62,7 +62,6 @@ int Restore(const BackupFlags& flags, const Common& common, const Program& progr
   Program first = program;
   if (quiet) first.out = &unread;
   const int code = RunCoordinatorVerb(command, {.preview = !flags.dry_run}, plan, first);
-  if (code == kExitOk) ForecastRestore(ListForForecast(common, program), *time, program);
   return code != kExitOk || flags.dry_run ? code : RunCoordinatorVerb(command, {}, common, program);
 }
 

@@ -147,7 +147,7 @@ class Progress(Case, CoordinatorCase):
             self.assertRegex(self.m.archive("backup", "verify").stderr, r"verify: reading: .* of .* left\)")
         with self.subTest("a coordinator"):
             self.assertRegex(self.on_a_terminal(self.c.argv("restore", "--in-place", "--yes", "--time", when, timeout=180)),
-                             r"(?s)It takes about \d.*step \d of \d, [^\r]*copying WAL")
+                             r"(?s)takes +about \d.*step \d of \d, [^\r]*copying WAL")
 
     def test_of_a_backup_and_a_new_cluster(self):
         self.m.sql("CREATE TABLE noise AS SELECT sha512(i::text::bytea) FROM generate_series(1, 400000) AS i")
