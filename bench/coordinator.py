@@ -107,7 +107,7 @@ def report(r, load):
             ("from its start until every agent is heard, s", f"{r['first_s']:.1f}"), ("the same after kill -9, s", f"{r['again_s']:.1f}")]
     return [f"Measured {datetime.date.today().isoformat()}, {os.cpu_count()} CPUs shared with the agents: {r['agents']:,} agents of {r['clusters']:,} "
             f"clusters, {r['statuses_per_s']:,.0f} statuses a second{marks.beside(load)}.", "", "| | |", "|---|---|", *(f"| {a} | {b} |" for a, b in rows), "",
-            f"No stampede: at most {AT_ONCE} streams are being opened at a time, {r['busiest']} in 0.1 s."]
+            f"At most {AT_ONCE} streams are opened at once, {r['busiest']} in 0.1 s."]
 
 
 def main():

@@ -40,7 +40,7 @@ def restarts(result):
     if "restart" not in result:
         return []
     said = [f"{who} {r['keys']['min']:.0f}" for who, r in result["restart"].items()]
-    return [f"A primary without files is killed and returns at once; keys left of 5000, on the member with the fewest: {'; '.join(said)}.", ""]
+    return [f"A primary without files is killed and returns at once; keys left of 5000, on the worst member: {'; '.join(said)}.", ""]
 
 
 def footprint(result, facts):

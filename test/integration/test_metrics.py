@@ -220,6 +220,8 @@ class Metrics(unittest.TestCase):
         with open(os.path.join(ROOT, "docs", "METRICS.md"), encoding="utf-8") as f:
             page = f.read().split(DIFFER)[0]
         told = {m[1]: m[2] for m in re.finditer(r"^\| `([^`]+)` \| (\w+) \|", page, re.M)}
+        for kind, rows in re.findall(r"^\| (\w+) \| \{labels\}.*\n((?:\|.*\n)+)", page, re.M):
+            told.update(dict.fromkeys(re.findall(r"^\| `([^`]+)`", rows, re.M), kind))
         told.update({name: m[1] for m in re.finditer(r"^- (\w+): (.*)$", page, re.M) for name in re.findall(r"`([^`]+)`", m[2])})
         wrong = [f"{n} {f.kind}" for n, f in self.families().items() if not n.startswith("pg_settings_") and told.get(n) != f.kind]
         self.assertEqual(wrong, [])

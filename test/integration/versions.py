@@ -7,6 +7,7 @@ cache, a few seconds each; nothing is installed in the system. What runs is what
 import argparse
 import datetime
 import glob
+import json
 import os
 import re
 import shutil
@@ -22,6 +23,7 @@ sys.path.append(os.path.join(ROOT, "bench"))
 import marks  # noqa: E402
 
 DOCS = os.path.join(ROOT, "docs", "VERSIONS.md")
+JSON_FILE = os.path.join(ROOT, "docs", "versions.json")
 BEGIN, END = "<!-- versions: begin (written by ./dev test --versions --write-docs) -->", "<!-- versions: end -->"
 # Started by root they run as another user, who has no way into root's home.
 CACHE = os.path.join(os.environ.get("MAINSTAY_CACHE") or ("/var/cache/mainstay" if os.geteuid() == 0 else os.path.expanduser("~/.cache/mainstay")), "servers")
@@ -201,27 +203,34 @@ def run_version(name, version, at, tests):
     return out
 
 
+def table(runs):
+    """Versions of a server with the same results share a row."""
+    rows, days = {}, set()
+    for name, server in SERVERS.items():
+        for found in filter(None, (runs.get(f"{name} {version}") for version in server.versions)):
+            results = found["results"]
+            if isinstance(results, dict):
+                cells = [", ".join(t if results[t] else f"FAILED {t}" for t in some if t in results) for some in (server.clusters, server.parts)]
+            else:
+                cells = [f"not run: {results}", ""]
+            rows.setdefault((name, " | ".join(cells)), []).append(found["version"])
+            days.add(found["day"])
+    lines = [f"| {name} {', '.join(versions)} | {cells} |" for (name, cells), versions in rows.items()]
+    return "\n".join([BEGIN, "| server | tests of three members | of one server |", "|---|---|---|", *lines, "",
+                      f"Run {' to '.join(sorted({min(days), max(days)}))}.", END])
+
+
 def write_row(name, version, full, results):
-    """Into the table of docs/VERSIONS.md: a line for each version, with the tests of one day. RESULTS: {test: well}, or why it was not run."""
-    with open(DOCS, encoding="utf-8") as f:
-        lines = f.read().split(BEGIN, 1)[1].split(END, 1)[0].splitlines()
-    rows, today = {}, datetime.date.today().isoformat()
-    for line in lines:
-        found = re.match(r"\| ([a-z]+) (\d+(?:\.\d+)?)", line)
-        if found and found[1] in SERVERS:
-            rows[found[1], found[2] if found[1] != "postgresql" else found[2].split(".")[0]] = line
-    if isinstance(results, dict):
-        before = rows.get((name, version), "")
-        if before.endswith(f"| {today} |"):
-            told = [w for cell in before.split("|")[2:4] for w in cell.strip().split(", ") if w]
-            results = {**{w.replace("FAILED ", ""): not w.startswith("FAILED ") for w in told}, **results}
-        server = SERVERS[name]
-        cells = [", ".join(t if results[t] else f"FAILED {t}" for t in some if t in results) for some in (server.clusters, server.parts)]
-    else:
-        cells = [f"not run: {results}", ""]
-    rows[name, version] = f"| {' | '.join([f'{name} {full}', *cells, today])} |"
-    order = [rows[n, v] for n, server in SERVERS.items() for v in server.versions if (n, v) in rows]
-    marks.put(DOCS, BEGIN, END, "\n".join([BEGIN, "| server | tests of three members | of the engine beside one server | run |", "|---|---|---|---|", *order, END]))
+    """Into docs/versions.json and docs/VERSIONS.md: for each version the tests of one day. RESULTS: {test: well}, or why it was not run."""
+    with open(JSON_FILE, encoding="utf-8") as f:
+        runs = json.load(f)
+    key, today = f"{name} {version}", datetime.date.today().isoformat()
+    before = runs.get(key, {})
+    if before.get("day") == today and isinstance(results, dict) and isinstance(before["results"], dict):
+        results = {**before["results"], **results}
+    runs[key] = {"version": full, "day": today, "results": results}
+    marks.keep(JSON_FILE, runs)
+    marks.put(DOCS, BEGIN, END, table(runs))
 
 
 def turn(day):
