@@ -1,4 +1,4 @@
-"""All members and their volumes are lost, and a new release has the data of the archive: docs/BACKUP.md in pods."""
+"""docs/BACKUP.md in pods: a new release with the data of a lost one, drills, logical dumps."""
 import json
 import os
 import subprocess
@@ -12,12 +12,18 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import s3_server  # noqa: E402  pylint: disable=wrong-import-position
 
 KEYS = "backup-keys"
+FETCHED = "/var/lib/postgresql/data/dump"  # on the volume, which both containers have
 MOST_LOST = 10.0  # seconds, which docs/BACKUP.md promises with the default backup.lag
 
 
 def _listed(w):
     told = w.kubectl("exec", w.primary(), "-c", "mainstay", "--", "mainstay", "backup", "list", "-o", "json", timeout=60)
     return json.loads(told)
+
+
+def _keys(w):
+    w.kubectl("delete", "secret", KEYS, "--ignore-not-found")
+    w.kubectl("create", "secret", "generic", KEYS, "--from-literal=AWS_ACCESS_KEY_ID=test-id", "--from-literal=AWS_SECRET_ACCESS_KEY=test-secret")
 
 
 def _storage(w, m):
@@ -27,9 +33,8 @@ def _storage(w, m):
         server = s3_server.serve(host=node.address)
     m.undo(server.server_close)
     m.undo(server.shutdown)
-    w.kubectl("delete", "secret", KEYS, "--ignore-not-found")
-    w.kubectl("create", "secret", "generic", KEYS, "--from-literal=AWS_ACCESS_KEY_ID=test-id", "--from-literal=AWS_SECRET_ACCESS_KEY=test-secret")
-    return f"s3://backups/all?endpoint=http://{node.address}:{server.server_port}", server.storage.objects
+    _keys(w)
+    return f"s3://backups/all?endpoint=http://{node.address}:{server.server_port}", server.storage
 
 
 def _drill(w, m):
@@ -47,25 +52,41 @@ def _drill(w, m):
     w.kubectl("delete", job)
 
 
+def _cut_off(w, m, storage):
+    """At the worst moment, as an upload arrives. Pods that are deleted run on for seconds, and would archive everything."""
+    def refuse(verb, _path):
+        if verb == "PUT" and not m.at:
+            m.fault(lambda: None)
+        if m.at:
+            raise s3_server.Refused(503, "ServiceUnavailable", "the cluster is gone")
+    storage.before = refuse
+    w.wait("an upload arrives", lambda: m.at, 60)
+
+
 def all_lost(w, m):
-    """release, Secrets and volumes are deleted; a new release is installed with `restore.cluster`"""
+    """namespace and volumes are deleted; a new release is installed with `restore.cluster`"""
     m.may_lose = True
-    url, objects = _storage(w, m)
+    url, storage = _storage(w, m)
     w.values["backup"] = {"url": url, "existingSecret": KEYS, "dumps": {"interval": "24h"},
                           "drill": {"schedule": "0 4 * * 0", "checks": ["postgres=SELECT count(*) > 0 FROM pg_database WHERE datname = 'app'"]}}
     w.helm("upgrade")
     w.wait("a base backup is there", lambda: any(a["backups"] for a in _listed(w)["archives"]), 240, 1)
     w.wait("a logical dump is there", lambda: _listed(w).get("dumps"), 240, 1)
-    tar = next(content for name, (content, _) in sorted(objects.items()) if name.endswith("/base-000001.tar.zst"))
+    tar = next(content for name, (content, _) in sorted(storage.objects.items()) if name.endswith("/base-000001.tar.zst"))
     if subprocess.run(["zstd", "-dc"], input=tar, capture_output=True, check=True, timeout=60).stdout.startswith(b"backup_label"):
         m.problem("the server sent the backup's files: the agent's container does not see them")  # only BASE_BACKUP begins with the label
     w.wait_well()
     _drill(w, m)
     m.begin_again()
     time.sleep(25)  # several times backup.lag
-    m.fault(lambda: w.kubectl("delete", "pods", "--all", "--force", "--grace-period=0", "--wait=false"))
+    reachable = storage.before
+    _cut_off(w, m, storage)
     m.load.stop()
     w.clear()
+    w.bed.kubectl("delete", "namespace", NAMESPACE)
+    w.make_namespace()
+    _keys(w)
+    storage.before = reachable
     m.healing_from()
     w.values["restore"] = {"cluster": w.release}
     begun = now()
@@ -77,5 +98,41 @@ def all_lost(w, m):
     m.note(f"restored {now() - begun:.0f} s after the install; of {len(m.load.write_acks)} writes {len(missing)} are gone, the oldest {oldest:.1f} s old")
     if len(missing) == len(m.load.write_acks):
         raise Failure(f"nothing was restored; {NAMESPACE} has an empty cluster")
+    if oldest <= 0:
+        m.problem("nothing from before the fault is gone: it did not cut an upload off")
     if oldest > MOST_LOST:
         m.problem(f"writes of the last {oldest:.1f} s are gone, more than {MOST_LOST:g} s")
+
+
+def from_zalando(w, m):
+    """a cluster of Zalando's operator as values: two members of 30 GiB with `enableLogicalBackup`; the dump is restored"""
+    m.load.stop()
+    m.loads.clear()  # of another release
+    w.clear()
+    url, _ = _storage(w, m)
+    size = {"cpu": "1", "memory": "4Gi"}
+    w.instances = 2
+    w.parameters["password_encryption"] = "scram-sha-256"
+    w.values.update(persistence={"size": "30Gi"}, resources={"requests": size, "limits": size},
+                    tolerations=[{"key": "nodeType", "operator": "Equal", "effect": "NoSchedule", "value": "database"}],
+                    backup={"url": url, "existingSecret": KEYS})
+    w.install()
+    for problem in w.prepare():
+        m.problem(problem)
+    w.engine.sql(w, w.service, "CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id; SELECT 1", w.writer_node())
+    w.values["backup"]["dumps"] = {"interval": "24h"}  # only now: the first one is made at once
+    w.helm("upgrade")
+    w.kubectl("rollout", "status", f"statefulset/{w.release}", "--timeout=240s", timeout=250)
+    w.wait("a logical dump is there", lambda: _listed(w).get("dumps"), 240, 1)
+    w.wait_well()
+    m.begin_again()
+
+    def client(program, *args):
+        return w.kubectl("exec", m.primary, "-c", "postgres", "--", program, "-h", "/var/run/postgresql", "-U", "postgres", *args)
+    w.kubectl("exec", m.primary, "-c", "mainstay", "--", "mainstay", "backup", "fetch", "--to", FETCHED)
+    client("createdb", "copy")
+    client("pg_restore", "-d", "copy", FETCHED + "/app.dump")
+    rows = client("psql", "-Atc", "SELECT count(*) FROM orders", "copy").strip()
+    m.note(f"PostgreSQL {w.engine.show(w, 'server_version')[m.primary]}: the dump has {rows} of 1000 rows")
+    if rows != "1000":
+        m.problem("the dump lacks rows")

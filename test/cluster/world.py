@@ -59,9 +59,12 @@ class World:
             world = cls(bed_.Bed(made, ours=False), engine, say)
         else:
             world = cls(bed_.Bed.up(3, prefix, images, say=say), engine, say)
-        world.bed.kubectl("create", "namespace", NAMESPACE)
-        world.bed.kubectl("label", "namespace", NAMESPACE, "pod-security.kubernetes.io/enforce=restricted")
+        world.make_namespace()
         return world
+
+    def make_namespace(self):
+        self.bed.kubectl("create", "namespace", NAMESPACE)
+        self.bed.kubectl("label", "namespace", NAMESPACE, "pod-security.kubernetes.io/enforce=restricted")
 
     def close(self):
         self.bed.close()
