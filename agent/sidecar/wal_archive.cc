@@ -26,6 +26,11 @@ constexpr Duration kLeadLookEvery = std::chrono::seconds(1);  // whether this me
 constexpr Duration kKeepLookEvery = std::chrono::seconds(5);
 constexpr Duration kKeepPatience = std::chrono::seconds(30);  // with one request of the leader
 
+// A write that one upload just missed must be stored within `lag`, so the next upload has to end by then.
+Duration UploadInterval(Duration lag, Duration last_took) {
+  return lag - std::clamp(2 * last_took, lag / 5, lag / 2);
+}
+
 backup::WalArchiver::Options ArchiverOptions(const Config& config) {
   const std::string& data = config.postgresql.data_dir;
   return {.cluster = config.cluster,
@@ -180,19 +185,23 @@ void WalArchive::Shared::KeepWalOfLeader(const rpc::StatusView& view) {
 
 void WalArchive::Shared::Run() {
   MonoTime next;
-  while (Pause(std::min(lag, kLeadLookEvery))) {
+  const Duration look_every = std::min(lag, kLeadLookEvery);
+  for (Duration pause = look_every; Pause(pause);) {
     const auto view = look();
     if (!view->database.writable) {
       next = MonoTime();
+      pause = look_every;
       // pg_rewind may be at work, and fails over files that come and go.
       if (view->database.streaming_from.empty()) continue;
       was_standby = true;
       KeepWalOfLeader(*view);
       continue;
     }
-    if (BootClock().Now() < next) continue;
-    next = BootClock().Now() + lag;
-    Turn();
+    if (const MonoTime began = BootClock().Now(); began >= next) {
+      Turn();
+      next = began + UploadInterval(lag, BootClock().Now() - began);
+    }
+    pause = std::clamp(next - BootClock().Now(), Duration::zero(), look_every);
   }
 }
 

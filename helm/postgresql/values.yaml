@@ -82,7 +82,7 @@ backup:
   # -- Audience of a token of the pod, for a login without keys: sts.amazonaws.com, api://AzureADTokenExchange, or that of a Google pool's provider.
   # Only the agent sees the token, in /etc/mainstay/identity/token (docs/BACKUP.md).
   tokenAudience: ""
-  # -- WAL upload interval: the most that losing all members and volumes costs.
+  # -- WAL is archived within this: the most that losing all members and volumes costs.
   lag: 10s
   # -- Base backup interval; 0s: only by `mainstay backup`.
   interval: 24h

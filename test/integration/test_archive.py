@@ -4,6 +4,7 @@ import json
 import os
 import random
 import re
+import statistics
 import time
 
 import procs
@@ -114,6 +115,25 @@ class Faults(Archive):
         self.storage(faults=[])
         self.finish(load)
         self.check("after-all")
+
+
+class Lag(Archive):
+    OPTIONS = {"n": 1, "profile": "fast", "lag": "5s"}
+
+    def test_includes_the_upload(self):
+        """What is written just after one upload has read the WAL is safe when the next one has arrived."""
+        uploads = []
+
+        def far_away(verb, path):
+            tail = re.search(r"\.tail/\w+-\w+-(\d+)\.zst", path)
+            if verb == "PUT" and tail:
+                time.sleep(1.25)
+                uploads.append((int(tail.group(1)) / 1000, time.time()))
+        self.c.storage.storage.before = far_away
+        self.c.wait("six uploads", lambda: len(uploads) >= 6, 2 * BOUND)
+        at_risk = [arrived - read for (read, _), (_, arrived) in zip(uploads, uploads[1:])]
+        say(f"seconds of writes at risk: {at_risk}")
+        self.assertLessEqual(statistics.median(at_risk), 5)
 
 
 class Slow(Archive):

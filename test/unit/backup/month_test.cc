@@ -1,4 +1,4 @@
-// What a month of archiving with a lag of 10 s costs: each of its 259,200 uploads, with the bill of the storage.
+// What a month of archiving with a lag of 10 s costs: each of its 324,000 uploads, with the bill of the storage.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -10,7 +10,7 @@
 namespace mainstay::backup {
 namespace {
 
-constexpr uint64_t kUploads = uint64_t{30} * 24 * 360;
+constexpr uint64_t kUploads = uint64_t{30} * 24 * 450;
 
 // Of WAL it keeps only the sizes.
 class BilledStore : public store::ObjectStore {
@@ -55,8 +55,8 @@ class EndlessPrimary : public FakePrimary {
     std::mt19937 rng(3);
     for (char& c : noise_) c = static_cast<char>(rng());
   }
-  void TenSeconds(uint64_t bytes) {
-    now_ms += 10'000;
+  void EightSeconds(uint64_t bytes) {
+    now_ms += 8'000;
     for (end_ += bytes; made_ <= end_; made_ += kTestSegment) {
       memcpy(noise_.data() + 8, &made_, sizeof made_);
       std::ofstream(Path(made_), std::ios::binary) << noise_;
@@ -85,7 +85,7 @@ void ExpectBill(uint64_t bytes_an_upload, uint64_t times) {
   BilledStore store;
   WalArchiver archiver({.cluster = "pg", .wal_dir = primary.wal()}, &primary, &store);
   for (uint64_t i = 0; i < kUploads; ++i) {
-    primary.TenSeconds(bytes_an_upload);
+    primary.EightSeconds(bytes_an_upload);
     ASSERT_EQ(archiver.Step(), absl::OkStatus()) << i;
   }
   const uint64_t written = kUploads * bytes_an_upload, segments = written / kTestSegment;
@@ -100,8 +100,8 @@ void ExpectBill(uint64_t bytes_an_upload, uint64_t times) {
 }
 
 // Segments are a sixteenth of the usual size, and so is what is written.
-TEST(AMonth, Idle) { ExpectBill(1040 / 16, 10); }         // only the agent's probe
-TEST(AMonth, Busy) { ExpectBill(kTestSegment / 60, 5); }  // a segment in ten minutes
+TEST(AMonth, Idle) { ExpectBill(832 / 16, 10);  }         // only the agent's probe
+TEST(AMonth, Busy) { ExpectBill(kTestSegment / 75, 5); }  // a segment in ten minutes
 
 }  // namespace
 }  // namespace mainstay::backup
