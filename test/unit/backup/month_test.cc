@@ -100,7 +100,7 @@ void ExpectBill(uint64_t bytes_an_upload, uint64_t times) {
 }
 
 // Segments are a sixteenth of the usual size, and so is what is written.
-TEST(AMonth, Idle) { ExpectBill(832 / 16, 10);  }         // only the agent's probe
+TEST(AMonth, Idle) { ExpectBill(832 / 16, 10); }          // only the agent's probe
 TEST(AMonth, Busy) { ExpectBill(kTestSegment / 75, 5); }  // a segment in ten minutes
 
 }  // namespace
