@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/engine.h"
@@ -46,7 +47,7 @@ absl::Status PostgresEngine::RunInitdb(MonoTime deadline) {
         AtomicWriteFile(FirstPasswordPath(options_), passwords.superuser + "\n", {.mode = 0600}));
     request.args.push_back("--pwfile=" + FirstPasswordPath(options_));
   }
-  Say("founding: initdb");
+  board_.Say("founding: initdb");
   const absl::StatusOr<shim::ToolResult> done = shim_.RunTool(request, nullptr, deadline);
   MAINSTAY_RETURN_IF_ERROR(Remove(FirstPasswordPath(options_)));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result, done);
@@ -57,12 +58,13 @@ absl::Status PostgresEngine::RunInitdb(MonoTime deadline) {
 
 absl::Status PostgresEngine::CreateRoles(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Passwords passwords, LoadPasswords(options_));
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string verifier,
-                            MakeVerifier(control_.raw(), options_.superuser, passwords.superuser));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::string verifier,
+      MakeVerifier(control_.connection().raw(), options_.superuser, passwords.superuser));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string literal, QuoteLiteral(verifier));
   const std::string superuser =
       absl::StrCat("ALTER ROLE ", QuoteIdentifier(options_.superuser), " PASSWORD ", literal);
-  MAINSTAY_RETURN_IF_ERROR(control_.Query(superuser.c_str(), {}, deadline).status());
+  MAINSTAY_RETURN_IF_ERROR(control_.connection().Query(superuser.c_str(), {}, deadline).status());
   return KeepOwnAccess(deadline);
 }
 
@@ -70,7 +72,7 @@ absl::Status PostgresEngine::CreateRoles(MonoTime deadline) {
 // server had that the data come from.
 absl::Status PostgresEngine::RecoverFirst(const std::string& settings, MonoTime deadline) {
   // Prepared transactions need as much room as they had.
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(
       dir_.In(kRecoveryConf), AtLeast(settings, control.minimums) + "hot_standby = off\n", {.mode = 0600}));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, ReadFile(dir_.In("postgresql.conf"), kMaxConfBytes));
@@ -96,7 +98,7 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
     return absl::FailedPreconditionError(
         "a reinit of this member was requested: it will clone another member, not create a cluster");
   }
-  MAINSTAY_RETURN_IF_ERROR(CheckVersions(deadline));
+  MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (state.running()) MAINSTAY_RETURN_IF_ERROR(Kill(deadline));  // of an interrupted founding
   MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
@@ -105,8 +107,8 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   if (options_.restore) {
     MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(dir_.New(), deadline));
     MAINSTAY_ASSIGN_OR_RETURN(
-        recovery, options_.restore(dir_.New(), binary_major_,
-                                   [this](const std::string& doing) { Say("founding: " + doing); }));
+        recovery, options_.restore(dir_.New(), binaries_.checked_major(),
+                                   [this](const std::string& doing) { board_.Say("founding: " + doing); }));
   } else {
     MAINSTAY_RETURN_IF_ERROR(RunInitdb(deadline));
   }
@@ -117,19 +119,19 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir_.New()).status());
   MAINSTAY_RETURN_IF_ERROR(shim_.SwapDataDir(dir_.New(), deadline).status());
   if (!recovery.empty()) MAINSTAY_RETURN_IF_ERROR(RecoverFirst(recovery, deadline));
-  Say(recovery.empty() ? "founding: roles" : "founding: replaying WAL");
+  board_.Say(recovery.empty() ? "founding: roles" : "founding: replaying WAL");
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kIsolated, 0, deadline));
   absl::Status status = WaitAccepting(IsolatedSocketDir(), starts, deadline);
   if (status.ok()) status = CreateRoles(deadline);
   const absl::Status stopped = StopClean(deadline);
-  Say("");
+  board_.Say("");
   MAINSTAY_RETURN_IF_ERROR(status);
   MAINSTAY_RETURN_IF_ERROR(stopped);
   if (!recovery.empty()) {
     MAINSTAY_RETURN_IF_ERROR(ForgetRecovery());
     if (options_.restored) options_.restored();
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   if (!control.clean_primary())
     return absl::InternalError(
         absl::StrCat("the new cluster was not stopped cleanly: it is '", control.state, "'"));

@@ -4,16 +4,21 @@
 #include <stdio.h>
 
 #include <algorithm>
+#include <functional>
+#include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/progress.h"
+#include "lib/engine/postgres/tablespaces.h"
+#include "lib/engine/postgres/volumes.h"
 #include "lib/engine/postgres/wal_volume.h"
 
 namespace mainstay::engine::postgres {
@@ -114,7 +119,7 @@ absl::Status PostgresEngine::RunBasebackup(const Target& target, const CopyPlan&
   request.tool = shim::Tool::kBasebackup;
   request.args = {"-D", dir_.New(), "-d", conninfo, "-X", "stream",
                   "-c", "fast",     "-P", "-w",     "-S", SlotName(options_.member)};
-  if (const uint64_t rate = ActiveSettings().clone_rate_bytes; rate > 0) {
+  if (const uint64_t rate = guard_.Active().clone_rate_bytes; rate > 0) {
     request.args.push_back("-r");
     request.args.push_back(absl::StrCat(std::clamp<uint64_t>(rate >> 10, 32, 1048576), "k"));
   }
@@ -125,14 +130,14 @@ absl::Status PostgresEngine::RunBasebackup(const Target& target, const CopyPlan&
   request.passfile = options_.password_file;
   ProgressReader reader;
   const std::string why = target.why.empty() ? "" : absl::StrCat(", because ", target.why);
-  Say(absl::StrCat("cloning from ", target.member.name, why));
+  board_.Say(absl::StrCat("cloning from ", target.member.name, why));
   const auto on_output = [&](int, absl::string_view text) {
     if (const auto p = reader.Add(text); p.has_value())
-      Say(absl::StrCat("cloning from ", target.member.name, ": ", ToText(*p), why));
+      board_.Say(absl::StrCat("cloning from ", target.member.name, ": ", ToText(*p), why));
   };
   const auto result = shim_.RunTool(request, on_output,
-                                    std::min(deadline, BootClock().Now() + ActiveSettings().clone_timeout));
-  Say("");
+                                    std::min(deadline, BootClock().Now() + guard_.Active().clone_timeout));
+  board_.Say("");
   if (!result.ok()) return result.status();
   if (!result->ok())
     return absl::InternalError(
@@ -195,7 +200,7 @@ absl::Status PostgresEngine::CloneInto(Connection* session, const Target& target
 // A clone turned out to be impossible. Data that an
 // administrator asked to be made anew are as good as before.
 absl::Status PostgresEngine::KeepPresent(const absl::Status& why) {
-  SetProblem(std::string(why.message()));
+  board_.SetProblem(std::string(why.message()));
   const bool impossible = absl::IsResourceExhausted(why) || absl::IsFailedPrecondition(why);
   if (!impossible || !dir_.Has(Marker::kReinit)) return why;
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, false));
@@ -208,7 +213,7 @@ absl::Status PostgresEngine::Reinit(MonoTime deadline) {
   LoadRole();
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (state.running()) {
-    absl::StatusOr<bool> standby = InRecovery(deadline);
+    absl::StatusOr<bool> standby = control_.InRecovery(deadline);
     if (SqlState(standby.status()) == kCannotConnectNow) standby = dir_.HasStandbySignal();
     MAINSTAY_RETURN_IF_ERROR(standby.status());
     if (!*standby)

@@ -8,11 +8,13 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/lsn.h"
 #include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/wal_end.h"
 
 namespace mainstay::engine::postgres {
 
@@ -37,8 +39,8 @@ absl::Status PostgresEngine::AwaitStandby(uint32_t starts, MonoTime deadline) {
 // none will come.
 bool PostgresEngine::NeverStreamed(uint32_t starts, MonoTime deadline) {
   if (closed_starts_ == starts) return true;
-  if (SqlState(Control(deadline)) != kCannotConnectNow) return false;
-  const auto control = ReadControlData(deadline);
+  if (SqlState(control_.Connect(deadline)) != kCannotConnectNow) return false;
+  const auto control = binaries_.ReadControlData(deadline);
   if (control.ok() && control->crashed()) closed_starts_ = starts;
   return closed_starts_ == starts;
 }
@@ -53,7 +55,7 @@ absl::StatusOr<PostgresEngine::Position> PostgresEngine::PositionOnDisk(const Co
 }
 
 absl::StatusOr<LogEnd> PostgresEngine::FreezeClosed(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Position at, PositionOnDisk(control, deadline));
   if (control.crashed()) return StillReplaying(at.to_replay);
   Log(LogLevel::kInfo, "postgres", "not accepting connections yet: reading the end of the log from its files",
@@ -77,7 +79,7 @@ absl::Status PostgresEngine::AwaitRecovered(uint32_t starts, MonoTime deadline) 
     if (at != reached) {
       reached = at;
       deadline = BootClock().Now() + patience;
-      Say(absl::StrCat("opening: replaying ", absl::StripAsciiWhitespace(at)));
+      board_.Say(absl::StrCat("opening: replaying ", absl::StripAsciiWhitespace(at)));
     } else if (BootClock().Now() >= deadline) {
       return open;
     }
@@ -85,7 +87,7 @@ absl::Status PostgresEngine::AwaitRecovered(uint32_t starts, MonoTime deadline) 
 }
 
 absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest& op, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Position before, PositionOnDisk(control, deadline));
   Log(LogLevel::kWarn, "postgres", "not accepting connections: promoting by a restart",
       {{"epoch", op.epoch}});
@@ -96,11 +98,11 @@ absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest&
   role.primary = role.recover = true;
   MAINSTAY_RETURN_IF_ERROR(SetRole(role));
   // It replays once more since its last restartpoint.
-  const Duration patience = std::max(deadline - BootClock().Now(), ActiveSettings().start_timeout);
+  const Duration patience = std::max(deadline - BootClock().Now(), guard_.Active().start_timeout);
   absl::Status started = StartPrimary(op.epoch, BootClock().Now() + patience);
   MonoTime until = BootClock().Now() + patience;
   if (started.ok()) started = AwaitOpened(&until);  // it may let readers in before its end
-  Say("");
+  board_.Say("");
   role.recover = false;
   MAINSTAY_RETURN_IF_ERROR(SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(Remove(dir_.In(kReplayingName)));
@@ -116,23 +118,23 @@ absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest&
 // pg_control has the end of a crashed primary's log as soon as all of it is replayed, that of a standby when it is
 // stopped. Unavailable: it gets on, and the next Follow goes on waiting. DeadlineExceeded: it stands still.
 absl::Status PostgresEngine::AwaitReplayedOnDisk(uint64_t end, MonoTime deadline) {
-  Say("replaying what was received");
-  absl::StatusOr<ControlData> control = ReadControlData(deadline);
+  board_.Say("replaying what was received");
+  absl::StatusOr<ControlData> control = binaries_.ReadControlData(deadline);
   const uint64_t before = control.ok() ? control->min_recovery : 0;
   absl::Status slept;
   while (slept.ok() && control.ok() && control->min_recovery < end) {
     slept = canceller_.Sleep(seconds(1), deadline);
-    progress_.fetch_add(1, std::memory_order_relaxed);
-    control = ReadControlData(BootClock().Now() + seconds(5));
+    board_.NoteProgress();
+    control = binaries_.ReadControlData(BootClock().Now() + seconds(5));
   }
-  Say("");
+  board_.Say("");
   if (absl::IsCancelled(slept)) return slept;
   MAINSTAY_RETURN_IF_ERROR(control.status());
   if (control->min_recovery >= end) return absl::OkStatus();
   if (control->crashed() || control->min_recovery != before)
     return absl::UnavailableError("still replaying the received WAL; the rewind starts afterwards");
   MAINSTAY_RETURN_IF_ERROR(StopClean(BootClock().Now() + seconds(30)));
-  MAINSTAY_ASSIGN_OR_RETURN(control, ReadControlData(BootClock().Now() + seconds(5)));
+  MAINSTAY_ASSIGN_OR_RETURN(control, binaries_.ReadControlData(BootClock().Now() + seconds(5)));
   if (control->min_recovery >= end) return absl::OkStatus();
   return absl::DeadlineExceededError("replay stands still");
 }
@@ -147,7 +149,7 @@ absl::Status PostgresEngine::FollowClosed(Connection* session, const Target& tar
     MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
     return FollowStopped(session, target, facts, deadline);
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Position at, PositionOnDisk(control, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
                             session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
@@ -163,7 +165,7 @@ absl::Status PostgresEngine::FollowClosed(Connection* session, const Target& tar
     CountLost(target.member.name, at.timeline, at.offset, ancestry.beyond);
   if (!ancestry.rewindable) return CloneInstead(session, target, facts, ancestry.why, deadline);
   const absl::Status replayed =
-      AwaitReplayedOnDisk(at.offset, std::min(deadline, BootClock().Now() + ActiveSettings().start_timeout));
+      AwaitReplayedOnDisk(at.offset, std::min(deadline, BootClock().Now() + guard_.Active().start_timeout));
   if (absl::IsDeadlineExceeded(replayed)) return CloneInstead(session, target, facts, ancestry.why, deadline);
   MAINSTAY_RETURN_IF_ERROR(replayed);
   return Rewind(session, target, facts, deadline);

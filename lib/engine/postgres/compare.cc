@@ -9,6 +9,7 @@
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/log_match.h"
 #include "lib/engine/postgres/lsn.h"
+#include "lib/engine/postgres/wal_end.h"
 #include "lib/engine/postgres/wal_records.h"
 
 namespace mainstay::engine::postgres {
@@ -18,7 +19,8 @@ namespace mainstay::engine::postgres {
 absl::StatusOr<uint32_t> PostgresEngine::TimelineAt(uint64_t offset, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows rows,
-      Sql("SELECT setting FROM pg_catalog.pg_settings WHERE name OPERATOR(pg_catalog.=) 'wal_segment_size'",
+      control_.Sql(
+          "SELECT setting FROM pg_catalog.pg_settings WHERE name OPERATOR(pg_catalog.=) 'wal_segment_size'",
           {}, deadline));
   const uint64_t segment = static_cast<uint64_t>(std::max<int64_t>(rows.number(0, 0), 1 << 20));
   const std::string name = WalFileName(0, offset == 0 ? 0 : offset - 1, segment);
@@ -76,7 +78,7 @@ absl::StatusOr<Ancestry> PostgresEngine::CompareLogs(Connection* session, const 
 
 // Of data that do not run: a server that needs a stream to become consistent, and gets none, waits for ever.
 bool PostgresEngine::StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline) {
-  const auto control = ReadControlData(deadline);
+  const auto control = binaries_.ReadControlData(deadline);
   if (!control.ok()) return false;
   const auto end =
       FindWalEnd(dir_.In("pg_wal"), control->redo, [&] { return canceller_.Sleep(Duration(0), deadline); });

@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
@@ -53,7 +54,7 @@ void PostgresEngine::LoadRole() {
 }
 
 Settings PostgresEngine::ServerSettings(const std::string& dir) {
-  Settings out = ActiveSettings();
+  Settings out = guard_.Active();
   AddOwnSettings(dir, &out.parameters);
   // No server starts with logical slots and less than this, whoever made them possible: ALTER SYSTEM on the primary,
   // before its standbys got copies.
@@ -67,13 +68,14 @@ Settings PostgresEngine::ServerSettings(const std::string& dir) {
 
 absl::Status PostgresEngine::WriteRole(const std::string& dir, const RoleState& role) {
   const Settings settings = ServerSettings(dir);
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string text,
-                            BuildConf({&options_, &settings, ConfMajor(), &minimums_, summarize_}, role));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::string text,
+      BuildConf({&options_, &settings, binaries_.ConfMajor(), &minimums_, summarize_}, role));
   return WriteIfChanged(absl::StrCat(dir, "/", kConfName), text);
 }
 
 absl::Status PostgresEngine::WriteFiles(const std::string& dir, const RoleState& role) {
-  const Settings settings = ActiveSettings();
+  const Settings settings = guard_.Active();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string hba, BuildHba(options_, settings, os_user_));
   MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/pg_hba.conf", hba));
   MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/pg_ident.conf", BuildIdent(options_, os_user_)));
@@ -112,7 +114,7 @@ absl::Status PostgresEngine::SetRole(const RoleState& role) {
 }
 
 absl::Status PostgresEngine::ReloadConf(MonoTime deadline) {
-  const absl::Status asked = Sql("SELECT pg_catalog.pg_reload_conf()", {}, deadline).status();
+  const absl::Status asked = control_.Sql("SELECT pg_catalog.pg_reload_conf()", {}, deadline).status();
   if (asked.ok() || absl::IsCancelled(asked)) return asked;
   return shim_.Signal(shim::SignalKind::kReload, std::nullopt, deadline);
 }
@@ -120,7 +122,7 @@ absl::Status PostgresEngine::ReloadConf(MonoTime deadline) {
 absl::Status PostgresEngine::AwaitSetting(const char* name, const std::string& value, MonoTime deadline) {
   for (;;) {
     MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                              Sql("SELECT pg_catalog.current_setting($1, true)", {name}, deadline));
+                              control_.Sql("SELECT pg_catalog.current_setting($1, true)", {name}, deadline));
     if (rows.text(0, 0) == value) return absl::OkStatus();
     absl::Status slept = canceller_.Sleep(std::chrono::milliseconds(1), deadline);
     if (absl::IsDeadlineExceeded(slept)) {

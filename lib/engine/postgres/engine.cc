@@ -3,15 +3,14 @@
 #include <pwd.h>
 #include <unistd.h>
 
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "lib/base/log.h"
+#include "lib/base/file.h"
 #include "lib/base/result.h"
-#include "lib/base/strings.h"
 #include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/passwords.h"
-#include "lib/engine/postgres/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -70,16 +69,19 @@ PostgresEngine::PostgresEngine(Options options)
       os_user_(OsUser()),
       dir_(options_.data_dir, options_.member),
       shim_(options_.shim_socket),
-      control_(&canceller_),
+      binaries_(dir_, shim_),
+      instance_{options_, os_user_, dir_, canceller_, shim_, board_, binaries_},
+      guard_(options_.data_dir + ".settings.json", options_.settings),
+      own_access_(&options_, os_user_.empty()),
+      control_(instance_, own_access_),
       probe_(&canceller_),
       login_(&canceller_),
       background_(nullptr),
-      home_(&canceller_),
-      accounts_([this](const std::string& database) { return AccountSession(database); }),
-      standby_slots_(&canceller_, [this](const char* sql, const std::vector<std::string>& parameters,
-                                         MonoTime deadline) { return Sql(sql, parameters, deadline); }),
-      own_access_(&options_, os_user_.empty()),
-      guard_(options_.data_dir + ".settings.json", options_.settings) {
+      accounts_([this](const std::string& database) { return control_.AccountSession(database); }),
+      standby_slots_(&canceller_,
+                     [this](const char* sql, const std::vector<std::string>& parameters, MonoTime deadline) {
+                       return control_.Sql(sql, parameters, deadline);
+                     }) {
   accounts_.Configure(options_.settings.users, options_.settings.databases);
 }
 
@@ -98,7 +100,7 @@ void PostgresEngine::ClearCancel() {
 void PostgresEngine::BeginOperation() {
   ClearCancel();
   identity_until_ = MonoTime();
-  SetProblem("");
+  board_.SetProblem("");
 }
 
 absl::Status PostgresEngine::Configure(Settings settings) {
@@ -109,44 +111,7 @@ absl::Status PostgresEngine::Configure(Settings settings) {
   return absl::OkStatus();
 }
 
-Settings PostgresEngine::ActiveSettings() { return guard_.Active(); }
-
-void PostgresEngine::Say(std::string activity) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  activity_ = std::move(activity);
-}
-
-void PostgresEngine::SetProblem(std::string problem) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  problem_ = std::move(problem);
-}
-
-void PostgresEngine::SetDataProblem(std::string problem) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  if (problem == data_problem_) return;
-  data_problem_ = std::move(problem);
-  if (!data_problem_.empty()) Log(LogLevel::kError, "postgres", data_problem_);
-}
-
-Details PostgresEngine::LastDetails() {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  Details out = details_;
-  losses_.Fill(&out);
-  for (const std::string* text : {&data_problem_, &full_disks_, &activity_, &problem_, &account_problem_})
-    if (out.activity.empty()) out.activity = *text;
-  if (out.activity.empty() && BootClock().Now() < slot_note_until_) out.activity = slot_note_;
-  out.problems = guard_.Problems();
-  for (const std::string* text :
-       {&data_problem_, &full_disks_, &problem_, &account_problem_, &password_problem_})
-    if (!text->empty()) out.problems.push_back(*text);
-  out.server_certificate = server_certificate_;
-  out.problems.insert(out.problems.end(), ahead_.begin(), ahead_.end());
-  if (!failover_drops_.empty() && BootClock().Now() < slot_note_until_)
-    out.risks.push_back(
-        absl::StrCat("a failover or switchover drops the logical slots ", failover_drops_,
-                     ": their consumers must start over (docs/POSTGRES.md, Replication slots)"));
-  return out;
-}
+Details PostgresEngine::LastDetails() { return board_.Read(guard_); }
 
 // ---- memory ----
 
@@ -178,50 +143,6 @@ absl::Status PostgresEngine::Foreign(const std::string& cluster_id) {
   return absl::FailedPreconditionError(
       absl::StrCat("the data in ", dir_.path(), " have system identifier ", own, ", the cluster has ",
                    cluster_id, ": they belong to another cluster. Move the directory away to clone again"));
-}
-
-absl::StatusOr<int> PostgresEngine::BinaryMajor(MonoTime deadline) {
-  if (binary_major_ != 0) return binary_major_;
-  shim::ToolRequest request;
-  request.tool = shim::Tool::kControldata;
-  request.args = {"--version"};
-  MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result, shim_.RunTool(request, nullptr, deadline));
-  if (!result.ok())
-    return absl::InternalError(
-        absl::StrCat("pg_controldata --version: ", result.Describe(), ": ", Cut(result.err, 200)));
-  MAINSTAY_ASSIGN_OR_RETURN(binary_major_, MajorOfVersionText(result.out));
-  return binary_major_;
-}
-
-int PostgresEngine::ConfMajor() const {
-  return binary_major_ != 0 ? binary_major_ : dir_.Major().value_or(15);
-}
-
-absl::Status PostgresEngine::CheckVersions(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const int binaries, BinaryMajor(deadline));
-  if (binaries < kOldestMajor)
-    return absl::FailedPreconditionError(
-        absl::StrCat("PostgreSQL ", binaries, " is too old: ", kOldestMajor, " or newer is needed"));
-  if (dir_.Empty()) return absl::OkStatus();
-  MAINSTAY_ASSIGN_OR_RETURN(const int data, dir_.Major());
-  if (data == binaries) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("the data in ", dir_.path(), " are from PostgreSQL ", data, ", the binaries from ",
-                   binaries, ": start ", data,
-                   " again (Kubernetes: image.tag). To change the version, move the data to a new cluster: "
-                   "docs/KUBERNETES.md, Versions of the server"));
-}
-
-absl::StatusOr<ControlData> PostgresEngine::ReadControlData(const std::string& dir, MonoTime deadline) {
-  shim::ToolRequest request;
-  request.tool = shim::Tool::kControldata;
-  request.args = {dir};
-  MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result, shim_.RunTool(request, nullptr, deadline));
-  if (!result.ok()) {
-    return absl::DataLossError(
-        absl::StrCat("pg_controldata ", dir, ": ", result.Describe(), ": ", Cut(result.err, 200)));
-  }
-  return ParseControlData(result.out);
 }
 
 }  // namespace mainstay::engine::postgres

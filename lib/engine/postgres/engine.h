@@ -11,32 +11,41 @@
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_ENGINE_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_ENGINE_H_
 
-#include <atomic>
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "lib/base/file.h"
+#include "lib/base/time.h"
+#include "lib/election/event.h"
+#include "lib/election/record.h"
 #include "lib/engine/engine.h"
 #include "lib/engine/parts/canceller.h"
 #include "lib/engine/parts/fence_guard.h"
 #include "lib/engine/parts/former_primary.h"
-#include "lib/engine/parts/loss_history.h"
 #include "lib/engine/parts/shim_status.h"
 #include "lib/engine/postgres/accounts.h"
+#include "lib/engine/postgres/binaries.h"
 #include "lib/engine/postgres/conf.h"
 #include "lib/engine/postgres/connection.h"
+#include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/controldata.h"
 #include "lib/engine/postgres/copy_plan.h"
 #include "lib/engine/postgres/datadir.h"
 #include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/options.h"
 #include "lib/engine/postgres/own_access.h"
 #include "lib/engine/postgres/settings_guard.h"
 #include "lib/engine/postgres/standby_slots.h"
+#include "lib/engine/postgres/status_board.h"
 #include "lib/engine/postgres/wal_end.h"
 #include "lib/shim/client.h"
 
@@ -71,7 +80,7 @@ class PostgresEngine : public Engine {
   absl::Status Reinit(MonoTime deadline) override;
   absl::Status FindRestored(const std::string& prepared_by, MonoTime deadline) override;
   void Cancel() override;
-  uint64_t Progress() const override { return progress_.load(std::memory_order_relaxed); }
+  uint64_t Progress() const override { return board_.progress(); }
 
  private:
   // A leader as the others see it over TCP, with the rights of the replication role.
@@ -101,29 +110,12 @@ class PostgresEngine : public Engine {
   // engine.cc: the frame of an operation
   void ClearCancel();
   void BeginOperation();
-  void Say(std::string activity);        // "" : nothing runs
-  void SetProblem(std::string problem);  // for people, until the next operation
-  void SetDataProblem(std::string problem);
-  Settings ActiveSettings();
   absl::Status Foreign(const std::string& cluster_id);  // the data are of another cluster
-  absl::Status CheckVersions(MonoTime deadline);        // data against binaries
-  absl::StatusOr<int> BinaryMajor(MonoTime deadline);
-  absl::StatusOr<ControlData> ReadControlData(MonoTime deadline) {
-    return ReadControlData(dir_.path(), deadline);
-  }
-  absl::StatusOr<ControlData> ReadControlData(const std::string& dir, MonoTime deadline);
-  int ConfMajor() const;
 
   // sessions.cc
-  ConnectOptions Local(const std::string& role, const std::string& directory, int statement_timeout_ms) const;
-  absl::Status Control(MonoTime deadline);  // control_ is connected
-  absl::Status ControlIn(const std::string& directory, MonoTime deadline);
-  absl::StatusOr<Rows> Sql(const char* sql, const std::vector<std::string>& parameters, MonoTime deadline);
   absl::Status WaitAccepting(const std::string& directory, uint32_t starts, MonoTime deadline);
-  ConnectOptions AccountSession(const std::string& database) const;
   void DropSessions();
   void AskToQuit(MonoTime deadline);
-  absl::StatusOr<bool> InRecovery(MonoTime deadline);
 
   // settings.cc
   absl::StatusOr<std::string> ServerObjects(const char* question, MonoTime deadline);
@@ -167,7 +159,6 @@ class PostgresEngine : public Engine {
   absl::Status Detach(MonoTime deadline);
   absl::Status ConfirmReread(MonoTime deadline);
   absl::Status UnblockReplay(MonoTime began, int* stage, MonoTime deadline);
-  absl::Status EndClients(MonoTime deadline);
   absl::StatusOr<WalEnd> EndOnDisk(uint64_t replayed, MonoTime deadline);
   // Unavailable: not proven yet; ask again.
   absl::StatusOr<Position> StandbyPosition(MonoTime deadline);
@@ -215,7 +206,6 @@ class PostgresEngine : public Engine {
   void KeepPasswords(MonoTime now);
   void KeepSummaries(const election::DbReport& report, MonoTime deadline);
   absl::StatusOr<uint64_t> Unsummarized(MonoTime deadline);
-  absl::Status RestoreHome(const std::string& directory, const absl::Status& why, MonoTime deadline);
 
   // slots.cc
   void DropSlot(const std::string& name, MonoTime deadline);
@@ -321,29 +311,30 @@ class PostgresEngine : public Engine {
   std::optional<FileLock> lock_;
   DataDir dir_;
   Canceller canceller_;
-  std::atomic<uint64_t> progress_{0};
   shim::Client shim_;
+  StatusBoard board_;
+  Binaries binaries_;
+  const Instance instance_;  // refers to the above
 
-  Connection control_;       // superuser: actions
+  // Each part uses only parts above it.
+  SettingsGuard guard_;
+  OwnAccess own_access_;
+  ControlSession control_;
+
   Connection probe_;         // agent's role: the reserved one
   bool self_asked_ = false;  // what it has not answered yet is the probe's own question
   Connection login_;         // agent's role: opened anew by probes
   Connection background_;    // a CHECKPOINT that nobody waits for
-  Connection home_;          // makes or opens the database postgres
   AccountKeeper accounts_;
   StandbySlots standby_slots_;
-  OwnAccess own_access_;
-  bool away_from_home_ = false;  // control_ is in template1: there is no database postgres
 
   RoleState role_;
   bool role_known_ = false;
   std::vector<election::Member> peers_;  // of the last operation that named them
   Target last_target_;                   // of the last Follow
-  int binary_major_ = 0;
   uint64_t last_offset_ = 0;
-  std::optional<WalEnd> wal_end_;                // of this start, before anything was received
-  std::pair<uint32_t, uint64_t> lost_at_{0, 0};  // where the data ended that were thrown away last
-  LossHistory losses_;
+  std::optional<WalEnd> wal_end_;                 // of this start, before anything was received
+  std::pair<uint32_t, uint64_t> lost_at_{0, 0};   // where the data ended that were thrown away last
   std::vector<election::Standby> last_standbys_;  // that a primary told of, under last_standbys_epoch_
   election::Epoch last_standbys_epoch_ = 0;
   uint32_t last_timeline_ = 0;
@@ -366,6 +357,7 @@ class PostgresEngine : public Engine {
   election::Verdict login_verdict_ = election::Verdict::kOk;
   MonoTime next_cleanup_;
   MonoTime next_disks_;
+  bool disk_full_ = false;
   MonoTime next_slot_note_;
   MonoTime next_details_;
   uint32_t history_of_ = 0;  // the timeline whose history file `former_` is
@@ -373,7 +365,6 @@ class PostgresEngine : public Engine {
   FormerTimelines former_;
   std::map<std::string, MonoTime> stranger_since_;  // slots of nobody, first seen idle
 
-  SettingsGuard guard_;
   StandbyMinimums minimums_;  // when it was last started as a standby
   bool wal_minimal_ = false;  // then, too
   StandbyMinimums held_;      // what this start, as a standby, has instead of less
@@ -386,20 +377,6 @@ class PostgresEngine : public Engine {
   bool summarize_ = true;
   MonoTime next_passwords_;
   MonoTime next_summaries_;  // when to look whether that is right
-
-  std::mutex mutex_;  // guards what follows
-  Details details_;
-  std::string activity_;
-  std::string problem_;             // of the last operation, as far as people can help
-  std::vector<std::string> ahead_;  // what the next start would meet
-  std::string server_certificate_;
-  std::string failover_drops_;  // logical slots
-  std::string slot_note_;       // for people, for a while
-  MonoTime slot_note_until_;
-  std::string data_problem_;  // why the data directory is not used
-  std::string full_disks_;
-  std::string account_problem_;
-  std::string password_problem_;
 };
 
 }  // namespace mainstay::engine::postgres

@@ -3,6 +3,7 @@
 // the leader's history before they follow.
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
@@ -55,10 +56,10 @@ absl::Status PostgresEngine::StartAttached(const Target& target, MonoTime deadli
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
   InheritArchiveSlot(target.member, deadline);
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kStandby, 0, deadline));
-  Say("starting");
+  board_.Say("starting");
   const absl::Status status = WaitAccepting(options_.socket_dir, starts,
                                             std::min(deadline, BootClock().Now() + std::chrono::seconds(20)));
-  Say("");
+  board_.Say("");
   if (status.ok()) {
     fresh_failures_ = 0;
     return Remove(dir_.In(kFreshFile));
@@ -81,7 +82,7 @@ void PostgresEngine::CountLost(const election::Name& leader, uint32_t timeline, 
   loss.found_ms = UnixMillis();
   loss.leader = leader;
   loss.bytes = bytes;
-  losses_.Add(std::move(loss));
+  board_.AddLoss(std::move(loss));
 }
 
 absl::Status PostgresEngine::FollowRunning(Connection* session, const Target& target,
@@ -125,10 +126,10 @@ absl::Status PostgresEngine::FollowStopped(Connection* session, const Target& ta
     MAINSTAY_RETURN_IF_ERROR(EnsureSlotAtLeader(session, deadline));
     return StartAttached(target, deadline);
   }
-  Say("starting to find the end of the local WAL");
+  board_.Say("starting to find the end of the local WAL");
   const absl::Status started =
-      StartDetached(ClosedFrom(std::min(deadline, BootClock().Now() + ActiveSettings().start_timeout)));
-  Say("");
+      StartDetached(ClosedFrom(std::min(deadline, BootClock().Now() + guard_.Active().start_timeout)));
+  board_.Say("");
   if (absl::IsDeadlineExceeded(started) && StillStarting())
     return FollowClosed(session, target, facts, deadline);
   if (absl::IsInternal(started) || absl::IsFailedPrecondition(started)) {
@@ -151,7 +152,7 @@ absl::Status PostgresEngine::Follow(const election::Member& leader, election::Ep
     return usable;
   }
   MAINSTAY_RETURN_IF_ERROR(Foreign(cluster_id));
-  MAINSTAY_RETURN_IF_ERROR(CheckVersions(deadline));
+  MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));
   last_target_ = target;
   MAINSTAY_ASSIGN_OR_RETURN(shim::State state, shim_.GetState(deadline));
   if (!state.running()) MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
@@ -169,7 +170,7 @@ absl::Status PostgresEngine::Follow(const election::Member& leader, election::Ep
     if (absl::IsDeadlineExceeded(open) && StillStarting())
       return FollowClosed(session.get(), target, facts, deadline);
     MAINSTAY_RETURN_IF_ERROR(open);
-    MAINSTAY_ASSIGN_OR_RETURN(const bool standby, InRecovery(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
     if (standby) return FollowRunning(session.get(), target, facts, deadline);
     // Told to follow, but it still writes: it must not.
     MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + std::chrono::seconds(15))));

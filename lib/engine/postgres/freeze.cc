@@ -11,6 +11,7 @@
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/traits.h"
+#include "lib/engine/postgres/wal_end.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -57,7 +58,7 @@ absl::StatusOr<WalEnd> PostgresEngine::EndOnDisk(uint64_t replayed, MonoTime dea
 // start of a segment or timeline, and then what was replayed does). Until it asked,
 // nothing was received, and what it has replayed is only a part of what it has.
 absl::StatusOr<PostgresEngine::Position> PostgresEngine::StandbyPosition(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(kPosition, {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kPosition, {}, deadline));
   Position out;
   out.in_recovery = rows.truth(0, 0);
   const uint64_t replayed = rows.lsn(0, 2);
@@ -78,33 +79,35 @@ absl::StatusOr<PostgresEngine::Position> PostgresEngine::StandbyPosition(MonoTim
 // the new files.
 absl::Status PostgresEngine::ConfirmReread(MonoTime deadline) {
   Connection fresh(&canceller_);
-  const absl::Status met = fresh.Connect(Local(options_.superuser, options_.socket_dir, 1000), deadline);
+  const absl::Status met =
+      fresh.Connect(control_.Local(options_.superuser, options_.socket_dir, 1000), deadline);
   // Any answer of the server will do, also "too many clients"; silence will not.
   if (!met.ok() && SqlState(met).empty()) return met;
   fresh.Close();
   // An administrator's pause would pass for the proof, and keep a frozen standby from its end.
   MAINSTAY_ASSIGN_OR_RETURN(const Rows paused,
-                            Sql("SELECT pg_catalog.pg_is_wal_replay_paused()", {}, deadline));
+                            control_.Sql("SELECT pg_catalog.pg_is_wal_replay_paused()", {}, deadline));
   if (paused.truth(0, 0))
-    MAINSTAY_RETURN_IF_ERROR(Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status());
-  if (!TellsReplayPause(control_.server_version() / 10000)) {
+    MAINSTAY_RETURN_IF_ERROR(control_.Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status());
+  if (!TellsReplayPause(control_.connection().server_version() / 10000)) {
     // 13 looks up once a second while it is paused, and whenever it gets a signal.
     if (paused.truth(0, 0)) MAINSTAY_RETURN_IF_ERROR(ReloadConf(deadline));
     // It does not tell whether a pause took effect: several turns of the startup process's loop instead.
     return canceller_.Sleep(milliseconds(350), deadline);
   }
-  absl::Status status = Sql("SELECT pg_catalog.pg_wal_replay_pause()", {}, deadline).status();
+  absl::Status status = control_.Sql("SELECT pg_catalog.pg_wal_replay_pause()", {}, deadline).status();
   Duration pause = std::chrono::microseconds(200);
   while (status.ok()) {
-    const auto rows = Sql("SELECT pg_catalog.pg_get_wal_replay_pause_state()", {}, deadline);
+    const auto rows = control_.Sql("SELECT pg_catalog.pg_get_wal_replay_pause_state()", {}, deadline);
     status = rows.status();
     if (status.ok() && rows->text(0, 0) == "paused") break;
     if (status.ok()) status = canceller_.Sleep(pause, deadline);
     pause = std::min<Duration>(pause * 2, milliseconds(5));
   }
   // Never leave it paused: a frozen standby must be able to replay to its end.
-  const absl::Status resumed = Sql("SELECT pg_catalog.pg_wal_replay_resume()", {},
-                                   std::max(deadline, BootClock().Now() + milliseconds(500)))
+  const absl::Status resumed = control_
+                                   .Sql("SELECT pg_catalog.pg_wal_replay_resume()", {},
+                                        std::max(deadline, BootClock().Now() + milliseconds(500)))
                                    .status();
   MAINSTAY_RETURN_IF_ERROR(status);
   return resumed;
@@ -117,15 +120,7 @@ absl::Status PostgresEngine::UnblockReplay(MonoTime began, int* stage, MonoTime 
   *stage = 1;
   Log(LogLevel::kWarn, "postgres",
       "the startup process is busy while freezing: ending the clients of this standby");
-  return EndClients(deadline);
-}
-
-absl::Status PostgresEngine::EndClients(MonoTime deadline) {
-  return Sql("SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity"
-             " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend' AND pid OPERATOR(pg_catalog.<>) "
-             "pg_catalog.pg_backend_pid()",
-             {}, deadline)
-      .status();
+  return control_.EndClients(deadline);
 }
 
 absl::Status PostgresEngine::Detach(MonoTime deadline) {
@@ -142,8 +137,8 @@ absl::Status PostgresEngine::Detach(MonoTime deadline) {
   int seen_quiet = 0;
   for (;;) {
     // Order matters: first what the startup process does, then who receives.
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows waits, Sql(kStartupWaits, {}, deadline));
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows receivers, Sql(kReceivers, {}, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows waits, control_.Sql(kStartupWaits, {}, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows receivers, control_.Sql(kReceivers, {}, deadline));
     const std::string wait = waits.text(0, 0);
     const bool quiet = receivers.number(0, 0) == 0 && wait != "RecoveryWalStream";
     // While it replays what it has (no wait, or one for a lock
@@ -174,14 +169,14 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckRecovered());
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());  // before its files are changed
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
-    Say("starting: replaying until the data are consistent");
+    board_.Say("starting: replaying until the data are consistent");
     const absl::Status started = StartDetached(ClosedFrom(deadline));
-    Say("");
+    board_.Say("");
     if (absl::IsDeadlineExceeded(started) && StillStarting()) return FreezeClosed(deadline);
     MAINSTAY_RETURN_IF_ERROR(started);
   } else {
     LoadRole();
-    if (absl::Status status = Control(deadline); !status.ok()) {
+    if (absl::Status status = control_.Connect(deadline); !status.ok()) {
       // Still in recovery: wait for it, but with the stream cut already.
       if (closed_starts_ != state.starts) {
         MAINSTAY_RETURN_IF_ERROR(SetRole(StandbyRole(role_.epoch)));
@@ -203,7 +198,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
       }
       MAINSTAY_RETURN_IF_ERROR(open);
     }
-    MAINSTAY_ASSIGN_OR_RETURN(const bool standby, InRecovery(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
     if (!standby)
       return absl::FailedPreconditionError("this database is a primary: it cannot be frozen, only stopped");
     MAINSTAY_RETURN_IF_ERROR(SetRole(StandbyRole(role_.epoch)));

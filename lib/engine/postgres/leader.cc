@@ -1,9 +1,9 @@
 // Another member's database over TCP, as the replication role:
 // is it the leader that we were told of, what is its history?
 #include <algorithm>
+#include <memory>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -113,7 +113,8 @@ absl::StatusOr<Lineage> PostgresEngine::LeaderLineage(Connection* session, uint3
 absl::Status PostgresEngine::AwaitLeaderCheckpoint(Connection* session, const Target& target,
                                                    LeaderFacts* facts, MonoTime deadline) {
   while (facts->checkpoint_timeline != facts->timeline) {
-    Say(absl::StrCat("waiting for a checkpoint of ", target.member.name, " on timeline ", facts->timeline));
+    board_.Say(
+        absl::StrCat("waiting for a checkpoint of ", target.member.name, " on timeline ", facts->timeline));
     absl::Status slept = canceller_.Sleep(std::chrono::milliseconds(50), deadline);
     if (absl::IsDeadlineExceeded(slept)) {
       return absl::DeadlineExceededError(absl::StrCat("no checkpoint of ", target.member.name,

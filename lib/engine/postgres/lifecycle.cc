@@ -1,5 +1,6 @@
 // Starting, stopping, restarting; what an administrator may ask for.
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
@@ -7,6 +8,8 @@
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/tablespaces.h"
+#include "lib/engine/postgres/volumes.h"
 
 namespace mainstay::engine::postgres {
 
@@ -20,7 +23,7 @@ constexpr Duration kShimAlone = milliseconds(300);
 
 absl::StatusOr<uint32_t> PostgresEngine::StartAs(shim::StartKind kind, election::Epoch epoch,
                                                  MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(CheckVersions(deadline));
+  MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));
   if (dir_.Has(Marker::kRewinding)) {
     return absl::FailedPreconditionError(
         absl::StrCat(dir_.path(), " is half rewound and must not be started: it will be cloned again"));
@@ -63,16 +66,16 @@ std::string PostgresEngine::FullDisks() const {
 
 // For people, whatever the database says: one that could not write may have ended before it told anybody.
 bool PostgresEngine::LookAtDisks(MonoTime now) {
-  if (now < next_disks_) return !full_disks_.empty();  // written by this thread alone
+  if (now < next_disks_) return disk_full_;
   next_disks_ = now + seconds(1);
   std::string full = FullDisks();
   static LogLimiter limiter(std::chrono::minutes(1));
   if (uint64_t held = 0; !full.empty() && limiter.Allow(now, &held))
     Log(LogLevel::kError, "postgres", "the disk is full: the database has stopped, or soon will",
         {{"why", full}});
-  const std::lock_guard<std::mutex> guard(mutex_);
-  full_disks_ = std::move(full);
-  return !full_disks_.empty();
+  disk_full_ = !full.empty();
+  board_.SetFullDisks(std::move(full));
+  return disk_full_;
 }
 
 // A server that cannot write ends without a word to its clients.
@@ -114,10 +117,10 @@ absl::Status PostgresEngine::StartPrimary(election::Epoch epoch, MonoTime deadli
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(false));
   MAINSTAY_RETURN_IF_ERROR(dir_.SetRecoverySignal(role_.recover));
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kPrimary, epoch, deadline));
-  Say("opening: crash recovery");
+  board_.Say("opening: crash recovery");
   const absl::Status status = WithDisks(role_.recover ? AwaitRecovered(starts, deadline)
                                                       : WaitAccepting(options_.socket_dir, starts, deadline));
-  Say("");
+  board_.Say("");
   return status;
 }
 
@@ -135,7 +138,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
     if (dir_.Empty()) return absl::FailedPreconditionError("there are no data to open");
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckData());
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckRecovered());
-    MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
     if (control.in_recovery()) {
       // Opening a standby's data without recovery would fork its timeline where nobody can see it.
       const absl::Status started = StartDetached(ClosedFrom(deadline));
@@ -149,11 +152,11 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
     role.primary = true;
     MAINSTAY_RETURN_IF_ERROR(SetRole(role));
     // Where nobody else could lead meanwhile, its recovery takes as long as it takes: a second one would begin anew.
-    const MonoTime alone = BootClock().Now() + ActiveSettings().clone_timeout;
+    const MonoTime alone = BootClock().Now() + guard_.Active().clone_timeout;
     MAINSTAY_RETURN_IF_ERROR(StartPrimary(op.epoch, op.peers.empty() ? std::max(deadline, alone) : deadline));
     deadline = std::max(deadline, BootClock().Now() + seconds(10));
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, InRecovery(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
   if (standby) return Promote(op, deadline);
   return FinishOpening(op, 0, deadline);
 }
@@ -164,10 +167,10 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
 // may take will not be done in time either: all that matters is that the other members have the whole log.
 bool PostgresEngine::OnlyArchives(MonoTime deadline) {
   const int64_t long_ago =
-      UnixMillis() - std::chrono::duration_cast<milliseconds>(ActiveSettings().stop_timeout).count();
+      UnixMillis() - std::chrono::duration_cast<milliseconds>(guard_.Active().stop_timeout).count();
   if (!WaitsForArchive(dir_.In("pg_wal/archive_status"), long_ago)) return false;
   const MonoTime soon = std::min(deadline, BootClock().Now() + seconds(1));
-  const auto control = ReadControlData(soon);
+  const auto control = binaries_.ReadControlData(soon);
   if (!control.ok()) return false;
   if (!control->clean_primary()) return control->state == "shut down in recovery";
   return std::all_of(last_standbys_.begin(), last_standbys_.end(), [&](const election::Standby& standby) {
@@ -185,7 +188,7 @@ absl::Status PostgresEngine::StopClean(MonoTime deadline) {
   CutOffConsumers(deadline);
   DropSessions();
   const MonoTime clean_until =
-      std::min(deadline - seconds(1), BootClock().Now() + ActiveSettings().stop_timeout);
+      std::min(deadline - seconds(1), BootClock().Now() + guard_.Active().stop_timeout);
   const MonoTime until = std::max(clean_until, std::min(deadline, BootClock().Now() + milliseconds(200)));
   absl::Status stopped = shim_.Stop(std::min(until, BootClock().Now() + seconds(1))).status();
   bool archives = false;
@@ -206,7 +209,7 @@ absl::StatusOr<LogEnd> PostgresEngine::EndOfStopped(MonoTime deadline) {
   end.offset = last_offset_;
   end.timeline = last_timeline_;
   if (dir_.Empty()) return LogEnd{};
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   if (control.clean_primary()) {
     end.offset = control.CleanEnd();
     end.timeline = control.timeline;
@@ -219,9 +222,9 @@ absl::StatusOr<LogEnd> PostgresEngine::EndOfStopped(MonoTime deadline) {
 
 absl::StatusOr<LogEnd> PostgresEngine::Stop(MonoTime deadline) {
   BeginOperation();
-  Say("stopping");
+  board_.Say("stopping");
   const absl::Status status = StopClean(deadline);
-  Say("");
+  board_.Say("");
   MAINSTAY_RETURN_IF_ERROR(status);
   // The database is down, which is what was asked for: where its log ends may stay unknown.
   // Not until the deadline: a shim that ended with its
@@ -247,7 +250,8 @@ absl::Status PostgresEngine::Kill(MonoTime deadline) {
 // Only the shim can tell that it is done.
 void PostgresEngine::AskToQuit(MonoTime deadline) {
   Connection session(&canceller_);
-  absl::Status status = session.Connect(Local(options_.superuser, options_.socket_dir, 1000), deadline);
+  absl::Status status =
+      session.Connect(control_.Local(options_.superuser, options_.socket_dir, 1000), deadline);
   if (status.ok()) {
     Log(LogLevel::kError, "postgres", "the shim does not answer: the database is told to quit by itself");
     // (Its working directory is the data directory.)
@@ -263,7 +267,7 @@ void PostgresEngine::AskToQuit(MonoTime deadline) {
 
 absl::Status PostgresEngine::Checkpoint(MonoTime deadline) {
   BeginOperation();
-  return Sql("CHECKPOINT", {}, deadline).status();
+  return control_.Sql("CHECKPOINT", {}, deadline).status();
 }
 
 // ---- administrators ----
@@ -273,7 +277,7 @@ absl::Status PostgresEngine::Restart(MonoTime deadline) {
   LoadRole();
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   standing_.Notice(state);
-  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, InRecovery(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
   const RoleState before = role_;
   MAINSTAY_RETURN_IF_ERROR(StopClean(deadline));
   if (standby) {
@@ -288,6 +292,50 @@ absl::Status PostgresEngine::Restart(MonoTime deadline) {
   op.peers = peers_;
   MAINSTAY_ASSIGN_OR_RETURN(op.memory, LoadPersistentState());
   return Reopen(op, deadline).status();
+}
+
+absl::Status PostgresEngine::WaitAccepting(const std::string& directory, uint32_t starts, MonoTime deadline) {
+  Duration pause = milliseconds(1);
+  MonoTime look = BootClock().Now() + milliseconds(50);
+  absl::Status last;
+  for (;;) {
+    // Its own file first: a connection that is refused costs a process, and a line in the server's log.
+    const std::string says = dir_.PostmasterStatus();
+    last = says == "starting" || says == "stopping" ? absl::UnavailableError("the database is " + says)
+                                                    : control_.ConnectIn(directory, deadline);
+    if (last.ok()) guard_.Started();
+    if (last.ok() || absl::IsCancelled(last)) return last;
+    // Wrong passwords do not mend themselves by waiting.
+    if (absl::IsUnauthenticated(last)) return last;
+    const MonoTime now = BootClock().Now();
+    if (now >= deadline)
+      return absl::DeadlineExceededError(
+          absl::StrCat("the database does not take connections yet: ", last.message()));
+    if (now >= look) {
+      look = now + milliseconds(50);
+      board_.NoteProgress();  // a wait is no hang
+      MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+      if (!state.running() || state.starts != starts) {
+        return StartEnded(deadline);
+      }
+    }
+    if (absl::Status slept = canceller_.Sleep(pause, deadline); absl::IsCancelled(slept)) return slept;
+    pause = std::min<Duration>(pause * 5 / 4, milliseconds(10));
+  }
+}
+
+void PostgresEngine::DropSessions() {
+  control_.Close();
+  probe_.Close();
+  login_.Close();
+  background_.Close();
+  accounts_.Stop();
+  waits_proven_ = false;
+  wal_end_.reset();
+  settle_due_ = false;
+  next_details_ = MonoTime();
+  next_login_ = MonoTime();
+  login_verdict_ = election::Verdict::kOk;
 }
 
 }  // namespace mainstay::engine::postgres

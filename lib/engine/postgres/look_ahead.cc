@@ -2,6 +2,7 @@
 // passwords, subscriptions, transaction ID wraparound.
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
@@ -70,9 +71,9 @@ constexpr char kCertificate[] =
 }  // namespace
 
 absl::Status PostgresEngine::LookAtSlots(std::vector<std::string>* problems, MonoTime deadline) {
-  const uint64_t cap = ActiveSettings().slot_wal_cap_bytes;
+  const uint64_t cap = guard_.Active().slot_wal_cap_bytes;
   if (!role_.primary) return absl::OkStatus();  // a standby has copies, which are made anew
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(kSlots, {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kSlots, {}, deadline));
   for (int i = 0; i < rows.size(); ++i) {
     SlotFacts slot;
     slot.name = rows.text(i, 0);
@@ -87,13 +88,13 @@ absl::Status PostgresEngine::LookAtSlots(std::vector<std::string>* problems, Mon
 
 // Also one that was removed from the machine since the server loaded it.
 absl::Status PostgresEngine::LookAtLibraries(std::vector<std::string>* problems, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(kLibraries, {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kLibraries, {}, deadline));
   std::string value = rows.text(0, 0);
-  for (const auto& [name, configured] : ActiveSettings().parameters)
+  for (const auto& [name, configured] : guard_.Active().parameters)
     if (absl::EqualsIgnoreCase(name, "shared_preload_libraries")) value = configured;
   for (const std::string& library : LibraryNames(value)) {
     const std::string files = absl::StrJoin(LibraryFiles(library, rows.text(0, 1), rows.text(0, 2)), "|");
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows there, Sql(kAnyFile, {files}, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows there, control_.Sql(kAnyFile, {files}, deadline));
     if (there.number(0, 0) == 0)
       problems->push_back(absl::StrCat(
           "postgresql.parameters.shared_preload_libraries: there is no ", library, " in ", rows.text(0, 2),
@@ -103,7 +104,7 @@ absl::Status PostgresEngine::LookAtLibraries(std::vector<std::string>* problems,
 }
 
 absl::Status PostgresEngine::LookAtLeftovers(std::vector<std::string>* problems, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(kFromFiles, {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kFromFiles, {}, deadline));
   for (int i = 0; i < rows.size(); ++i) {
     const std::string name = rows.text(i, 0);
     const char* reason = IsLeftover(name) ? ReasonOfProtected(name) : nullptr;
@@ -116,7 +117,7 @@ absl::Status PostgresEngine::LookAtLeftovers(std::vector<std::string>* problems,
 // Of 13 and older, moved with pg_dumpall. A configuration with other ways in over the network knows what it does.
 absl::Status PostgresEngine::LookAtOldPasswords(std::vector<std::string>* problems, MonoTime deadline) {
   if (!role_.primary) return absl::OkStatus();
-  for (const std::string& line : ActiveSettings().hba) {
+  for (const std::string& line : guard_.Active().hba) {
     if (absl::StartsWith(line, "host") && !absl::StrContains(line, "scram-sha-256") &&
         !absl::StrContains(line, "reject"))
       return absl::OkStatus();
@@ -132,7 +133,8 @@ absl::Status PostgresEngine::LookAtOldPasswords(std::vector<std::string>* proble
 
 // The texts that `sql` finds, in its one column.
 absl::StatusOr<std::string> PostgresEngine::ReadNames(const char* sql, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(absl::StrCat(kBytes, sql, ") q(n)").c_str(), {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                            control_.Sql(absl::StrCat(kBytes, sql, ") q(n)").c_str(), {}, deadline));
   std::vector<std::string> names;
   for (int i = 0; i < rows.size(); ++i) names.push_back(Readable(absl::HexStringToBytes(rows.text(i, 0))));
   return absl::StrJoin(names, ", ");
@@ -141,9 +143,9 @@ absl::StatusOr<std::string> PostgresEngine::ReadNames(const char* sql, MonoTime 
 // As guides for logical consumers say. It holds on this member alone.
 absl::Status PostgresEngine::LookAtWalLevel(std::vector<std::string>* problems, MonoTime deadline) {
   if (!role_.primary) return absl::OkStatus();
-  for (const auto& [name, value] : ActiveSettings().parameters)
+  for (const auto& [name, value] : guard_.Active().parameters)
     if (absl::EqualsIgnoreCase(name, "wal_level")) return absl::OkStatus();
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(kWalLevel, {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kWalLevel, {}, deadline));
   if (rows.size() > 0 && rows.truth(0, 0))
     problems->push_back(
         "ALTER SYSTEM set wal_level = logical on this member alone: the next primary may refuse new logical "
@@ -198,7 +200,7 @@ void PostgresEngine::LookAhead(MonoTime deadline) {
     }
     found.insert(found.end(), seen_ahead_[i].begin(), seen_ahead_[i].end());
   }
-  const auto certificate = Sql(kCertificate, {}, deadline);
+  const auto certificate = control_.Sql(kCertificate, {}, deadline);
   const absl::Status passwords = LoadPasswords(options_).status();
   if (!passwords.ok())
     found.push_back(absl::StrCat(passwords.message(),
@@ -207,9 +209,7 @@ void PostgresEngine::LookAhead(MonoTime deadline) {
     found.push_back(absl::StrCat(
         "the primary refuses this member's password (", standby_slots_.refused(),
         "): it cannot follow again after a restart. Give all members the same postgresql.password_file"));
-  const std::lock_guard<std::mutex> guard(mutex_);
-  ahead_ = std::move(found);
-  server_certificate_ = certificate.ok() ? certificate->text(0, 0) : "";
+  board_.SetLookAhead(std::move(found), certificate.ok() ? certificate->text(0, 0) : "");
 }
 
 }  // namespace mainstay::engine::postgres

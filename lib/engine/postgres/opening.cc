@@ -12,9 +12,9 @@ using std::chrono::milliseconds;
 
 absl::StatusOr<PostgresEngine::Position> PostgresEngine::PrimaryPosition(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                            Sql("SELECT pg_catalog.pg_current_wal_flush_lsn(), "
-                                "pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())",
-                                {}, deadline));
+                            control_.Sql("SELECT pg_catalog.pg_current_wal_flush_lsn(), "
+                                         "pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())",
+                                         {}, deadline));
   Position out;
   out.offset = rows.lsn(0, 0);
   out.timeline = TimelineOfWalFile(rows.text(0, 1)).value_or(0);
@@ -25,8 +25,9 @@ absl::StatusOr<PostgresEngine::Position> PostgresEngine::PrimaryPosition(MonoTim
 
 // In the log itself: which epoch what follows belongs to. Not waited for: the next commit flushes it.
 absl::Status PostgresEngine::MarkEpoch(election::Epoch epoch, MonoTime deadline) {
-  return Sql("SELECT pg_catalog.pg_logical_emit_message(false, 'mainstay', $1)",
-             {absl::StrCat("epoch ", epoch, " primary ", options_.member)}, deadline)
+  return control_
+      .Sql("SELECT pg_catalog.pg_logical_emit_message(false, 'mainstay', $1)",
+           {absl::StrCat("epoch ", epoch, " primary ", options_.member)}, deadline)
       .status();
 }
 
@@ -35,7 +36,7 @@ absl::Status PostgresEngine::MarkEpoch(election::Epoch epoch, MonoTime deadline)
 void PostgresEngine::CheckpointInBackground() {
   background_.Close();
   const MonoTime deadline = BootClock().Now() + milliseconds(300);
-  if (background_.Connect(Local(options_.superuser, options_.socket_dir, 0), deadline).ok()) {
+  if (background_.Connect(control_.Local(options_.superuser, options_.socket_dir, 0), deadline).ok()) {
     const absl::Status sent = background_.Send("CHECKPOINT", {});
     if (!sent.ok()) Log(LogLevel::kWarn, "postgres", "no checkpoint after the promotion", {{"error", sent}});
   }

@@ -5,6 +5,7 @@
 // proof, but late or new sessions are refused or slow; kHung, processes run and there is no proof, or no new
 // session got any answer for Options::login_patience.
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "lib/base/log.h"
@@ -73,7 +74,7 @@ void PostgresEngine::Identify(bool running, DbReport* report) {
     absl::Status usable;
     if (!running) usable = dir_.CheckData();
     if (!running && usable.ok()) usable = dir_.CheckRecovered();
-    SetDataProblem(std::string(usable.message()));
+    board_.SetDataProblem(std::string(usable.message()));
   }
   report->empty = identity_.empty;
   report->unopened = identity_.unopened;
@@ -91,7 +92,7 @@ void PostgresEngine::ProbeStopped(const shim::State& state, DbReport* report) {
     report->offset = last_offset_;
     report->timeline = last_timeline_;
   }
-  if (control_.open() || probe_.open()) DropSessions();
+  if (control_.connection().open() || probe_.open()) DropSessions();
 }
 
 // The reserved session's answer. `*late`: it belongs to an
@@ -107,7 +108,7 @@ absl::StatusOr<Rows> PostgresEngine::ProbeQuery(MonoTime deadline, bool* late) {
   if (!*late) {
     if (!probe_.open()) {
       MAINSTAY_RETURN_IF_ERROR(
-          probe_.Connect(Local(options_.agent_role, options_.socket_dir, 30'000), deadline));
+          probe_.Connect(control_.Local(options_.agent_role, options_.socket_dir, 30'000), deadline));
     }
     MAINSTAY_RETURN_IF_ERROR(probe_.SendPrepared("mainstay_self", kSelf, {}, deadline));
   }
@@ -122,7 +123,7 @@ Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
   if (!login_.connecting()) {
     if (now < next_login_) return login_verdict_;
     next_login_ = now + options_.login_interval;
-    if (!login_.Begin(Local(options_.agent_role, options_.socket_dir, 1000)).ok())
+    if (!login_.Begin(control_.Local(options_.agent_role, options_.socket_dir, 1000)).ok())
       return login_verdict_ = Verdict::kSaturated;
   }
   const absl::Status status = login_.AwaitConnected(std::min(deadline, now + milliseconds(100)));
@@ -208,7 +209,7 @@ void PostgresEngine::JudgeFailure(const absl::Status& status, uint32_t starts, M
   static LogLimiter limiter(seconds(30));
   if (uint64_t held = 0; state != "53300" && limiter.Allow(BootClock().Now(), &held))
     Log(LogLevel::kError, "postgres", "the agent's role is refused by the database", {{"error", status}});
-  const auto rows = Sql(kSelf, {}, deadline);
+  const auto rows = control_.Sql(kSelf, {}, deadline);
   const std::string second = SqlState(rows.status());
   if (rows.ok() || (!second.empty() && !TellsOfDamage(second))) report->verdict = Verdict::kSaturated;
   if (!rows.ok()) return;
@@ -263,10 +264,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   const Verdict login = ProbeLogin(deadline);
   if (login == Verdict::kHung || (login == Verdict::kSaturated && report->verdict == Verdict::kOk))
     report->verdict = login;
-  {
-    const std::lock_guard<std::mutex> guard(mutex_);
-    details_ = std::move(details);
-  }
+  board_.SetDetails(std::move(details));
   GuardSettings(rows->text(0, kSyncNames));
   CleanUp(*report, deadline);
   KeepAccounts(*report, deadline);

@@ -1,5 +1,7 @@
 // What a probe of PostgreSQL reads off the answer.
 #include <algorithm>
+#include <memory>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
@@ -99,8 +101,7 @@ void PostgresEngine::ReadPrimary(const Rows& rows, DbReport* report, Details*) {
 void PostgresEngine::ReadPending(MonoTime deadline, Details* details) {
   const MonoTime now = BootClock().Now();
   if (now < next_details_) {
-    const std::lock_guard<std::mutex> guard(mutex_);
-    details->pending_restart = details_.pending_restart;
+    details->pending_restart = board_.PendingRestart();
     return;
   }
   next_details_ = now + seconds(15);

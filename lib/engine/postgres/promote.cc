@@ -7,6 +7,7 @@
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/lsn.h"
 #include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/wal_end.h"
 
 namespace mainstay::engine::postgres {
 
@@ -16,21 +17,22 @@ constexpr uint64_t kWorthTelling = 16 << 20;
 
 // A query of a client may hold replay up for as long as max_standby_streaming_delay allows, or for ever.
 absl::Status PostgresEngine::EndConflict(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                            Sql("SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type "
-                                "OPERATOR(pg_catalog.=) 'startup'"
-                                " AND (wait_event OPERATOR(pg_catalog.~~) 'RecoveryConflict%'"
-                                " OR wait_event_type OPERATOR(pg_catalog.=) ANY ('{Lock,BufferPin}'))",
-                                {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const Rows rows, control_.Sql("SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type "
+                                    "OPERATOR(pg_catalog.=) 'startup'"
+                                    " AND (wait_event OPERATOR(pg_catalog.~~) 'RecoveryConflict%'"
+                                    " OR wait_event_type OPERATOR(pg_catalog.=) ANY ('{Lock,BufferPin}'))",
+                                    {}, deadline));
   if (rows.size() == 0) return absl::OkStatus();
   Log(LogLevel::kWarn, "postgres",
       "a client's query holds up the promotion: ending the clients of this standby",
       {{"startup_process", rows.text(0, 0)}});
-  return EndClients(deadline);
+  return control_.EndClients(deadline);
 }
 
 absl::Status PostgresEngine::TriggerPromotion(MonoTime* deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows asked, Sql("SELECT pg_catalog.pg_promote(false, 1)", {}, *deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows asked,
+                            control_.Sql("SELECT pg_catalog.pg_promote(false, 1)", {}, *deadline));
   if (!asked.truth(0, 0)) return absl::InternalError("pg_promote could not signal the postmaster");
   return AwaitOpened(deadline);
 }
@@ -43,10 +45,10 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
   uint64_t replayed = 0, end = 0;
   MonoTime moved = BootClock().Now();
   for (;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql("SELECT pg_catalog.pg_is_in_recovery(), "
-                                                   "pg_catalog.pg_last_wal_replay_lsn(),"
-                                                   " pg_catalog.pg_last_wal_receive_lsn()",
-                                                   {}, *deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql("SELECT pg_catalog.pg_is_in_recovery(), "
+                                                            "pg_catalog.pg_last_wal_replay_lsn(),"
+                                                            " pg_catalog.pg_last_wal_receive_lsn()",
+                                                            {}, *deadline));
     if (!rows.truth(0, 0)) return absl::OkStatus();
     const MonoTime now = BootClock().Now();
     end = std::max({end, rows.lsn(0, 2), wal_end_.value_or(WalEnd{}).offset});
@@ -54,8 +56,8 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
       replayed = at;
       moved = now;
       *deadline = std::max(*deadline, now + patience);
-      progress_.fetch_add(1, std::memory_order_relaxed);
-      if (end > at + kWorthTelling) Say(absl::StrCat("replaying, ", (end - at) >> 20, " MB left"));
+      board_.NoteProgress();
+      if (end > at + kWorthTelling) board_.Say(absl::StrCat("replaying, ", (end - at) >> 20, " MB left"));
     } else if (now - moved > milliseconds(100)) {
       MAINSTAY_RETURN_IF_ERROR(EndConflict(*deadline));
       moved = now;  // they need a moment
@@ -74,7 +76,8 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(op.memory));
   LoadRole();
-  if (SqlState(Control(deadline)) == kCannotConnectNow && StillStarting()) return OpenClosed(op, deadline);
+  if (SqlState(control_.Connect(deadline)) == kCannotConnectNow && StillStarting())
+    return OpenClosed(op, deadline);
   RoleState role;
   role.epoch = op.epoch;
   role.primary = true;
@@ -93,7 +96,7 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
   OpenSlots(deadline);
   const absl::Status promoted = TriggerPromotion(&deadline);
-  Say("");
+  board_.Say("");
   MAINSTAY_RETURN_IF_ERROR(promoted);
   waits_proven_ = !role.sync.empty();
   return FinishOpening(op, before.timeline, deadline);

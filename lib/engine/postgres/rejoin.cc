@@ -1,6 +1,7 @@
 // Data that cannot simply follow: pg_rewind where it finds the place at which they part from the leader's,
 // else a clone beside them.
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -11,7 +12,6 @@
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/log_match.h"
-#include "lib/engine/postgres/names.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -80,19 +80,19 @@ absl::Status PostgresEngine::RewindOnce(const Target& target, bool* touched, Mon
 // pg_rewind takes the end of what was replayed for the end of the data: what was only received would be
 // replayed at the next start.
 absl::Status PostgresEngine::AwaitReplayed(MonoTime deadline) {
-  Say("replaying what was received");
-  absl::Status status = Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status();
+  board_.Say("replaying what was received");
+  absl::Status status = control_.Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status();
   while (status.ok()) {
-    const auto rows =
-        Sql("SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type OPERATOR(pg_catalog.=) "
-            "'startup'",
-            {}, deadline);
+    const auto rows = control_.Sql(
+        "SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type OPERATOR(pg_catalog.=) "
+        "'startup'",
+        {}, deadline);
     status = rows.status();
     // It looks for more only when it has replayed all that is here.
     if (status.ok() && rows->text(0, 0) == "RecoveryRetrieveRetryInterval") break;
     if (status.ok()) status = canceller_.Sleep(std::chrono::milliseconds(20), deadline);
   }
-  Say("");
+  board_.Say("");
   return status;
 }
 
@@ -121,11 +121,11 @@ absl::Status PostgresEngine::Rewind(Connection* session, const Target& target, L
   // pg_rewind needs a client's place, which may take a while to get.
   const bool full = session->walsender();
   for (int attempt = 1; attempt <= (full ? 20 : 3); ++attempt) {
-    Say(absl::StrCat("rewinding to ", target.member.name, ", attempt ", attempt));
+    board_.Say(absl::StrCat("rewinding to ", target.member.name, ", attempt ", attempt));
     bool touched = false;
     const absl::Status status =
         Told("database.rewind", target, [&] { return RewindOnce(target, &touched, deadline); });
-    Say("");
+    board_.Say("");
     if (status.ok()) {
       Log(LogLevel::kInfo, "postgres", "rewound", {{"leader", target.member.name}, {"attempt", attempt}});
       MAINSTAY_RETURN_IF_ERROR(EnsureSlotAtLeader(session, deadline));
@@ -144,7 +144,8 @@ absl::Status PostgresEngine::Rewind(Connection* session, const Target& target, L
 absl::Status PostgresEngine::CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
                                           const std::string& why, MonoTime deadline) {
   const auto later = [&](const std::string& until) {
-    SetProblem(absl::StrCat("cannot follow ", target.member.name, " (", why, "); cloned anew ", until));
+    board_.SetProblem(
+        absl::StrCat("cannot follow ", target.member.name, " (", why, "); cloned anew ", until));
     return absl::UnavailableError(
         absl::StrCat("these data cannot follow ", target.member.name, ": ", why, "; cloned anew ", until));
   };

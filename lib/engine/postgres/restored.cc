@@ -9,7 +9,7 @@
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/former_data.h"
-#include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/tablespaces.h"
 
 namespace mainstay::engine::postgres {
 
@@ -37,7 +37,7 @@ absl::Status PostgresEngine::CheckRestored(MonoTime deadline) {
         absl::StrCat("no restored data are ready on ", options_.member,
                      ": run `mainstay restore --in-place` where this agent runs, beside the primary"));
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(dir, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(dir, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string here, dir_.SystemId());
   if (control.system_id != here) {
     return absl::FailedPreconditionError(

@@ -1,6 +1,7 @@
 // The configuration's parameters and access rules meet the server: its own parser judges them before a start,
 // a running server before a reload. What it refuses stays out of its files (settings_guard.h).
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -9,7 +10,6 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/base/strings.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/standby_minimums.h"
 #include "lib/engine/postgres/traits.h"
@@ -59,7 +59,7 @@ absl::Status PostgresEngine::TrySettings(shim::StartKind kind, MonoTime deadline
   const RoleState role = role_;
   const bool held_up = kind == shim::StartKind::kStandby || role.recover;
   if (held_up) {
-    MAINSTAY_ASSIGN_OR_RETURN(ControlData control, ReadControlData(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(ControlData control, binaries_.ReadControlData(deadline));
     minimums_ = std::move(control.minimums);
     wal_minimal_ = control.wal_minimal;
     MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir_.path(), role));
@@ -98,7 +98,7 @@ absl::Status PostgresEngine::ReadMinimums(bool standby, bool replay_paused, Mono
     replay_waits_ = false;
     return absl::OkStatus();
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   replay_waits_ = TooLittle(running, control.minimums);
   restart_due_ = StandbyRestartDue(replay_waits_ ? running : ours, configured, control.minimums);
   return absl::OkStatus();
@@ -125,7 +125,7 @@ void PostgresEngine::LookAtMinimums(bool standby, Details* details, MonoTime dea
 }
 
 const char* PostgresEngine::StartQuestion() {
-  return AnswersLikeAStart(ConfMajor()) ? "shared_memory_size" : "port";
+  return AnswersLikeAStart(binaries_.ConfMajor()) ? "shared_memory_size" : "port";
 }
 
 absl::Status PostgresEngine::AskParser(const char* question, MonoTime deadline) {
@@ -174,8 +174,8 @@ void PostgresEngine::TellProblems() const {
 // others are active now.
 absl::StatusOr<bool> PostgresEngine::ServerTakes(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(SetRole(role_));
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows refused, Sql(kRefused, {}, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows hba, Sql(kRefusedHba, {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows refused, control_.Sql(kRefused, {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows hba, control_.Sql(kRefusedHba, {}, deadline));
   const Settings before = guard_.Active();
   for (int i = 0; i < refused.size(); ++i) {
     if (absl::EndsWith(refused.text(i, 2), kConfName)) {
@@ -211,7 +211,7 @@ absl::Status PostgresEngine::ReviewSettings(MonoTime deadline) {
   next_details_ = MonoTime();
   // What waits for a restart is told by a session that has read the new files.
   MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(20), deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(kWaiting, {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kWaiting, {}, deadline));
   std::vector<std::string> pending;
   for (int i = 0; i < rows.size(); ++i) pending.push_back(rows.text(i, 0));
   return guard_.Ran(pending);
@@ -221,7 +221,7 @@ absl::Status PostgresEngine::Reload(MonoTime deadline) {
   BeginOperation();
   LoadRole();
   guard_.Take();
-  const Settings next = ActiveSettings();
+  const Settings next = guard_.Active();
   accounts_.Configure(next.users, next.databases);  // also reads the password files again
   own_access_.Soon();
   if (dir_.Empty()) return absl::OkStatus();

@@ -1,6 +1,7 @@
 // Replication slots of a primary: each member has a physical one,
 // so that the log it needs is kept. Of a standby: standby_slots.h.
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -26,7 +27,7 @@ constexpr Duration kInheritPatience = std::chrono::seconds(30);
 
 void PostgresEngine::DropSlot(const std::string& name, MonoTime deadline) {
   const absl::Status dropped =
-      Sql("SELECT pg_catalog.pg_drop_replication_slot($1)", {name}, deadline).status();
+      control_.Sql("SELECT pg_catalog.pg_drop_replication_slot($1)", {name}, deadline).status();
   if (!dropped.ok())
     Log(LogLevel::kWarn, "postgres", "a slot could not be dropped", {{"slot", name}, {"error", dropped}});
 }
@@ -35,9 +36,9 @@ absl::Status PostgresEngine::KeepSlots(const std::vector<election::Member>& peer
                                        MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows rows,
-      Sql("SELECT slot_name, active, COALESCE(wal_status, '') FROM pg_catalog.pg_replication_slots"
-          " WHERE slot_type OPERATOR(pg_catalog.=) 'physical' AND NOT temporary",
-          {}, deadline));
+      control_.Sql("SELECT slot_name, active, COALESCE(wal_status, '') FROM pg_catalog.pg_replication_slots"
+                   " WHERE slot_type OPERATOR(pg_catalog.=) 'physical' AND NOT temporary",
+                   {}, deadline));
   std::vector<std::string> have;
   std::map<std::string, MonoTime> strangers;
   const MonoTime now = BootClock().Now();
@@ -71,7 +72,8 @@ absl::Status PostgresEngine::KeepSlots(const std::vector<election::Member>& peer
     const std::string slot = SlotName(m.name);
     if (m.name == options_.member || std::find(have.begin(), have.end(), slot) != have.end()) continue;
     const absl::Status made =
-        Sql("SELECT pg_catalog.pg_create_physical_replication_slot($1, true)", {slot}, deadline).status();
+        control_.Sql("SELECT pg_catalog.pg_create_physical_replication_slot($1, true)", {slot}, deadline)
+            .status();
     if (!made.ok() && !absl::IsAlreadyExists(made)) return made;
   }
   return absl::OkStatus();
@@ -87,13 +89,12 @@ void PostgresEngine::CopySlots(const election::DbReport& report, uint64_t replay
   DropStaleSlots(deadline)
       .IgnoreError();  // that an agent of a former version left; tried again by the next turn
   standby_slots_.Step({dir_.path(), report.data_nonce, SlotName(options_.member), SlotName(leader.name),
-                       *session, replayed, ConfMajor()},
+                       *session, replayed, binaries_.ConfMajor()},
                       deadline);
   const std::string names = standby_slots_.WithoutCopy();
   if (names.empty()) return;
-  const std::lock_guard<std::mutex> guard(mutex_);
-  slot_note_ = absl::StrCat("no copy yet of logical slots: ", names);
-  slot_note_until_ = BootClock().Now() + std::chrono::seconds(15);
+  board_.SetSlotNote(absl::StrCat("no copy yet of logical slots: ", names),
+                     BootClock().Now() + std::chrono::seconds(15));
 }
 
 // pg_basebackup and pg_rewind leave no slots, and this member may have to lead as soon as it streams.
@@ -101,11 +102,11 @@ void PostgresEngine::InheritArchiveSlot(const election::Member& leader, MonoTime
   if (!options_.inherit_archive) return;
   const MonoTime now = BootClock().Now();
   deadline = now + std::min(kInheritPatience, (deadline - now) / 2);
-  Say("copying WAL that is not archived yet");
+  board_.Say("copying WAL that is not archived yet");
   const auto session = ConnectLeader(leader, deadline);
   const absl::Status status =
       session.ok() ? options_.inherit_archive(session->get(), deadline) : session.status();
-  Say("");
+  board_.Say("");
   if (status.ok() || absl::IsCancelled(status)) return;
   Log(LogLevel::kWarn, "postgres",
       "starting without the WAL that is not archived yet: it is copied in the background",
@@ -121,15 +122,16 @@ void PostgresEngine::OpenSlots(MonoTime deadline) {
 
 absl::Status PostgresEngine::NoteFormerSlots(MonoTime deadline) {
   if (SlotsOnDisk(dir_.path()).empty()) return absl::OkStatus();
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   if (control.in_recovery()) return absl::OkStatus();
   return StandbySlots::NoteFormer(dir_.path(), dir_.Nonce());
 }
 
 // Before anything comes from another server: see slot_plan.h.
 absl::Status PostgresEngine::DropStaleSlots(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> gone,
-                            standby_slots_.DropStale(dir_.path(), dir_.Nonce(), ConfMajor(), deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::vector<std::string> gone,
+      standby_slots_.DropStale(dir_.path(), dir_.Nonce(), binaries_.ConfMajor(), deadline));
   if (gone.empty()) return absl::OkStatus();
   const std::string names = absl::StrJoin(gone, ", ");
   Log(LogLevel::kWarn, "postgres",
@@ -137,10 +139,10 @@ absl::Status PostgresEngine::DropStaleSlots(MonoTime deadline) {
       "has a "
       "copy, and begin anew elsewhere",
       {{"slots", names}});
-  if (!CopiesLogicalSlots(ConfMajor())) return absl::OkStatus();  // copies of the new primary's follow
-  const std::lock_guard<std::mutex> guard(mutex_);
-  slot_note_ = absl::StrCat("logical slots dropped: ", names);
-  slot_note_until_ = BootClock().Now() + std::chrono::hours(1);
+  if (!CopiesLogicalSlots(binaries_.ConfMajor()))
+    return absl::OkStatus();  // copies of the new primary's follow
+  board_.SetSlotNote(absl::StrCat("logical slots dropped: ", names),
+                     BootClock().Now() + std::chrono::hours(1));
   return absl::OkStatus();
 }
 
@@ -148,14 +150,11 @@ absl::Status PostgresEngine::DropStaleSlots(MonoTime deadline) {
 void PostgresEngine::NameSlotsWithoutCopies(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   // (Where the server does not copy them, the standbys tell it.)
-  if (!CopiesLogicalSlots(ConfMajor()) || now < next_slot_note_) return;
+  if (!CopiesLogicalSlots(binaries_.ConfMajor()) || now < next_slot_note_) return;
   next_slot_note_ = now + std::chrono::seconds(15);
-  const auto rows = Sql(kWithoutCopy, {}, deadline);
+  const auto rows = control_.Sql(kWithoutCopy, {}, deadline);
   const std::string names = rows.ok() && rows->size() > 0 ? rows->text(0, 0) : "";
-  const std::lock_guard<std::mutex> guard(mutex_);
-  failover_drops_ = names;
-  slot_note_ = absl::StrCat("a failover drops logical slots: ", names);
-  slot_note_until_ = names.empty() ? now : now + std::chrono::seconds(30);
+  board_.SetFailoverDrops(names, names.empty() ? now : now + std::chrono::seconds(30));
 }
 
 // A clean shutdown waits until every consumer has confirmed everything, and
@@ -163,9 +162,11 @@ void PostgresEngine::NameSlotsWithoutCopies(MonoTime deadline) {
 // was, at this server or the next. The members' standbys get everything.
 void PostgresEngine::CutOffConsumers(MonoTime deadline) {
   // A server that does not answer now is stopped all the same.
-  Sql("SELECT pg_catalog.pg_terminate_backend(active_pid) FROM pg_catalog.pg_replication_slots"
-      " WHERE slot_type OPERATOR(pg_catalog.=) 'logical' AND active_pid IS NOT NULL",
-      {}, std::min(deadline, BootClock().Now() + std::chrono::milliseconds(200)))
+  control_
+      .Sql(
+          "SELECT pg_catalog.pg_terminate_backend(active_pid) FROM pg_catalog.pg_replication_slots"
+          " WHERE slot_type OPERATOR(pg_catalog.=) 'logical' AND active_pid IS NOT NULL",
+          {}, std::min(deadline, BootClock().Now() + std::chrono::milliseconds(200)))
       .status()
       .IgnoreError();
 }

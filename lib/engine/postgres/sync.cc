@@ -31,7 +31,7 @@ absl::Status PostgresEngine::AwaitWalsenders(const std::vector<std::string>& nam
   const MonoTime patience = began + (deadline - began) / 2;
   Duration pause = std::chrono::microseconds(300);
   for (;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(kSenders, {}, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kSenders, {}, deadline));
     std::string waiting;
     for (int i = 0; i < rows.size(); ++i) {
       const auto it = std::find(names.begin(), names.end(), rows.text(i, 1));
@@ -46,7 +46,8 @@ absl::Status PostgresEngine::AwaitWalsenders(const std::vector<std::string>& nam
       const bool dropped = it == names.end();
       if (dropped || BootClock().Now() > patience) {
         MAINSTAY_RETURN_IF_ERROR(
-            Sql("SELECT pg_catalog.pg_terminate_backend($1::int4)", {rows.text(i, 0)}, deadline).status());
+            control_.Sql("SELECT pg_catalog.pg_terminate_backend($1::int4)", {rows.text(i, 0)}, deadline)
+                .status());
       }
     }
     if (waiting.empty()) return absl::OkStatus();
@@ -69,10 +70,11 @@ absl::Status PostgresEngine::AwaitSentinel(Connection* sentinel, MonoTime deadli
       MAINSTAY_RETURN_IF_ERROR(
           sentinel->Send("SELECT pg_catalog.pg_logical_emit_message(true, 'mainstay', 'settle')", {}));
     }
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                              Sql("SELECT COALESCE(wait_event, '') FROM pg_catalog.pg_stat_activity WHERE "
-                                  "pid OPERATOR(pg_catalog.=) $1::int4",
-                                  {pid}, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(
+        const Rows rows,
+        control_.Sql("SELECT COALESCE(wait_event, '') FROM pg_catalog.pg_stat_activity WHERE "
+                     "pid OPERATOR(pg_catalog.=) $1::int4",
+                     {pid}, deadline));
     if (rows.text(0, 0) == "SyncRep") return absl::OkStatus();
     // Committed without waiting: the checkpointer has not read
     // yet (it does not during a fast checkpoint). Once more.
@@ -103,7 +105,7 @@ absl::StatusOr<LogEnd> PostgresEngine::ApplySync(const election::EngineRequest& 
     barrier.sync = BarrierValue(names);
     const bool need_sentinel = !waits_proven_;
     Connection sentinel(&canceller_);
-    ConnectOptions options = Local(options_.superuser, options_.socket_dir, 10'000);
+    ConnectOptions options = control_.Local(options_.superuser, options_.socket_dir, 10'000);
     for (auto& [key, text] : options) {
       if (key == "options") absl::StrAppend(&text, " -c synchronous_commit=on");
     }
@@ -138,7 +140,7 @@ absl::StatusOr<LogEnd> PostgresEngine::ApplySync(const election::EngineRequest& 
 absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
   LoadRole();
-  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, InRecovery(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
   if (standby) return absl::FailedPreconditionError("this database is a standby: it has no synchronous set");
   // Before peers_ changes: KeepSlots compares with it.
   if (absl::Status slots = KeepSlots(op.peers, false, deadline); !slots.ok()) {

@@ -26,65 +26,16 @@ constexpr char kUnsummarized[] =
     " ELSE pg_catalog.pg_current_wal_flush_lsn() END, summarized_lsn)::int8 END"
     " FROM pg_catalog.pg_get_wal_summarizer_state()";
 
-constexpr char kHome[] =
-    "SELECT pg_catalog.pg_is_in_recovery(),"
-    " (SELECT datconnlimit FROM pg_catalog.pg_database WHERE datname OPERATOR(pg_catalog.=) 'postgres')";
-constexpr int kHalfDropped = -2;  // its limit of connections then
-
 }  // namespace
 
 absl::Status PostgresEngine::KeepOwnAccess(MonoTime deadline) {
   const auto run = [&](const char* sql, const std::vector<std::string>& parameters) {
-    return control_.Query(sql, parameters, deadline);
+    return control_.connection().Query(sql, parameters, deadline);
   };
   const auto verify = [&](const std::string& role, const std::string& password) {
-    return MakeVerifier(control_.raw(), role, password);
+    return MakeVerifier(control_.connection().raw(), role, password);
   };
   return own_access_.Keep(run, verify, BootClock().Now());
-}
-
-// Users may drop the database postgres, or close it: the manual calls it unused by the server. Sessions in
-// template1 keep others from creating databases, so one there only opens it again. A standby gets that by
-// replication and works in template1 until then.
-absl::Status PostgresEngine::RestoreHome(const std::string& directory, const absl::Status& why,
-                                         MonoTime deadline) {
-  ConnectOptions options = Local(options_.superuser, directory, 60'000);
-  for (auto& [key, value] : options) {
-    if (key == "dbname") value = "template1";
-  }
-  const absl::Status connected = control_.Connect(options, deadline);
-  if (!connected.ok()) return why;
-  away_from_home_ = true;
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Query(kHome, {}, deadline));
-  if (rows.truth(0, 0)) return absl::OkStatus();
-  if (!home_.busy()) {
-    const bool gone = rows.null(0, 1), half = !gone && rows.number(0, 1) == kHalfDropped;
-    Log(LogLevel::kWarn, "postgres",
-        gone || half
-            ? "the database postgres was dropped: recreating it empty, because Mainstay needs it"
-            : "the database postgres refused connections: allowing them again, because Mainstay needs it");
-    for (auto& [key, value] : options) {
-      if (key == "options") absl::StrAppend(&value, " -c lock_timeout=0");
-    }
-    MAINSTAY_RETURN_IF_ERROR(home_.Connect(options, deadline));
-    MAINSTAY_RETURN_IF_ERROR(
-        home_.Send(gone   ? "CREATE DATABASE postgres TEMPLATE template0"
-                   : half ? "DROP DATABASE postgres"
-                          : "ALTER DATABASE postgres ALLOW_CONNECTIONS true CONNECTION LIMIT -1",
-                   {}));
-  }
-  // A busy disk needs longer for it than a probe may take, and a primary that gives no answer counts as hung: it
-  // answers from here. Only a new cluster's roles have to wait, because they get rights in that database.
-  const bool isolated = directory != options_.socket_dir;
-  const MonoTime now = BootClock().Now();
-  const absl::Status made = home_.Await(isolated ? deadline : now + (deadline - now) / 2).status();
-  if (home_.busy()) return absl::IsDeadlineExceeded(made) && !isolated ? absl::OkStatus() : made;
-  home_.Close();
-  MAINSTAY_RETURN_IF_ERROR(made);
-  control_.Close();
-  own_access_.Soon();
-  away_from_home_ = false;
-  return control_.Connect(Local(options_.superuser, directory, 60'000), deadline);
 }
 
 // Each member its own copy; the primary then gives the roles these passwords (OwnAccess).
@@ -97,12 +48,9 @@ void PostgresEngine::KeepPasswords(MonoTime now) {
     Log(LogLevel::kError, "postgres", "the passwords of Mainstay's own roles could not be copied",
         {{"from", options_.password_source}, {"error", changed.status()}});
   }
-  {
-    const std::lock_guard<std::mutex> guard(mutex_);
-    password_problem_ = changed.ok() ? ""
-                                     : absl::StrCat(changed.status().message(),
-                                                    ". Until it is corrected the former passwords stay");
-  }
+  board_.SetPasswordProblem(changed.ok() ? ""
+                                         : absl::StrCat(changed.status().message(),
+                                                        ". Until it is corrected the former passwords stay"));
   if (changed.ok() && *changed)
     Log(LogLevel::kInfo, "postgres", "the passwords of Mainstay's own roles have changed",
         {{"from", options_.password_source}});
@@ -116,17 +64,11 @@ void PostgresEngine::KeepAccounts(const election::DbReport& report, MonoTime dea
   } else if (report.verdict == election::Verdict::kOk) {
     accounts_.Step(std::min(deadline, BootClock().Now() + milliseconds(30)));
   }
-  if (report.writable && away_from_home_) {
-    if (home_.busy()) home_.Await(BootClock().Now()).status().IgnoreError();  // if it is done; else next time
-    if (!home_.busy()) {  // who creates a database has to copy template1
-      home_.Close();
-      control_.Close();
-    }
-  }
+  if (report.writable) control_.ReturnHome();
   if (report.writable && role_.primary && report.verdict != election::Verdict::kHung &&
       own_access_.Due(BootClock().Now())) {
-    absl::Status kept = Control(deadline);
-    if (kept.ok() && !away_from_home_) kept = KeepOwnAccess(deadline);
+    absl::Status kept = control_.Connect(deadline);
+    if (kept.ok() && !control_.away_from_home()) kept = KeepOwnAccess(deadline);
     const bool interrupted = absl::IsCancelled(kept) || absl::IsDeadlineExceeded(kept);
     if (interrupted) own_access_.Soon();  // each statement that was done counts
     static LogLimiter limiter(std::chrono::seconds(30));
@@ -143,12 +85,11 @@ void PostgresEngine::KeepAccounts(const election::DbReport& report, MonoTime dea
           {{"error", reviewed}});
     TellProblems();
   }
-  const std::lock_guard<std::mutex> guard(mutex_);
-  account_problem_ = accounts_.problem();
+  board_.SetAccountProblem(accounts_.problem());
 }
 
 absl::StatusOr<uint64_t> PostgresEngine::Unsummarized(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(kUnsummarized, {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kUnsummarized, {}, deadline));
   return static_cast<uint64_t>(std::max<int64_t>(rows.null(0, 0) ? 0 : rows.number(0, 0), 0));
 }
 
@@ -158,12 +99,12 @@ void PostgresEngine::KeepSummaries(const election::DbReport& report, MonoTime de
   const MonoTime now = BootClock().Now();
   if (options_.incremental_for == Duration::zero() || report.state != election::DbState::kRunning ||
       report.verdict != election::Verdict::kOk || now < next_summaries_ ||
-      !HasIncrementalBackups(ConfMajor()))
+      !HasIncrementalBackups(binaries_.ConfMajor()))
     return;
   next_summaries_ = now + kLookAtSummaries;
   if (summarize_) {
     const absl::StatusOr<uint64_t> behind = Unsummarized(deadline);
-    if (!behind.ok() || *behind <= ActiveSettings().slot_wal_cap_bytes) return;
+    if (!behind.ok() || *behind <= guard_.Active().slot_wal_cap_bytes) return;
     next_summaries_ = now + kSummarizeAgain;
     Log(LogLevel::kError, "postgres",
         "the server keeps more WAL than postgresql.slot_wal_cap because it does not summarize it: "

@@ -1,0 +1,42 @@
+// The installed PostgreSQL programs: their major version, and what pg_controldata says of a data directory.
+//
+// Thread rules: the engine's worker thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_BINARIES_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_BINARIES_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/base/time.h"
+#include "lib/engine/postgres/controldata.h"
+#include "lib/engine/postgres/datadir.h"
+#include "lib/shim/client.h"
+
+namespace mainstay::engine::postgres {
+
+class Binaries {
+ public:
+  Binaries(const DataDir& dir, shim::Client& shim);
+
+  absl::Status CheckVersions(MonoTime deadline);       // data against binaries
+  int checked_major() const { return binary_major_; }  // 0 before CheckVersions
+  int ConfMajor() const;                               // of the binaries if known, else of the data
+
+  absl::StatusOr<ControlData> ReadControlData(MonoTime deadline) {
+    return ReadControlData(dir_.path(), deadline);
+  }
+  absl::StatusOr<ControlData> ReadControlData(const std::string& dir, MonoTime deadline);
+
+ private:
+  absl::StatusOr<int> BinaryMajor(MonoTime deadline);
+
+  const DataDir& dir_;
+  shim::Client& shim_;
+
+  int binary_major_ = 0;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_BINARIES_H_

@@ -1,0 +1,155 @@
+#include "lib/engine/postgres/control_session.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/log.h"
+#include "lib/base/result.h"
+#include "lib/engine/postgres/session_options.h"
+
+namespace mainstay::engine::postgres {
+
+namespace {
+
+constexpr char kHome[] =
+    "SELECT pg_catalog.pg_is_in_recovery(),"
+    " (SELECT datconnlimit FROM pg_catalog.pg_database WHERE datname OPERATOR(pg_catalog.=) 'postgres')";
+constexpr int kHalfDropped = -2;  // its limit of connections then
+
+}  // namespace
+
+ControlSession::ControlSession(const Instance& instance, OwnAccess& own_access)
+    : options_(instance.options),
+      binaries_(instance.binaries),
+      own_access_(own_access),
+      session_(&instance.canceller),
+      home_(&instance.canceller) {}
+
+ConnectOptions ControlSession::Local(const std::string& role, const std::string& directory,
+                                     int statement_timeout_ms) const {
+  return {
+      {"host", directory},
+      {"port", std::to_string(options_.port)},
+      {"dbname", "postgres"},
+      {"user", role},
+      {"passfile", options_.password_file},
+      {"application_name", "mainstay"},
+      {"sslmode", "disable"},
+      {"gssencmode", "disable"},
+      {"client_encoding", "UTF8"},
+      {"options", absl::StrCat(SessionOptions(binaries_.ConfMajor()),
+                               role == options_.superuser ? SuperuserOptions(binaries_.ConfMajor()) : "",
+                               " -c lock_timeout=1000 -c statement_timeout=", statement_timeout_ms)},
+  };
+}
+
+// Extensions go where people expect them (pg_catalog is searched first all the same, because it is not named),
+// with the libraries and event triggers of the database.
+ConnectOptions ControlSession::AccountSession(const std::string& database) const {
+  ConnectOptions out = Local(options_.superuser, options_.socket_dir, 0);
+  for (auto& [key, value] : out) {
+    if (key == "dbname") value = database;
+    if (key == "options")
+      value = absl::StrCat(SessionOptions(binaries_.ConfMajor()),
+                           " -c search_path=public -c lock_timeout=1000 -c statement_timeout=30000");
+  }
+  return out;
+}
+
+absl::Status ControlSession::ConnectIn(const std::string& directory, MonoTime deadline) {
+  if (session_.busy()) session_.Close();  // an earlier call gave up on its answer
+  if (session_.open()) return absl::OkStatus();
+  away_from_home_ = false;
+  const MonoTime until = std::min(deadline, BootClock().Now() + options_.connect_timeout);
+  const absl::Status status = session_.Connect(Local(options_.superuser, directory, 60'000), until);
+  if (status.ok()) home_.Close();              // in template1, where it would be in the way
+  const std::string state = SqlState(status);  // no such database; one that takes no connections
+  return state == "3D000" || state == "55000" ? RestoreHome(directory, status, until) : status;
+}
+
+absl::Status ControlSession::Connect(MonoTime deadline) { return ConnectIn(options_.socket_dir, deadline); }
+
+absl::StatusOr<Rows> ControlSession::Sql(const char* sql, const std::vector<std::string>& parameters,
+                                         MonoTime deadline) {
+  // A session that the server ended meanwhile is noticed only by using it: once more with a new one.
+  for (int attempt = 0;; ++attempt) {
+    const bool fresh = !session_.open();
+    MAINSTAY_RETURN_IF_ERROR(Connect(deadline));
+    absl::StatusOr<Rows> rows = session_.Query(sql, parameters, deadline);
+    if (rows.ok() || fresh || attempt > 0 || session_.open() || !absl::IsUnavailable(rows.status()))
+      return rows;
+  }
+}
+
+absl::StatusOr<bool> ControlSession::InRecovery(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql("SELECT pg_catalog.pg_is_in_recovery()", {}, deadline));
+  return rows.truth(0, 0);
+}
+
+absl::Status ControlSession::EndClients(MonoTime deadline) {
+  return Sql("SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity"
+             " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend' AND pid OPERATOR(pg_catalog.<>) "
+             "pg_catalog.pg_backend_pid()",
+             {}, deadline)
+      .status();
+}
+
+// Users may drop the database postgres, or close it: the manual calls it unused by the server. Sessions in
+// template1 keep others from creating databases, so one there only opens it again. A standby gets that by
+// replication and works in template1 until then.
+absl::Status ControlSession::RestoreHome(const std::string& directory, const absl::Status& why,
+                                         MonoTime deadline) {
+  ConnectOptions options = Local(options_.superuser, directory, 60'000);
+  for (auto& [key, value] : options) {
+    if (key == "dbname") value = "template1";
+  }
+  const absl::Status connected = session_.Connect(options, deadline);
+  if (!connected.ok()) return why;
+  away_from_home_ = true;
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, session_.Query(kHome, {}, deadline));
+  if (rows.truth(0, 0)) return absl::OkStatus();
+  if (!home_.busy()) {
+    const bool gone = rows.null(0, 1), half = !gone && rows.number(0, 1) == kHalfDropped;
+    Log(LogLevel::kWarn, "postgres",
+        gone || half
+            ? "the database postgres was dropped: recreating it empty, because Mainstay needs it"
+            : "the database postgres refused connections: allowing them again, because Mainstay needs it");
+    for (auto& [key, value] : options) {
+      if (key == "options") absl::StrAppend(&value, " -c lock_timeout=0");
+    }
+    MAINSTAY_RETURN_IF_ERROR(home_.Connect(options, deadline));
+    MAINSTAY_RETURN_IF_ERROR(
+        home_.Send(gone   ? "CREATE DATABASE postgres TEMPLATE template0"
+                   : half ? "DROP DATABASE postgres"
+                          : "ALTER DATABASE postgres ALLOW_CONNECTIONS true CONNECTION LIMIT -1",
+                   {}));
+  }
+  // A busy disk needs longer for it than a probe may take, and a primary that gives no answer counts as hung: it
+  // answers from here. Only a new cluster's roles have to wait, because they get rights in that database.
+  const bool isolated = directory != options_.socket_dir;
+  const MonoTime now = BootClock().Now();
+  const absl::Status made = home_.Await(isolated ? deadline : now + (deadline - now) / 2).status();
+  if (home_.busy()) return absl::IsDeadlineExceeded(made) && !isolated ? absl::OkStatus() : made;
+  home_.Close();
+  MAINSTAY_RETURN_IF_ERROR(made);
+  session_.Close();
+  own_access_.Soon();
+  away_from_home_ = false;
+  return session_.Connect(Local(options_.superuser, directory, 60'000), deadline);
+}
+
+void ControlSession::ReturnHome() {
+  if (!away_from_home_) return;
+  if (home_.busy()) home_.Await(BootClock().Now()).status().IgnoreError();  // if it is done; else next time
+  if (!home_.busy()) {  // who creates a database has to copy template1
+    home_.Close();
+    session_.Close();
+  }
+}
+
+void ControlSession::Close() {
+  session_.Close();
+  home_.Close();
+}
+
+}  // namespace mainstay::engine::postgres

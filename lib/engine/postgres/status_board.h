@@ -1,0 +1,61 @@
+// What the engine tells other threads: its activity, its problems, the details of the last probe.
+//
+// Thread rules: the engine's worker writes; Read and progress from any thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_STATUS_BOARD_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_STATUS_BOARD_H_
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lib/base/time.h"
+#include "lib/engine/engine.h"
+#include "lib/engine/parts/loss_history.h"
+#include "lib/engine/postgres/settings_guard.h"
+
+namespace mainstay::engine::postgres {
+
+class StatusBoard {
+ public:
+  void Say(std::string activity);            // "" : nothing runs
+  void SetProblem(std::string problem);      // until the next operation
+  void SetDataProblem(std::string problem);  // also logged, when it is new
+  void SetFullDisks(std::string problem);
+  void SetAccountProblem(std::string problem);
+  void SetPasswordProblem(std::string problem);
+  void SetLookAhead(std::vector<std::string> problems, std::string server_certificate);
+  void SetSlotNote(std::string note, MonoTime until);
+  void SetFailoverDrops(const std::string& names, MonoTime until);
+  void SetDetails(Details details);
+  std::vector<std::string> PendingRestart();  // of the last SetDetails
+  void AddLoss(Loss loss) { losses_.Add(std::move(loss)); }
+  void NoteProgress() { progress_.fetch_add(1, std::memory_order_relaxed); }
+
+  Details Read(const SettingsGuard& settings);
+  uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
+
+ private:
+  std::atomic<uint64_t> progress_{0};
+  LossHistory losses_;
+
+  std::mutex mutex_;  // guards what follows
+  Details details_;
+  std::string activity_;
+  std::string problem_;             // of the last operation, as far as people can help
+  std::vector<std::string> ahead_;  // what the next start would meet
+  std::string server_certificate_;
+  std::string failover_drops_;  // logical slots
+  std::string slot_note_;       // for people, for a while
+  MonoTime slot_note_until_;
+  std::string data_problem_;  // why the data directory is not used
+  std::string full_disks_;
+  std::string account_problem_;
+  std::string password_problem_;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_STATUS_BOARD_H_
