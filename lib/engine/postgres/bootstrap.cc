@@ -115,7 +115,7 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   RoleState role = StandbyRole(0);
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.New() + "/mainstay.founding"));
   MAINSTAY_RETURN_IF_ERROR(DataDir::MarkUnopened(dir_.New()));
-  MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir_.New(), role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir_.New()).status());
   MAINSTAY_RETURN_IF_ERROR(shim_.SwapDataDir(dir_.New(), deadline).status());
   if (!recovery.empty()) MAINSTAY_RETURN_IF_ERROR(RecoverFirst(recovery, deadline));
@@ -135,8 +135,7 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   if (!control.clean_primary())
     return absl::InternalError(
         absl::StrCat("the new cluster was not stopped cleanly: it is '", control.state, "'"));
-  role_ = role;
-  role_known_ = true;
+  conf_.AdoptRole(role);
   MAINSTAY_RETURN_IF_ERROR(Remove(dir_.In("mainstay.founding")));
   return control.system_id;
 }

@@ -181,15 +181,14 @@ absl::Status PostgresEngine::CloneInto(Connection* session, const Target& target
   // Everything that makes it ours before it takes its place: after the swap it is complete.
   MAINSTAY_ASSIGN_OR_RETURN(const std::string nonce, dir_.DrawNonce(dir_.New()));
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, RoleFor(target, nonce));
-  MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir_.New(), role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
   MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.New()));
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.New() + "/mainstay.fresh"));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string old, shim_.SwapDataDir(dir_.New(), deadline));
   NoteOwnFolders(old, *plan);
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kRewinding, false));
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, false));
-  role_ = role;
-  role_known_ = true;
+  conf_.AdoptRole(role);
   last_offset_ = 0;
   last_timeline_ = 0;
   fresh_failures_ = 0;
@@ -210,7 +209,7 @@ absl::Status PostgresEngine::KeepPresent(const absl::Status& why) {
 
 absl::Status PostgresEngine::Reinit(MonoTime deadline) {
   BeginOperation();
-  LoadRole();
+  conf_.LoadRole();
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (state.running()) {
     absl::StatusOr<bool> standby = control_.InRecovery(deadline);
@@ -218,7 +217,7 @@ absl::Status PostgresEngine::Reinit(MonoTime deadline) {
     MAINSTAY_RETURN_IF_ERROR(standby.status());
     if (!*standby)
       return absl::FailedPreconditionError("this member is the primary: switch over first, then reinit it");
-  } else if (role_.primary && !dir_.Empty()) {
+  } else if (conf_.role().primary && !dir_.Empty()) {
     return absl::FailedPreconditionError(
         "these data were last the primary's: let the member follow another one first, then reinit it");
   }
@@ -237,9 +236,9 @@ absl::Status PostgresEngine::Reinit(MonoTime deadline) {
 absl::Status PostgresEngine::CanClone(MonoTime deadline) {
   Target target = last_target_;
   if (target.member.name.empty()) {
-    target.member.name = role_.leader;
-    target.member.db_address = AddressIn(role_.primary_conninfo);
-    target.epoch = role_.epoch;
+    target.member.name = conf_.role().leader;
+    target.member.db_address = AddressIn(conf_.role().primary_conninfo);
+    target.epoch = conf_.role().epoch;
   }
   if (target.member.name.empty())
     return absl::UnavailableError("no primary is known to clone from; `mainstay why` tells more");

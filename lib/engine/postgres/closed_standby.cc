@@ -96,7 +96,7 @@ absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest&
   RoleState role = StandbyRole(op.epoch);
   role.sync = BarrierValue(names);
   role.primary = role.recover = true;
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   // It replays once more since its last restartpoint.
   const Duration patience = std::max(deadline - BootClock().Now(), guard_.Active().start_timeout);
   absl::Status started = StartPrimary(op.epoch, BootClock().Now() + patience);
@@ -104,7 +104,7 @@ absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest&
   if (started.ok()) started = AwaitOpened(&until);  // it may let readers in before its end
   board_.Say("");
   role.recover = false;
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(Remove(dir_.In(kReplayingName)));
   MAINSTAY_RETURN_IF_ERROR(started);
   const MonoTime soon = BootClock().Now() + seconds(10);
@@ -141,11 +141,11 @@ absl::Status PostgresEngine::AwaitReplayedOnDisk(uint64_t end, MonoTime deadline
 
 absl::Status PostgresEngine::FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
                                           MonoTime deadline) {
-  const bool on_its_way = !role_.primary && role_.leader == target.member.name &&
-                          role_.epoch == target.epoch && !role_.primary_conninfo.empty();
+  const bool on_its_way = !conf_.role().primary && conf_.role().leader == target.member.name &&
+                          conf_.role().epoch == target.epoch && !conf_.role().primary_conninfo.empty();
   if (on_its_way)
     return absl::OkStatus();  // its primary sees the stream; probes tell when it lets readers in
-  if (!role_.primary_conninfo.empty() || role_.primary) {
+  if (!conf_.role().primary_conninfo.empty() || conf_.role().primary) {
     MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
     return FollowStopped(session, target, facts, deadline);
   }

@@ -1,4 +1,5 @@
-// The files of the role in the data directory, and making the running database read them.
+#include "lib/engine/postgres/conf_store.h"
+
 #include <algorithm>
 #include <iterator>
 
@@ -7,16 +8,25 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/own_conf.h"
 #include "lib/engine/postgres/slot_plan.h"
 #include "lib/engine/postgres/standby_minimums.h"
+#include "lib/engine/postgres/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {
 
 constexpr size_t kMaxConf = 4 << 20;
+constexpr Duration kLookAtSummaries = std::chrono::seconds(15);
+constexpr Duration kSummarizeAgain = std::chrono::hours(6);
+
+// Position 0: it has not begun.
+constexpr char kUnsummarized[] =
+    "SELECT CASE WHEN summarized_lsn OPERATOR(pg_catalog.=) '0/0' THEN 0 ELSE pg_catalog.pg_wal_lsn_diff("
+    "CASE WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_last_wal_receive_lsn()"
+    " ELSE pg_catalog.pg_current_wal_flush_lsn() END, summarized_lsn)::int8 END"
+    " FROM pg_catalog.pg_get_wal_summarizer_state()";
 
 // Writes only what differs: a file system without changes needs no fsync.
 absl::Status WriteIfChanged(const std::string& path, const std::string& text) {
@@ -33,7 +43,7 @@ absl::StatusOr<std::string> ReadOrEmpty(const std::string& path) {
 
 }  // namespace
 
-RoleState PostgresEngine::StandbyRole(election::Epoch epoch) const {
+RoleState StandbyRole(election::Epoch epoch) {
   RoleState role;
   role.epoch = epoch;
   // Promoted by anybody but the election, this database acknowledges nothing.
@@ -41,7 +51,17 @@ RoleState PostgresEngine::StandbyRole(election::Epoch epoch) const {
   return role;
 }
 
-void PostgresEngine::LoadRole() {
+ConfStore::ConfStore(const Instance& instance, const SettingsGuard& guard, ControlSession& control)
+    : options_(instance.options),
+      os_user_(instance.os_user),
+      dir_(instance.dir),
+      canceller_(instance.canceller),
+      shim_(instance.shim),
+      binaries_(instance.binaries),
+      guard_(guard),
+      control_(control) {}
+
+void ConfStore::LoadRole() {
   if (role_known_) return;
   const auto text = ReadFile(dir_.In(kConfName), kMaxConf);
   const auto role = text.ok() ? ParseRole(*text) : absl::StatusOr<RoleState>(text.status());
@@ -53,7 +73,7 @@ void PostgresEngine::LoadRole() {
   }
 }
 
-Settings PostgresEngine::ServerSettings(const std::string& dir) {
+Settings ConfStore::ServerSettings(const std::string& dir) {
   Settings out = guard_.Active();
   AddOwnSettings(dir, &out.parameters);
   // No server starts with logical slots and less than this, whoever made them possible: ALTER SYSTEM on the primary,
@@ -66,7 +86,7 @@ Settings PostgresEngine::ServerSettings(const std::string& dir) {
   return out;
 }
 
-absl::Status PostgresEngine::WriteRole(const std::string& dir, const RoleState& role) {
+absl::Status ConfStore::WriteRole(const std::string& dir, const RoleState& role) {
   const Settings settings = ServerSettings(dir);
   MAINSTAY_ASSIGN_OR_RETURN(
       const std::string text,
@@ -74,7 +94,7 @@ absl::Status PostgresEngine::WriteRole(const std::string& dir, const RoleState& 
   return WriteIfChanged(absl::StrCat(dir, "/", kConfName), text);
 }
 
-absl::Status PostgresEngine::WriteFiles(const std::string& dir, const RoleState& role) {
+absl::Status ConfStore::WriteFiles(const std::string& dir, const RoleState& role) {
   const Settings settings = guard_.Active();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string hba, BuildHba(options_, settings, os_user_));
   MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/pg_hba.conf", hba));
@@ -104,7 +124,7 @@ absl::Status PostgresEngine::WriteFiles(const std::string& dir, const RoleState&
   return absl::OkStatus();
 }
 
-absl::Status PostgresEngine::SetRole(const RoleState& role) {
+absl::Status ConfStore::SetRole(const RoleState& role) {
   MAINSTAY_RETURN_IF_ERROR(dir_.CheckData());
   role_known_ = false;  // unknown while it is being written
   MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir_.path(), role));
@@ -113,13 +133,13 @@ absl::Status PostgresEngine::SetRole(const RoleState& role) {
   return absl::OkStatus();
 }
 
-absl::Status PostgresEngine::ReloadConf(MonoTime deadline) {
+absl::Status ConfStore::Reload(MonoTime deadline) {
   const absl::Status asked = control_.Sql("SELECT pg_catalog.pg_reload_conf()", {}, deadline).status();
   if (asked.ok() || absl::IsCancelled(asked)) return asked;
   return shim_.Signal(shim::SignalKind::kReload, std::nullopt, deadline);
 }
 
-absl::Status PostgresEngine::AwaitSetting(const char* name, const std::string& value, MonoTime deadline) {
+absl::Status ConfStore::AwaitSetting(const char* name, const std::string& value, MonoTime deadline) {
   for (;;) {
     MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
                               control_.Sql("SELECT pg_catalog.current_setting($1, true)", {name}, deadline));
@@ -132,6 +152,39 @@ absl::Status PostgresEngine::AwaitSetting(const char* name, const std::string& v
     }
     MAINSTAY_RETURN_IF_ERROR(slept);
   }
+}
+
+absl::StatusOr<uint64_t> ConfStore::Unsummarized(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kUnsummarized, {}, deadline));
+  return static_cast<uint64_t>(std::max<int64_t>(rows.null(0, 0) ? 0 : rows.number(0, 0), 0));
+}
+
+// The server keeps all WAL that is not summarized, whatever the caps say: one that does not get on with it would
+// fill the disk. Backups can do without.
+void ConfStore::KeepSummaries(const election::DbReport& report, MonoTime deadline) {
+  const MonoTime now = BootClock().Now();
+  if (options_.incremental_for == Duration::zero() || report.state != election::DbState::kRunning ||
+      report.verdict != election::Verdict::kOk || now < next_summaries_ ||
+      !HasIncrementalBackups(binaries_.ConfMajor()))
+    return;
+  next_summaries_ = now + kLookAtSummaries;
+  if (summarize_) {
+    const absl::StatusOr<uint64_t> behind = Unsummarized(deadline);
+    if (!behind.ok() || *behind <= guard_.Active().slot_wal_cap_bytes) return;
+    next_summaries_ = now + kSummarizeAgain;
+    Log(LogLevel::kError, "postgres",
+        "the server keeps more WAL than postgresql.slot_wal_cap because it does not summarize it: "
+        "summarize_wal is "
+        "off for 6 hours, and base backups are full ones",
+        {{"bytes", *behind}});
+  }
+  summarize_ = !summarize_;
+  absl::Status set = SetRole(role_);
+  if (set.ok()) set = Reload(deadline);
+  if (set.ok()) return;
+  summarize_ = !summarize_;
+  next_summaries_ = now + kLookAtSummaries;
+  Log(LogLevel::kWarn, "postgres", "summarize_wal could not be set; it is tried again", {{"error", set}});
 }
 
 }  // namespace mainstay::engine::postgres

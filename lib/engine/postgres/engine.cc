@@ -74,6 +74,8 @@ PostgresEngine::PostgresEngine(Options options)
       guard_(options_.data_dir + ".settings.json", options_.settings),
       own_access_(&options_, os_user_.empty()),
       control_(instance_, own_access_),
+      conf_(instance_, guard_, control_),
+      review_(instance_, guard_, control_, conf_),
       probe_(&canceller_),
       login_(&canceller_),
       background_(nullptr),
@@ -113,7 +115,17 @@ absl::Status PostgresEngine::Configure(Settings settings) {
 
 Details PostgresEngine::LastDetails() { return board_.Read(guard_); }
 
-// ---- memory ----
+absl::Status PostgresEngine::Reload(MonoTime deadline) {
+  BeginOperation();
+  conf_.LoadRole();
+  guard_.Take();
+  const Settings next = guard_.Active();
+  accounts_.Configure(next.users, next.databases);  // also reads the password files again
+  own_access_.Soon();
+  return review_.Apply(deadline);
+}
+
+// ---- persistent state ----
 
 absl::StatusOr<election::PersistentState> PostgresEngine::LoadPersistentState() {
   const auto text = ReadFile(dir_.MemoryPath(), 256 * 1024);

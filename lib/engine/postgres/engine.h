@@ -34,6 +34,7 @@
 #include "lib/engine/postgres/accounts.h"
 #include "lib/engine/postgres/binaries.h"
 #include "lib/engine/postgres/conf.h"
+#include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/controldata.h"
@@ -44,6 +45,7 @@
 #include "lib/engine/postgres/options.h"
 #include "lib/engine/postgres/own_access.h"
 #include "lib/engine/postgres/settings_guard.h"
+#include "lib/engine/postgres/settings_review.h"
 #include "lib/engine/postgres/standby_slots.h"
 #include "lib/engine/postgres/status_board.h"
 #include "lib/engine/postgres/wal_end.h"
@@ -117,28 +119,6 @@ class PostgresEngine : public Engine {
   void DropSessions();
   void AskToQuit(MonoTime deadline);
 
-  // settings.cc
-  absl::StatusOr<std::string> ServerObjects(const char* question, MonoTime deadline);
-  const char* StartQuestion();
-  absl::Status AskParser(const char* question, MonoTime deadline);
-  absl::Status TrySettings(shim::StartKind kind, MonoTime deadline);
-  absl::Status StartEnded(MonoTime deadline);
-  absl::StatusOr<bool> ServerTakes(MonoTime deadline);
-  absl::Status ReviewSettings(MonoTime deadline);
-  void LookAtMinimums(bool standby, Details* details, MonoTime deadline);
-  absl::Status ReadMinimums(bool standby, bool replay_paused, MonoTime deadline);
-  void TellProblems() const;
-
-  // conf_store.cc
-  void LoadRole();
-  Settings ServerSettings(const std::string& dir);  // as a server of these data gets them
-  absl::Status WriteRole(const std::string& dir, const RoleState& role);   // mainstay.conf only
-  absl::Status WriteFiles(const std::string& dir, const RoleState& role);  // and everything around it
-  absl::Status SetRole(const RoleState& role);  // of the data directory, and remembers it
-  absl::Status ReloadConf(MonoTime deadline);   // pg_reload_conf, or the signal
-  absl::Status AwaitSetting(const char* name, const std::string& value, MonoTime deadline);
-  RoleState StandbyRole(election::Epoch epoch) const;  // the barrier, streams from nobody
-
   // lifecycle.cc
   std::string FullDisks() const;
   bool LookAtDisks(MonoTime now);                     // one is full
@@ -204,8 +184,6 @@ class PostgresEngine : public Engine {
   void KeepAccounts(const election::DbReport& report, MonoTime deadline);
   absl::Status KeepOwnAccess(MonoTime deadline);
   void KeepPasswords(MonoTime now);
-  void KeepSummaries(const election::DbReport& report, MonoTime deadline);
-  absl::StatusOr<uint64_t> Unsummarized(MonoTime deadline);
 
   // slots.cc
   void DropSlot(const std::string& name, MonoTime deadline);
@@ -300,7 +278,6 @@ class PostgresEngine : public Engine {
   election::Verdict ProbeLogin(MonoTime deadline);
   void ReadReplicas(MonoTime deadline, election::DbReport* report, Details* details);
   void KeepStandbys(election::DbReport* report) const;
-  void ReadPending(MonoTime deadline, Details* details);
   void ReadTimelines(uint32_t timeline, Details* details);
   void CleanUp(const election::DbReport& report, MonoTime deadline);
   void GuardSettings(const std::string& sync_in_force);
@@ -320,6 +297,8 @@ class PostgresEngine : public Engine {
   SettingsGuard guard_;
   OwnAccess own_access_;
   ControlSession control_;
+  ConfStore conf_;
+  SettingsReview review_;
 
   Connection probe_;         // agent's role: the reserved one
   bool self_asked_ = false;  // what it has not answered yet is the probe's own question
@@ -328,8 +307,6 @@ class PostgresEngine : public Engine {
   AccountKeeper accounts_;
   StandbySlots standby_slots_;
 
-  RoleState role_;
-  bool role_known_ = false;
   std::vector<election::Member> peers_;  // of the last operation that named them
   Target last_target_;                   // of the last Follow
   uint64_t last_offset_ = 0;
@@ -359,24 +336,14 @@ class PostgresEngine : public Engine {
   MonoTime next_disks_;
   bool disk_full_ = false;
   MonoTime next_slot_note_;
-  MonoTime next_details_;
   uint32_t history_of_ = 0;  // the timeline whose history file `former_` is
   MonoTime next_history_;
   FormerTimelines former_;
   std::map<std::string, MonoTime> stranger_since_;  // slots of nobody, first seen idle
 
-  StandbyMinimums minimums_;  // when it was last started as a standby
-  bool wal_minimal_ = false;  // then, too
-  StandbyMinimums held_;      // what this start, as a standby, has instead of less
-  std::string restart_due_;   // as Details has it
-  bool replay_waits_ = false;
-  MonoTime looked_at_minimums_;
   MonoTime looked_ahead_;
   std::vector<std::vector<std::string>> seen_ahead_;  // by each look
-  MonoTime next_review_;                              // of settings that no server has run with
-  bool summarize_ = true;
   MonoTime next_passwords_;
-  MonoTime next_summaries_;  // when to look whether that is right
 };
 
 }  // namespace mainstay::engine::postgres

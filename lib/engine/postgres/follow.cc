@@ -40,8 +40,8 @@ absl::Status PostgresEngine::Attach(const Target& target, MonoTime deadline) {
   }
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, RoleFor(target, nonce));
   closed_starts_ = 0;
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role));
-  return ReloadConf(deadline);
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
+  return conf_.Reload(deadline);
 }
 
 // Straight from the leader (cloned, rewound): consistent only with its stream.
@@ -52,7 +52,7 @@ absl::Status PostgresEngine::StartAttached(const Target& target, MonoTime deadli
     MAINSTAY_ASSIGN_OR_RETURN(nonce, dir_.DrawNonce(dir_.path()));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, RoleFor(target, nonce));
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
   InheritArchiveSlot(target.member, deadline);
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kStandby, 0, deadline));
@@ -87,11 +87,12 @@ void PostgresEngine::CountLost(const election::Name& leader, uint32_t timeline, 
 
 absl::Status PostgresEngine::FollowRunning(Connection* session, const Target& target,
                                            const LeaderFacts& facts, MonoTime deadline) {
-  const bool same = role_known_ && role_.leader == target.member.name && !role_.primary_conninfo.empty();
-  if (!same && !role_.primary_conninfo.empty()) {
+  const bool same = conf_.role_known() && conf_.role().leader == target.member.name &&
+                    !conf_.role().primary_conninfo.empty();
+  if (!same && !conf_.role().primary_conninfo.empty()) {
     // What still comes from a former leader must not come after the comparison.
-    MAINSTAY_RETURN_IF_ERROR(SetRole(StandbyRole(role_.epoch)));
-    MAINSTAY_RETURN_IF_ERROR(ReloadConf(deadline));
+    MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(StandbyRole(conf_.role().epoch)));
+    MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
     MAINSTAY_RETURN_IF_ERROR(Detach(std::min(deadline, BootClock().Now() + std::chrono::seconds(5))));
   }
   Position at;
@@ -142,9 +143,9 @@ absl::Status PostgresEngine::FollowStopped(Connection* session, const Target& ta
 absl::Status PostgresEngine::Follow(const election::Member& leader, election::Epoch epoch,
                                     const std::string& cluster_id, MonoTime deadline) {
   BeginOperation();
-  LoadRole();
+  conf_.LoadRole();
   // An agent that was started anew did not see it lead.
-  if (role_.primary && options_.known_address) former_primary_.Leads();
+  if (conf_.role().primary && options_.known_address) former_primary_.Leads();
   if (leader.name == options_.member) return absl::InvalidArgumentError("a member cannot follow itself");
   const Target target{leader, epoch, cluster_id};
   if (absl::Status usable = dir_.CheckData(); !usable.ok()) {

@@ -91,7 +91,7 @@ absl::Status PostgresEngine::ConfirmReread(MonoTime deadline) {
     MAINSTAY_RETURN_IF_ERROR(control_.Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status());
   if (!TellsReplayPause(control_.connection().server_version() / 10000)) {
     // 13 looks up once a second while it is paused, and whenever it gets a signal.
-    if (paused.truth(0, 0)) MAINSTAY_RETURN_IF_ERROR(ReloadConf(deadline));
+    if (paused.truth(0, 0)) MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
     // It does not tell whether a pause took effect: several turns of the startup process's loop instead.
     return canceller_.Sleep(milliseconds(350), deadline);
   }
@@ -175,12 +175,12 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
     if (absl::IsDeadlineExceeded(started) && StillStarting()) return FreezeClosed(deadline);
     MAINSTAY_RETURN_IF_ERROR(started);
   } else {
-    LoadRole();
+    conf_.LoadRole();
     if (absl::Status status = control_.Connect(deadline); !status.ok()) {
       // Still in recovery: wait for it, but with the stream cut already.
       if (closed_starts_ != state.starts) {
-        MAINSTAY_RETURN_IF_ERROR(SetRole(StandbyRole(role_.epoch)));
-        MAINSTAY_RETURN_IF_ERROR(ReloadConf(deadline));
+        MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(StandbyRole(conf_.role().epoch)));
+        MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
       }
       const bool standby = dir_.HasStandbySignal() && StillStarting();
       absl::Status open = standby ? AwaitStandby(state.starts, deadline)
@@ -201,8 +201,8 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
     MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
     if (!standby)
       return absl::FailedPreconditionError("this database is a primary: it cannot be frozen, only stopped");
-    MAINSTAY_RETURN_IF_ERROR(SetRole(StandbyRole(role_.epoch)));
-    MAINSTAY_RETURN_IF_ERROR(ReloadConf(deadline));
+    MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(StandbyRole(conf_.role().epoch)));
+    MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
     // The promise is durable before the answer; the stream ends meanwhile.
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
     MAINSTAY_RETURN_IF_ERROR(Detach(deadline));

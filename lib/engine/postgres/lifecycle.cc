@@ -37,8 +37,9 @@ absl::StatusOr<uint32_t> PostgresEngine::StartAs(shim::StartKind kind, election:
     MAINSTAY_RETURN_IF_ERROR(dir_.SetRecoverySignal(false));
     MAINSTAY_RETURN_IF_ERROR(StandbySlots::Unproven(dir_.path(), dir_.Nonce()));
   }
-  MAINSTAY_RETURN_IF_ERROR(TrySettings(kind, deadline));
-  if (kind == shim::StartKind::kStandby && wal_minimal_) MAINSTAY_RETURN_IF_ERROR(RaiseWalLevel(deadline));
+  MAINSTAY_RETURN_IF_ERROR(review_.TrySettings(kind, deadline));
+  if (kind == shim::StartKind::kStandby && review_.wal_minimal())
+    MAINSTAY_RETURN_IF_ERROR(RaiseWalLevel(deadline));
   return shim_.Start(kind, epoch, deadline);
 }
 
@@ -99,10 +100,10 @@ absl::Status PostgresEngine::PrepareStopped(MonoTime deadline) {
 
 absl::Status PostgresEngine::StartDetached(MonoTime deadline) {
   if (dir_.Empty()) return absl::FailedPreconditionError("there are no data to start");
-  LoadRole();
+  conf_.LoadRole();
   MAINSTAY_RETURN_IF_ERROR(NoteFormerSlots(deadline));
-  RoleState role = StandbyRole(role_.epoch);
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role));
+  RoleState role = StandbyRole(conf_.role().epoch);
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kStandby, 0, deadline));
   const absl::Status open = WaitAccepting(options_.socket_dir, starts, deadline);
@@ -115,11 +116,12 @@ absl::Status PostgresEngine::StartPrimary(election::Epoch epoch, MonoTime deadli
   // Not before it is certain that it will be opened: a lock that is lost now leaves data that nobody needs.
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(false));
-  MAINSTAY_RETURN_IF_ERROR(dir_.SetRecoverySignal(role_.recover));
+  MAINSTAY_RETURN_IF_ERROR(dir_.SetRecoverySignal(conf_.role().recover));
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kPrimary, epoch, deadline));
   board_.Say("opening: crash recovery");
-  const absl::Status status = WithDisks(role_.recover ? AwaitRecovered(starts, deadline)
-                                                      : WaitAccepting(options_.socket_dir, starts, deadline));
+  const absl::Status status =
+      WithDisks(conf_.role().recover ? AwaitRecovered(starts, deadline)
+                                     : WaitAccepting(options_.socket_dir, starts, deadline));
   board_.Say("");
   return status;
 }
@@ -133,7 +135,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
   standing_.Notice(state);
   // Once what must survive says that it is another term: nobody may take these data for the last one's.
   if (op.restored) MAINSTAY_RETURN_IF_ERROR(PutRestored(deadline));
-  LoadRole();
+  conf_.LoadRole();
   if (!state.running()) {
     if (dir_.Empty()) return absl::FailedPreconditionError("there are no data to open");
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckData());
@@ -150,7 +152,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
     RoleState role = StandbyRole(op.epoch);
     role.sync = BarrierValue(names);
     role.primary = true;
-    MAINSTAY_RETURN_IF_ERROR(SetRole(role));
+    MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
     // Where nobody else could lead meanwhile, its recovery takes as long as it takes: a second one would begin anew.
     const MonoTime alone = BootClock().Now() + guard_.Active().clone_timeout;
     MAINSTAY_RETURN_IF_ERROR(StartPrimary(op.epoch, op.peers.empty() ? std::max(deadline, alone) : deadline));
@@ -274,14 +276,14 @@ absl::Status PostgresEngine::Checkpoint(MonoTime deadline) {
 
 absl::Status PostgresEngine::Restart(MonoTime deadline) {
   BeginOperation();
-  LoadRole();
+  conf_.LoadRole();
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   standing_.Notice(state);
   MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
-  const RoleState before = role_;
+  const RoleState before = conf_.role();
   MAINSTAY_RETURN_IF_ERROR(StopClean(deadline));
   if (standby) {
-    MAINSTAY_RETURN_IF_ERROR(SetRole(before));
+    MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(before));
     MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
     MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kStandby, 0, deadline));
     return WithDisks(WaitAccepting(options_.socket_dir, starts, deadline));
@@ -316,7 +318,7 @@ absl::Status PostgresEngine::WaitAccepting(const std::string& directory, uint32_
       board_.NoteProgress();  // a wait is no hang
       MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
       if (!state.running() || state.starts != starts) {
-        return StartEnded(deadline);
+        return review_.StartEnded(deadline);
       }
     }
     if (absl::Status slept = canceller_.Sleep(pause, deadline); absl::IsCancelled(slept)) return slept;
@@ -333,7 +335,7 @@ void PostgresEngine::DropSessions() {
   waits_proven_ = false;
   wal_end_.reset();
   settle_due_ = false;
-  next_details_ = MonoTime();
+  review_.ReadPendingSoon();
   next_login_ = MonoTime();
   login_verdict_ = election::Verdict::kOk;
 }

@@ -72,7 +72,7 @@ constexpr char kCertificate[] =
 
 absl::Status PostgresEngine::LookAtSlots(std::vector<std::string>* problems, MonoTime deadline) {
   const uint64_t cap = guard_.Active().slot_wal_cap_bytes;
-  if (!role_.primary) return absl::OkStatus();  // a standby has copies, which are made anew
+  if (!conf_.role().primary) return absl::OkStatus();  // a standby has copies, which are made anew
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kSlots, {}, deadline));
   for (int i = 0; i < rows.size(); ++i) {
     SlotFacts slot;
@@ -116,7 +116,7 @@ absl::Status PostgresEngine::LookAtLeftovers(std::vector<std::string>* problems,
 
 // Of 13 and older, moved with pg_dumpall. A configuration with other ways in over the network knows what it does.
 absl::Status PostgresEngine::LookAtOldPasswords(std::vector<std::string>* problems, MonoTime deadline) {
-  if (!role_.primary) return absl::OkStatus();
+  if (!conf_.role().primary) return absl::OkStatus();
   for (const std::string& line : guard_.Active().hba) {
     if (absl::StartsWith(line, "host") && !absl::StrContains(line, "scram-sha-256") &&
         !absl::StrContains(line, "reject"))
@@ -142,7 +142,7 @@ absl::StatusOr<std::string> PostgresEngine::ReadNames(const char* sql, MonoTime 
 
 // As guides for logical consumers say. It holds on this member alone.
 absl::Status PostgresEngine::LookAtWalLevel(std::vector<std::string>* problems, MonoTime deadline) {
-  if (!role_.primary) return absl::OkStatus();
+  if (!conf_.role().primary) return absl::OkStatus();
   for (const auto& [name, value] : guard_.Active().parameters)
     if (absl::EqualsIgnoreCase(name, "wal_level")) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kWalLevel, {}, deadline));
@@ -155,7 +155,7 @@ absl::Status PostgresEngine::LookAtWalLevel(std::vector<std::string>* problems, 
 
 // A subscription confirms what it has written here, unless it is told to wait for the standbys like everybody.
 absl::Status PostgresEngine::LookAtSubscriptions(std::vector<std::string>* problems, MonoTime deadline) {
-  if (!role_.primary || role_.names.k == 0) return absl::OkStatus();
+  if (!conf_.role().primary || conf_.role().names.k == 0) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string remedies, ReadNames(kSubscriptions, deadline));
   if (!remedies.empty())
     problems->push_back(absl::StrCat(
@@ -166,7 +166,7 @@ absl::Status PostgresEngine::LookAtSubscriptions(std::vector<std::string>* probl
 }
 
 absl::Status PostgresEngine::LookAtTransactionAge(std::vector<std::string>* problems, MonoTime deadline) {
-  if (!role_.primary) return absl::OkStatus();
+  if (!conf_.role().primary) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string oldest, ReadNames(kOldest, deadline));
   if (!oldest.empty())
     problems->push_back(absl::StrCat(

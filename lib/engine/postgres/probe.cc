@@ -152,8 +152,8 @@ Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
 // ALTER SYSTEM can take over what the election keeps. It is
 // taken out again; the files are then read by everybody.
 void PostgresEngine::GuardSettings(const std::string& sync_in_force) {
-  LoadRole();
-  if (!role_known_ || sync_in_force == role_.sync) return;
+  conf_.LoadRole();
+  if (!conf_.role_known() || sync_in_force == conf_.role().sync) return;
   static LogLimiter limiter(seconds(10));
   if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
     Log(LogLevel::kError, "postgres",
@@ -161,8 +161,8 @@ void PostgresEngine::GuardSettings(const std::string& sync_in_force) {
         {{"found", sync_in_force}});
   }
   const MonoTime soon = BootClock().Now() + milliseconds(200);
-  absl::Status status = SetRole(role_);
-  if (status.ok()) status = ReloadConf(soon);
+  absl::Status status = conf_.SetRole(conf_.role());
+  if (status.ok()) status = conf_.Reload(soon);
   if (!status.ok()) Log(LogLevel::kWarn, "postgres", "could not set it", {{"error", status}});
 }
 
@@ -222,13 +222,13 @@ void PostgresEngine::JudgeFailure(const absl::Status& status, uint32_t starts, M
 }
 
 void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbReport* report) {
-  LoadRole();
+  conf_.LoadRole();
   bool late = false;
   const auto rows = ProbeQuery(deadline, &late);
   if (!rows.ok()) {
     report->offset = last_offset_;
     report->timeline = last_timeline_;
-    report->writable = role_.primary && accepted_starts_ == state.starts;
+    report->writable = conf_.role().primary && accepted_starts_ == state.starts;
     KeepStandbys(report);
     JudgeFailure(rows.status(), state.starts, deadline, report);
     if (report->verdict == Verdict::kSaturated) {
@@ -256,8 +256,8 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
     former_primary_.Leads();
   }
   details.former_primary = options_.behind_services && former_primary_.active();
-  ReadPending(deadline, &details);
-  LookAtMinimums(rows->truth(0, kIsStandby), &details, deadline);
+  review_.ReadPending(&probe_, deadline, &details);
+  review_.LookAtMinimums(&probe_, rows->truth(0, kIsStandby), &details, deadline);
   ReadTimelines(report->timeline, &details);
   last_offset_ = std::max(report->offset, report->timeline == last_timeline_ ? last_offset_ : 0);
   last_timeline_ = report->timeline;
@@ -268,7 +268,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   GuardSettings(rows->text(0, kSyncNames));
   CleanUp(*report, deadline);
   KeepAccounts(*report, deadline);
-  KeepSummaries(*report, deadline);
+  conf_.KeepSummaries(*report, deadline);
   LookAhead(deadline);
 }
 

@@ -23,11 +23,6 @@ constexpr char kReplicas[] =
     "SELECT application_name, COALESCE(state, ''), sent_lsn, flush_lsn, replay_lsn, COALESCE(sync_state, '')"
     " FROM pg_catalog.pg_stat_replication ORDER BY backend_start LIMIT 64";
 
-// (restore_command: 13 keeps that of the recovery by which it opened, without effect.)
-constexpr char kPending[] =
-    "SELECT name FROM pg_catalog.pg_settings WHERE pending_restart"
-    " AND name OPERATOR(pg_catalog.<>) 'restore_command' LIMIT 50";
-
 }  // namespace
 
 void PostgresEngine::ReadStandby(const Rows& rows, DbReport* report, Details* details) {
@@ -68,7 +63,7 @@ void PostgresEngine::ReadReplicas(MonoTime deadline, DbReport* report, Details* 
                                  rows->lsn(i, 4),
                                  rows->text(i, 5) == "quorum" || rows->text(i, 5) == "sync"});
     // Connections made under an older epoch do not count (rule S6).
-    if (id->epoch != role_.epoch) continue;
+    if (id->epoch != conf_.role().epoch) continue;
     const auto peer = std::find_if(peers_.begin(), peers_.end(),
                                    [&](const election::Member& m) { return m.name == id->member; });
     const bool expected = peer != peers_.end() && peer->data_nonce == id->nonce;
@@ -83,30 +78,19 @@ void PostgresEngine::ReadReplicas(MonoTime deadline, DbReport* report, Details* 
     }
   }
   last_standbys_ = report->standbys;
-  last_standbys_epoch_ = role_.epoch;
+  last_standbys_epoch_ = conf_.role().epoch;
 }
 
 // A primary that does not answer tells nothing of its standbys. "None streams" would take them out of the
 // sync set, and then nobody could take over from it.
 void PostgresEngine::KeepStandbys(DbReport* report) const {
-  if (report->writable && last_standbys_epoch_ == role_.epoch) report->standbys = last_standbys_;
+  if (report->writable && last_standbys_epoch_ == conf_.role().epoch) report->standbys = last_standbys_;
 }
 
 void PostgresEngine::ReadPrimary(const Rows& rows, DbReport* report, Details*) {
   report->writable = true;
   report->offset = rows.lsn(0, kFlush);
   report->timeline = TimelineOfWalFile(rows.text(0, kWalFile)).value_or(0);
-}
-
-void PostgresEngine::ReadPending(MonoTime deadline, Details* details) {
-  const MonoTime now = BootClock().Now();
-  if (now < next_details_) {
-    details->pending_restart = board_.PendingRestart();
-    return;
-  }
-  next_details_ = now + seconds(15);
-  const auto rows = probe_.QueryPrepared("mainstay_pending", kPending, {}, deadline);
-  for (int i = 0; rows.ok() && i < rows->size(); ++i) details->pending_restart.push_back(rows->text(i, 0));
 }
 
 // The history file of the timeline, once for each: for people. One that is not there yet is looked for again.

@@ -75,7 +75,7 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
 absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(op.memory));
-  LoadRole();
+  conf_.LoadRole();
   if (SqlState(control_.Connect(deadline)) == kCannotConnectNow && StillStarting())
     return OpenClosed(op, deadline);
   RoleState role;
@@ -86,12 +86,13 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   MAINSTAY_ASSIGN_OR_RETURN(const Position before, StandbyPosition(deadline));
   if (!before.in_recovery) {
     // Promoted already (an answer was lost): only what is missing.
-    return FinishOpening(op, role_.primary && role_.epoch == op.epoch ? before.timeline - 1 : 0, deadline);
+    return FinishOpening(op, conf_.role().primary && conf_.role().epoch == op.epoch ? before.timeline - 1 : 0,
+                         deadline);
   }
   // As a standby it ran under the barrier, so whoever has not read the new names yet acknowledges nothing.
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role));
-  MAINSTAY_RETURN_IF_ERROR(ReloadConf(deadline));
-  MAINSTAY_RETURN_IF_ERROR(AwaitSetting("synchronous_standby_names", role.sync, deadline));
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
+  MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("synchronous_standby_names", role.sync, deadline));
   MAINSTAY_RETURN_IF_ERROR(standing_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(20), deadline));
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
   OpenSlots(deadline);

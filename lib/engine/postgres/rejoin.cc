@@ -71,7 +71,7 @@ absl::Status PostgresEngine::RewindOnce(const Target& target, bool* touched, Mon
   // It copied the leader's files over ours: identity and
   // role are written anew before the data count as usable.
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.In("mainstay.fresh")));
-  MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir_.path(), StandbyRole(target.epoch)));
+  MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), StandbyRole(target.epoch)));
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir_.path()).status());
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
   return dir_.Set(Marker::kRewinding, false);

@@ -55,7 +55,7 @@ absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   const std::string dir = dir_.Earlier();
   // Everything that makes it ours before it takes its place, as for a clone.
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir).status());
-  MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir, StandbyRole(0)));
+  MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir, StandbyRole(0)));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Tablespace> tablespaces, LinkedTablespaces(dir_.path()));
   CopyPlan replaced;
   for (const Tablespace& t : tablespaces) replaced.own.push_back(t.folder);
@@ -64,7 +64,7 @@ absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(SyncDir(dir));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string former, shim_.SwapDataDir(dir, deadline));
   NoteOwnFolders(former, replaced);
-  role_known_ = false;
+  conf_.ForgetRole();
   last_offset_ = 0;
   last_timeline_ = 0;
   Log(LogLevel::kWarn, "postgres", "the data of an earlier time are in place",

@@ -82,8 +82,8 @@ absl::Status PostgresEngine::KeepSlots(const std::vector<election::Member>& peer
 void PostgresEngine::CopySlots(const election::DbReport& report, uint64_t replayed, MonoTime deadline) {
   if (report.streaming_from.empty() || !standby_slots_.due()) return;
   election::Member leader;
-  leader.name = role_.leader;
-  leader.db_address = AddressIn(role_.primary_conninfo);
+  leader.name = conf_.role().leader;
+  leader.db_address = AddressIn(conf_.role().primary_conninfo);
   const auto session = LeaderSession(leader);
   if (!session.ok()) return;
   DropStaleSlots(deadline)

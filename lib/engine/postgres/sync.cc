@@ -111,9 +111,9 @@ absl::StatusOr<LogEnd> PostgresEngine::ApplySync(const election::EngineRequest& 
     }
     status = [&]() -> absl::Status {
       if (need_sentinel) MAINSTAY_RETURN_IF_ERROR(sentinel.Connect(options, deadline));
-      MAINSTAY_RETURN_IF_ERROR(SetRole(barrier));
-      MAINSTAY_RETURN_IF_ERROR(ReloadConf(deadline));
-      MAINSTAY_RETURN_IF_ERROR(AwaitSetting("synchronous_standby_names", barrier.sync, deadline));
+      MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(barrier));
+      MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
+      MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("synchronous_standby_names", barrier.sync, deadline));
       MAINSTAY_RETURN_IF_ERROR(AwaitWalsenders(names, deadline));
       if (need_sentinel) MAINSTAY_RETURN_IF_ERROR(AwaitSentinel(&sentinel, deadline));
       waits_proven_ = true;
@@ -124,9 +124,9 @@ absl::StatusOr<LogEnd> PostgresEngine::ApplySync(const election::EngineRequest& 
   // Proven or not, the barrier must not stay: the caller
   // knows that both the old and the new names are safe now.
   const MonoTime soon = std::max(deadline, BootClock().Now() + milliseconds(300));
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role));
-  MAINSTAY_RETURN_IF_ERROR(ReloadConf(soon));
-  MAINSTAY_RETURN_IF_ERROR(AwaitSetting("synchronous_standby_names", value, soon));
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.Reload(soon));
+  MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("synchronous_standby_names", value, soon));
   MAINSTAY_RETURN_IF_ERROR(status);
   if (value.empty()) {
     waits_proven_ = false;
@@ -139,7 +139,7 @@ absl::StatusOr<LogEnd> PostgresEngine::ApplySync(const election::EngineRequest& 
 
 absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
-  LoadRole();
+  conf_.LoadRole();
   MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
   if (standby) return absl::FailedPreconditionError("this database is a standby: it has no synchronous set");
   // Before peers_ changes: KeepSlots compares with it.

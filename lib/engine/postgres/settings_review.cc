@@ -1,5 +1,5 @@
-// The configuration's parameters and access rules meet the server: its own parser judges them before a start,
-// a running server before a reload. What it refuses stays out of its files (settings_guard.h).
+#include "lib/engine/postgres/settings_review.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -10,7 +10,6 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/standby_minimums.h"
 #include "lib/engine/postgres/traits.h"
 
@@ -31,6 +30,10 @@ constexpr char kRefused[] =
     "pg_catalog.lower(f.name)"
     " WHERE f.error IS NOT NULL AND NOT COALESCE(s.pending_restart, false) LIMIT 50";
 constexpr char kWaiting[] = "SELECT name FROM pg_catalog.pg_settings WHERE pending_restart";
+// (restore_command: 13 keeps that of the recovery by which it opened, without effect.)
+constexpr char kPending[] =
+    "SELECT name FROM pg_catalog.pg_settings WHERE pending_restart"
+    " AND name OPERATOR(pg_catalog.<>) 'restore_command' LIMIT 50";
 // As the server has them, and whether mainstay.conf says so.
 constexpr char kMinimums[] =
     "SELECT name, setting, COALESCE(sourcefile, '') OPERATOR(pg_catalog.~~) '%/mainstay.conf'"
@@ -41,8 +44,20 @@ constexpr char kRefusedHba[] =
 
 }  // namespace
 
+SettingsReview::SettingsReview(const Instance& instance, SettingsGuard& guard, ControlSession& control,
+                               ConfStore& conf)
+    : options_(instance.options),
+      dir_(instance.dir),
+      canceller_(instance.canceller),
+      shim_(instance.shim),
+      board_(instance.board),
+      binaries_(instance.binaries),
+      guard_(guard),
+      control_(control),
+      conf_(conf) {}
+
 // What the server's own parser says of the files in the data directory; "" : nothing against them.
-absl::StatusOr<std::string> PostgresEngine::ServerObjects(const char* question, MonoTime deadline) {
+absl::StatusOr<std::string> SettingsReview::ServerObjects(const char* question, MonoTime deadline) {
   shim::ToolRequest request;
   request.tool = shim::Tool::kPostgresC;
   request.args = {"-D", dir_.path(), "-C", question};
@@ -54,15 +69,15 @@ absl::StatusOr<std::string> PostgresEngine::ServerObjects(const char* question, 
 }
 
 // Costs a start of `postgres -C`, once for each configuration that no server has run with.
-absl::Status PostgresEngine::TrySettings(shim::StartKind kind, MonoTime deadline) {
-  LoadRole();
-  const RoleState role = role_;
+absl::Status SettingsReview::TrySettings(shim::StartKind kind, MonoTime deadline) {
+  conf_.LoadRole();
+  const RoleState role = conf_.role();
   const bool held_up = kind == shim::StartKind::kStandby || role.recover;
   if (held_up) {
     MAINSTAY_ASSIGN_OR_RETURN(ControlData control, binaries_.ReadControlData(deadline));
-    minimums_ = std::move(control.minimums);
+    conf_.SetMinimums(std::move(control.minimums));
     wal_minimal_ = control.wal_minimal;
-    MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir_.path(), role));
+    MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), role));
   }
   guard_.Starting();
   absl::Status asked;
@@ -70,7 +85,7 @@ absl::Status PostgresEngine::TrySettings(shim::StartKind kind, MonoTime deadline
     asked = AskParser(StartQuestion(), deadline);
     TellProblems();
   }
-  held_ = held_up ? HeldUp(ServerSettings(dir_.path()), minimums_) : StandbyMinimums();
+  held_ = held_up ? HeldUp(conf_.ServerSettings(dir_.path()), conf_.minimums()) : StandbyMinimums();
   restart_due_.clear();
   replay_waits_ = false;
   looked_at_minimums_ = MonoTime();
@@ -78,10 +93,11 @@ absl::Status PostgresEngine::TrySettings(shim::StartKind kind, MonoTime deadline
 }
 
 // What the server runs with, beside what it should.
-absl::Status PostgresEngine::ReadMinimums(bool standby, bool replay_paused, MonoTime deadline) {
+absl::Status SettingsReview::ReadMinimums(Connection* probe, bool standby, bool replay_paused,
+                                          MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                            probe_.QueryPrepared("mainstay_minimums", kMinimums, {}, deadline));
-  const StandbyMinimums configured = ConfiguredMinimums(ServerSettings(dir_.path()));
+                            probe->QueryPrepared("mainstay_minimums", kMinimums, {}, deadline));
+  const StandbyMinimums configured = ConfiguredMinimums(conf_.ServerSettings(dir_.path()));
   StandbyMinimums running, ours;
   for (int i = 0; i < rows.size(); ++i) {
     running[rows.text(i, 0)] = rows.number(i, 1);
@@ -104,11 +120,11 @@ absl::Status PostgresEngine::ReadMinimums(bool standby, bool replay_paused, Mono
   return absl::OkStatus();
 }
 
-void PostgresEngine::LookAtMinimums(bool standby, Details* details, MonoTime deadline) {
+void SettingsReview::LookAtMinimums(Connection* probe, bool standby, Details* details, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   if (now - looked_at_minimums_ >= (details->replay_paused ? seconds(2) : seconds(15))) {
     looked_at_minimums_ = now;
-    const absl::Status read = ReadMinimums(standby, details->replay_paused, deadline);
+    const absl::Status read = ReadMinimums(probe, standby, details->replay_paused, deadline);
     if (!read.ok() && !absl::IsCancelled(read))
       Log(LogLevel::kWarn, "postgres", "could not check whether this database needs another restart",
           {{"error", read}});
@@ -124,12 +140,12 @@ void PostgresEngine::LookAtMinimums(bool standby, Details* details, MonoTime dea
                 pending.end());
 }
 
-const char* PostgresEngine::StartQuestion() {
+const char* SettingsReview::StartQuestion() {
   return AnswersLikeAStart(binaries_.ConfMajor()) ? "shared_memory_size" : "port";
 }
 
-absl::Status PostgresEngine::AskParser(const char* question, MonoTime deadline) {
-  const RoleState role = role_;
+absl::Status SettingsReview::AskParser(const char* question, MonoTime deadline) {
+  const RoleState role = conf_.role();
   for (int round = 0; round < kRounds; ++round) {
     const absl::StatusOr<std::string> words = ServerObjects(question, deadline);
     if (absl::IsCancelled(words.status())) return words.status();
@@ -140,13 +156,13 @@ absl::Status PostgresEngine::AskParser(const char* question, MonoTime deadline) 
     }
     const auto conf = ReadFile(dir_.In(kConfName), kMaxConf);
     if (!guard_.Refuse(*words, conf.value_or("")) && !guard_.StartFailed(*words)) break;
-    MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir_.path(), role));
+    MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), role));
   }
   return absl::OkStatus();
 }
 
 // The database ended while it was starting.
-absl::Status PostgresEngine::StartEnded(MonoTime deadline) {
+absl::Status SettingsReview::StartEnded(MonoTime deadline) {
   const absl::StatusOr<std::string> words =
       ServerObjects(StartQuestion(), std::max(deadline, BootClock().Now() + seconds(1)));
   std::string why = words.value_or("");
@@ -166,14 +182,14 @@ absl::Status PostgresEngine::StartEnded(MonoTime deadline) {
   return absl::InternalError(absl::StrCat("the database ended while it was starting: ", guard_.Told(why)));
 }
 
-void PostgresEngine::TellProblems() const {
+void SettingsReview::TellProblems() const {
   for (const std::string& problem : guard_.Problems()) Log(LogLevel::kError, "postgres", problem);
 }
 
 // Writes the files and has the server read them, without taking them over. False: something was refused,
 // others are active now.
-absl::StatusOr<bool> PostgresEngine::ServerTakes(MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role_));
+absl::StatusOr<bool> SettingsReview::ServerTakes(MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(conf_.role()));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows refused, control_.Sql(kRefused, {}, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows hba, control_.Sql(kRefusedHba, {}, deadline));
   const Settings before = guard_.Active();
@@ -197,18 +213,18 @@ absl::StatusOr<bool> PostgresEngine::ServerTakes(MonoTime deadline) {
   return after.parameters == before.parameters && after.hba == before.hba;
 }
 
-absl::Status PostgresEngine::ReviewSettings(MonoTime deadline) {
+absl::Status SettingsReview::ReviewSettings(MonoTime deadline) {
   bool taken = false;
   guard_.TryHbaAgain();
   if (!guard_.judged()) {  // the parser has better words than the view of the running server
-    MAINSTAY_RETURN_IF_ERROR(SetRole(role_));
+    MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(conf_.role()));
     MAINSTAY_RETURN_IF_ERROR(AskParser("port", deadline));
   }
   for (int round = 0; round < kRounds && !taken; ++round) {
     MAINSTAY_ASSIGN_OR_RETURN(taken, ServerTakes(deadline));
   }
-  MAINSTAY_RETURN_IF_ERROR(ReloadConf(deadline));
-  next_details_ = MonoTime();
+  MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
+  next_pending_ = MonoTime();
   // What waits for a restart is told by a session that has read the new files.
   MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(20), deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kWaiting, {}, deadline));
@@ -217,26 +233,44 @@ absl::Status PostgresEngine::ReviewSettings(MonoTime deadline) {
   return guard_.Ran(pending);
 }
 
-absl::Status PostgresEngine::Reload(MonoTime deadline) {
-  BeginOperation();
-  LoadRole();
-  guard_.Take();
-  const Settings next = guard_.Active();
-  accounts_.Configure(next.users, next.databases);  // also reads the password files again
-  own_access_.Soon();
+absl::Status SettingsReview::Apply(MonoTime deadline) {
   if (dir_.Empty()) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-  if (!state.running()) return SetRole(role_);
+  if (!state.running()) return conf_.SetRole(conf_.role());
   const absl::Status reviewed = ReviewSettings(deadline);
   if (!reviewed.ok() && !absl::IsCancelled(reviewed)) {
     // What it cannot be asked about may be what keeps it from answering.
-    MAINSTAY_RETURN_IF_ERROR(ReloadConf(deadline));
+    MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
   }
   MAINSTAY_RETURN_IF_ERROR(reviewed);
   const std::vector<std::string> problems = guard_.Problems();
   if (problems.empty()) return absl::OkStatus();
   TellProblems();
   return absl::InvalidArgumentError(absl::StrCat(absl::StrJoin(problems, "; "), ". All others are in force"));
+}
+
+// An agent that came beside a running database, or a start that went without a part of the configuration.
+void SettingsReview::ReviewIfDue(const election::DbReport& report, MonoTime deadline) {
+  if (!guard_.ran() && report.state == election::DbState::kRunning &&
+      report.verdict == election::Verdict::kOk && BootClock().Now() >= next_review_) {
+    next_review_ = BootClock().Now() + std::chrono::seconds(10);
+    const absl::Status reviewed = ReviewSettings(deadline);
+    if (!reviewed.ok())
+      Log(LogLevel::kWarn, "postgres", "the database could not be asked about its configuration",
+          {{"error", reviewed}});
+    TellProblems();
+  }
+}
+
+void SettingsReview::ReadPending(Connection* probe, MonoTime deadline, Details* details) {
+  const MonoTime now = BootClock().Now();
+  if (now < next_pending_) {
+    details->pending_restart = board_.PendingRestart();
+    return;
+  }
+  next_pending_ = now + seconds(15);
+  const auto rows = probe->QueryPrepared("mainstay_pending", kPending, {}, deadline);
+  for (int i = 0; rows.ok() && i < rows->size(); ++i) details->pending_restart.push_back(rows->text(i, 0));
 }
 
 }  // namespace mainstay::engine::postgres

@@ -1,0 +1,81 @@
+// The configuration files in the data directory and the role that they give the server: writes them, and makes
+// the running server read them. Their text: conf.h. Which settings go in: settings_review.h.
+//
+// Thread rules: the engine's worker thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_CONF_STORE_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_CONF_STORE_H_
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/base/time.h"
+#include "lib/election/event.h"
+#include "lib/election/record.h"
+#include "lib/engine/parts/canceller.h"
+#include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/conf.h"
+#include "lib/engine/postgres/control_session.h"
+#include "lib/engine/postgres/controldata.h"
+#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/settings_guard.h"
+#include "lib/shim/client.h"
+
+namespace mainstay::engine::postgres {
+
+RoleState StandbyRole(election::Epoch epoch);  // the barrier, streams from nobody
+
+class ConfStore {
+ public:
+  ConfStore(const Instance& instance, const SettingsGuard& guard, ControlSession& control);
+
+  void LoadRole();  // from mainstay.conf, unless it is known
+  const RoleState& role() const { return role_; }
+  bool role_known() const { return role_known_; }
+  absl::Status SetRole(const RoleState& role);  // writes the data directory's files, and remembers it
+  // Another directory was swapped in, whose files have `role`.
+  void AdoptRole(const RoleState& role) {
+    role_ = role;
+    role_known_ = true;
+  }
+  void ForgetRole() { role_known_ = false; }
+
+  Settings ServerSettings(const std::string& dir);  // as a server of these data gets them
+  absl::Status WriteFiles(const std::string& dir, const RoleState& role);  // mainstay.conf and all around it
+  const StandbyMinimums& minimums() const { return minimums_; }
+  void SetMinimums(StandbyMinimums minimums) { minimums_ = std::move(minimums); }
+
+  absl::Status Reload(MonoTime deadline);  // pg_reload_conf, or the signal
+  absl::Status AwaitSetting(const char* name, const std::string& value, MonoTime deadline);
+
+  // With each probe: turns summarize_wal off for a while if it retains too much WAL.
+  void KeepSummaries(const election::DbReport& report, MonoTime deadline);
+
+ private:
+  // mainstay.conf only.
+  absl::Status WriteRole(const std::string& dir, const RoleState& role);
+  absl::StatusOr<uint64_t> Unsummarized(MonoTime deadline);
+
+  const Options& options_;
+  const std::string& os_user_;
+  const DataDir& dir_;
+  const Canceller& canceller_;
+  shim::Client& shim_;
+  Binaries& binaries_;
+  const SettingsGuard& guard_;
+  ControlSession& control_;
+
+  RoleState role_;
+  bool role_known_ = false;
+  StandbyMinimums minimums_;  // when it was last started as a standby
+  bool summarize_ = true;
+  MonoTime next_summaries_;  // when to look whether that is right
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_CONF_STORE_H_

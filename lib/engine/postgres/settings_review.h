@@ -1,0 +1,77 @@
+// The configuration's parameters and access rules meet the server: its own parser judges them before a start,
+// a running server before a reload. What it refuses stays out of its files (settings_guard.h).
+//
+// Thread rules: the engine's worker thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_SETTINGS_REVIEW_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_SETTINGS_REVIEW_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/base/time.h"
+#include "lib/election/event.h"
+#include "lib/engine/engine.h"
+#include "lib/engine/parts/canceller.h"
+#include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/conf_store.h"
+#include "lib/engine/postgres/connection.h"
+#include "lib/engine/postgres/control_session.h"
+#include "lib/engine/postgres/controldata.h"
+#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/settings_guard.h"
+#include "lib/engine/postgres/status_board.h"
+#include "lib/shim/client.h"
+
+namespace mainstay::engine::postgres {
+
+class SettingsReview {
+ public:
+  SettingsReview(const Instance& instance, SettingsGuard& guard, ControlSession& control, ConfStore& conf);
+
+  absl::Status TrySettings(shim::StartKind kind, MonoTime deadline);  // before each start
+  bool wal_minimal() const { return wal_minimal_; }
+  absl::Status StartEnded(MonoTime deadline);  // the error of a start that failed
+
+  // A reload. InvalidArgument names the settings that were refused; the others are in force.
+  absl::Status Apply(MonoTime deadline);
+  void ReviewIfDue(const election::DbReport& report, MonoTime deadline);
+
+  // Which settings wait for a restart, asked over the probe's session.
+  void ReadPending(Connection* probe, MonoTime deadline, Details* details);
+  void ReadPendingSoon() { next_pending_ = MonoTime(); }
+  void LookAtMinimums(Connection* probe, bool standby, Details* details, MonoTime deadline);
+
+ private:
+  absl::StatusOr<std::string> ServerObjects(const char* question, MonoTime deadline);
+  absl::Status ReadMinimums(Connection* probe, bool standby, bool replay_paused, MonoTime deadline);
+  const char* StartQuestion();
+  absl::Status AskParser(const char* question, MonoTime deadline);
+  void TellProblems() const;
+  absl::StatusOr<bool> ServerTakes(MonoTime deadline);
+  absl::Status ReviewSettings(MonoTime deadline);
+
+  const Options& options_;
+  const DataDir& dir_;
+  const Canceller& canceller_;
+  shim::Client& shim_;
+  StatusBoard& board_;
+  Binaries& binaries_;
+  SettingsGuard& guard_;
+  ControlSession& control_;
+  ConfStore& conf_;
+
+  bool wal_minimal_ = false;  // when it was last started as a standby
+  StandbyMinimums held_;      // what this start, as a standby, has instead of less
+  std::string restart_due_;   // as Details has it
+  bool replay_waits_ = false;
+  MonoTime looked_at_minimums_;
+  MonoTime next_review_;  // of settings that no server has run with
+  MonoTime next_pending_;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_SETTINGS_REVIEW_H_
