@@ -11,6 +11,6 @@ mainstay_library(NAME engine_postgres UNITY 9
           connection.cc control_session.cc copy_plan.cc engine.cc follow.cc freeze.cc leader.cc lifecycle.cc
           log_match.cc look_ahead.cc metrics.cc metrics_rows.cc metrics_session.cc metrics_visit.cc opening.cc
           own_access.cc probe.cc probe_reads.cc promote.cc rejoin.cc restored.cc scram.cc settings_review.cc slots.cc
-          standby_slots.cc status_board.cc sync.cc upkeep.cc
+          standby_slots.cc status_board.cc sync_set.cc upkeep.cc wal_position.cc
   DEPS mainstay::engine mainstay::engine_parts mainstay::engine_postgres_text mainstay::metrics mainstay::shim mainstay::base
   PRIVATE_DEPS mainstay_dep_pq mainstay_dep_openssl)

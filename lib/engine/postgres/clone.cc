@@ -189,8 +189,7 @@ absl::Status PostgresEngine::CloneInto(Connection* session, const Target& target
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kRewinding, false));
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, false));
   conf_.AdoptRole(role);
-  last_offset_ = 0;
-  last_timeline_ = 0;
+  wal_.Remember(0, 0);
   fresh_failures_ = 0;
   Log(LogLevel::kInfo, "postgres", "cloned", {{"from", target.member.name}, {"former data", old}});
   return absl::OkStatus();

@@ -14,7 +14,6 @@
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/lsn.h"
 #include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/wal_end.h"
 
 namespace mainstay::engine::postgres {
 
@@ -45,24 +44,14 @@ bool PostgresEngine::NeverStreamed(uint32_t starts, MonoTime deadline) {
   return closed_starts_ == starts;
 }
 
-// Only of data that receive nothing.
-absl::StatusOr<PostgresEngine::Position> PostgresEngine::PositionOnDisk(const ControlData& control,
-                                                                        MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const WalEnd end, FindWalEnd(dir_.In("pg_wal"), control.redo, [&] {
-                              return canceller_.Sleep(Duration(0), deadline);
-                            }));
-  return Position{end.offset, end.timeline, true, end.offset - control.redo};
-}
-
 absl::StatusOr<LogEnd> PostgresEngine::FreezeClosed(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Position at, PositionOnDisk(control, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OnDisk(control, deadline));
   if (control.crashed()) return StillReplaying(at.to_replay);
   Log(LogLevel::kInfo, "postgres", "not accepting connections yet: reading the end of the log from its files",
       {{"end", FormatLsn(at.offset)}, {"timeline", at.timeline}});
-  last_offset_ = at.offset;
-  last_timeline_ = std::max(at.timeline, last_timeline_);
-  LogEnd end{at.offset, last_timeline_, false};
+  wal_.Remember(at.offset, std::max(at.timeline, wal_.last_timeline()));
+  LogEnd end{at.offset, wal_.last_timeline(), false};
   end.to_replay = at.to_replay;
   return end;
 }
@@ -88,7 +77,7 @@ absl::Status PostgresEngine::AwaitRecovered(uint32_t starts, MonoTime deadline) 
 
 absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest& op, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Position before, PositionOnDisk(control, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position before, wal_.OnDisk(control, deadline));
   Log(LogLevel::kWarn, "postgres", "not accepting connections: promoting by a restart",
       {{"epoch", op.epoch}});
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> names, StandbyNames(op.sync, op.peers, op.epoch));
@@ -108,7 +97,7 @@ absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest&
   MAINSTAY_RETURN_IF_ERROR(Remove(dir_.In(kReplayingName)));
   MAINSTAY_RETURN_IF_ERROR(started);
   const MonoTime soon = BootClock().Now() + seconds(10);
-  MAINSTAY_ASSIGN_OR_RETURN(const Position at, PrimaryPosition(soon));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfPrimary(soon));
   if (at.timeline <= before.timeline)
     return absl::InternalError(
         absl::StrCat("opened, but the timeline did not rise: ", before.timeline, " -> ", at.timeline));
@@ -150,7 +139,7 @@ absl::Status PostgresEngine::FollowClosed(Connection* session, const Target& tar
     return FollowStopped(session, target, facts, deadline);
   }
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Position at, PositionOnDisk(control, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OnDisk(control, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
                             session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Ancestry ancestry,

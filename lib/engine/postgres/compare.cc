@@ -14,23 +14,6 @@
 
 namespace mainstay::engine::postgres {
 
-// The newest timeline that has a file for the last byte
-// before `offset`. pg_control may lag behind the stream.
-absl::StatusOr<uint32_t> PostgresEngine::TimelineAt(uint64_t offset, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const Rows rows,
-      control_.Sql(
-          "SELECT setting FROM pg_catalog.pg_settings WHERE name OPERATOR(pg_catalog.=) 'wal_segment_size'",
-          {}, deadline));
-  const uint64_t segment = static_cast<uint64_t>(std::max<int64_t>(rows.number(0, 0), 1 << 20));
-  const std::string name = WalFileName(0, offset == 0 ? 0 : offset - 1, segment);
-  const uint32_t best = NewestTimeline(dir_.In("pg_wal"), absl::string_view(name).substr(8));
-  if (best == 0)
-    return absl::NotFoundError(
-        absl::StrCat("no local WAL file contains the end position ", FormatLsn(offset)));
-  return best;
-}
-
 // `leader_end` was asked for after `at`.
 absl::StatusOr<Ancestry> PostgresEngine::CompareLogs(Connection* session, const Target& target,
                                                      const LeaderFacts& facts, uint64_t leader_end,

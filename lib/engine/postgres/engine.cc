@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
+#include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/passwords.h"
@@ -76,6 +77,8 @@ PostgresEngine::PostgresEngine(Options options)
       control_(instance_, own_access_),
       conf_(instance_, guard_, control_),
       review_(instance_, guard_, control_, conf_),
+      wal_(instance_, control_),
+      sync_(instance_, control_, conf_, wal_),
       probe_(&canceller_),
       login_(&canceller_),
       background_(nullptr),
@@ -123,6 +126,19 @@ absl::Status PostgresEngine::Reload(MonoTime deadline) {
   accounts_.Configure(next.users, next.databases);  // also reads the password files again
   own_access_.Soon();
   return review_.Apply(deadline);
+}
+
+absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op, MonoTime deadline) {
+  BeginOperation();
+  conf_.LoadRole();
+  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
+  if (standby) return absl::FailedPreconditionError("this database is a standby: it has no synchronous set");
+  // Before peers_ changes: KeepSlots compares with it.
+  if (absl::Status slots = KeepSlots(op.peers, false, deadline); !slots.ok()) {
+    Log(LogLevel::kWarn, "postgres", "not every member has its slot", {{"error", slots}});
+  }
+  peers_ = op.peers;
+  return sync_.Apply(op, deadline);
 }
 
 // ---- persistent state ----

@@ -37,7 +37,6 @@
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/control_session.h"
-#include "lib/engine/postgres/controldata.h"
 #include "lib/engine/postgres/copy_plan.h"
 #include "lib/engine/postgres/datadir.h"
 #include "lib/engine/postgres/history.h"
@@ -48,7 +47,8 @@
 #include "lib/engine/postgres/settings_review.h"
 #include "lib/engine/postgres/standby_slots.h"
 #include "lib/engine/postgres/status_board.h"
-#include "lib/engine/postgres/wal_end.h"
+#include "lib/engine/postgres/sync_set.h"
+#include "lib/engine/postgres/wal_position.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::engine::postgres {
@@ -100,12 +100,6 @@ class PostgresEngine : public Engine {
     std::string cluster_id;
     std::string why;  // a clone takes the place of data: for people
   };
-  struct Position {  // proven: nothing behind it is in the log
-    uint64_t offset = 0;
-    uint32_t timeline = 0;
-    bool in_recovery = false;
-    uint64_t to_replay = 0;  // standby: of the bytes before it
-  };
 
   explicit PostgresEngine(Options options);
 
@@ -133,18 +127,13 @@ class PostgresEngine : public Engine {
   absl::Status StartPrimary(election::Epoch epoch, MonoTime deadline);
   absl::Status StopClean(MonoTime deadline);  // fast shutdown, then kill
   bool OnlyArchives(MonoTime deadline);       // is all that is left of the shutdown
-  absl::StatusOr<LogEnd> EndOfStopped(MonoTime deadline);
 
   // freeze.cc
   absl::Status Detach(MonoTime deadline);
   absl::Status ConfirmReread(MonoTime deadline);
   absl::Status UnblockReplay(MonoTime began, int* stage, MonoTime deadline);
-  absl::StatusOr<WalEnd> EndOnDisk(uint64_t replayed, MonoTime deadline);
-  // Unavailable: not proven yet; ask again.
-  absl::StatusOr<Position> StandbyPosition(MonoTime deadline);
 
   // compare.cc
-  absl::StatusOr<uint32_t> TimelineAt(uint64_t offset, MonoTime deadline);
   absl::StatusOr<Ancestry> CompareLogs(Connection* session, const Target& target, const LeaderFacts& facts,
                                        uint64_t leader_end, const Position& at, MonoTime deadline);
 
@@ -156,7 +145,6 @@ class PostgresEngine : public Engine {
   bool StillStarting() const;  // by the server's own word; one that hangs, or is full, has let somebody in
   absl::Status AwaitRecovered(uint32_t starts, MonoTime deadline);
   bool NeverStreamed(uint32_t starts, MonoTime deadline);  // this start, which takes no connections
-  absl::StatusOr<Position> PositionOnDisk(const ControlData& control, MonoTime deadline);
   absl::StatusOr<LogEnd> FreezeClosed(MonoTime deadline);
   absl::StatusOr<LogEnd> OpenClosed(const election::EngineRequest& op, MonoTime deadline);
   absl::Status FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
@@ -175,7 +163,6 @@ class PostgresEngine : public Engine {
   absl::Status MarkEpoch(election::Epoch epoch, MonoTime deadline);
   void CheckpointInBackground();
   void SettleAsPrimary(MonoTime deadline);
-  absl::StatusOr<Position> PrimaryPosition(MonoTime deadline);
 
   // clients.cc
   void SendClientsAway(bool streams, MonoTime deadline);
@@ -190,9 +177,6 @@ class PostgresEngine : public Engine {
   absl::Status KeepSlots(const std::vector<election::Member>& peers, bool drop_strangers, MonoTime deadline);
 
   // sync.cc
-  absl::StatusOr<LogEnd> ApplySync(const election::EngineRequest& op, MonoTime deadline);
-  absl::Status AwaitWalsenders(const std::vector<std::string>& names, MonoTime deadline);
-  absl::Status AwaitSentinel(Connection* sentinel, MonoTime deadline);
 
   void CopySlots(const election::DbReport& report, uint64_t replayed, MonoTime deadline);
   absl::Status NoteFormerSlots(MonoTime deadline);
@@ -280,7 +264,6 @@ class PostgresEngine : public Engine {
   void KeepStandbys(election::DbReport* report) const;
   void ReadTimelines(uint32_t timeline, Details* details);
   void CleanUp(const election::DbReport& report, MonoTime deadline);
-  void GuardSettings(const std::string& sync_in_force);
   void Identify(bool running, election::DbReport* report);
 
   const Options options_;
@@ -299,6 +282,8 @@ class PostgresEngine : public Engine {
   ControlSession control_;
   ConfStore conf_;
   SettingsReview review_;
+  WalPosition wal_;
+  SyncSet sync_;
 
   Connection probe_;         // agent's role: the reserved one
   bool self_asked_ = false;  // what it has not answered yet is the probe's own question
@@ -307,17 +292,13 @@ class PostgresEngine : public Engine {
   AccountKeeper accounts_;
   StandbySlots standby_slots_;
 
-  std::vector<election::Member> peers_;  // of the last operation that named them
-  Target last_target_;                   // of the last Follow
-  uint64_t last_offset_ = 0;
-  std::optional<WalEnd> wal_end_;                 // of this start, before anything was received
+  std::vector<election::Member> peers_;           // of the last operation that named them
+  Target last_target_;                            // of the last Follow
   std::pair<uint32_t, uint64_t> lost_at_{0, 0};   // where the data ended that were thrown away last
   std::vector<election::Standby> last_standbys_;  // that a primary told of, under last_standbys_epoch_
   election::Epoch last_standbys_epoch_ = 0;
-  uint32_t last_timeline_ = 0;
   uint32_t accepted_starts_ = 0;  // the last start of which a session was had
   uint32_t closed_starts_ = 0;    // the last start without a stream that takes no connections
-  bool waits_proven_ = false;     // commits of this start wait for standbys: seen, or so since it started
   bool settle_due_ = false;       // just opened: slots and a checkpoint are still to be made
   int fresh_failures_ = 0;        // a clone that did not become consistent
   int clones_ = 0;                // in place of data that could not follow, none of which has streamed yet

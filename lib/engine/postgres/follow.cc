@@ -98,8 +98,8 @@ absl::Status PostgresEngine::FollowRunning(Connection* session, const Target& ta
   Position at;
   Ancestry ancestry;
   for (int look = 1;; ++look) {
-    MAINSTAY_ASSIGN_OR_RETURN(at, StandbyPosition(deadline));
-    MAINSTAY_ASSIGN_OR_RETURN(at.timeline, TimelineAt(at.offset, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(at, wal_.OfStandby(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(at.timeline, wal_.TimelineAt(at.offset, deadline));
     // Its end after ours: while we stream from it, ours grows.
     MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
                               session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));

@@ -11,7 +11,6 @@
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/traits.h"
-#include "lib/engine/postgres/wal_end.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -28,51 +27,7 @@ constexpr char kReceivers[] =
 constexpr char kStartupWaits[] =
     "SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type OPERATOR(pg_catalog.=) 'startup'";
 
-constexpr char kPosition[] =
-    "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.pg_last_wal_receive_lsn(), "
-    "pg_catalog.pg_last_wal_replay_lsn(),"
-    " (SELECT received_tli FROM pg_catalog.pg_stat_wal_receiver),"
-    " (SELECT timeline_id FROM pg_catalog.pg_control_checkpoint()),"
-    " (SELECT min_recovery_end_timeline FROM pg_catalog.pg_control_recovery())";
-
 }  // namespace
-
-// Once for each start: without a walreceiver nothing is added to it.
-absl::StatusOr<WalEnd> PostgresEngine::EndOnDisk(uint64_t replayed, MonoTime deadline) {
-  if (wal_end_.has_value()) return *wal_end_;
-  absl::StatusOr<WalEnd> end =
-      FindWalEnd(dir_.In("pg_wal"), replayed, [&] { return canceller_.Sleep(Duration(0), deadline); });
-  if (absl::IsCancelled(end.status())) return end;
-  if (!end.ok()) {
-    absl::Status later = absl::UnavailableError(absl::StrCat(
-        "replaying since the start, and where the log ends could not be read yet: ", end.status().message()));
-    later.SetPayload(kToReplay, absl::Cord("1"));  // how much is not known; asked again soon all the same
-    return later;
-  }
-  wal_end_ = *end;
-  return end;
-}
-
-// The server asks for a stream only when it has replayed all that is on disk, so what
-// was received since its start tells the end of the log (or begins before it, at the
-// start of a segment or timeline, and then what was replayed does). Until it asked,
-// nothing was received, and what it has replayed is only a part of what it has.
-absl::StatusOr<PostgresEngine::Position> PostgresEngine::StandbyPosition(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kPosition, {}, deadline));
-  Position out;
-  out.in_recovery = rows.truth(0, 0);
-  const uint64_t replayed = rows.lsn(0, 2);
-  out.offset = std::max(rows.lsn(0, 1), replayed);
-  out.timeline = static_cast<uint32_t>(
-      std::max({rows.number(0, 3), rows.number(0, 4), rows.number(0, 5), int64_t{last_timeline_}}));
-  if (out.in_recovery && rows.null(0, 1)) {
-    MAINSTAY_ASSIGN_OR_RETURN(const WalEnd end, EndOnDisk(replayed, deadline));
-    out.offset = std::max(out.offset, end.offset);
-    out.timeline = std::max(out.timeline, end.timeline);
-  }
-  out.to_replay = out.offset - replayed;
-  return out;
-}
 
 // The postmaster has signalled its children once it answers a connection made after the reload was asked for;
 // the startup process confirms a pause only right after it looked for signals. So "paused" means: it has read
@@ -207,11 +162,10 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
     MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const Position at, StandbyPosition(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfStandby(deadline));
   if (!at.in_recovery) return absl::FailedPreconditionError("this database was promoted meanwhile");
   if (at.offset == 0) return absl::UnavailableError("the database does not report its receive position");
-  last_offset_ = at.offset;
-  last_timeline_ = at.timeline;
+  wal_.Remember(at.offset, at.timeline);
   LogEnd end{at.offset, at.timeline, false};
   end.to_replay = at.to_replay;
   return end;

@@ -126,7 +126,7 @@ absl::Status PostgresEngine::StartPrimary(election::Epoch epoch, MonoTime deadli
   return status;
 }
 
-// A former primary opened again, same timeline, under a rule that acknowledges nothing until ApplySync proved
+// A former primary opened again, same timeline, under a rule that acknowledges nothing until SyncSet proved
 // the real one.
 absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
@@ -206,22 +206,6 @@ absl::Status PostgresEngine::StopClean(MonoTime deadline) {
   return shim_.Kill(std::max(deadline, BootClock().Now() + seconds(2)));
 }
 
-absl::StatusOr<LogEnd> PostgresEngine::EndOfStopped(MonoTime deadline) {
-  LogEnd end;
-  end.offset = last_offset_;
-  end.timeline = last_timeline_;
-  if (dir_.Empty()) return LogEnd{};
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
-  if (control.clean_primary()) {
-    end.offset = control.CleanEnd();
-    end.timeline = control.timeline;
-    end.complete = true;
-    last_offset_ = end.offset;
-    last_timeline_ = end.timeline;
-  }
-  return end;
-}
-
 absl::StatusOr<LogEnd> PostgresEngine::Stop(MonoTime deadline) {
   BeginOperation();
   board_.Say("stopping");
@@ -231,10 +215,10 @@ absl::StatusOr<LogEnd> PostgresEngine::Stop(MonoTime deadline) {
   // The database is down, which is what was asked for: where its log ends may stay unknown.
   // Not until the deadline: a shim that ended with its
   // database does not come back, and a handover waits here.
-  const auto end = EndOfStopped(BootClock().Now() + seconds(1));
+  const auto end = wal_.EndOfStopped(BootClock().Now() + seconds(1));
   if (!end.ok())
     Log(LogLevel::kWarn, "postgres", "stopped; the end of its log is not known", {{"error", end.status()}});
-  return end.ok() ? *end : LogEnd{last_offset_, last_timeline_, false};
+  return end.ok() ? *end : LogEnd{wal_.last_offset(), wal_.last_timeline(), false};
 }
 
 absl::Status PostgresEngine::Kill(MonoTime deadline) {
@@ -332,8 +316,8 @@ void PostgresEngine::DropSessions() {
   login_.Close();
   background_.Close();
   accounts_.Stop();
-  waits_proven_ = false;
-  wal_end_.reset();
+  sync_.ForgetProof();
+  wal_.ForgetEndOnDisk();
   settle_due_ = false;
   review_.ReadPendingSoon();
   next_login_ = MonoTime();

@@ -41,7 +41,7 @@ inline constexpr char kArchiveSlotPrefix[] =
 absl::StatusOr<std::string> SyncNamesValue(const election::SyncNames& sync,
                                            const std::vector<election::Member>& peers, election::Epoch epoch);
 // The same standbys under a rule that nobody can fulfil: nothing is acknowledged while it is in force, and
-// the i-th name (from 0) is seen with priority i + 2 by whoever has read it (sync.cc).
+// the i-th name (from 0) is seen with priority i + 2 by whoever has read it (sync_set.h).
 std::string BarrierValue(const std::vector<std::string>& standby_names);
 inline constexpr char kBarrierName[] = "mainstay_barrier";
 // The full names in the order of sync.names.

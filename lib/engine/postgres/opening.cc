@@ -4,24 +4,10 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/lsn.h"
 
 namespace mainstay::engine::postgres {
 
 using std::chrono::milliseconds;
-
-absl::StatusOr<PostgresEngine::Position> PostgresEngine::PrimaryPosition(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                            control_.Sql("SELECT pg_catalog.pg_current_wal_flush_lsn(), "
-                                         "pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn())",
-                                         {}, deadline));
-  Position out;
-  out.offset = rows.lsn(0, 0);
-  out.timeline = TimelineOfWalFile(rows.text(0, 1)).value_or(0);
-  if (out.offset == 0 || out.timeline == 0)
-    return absl::InternalError("the primary does not report its position");
-  return out;
-}
 
 // In the log itself: which epoch what follows belongs to. Not waited for: the next commit flushes it.
 absl::Status PostgresEngine::MarkEpoch(election::Epoch epoch, MonoTime deadline) {
@@ -61,17 +47,16 @@ absl::StatusOr<LogEnd> PostgresEngine::FinishOpening(const election::EngineReque
   LogEnd end;
   if (old_timeline == 0) {
     // Reopened under the barrier: the real names with proof.
-    MAINSTAY_ASSIGN_OR_RETURN(end, ApplySync(op, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(end, sync_.Apply(op, deadline));
   } else {
-    MAINSTAY_ASSIGN_OR_RETURN(const Position at, PrimaryPosition(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfPrimary(deadline));
     if (at.timeline <= old_timeline) {
       return absl::InternalError(
           absl::StrCat("promoted, but the timeline did not rise: ", old_timeline, " -> ", at.timeline));
     }
     end = LogEnd{at.offset, at.timeline, false};
   }
-  last_offset_ = end.offset;
-  last_timeline_ = end.timeline;
+  wal_.Remember(end.offset, end.timeline);
   // Slots and a checkpoint cost tens of milliseconds and nobody waits for them: the next probe sees to both.
   // Until then wal_keep_size holds what the others need.
   settle_due_ = true;

@@ -89,8 +89,8 @@ void PostgresEngine::ProbeStopped(const shim::State& state, DbReport* report) {
     report->state = DbState::kDead;
   }
   if (!report->empty) {
-    report->offset = last_offset_;
-    report->timeline = last_timeline_;
+    report->offset = wal_.last_offset();
+    report->timeline = wal_.last_timeline();
   }
   if (control_.connection().open() || probe_.open()) DropSessions();
 }
@@ -147,23 +147,6 @@ Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
   }
   login_.Close();
   return login_verdict_;
-}
-
-// ALTER SYSTEM can take over what the election keeps. It is
-// taken out again; the files are then read by everybody.
-void PostgresEngine::GuardSettings(const std::string& sync_in_force) {
-  conf_.LoadRole();
-  if (!conf_.role_known() || sync_in_force == conf_.role().sync) return;
-  static LogLimiter limiter(seconds(10));
-  if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
-    Log(LogLevel::kError, "postgres",
-        "synchronous_standby_names is not what the election set: setting it again",
-        {{"found", sync_in_force}});
-  }
-  const MonoTime soon = BootClock().Now() + milliseconds(200);
-  absl::Status status = conf_.SetRole(conf_.role());
-  if (status.ok()) status = conf_.Reload(soon);
-  if (!status.ok()) Log(LogLevel::kWarn, "postgres", "could not set it", {{"error", status}});
 }
 
 // Former data directories go once the new one streams. A bite at a time: probes must not wait.
@@ -226,8 +209,8 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   bool late = false;
   const auto rows = ProbeQuery(deadline, &late);
   if (!rows.ok()) {
-    report->offset = last_offset_;
-    report->timeline = last_timeline_;
+    report->offset = wal_.last_offset();
+    report->timeline = wal_.last_timeline();
     report->writable = conf_.role().primary && accepted_starts_ == state.starts;
     KeepStandbys(report);
     JudgeFailure(rows.status(), state.starts, deadline, report);
@@ -259,13 +242,13 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   review_.ReadPending(&probe_, deadline, &details);
   review_.LookAtMinimums(&probe_, rows->truth(0, kIsStandby), &details, deadline);
   ReadTimelines(report->timeline, &details);
-  last_offset_ = std::max(report->offset, report->timeline == last_timeline_ ? last_offset_ : 0);
-  last_timeline_ = report->timeline;
+  wal_.Remember(std::max(report->offset, report->timeline == wal_.last_timeline() ? wal_.last_offset() : 0),
+                report->timeline);
   const Verdict login = ProbeLogin(deadline);
   if (login == Verdict::kHung || (login == Verdict::kSaturated && report->verdict == Verdict::kOk))
     report->verdict = login;
   board_.SetDetails(std::move(details));
-  GuardSettings(rows->text(0, kSyncNames));
+  sync_.Guard(rows->text(0, kSyncNames));
   CleanUp(*report, deadline);
   KeepAccounts(*report, deadline);
   conf_.KeepSummaries(*report, deadline);

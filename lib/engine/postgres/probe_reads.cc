@@ -30,12 +30,12 @@ void PostgresEngine::ReadStandby(const Rows& rows, DbReport* report, Details* de
   report->offset = std::max(rows.lsn(0, kReceived), replayed);
   if (rows.null(0, kReceived)) {
     // Just started: more may be on disk. When that cannot be read in time, this is the least that it has.
-    const auto end = EndOnDisk(replayed, BootClock().Now() + milliseconds(100));
+    const auto end = wal_.EndOnDisk(replayed, BootClock().Now() + milliseconds(100));
     if (end.ok()) report->offset = std::max(report->offset, end->offset);
   }
   report->to_replay = report->offset - replayed;
   report->timeline = static_cast<uint32_t>(rows.number(0, kStreamTimeline));
-  if (report->timeline == 0) report->timeline = last_timeline_;
+  if (report->timeline == 0) report->timeline = wal_.last_timeline();
   details->replay_offset = replayed;
   details->replayed_unix_ms = rows.number(0, kReplayedMs);
   details->replay_paused = rows.truth(0, kReplayPaused);

@@ -7,7 +7,6 @@
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/lsn.h"
 #include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/wal_end.h"
 
 namespace mainstay::engine::postgres {
 
@@ -51,7 +50,7 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
                                                             {}, *deadline));
     if (!rows.truth(0, 0)) return absl::OkStatus();
     const MonoTime now = BootClock().Now();
-    end = std::max({end, rows.lsn(0, 2), wal_end_.value_or(WalEnd{}).offset});
+    end = std::max({end, rows.lsn(0, 2), wal_.known_end_on_disk()});
     if (const uint64_t at = rows.lsn(0, 1); at > replayed) {
       replayed = at;
       moved = now;
@@ -83,7 +82,7 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   role.primary = true;
   role.names = op.sync;
   MAINSTAY_ASSIGN_OR_RETURN(role.sync, SyncNamesValue(op.sync, op.peers, op.epoch));
-  MAINSTAY_ASSIGN_OR_RETURN(const Position before, StandbyPosition(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position before, wal_.OfStandby(deadline));
   if (!before.in_recovery) {
     // Promoted already (an answer was lost): only what is missing.
     return FinishOpening(op, conf_.role().primary && conf_.role().epoch == op.epoch ? before.timeline - 1 : 0,
@@ -99,7 +98,7 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   const absl::Status promoted = TriggerPromotion(&deadline);
   board_.Say("");
   MAINSTAY_RETURN_IF_ERROR(promoted);
-  waits_proven_ = !role.sync.empty();
+  sync_.Promoted(role);
   return FinishOpening(op, before.timeline, deadline);
 }
 

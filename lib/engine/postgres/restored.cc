@@ -65,8 +65,7 @@ absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string former, shim_.SwapDataDir(dir, deadline));
   NoteOwnFolders(former, replaced);
   conf_.ForgetRole();
-  last_offset_ = 0;
-  last_timeline_ = 0;
+  wal_.Remember(0, 0);
   Log(LogLevel::kWarn, "postgres", "the data of an earlier time are in place",
       {{"former data", absl::StrJoin(FoldersOfFormer(former, dir_.path()), " ")},
        {"remove them", "when nobody needs them"}});

@@ -1,32 +1,28 @@
-// Changing which standbys acknowledge writes, with proof that the old rule is gone (rule S4).
-//
-// A reload is not an instant. Walsenders release waiting sessions under the names
-// that each has read last; sessions wait at all only once the checkpointer has
-// read that there are names, and it does not read during a fast checkpoint. So:
-//   1. The barrier: the new standbys under FIRST n+1 with one that does not exist. Nothing is acknowledged under it.
-//   2. Proof: every walsender shows the priority that the barrier gives it (2, 3, ...; under any other rule of ours it is 1), or
-//      0, with which it releases nobody. And a commit of ours waits, if sessions might not have waited before.
-//   3. The position is read: everything acknowledged so far lies before it.
-//   4. The new names. Whoever still has the barrier acknowledges nothing, whoever has the new names acknowledges by them.
+#include "lib/engine/postgres/sync_set.h"
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/names.h"
 
 namespace mainstay::engine::postgres {
-namespace {
 
 using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+namespace {
 
 constexpr char kSenders[] =
     "SELECT pid, application_name, COALESCE(sync_priority, 0) FROM pg_catalog.pg_stat_replication LIMIT 200";
 
 }  // namespace
 
-absl::Status PostgresEngine::AwaitWalsenders(const std::vector<std::string>& names, MonoTime deadline) {
+SyncSet::SyncSet(const Instance& instance, ControlSession& control, ConfStore& conf, WalPosition& wal)
+    : options_(instance.options), canceller_(instance.canceller), control_(control), conf_(conf), wal_(wal) {}
+
+absl::Status SyncSet::AwaitWalsenders(const std::vector<std::string>& names, MonoTime deadline) {
   const MonoTime began = BootClock().Now();
   const MonoTime patience = began + (deadline - began) / 2;
   Duration pause = std::chrono::microseconds(300);
@@ -62,7 +58,7 @@ absl::Status PostgresEngine::AwaitWalsenders(const std::vector<std::string>& nam
 }
 
 // A commit under the barrier that waits is the proof that all commits wait.
-absl::Status PostgresEngine::AwaitSentinel(Connection* sentinel, MonoTime deadline) {
+absl::Status SyncSet::AwaitSentinel(Connection* sentinel, MonoTime deadline) {
   Duration pause = std::chrono::microseconds(300);
   const std::string pid = std::to_string(sentinel->backend_pid());
   for (;;) {
@@ -90,7 +86,7 @@ absl::Status PostgresEngine::AwaitSentinel(Connection* sentinel, MonoTime deadli
   }
 }
 
-absl::StatusOr<LogEnd> PostgresEngine::ApplySync(const election::EngineRequest& op, MonoTime deadline) {
+absl::StatusOr<LogEnd> SyncSet::Apply(const election::EngineRequest& op, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string value, SyncNamesValue(op.sync, op.peers, op.epoch));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> names, StandbyNames(op.sync, op.peers, op.epoch));
   RoleState role;
@@ -117,7 +113,7 @@ absl::StatusOr<LogEnd> PostgresEngine::ApplySync(const election::EngineRequest& 
       MAINSTAY_RETURN_IF_ERROR(AwaitWalsenders(names, deadline));
       if (need_sentinel) MAINSTAY_RETURN_IF_ERROR(AwaitSentinel(&sentinel, deadline));
       waits_proven_ = true;
-      MAINSTAY_ASSIGN_OR_RETURN(at, PrimaryPosition(deadline));
+      MAINSTAY_ASSIGN_OR_RETURN(at, wal_.OfPrimary(deadline));
       return absl::OkStatus();
     }();
   }
@@ -130,24 +126,27 @@ absl::StatusOr<LogEnd> PostgresEngine::ApplySync(const election::EngineRequest& 
   MAINSTAY_RETURN_IF_ERROR(status);
   if (value.empty()) {
     waits_proven_ = false;
-    MAINSTAY_ASSIGN_OR_RETURN(at, PrimaryPosition(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(at, wal_.OfPrimary(deadline));
   }
-  last_offset_ = at.offset;
-  last_timeline_ = at.timeline;
+  wal_.Remember(at.offset, at.timeline);
   return LogEnd{at.offset, at.timeline, false};
 }
 
-absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op, MonoTime deadline) {
-  BeginOperation();
+// ALTER SYSTEM can take over what the election keeps. It is
+// taken out again; the files are then read by everybody.
+void SyncSet::Guard(const std::string& sync_in_force) {
   conf_.LoadRole();
-  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
-  if (standby) return absl::FailedPreconditionError("this database is a standby: it has no synchronous set");
-  // Before peers_ changes: KeepSlots compares with it.
-  if (absl::Status slots = KeepSlots(op.peers, false, deadline); !slots.ok()) {
-    Log(LogLevel::kWarn, "postgres", "not every member has its slot", {{"error", slots}});
+  if (!conf_.role_known() || sync_in_force == conf_.role().sync) return;
+  static LogLimiter limiter(seconds(10));
+  if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
+    Log(LogLevel::kError, "postgres",
+        "synchronous_standby_names is not what the election set: setting it again",
+        {{"found", sync_in_force}});
   }
-  peers_ = op.peers;
-  return ApplySync(op, deadline);
+  const MonoTime soon = BootClock().Now() + milliseconds(200);
+  absl::Status status = conf_.SetRole(conf_.role());
+  if (status.ok()) status = conf_.Reload(soon);
+  if (!status.ok()) Log(LogLevel::kWarn, "postgres", "could not set it", {{"error", status}});
 }
 
 }  // namespace mainstay::engine::postgres
