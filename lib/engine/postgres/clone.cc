@@ -113,8 +113,9 @@ std::string PostgresEngine::WalForClone(MonoTime deadline) {
 }
 
 absl::Status PostgresEngine::RunBasebackup(const Target& target, const CopyPlan& plan, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string conninfo,
-                            LeaderConninfo(target.member, absl::StrCat("mainstay_clone_", options_.member)));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::string conninfo,
+      leader_.Conninfo(target.member, absl::StrCat("mainstay_clone_", options_.member)));
   shim::ToolRequest request;
   request.tool = shim::Tool::kBasebackup;
   request.args = {"-D", dir_.New(), "-d", conninfo, "-X", "stream",
@@ -176,11 +177,11 @@ absl::Status PostgresEngine::CloneInto(Connection* session, const Target& target
   }
   if (!plan.ok()) return KeepPresent(plan.status());
   MAINSTAY_RETURN_IF_ERROR(PrepareStopped(deadline));
-  MAINSTAY_RETURN_IF_ERROR(EnsureSlotAtLeader(session, deadline));
+  MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
   MAINSTAY_RETURN_IF_ERROR(RunBasebackup(target, *plan, deadline));
   // Everything that makes it ours before it takes its place: after the swap it is complete.
   MAINSTAY_ASSIGN_OR_RETURN(const std::string nonce, dir_.DrawNonce(dir_.New()));
-  MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, RoleFor(target, nonce));
+  MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
   MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.New()));
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.New() + "/mainstay.fresh"));
@@ -242,8 +243,8 @@ absl::Status PostgresEngine::CanClone(MonoTime deadline) {
   if (target.member.name.empty())
     return absl::UnavailableError("no primary is known to clone from; `mainstay why` tells more");
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session,
-                            ConnectLeader(target.member, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const LeaderFacts facts, AskLeader(session.get(), target, deadline));
+                            leader_.Connect(target.member, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const LeaderFacts facts, leader_.Ask(session.get(), target, deadline));
   const absl::Status status = PlanClone(session.get(), facts.system_id, deadline).status();
   if (!absl::IsResourceExhausted(status)) return status;
   return absl::ResourceExhaustedError(

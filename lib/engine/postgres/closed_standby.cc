@@ -147,7 +147,7 @@ absl::Status PostgresEngine::FollowClosed(Connection* session, const Target& tar
   if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
   if (ancestry.ancestor) {
     MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
-    MAINSTAY_RETURN_IF_ERROR(EnsureSlotAtLeader(session, deadline));
+    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
     return StartAttached(target, deadline);
   }
   if (!LeftByRestore(facts.lineage, at.timeline))

@@ -79,14 +79,12 @@ PostgresEngine::PostgresEngine(Options options)
       review_(instance_, guard_, control_, conf_),
       wal_(instance_, control_),
       sync_(instance_, control_, conf_, wal_),
+      leader_(instance_),
+      slots_(instance_, peers_, control_, conf_, leader_),
       probe_(&canceller_),
       login_(&canceller_),
       background_(nullptr),
-      accounts_([this](const std::string& database) { return control_.AccountSession(database); }),
-      standby_slots_(&canceller_,
-                     [this](const char* sql, const std::vector<std::string>& parameters, MonoTime deadline) {
-                       return control_.Sql(sql, parameters, deadline);
-                     }) {
+      accounts_([this](const std::string& database) { return control_.AccountSession(database); }) {
   accounts_.Configure(options_.settings.users, options_.settings.databases);
 }
 
@@ -133,11 +131,11 @@ absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op
   conf_.LoadRole();
   MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
   if (standby) return absl::FailedPreconditionError("this database is a standby: it has no synchronous set");
-  // Before peers_ changes: KeepSlots compares with it.
-  if (absl::Status slots = KeepSlots(op.peers, false, deadline); !slots.ok()) {
+  // Before peers_ changes: the slots are compared with it.
+  if (absl::Status slots = slots_.Keep(op.peers, false, deadline); !slots.ok()) {
     Log(LogLevel::kWarn, "postgres", "not every member has its slot", {{"error", slots}});
   }
-  peers_ = op.peers;
+  peers_.members = op.peers;
   return sync_.Apply(op, deadline);
 }
 

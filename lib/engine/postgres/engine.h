@@ -13,7 +13,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,7 +32,6 @@
 #include "lib/engine/parts/shim_status.h"
 #include "lib/engine/postgres/accounts.h"
 #include "lib/engine/postgres/binaries.h"
-#include "lib/engine/postgres/conf.h"
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/control_session.h"
@@ -41,11 +39,13 @@
 #include "lib/engine/postgres/datadir.h"
 #include "lib/engine/postgres/history.h"
 #include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/leader_client.h"
 #include "lib/engine/postgres/options.h"
 #include "lib/engine/postgres/own_access.h"
+#include "lib/engine/postgres/peers.h"
 #include "lib/engine/postgres/settings_guard.h"
 #include "lib/engine/postgres/settings_review.h"
-#include "lib/engine/postgres/standby_slots.h"
+#include "lib/engine/postgres/slots.h"
 #include "lib/engine/postgres/status_board.h"
 #include "lib/engine/postgres/sync_set.h"
 #include "lib/engine/postgres/wal_position.h"
@@ -85,22 +85,6 @@ class PostgresEngine : public Engine {
   uint64_t Progress() const override { return board_.progress(); }
 
  private:
-  // A leader as the others see it over TCP, with the rights of the replication role.
-  struct LeaderFacts {
-    std::string system_id;
-    uint32_t timeline = 0;
-    uint32_t checkpoint_timeline = 0;
-    uint64_t end = 0;
-    uint64_t wal_segment = 16 << 20;  // bytes of each file of its log
-    Lineage lineage;
-  };
-  struct Target {  // whom to follow
-    election::Member member;
-    election::Epoch epoch = 0;
-    std::string cluster_id;
-    std::string why;  // a clone takes the place of data: for people
-  };
-
   explicit PostgresEngine(Options options);
 
   // engine.cc: the frame of an operation
@@ -172,32 +156,6 @@ class PostgresEngine : public Engine {
   absl::Status KeepOwnAccess(MonoTime deadline);
   void KeepPasswords(MonoTime now);
 
-  // slots.cc
-  void DropSlot(const std::string& name, MonoTime deadline);
-  absl::Status KeepSlots(const std::vector<election::Member>& peers, bool drop_strangers, MonoTime deadline);
-
-  // sync.cc
-
-  void CopySlots(const election::DbReport& report, uint64_t replayed, MonoTime deadline);
-  absl::Status NoteFormerSlots(MonoTime deadline);
-  absl::Status DropStaleSlots(MonoTime deadline);
-  void NameSlotsWithoutCopies(MonoTime deadline);
-  void OpenSlots(MonoTime deadline);
-  void InheritArchiveSlot(const election::Member& leader, MonoTime deadline);
-  void CutOffConsumers(MonoTime deadline);
-
-  // leader.cc
-  absl::StatusOr<ConnectOptions> LeaderSession(const election::Member& leader) const;
-  absl::StatusOr<std::unique_ptr<Connection>> ConnectLeader(const election::Member& leader,
-                                                            MonoTime deadline);
-  absl::StatusOr<LeaderFacts> AskLeader(Connection* session, const Target& target, MonoTime deadline);
-  static absl::StatusOr<Lineage> LeaderLineage(Connection* session, uint32_t timeline, MonoTime deadline);
-  absl::Status AwaitLeaderCheckpoint(Connection* session, const Target& target, LeaderFacts* facts,
-                                     MonoTime deadline);
-  absl::Status EnsureSlotAtLeader(Connection* session, MonoTime deadline);
-  absl::StatusOr<std::string> LeaderConninfo(const election::Member& leader,
-                                             const std::string& application_name) const;
-
   // follow.cc, rejoin.cc, clone.cc
   absl::Status FollowRunning(Connection* session, const Target& target, const LeaderFacts& facts,
                              MonoTime deadline);
@@ -226,7 +184,6 @@ class PostgresEngine : public Engine {
   absl::Status RemoveUseless(MonoTime deadline);
   static void NoteOwnFolders(const std::string& old, const CopyPlan& plan);
   absl::Status RemoveFormer(const std::string& old, MonoTime deadline);
-  absl::StatusOr<RoleState> RoleFor(const Target& target, const std::string& nonce) const;
   absl::Status PrepareStopped(MonoTime deadline);
 
   // bootstrap.cc
@@ -284,24 +241,23 @@ class PostgresEngine : public Engine {
   SettingsReview review_;
   WalPosition wal_;
   SyncSet sync_;
+  LeaderClient leader_;
+  Peers peers_;
+  ReplicationSlots slots_;
 
   Connection probe_;         // agent's role: the reserved one
   bool self_asked_ = false;  // what it has not answered yet is the probe's own question
   Connection login_;         // agent's role: opened anew by probes
   Connection background_;    // a CHECKPOINT that nobody waits for
   AccountKeeper accounts_;
-  StandbySlots standby_slots_;
 
-  std::vector<election::Member> peers_;           // of the last operation that named them
-  Target last_target_;                            // of the last Follow
-  std::pair<uint32_t, uint64_t> lost_at_{0, 0};   // where the data ended that were thrown away last
-  std::vector<election::Standby> last_standbys_;  // that a primary told of, under last_standbys_epoch_
-  election::Epoch last_standbys_epoch_ = 0;
-  uint32_t accepted_starts_ = 0;  // the last start of which a session was had
-  uint32_t closed_starts_ = 0;    // the last start without a stream that takes no connections
-  bool settle_due_ = false;       // just opened: slots and a checkpoint are still to be made
-  int fresh_failures_ = 0;        // a clone that did not become consistent
-  int clones_ = 0;                // in place of data that could not follow, none of which has streamed yet
+  Target last_target_;                           // of the last Follow
+  std::pair<uint32_t, uint64_t> lost_at_{0, 0};  // where the data ended that were thrown away last
+  uint32_t accepted_starts_ = 0;                 // the last start of which a session was had
+  uint32_t closed_starts_ = 0;                   // the last start without a stream that takes no connections
+  bool settle_due_ = false;                      // just opened: slots and a checkpoint are still to be made
+  int fresh_failures_ = 0;                       // a clone that did not become consistent
+  int clones_ = 0;  // in place of data that could not follow, none of which has streamed yet
   MonoTime next_clone_;
   FormerPrimary former_primary_;
   FenceGuard standing_;
@@ -316,11 +272,9 @@ class PostgresEngine : public Engine {
   MonoTime next_cleanup_;
   MonoTime next_disks_;
   bool disk_full_ = false;
-  MonoTime next_slot_note_;
   uint32_t history_of_ = 0;  // the timeline whose history file `former_` is
   MonoTime next_history_;
   FormerTimelines former_;
-  std::map<std::string, MonoTime> stranger_since_;  // slots of nobody, first seen idle
 
   MonoTime looked_ahead_;
   std::vector<std::vector<std::string>> seen_ahead_;  // by each look

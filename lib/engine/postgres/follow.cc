@@ -5,12 +5,10 @@
 #include <memory>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/names.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -20,25 +18,15 @@ constexpr char kFreshFile[] =
 
 }  // namespace
 
-absl::StatusOr<RoleState> PostgresEngine::RoleFor(const Target& target, const std::string& nonce) const {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string name, StandbyName({options_.member, nonce, target.epoch}));
-  RoleState role = StandbyRole(target.epoch);
-  MAINSTAY_ASSIGN_OR_RETURN(role.primary_conninfo, LeaderConninfo(target.member, name));
-  absl::StrAppend(&role.primary_conninfo, " passfile=", QuoteConninfo(options_.password_file));
-  role.primary_slot = SlotName(options_.member);
-  role.leader = target.member.name;
-  return role;
-}
-
 absl::Status PostgresEngine::Attach(const Target& target, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
-  MAINSTAY_RETURN_IF_ERROR(DropStaleSlots(deadline));
+  MAINSTAY_RETURN_IF_ERROR(slots_.DropStale(deadline));
   std::string nonce = dir_.Nonce();
   MAINSTAY_RETURN_IF_ERROR(StandbySlots::Unproven(dir_.path(), nonce));
   if (nonce.empty()) {
     MAINSTAY_ASSIGN_OR_RETURN(nonce, dir_.DrawNonce(dir_.path()));
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, RoleFor(target, nonce));
+  MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
   closed_starts_ = 0;
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   return conf_.Reload(deadline);
@@ -51,10 +39,10 @@ absl::Status PostgresEngine::StartAttached(const Target& target, MonoTime deadli
   if (nonce.empty()) {
     MAINSTAY_ASSIGN_OR_RETURN(nonce, dir_.DrawNonce(dir_.path()));
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, RoleFor(target, nonce));
+  MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
-  InheritArchiveSlot(target.member, deadline);
+  slots_.InheritArchiveSlot(target.member, deadline);
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kStandby, 0, deadline));
   board_.Say("starting");
   const absl::Status status = WaitAccepting(options_.socket_dir, starts,
@@ -115,7 +103,7 @@ absl::Status PostgresEngine::FollowRunning(Connection* session, const Target& ta
     return Rejoin(session, target, facts, ancestry, deadline);
   }
   MAINSTAY_RETURN_IF_ERROR(Remove(dir_.In(kFreshFile)));
-  MAINSTAY_RETURN_IF_ERROR(EnsureSlotAtLeader(session, deadline));
+  MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
   return Attach(target, deadline);
 }
 
@@ -124,7 +112,7 @@ absl::Status PostgresEngine::FollowStopped(Connection* session, const Target& ta
   if (Exists(dir_.In(kFreshFile))) {
     if (fresh_failures_ >= 2 || StreamIsGone(session, facts, deadline))
       return Clone(session, target, facts, deadline);
-    MAINSTAY_RETURN_IF_ERROR(EnsureSlotAtLeader(session, deadline));
+    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
     return StartAttached(target, deadline);
   }
   board_.Say("starting to find the end of the local WAL");
@@ -157,8 +145,8 @@ absl::Status PostgresEngine::Follow(const election::Member& leader, election::Ep
   last_target_ = target;
   MAINSTAY_ASSIGN_OR_RETURN(shim::State state, shim_.GetState(deadline));
   if (!state.running()) MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
-  MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session, ConnectLeader(leader, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(LeaderFacts facts, AskLeader(session.get(), target, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session, leader_.Connect(leader, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(LeaderFacts facts, leader_.Ask(session.get(), target, deadline));
   MAINSTAY_RETURN_IF_ERROR(Foreign(facts.system_id));
   // Founded here and never opened, while another member founded the real cluster: nothing is in it.
   const bool stray = dir_.Unopened() && dir_.SystemId().value_or("") != facts.system_id;

@@ -30,7 +30,7 @@ absl::StatusOr<uint32_t> PostgresEngine::StartAs(shim::StartKind kind, election:
   }
   MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
   DropSessions();
-  standby_slots_.Starting();
+  slots_.Starting();
   closed_starts_ = 0;  // another shim counts from the beginning
   if (kind == shim::StartKind::kStandby) {
     // Left by an opening that failed, it would stay beside standby.signal until this server restarts as primary.
@@ -101,7 +101,7 @@ absl::Status PostgresEngine::PrepareStopped(MonoTime deadline) {
 absl::Status PostgresEngine::StartDetached(MonoTime deadline) {
   if (dir_.Empty()) return absl::FailedPreconditionError("there are no data to start");
   conf_.LoadRole();
-  MAINSTAY_RETURN_IF_ERROR(NoteFormerSlots(deadline));
+  MAINSTAY_RETURN_IF_ERROR(slots_.NoteFormer(deadline));
   RoleState role = StandbyRole(conf_.role().epoch);
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
@@ -175,11 +175,11 @@ bool PostgresEngine::OnlyArchives(MonoTime deadline) {
   const auto control = binaries_.ReadControlData(soon);
   if (!control.ok()) return false;
   if (!control->clean_primary()) return control->state == "shut down in recovery";
-  return std::all_of(last_standbys_.begin(), last_standbys_.end(), [&](const election::Standby& standby) {
-    const auto peer = std::find_if(peers_.begin(), peers_.end(),
+  return std::all_of(peers_.standbys.begin(), peers_.standbys.end(), [&](const election::Standby& standby) {
+    const auto peer = std::find_if(peers_.members.begin(), peers_.members.end(),
                                    [&](const election::Member& m) { return m.name == standby.name; });
-    if (!standby.streaming || peer == peers_.end()) return true;
-    const auto session = ConnectLeader(*peer, soon);
+    if (!standby.streaming || peer == peers_.members.end()) return true;
+    const auto session = leader_.Connect(*peer, soon);
     if (!session.ok()) return false;
     const auto rows = (*session)->Query("SELECT pg_catalog.pg_last_wal_receive_lsn()", {}, soon);
     return rows.ok() && rows->lsn(0, 0) >= control->CleanEnd();
@@ -187,7 +187,7 @@ bool PostgresEngine::OnlyArchives(MonoTime deadline) {
 }
 
 absl::Status PostgresEngine::StopClean(MonoTime deadline) {
-  CutOffConsumers(deadline);
+  slots_.CutOffConsumers(deadline);
   DropSessions();
   const MonoTime clean_until =
       std::min(deadline - seconds(1), BootClock().Now() + guard_.Active().stop_timeout);
@@ -275,7 +275,7 @@ absl::Status PostgresEngine::Restart(MonoTime deadline) {
   election::EngineRequest op;
   op.epoch = before.epoch;
   op.sync = before.names;
-  op.peers = peers_;
+  op.peers = peers_.members;
   MAINSTAY_ASSIGN_OR_RETURN(op.memory, LoadPersistentState());
   return Reopen(op, deadline).status();
 }

@@ -79,7 +79,7 @@ absl::Status PostgresEngine::LookAtSlots(std::vector<std::string>* problems, Mon
     slot.name = rows.text(i, 0);
     slot.wal_status = rows.text(i, 1);
     if (!rows.null(i, 2)) slot.safe_wal = static_cast<uint64_t>(std::max<int64_t>(rows.number(i, 2), 0));
-    for (const election::Member& m : peers_)
+    for (const election::Member& m : peers_.members)
       if (SlotName(m.name) == slot.name) slot.member = m.name;
     if (std::string risk = SlotRisk(slot, cap); !risk.empty()) problems->push_back(std::move(risk));
   }
@@ -205,9 +205,9 @@ void PostgresEngine::LookAhead(MonoTime deadline) {
   if (!passwords.ok())
     found.push_back(absl::StrCat(passwords.message(),
                                  ". Until it is corrected this member cannot follow another primary"));
-  if (!standby_slots_.refused().empty())
+  if (!slots_.copies().refused().empty())
     found.push_back(absl::StrCat(
-        "the primary refuses this member's password (", standby_slots_.refused(),
+        "the primary refuses this member's password (", slots_.copies().refused(),
         "): it cannot follow again after a restart. Give all members the same postgresql.password_file"));
   board_.SetLookAhead(std::move(found), certificate.ok() ? certificate->text(0, 0) : "");
 }

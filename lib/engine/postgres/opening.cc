@@ -31,8 +31,8 @@ void PostgresEngine::CheckpointInBackground() {
 void PostgresEngine::SettleAsPrimary(MonoTime deadline) {
   if (!settle_due_) return;
   settle_due_ = false;
-  OpenSlots(deadline);  // what did not work before
-  if (absl::Status slots = KeepSlots(peers_, true, deadline); !slots.ok()) {
+  slots_.Open(deadline);  // what did not work before
+  if (absl::Status slots = slots_.Keep(peers_.members, true, deadline); !slots.ok()) {
     Log(LogLevel::kWarn, "postgres", "not every member has its slot", {{"error", slots}});
   }
   CheckpointInBackground();
@@ -42,7 +42,7 @@ void PostgresEngine::SettleAsPrimary(MonoTime deadline) {
 // what follows but the return of the others.
 absl::StatusOr<LogEnd> PostgresEngine::FinishOpening(const election::EngineRequest& op, uint32_t old_timeline,
                                                      MonoTime deadline) {
-  peers_ = op.peers;
+  peers_.members = op.peers;
   MAINSTAY_RETURN_IF_ERROR(MarkEpoch(op.epoch, deadline));
   LogEnd end;
   if (old_timeline == 0) {

@@ -228,14 +228,14 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   details.start_unix_ms = rows->number(0, kStartedMs);
   if (rows->truth(0, kIsStandby)) {
     ReadStandby(*rows, report, &details);
-    CopySlots(*report, details.replay_offset, deadline);
-    details.restart_for = standby_slots_.WantsRestart();
+    slots_.Copy(*report, details.replay_offset, deadline);
+    details.restart_for = slots_.copies().WantsRestart();
     SendClientsAway(!report->streaming_from.empty(), deadline);
   } else {
     ReadPrimary(*rows, report, &details);
     ReadReplicas(deadline, report, &details);
     SettleAsPrimary(deadline);
-    NameSlotsWithoutCopies(deadline);
+    slots_.NameThoseWithoutCopies(deadline);
     former_primary_.Leads();
   }
   details.former_primary = options_.behind_services && former_primary_.active();

@@ -64,9 +64,9 @@ void PostgresEngine::ReadReplicas(MonoTime deadline, DbReport* report, Details* 
                                  rows->text(i, 5) == "quorum" || rows->text(i, 5) == "sync"});
     // Connections made under an older epoch do not count (rule S6).
     if (id->epoch != conf_.role().epoch) continue;
-    const auto peer = std::find_if(peers_.begin(), peers_.end(),
+    const auto peer = std::find_if(peers_.members.begin(), peers_.members.end(),
                                    [&](const election::Member& m) { return m.name == id->member; });
-    const bool expected = peer != peers_.end() && peer->data_nonce == id->nonce;
+    const bool expected = peer != peers_.members.end() && peer->data_nonce == id->nonce;
     const auto have = std::find_if(report->standbys.begin(), report->standbys.end(),
                                    [&](const auto& s) { return s.name == id->member; });
     if (have == report->standbys.end()) {
@@ -77,14 +77,14 @@ void PostgresEngine::ReadReplicas(MonoTime deadline, DbReport* report, Details* 
       *have = {id->member, streaming, rows->lsn(i, 3)};
     }
   }
-  last_standbys_ = report->standbys;
-  last_standbys_epoch_ = conf_.role().epoch;
+  peers_.standbys = report->standbys;
+  peers_.standbys_epoch = conf_.role().epoch;
 }
 
 // A primary that does not answer tells nothing of its standbys. "None streams" would take them out of the
 // sync set, and then nobody could take over from it.
 void PostgresEngine::KeepStandbys(DbReport* report) const {
-  if (report->writable && last_standbys_epoch_ == conf_.role().epoch) report->standbys = last_standbys_;
+  if (report->writable && peers_.standbys_epoch == conf_.role().epoch) report->standbys = peers_.standbys;
 }
 
 void PostgresEngine::ReadPrimary(const Rows& rows, DbReport* report, Details*) {

@@ -94,7 +94,7 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("synchronous_standby_names", role.sync, deadline));
   MAINSTAY_RETURN_IF_ERROR(standing_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(20), deadline));
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
-  OpenSlots(deadline);
+  slots_.Open(deadline);
   const absl::Status promoted = TriggerPromotion(&deadline);
   board_.Say("");
   MAINSTAY_RETURN_IF_ERROR(promoted);

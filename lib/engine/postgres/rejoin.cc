@@ -32,8 +32,9 @@ bool HasLogToReplay(const DataDir& dir) {
 // `*touched`: the data may have been changed, so only a clone helps when this failed.
 absl::Status PostgresEngine::RewindOnce(const Target& target, bool* touched, MonoTime deadline) {
   *touched = false;
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string conninfo,
-                            LeaderConninfo(target.member, absl::StrCat("mainstay_rewind_", options_.member)));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::string conninfo,
+      leader_.Conninfo(target.member, absl::StrCat("mainstay_rewind_", options_.member)));
   shim::ToolRequest request;
   request.tool = shim::Tool::kRewind;
   request.args = {"-D", dir_.path(), absl::StrCat("--source-server=", conninfo, " dbname=postgres"), "-P",
@@ -110,7 +111,7 @@ absl::Status PostgresEngine::Rejoin(Connection* session, const Target& target, L
 absl::Status PostgresEngine::Rewind(Connection* session, const Target& target, LeaderFacts facts,
                                     MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + std::chrono::seconds(30))));
-  MAINSTAY_RETURN_IF_ERROR(AwaitLeaderCheckpoint(
+  MAINSTAY_RETURN_IF_ERROR(leader_.AwaitCheckpoint(
       session, target, &facts, std::min(deadline, BootClock().Now() + std::chrono::minutes(10))));
   MAINSTAY_ASSIGN_OR_RETURN(const bool rewindable, TablespacesCanBeRewound(session, dir_.path(), deadline));
   if (!rewindable) {
@@ -128,7 +129,7 @@ absl::Status PostgresEngine::Rewind(Connection* session, const Target& target, L
     board_.Say("");
     if (status.ok()) {
       Log(LogLevel::kInfo, "postgres", "rewound", {{"leader", target.member.name}, {"attempt", attempt}});
-      MAINSTAY_RETURN_IF_ERROR(EnsureSlotAtLeader(session, deadline));
+      MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
       return StartAttached(target, deadline);
     }
     if (absl::IsCancelled(status) || absl::IsDeadlineExceeded(status)) return status;

@@ -1,5 +1,5 @@
-// Replication slots of a primary: each member has a physical one,
-// so that the log it needs is kept. Of a standby: standby_slots.h.
+#include "lib/engine/postgres/slots.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -8,7 +8,6 @@
 #include "absl/strings/str_join.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/slot_plan.h"
 #include "lib/engine/postgres/traits.h"
@@ -25,15 +24,29 @@ constexpr Duration kInheritPatience = std::chrono::seconds(30);
 
 }  // namespace
 
-void PostgresEngine::DropSlot(const std::string& name, MonoTime deadline) {
+ReplicationSlots::ReplicationSlots(const Instance& instance, const Peers& peers, ControlSession& control,
+                                   const ConfStore& conf, LeaderClient& leader)
+    : options_(instance.options),
+      dir_(instance.dir),
+      board_(instance.board),
+      binaries_(instance.binaries),
+      peers_(peers),
+      control_(control),
+      conf_(conf),
+      leader_(leader),
+      standby_slots_(&instance.canceller,
+                     [&control](const char* sql, const std::vector<std::string>& parameters,
+                                MonoTime deadline) { return control.Sql(sql, parameters, deadline); }) {}
+
+void ReplicationSlots::DropSlot(const std::string& name, MonoTime deadline) {
   const absl::Status dropped =
       control_.Sql("SELECT pg_catalog.pg_drop_replication_slot($1)", {name}, deadline).status();
   if (!dropped.ok())
     Log(LogLevel::kWarn, "postgres", "a slot could not be dropped", {{"slot", name}, {"error", dropped}});
 }
 
-absl::Status PostgresEngine::KeepSlots(const std::vector<election::Member>& peers, bool drop_strangers,
-                                       MonoTime deadline) {
+absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, bool drop_strangers,
+                                    MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows rows,
       control_.Sql("SELECT slot_name, active, COALESCE(wal_status, '') FROM pg_catalog.pg_replication_slots"
@@ -56,7 +69,7 @@ absl::Status PostgresEngine::KeepSlots(const std::vector<election::Member>& peer
     const auto before = stranger_since_.find(name);
     const MonoTime since = before == stranger_since_.end() ? now : before->second;
     if (!known) strangers[name] = since;
-    const bool forgotten = std::any_of(peers_.begin(), peers_.end(),
+    const bool forgotten = std::any_of(peers_.members.begin(), peers_.members.end(),
                                        [&](const election::Member& m) { return SlotName(m.name) == name; });
     // A newcomer's slot is there before its name is in the record: while we lead, strangers get ten minutes.
     // Whoever was in the record and is no longer was taken out on purpose.
@@ -79,15 +92,14 @@ absl::Status PostgresEngine::KeepSlots(const std::vector<election::Member>& peer
   return absl::OkStatus();
 }
 
-void PostgresEngine::CopySlots(const election::DbReport& report, uint64_t replayed, MonoTime deadline) {
+void ReplicationSlots::Copy(const election::DbReport& report, uint64_t replayed, MonoTime deadline) {
   if (report.streaming_from.empty() || !standby_slots_.due()) return;
   election::Member leader;
   leader.name = conf_.role().leader;
   leader.db_address = AddressIn(conf_.role().primary_conninfo);
-  const auto session = LeaderSession(leader);
+  const auto session = leader_.OptionsFor(leader);
   if (!session.ok()) return;
-  DropStaleSlots(deadline)
-      .IgnoreError();  // that an agent of a former version left; tried again by the next turn
+  DropStale(deadline).IgnoreError();  // that an agent of a former version left; tried again by the next turn
   standby_slots_.Step({dir_.path(), report.data_nonce, SlotName(options_.member), SlotName(leader.name),
                        *session, replayed, binaries_.ConfMajor()},
                       deadline);
@@ -98,12 +110,12 @@ void PostgresEngine::CopySlots(const election::DbReport& report, uint64_t replay
 }
 
 // pg_basebackup and pg_rewind leave no slots, and this member may have to lead as soon as it streams.
-void PostgresEngine::InheritArchiveSlot(const election::Member& leader, MonoTime deadline) {
+void ReplicationSlots::InheritArchiveSlot(const election::Member& leader, MonoTime deadline) {
   if (!options_.inherit_archive) return;
   const MonoTime now = BootClock().Now();
   deadline = now + std::min(kInheritPatience, (deadline - now) / 2);
   board_.Say("copying WAL that is not archived yet");
-  const auto session = ConnectLeader(leader, deadline);
+  const auto session = leader_.Connect(leader, deadline);
   const absl::Status status =
       session.ok() ? options_.inherit_archive(session->get(), deadline) : session.status();
   board_.Say("");
@@ -113,14 +125,14 @@ void PostgresEngine::InheritArchiveSlot(const election::Member& leader, MonoTime
       {{"error", status}});
 }
 
-void PostgresEngine::OpenSlots(MonoTime deadline) {
+void ReplicationSlots::Open(MonoTime deadline) {
   const absl::Status status = standby_slots_.Open(dir_.path(), dir_.Nonce(), deadline);
   if (!status.ok())
     Log(LogLevel::kError, "postgres",
         "copies of logical slots are not checked: drop those whose consumers fail", {{"error", status}});
 }
 
-absl::Status PostgresEngine::NoteFormerSlots(MonoTime deadline) {
+absl::Status ReplicationSlots::NoteFormer(MonoTime deadline) {
   if (SlotsOnDisk(dir_.path()).empty()) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   if (control.in_recovery()) return absl::OkStatus();
@@ -128,7 +140,7 @@ absl::Status PostgresEngine::NoteFormerSlots(MonoTime deadline) {
 }
 
 // Before anything comes from another server: see slot_plan.h.
-absl::Status PostgresEngine::DropStaleSlots(MonoTime deadline) {
+absl::Status ReplicationSlots::DropStale(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(
       const std::vector<std::string> gone,
       standby_slots_.DropStale(dir_.path(), dir_.Nonce(), binaries_.ConfMajor(), deadline));
@@ -147,7 +159,7 @@ absl::Status PostgresEngine::DropStaleSlots(MonoTime deadline) {
 }
 
 // For people, before it matters: which consumers lose their place when another member leads.
-void PostgresEngine::NameSlotsWithoutCopies(MonoTime deadline) {
+void ReplicationSlots::NameThoseWithoutCopies(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   // (Where the server does not copy them, the standbys tell it.)
   if (!CopiesLogicalSlots(binaries_.ConfMajor()) || now < next_slot_note_) return;
@@ -160,7 +172,7 @@ void PostgresEngine::NameSlotsWithoutCopies(MonoTime deadline) {
 // A clean shutdown waits until every consumer has confirmed everything, and
 // one of a logical slot may take as long as it likes. It goes on where it
 // was, at this server or the next. The members' standbys get everything.
-void PostgresEngine::CutOffConsumers(MonoTime deadline) {
+void ReplicationSlots::CutOffConsumers(MonoTime deadline) {
   // A server that does not answer now is stopped all the same.
   control_
       .Sql(

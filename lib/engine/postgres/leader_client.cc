@@ -1,5 +1,5 @@
-// Another member's database over TCP, as the replication role:
-// is it the leader that we were told of, what is its history?
+#include "lib/engine/postgres/leader_client.h"
+
 #include <algorithm>
 #include <memory>
 
@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/engine.h"
+#include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/lsn.h"
 #include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/session_options.h"
@@ -29,7 +29,10 @@ constexpr char kFacts[] =
 
 }  // namespace
 
-absl::StatusOr<ConnectOptions> PostgresEngine::LeaderSession(const election::Member& leader) const {
+LeaderClient::LeaderClient(const Instance& instance)
+    : options_(instance.options), canceller_(instance.canceller), board_(instance.board) {}
+
+absl::StatusOr<ConnectOptions> LeaderClient::OptionsFor(const election::Member& leader) const {
   MAINSTAY_ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(leader.db_address));
   return ConnectOptions{
       {"host", at.host},
@@ -48,9 +51,9 @@ absl::StatusOr<ConnectOptions> PostgresEngine::LeaderSession(const election::Mem
   };
 }
 
-absl::StatusOr<std::unique_ptr<Connection>> PostgresEngine::ConnectLeader(const election::Member& leader,
-                                                                          MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(ConnectOptions options, LeaderSession(leader));
+absl::StatusOr<std::unique_ptr<Connection>> LeaderClient::Connect(const election::Member& leader,
+                                                                  MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(ConnectOptions options, OptionsFor(leader));
   auto session = std::make_unique<Connection>(&canceller_);
   absl::Status status =
       session->Connect(options, std::min(deadline, BootClock().Now() + options_.connect_timeout));
@@ -66,9 +69,7 @@ absl::StatusOr<std::unique_ptr<Connection>> PostgresEngine::ConnectLeader(const 
   return session;
 }
 
-absl::StatusOr<PostgresEngine::LeaderFacts> PostgresEngine::AskLeader(Connection* session,
-                                                                      const Target& target,
-                                                                      MonoTime deadline) {
+absl::StatusOr<LeaderFacts> LeaderClient::Ask(Connection* session, const Target& target, MonoTime deadline) {
   const std::string& name = target.member.name;
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, session->Query(kFacts, {}, deadline));
   LeaderFacts facts;
@@ -100,8 +101,8 @@ absl::StatusOr<PostgresEngine::LeaderFacts> PostgresEngine::AskLeader(Connection
   return facts;
 }
 
-absl::StatusOr<Lineage> PostgresEngine::LeaderLineage(Connection* session, uint32_t timeline,
-                                                      MonoTime deadline) {
+absl::StatusOr<Lineage> LeaderClient::LeaderLineage(Connection* session, uint32_t timeline,
+                                                    MonoTime deadline) {
   if (timeline <= 1) return ParseHistory(timeline, "");
   // Hexadecimal: the file is text, but of any encoding.
   MAINSTAY_ASSIGN_OR_RETURN(
@@ -110,8 +111,8 @@ absl::StatusOr<Lineage> PostgresEngine::LeaderLineage(Connection* session, uint3
   return ParseHistory(timeline, absl::HexStringToBytes(rows.text(0, 0)));
 }
 
-absl::Status PostgresEngine::AwaitLeaderCheckpoint(Connection* session, const Target& target,
-                                                   LeaderFacts* facts, MonoTime deadline) {
+absl::Status LeaderClient::AwaitCheckpoint(Connection* session, const Target& target, LeaderFacts* facts,
+                                           MonoTime deadline) {
   while (facts->checkpoint_timeline != facts->timeline) {
     board_.Say(
         absl::StrCat("waiting for a checkpoint of ", target.member.name, " on timeline ", facts->timeline));
@@ -122,13 +123,13 @@ absl::Status PostgresEngine::AwaitLeaderCheckpoint(Connection* session, const Ta
                                                       " yet: pg_rewind would compare with the former one"));
     }
     MAINSTAY_RETURN_IF_ERROR(slept);
-    MAINSTAY_ASSIGN_OR_RETURN(*facts, AskLeader(session, target, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(*facts, Ask(session, target, deadline));
   }
   return absl::OkStatus();
 }
 
 // The slot before the first byte: WAL that this member needs stays. One that was capped (lost) is made anew.
-absl::Status PostgresEngine::EnsureSlotAtLeader(Connection* session, MonoTime deadline) {
+absl::Status LeaderClient::EnsureSlot(Connection* session, MonoTime deadline) {
   const std::string slot = SlotName(options_.member);
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows rows,
@@ -150,14 +151,24 @@ absl::Status PostgresEngine::EnsureSlotAtLeader(Connection* session, MonoTime de
   return made;
 }
 
-absl::StatusOr<std::string> PostgresEngine::LeaderConninfo(const election::Member& leader,
-                                                           const std::string& application_name) const {
+absl::StatusOr<std::string> LeaderClient::Conninfo(const election::Member& leader,
+                                                   const std::string& application_name) const {
   MAINSTAY_ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(leader.db_address));
   return absl::StrCat("host=", QuoteConninfo(at.host), " port=", at.port,
                       " user=", QuoteConninfo(options_.replication_role),
                       " application_name=", QuoteConninfo(application_name),
                       " connect_timeout=3 keepalives_idle=5 keepalives_interval=2 keepalives_count=3 "
                       "tcp_user_timeout=5000 gssencmode=disable");
+}
+
+absl::StatusOr<RoleState> LeaderClient::RoleFor(const Target& target, const std::string& nonce) const {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string name, StandbyName({options_.member, nonce, target.epoch}));
+  RoleState role = StandbyRole(target.epoch);
+  MAINSTAY_ASSIGN_OR_RETURN(role.primary_conninfo, Conninfo(target.member, name));
+  absl::StrAppend(&role.primary_conninfo, " passfile=", QuoteConninfo(options_.password_file));
+  role.primary_slot = SlotName(options_.member);
+  role.leader = target.member.name;
+  return role;
 }
 
 }  // namespace mainstay::engine::postgres

@@ -1,0 +1,70 @@
+// The replication slots of the local server. On a primary each member has a physical one, so that the WAL it
+// needs is kept. A standby has copies of the primary's (standby_slots.h).
+//
+// Thread rules: the engine's worker thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_SLOTS_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_SLOTS_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "lib/base/time.h"
+#include "lib/election/event.h"
+#include "lib/election/record.h"
+#include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/conf_store.h"
+#include "lib/engine/postgres/control_session.h"
+#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/leader_client.h"
+#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/peers.h"
+#include "lib/engine/postgres/standby_slots.h"
+#include "lib/engine/postgres/status_board.h"
+
+namespace mainstay::engine::postgres {
+
+class ReplicationSlots {
+ public:
+  ReplicationSlots(const Instance& instance, const Peers& peers, ControlSession& control,
+                   const ConfStore& conf, LeaderClient& leader);
+
+  // On a primary.
+  absl::Status Keep(const std::vector<election::Member>& peers, bool drop_strangers, MonoTime deadline);
+  void NameThoseWithoutCopies(MonoTime deadline);
+
+  // On a standby, with each probe.
+  void Copy(const election::DbReport& report, uint64_t replayed, MonoTime deadline);
+  const StandbySlots& copies() const { return standby_slots_; }
+
+  // Around starts, stops and changes of the role.
+  void Starting() { standby_slots_.Starting(); }
+  absl::Status NoteFormer(MonoTime deadline);  // before a start as a standby
+  absl::Status DropStale(MonoTime deadline);   // before it streams
+  void Open(MonoTime deadline);                // before a promotion
+  void CutOffConsumers(MonoTime deadline);     // before a clean shutdown
+  void InheritArchiveSlot(const election::Member& leader, MonoTime deadline);
+
+ private:
+  void DropSlot(const std::string& name, MonoTime deadline);
+
+  const Options& options_;
+  const DataDir& dir_;
+  StatusBoard& board_;
+  Binaries& binaries_;
+  const Peers& peers_;
+  ControlSession& control_;
+  const ConfStore& conf_;
+  LeaderClient& leader_;
+
+  StandbySlots standby_slots_;
+  std::map<std::string, MonoTime> stranger_since_;  // slots of nobody, first seen idle
+  MonoTime next_slot_note_;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_SLOTS_H_
