@@ -120,10 +120,11 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(shim_.SwapDataDir(dir_.New(), deadline).status());
   if (!recovery.empty()) MAINSTAY_RETURN_IF_ERROR(RecoverFirst(recovery, deadline));
   board_.Say(recovery.empty() ? "founding: roles" : "founding: replaying WAL");
-  MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kIsolated, 0, deadline));
-  absl::Status status = WaitAccepting(IsolatedSocketDir(), starts, deadline);
+  MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts,
+                            postmaster_.StartAs(shim::StartKind::kIsolated, 0, deadline));
+  absl::Status status = postmaster_.WaitAccepting(postmaster_.IsolatedSocketDir(), starts, deadline);
   if (status.ok()) status = CreateRoles(deadline);
-  const absl::Status stopped = StopClean(deadline);
+  const absl::Status stopped = postmaster_.StopClean(deadline);
   board_.Say("");
   MAINSTAY_RETURN_IF_ERROR(status);
   MAINSTAY_RETURN_IF_ERROR(stopped);

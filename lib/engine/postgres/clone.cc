@@ -58,7 +58,7 @@ absl::Status PostgresEngine::RemoveUseless(MonoTime deadline) {
   Log(LogLevel::kWarn, "postgres",
       "no room for a clone beside the data that a rewind left half done: removing those first",
       {{"directory", dir_.path()}});
-  MAINSTAY_RETURN_IF_ERROR(PrepareStopped(deadline));
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   if (rename(dir_.path().c_str(), dir_.New().c_str()) != 0)
     return ErrnoStatus(errno, "putting aside", dir_.path());
   MAINSTAY_RETURN_IF_ERROR(SyncDir(DirName(dir_.path())));
@@ -176,7 +176,7 @@ absl::Status PostgresEngine::CloneInto(Connection* session, const Target& target
     plan = PlanClone(session, facts.system_id, deadline);
   }
   if (!plan.ok()) return KeepPresent(plan.status());
-  MAINSTAY_RETURN_IF_ERROR(PrepareStopped(deadline));
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
   MAINSTAY_RETURN_IF_ERROR(RunBasebackup(target, *plan, deadline));
   // Everything that makes it ours before it takes its place: after the swap it is complete.
@@ -229,7 +229,7 @@ absl::Status PostgresEngine::Reinit(MonoTime deadline) {
   }
   // From here on it counts as empty; the old data stay until the new ones stream.
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, true));
-  return StopClean(deadline);
+  return postmaster_.StopClean(deadline);
 }
 
 // Asks the leader that this member followed last.

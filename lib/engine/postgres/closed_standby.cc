@@ -6,9 +6,7 @@
 // (recovery.signal), for which no session is needed.
 #include <algorithm>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
@@ -18,31 +16,6 @@
 namespace mainstay::engine::postgres {
 
 using std::chrono::seconds;
-
-// A standby that only has much to replay loses little by being taken for one: a restart goes on where its last
-// restartpoint was. Crash recovery has none and would begin anew, so it is left alone until its end.
-MonoTime PostgresEngine::ClosedFrom(MonoTime deadline) {
-  const MonoTime now = BootClock().Now();
-  return now + std::min<Duration>(seconds(5), std::max<Duration>((deadline - now) / 2, Duration(0)));
-}
-
-bool PostgresEngine::StillStarting() const { return dir_.PostmasterStatus() == "starting"; }
-
-absl::Status PostgresEngine::AwaitStandby(uint32_t starts, MonoTime deadline) {
-  const MonoTime until =
-      closed_starts_ == starts ? BootClock().Now() + std::chrono::milliseconds(20) : ClosedFrom(deadline);
-  return WaitAccepting(options_.socket_dir, starts, until);
-}
-
-// Crash recovery takes no stream. Seen after the server has taken over files without a primary, it proves that
-// none will come.
-bool PostgresEngine::NeverStreamed(uint32_t starts, MonoTime deadline) {
-  if (closed_starts_ == starts) return true;
-  if (SqlState(control_.Connect(deadline)) != kCannotConnectNow) return false;
-  const auto control = binaries_.ReadControlData(deadline);
-  if (control.ok() && control->crashed()) closed_starts_ = starts;
-  return closed_starts_ == starts;
-}
 
 absl::StatusOr<LogEnd> PostgresEngine::FreezeClosed(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
@@ -56,32 +29,13 @@ absl::StatusOr<LogEnd> PostgresEngine::FreezeClosed(MonoTime deadline) {
   return end;
 }
 
-// Each file of the log that it begins gives as much time again as there was for all.
-absl::Status PostgresEngine::AwaitRecovered(uint32_t starts, MonoTime deadline) {
-  const Duration patience = deadline - BootClock().Now();
-  std::string reached;
-  for (;;) {
-    const absl::Status open =
-        WaitAccepting(options_.socket_dir, starts, std::min(deadline, BootClock().Now() + seconds(1)));
-    if (!absl::IsDeadlineExceeded(open)) return open;
-    const std::string at = ReadFile(dir_.In(kReplayingName), 100).value_or("");
-    if (at != reached) {
-      reached = at;
-      deadline = BootClock().Now() + patience;
-      board_.Say(absl::StrCat("opening: replaying ", absl::StripAsciiWhitespace(at)));
-    } else if (BootClock().Now() >= deadline) {
-      return open;
-    }
-  }
-}
-
 absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest& op, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Position before, wal_.OnDisk(control, deadline));
   Log(LogLevel::kWarn, "postgres", "not accepting connections: promoting by a restart",
       {{"epoch", op.epoch}});
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> names, StandbyNames(op.sync, op.peers, op.epoch));
-  MAINSTAY_RETURN_IF_ERROR(StopClean(deadline));
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(deadline));
   RoleState role = StandbyRole(op.epoch);
   role.sync = BarrierValue(names);
   role.primary = role.recover = true;
@@ -122,7 +76,7 @@ absl::Status PostgresEngine::AwaitReplayedOnDisk(uint64_t end, MonoTime deadline
   if (control->min_recovery >= end) return absl::OkStatus();
   if (control->crashed() || control->min_recovery != before)
     return absl::UnavailableError("still replaying the received WAL; the rewind starts afterwards");
-  MAINSTAY_RETURN_IF_ERROR(StopClean(BootClock().Now() + seconds(30)));
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(BootClock().Now() + seconds(30)));
   MAINSTAY_ASSIGN_OR_RETURN(control, binaries_.ReadControlData(BootClock().Now() + seconds(5)));
   if (control->min_recovery >= end) return absl::OkStatus();
   return absl::DeadlineExceededError("replay stands still");
@@ -135,7 +89,7 @@ absl::Status PostgresEngine::FollowClosed(Connection* session, const Target& tar
   if (on_its_way)
     return absl::OkStatus();  // its primary sees the stream; probes tell when it lets readers in
   if (!conf_.role().primary_conninfo.empty() || conf_.role().primary) {
-    MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
+    MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
     return FollowStopped(session, target, facts, deadline);
   }
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
@@ -146,7 +100,7 @@ absl::Status PostgresEngine::FollowClosed(Connection* session, const Target& tar
                             CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
   if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
   if (ancestry.ancestor) {
-    MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
+    MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
     MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
     return StartAttached(target, deadline);
   }

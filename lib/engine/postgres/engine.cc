@@ -81,6 +81,9 @@ PostgresEngine::PostgresEngine(Options options)
       sync_(instance_, control_, conf_, wal_),
       leader_(instance_),
       slots_(instance_, peers_, control_, conf_, leader_),
+      postmaster_(instance_, guard_, peers_, control_, conf_, review_, leader_, slots_,
+                  [this] { DropSessions(); }),
+      detacher_(instance_, control_, conf_),
       probe_(&canceller_),
       login_(&canceller_),
       background_(nullptr),
@@ -104,6 +107,20 @@ void PostgresEngine::BeginOperation() {
   ClearCancel();
   identity_until_ = MonoTime();
   board_.SetProblem("");
+}
+
+void PostgresEngine::DropSessions() {
+  control_.Close();
+  probe_.Close();
+  login_.Close();
+  background_.Close();
+  accounts_.Stop();
+  sync_.ForgetProof();
+  wal_.ForgetEndOnDisk();
+  settle_due_ = false;
+  review_.ReadPendingSoon();
+  next_login_ = MonoTime();
+  login_verdict_ = election::Verdict::kOk;
 }
 
 absl::Status PostgresEngine::Configure(Settings settings) {

@@ -37,12 +37,14 @@
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/copy_plan.h"
 #include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/detacher.h"
 #include "lib/engine/postgres/history.h"
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/leader_client.h"
 #include "lib/engine/postgres/options.h"
 #include "lib/engine/postgres/own_access.h"
 #include "lib/engine/postgres/peers.h"
+#include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/settings_guard.h"
 #include "lib/engine/postgres/settings_review.h"
 #include "lib/engine/postgres/slots.h"
@@ -90,32 +92,12 @@ class PostgresEngine : public Engine {
   // engine.cc: the frame of an operation
   void ClearCancel();
   void BeginOperation();
+  void DropSessions();                                  // and what was known of this start of the server
   absl::Status Foreign(const std::string& cluster_id);  // the data are of another cluster
 
-  // sessions.cc
-  absl::Status WaitAccepting(const std::string& directory, uint32_t starts, MonoTime deadline);
-  void DropSessions();
-  void AskToQuit(MonoTime deadline);
-
   // lifecycle.cc
-  std::string FullDisks() const;
-  bool LookAtDisks(MonoTime now);                     // one is full
-  absl::Status WithDisks(absl::Status status) const;  // and which of them are full
-  std::string IsolatedSocketDir() const {
-    return options_.private_socket_dir.empty() ? DirName(options_.data_dir) : options_.private_socket_dir;
-  }
-  absl::Status RaiseWalLevel(MonoTime deadline);
-  absl::StatusOr<uint32_t> StartAs(shim::StartKind kind, election::Epoch epoch, MonoTime deadline);
-  absl::Status StartDetached(
-      MonoTime deadline);  // as a standby that streams from nobody; accepts connections at the end
+  bool LookAtDisks(MonoTime now);  // one is full
   absl::Status StartPrimary(election::Epoch epoch, MonoTime deadline);
-  absl::Status StopClean(MonoTime deadline);  // fast shutdown, then kill
-  bool OnlyArchives(MonoTime deadline);       // is all that is left of the shutdown
-
-  // freeze.cc
-  absl::Status Detach(MonoTime deadline);
-  absl::Status ConfirmReread(MonoTime deadline);
-  absl::Status UnblockReplay(MonoTime began, int* stage, MonoTime deadline);
 
   // compare.cc
   absl::StatusOr<Ancestry> CompareLogs(Connection* session, const Target& target, const LeaderFacts& facts,
@@ -124,11 +106,6 @@ class PostgresEngine : public Engine {
   bool StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline);
 
   // closed_standby.cc: what takes no connections
-  static MonoTime ClosedFrom(MonoTime deadline);  // who takes no connections by then is treated as closed
-  absl::Status AwaitStandby(uint32_t starts, MonoTime deadline);  // DeadlineExceeded: it is closed
-  bool StillStarting() const;  // by the server's own word; one that hangs, or is full, has let somebody in
-  absl::Status AwaitRecovered(uint32_t starts, MonoTime deadline);
-  bool NeverStreamed(uint32_t starts, MonoTime deadline);  // this start, which takes no connections
   absl::StatusOr<LogEnd> FreezeClosed(MonoTime deadline);
   absl::StatusOr<LogEnd> OpenClosed(const election::EngineRequest& op, MonoTime deadline);
   absl::Status FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
@@ -184,7 +161,6 @@ class PostgresEngine : public Engine {
   absl::Status RemoveUseless(MonoTime deadline);
   static void NoteOwnFolders(const std::string& old, const CopyPlan& plan);
   absl::Status RemoveFormer(const std::string& old, MonoTime deadline);
-  absl::Status PrepareStopped(MonoTime deadline);
 
   // bootstrap.cc
   absl::Status RunInitdb(MonoTime deadline);
@@ -244,6 +220,8 @@ class PostgresEngine : public Engine {
   LeaderClient leader_;
   Peers peers_;
   ReplicationSlots slots_;
+  Postmaster postmaster_;
+  Detacher detacher_;
 
   Connection probe_;         // agent's role: the reserved one
   bool self_asked_ = false;  // what it has not answered yet is the probe's own question
@@ -254,7 +232,6 @@ class PostgresEngine : public Engine {
   Target last_target_;                           // of the last Follow
   std::pair<uint32_t, uint64_t> lost_at_{0, 0};  // where the data ended that were thrown away last
   uint32_t accepted_starts_ = 0;                 // the last start of which a session was had
-  uint32_t closed_starts_ = 0;                   // the last start without a stream that takes no connections
   bool settle_due_ = false;                      // just opened: slots and a checkpoint are still to be made
   int fresh_failures_ = 0;                       // a clone that did not become consistent
   int clones_ = 0;  // in place of data that could not follow, none of which has streamed yet

@@ -27,7 +27,7 @@ absl::Status PostgresEngine::Attach(const Target& target, MonoTime deadline) {
     MAINSTAY_ASSIGN_OR_RETURN(nonce, dir_.DrawNonce(dir_.path()));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
-  closed_starts_ = 0;
+  postmaster_.ForgetClosed();
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   return conf_.Reload(deadline);
 }
@@ -43,10 +43,11 @@ absl::Status PostgresEngine::StartAttached(const Target& target, MonoTime deadli
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
   slots_.InheritArchiveSlot(target.member, deadline);
-  MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kStandby, 0, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts,
+                            postmaster_.StartAs(shim::StartKind::kStandby, 0, deadline));
   board_.Say("starting");
-  const absl::Status status = WaitAccepting(options_.socket_dir, starts,
-                                            std::min(deadline, BootClock().Now() + std::chrono::seconds(20)));
+  const absl::Status status = postmaster_.WaitAccepting(
+      options_.socket_dir, starts, std::min(deadline, BootClock().Now() + std::chrono::seconds(20)));
   board_.Say("");
   if (status.ok()) {
     fresh_failures_ = 0;
@@ -81,7 +82,8 @@ absl::Status PostgresEngine::FollowRunning(Connection* session, const Target& ta
     // What still comes from a former leader must not come after the comparison.
     MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(StandbyRole(conf_.role().epoch)));
     MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
-    MAINSTAY_RETURN_IF_ERROR(Detach(std::min(deadline, BootClock().Now() + std::chrono::seconds(5))));
+    MAINSTAY_RETURN_IF_ERROR(
+        detacher_.Detach(std::min(deadline, BootClock().Now() + std::chrono::seconds(5))));
   }
   Position at;
   Ancestry ancestry;
@@ -116,10 +118,10 @@ absl::Status PostgresEngine::FollowStopped(Connection* session, const Target& ta
     return StartAttached(target, deadline);
   }
   board_.Say("starting to find the end of the local WAL");
-  const absl::Status started =
-      StartDetached(ClosedFrom(std::min(deadline, BootClock().Now() + guard_.Active().start_timeout)));
+  const absl::Status started = postmaster_.StartDetached(
+      Postmaster::ClosedFrom(std::min(deadline, BootClock().Now() + guard_.Active().start_timeout)));
   board_.Say("");
-  if (absl::IsDeadlineExceeded(started) && StillStarting())
+  if (absl::IsDeadlineExceeded(started) && postmaster_.StillStarting())
     return FollowClosed(session, target, facts, deadline);
   if (absl::IsInternal(started) || absl::IsFailedPrecondition(started)) {
     Log(LogLevel::kError, "postgres", "the database does not start as a standby", {{"error", started}});
@@ -151,18 +153,19 @@ absl::Status PostgresEngine::Follow(const election::Member& leader, election::Ep
   // Founded here and never opened, while another member founded the real cluster: nothing is in it.
   const bool stray = dir_.Unopened() && dir_.SystemId().value_or("") != facts.system_id;
   if (dir_.Empty() || dir_.Has(Marker::kRewinding) || stray) {
-    MAINSTAY_RETURN_IF_ERROR(PrepareStopped(deadline));
+    MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
     return Clone(session.get(), target, facts, deadline);
   }
   if (state.running()) {
-    const absl::Status open = AwaitStandby(state.starts, deadline);
-    if (absl::IsDeadlineExceeded(open) && StillStarting())
+    const absl::Status open = postmaster_.AwaitStandby(state.starts, deadline);
+    if (absl::IsDeadlineExceeded(open) && postmaster_.StillStarting())
       return FollowClosed(session.get(), target, facts, deadline);
     MAINSTAY_RETURN_IF_ERROR(open);
     MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
     if (standby) return FollowRunning(session.get(), target, facts, deadline);
     // Told to follow, but it still writes: it must not.
-    MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + std::chrono::seconds(15))));
+    MAINSTAY_RETURN_IF_ERROR(
+        postmaster_.StopClean(std::min(deadline, BootClock().Now() + std::chrono::seconds(15))));
   }
   return FollowStopped(session.get(), target, facts, deadline);
 }

@@ -1,116 +1,13 @@
 // Freezing: from the answer on this standby receives nothing, whatever its processes were doing when it was
-// asked.
-//
-// Emptying primary_conninfo and seeing no walreceiver is not enough: one that is just being started is in no
-// view, and the startup process may not have read the new file yet. So the startup process is made to prove
-// that it has (ConfirmReread).
+// asked. The proof: detacher.h.
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
-#include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/traits.h"
 
 namespace mainstay::engine::postgres {
-namespace {
 
 using std::chrono::milliseconds;
-
-constexpr char kReceivers[] =
-    "SELECT (SELECT pg_catalog.count(*) FROM pg_catalog.pg_stat_wal_receiver)"
-    " OPERATOR(pg_catalog.+) (SELECT pg_catalog.count(*) FROM pg_catalog.pg_stat_activity"
-    " WHERE backend_type OPERATOR(pg_catalog.=) 'walreceiver')";
-
-// In RecoveryRetrieveRetryInterval it waits only after it found that no walreceiver runs (and stopped one
-// that did). One that was asked for but does not run yet is waited for in RecoveryWalStream.
-constexpr char kStartupWaits[] =
-    "SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type OPERATOR(pg_catalog.=) 'startup'";
-
-}  // namespace
-
-// The postmaster has signalled its children once it answers a connection made after the reload was asked for;
-// the startup process confirms a pause only right after it looked for signals. So "paused" means: it has read
-// the new files.
-absl::Status PostgresEngine::ConfirmReread(MonoTime deadline) {
-  Connection fresh(&canceller_);
-  const absl::Status met =
-      fresh.Connect(control_.Local(options_.superuser, options_.socket_dir, 1000), deadline);
-  // Any answer of the server will do, also "too many clients"; silence will not.
-  if (!met.ok() && SqlState(met).empty()) return met;
-  fresh.Close();
-  // An administrator's pause would pass for the proof, and keep a frozen standby from its end.
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows paused,
-                            control_.Sql("SELECT pg_catalog.pg_is_wal_replay_paused()", {}, deadline));
-  if (paused.truth(0, 0))
-    MAINSTAY_RETURN_IF_ERROR(control_.Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status());
-  if (!TellsReplayPause(control_.connection().server_version() / 10000)) {
-    // 13 looks up once a second while it is paused, and whenever it gets a signal.
-    if (paused.truth(0, 0)) MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
-    // It does not tell whether a pause took effect: several turns of the startup process's loop instead.
-    return canceller_.Sleep(milliseconds(350), deadline);
-  }
-  absl::Status status = control_.Sql("SELECT pg_catalog.pg_wal_replay_pause()", {}, deadline).status();
-  Duration pause = std::chrono::microseconds(200);
-  while (status.ok()) {
-    const auto rows = control_.Sql("SELECT pg_catalog.pg_get_wal_replay_pause_state()", {}, deadline);
-    status = rows.status();
-    if (status.ok() && rows->text(0, 0) == "paused") break;
-    if (status.ok()) status = canceller_.Sleep(pause, deadline);
-    pause = std::min<Duration>(pause * 2, milliseconds(5));
-  }
-  // Never leave it paused: a frozen standby must be able to replay to its end.
-  const absl::Status resumed = control_
-                                   .Sql("SELECT pg_catalog.pg_wal_replay_resume()", {},
-                                        std::max(deadline, BootClock().Now() + milliseconds(500)))
-                                   .status();
-  MAINSTAY_RETURN_IF_ERROR(status);
-  return resumed;
-}
-
-// Replay that waits for a query of a client (a recovery conflict) delays the end of the stream: after a while
-// the clients go.
-absl::Status PostgresEngine::UnblockReplay(MonoTime began, int* stage, MonoTime deadline) {
-  if (*stage > 0 || BootClock().Now() - began < milliseconds(100)) return absl::OkStatus();
-  *stage = 1;
-  Log(LogLevel::kWarn, "postgres",
-      "the startup process is busy while freezing: ending the clients of this standby");
-  return control_.EndClients(deadline);
-}
-
-absl::Status PostgresEngine::Detach(MonoTime deadline) {
-  const MonoTime began = BootClock().Now();
-  // Bounded apart, so that a conflict can be ended within the deadline.
-  absl::Status reread = ConfirmReread(std::min(deadline, began + milliseconds(150)));
-  int stage = 0;
-  if (absl::IsDeadlineExceeded(reread) && BootClock().Now() < deadline) {
-    MAINSTAY_RETURN_IF_ERROR(UnblockReplay(began, &stage, deadline));
-    reread = ConfirmReread(deadline);
-  }
-  MAINSTAY_RETURN_IF_ERROR(reread);
-  Duration pause = std::chrono::microseconds(300);
-  int seen_quiet = 0;
-  for (;;) {
-    // Order matters: first what the startup process does, then who receives.
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows waits, control_.Sql(kStartupWaits, {}, deadline));
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows receivers, control_.Sql(kReceivers, {}, deadline));
-    const std::string wait = waits.text(0, 0);
-    const bool quiet = receivers.number(0, 0) == 0 && wait != "RecoveryWalStream";
-    // While it replays what it has (no wait, or one for a lock
-    // or a file), it starts no receiver: seen twice will do.
-    if (quiet && (wait == "RecoveryRetrieveRetryInterval" || ++seen_quiet >= 2)) return absl::OkStatus();
-    if (!quiet) seen_quiet = 0;
-    MAINSTAY_RETURN_IF_ERROR(UnblockReplay(began, &stage, deadline));
-    absl::Status slept = canceller_.Sleep(pause, deadline);
-    if (absl::IsDeadlineExceeded(slept)) {
-      return absl::DeadlineExceededError(
-          absl::StrCat("the stream did not end in time: ", receivers.number(0, 0),
-                       " walreceiver, startup process in '", waits.text(0, 0), "'"));
-    }
-    MAINSTAY_RETURN_IF_ERROR(slept);
-    pause = std::min<Duration>(pause * 2, milliseconds(3));
-  }
-}
 
 absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& memory, MonoTime deadline) {
   BeginOperation();
@@ -125,30 +22,30 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());  // before its files are changed
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
     board_.Say("starting: replaying until the data are consistent");
-    const absl::Status started = StartDetached(ClosedFrom(deadline));
+    const absl::Status started = postmaster_.StartDetached(Postmaster::ClosedFrom(deadline));
     board_.Say("");
-    if (absl::IsDeadlineExceeded(started) && StillStarting()) return FreezeClosed(deadline);
+    if (absl::IsDeadlineExceeded(started) && postmaster_.StillStarting()) return FreezeClosed(deadline);
     MAINSTAY_RETURN_IF_ERROR(started);
   } else {
     conf_.LoadRole();
     if (absl::Status status = control_.Connect(deadline); !status.ok()) {
       // Still in recovery: wait for it, but with the stream cut already.
-      if (closed_starts_ != state.starts) {
+      if (!postmaster_.KnownClosed(state.starts)) {
         MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(StandbyRole(conf_.role().epoch)));
         MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
       }
-      const bool standby = dir_.HasStandbySignal() && StillStarting();
-      absl::Status open = standby ? AwaitStandby(state.starts, deadline)
-                                  : WaitAccepting(options_.socket_dir, state.starts, deadline);
-      if (standby && absl::IsDeadlineExceeded(open) && StillStarting()) {
-        if (NeverStreamed(state.starts, deadline)) {
+      const bool standby = dir_.HasStandbySignal() && postmaster_.StillStarting();
+      absl::Status open = standby ? postmaster_.AwaitStandby(state.starts, deadline)
+                                  : postmaster_.WaitAccepting(options_.socket_dir, state.starts, deadline);
+      if (standby && absl::IsDeadlineExceeded(open) && postmaster_.StillStarting()) {
+        if (postmaster_.NeverStreamed(state.starts, deadline)) {
           MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
           return FreezeClosed(deadline);
         }
         // Without a session nothing proves that the stream has ended, but the server's end does.
         MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
-        MAINSTAY_RETURN_IF_ERROR(StopClean(deadline));
-        open = StartDetached(std::min(deadline, BootClock().Now() + milliseconds(200)));
+        MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(deadline));
+        open = postmaster_.StartDetached(std::min(deadline, BootClock().Now() + milliseconds(200)));
         if (absl::IsDeadlineExceeded(open)) return FreezeClosed(deadline);
       }
       MAINSTAY_RETURN_IF_ERROR(open);
@@ -160,7 +57,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
     MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
     // The promise is durable before the answer; the stream ends meanwhile.
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
-    MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
+    MAINSTAY_RETURN_IF_ERROR(detacher_.Detach(deadline));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfStandby(deadline));
   if (!at.in_recovery) return absl::FailedPreconditionError("this database was promoted meanwhile");

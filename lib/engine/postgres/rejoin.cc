@@ -110,7 +110,8 @@ absl::Status PostgresEngine::Rejoin(Connection* session, const Target& target, L
 
 absl::Status PostgresEngine::Rewind(Connection* session, const Target& target, LeaderFacts facts,
                                     MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + std::chrono::seconds(30))));
+  MAINSTAY_RETURN_IF_ERROR(
+      postmaster_.StopClean(std::min(deadline, BootClock().Now() + std::chrono::seconds(30))));
   MAINSTAY_RETURN_IF_ERROR(leader_.AwaitCheckpoint(
       session, target, &facts, std::min(deadline, BootClock().Now() + std::chrono::minutes(10))));
   MAINSTAY_ASSIGN_OR_RETURN(const bool rewindable, TablespacesCanBeRewound(session, dir_.path(), deadline));

@@ -51,7 +51,7 @@ absl::Status PostgresEngine::CheckRestored(MonoTime deadline) {
 
 absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CheckRestored(deadline));
-  MAINSTAY_RETURN_IF_ERROR(PrepareStopped(deadline));
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   const std::string dir = dir_.Earlier();
   // Everything that makes it ours before it takes its place, as for a clone.
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir).status());

@@ -1,0 +1,40 @@
+// Proves that a running standby receives no more WAL.
+//
+// Emptying primary_conninfo and seeing no walreceiver is not enough: one that is just being started is in no
+// view, and the startup process may not have read the new file yet. So the startup process is made to prove
+// that it has (ConfirmReread).
+//
+// Thread rules: the engine's worker thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_DETACHER_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_DETACHER_H_
+
+#include "absl/status/status.h"
+#include "lib/base/time.h"
+#include "lib/engine/parts/canceller.h"
+#include "lib/engine/postgres/conf_store.h"
+#include "lib/engine/postgres/control_session.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/options.h"
+
+namespace mainstay::engine::postgres {
+
+class Detacher {
+ public:
+  Detacher(const Instance& instance, ControlSession& control, ConfStore& conf);
+
+  // Call after a role without a primary was written and reloaded.
+  absl::Status Detach(MonoTime deadline);
+
+ private:
+  absl::Status ConfirmReread(MonoTime deadline);
+  absl::Status UnblockReplay(MonoTime began, int* stage, MonoTime deadline);
+
+  const Options& options_;
+  const Canceller& canceller_;
+  ControlSession& control_;
+  ConfStore& conf_;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_DETACHER_H_

@@ -1,0 +1,263 @@
+#include "lib/engine/postgres/postmaster.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
+#include "lib/base/log.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/tablespaces.h"
+#include "lib/engine/postgres/volumes.h"
+
+namespace mainstay::engine::postgres {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+namespace {
+
+// A shim that answers does it within this; after that the database is asked, too.
+constexpr Duration kShimAlone = milliseconds(300);
+
+}  // namespace
+
+Postmaster::Postmaster(const Instance& instance, SettingsGuard& guard, const Peers& peers,
+                       ControlSession& control, ConfStore& conf, SettingsReview& review, LeaderClient& leader,
+                       ReplicationSlots& slots, std::function<void()> drop_sessions)
+    : options_(instance.options),
+      dir_(instance.dir),
+      canceller_(instance.canceller),
+      shim_(instance.shim),
+      board_(instance.board),
+      binaries_(instance.binaries),
+      guard_(guard),
+      peers_(peers),
+      control_(control),
+      conf_(conf),
+      review_(review),
+      leader_(leader),
+      slots_(slots),
+      drop_sessions_(std::move(drop_sessions)) {}
+
+absl::StatusOr<uint32_t> Postmaster::StartAs(shim::StartKind kind, election::Epoch epoch, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));
+  if (dir_.Has(Marker::kRewinding)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(dir_.path(), " is half rewound and must not be started: it will be cloned again"));
+  }
+  MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
+  drop_sessions_();
+  slots_.Starting();
+  closed_starts_ = 0;  // another shim counts from the beginning
+  if (kind == shim::StartKind::kStandby) {
+    // Left by an opening that failed, it would stay beside standby.signal until this server restarts as primary.
+    MAINSTAY_RETURN_IF_ERROR(dir_.SetRecoverySignal(false));
+    MAINSTAY_RETURN_IF_ERROR(StandbySlots::Unproven(dir_.path(), dir_.Nonce()));
+  }
+  MAINSTAY_RETURN_IF_ERROR(review_.TrySettings(kind, deadline));
+  if (kind == shim::StartKind::kStandby && review_.wal_minimal())
+    MAINSTAY_RETURN_IF_ERROR(RaiseWalLevel(deadline));
+  return shim_.Start(kind, epoch, deadline);
+}
+
+// Data that were taken over from a server with wal_level = minimal: PostgreSQL starts no standby with them until
+// it has run once with another level. Nobody else can reach this server.
+absl::Status Postmaster::RaiseWalLevel(MonoTime deadline) {
+  Log(LogLevel::kInfo, "postgres",
+      "the data were written with wal_level = minimal: starting once without it");
+  MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(false));
+  MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, shim_.Start(shim::StartKind::kIsolated, 0, deadline));
+  const absl::Status open = WaitAccepting(IsolatedSocketDir(), starts, deadline);
+  const absl::Status stopped = StopClean(deadline);
+  MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
+  MAINSTAY_RETURN_IF_ERROR(open);
+  return stopped;
+}
+
+absl::Status Postmaster::StartDetached(MonoTime deadline) {
+  if (dir_.Empty()) return absl::FailedPreconditionError("there are no data to start");
+  conf_.LoadRole();
+  MAINSTAY_RETURN_IF_ERROR(slots_.NoteFormer(deadline));
+  RoleState role = StandbyRole(conf_.role().epoch);
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
+  MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kStandby, 0, deadline));
+  const absl::Status open = WaitAccepting(options_.socket_dir, starts, deadline);
+  closed_starts_ = absl::IsDeadlineExceeded(open) ? starts : 0;
+  return WithDisks(open);
+}
+
+absl::Status Postmaster::WaitAccepting(const std::string& directory, uint32_t starts, MonoTime deadline) {
+  Duration pause = milliseconds(1);
+  MonoTime look = BootClock().Now() + milliseconds(50);
+  absl::Status last;
+  for (;;) {
+    // Its own file first: a connection that is refused costs a process, and a line in the server's log.
+    const std::string says = dir_.PostmasterStatus();
+    last = says == "starting" || says == "stopping" ? absl::UnavailableError("the database is " + says)
+                                                    : control_.ConnectIn(directory, deadline);
+    if (last.ok()) guard_.Started();
+    if (last.ok() || absl::IsCancelled(last)) return last;
+    // Wrong passwords do not mend themselves by waiting.
+    if (absl::IsUnauthenticated(last)) return last;
+    const MonoTime now = BootClock().Now();
+    if (now >= deadline)
+      return absl::DeadlineExceededError(
+          absl::StrCat("the database does not take connections yet: ", last.message()));
+    if (now >= look) {
+      look = now + milliseconds(50);
+      board_.NoteProgress();  // a wait is no hang
+      MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+      if (!state.running() || state.starts != starts) {
+        return review_.StartEnded(deadline);
+      }
+    }
+    if (absl::Status slept = canceller_.Sleep(pause, deadline); absl::IsCancelled(slept)) return slept;
+    pause = std::min<Duration>(pause * 5 / 4, milliseconds(10));
+  }
+}
+
+// Each file of the log that it begins gives as much time again as there was for all.
+absl::Status Postmaster::AwaitRecovered(uint32_t starts, MonoTime deadline) {
+  const Duration patience = deadline - BootClock().Now();
+  std::string reached;
+  for (;;) {
+    const absl::Status open =
+        WaitAccepting(options_.socket_dir, starts, std::min(deadline, BootClock().Now() + seconds(1)));
+    if (!absl::IsDeadlineExceeded(open)) return open;
+    const std::string at = ReadFile(dir_.In(kReplayingName), 100).value_or("");
+    if (at != reached) {
+      reached = at;
+      deadline = BootClock().Now() + patience;
+      board_.Say(absl::StrCat("opening: replaying ", absl::StripAsciiWhitespace(at)));
+    } else if (BootClock().Now() >= deadline) {
+      return open;
+    }
+  }
+}
+
+// The volumes that the database writes to, as far as they are full; "" when there is room on all.
+std::string Postmaster::FullDisks() const {
+  std::vector<std::string> paths = {dir_.path(), dir_.In("pg_wal")};
+  for (const Tablespace& t : LinkedTablespaces(dir_.path()).value_or(std::vector<Tablespace>()))
+    paths.push_back(t.folder);
+  return FullVolumes(paths);
+}
+
+// A server that cannot write ends without a word to its clients.
+absl::Status Postmaster::WithDisks(absl::Status status) const {
+  if (status.ok() || absl::IsCancelled(status)) return status;
+  const std::string full = FullDisks();
+  return full.empty() ? status : absl::Status(status.code(), absl::StrCat(full, "; ", status.message()));
+}
+
+// A standby that only has much to replay loses little by being taken for one: a restart goes on where its last
+// restartpoint was. Crash recovery has none and would begin anew, so it is left alone until its end.
+MonoTime Postmaster::ClosedFrom(MonoTime deadline) {
+  const MonoTime now = BootClock().Now();
+  return now + std::min<Duration>(seconds(5), std::max<Duration>((deadline - now) / 2, Duration(0)));
+}
+
+bool Postmaster::StillStarting() const { return dir_.PostmasterStatus() == "starting"; }
+
+absl::Status Postmaster::AwaitStandby(uint32_t starts, MonoTime deadline) {
+  const MonoTime until =
+      closed_starts_ == starts ? BootClock().Now() + std::chrono::milliseconds(20) : ClosedFrom(deadline);
+  return WaitAccepting(options_.socket_dir, starts, until);
+}
+
+// Crash recovery takes no stream. Seen after the server has taken over files without a primary, it proves that
+// none will come.
+bool Postmaster::NeverStreamed(uint32_t starts, MonoTime deadline) {
+  if (closed_starts_ == starts) return true;
+  if (SqlState(control_.Connect(deadline)) != kCannotConnectNow) return false;
+  const auto control = binaries_.ReadControlData(deadline);
+  if (control.ok() && control->crashed()) closed_starts_ = starts;
+  return closed_starts_ == starts;
+}
+
+// PostgreSQL waits for archive_command at its end. One that a file of the log has waited for longer than a shutdown
+// may take will not be done in time either: all that matters is that the other members have the whole log.
+bool Postmaster::OnlyArchives(MonoTime deadline) {
+  const int64_t long_ago =
+      UnixMillis() - std::chrono::duration_cast<milliseconds>(guard_.Active().stop_timeout).count();
+  if (!WaitsForArchive(dir_.In("pg_wal/archive_status"), long_ago)) return false;
+  const MonoTime soon = std::min(deadline, BootClock().Now() + seconds(1));
+  const auto control = binaries_.ReadControlData(soon);
+  if (!control.ok()) return false;
+  if (!control->clean_primary()) return control->state == "shut down in recovery";
+  return std::all_of(peers_.standbys.begin(), peers_.standbys.end(), [&](const election::Standby& standby) {
+    const auto peer = std::find_if(peers_.members.begin(), peers_.members.end(),
+                                   [&](const election::Member& m) { return m.name == standby.name; });
+    if (!standby.streaming || peer == peers_.members.end()) return true;
+    const auto session = leader_.Connect(*peer, soon);
+    if (!session.ok()) return false;
+    const auto rows = (*session)->Query("SELECT pg_catalog.pg_last_wal_receive_lsn()", {}, soon);
+    return rows.ok() && rows->lsn(0, 0) >= control->CleanEnd();
+  });
+}
+
+absl::Status Postmaster::StopClean(MonoTime deadline) {
+  slots_.CutOffConsumers(deadline);
+  drop_sessions_();
+  const MonoTime clean_until =
+      std::min(deadline - seconds(1), BootClock().Now() + guard_.Active().stop_timeout);
+  const MonoTime until = std::max(clean_until, std::min(deadline, BootClock().Now() + milliseconds(200)));
+  absl::Status stopped = shim_.Stop(std::min(until, BootClock().Now() + seconds(1))).status();
+  bool archives = false;
+  while (absl::IsDeadlineExceeded(stopped) && BootClock().Now() < until) {
+    if (archives = OnlyArchives(until); archives) break;
+    stopped = shim_.Stop(std::min(until, BootClock().Now() + milliseconds(300))).status();
+  }
+  if (stopped.ok() || absl::IsCancelled(stopped)) return stopped;
+  Log(LogLevel::kWarn, "postgres",
+      archives ? "shut down, but archive_command does not end: killing it"
+               : "no clean shutdown in time: killing",
+      {{"error", stopped}});
+  return shim_.Kill(std::max(deadline, BootClock().Now() + seconds(2)));
+}
+
+absl::Status Postmaster::StopIfRunning(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+  if (!state.running()) return absl::OkStatus();
+  return StopClean(deadline);
+}
+
+absl::Status Postmaster::Kill(MonoTime deadline) {
+  drop_sessions_();
+  const absl::Status killed = shim_.Kill(std::min(deadline, BootClock().Now() + kShimAlone));
+  if (!absl::IsDeadlineExceeded(killed)) return killed;
+  // A shim that stands still kills nothing, and who waits for it lets the database write on.
+  AskToQuit(std::min(deadline, BootClock().Now() + milliseconds(500)));
+  return shim_.Kill(deadline);
+}
+
+// The database's own superuser has its postmaster shut down at once, as `pg_ctl stop -m immediate` would: a
+// program of the server signals it. There is no function for that, and the agent may be in another container.
+// Only the shim can tell that it is done.
+void Postmaster::AskToQuit(MonoTime deadline) {
+  Connection session(&canceller_);
+  absl::Status status =
+      session.Connect(control_.Local(options_.superuser, options_.socket_dir, 1000), deadline);
+  if (status.ok()) {
+    Log(LogLevel::kError, "postgres", "the shim does not answer: the database is told to quit by itself");
+    // (Its working directory is the data directory.)
+    status = session
+                 .Query("COPY (SELECT 1) TO PROGRAM 'read -r pid < postmaster.pid && kill -QUIT \"$pid\"'",
+                        {}, deadline)
+                 .status();
+    if (absl::IsUnavailable(status)) return;  // it cut us off: done
+  }
+  if (!status.ok())
+    Log(LogLevel::kWarn, "postgres", "the database could not be told to quit", {{"error", status}});
+}
+
+std::string Postmaster::IsolatedSocketDir() const {
+  return options_.private_socket_dir.empty() ? DirName(options_.data_dir) : options_.private_socket_dir;
+}
+
+}  // namespace mainstay::engine::postgres

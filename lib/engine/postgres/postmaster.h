@@ -1,0 +1,88 @@
+// The server's processes: starts and stops them through the shim, and waits until they take connections.
+// `starts` is the shim's count of starts, which identifies one run of the server.
+//
+// Thread rules: the engine's worker thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_POSTMASTER_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_POSTMASTER_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/base/time.h"
+#include "lib/election/record.h"
+#include "lib/engine/parts/canceller.h"
+#include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/conf_store.h"
+#include "lib/engine/postgres/control_session.h"
+#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/leader_client.h"
+#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/peers.h"
+#include "lib/engine/postgres/settings_guard.h"
+#include "lib/engine/postgres/settings_review.h"
+#include "lib/engine/postgres/slots.h"
+#include "lib/engine/postgres/status_board.h"
+#include "lib/shim/client.h"
+
+namespace mainstay::engine::postgres {
+
+class Postmaster {
+ public:
+  // `drop_sessions` is called before each start and stop.
+  Postmaster(const Instance& instance, SettingsGuard& guard, const Peers& peers, ControlSession& control,
+             ConfStore& conf, SettingsReview& review, LeaderClient& leader, ReplicationSlots& slots,
+             std::function<void()> drop_sessions);
+
+  absl::StatusOr<uint32_t> StartAs(shim::StartKind kind, election::Epoch epoch, MonoTime deadline);
+  // As a standby that streams from nobody; accepts connections at the end.
+  absl::Status StartDetached(MonoTime deadline);
+  absl::Status WaitAccepting(const std::string& directory, uint32_t starts, MonoTime deadline);
+  absl::Status AwaitRecovered(uint32_t starts, MonoTime deadline);
+  std::string IsolatedSocketDir() const;
+
+  // A standby that takes no connections is "closed" (closed_standby.cc).
+  static MonoTime ClosedFrom(MonoTime deadline);  // who takes none by then is treated as closed
+  absl::Status AwaitStandby(uint32_t starts, MonoTime deadline);  // DeadlineExceeded: it is closed
+  bool StillStarting() const;  // by the server's own word; one that hangs, or is full, has let somebody in
+  bool NeverStreamed(uint32_t starts, MonoTime deadline);  // this start, which takes no connections
+  bool KnownClosed(uint32_t starts) const { return closed_starts_ == starts; }
+  void ForgetClosed() { closed_starts_ = 0; }  // it gets a stream
+
+  absl::Status StopClean(MonoTime deadline);  // fast shutdown, then kill
+  absl::Status StopIfRunning(MonoTime deadline);
+  absl::Status Kill(MonoTime deadline);
+
+  std::string FullDisks() const;
+  absl::Status WithDisks(absl::Status status) const;  // and which of them are full
+
+ private:
+  absl::Status RaiseWalLevel(MonoTime deadline);
+  // Archiving is all that is left of the shutdown.
+  bool OnlyArchives(MonoTime deadline);
+  void AskToQuit(MonoTime deadline);
+
+  const Options& options_;
+  const DataDir& dir_;
+  const Canceller& canceller_;
+  shim::Client& shim_;
+  StatusBoard& board_;
+  Binaries& binaries_;
+  SettingsGuard& guard_;
+  const Peers& peers_;
+  ControlSession& control_;
+  ConfStore& conf_;
+  SettingsReview& review_;
+  LeaderClient& leader_;
+  ReplicationSlots& slots_;
+
+  const std::function<void()> drop_sessions_;
+  uint32_t closed_starts_ = 0;  // the last start without a stream that takes no connections
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_POSTMASTER_H_
