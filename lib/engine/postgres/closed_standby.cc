@@ -3,7 +3,7 @@
 // only when it ends. Without a stream that never comes: after a power cut no member would ever answer.
 //
 // So such data tell their end by their files, follow by a restart with the stream, and open by a recovery that ends
-// (recovery.signal), for which no session is needed.
+// (recovery.signal), for which no session is needed. Following: FollowClosed in follower.cc.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -56,62 +56,6 @@ absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest&
     return absl::InternalError(
         absl::StrCat("opened, but the timeline did not rise: ", before.timeline, " -> ", at.timeline));
   return FinishOpening(op, 0, soon);
-}
-
-// pg_control has the end of a crashed primary's log as soon as all of it is replayed, that of a standby when it is
-// stopped. Unavailable: it gets on, and the next Follow goes on waiting. DeadlineExceeded: it stands still.
-absl::Status PostgresEngine::AwaitReplayedOnDisk(uint64_t end, MonoTime deadline) {
-  board_.Say("replaying what was received");
-  absl::StatusOr<ControlData> control = binaries_.ReadControlData(deadline);
-  const uint64_t before = control.ok() ? control->min_recovery : 0;
-  absl::Status slept;
-  while (slept.ok() && control.ok() && control->min_recovery < end) {
-    slept = canceller_.Sleep(seconds(1), deadline);
-    board_.NoteProgress();
-    control = binaries_.ReadControlData(BootClock().Now() + seconds(5));
-  }
-  board_.Say("");
-  if (absl::IsCancelled(slept)) return slept;
-  MAINSTAY_RETURN_IF_ERROR(control.status());
-  if (control->min_recovery >= end) return absl::OkStatus();
-  if (control->crashed() || control->min_recovery != before)
-    return absl::UnavailableError("still replaying the received WAL; the rewind starts afterwards");
-  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(BootClock().Now() + seconds(30)));
-  MAINSTAY_ASSIGN_OR_RETURN(control, binaries_.ReadControlData(BootClock().Now() + seconds(5)));
-  if (control->min_recovery >= end) return absl::OkStatus();
-  return absl::DeadlineExceededError("replay stands still");
-}
-
-absl::Status PostgresEngine::FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
-                                          MonoTime deadline) {
-  const bool on_its_way = !conf_.role().primary && conf_.role().leader == target.member.name &&
-                          conf_.role().epoch == target.epoch && !conf_.role().primary_conninfo.empty();
-  if (on_its_way)
-    return absl::OkStatus();  // its primary sees the stream; probes tell when it lets readers in
-  if (!conf_.role().primary_conninfo.empty() || conf_.role().primary) {
-    MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
-    return FollowStopped(session, target, facts, deadline);
-  }
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OnDisk(control, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                            session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Ancestry ancestry,
-                            CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
-  if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
-  if (ancestry.ancestor) {
-    MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
-    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
-    return StartAttached(target, deadline);
-  }
-  if (!LeftByRestore(facts.lineage, at.timeline))
-    CountLost(target.member.name, at.timeline, at.offset, ancestry.beyond);
-  if (!ancestry.rewindable) return CloneInstead(session, target, facts, ancestry.why, deadline);
-  const absl::Status replayed =
-      AwaitReplayedOnDisk(at.offset, std::min(deadline, BootClock().Now() + guard_.Active().start_timeout));
-  if (absl::IsDeadlineExceeded(replayed)) return CloneInstead(session, target, facts, ancestry.why, deadline);
-  MAINSTAY_RETURN_IF_ERROR(replayed);
-  return Rewind(session, target, facts, deadline);
 }
 
 }  // namespace mainstay::engine::postgres

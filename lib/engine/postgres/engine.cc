@@ -84,6 +84,7 @@ PostgresEngine::PostgresEngine(Options options)
       postmaster_(instance_, guard_, peers_, control_, conf_, review_, leader_, slots_,
                   [this] { DropSessions(); }),
       detacher_(instance_, control_, conf_),
+      follower_(instance_, guard_, control_, conf_, wal_, leader_, slots_, postmaster_, detacher_),
       probe_(&canceller_),
       login_(&canceller_),
       background_(nullptr),
@@ -156,6 +157,21 @@ absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op
   return sync_.Apply(op, deadline);
 }
 
+absl::Status PostgresEngine::Reinit(MonoTime deadline) {
+  BeginOperation();
+  conf_.LoadRole();
+  return follower_.Reinit(deadline);
+}
+
+absl::Status PostgresEngine::Follow(const election::Member& leader, election::Epoch epoch,
+                                    const std::string& cluster_id, MonoTime deadline) {
+  BeginOperation();
+  conf_.LoadRole();
+  // An agent that was started anew did not see it lead.
+  if (conf_.role().primary && options_.known_address) former_primary_.Leads();
+  return follower_.Follow(leader, epoch, cluster_id, deadline);
+}
+
 // ---- persistent state ----
 
 absl::StatusOr<election::PersistentState> PostgresEngine::LoadPersistentState() {
@@ -175,17 +191,6 @@ absl::StatusOr<election::PersistentState> PostgresEngine::LoadPersistentState() 
 
 absl::Status PostgresEngine::SavePersistentState(const election::PersistentState& memory) {
   return AtomicWriteFile(dir_.MemoryPath(), election::EncodePersistentState(memory), {.mode = 0600});
-}
-
-// ---- whose data, which version ----
-
-absl::Status PostgresEngine::Foreign(const std::string& cluster_id) {
-  if (cluster_id.empty() || dir_.Empty()) return absl::OkStatus();
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string own, dir_.SystemId());
-  if (own == cluster_id || dir_.Unopened()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("the data in ", dir_.path(), " have system identifier ", own, ", the cluster has ",
-                   cluster_id, ": they belong to another cluster. Move the directory away to clone again"));
 }
 
 }  // namespace mainstay::engine::postgres

@@ -12,11 +12,9 @@
 #define MAINSTAY_LIB_ENGINE_POSTGRES_ENGINE_H_
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -35,10 +33,9 @@
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/control_session.h"
-#include "lib/engine/postgres/copy_plan.h"
 #include "lib/engine/postgres/datadir.h"
 #include "lib/engine/postgres/detacher.h"
-#include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/follower.h"
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/leader_client.h"
 #include "lib/engine/postgres/options.h"
@@ -92,25 +89,15 @@ class PostgresEngine : public Engine {
   // engine.cc: the frame of an operation
   void ClearCancel();
   void BeginOperation();
-  void DropSessions();                                  // and what was known of this start of the server
-  absl::Status Foreign(const std::string& cluster_id);  // the data are of another cluster
+  void DropSessions();  // and what was known of this start of the server
 
   // lifecycle.cc
   bool LookAtDisks(MonoTime now);  // one is full
   absl::Status StartPrimary(election::Epoch epoch, MonoTime deadline);
 
-  // compare.cc
-  absl::StatusOr<Ancestry> CompareLogs(Connection* session, const Target& target, const LeaderFacts& facts,
-                                       uint64_t leader_end, const Position& at, MonoTime deadline);
-
-  bool StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline);
-
   // closed_standby.cc: what takes no connections
   absl::StatusOr<LogEnd> FreezeClosed(MonoTime deadline);
   absl::StatusOr<LogEnd> OpenClosed(const election::EngineRequest& op, MonoTime deadline);
-  absl::Status FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
-                            MonoTime deadline);
-  absl::Status AwaitReplayedOnDisk(uint64_t end, MonoTime deadline);
 
   // promote.cc
   absl::StatusOr<LogEnd> PromoteStandby(const election::EngineRequest& op, MonoTime deadline);
@@ -132,35 +119,6 @@ class PostgresEngine : public Engine {
   void KeepAccounts(const election::DbReport& report, MonoTime deadline);
   absl::Status KeepOwnAccess(MonoTime deadline);
   void KeepPasswords(MonoTime now);
-
-  // follow.cc, rejoin.cc, clone.cc
-  absl::Status FollowRunning(Connection* session, const Target& target, const LeaderFacts& facts,
-                             MonoTime deadline);
-  void CountLost(const election::Name& leader, uint32_t timeline, uint64_t end, uint64_t bytes);
-  absl::Status Attach(const Target& target, MonoTime deadline);
-  absl::Status StartAttached(const Target& target, MonoTime deadline);
-  absl::Status FollowStopped(Connection* session, const Target& target, const LeaderFacts& facts,
-                             MonoTime deadline);
-  absl::Status Rejoin(Connection* session, const Target& target, LeaderFacts facts, const Ancestry& ancestry,
-                      MonoTime deadline);
-  absl::Status AwaitReplayed(MonoTime deadline);
-  absl::Status Rewind(Connection* session, const Target& target, LeaderFacts facts, MonoTime deadline);
-  absl::Status CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
-                            const std::string& why, MonoTime deadline);
-  absl::Status RewindOnce(const Target& target, bool* touched, MonoTime deadline);
-  absl::Status Clone(Connection* session, const Target& target, const LeaderFacts& facts, MonoTime deadline);
-  absl::Status CloneInto(Connection* session, const Target& target, const LeaderFacts& facts,
-                         MonoTime deadline);
-  // Does `work` and tells of its begin and its end (Options::told).
-  absl::Status Told(const char* action, const Target& target, const std::function<absl::Status()>& work);
-  std::string WalForClone(MonoTime deadline);
-  absl::Status RunBasebackup(const Target& target, const CopyPlan& plan, MonoTime deadline);
-  absl::StatusOr<CopyPlan> PlanClone(Connection* session, const std::string& system_id, MonoTime deadline);
-  absl::Status CanClone(MonoTime deadline);
-  absl::Status KeepPresent(const absl::Status& why);
-  absl::Status RemoveUseless(MonoTime deadline);
-  static void NoteOwnFolders(const std::string& old, const CopyPlan& plan);
-  absl::Status RemoveFormer(const std::string& old, MonoTime deadline);
 
   // bootstrap.cc
   absl::Status RunInitdb(MonoTime deadline);
@@ -196,7 +154,6 @@ class PostgresEngine : public Engine {
   void ReadReplicas(MonoTime deadline, election::DbReport* report, Details* details);
   void KeepStandbys(election::DbReport* report) const;
   void ReadTimelines(uint32_t timeline, Details* details);
-  void CleanUp(const election::DbReport& report, MonoTime deadline);
   void Identify(bool running, election::DbReport* report);
 
   const Options options_;
@@ -222,6 +179,7 @@ class PostgresEngine : public Engine {
   ReplicationSlots slots_;
   Postmaster postmaster_;
   Detacher detacher_;
+  Follower follower_;
 
   Connection probe_;         // agent's role: the reserved one
   bool self_asked_ = false;  // what it has not answered yet is the probe's own question
@@ -229,13 +187,8 @@ class PostgresEngine : public Engine {
   Connection background_;    // a CHECKPOINT that nobody waits for
   AccountKeeper accounts_;
 
-  Target last_target_;                           // of the last Follow
-  std::pair<uint32_t, uint64_t> lost_at_{0, 0};  // where the data ended that were thrown away last
-  uint32_t accepted_starts_ = 0;                 // the last start of which a session was had
-  bool settle_due_ = false;                      // just opened: slots and a checkpoint are still to be made
-  int fresh_failures_ = 0;                       // a clone that did not become consistent
-  int clones_ = 0;  // in place of data that could not follow, none of which has streamed yet
-  MonoTime next_clone_;
+  uint32_t accepted_starts_ = 0;  // the last start of which a session was had
+  bool settle_due_ = false;       // just opened: slots and a checkpoint are still to be made
   FormerPrimary former_primary_;
   FenceGuard standing_;
   ShimStatus shim_status_;
@@ -246,7 +199,6 @@ class PostgresEngine : public Engine {
   MonoTime identity_until_;  // a probe of a running database looks again from here on
   MonoTime next_login_;
   election::Verdict login_verdict_ = election::Verdict::kOk;
-  MonoTime next_cleanup_;
   MonoTime next_disks_;
   bool disk_full_ = false;
   uint32_t history_of_ = 0;  // the timeline whose history file `former_` is

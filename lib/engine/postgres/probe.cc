@@ -149,25 +149,6 @@ Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
   return login_verdict_;
 }
 
-// Former data directories go once the new one streams. A bite at a time: probes must not wait.
-void PostgresEngine::CleanUp(const DbReport& report, MonoTime deadline) {
-  const MonoTime now = BootClock().Now();
-  if (report.streaming_from.empty()) return;
-  clones_ = 0;  // the last one was of use
-  next_clone_ = MonoTime();
-  if (now < next_cleanup_) return;
-  next_cleanup_ = now + seconds(5);
-  const std::vector<std::string> old = dir_.OldOnes();
-  if (old.empty() && !Exists(dir_.Removed())) return;
-  const absl::Status status = RemoveFormer(old.empty() ? "" : old.front(),
-                                           std::max(now + milliseconds(100), deadline - milliseconds(100)));
-  if (!status.ok() && !absl::IsDeadlineExceeded(status) && !absl::IsCancelled(status)) {
-    static LogLimiter limiter(std::chrono::hours(1));
-    if (uint64_t held = 0; limiter.Allow(now, &held))
-      Log(LogLevel::kWarn, "postgres", "former data could not be removed", {{"error", status}});
-  }
-}
-
 // No answer of the reserved session: is it starting, full, or hung?
 void PostgresEngine::JudgeFailure(const absl::Status& status, uint32_t starts, MonoTime deadline,
                                   DbReport* report) {
@@ -249,7 +230,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
     report->verdict = login;
   board_.SetDetails(std::move(details));
   sync_.Guard(rows->text(0, kSyncNames));
-  CleanUp(*report, deadline);
+  if (!report->streaming_from.empty()) follower_.Streaming(deadline);
   KeepAccounts(*report, deadline);
   conf_.KeepSummaries(*report, deadline);
   LookAhead(deadline);

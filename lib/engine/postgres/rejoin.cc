@@ -1,115 +1,31 @@
 // Data that cannot simply follow: pg_rewind where it finds the place at which they part from the leader's,
 // else a clone beside them.
 #include <algorithm>
+#include <functional>
+#include <memory>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/base/strings.h"
-#include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/log_match.h"
+#include "lib/engine/postgres/follower.h"
+#include "lib/engine/postgres/names.h"
 
 namespace mainstay::engine::postgres {
-namespace {
 
-// Replay begins at the last checkpoint that both logs have: "START WAL LOCATION: 0/4000028 (file
-// 000000010000000000000004)". Its file went with the rewind when the leader no longer has it.
-bool HasLogToReplay(const DataDir& dir) {
-  constexpr absl::string_view kFile = "(file ";
-  const std::string text = ReadFile(dir.In("backup_label"), 64 * 1024).value_or("");
-  const absl::string_view label = text;
-  const size_t at = label.find(kFile);
-  if (at == absl::string_view::npos || label.size() < at + kFile.size() + 24) return true;
-  return NewestTimeline(dir.In("pg_wal"), label.substr(at + kFile.size() + 8, 16)) != 0;
-}
-
-}  // namespace
-
-// `*touched`: the data may have been changed, so only a clone helps when this failed.
-absl::Status PostgresEngine::RewindOnce(const Target& target, bool* touched, MonoTime deadline) {
-  *touched = false;
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const std::string conninfo,
-      leader_.Conninfo(target.member, absl::StrCat("mainstay_rewind_", options_.member)));
-  shim::ToolRequest request;
-  request.tool = shim::Tool::kRewind;
-  request.args = {"-D", dir_.path(), absl::StrCat("--source-server=", conninfo, " dbname=postgres"), "-P",
-                  "--no-ensure-shutdown"};
-  request.passfile = options_.password_file;
-  request.keep_running = true;
-  MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kRewinding, true));
-  std::string seen;
-  const auto result = shim_.RunTool(
-      request,
-      [&](int, absl::string_view text) {
-        if (seen.size() < 64 * 1024) absl::StrAppend(&seen, text);
-      },
-      deadline);
-  // With -P it says this right before it begins to change the target.
-  *touched = !result.ok() || absl::StrContains(seen, "need to copy") || result->end != shim::ToolEnd::kExited;
-  if (!result.ok()) return result.status();
-  if (!result->ok()) {
-    if (!*touched) MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kRewinding, false));
-    // Its last line tells why.
-    const absl::string_view err = absl::StripAsciiWhitespace(result->err);
-    const size_t line = err.rfind('\n');
-    return absl::InternalError(
-        absl::StrCat("pg_rewind: ", result->Describe(), ": ",
-                     Cut(line == absl::string_view::npos ? err : err.substr(line + 1), 300)));
-  }
-  // Only a rewind writes this file: without it pg_rewind saw no difference and left everything as it was.
-  if (!Exists(dir_.In("backup_label"))) {
-    MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kRewinding, false));
-    return absl::FailedPreconditionError("pg_rewind found nothing to rewind, though the data differ");
-  }
-  if (!HasLogToReplay(dir_))
-    return absl::DataLossError(
-        absl::StrCat(target.member.name, " no longer has the log from the last common checkpoint on"));
-  // It copied the leader's files over ours: identity and
-  // role are written anew before the data count as usable.
-  MAINSTAY_RETURN_IF_ERROR(Touch(dir_.In("mainstay.fresh")));
-  MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), StandbyRole(target.epoch)));
-  MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir_.path()).status());
-  MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
-  return dir_.Set(Marker::kRewinding, false);
-}
-
-// pg_rewind takes the end of what was replayed for the end of the data: what was only received would be
-// replayed at the next start.
-absl::Status PostgresEngine::AwaitReplayed(MonoTime deadline) {
-  board_.Say("replaying what was received");
-  absl::Status status = control_.Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status();
-  while (status.ok()) {
-    const auto rows = control_.Sql(
-        "SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type OPERATOR(pg_catalog.=) "
-        "'startup'",
-        {}, deadline);
-    status = rows.status();
-    // It looks for more only when it has replayed all that is here.
-    if (status.ok() && rows->text(0, 0) == "RecoveryRetrieveRetryInterval") break;
-    if (status.ok()) status = canceller_.Sleep(std::chrono::milliseconds(20), deadline);
-  }
-  board_.Say("");
-  return status;
-}
-
-absl::Status PostgresEngine::Rejoin(Connection* session, const Target& target, LeaderFacts facts,
-                                    const Ancestry& ancestry, MonoTime deadline) {
+absl::Status Follower::Rejoin(Connection* session, const Target& target, LeaderFacts facts,
+                              const Ancestry& ancestry, MonoTime deadline) {
   if (!ancestry.rewindable) return CloneInstead(session, target, facts, ancestry.why, deadline);
   Log(LogLevel::kWarn, "postgres", "these data parted from the leader's: rewinding",
       {{"why", ancestry.why}, {"leader", target.member.name}});
   const absl::Status replayed =
-      AwaitReplayed(std::min(deadline, BootClock().Now() + std::chrono::minutes(5)));
+      rewinder_.AwaitReplayed(std::min(deadline, BootClock().Now() + std::chrono::minutes(5)));
   if (absl::IsCancelled(replayed)) return replayed;
   return Rewind(session, target, std::move(facts), deadline);
 }
 
-absl::Status PostgresEngine::Rewind(Connection* session, const Target& target, LeaderFacts facts,
-                                    MonoTime deadline) {
+absl::Status Follower::Rewind(Connection* session, const Target& target, LeaderFacts facts,
+                              MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(
       postmaster_.StopClean(std::min(deadline, BootClock().Now() + std::chrono::seconds(30))));
   MAINSTAY_RETURN_IF_ERROR(leader_.AwaitCheckpoint(
@@ -126,7 +42,7 @@ absl::Status PostgresEngine::Rewind(Connection* session, const Target& target, L
     board_.Say(absl::StrCat("rewinding to ", target.member.name, ", attempt ", attempt));
     bool touched = false;
     const absl::Status status =
-        Told("database.rewind", target, [&] { return RewindOnce(target, &touched, deadline); });
+        Told("database.rewind", target, [&] { return rewinder_.RewindOnce(target, &touched, deadline); });
     board_.Say("");
     if (status.ok()) {
       Log(LogLevel::kInfo, "postgres", "rewound", {{"leader", target.member.name}, {"attempt", attempt}});
@@ -143,8 +59,8 @@ absl::Status PostgresEngine::Rewind(Connection* session, const Target& target, L
 
 // The leader is the one that the cluster goes on with, so its
 // data count. These stay beside the clone until it streams.
-absl::Status PostgresEngine::CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
-                                          const std::string& why, MonoTime deadline) {
+absl::Status Follower::CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
+                                    const std::string& why, MonoTime deadline) {
   const auto later = [&](const std::string& until) {
     board_.SetProblem(
         absl::StrCat("cannot follow ", target.member.name, " (", why, "); cloned anew ", until));
@@ -168,6 +84,80 @@ absl::Status PostgresEngine::CloneInstead(Connection* session, Target target, co
   if (status.ok() || absl::IsInternal(status))
     next_clone_ = BootClock().Now() + std::chrono::minutes(1) * (1 << std::min(clones_++, 6));
   return status;
+}
+
+absl::Status Follower::Told(const char* action, const Target& target,
+                            const std::function<absl::Status()>& work) {
+  DataWork news;
+  news.action = action;
+  news.detail = absl::StrCat("from ", target.member.name, " at ", target.member.db_address,
+                             target.why.empty() ? "" : ", because ", target.why);
+  const MonoTime began = BootClock().Now();
+  if (options_.told) options_.told(news);
+  news.ended = true;
+  news.status = work();
+  news.took = BootClock().Now() - began;
+  if (options_.told) options_.told(news);
+  return news.status;
+}
+
+absl::Status Follower::Clone(Connection* session, const Target& target, const LeaderFacts& facts,
+                             MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(
+      Told("database.clone", target, [&] { return cloner_.CloneInto(session, target, facts, deadline); }));
+  fresh_failures_ = 0;
+  return StartAttached(target, deadline);
+}
+
+absl::Status Follower::Reinit(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+  if (state.running()) {
+    absl::StatusOr<bool> standby = control_.InRecovery(deadline);
+    if (SqlState(standby.status()) == kCannotConnectNow) standby = dir_.HasStandbySignal();
+    MAINSTAY_RETURN_IF_ERROR(standby.status());
+    if (!*standby)
+      return absl::FailedPreconditionError("this member is the primary: switch over first, then reinit it");
+  } else if (conf_.role().primary && !dir_.Empty()) {
+    return absl::FailedPreconditionError(
+        "these data were last the primary's: let the member follow another one first, then reinit it");
+  }
+  // Files that are no data need no such care, and the election, which tries to follow all the time, would interrupt it.
+  const bool useless = !dir_.CheckData().ok() && !last_target_.member.name.empty();
+  if (const absl::Status possible = useless ? absl::OkStatus() : CanClone(deadline); !possible.ok()) {
+    return absl::Status(possible.code(),
+                        absl::StrCat("not begun, the present data are kept: ", possible.message()));
+  }
+  // From here on it counts as empty; the old data stay until the new ones stream.
+  MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, true));
+  return postmaster_.StopClean(deadline);
+}
+
+// Asks the leader that this member followed last.
+absl::Status Follower::CanClone(MonoTime deadline) {
+  Target target = last_target_;
+  if (target.member.name.empty()) {
+    target.member.name = conf_.role().leader;
+    target.member.db_address = AddressIn(conf_.role().primary_conninfo);
+    target.epoch = conf_.role().epoch;
+  }
+  if (target.member.name.empty())
+    return absl::UnavailableError("no primary is known to clone from; `mainstay why` tells more");
+  MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session,
+                            leader_.Connect(target.member, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const LeaderFacts facts, leader_.Ask(session.get(), target, deadline));
+  const absl::Status status = cloner_.PlanClone(session.get(), facts.system_id, deadline).status();
+  if (!absl::IsResourceExhausted(status)) return status;
+  return absl::ResourceExhaustedError(
+      absl::StrCat(status.message(),
+                   ". Make room, or give up this copy first, without another one until the clone is done: "
+                   "`mainstay fence ",
+                   options_.member, "`, remove ", dir_.path(), ", `mainstay unfence ", options_.member, "`"));
+}
+
+void Follower::Streaming(MonoTime deadline) {
+  clones_ = 0;  // the last one was of use
+  next_clone_ = MonoTime();
+  cloner_.RemoveFormerData(deadline);
 }
 
 }  // namespace mainstay::engine::postgres

@@ -7,6 +7,7 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/cloner.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/former_data.h"
 #include "lib/engine/postgres/tablespaces.h"
@@ -63,7 +64,7 @@ absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   if (unlink((dir + kRestoredFile).c_str()) != 0) return ErrnoStatus(errno, "removing", dir + kRestoredFile);
   MAINSTAY_RETURN_IF_ERROR(SyncDir(dir));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string former, shim_.SwapDataDir(dir, deadline));
-  NoteOwnFolders(former, replaced);
+  Cloner::NoteOwnFolders(former, replaced);
   conf_.ForgetRole();
   wal_.Remember(0, 0);
   Log(LogLevel::kWarn, "postgres", "the data of an earlier time are in place",

@@ -1,16 +1,18 @@
-// Following a leader: a running standby is repointed without a restart; data of unclear end are started
-// following nobody, which replays all they have and so tells exactly where they end, and are compared with
-// the leader's history before they follow.
+#include "lib/engine/postgres/follower.h"
+
 #include <algorithm>
 #include <memory>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/engine.h"
 
 namespace mainstay::engine::postgres {
+
+using std::chrono::seconds;
+
 namespace {
 
 constexpr char kFreshFile[] =
@@ -18,7 +20,28 @@ constexpr char kFreshFile[] =
 
 }  // namespace
 
-absl::Status PostgresEngine::Attach(const Target& target, MonoTime deadline) {
+Follower::Follower(const Instance& instance, const SettingsGuard& guard, ControlSession& control,
+                   ConfStore& conf, WalPosition& wal, LeaderClient& leader, ReplicationSlots& slots,
+                   Postmaster& postmaster, Detacher& detacher)
+    : options_(instance.options),
+      dir_(instance.dir),
+      canceller_(instance.canceller),
+      shim_(instance.shim),
+      board_(instance.board),
+      binaries_(instance.binaries),
+      guard_(guard),
+      control_(control),
+      conf_(conf),
+      wal_(wal),
+      leader_(leader),
+      slots_(slots),
+      postmaster_(postmaster),
+      detacher_(detacher),
+      comparer_(instance),
+      rewinder_(instance, control, conf, leader, postmaster),
+      cloner_(instance, guard, conf, wal, leader, postmaster) {}
+
+absl::Status Follower::Attach(const Target& target, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
   MAINSTAY_RETURN_IF_ERROR(slots_.DropStale(deadline));
   std::string nonce = dir_.Nonce();
@@ -33,7 +56,7 @@ absl::Status PostgresEngine::Attach(const Target& target, MonoTime deadline) {
 }
 
 // Straight from the leader (cloned, rewound): consistent only with its stream.
-absl::Status PostgresEngine::StartAttached(const Target& target, MonoTime deadline) {
+absl::Status Follower::StartAttached(const Target& target, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
   std::string nonce = dir_.Nonce();
   if (nonce.empty()) {
@@ -63,8 +86,7 @@ absl::Status PostgresEngine::StartAttached(const Target& target, MonoTime deadli
 }
 
 // Once for the same end of the same data, however often a rewind is tried again.
-void PostgresEngine::CountLost(const election::Name& leader, uint32_t timeline, uint64_t end,
-                               uint64_t bytes) {
+void Follower::CountLost(const election::Name& leader, uint32_t timeline, uint64_t end, uint64_t bytes) {
   if (lost_at_ == std::make_pair(timeline, end)) return;
   lost_at_ = {timeline, end};
   Loss loss;
@@ -74,8 +96,8 @@ void PostgresEngine::CountLost(const election::Name& leader, uint32_t timeline, 
   board_.AddLoss(std::move(loss));
 }
 
-absl::Status PostgresEngine::FollowRunning(Connection* session, const Target& target,
-                                           const LeaderFacts& facts, MonoTime deadline) {
+absl::Status Follower::FollowRunning(Connection* session, const Target& target, const LeaderFacts& facts,
+                                     MonoTime deadline) {
   const bool same = conf_.role_known() && conf_.role().leader == target.member.name &&
                     !conf_.role().primary_conninfo.empty();
   if (!same && !conf_.role().primary_conninfo.empty()) {
@@ -93,7 +115,8 @@ absl::Status PostgresEngine::FollowRunning(Connection* session, const Target& ta
     // Its end after ours: while we stream from it, ours grows.
     MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
                               session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
-    MAINSTAY_ASSIGN_OR_RETURN(ancestry, CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(ancestry,
+                              comparer_.CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
     // One that still receives from this leader may be right at the end of a file that was removed there.
     if (!ancestry.log_gone || !same || look == 2) break;
     MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(std::chrono::seconds(2), deadline));
@@ -109,10 +132,10 @@ absl::Status PostgresEngine::FollowRunning(Connection* session, const Target& ta
   return Attach(target, deadline);
 }
 
-absl::Status PostgresEngine::FollowStopped(Connection* session, const Target& target,
-                                           const LeaderFacts& facts, MonoTime deadline) {
+absl::Status Follower::FollowStopped(Connection* session, const Target& target, const LeaderFacts& facts,
+                                     MonoTime deadline) {
   if (Exists(dir_.In(kFreshFile))) {
-    if (fresh_failures_ >= 2 || StreamIsGone(session, facts, deadline))
+    if (fresh_failures_ >= 2 || comparer_.StreamIsGone(session, facts, deadline))
       return Clone(session, target, facts, deadline);
     MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
     return StartAttached(target, deadline);
@@ -130,12 +153,49 @@ absl::Status PostgresEngine::FollowStopped(Connection* session, const Target& ta
   return FollowRunning(session, target, facts, deadline);
 }
 
-absl::Status PostgresEngine::Follow(const election::Member& leader, election::Epoch epoch,
-                                    const std::string& cluster_id, MonoTime deadline) {
-  BeginOperation();
-  conf_.LoadRole();
-  // An agent that was started anew did not see it lead.
-  if (conf_.role().primary && options_.known_address) former_primary_.Leads();
+absl::Status Follower::FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
+                                    MonoTime deadline) {
+  const bool on_its_way = !conf_.role().primary && conf_.role().leader == target.member.name &&
+                          conf_.role().epoch == target.epoch && !conf_.role().primary_conninfo.empty();
+  if (on_its_way)
+    return absl::OkStatus();  // its primary sees the stream; probes tell when it lets readers in
+  if (!conf_.role().primary_conninfo.empty() || conf_.role().primary) {
+    MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
+    return FollowStopped(session, target, facts, deadline);
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OnDisk(control, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                            session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Ancestry ancestry,
+                            comparer_.CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
+  if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
+  if (ancestry.ancestor) {
+    MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
+    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
+    return StartAttached(target, deadline);
+  }
+  if (!LeftByRestore(facts.lineage, at.timeline))
+    CountLost(target.member.name, at.timeline, at.offset, ancestry.beyond);
+  if (!ancestry.rewindable) return CloneInstead(session, target, facts, ancestry.why, deadline);
+  const absl::Status replayed = rewinder_.AwaitReplayedOnDisk(
+      at.offset, std::min(deadline, BootClock().Now() + guard_.Active().start_timeout));
+  if (absl::IsDeadlineExceeded(replayed)) return CloneInstead(session, target, facts, ancestry.why, deadline);
+  MAINSTAY_RETURN_IF_ERROR(replayed);
+  return Rewind(session, target, facts, deadline);
+}
+
+absl::Status Follower::Foreign(const std::string& cluster_id) {
+  if (cluster_id.empty() || dir_.Empty()) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string own, dir_.SystemId());
+  if (own == cluster_id || dir_.Unopened()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the data in ", dir_.path(), " have system identifier ", own, ", the cluster has ",
+                   cluster_id, ": they belong to another cluster. Move the directory away to clone again"));
+}
+
+absl::Status Follower::Follow(const election::Member& leader, election::Epoch epoch,
+                              const std::string& cluster_id, MonoTime deadline) {
   if (leader.name == options_.member) return absl::InvalidArgumentError("a member cannot follow itself");
   const Target target{leader, epoch, cluster_id};
   if (absl::Status usable = dir_.CheckData(); !usable.ok()) {

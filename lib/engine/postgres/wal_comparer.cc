@@ -1,12 +1,11 @@
-// Are the data of this member a prefix of the leader's? By the numbers of timelines and positions first, then
-// by the log itself: the numbers alone can be equal by chance.
+#include "lib/engine/postgres/wal_comparer.h"
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/log_match.h"
 #include "lib/engine/postgres/lsn.h"
 #include "lib/engine/postgres/wal_end.h"
@@ -14,10 +13,13 @@
 
 namespace mainstay::engine::postgres {
 
+WalComparer::WalComparer(const Instance& instance)
+    : dir_(instance.dir), canceller_(instance.canceller), binaries_(instance.binaries) {}
+
 // `leader_end` was asked for after `at`.
-absl::StatusOr<Ancestry> PostgresEngine::CompareLogs(Connection* session, const Target& target,
-                                                     const LeaderFacts& facts, uint64_t leader_end,
-                                                     const Position& at, MonoTime deadline) {
+absl::StatusOr<Ancestry> WalComparer::CompareLogs(Connection* session, const Target& target,
+                                                  const LeaderFacts& facts, uint64_t leader_end,
+                                                  const Position& at, MonoTime deadline) {
   LogMatcher logs(session, facts.lineage, dir_.In("pg_wal"), facts.wal_segment);
   Ancestry out = Compare(facts.lineage, leader_end, at.timeline, at.offset);
   const uint64_t shared = std::min(at.offset, SharedUntil(facts.lineage, leader_end, at.timeline));
@@ -60,7 +62,7 @@ absl::StatusOr<Ancestry> PostgresEngine::CompareLogs(Connection* session, const 
 }
 
 // Of data that do not run: a server that needs a stream to become consistent, and gets none, waits for ever.
-bool PostgresEngine::StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline) {
+bool WalComparer::StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline) {
   const auto control = binaries_.ReadControlData(deadline);
   if (!control.ok()) return false;
   const auto end =

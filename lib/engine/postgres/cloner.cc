@@ -1,11 +1,9 @@
-// A clone: pg_basebackup of the primary into <data>.new, made ours, swapped in by rename. The old directory
-// stays until the new one streams. Whether to clone, rewind or just follow: Follow() in follow.cc.
+#include "lib/engine/postgres/cloner.h"
+
 #include <errno.h>
 #include <stdio.h>
 
 #include <algorithm>
-#include <functional>
-#include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -14,7 +12,6 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/progress.h"
 #include "lib/engine/postgres/tablespaces.h"
@@ -22,15 +19,31 @@
 #include "lib/engine/postgres/wal_volume.h"
 
 namespace mainstay::engine::postgres {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
 namespace {
 
 constexpr char kFoldersFile[] = "/mainstay.tablespaces";
 
 }  // namespace
 
+Cloner::Cloner(const Instance& instance, const SettingsGuard& guard, ConfStore& conf, WalPosition& wal,
+               LeaderClient& leader, Postmaster& postmaster)
+    : options_(instance.options),
+      dir_(instance.dir),
+      shim_(instance.shim),
+      board_(instance.board),
+      guard_(guard),
+      conf_(conf),
+      wal_(wal),
+      leader_(leader),
+      postmaster_(postmaster) {}
+
 // Whether the leader can be copied here, before anything here is given up for it.
-absl::StatusOr<CopyPlan> PostgresEngine::PlanClone(Connection* session, const std::string& system_id,
-                                                   MonoTime deadline) {
+absl::StatusOr<CopyPlan> Cloner::PlanClone(Connection* session, const std::string& system_id,
+                                           MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(dir_.New(), deadline));
   MAINSTAY_ASSIGN_OR_RETURN(CopyPlan plan,
                             PlanCopy(session, dir_.path(), options_.member, system_id, deadline));
@@ -54,7 +67,7 @@ absl::StatusOr<CopyPlan> PostgresEngine::PlanClone(Connection* session, const st
 }
 
 // Half rewound, the present data can never be started again: they may go first when there is no room beside.
-absl::Status PostgresEngine::RemoveUseless(MonoTime deadline) {
+absl::Status Cloner::RemoveUseless(MonoTime deadline) {
   Log(LogLevel::kWarn, "postgres",
       "no room for a clone beside the data that a rewind left half done: removing those first",
       {{"directory", dir_.path()}});
@@ -66,7 +79,7 @@ absl::Status PostgresEngine::RemoveUseless(MonoTime deadline) {
 }
 
 // What stays of a former copy outside of its directory is noted in it, so that it can go with it.
-void PostgresEngine::NoteOwnFolders(const std::string& old, const CopyPlan& plan) {
+void Cloner::NoteOwnFolders(const std::string& old, const CopyPlan& plan) {
   if (old.empty() || plan.own.empty()) return;
   const absl::Status noted =
       AtomicWriteFile(absl::StrCat(old, kFoldersFile), absl::StrJoin(plan.own, "\n"), {.mode = 0600});
@@ -76,7 +89,7 @@ void PostgresEngine::NoteOwnFolders(const std::string& old, const CopyPlan& plan
 }
 
 // Renamed before anything in it goes: the rest of it could not be told from somebody's files.
-absl::Status PostgresEngine::RemoveFormer(const std::string& old, MonoTime deadline) {
+absl::Status Cloner::RemoveFormer(const std::string& old, MonoTime deadline) {
   if (Exists(dir_.Removed())) return shim_.RemoveStale(dir_.Removed(), deadline);
   const auto folders = ReadFile(absl::StrCat(old, kFoldersFile), 1 << 20);
   // Without a version a former release has begun to remove the directory itself: the folders went before.
@@ -95,7 +108,7 @@ absl::Status PostgresEngine::RemoveFormer(const std::string& old, MonoTime deadl
 }
 
 // Where pg_wal has a volume of its own the clone's goes there, too; "" : into the data directory.
-std::string PostgresEngine::WalForClone(MonoTime deadline) {
+std::string Cloner::WalForClone(MonoTime deadline) {
   absl::StatusOr<std::string> folder = WalFolderForCopy(dir_.path(), deadline);
   if (folder.ok() && !folder->empty()) {
     shim::ToolRequest request;  // as in PlanClone
@@ -112,7 +125,7 @@ std::string PostgresEngine::WalForClone(MonoTime deadline) {
   return "";
 }
 
-absl::Status PostgresEngine::RunBasebackup(const Target& target, const CopyPlan& plan, MonoTime deadline) {
+absl::Status Cloner::RunBasebackup(const Target& target, const CopyPlan& plan, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(
       const std::string conninfo,
       leader_.Conninfo(target.member, absl::StrCat("mainstay_clone_", options_.member)));
@@ -146,30 +159,8 @@ absl::Status PostgresEngine::RunBasebackup(const Target& target, const CopyPlan&
   return absl::OkStatus();
 }
 
-absl::Status PostgresEngine::Told(const char* action, const Target& target,
-                                  const std::function<absl::Status()>& work) {
-  DataWork news;
-  news.action = action;
-  news.detail = absl::StrCat("from ", target.member.name, " at ", target.member.db_address,
-                             target.why.empty() ? "" : ", because ", target.why);
-  const MonoTime began = BootClock().Now();
-  if (options_.told) options_.told(news);
-  news.ended = true;
-  news.status = work();
-  news.took = BootClock().Now() - began;
-  if (options_.told) options_.told(news);
-  return news.status;
-}
-
-absl::Status PostgresEngine::Clone(Connection* session, const Target& target, const LeaderFacts& facts,
-                                   MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(
-      Told("database.clone", target, [&] { return CloneInto(session, target, facts, deadline); }));
-  return StartAttached(target, deadline);
-}
-
-absl::Status PostgresEngine::CloneInto(Connection* session, const Target& target, const LeaderFacts& facts,
-                                       MonoTime deadline) {
+absl::Status Cloner::CloneInto(Connection* session, const Target& target, const LeaderFacts& facts,
+                               MonoTime deadline) {
   absl::StatusOr<CopyPlan> plan = PlanClone(session, facts.system_id, deadline);
   if (absl::IsResourceExhausted(plan.status()) && dir_.Has(Marker::kRewinding)) {
     MAINSTAY_RETURN_IF_ERROR(RemoveUseless(deadline));
@@ -191,14 +182,13 @@ absl::Status PostgresEngine::CloneInto(Connection* session, const Target& target
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, false));
   conf_.AdoptRole(role);
   wal_.Remember(0, 0);
-  fresh_failures_ = 0;
   Log(LogLevel::kInfo, "postgres", "cloned", {{"from", target.member.name}, {"former data", old}});
   return absl::OkStatus();
 }
 
 // A clone turned out to be impossible. Data that an
 // administrator asked to be made anew are as good as before.
-absl::Status PostgresEngine::KeepPresent(const absl::Status& why) {
+absl::Status Cloner::KeepPresent(const absl::Status& why) {
   board_.SetProblem(std::string(why.message()));
   const bool impossible = absl::IsResourceExhausted(why) || absl::IsFailedPrecondition(why);
   if (!impossible || !dir_.Has(Marker::kReinit)) return why;
@@ -207,51 +197,20 @@ absl::Status PostgresEngine::KeepPresent(const absl::Status& why) {
   return why;
 }
 
-absl::Status PostgresEngine::Reinit(MonoTime deadline) {
-  BeginOperation();
-  conf_.LoadRole();
-  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-  if (state.running()) {
-    absl::StatusOr<bool> standby = control_.InRecovery(deadline);
-    if (SqlState(standby.status()) == kCannotConnectNow) standby = dir_.HasStandbySignal();
-    MAINSTAY_RETURN_IF_ERROR(standby.status());
-    if (!*standby)
-      return absl::FailedPreconditionError("this member is the primary: switch over first, then reinit it");
-  } else if (conf_.role().primary && !dir_.Empty()) {
-    return absl::FailedPreconditionError(
-        "these data were last the primary's: let the member follow another one first, then reinit it");
+// Former data directories go once the new one streams. A bite at a time: probes must not wait.
+void Cloner::RemoveFormerData(MonoTime deadline) {
+  const MonoTime now = BootClock().Now();
+  if (now < next_cleanup_) return;
+  next_cleanup_ = now + seconds(5);
+  const std::vector<std::string> old = dir_.OldOnes();
+  if (old.empty() && !Exists(dir_.Removed())) return;
+  const absl::Status status = RemoveFormer(old.empty() ? "" : old.front(),
+                                           std::max(now + milliseconds(100), deadline - milliseconds(100)));
+  if (!status.ok() && !absl::IsDeadlineExceeded(status) && !absl::IsCancelled(status)) {
+    static LogLimiter limiter(std::chrono::hours(1));
+    if (uint64_t held = 0; limiter.Allow(now, &held))
+      Log(LogLevel::kWarn, "postgres", "former data could not be removed", {{"error", status}});
   }
-  // Files that are no data need no such care, and the election, which tries to follow all the time, would interrupt it.
-  const bool useless = !dir_.CheckData().ok() && !last_target_.member.name.empty();
-  if (const absl::Status possible = useless ? absl::OkStatus() : CanClone(deadline); !possible.ok()) {
-    return absl::Status(possible.code(),
-                        absl::StrCat("not begun, the present data are kept: ", possible.message()));
-  }
-  // From here on it counts as empty; the old data stay until the new ones stream.
-  MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, true));
-  return postmaster_.StopClean(deadline);
-}
-
-// Asks the leader that this member followed last.
-absl::Status PostgresEngine::CanClone(MonoTime deadline) {
-  Target target = last_target_;
-  if (target.member.name.empty()) {
-    target.member.name = conf_.role().leader;
-    target.member.db_address = AddressIn(conf_.role().primary_conninfo);
-    target.epoch = conf_.role().epoch;
-  }
-  if (target.member.name.empty())
-    return absl::UnavailableError("no primary is known to clone from; `mainstay why` tells more");
-  MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session,
-                            leader_.Connect(target.member, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const LeaderFacts facts, leader_.Ask(session.get(), target, deadline));
-  const absl::Status status = PlanClone(session.get(), facts.system_id, deadline).status();
-  if (!absl::IsResourceExhausted(status)) return status;
-  return absl::ResourceExhaustedError(
-      absl::StrCat(status.message(),
-                   ". Make room, or give up this copy first, without another one until the clone is done: "
-                   "`mainstay fence ",
-                   options_.member, "`, remove ", dir_.path(), ", `mainstay unfence ", options_.member, "`"));
 }
 
 }  // namespace mainstay::engine::postgres

@@ -1,0 +1,62 @@
+// A clone: pg_basebackup of the primary into <data>.new, made ours, swapped in by rename. The old directory
+// stays until the new one streams. Whether to clone, rewind or just follow: follower.h.
+//
+// Thread rules: the engine's worker thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_CLONER_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_CLONER_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/base/time.h"
+#include "lib/engine/postgres/conf_store.h"
+#include "lib/engine/postgres/connection.h"
+#include "lib/engine/postgres/copy_plan.h"
+#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/leader_client.h"
+#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/postmaster.h"
+#include "lib/engine/postgres/settings_guard.h"
+#include "lib/engine/postgres/status_board.h"
+#include "lib/engine/postgres/wal_position.h"
+#include "lib/shim/client.h"
+
+namespace mainstay::engine::postgres {
+
+class Cloner {
+ public:
+  Cloner(const Instance& instance, const SettingsGuard& guard, ConfStore& conf, WalPosition& wal,
+         LeaderClient& leader, Postmaster& postmaster);
+
+  absl::StatusOr<CopyPlan> PlanClone(Connection* session, const std::string& system_id, MonoTime deadline);
+  // Leaves the server stopped, with the new data in place.
+  absl::Status CloneInto(Connection* session, const Target& target, const LeaderFacts& facts,
+                         MonoTime deadline);
+  void RemoveFormerData(MonoTime deadline);  // only while the new data stream
+  static void NoteOwnFolders(const std::string& old, const CopyPlan& plan);
+
+ private:
+  absl::Status RemoveUseless(MonoTime deadline);
+  absl::Status RemoveFormer(const std::string& old, MonoTime deadline);
+  std::string WalForClone(MonoTime deadline);
+  absl::Status RunBasebackup(const Target& target, const CopyPlan& plan, MonoTime deadline);
+  absl::Status KeepPresent(const absl::Status& why);
+
+  const Options& options_;
+  const DataDir& dir_;
+  shim::Client& shim_;
+  StatusBoard& board_;
+  const SettingsGuard& guard_;
+  ConfStore& conf_;
+  WalPosition& wal_;
+  LeaderClient& leader_;
+  Postmaster& postmaster_;
+
+  MonoTime next_cleanup_;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_CLONER_H_

@@ -1,0 +1,108 @@
+// Following a leader: a running standby is repointed without a restart; data of unclear end are started
+// following nobody, which replays all they have and so tells exactly where they end, and are compared with
+// the leader's history before they follow.
+// Data that cannot follow are rewound or cloned (rejoin.cc).
+//
+// Thread rules: the engine's worker thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_FOLLOWER_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_FOLLOWER_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "lib/base/time.h"
+#include "lib/election/record.h"
+#include "lib/engine/parts/canceller.h"
+#include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/cloner.h"
+#include "lib/engine/postgres/conf_store.h"
+#include "lib/engine/postgres/connection.h"
+#include "lib/engine/postgres/control_session.h"
+#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/detacher.h"
+#include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/leader_client.h"
+#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/postmaster.h"
+#include "lib/engine/postgres/rewinder.h"
+#include "lib/engine/postgres/settings_guard.h"
+#include "lib/engine/postgres/slots.h"
+#include "lib/engine/postgres/status_board.h"
+#include "lib/engine/postgres/wal_comparer.h"
+#include "lib/engine/postgres/wal_position.h"
+#include "lib/shim/client.h"
+
+namespace mainstay::engine::postgres {
+
+class Follower {
+ public:
+  Follower(const Instance& instance, const SettingsGuard& guard, ControlSession& control, ConfStore& conf,
+           WalPosition& wal, LeaderClient& leader, ReplicationSlots& slots, Postmaster& postmaster,
+           Detacher& detacher);
+
+  // As in Engine. The role must be loaded (ConfStore::LoadRole).
+  absl::Status Follow(const election::Member& leader, election::Epoch epoch, const std::string& cluster_id,
+                      MonoTime deadline);
+  absl::Status Reinit(MonoTime deadline);
+
+  // With each probe that finds it streaming: ends the backoff between clones, and removes former data.
+  void Streaming(MonoTime deadline);
+
+ private:
+  // follower.cc
+  absl::Status Attach(const Target& target, MonoTime deadline);
+  absl::Status StartAttached(const Target& target, MonoTime deadline);
+  void CountLost(const election::Name& leader, uint32_t timeline, uint64_t end, uint64_t bytes);
+  absl::Status FollowRunning(Connection* session, const Target& target, const LeaderFacts& facts,
+                             MonoTime deadline);
+  absl::Status FollowStopped(Connection* session, const Target& target, const LeaderFacts& facts,
+                             MonoTime deadline);
+  // A standby that takes no connections (closed_standby.cc).
+  absl::Status FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
+                            MonoTime deadline);
+  // FailedPrecondition: the data are of another cluster.
+  absl::Status Foreign(const std::string& cluster_id);
+
+  // rejoin.cc
+  absl::Status Rejoin(Connection* session, const Target& target, LeaderFacts facts, const Ancestry& ancestry,
+                      MonoTime deadline);
+  absl::Status Rewind(Connection* session, const Target& target, LeaderFacts facts, MonoTime deadline);
+  absl::Status CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
+                            const std::string& why, MonoTime deadline);
+  // Does `work` and tells of its begin and its end (Options::told).
+  absl::Status Told(const char* action, const Target& target, const std::function<absl::Status()>& work);
+  absl::Status Clone(Connection* session, const Target& target, const LeaderFacts& facts, MonoTime deadline);
+  absl::Status CanClone(MonoTime deadline);
+
+  const Options& options_;
+  const DataDir& dir_;
+  const Canceller& canceller_;
+  shim::Client& shim_;
+  StatusBoard& board_;
+  Binaries& binaries_;
+  const SettingsGuard& guard_;
+  ControlSession& control_;
+  ConfStore& conf_;
+  WalPosition& wal_;
+  LeaderClient& leader_;
+  ReplicationSlots& slots_;
+  Postmaster& postmaster_;
+  Detacher& detacher_;
+
+  WalComparer comparer_;
+  Rewinder rewinder_;
+  Cloner cloner_;
+  Target last_target_;                           // of the last Follow
+  std::pair<uint32_t, uint64_t> lost_at_{0, 0};  // where the data ended that were thrown away last
+  int fresh_failures_ = 0;                       // a clone that did not become consistent
+  int clones_ = 0;  // in place of data that could not follow, none of which has streamed yet
+  MonoTime next_clone_;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_FOLLOWER_H_

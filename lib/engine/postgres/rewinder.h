@@ -1,0 +1,51 @@
+// A rewind: all received WAL is replayed, then pg_rewind runs on the stopped data. When to rewind, try again
+// or clone instead: rejoin.cc.
+//
+// Thread rules: the engine's worker thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_REWINDER_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_REWINDER_H_
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "lib/base/time.h"
+#include "lib/engine/parts/canceller.h"
+#include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/conf_store.h"
+#include "lib/engine/postgres/control_session.h"
+#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/leader_client.h"
+#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/postmaster.h"
+#include "lib/engine/postgres/status_board.h"
+#include "lib/shim/client.h"
+
+namespace mainstay::engine::postgres {
+
+class Rewinder {
+ public:
+  Rewinder(const Instance& instance, ControlSession& control, ConfStore& conf, const LeaderClient& leader,
+           Postmaster& postmaster);
+
+  absl::Status AwaitReplayed(MonoTime deadline);
+  absl::Status AwaitReplayedOnDisk(uint64_t end,
+                                   MonoTime deadline);  // of a standby that takes no connections
+  absl::Status RewindOnce(const Target& target, bool* touched, MonoTime deadline);
+
+ private:
+  const Options& options_;
+  const DataDir& dir_;
+  const Canceller& canceller_;
+  shim::Client& shim_;
+  StatusBoard& board_;
+  Binaries& binaries_;
+  ControlSession& control_;
+  ConfStore& conf_;
+  const LeaderClient& leader_;
+  Postmaster& postmaster_;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_REWINDER_H_

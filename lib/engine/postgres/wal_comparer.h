@@ -1,0 +1,40 @@
+// Are the data of this member a prefix of the leader's? By the numbers of timelines and positions first, then
+// by the log itself: the numbers alone can be equal by chance.
+//
+// Thread rules: the engine's worker thread.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_WAL_COMPARER_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_WAL_COMPARER_H_
+
+#include <cstdint>
+
+#include "absl/status/statusor.h"
+#include "lib/base/time.h"
+#include "lib/engine/parts/canceller.h"
+#include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/connection.h"
+#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/leader_client.h"
+#include "lib/engine/postgres/wal_position.h"
+
+namespace mainstay::engine::postgres {
+
+class WalComparer {
+ public:
+  explicit WalComparer(const Instance& instance);
+
+  absl::StatusOr<Ancestry> CompareLogs(Connection* session, const Target& target, const LeaderFacts& facts,
+                                       uint64_t leader_end, const Position& at, MonoTime deadline);
+  // The leader no longer has the WAL that these stopped data need next.
+  bool StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline);
+
+ private:
+  const DataDir& dir_;
+  const Canceller& canceller_;
+  Binaries& binaries_;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_WAL_COMPARER_H_
