@@ -111,7 +111,8 @@ void ReplicationSlots::Copy(const election::DbReport& report, uint64_t replayed,
 
 // pg_basebackup and pg_rewind leave no slots, and this member may have to lead as soon as it streams.
 void ReplicationSlots::InheritArchiveSlot(const election::Member& leader, MonoTime deadline) {
-  if (!options_.inherit_archive) return;
+  // Both leave a backup_label, which the first start removes. Without one there is nothing to inherit.
+  if (!options_.inherit_archive || !Exists(dir_.In("backup_label"))) return;
   const MonoTime now = BootClock().Now();
   deadline = now + std::min(kInheritPatience, (deadline - now) / 2);
   board_.Say("copying WAL that is not archived yet");

@@ -67,6 +67,25 @@ TEST(Rejoin, HalfRewoundDataAreClonedNeverStarted) {
   FAIL() << "data.old is still there";
 }
 
+TEST(Rejoin, TheArchivesSlotIsInheritedOnlyBeforeTheFirstStart) {
+  int asked = 0;
+  Cluster c;
+  c.Open(0);
+  Node &a = c[0], &b = c[1];
+  b.options.inherit_archive = [&asked](Connection*, MonoTime) {
+    ++asked;
+    return absl::OkStatus();
+  };
+  b.StartEngine();
+  c.FollowAndStream(b, a, 1);
+  EXPECT_EQ(asked, 1);
+  ASSERT_OK(b.engine->Stop(In(seconds(10))));
+  // As after a first start that had much to replay.
+  ASSERT_OK(Touch(b.options.data_dir + "/mainstay.fresh"));
+  c.FollowAndStream(b, a, 1);
+  EXPECT_EQ(asked, 1);
+}
+
 TEST(Rejoin, ReinitClonesAnewAndPrimariesRefuse) {
   Cluster c;
   c.Open(1);
