@@ -7,6 +7,7 @@
 #include "lib/engine/postgres/log_match.h"
 #include "lib/engine/postgres/lsn.h"
 #include "lib/engine/postgres/wal_end.h"
+#include "lib/engine/postgres/wal_records.h"
 
 namespace mainstay::engine::postgres {
 namespace {
