@@ -3,10 +3,9 @@
 // only when it ends. Without a stream that never comes: after a power cut no member would ever answer.
 //
 // So such data tell their end by their files, follow by a restart with the stream, and open by a recovery that ends
-// (recovery.signal), for which no session is needed.
+// (recovery.signal), for which no session is needed. Following: FollowClosed in follower.cc.
 #include <algorithm>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
@@ -18,155 +17,45 @@ namespace mainstay::engine::postgres {
 
 using std::chrono::seconds;
 
-// A standby that only has much to replay loses little by being taken for one: a restart goes on where its last
-// restartpoint was. Crash recovery has none and would begin anew, so it is left alone until its end.
-MonoTime PostgresEngine::ClosedFrom(MonoTime deadline) {
-  const MonoTime now = BootClock().Now();
-  return now + std::min<Duration>(seconds(5), std::max<Duration>((deadline - now) / 2, Duration(0)));
-}
-
-bool PostgresEngine::StillStarting() const { return dir_.PostmasterStatus() == "starting"; }
-
-absl::Status PostgresEngine::AwaitStandby(uint32_t starts, MonoTime deadline) {
-  const MonoTime until =
-      closed_starts_ == starts ? BootClock().Now() + std::chrono::milliseconds(20) : ClosedFrom(deadline);
-  return WaitAccepting(options_.socket_dir, starts, until);
-}
-
-// Crash recovery takes no stream. Seen after the server has taken over files without a primary, it proves that
-// none will come.
-bool PostgresEngine::NeverStreamed(uint32_t starts, MonoTime deadline) {
-  if (closed_starts_ == starts) return true;
-  if (SqlState(Control(deadline)) != kCannotConnectNow) return false;
-  const auto control = ReadControlData(deadline);
-  if (control.ok() && control->crashed()) closed_starts_ = starts;
-  return closed_starts_ == starts;
-}
-
-// Only of data that receive nothing.
-absl::StatusOr<PostgresEngine::Position> PostgresEngine::PositionOnDisk(const ControlData& control,
-                                                                        MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const WalEnd end, FindWalEnd(dir_.In("pg_wal"), control.redo, [&] {
-                              return canceller_.Sleep(Duration(0), deadline);
-                            }));
-  return Position{end.offset, end.timeline, true, end.offset - control.redo};
-}
-
 absl::StatusOr<LogEnd> PostgresEngine::FreezeClosed(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Position at, PositionOnDisk(control, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OnDisk(control, deadline));
   if (control.crashed()) return StillReplaying(at.to_replay);
   Log(LogLevel::kInfo, "postgres", "not accepting connections yet: reading the end of the log from its files",
       {{"end", FormatLsn(at.offset)}, {"timeline", at.timeline}});
-  last_offset_ = at.offset;
-  last_timeline_ = std::max(at.timeline, last_timeline_);
-  LogEnd end{at.offset, last_timeline_, false};
+  wal_.Remember(at.offset, std::max(at.timeline, wal_.last_timeline()));
+  LogEnd end{at.offset, wal_.last_timeline(), false};
   end.to_replay = at.to_replay;
   return end;
 }
 
-// Each file of the log that it begins gives as much time again as there was for all.
-absl::Status PostgresEngine::AwaitRecovered(uint32_t starts, MonoTime deadline) {
-  const Duration patience = deadline - BootClock().Now();
-  std::string reached;
-  for (;;) {
-    const absl::Status open =
-        WaitAccepting(options_.socket_dir, starts, std::min(deadline, BootClock().Now() + seconds(1)));
-    if (!absl::IsDeadlineExceeded(open)) return open;
-    const std::string at = ReadFile(dir_.In(kReplayingName), 100).value_or("");
-    if (at != reached) {
-      reached = at;
-      deadline = BootClock().Now() + patience;
-      Say(absl::StrCat("opening: replaying ", absl::StripAsciiWhitespace(at)));
-    } else if (BootClock().Now() >= deadline) {
-      return open;
-    }
-  }
-}
-
 absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest& op, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Position before, PositionOnDisk(control, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position before, wal_.OnDisk(control, deadline));
   Log(LogLevel::kWarn, "postgres", "not accepting connections: promoting by a restart",
       {{"epoch", op.epoch}});
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> names, StandbyNames(op.sync, op.peers, op.epoch));
-  MAINSTAY_RETURN_IF_ERROR(StopClean(deadline));
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(deadline));
   RoleState role = StandbyRole(op.epoch);
   role.sync = BarrierValue(names);
   role.primary = role.recover = true;
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   // It replays once more since its last restartpoint.
-  const Duration patience = std::max(deadline - BootClock().Now(), ActiveSettings().start_timeout);
+  const Duration patience = std::max(deadline - BootClock().Now(), guard_.Active().start_timeout);
   absl::Status started = StartPrimary(op.epoch, BootClock().Now() + patience);
   MonoTime until = BootClock().Now() + patience;
   if (started.ok()) started = AwaitOpened(&until);  // it may let readers in before its end
-  Say("");
+  board_.Say("");
   role.recover = false;
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(Remove(dir_.In(kReplayingName)));
   MAINSTAY_RETURN_IF_ERROR(started);
   const MonoTime soon = BootClock().Now() + seconds(10);
-  MAINSTAY_ASSIGN_OR_RETURN(const Position at, PrimaryPosition(soon));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfPrimary(soon));
   if (at.timeline <= before.timeline)
     return absl::InternalError(
         absl::StrCat("opened, but the timeline did not rise: ", before.timeline, " -> ", at.timeline));
   return FinishOpening(op, 0, soon);
-}
-
-// pg_control has the end of a crashed primary's log as soon as all of it is replayed, that of a standby when it is
-// stopped. Unavailable: it gets on, and the next Follow goes on waiting. DeadlineExceeded: it stands still.
-absl::Status PostgresEngine::AwaitReplayedOnDisk(uint64_t end, MonoTime deadline) {
-  Say("replaying what was received");
-  absl::StatusOr<ControlData> control = ReadControlData(deadline);
-  const uint64_t before = control.ok() ? control->min_recovery : 0;
-  absl::Status slept;
-  while (slept.ok() && control.ok() && control->min_recovery < end) {
-    slept = canceller_.Sleep(seconds(1), deadline);
-    progress_.fetch_add(1, std::memory_order_relaxed);
-    control = ReadControlData(BootClock().Now() + seconds(5));
-  }
-  Say("");
-  if (absl::IsCancelled(slept)) return slept;
-  MAINSTAY_RETURN_IF_ERROR(control.status());
-  if (control->min_recovery >= end) return absl::OkStatus();
-  if (control->crashed() || control->min_recovery != before)
-    return absl::UnavailableError("still replaying the received WAL; the rewind starts afterwards");
-  MAINSTAY_RETURN_IF_ERROR(StopClean(BootClock().Now() + seconds(30)));
-  MAINSTAY_ASSIGN_OR_RETURN(control, ReadControlData(BootClock().Now() + seconds(5)));
-  if (control->min_recovery >= end) return absl::OkStatus();
-  return absl::DeadlineExceededError("replay stands still");
-}
-
-absl::Status PostgresEngine::FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
-                                          MonoTime deadline) {
-  const bool on_its_way = !role_.primary && role_.leader == target.member.name &&
-                          role_.epoch == target.epoch && !role_.primary_conninfo.empty();
-  if (on_its_way)
-    return absl::OkStatus();  // its primary sees the stream; probes tell when it lets readers in
-  if (!role_.primary_conninfo.empty() || role_.primary) {
-    MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
-    return FollowStopped(session, target, facts, deadline);
-  }
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Position at, PositionOnDisk(control, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                            session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Ancestry ancestry,
-                            CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
-  if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
-  if (ancestry.ancestor) {
-    MAINSTAY_RETURN_IF_ERROR(StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
-    MAINSTAY_RETURN_IF_ERROR(EnsureSlotAtLeader(session, deadline));
-    return StartAttached(target, deadline);
-  }
-  if (!LeftByRestore(facts.lineage, at.timeline))
-    CountLost(target.member.name, at.timeline, at.offset, ancestry.beyond);
-  if (!ancestry.rewindable) return CloneInstead(session, target, facts, ancestry.why, deadline);
-  const absl::Status replayed =
-      AwaitReplayedOnDisk(at.offset, std::min(deadline, BootClock().Now() + ActiveSettings().start_timeout));
-  if (absl::IsDeadlineExceeded(replayed)) return CloneInstead(session, target, facts, ancestry.why, deadline);
-  MAINSTAY_RETURN_IF_ERROR(replayed);
-  return Rewind(session, target, facts, deadline);
 }
 
 }  // namespace mainstay::engine::postgres

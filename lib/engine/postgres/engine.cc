@@ -3,15 +3,15 @@
 #include <pwd.h>
 #include <unistd.h>
 
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/base/strings.h"
 #include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/passwords.h"
-#include "lib/engine/postgres/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -70,16 +70,25 @@ PostgresEngine::PostgresEngine(Options options)
       os_user_(OsUser()),
       dir_(options_.data_dir, options_.member),
       shim_(options_.shim_socket),
-      control_(&canceller_),
+      binaries_(dir_, shim_),
+      instance_{options_, os_user_, dir_, canceller_, shim_, board_, binaries_},
+      guard_(options_.data_dir + ".settings.json", options_.settings),
+      own_access_(&options_, os_user_.empty()),
+      control_(instance_, own_access_),
+      conf_(instance_, guard_, control_),
+      review_(instance_, guard_, control_, conf_),
+      wal_(instance_, control_),
+      sync_(instance_, control_, conf_, wal_),
+      leader_(instance_),
+      slots_(instance_, peers_, control_, conf_, leader_),
+      postmaster_(instance_, guard_, peers_, control_, conf_, review_, leader_, slots_,
+                  [this] { DropSessions(); }),
+      detacher_(instance_, control_, conf_),
+      follower_(instance_, guard_, control_, conf_, wal_, leader_, slots_, postmaster_, detacher_),
       probe_(&canceller_),
       login_(&canceller_),
       background_(nullptr),
-      home_(&canceller_),
-      accounts_([this](const std::string& database) { return AccountSession(database); }),
-      standby_slots_(&canceller_, [this](const char* sql, const std::vector<std::string>& parameters,
-                                         MonoTime deadline) { return Sql(sql, parameters, deadline); }),
-      own_access_(&options_, os_user_.empty()),
-      guard_(options_.data_dir + ".settings.json", options_.settings) {
+      accounts_([this](const std::string& database) { return control_.AccountSession(database); }) {
   accounts_.Configure(options_.settings.users, options_.settings.databases);
 }
 
@@ -98,7 +107,21 @@ void PostgresEngine::ClearCancel() {
 void PostgresEngine::BeginOperation() {
   ClearCancel();
   identity_until_ = MonoTime();
-  SetProblem("");
+  board_.SetProblem("");
+}
+
+void PostgresEngine::DropSessions() {
+  control_.Close();
+  probe_.Close();
+  login_.Close();
+  background_.Close();
+  accounts_.Stop();
+  sync_.ForgetProof();
+  wal_.ForgetEndOnDisk();
+  settle_due_ = false;
+  review_.ReadPendingSoon();
+  next_login_ = MonoTime();
+  login_verdict_ = election::Verdict::kOk;
 }
 
 absl::Status PostgresEngine::Configure(Settings settings) {
@@ -109,46 +132,47 @@ absl::Status PostgresEngine::Configure(Settings settings) {
   return absl::OkStatus();
 }
 
-Settings PostgresEngine::ActiveSettings() { return guard_.Active(); }
+Details PostgresEngine::LastDetails() { return board_.Read(guard_); }
 
-void PostgresEngine::Say(std::string activity) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  activity_ = std::move(activity);
+absl::Status PostgresEngine::Reload(MonoTime deadline) {
+  BeginOperation();
+  conf_.LoadRole();
+  guard_.Take();
+  const Settings next = guard_.Active();
+  accounts_.Configure(next.users, next.databases);  // also reads the password files again
+  own_access_.Soon();
+  return review_.Apply(deadline);
 }
 
-void PostgresEngine::SetProblem(std::string problem) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  problem_ = std::move(problem);
+absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op, MonoTime deadline) {
+  BeginOperation();
+  conf_.LoadRole();
+  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
+  if (standby) return absl::FailedPreconditionError("this database is a standby: it has no synchronous set");
+  // Before peers_ changes: the slots are compared with it.
+  if (absl::Status slots = slots_.Keep(op.peers, false, deadline); !slots.ok()) {
+    Log(LogLevel::kWarn, "postgres", "not every member has its slot", {{"error", slots}});
+  }
+  peers_.members = op.peers;
+  return sync_.Apply(op, deadline);
 }
 
-void PostgresEngine::SetDataProblem(std::string problem) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  if (problem == data_problem_) return;
-  data_problem_ = std::move(problem);
-  if (!data_problem_.empty()) Log(LogLevel::kError, "postgres", data_problem_);
+absl::Status PostgresEngine::Reinit(MonoTime deadline) {
+  BeginOperation();
+  conf_.LoadRole();
+  return follower_.Reinit(deadline);
 }
 
-Details PostgresEngine::LastDetails() {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  Details out = details_;
-  losses_.Fill(&out);
-  for (const std::string* text : {&data_problem_, &full_disks_, &activity_, &problem_, &account_problem_})
-    if (out.activity.empty()) out.activity = *text;
-  if (out.activity.empty() && BootClock().Now() < slot_note_until_) out.activity = slot_note_;
-  out.problems = guard_.Problems();
-  for (const std::string* text :
-       {&data_problem_, &full_disks_, &problem_, &account_problem_, &password_problem_})
-    if (!text->empty()) out.problems.push_back(*text);
-  out.server_certificate = server_certificate_;
-  out.problems.insert(out.problems.end(), ahead_.begin(), ahead_.end());
-  if (!failover_drops_.empty() && BootClock().Now() < slot_note_until_)
-    out.risks.push_back(
-        absl::StrCat("a failover or switchover drops the logical slots ", failover_drops_,
-                     ": their consumers must start over (docs/POSTGRES.md, Replication slots)"));
-  return out;
+absl::Status PostgresEngine::Follow(const election::Member& leader, election::Epoch epoch,
+                                    const std::string& cluster_id, MonoTime deadline) {
+  BeginOperation();
+  conf_.LoadRole();
+  // An agent that was started anew did not see it lead.
+  if (conf_.role().primary && options_.known_address) former_primary_.Leads();
+  return follower_.Follow(leader, epoch, cluster_id, deadline);
 }
 
-// ---- memory ----
+// ---- persistent state ----
 
 absl::StatusOr<election::PersistentState> PostgresEngine::LoadPersistentState() {
   const auto text = ReadFile(dir_.MemoryPath(), 256 * 1024);
@@ -167,61 +191,6 @@ absl::StatusOr<election::PersistentState> PostgresEngine::LoadPersistentState() 
 
 absl::Status PostgresEngine::SavePersistentState(const election::PersistentState& memory) {
   return AtomicWriteFile(dir_.MemoryPath(), election::EncodePersistentState(memory), {.mode = 0600});
-}
-
-// ---- whose data, which version ----
-
-absl::Status PostgresEngine::Foreign(const std::string& cluster_id) {
-  if (cluster_id.empty() || dir_.Empty()) return absl::OkStatus();
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string own, dir_.SystemId());
-  if (own == cluster_id || dir_.Unopened()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("the data in ", dir_.path(), " have system identifier ", own, ", the cluster has ",
-                   cluster_id, ": they belong to another cluster. Move the directory away to clone again"));
-}
-
-absl::StatusOr<int> PostgresEngine::BinaryMajor(MonoTime deadline) {
-  if (binary_major_ != 0) return binary_major_;
-  shim::ToolRequest request;
-  request.tool = shim::Tool::kControldata;
-  request.args = {"--version"};
-  MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result, shim_.RunTool(request, nullptr, deadline));
-  if (!result.ok())
-    return absl::InternalError(
-        absl::StrCat("pg_controldata --version: ", result.Describe(), ": ", Cut(result.err, 200)));
-  MAINSTAY_ASSIGN_OR_RETURN(binary_major_, MajorOfVersionText(result.out));
-  return binary_major_;
-}
-
-int PostgresEngine::ConfMajor() const {
-  return binary_major_ != 0 ? binary_major_ : dir_.Major().value_or(15);
-}
-
-absl::Status PostgresEngine::CheckVersions(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const int binaries, BinaryMajor(deadline));
-  if (binaries < kOldestMajor)
-    return absl::FailedPreconditionError(
-        absl::StrCat("PostgreSQL ", binaries, " is too old: ", kOldestMajor, " or newer is needed"));
-  if (dir_.Empty()) return absl::OkStatus();
-  MAINSTAY_ASSIGN_OR_RETURN(const int data, dir_.Major());
-  if (data == binaries) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("the data in ", dir_.path(), " are from PostgreSQL ", data, ", the binaries from ",
-                   binaries, ": start ", data,
-                   " again (Kubernetes: image.tag). To change the version, move the data to a new cluster: "
-                   "docs/KUBERNETES.md, Versions of the server"));
-}
-
-absl::StatusOr<ControlData> PostgresEngine::ReadControlData(const std::string& dir, MonoTime deadline) {
-  shim::ToolRequest request;
-  request.tool = shim::Tool::kControldata;
-  request.args = {dir};
-  MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result, shim_.RunTool(request, nullptr, deadline));
-  if (!result.ok()) {
-    return absl::DataLossError(
-        absl::StrCat("pg_controldata ", dir, ": ", result.Describe(), ": ", Cut(result.err, 200)));
-  }
-  return ParseControlData(result.out);
 }
 
 }  // namespace mainstay::engine::postgres

@@ -11,33 +11,43 @@
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_ENGINE_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_ENGINE_H_
 
-#include <atomic>
-#include <map>
+#include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "lib/base/file.h"
+#include "lib/base/time.h"
+#include "lib/election/event.h"
+#include "lib/election/record.h"
 #include "lib/engine/engine.h"
 #include "lib/engine/parts/canceller.h"
 #include "lib/engine/parts/fence_guard.h"
 #include "lib/engine/parts/former_primary.h"
-#include "lib/engine/parts/loss_history.h"
 #include "lib/engine/parts/shim_status.h"
 #include "lib/engine/postgres/accounts.h"
-#include "lib/engine/postgres/conf.h"
+#include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/connection.h"
-#include "lib/engine/postgres/controldata.h"
-#include "lib/engine/postgres/copy_plan.h"
+#include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/datadir.h"
-#include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/detacher.h"
+#include "lib/engine/postgres/follower.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/leader_client.h"
 #include "lib/engine/postgres/options.h"
 #include "lib/engine/postgres/own_access.h"
+#include "lib/engine/postgres/peers.h"
+#include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/settings_guard.h"
-#include "lib/engine/postgres/standby_slots.h"
-#include "lib/engine/postgres/wal_end.h"
+#include "lib/engine/postgres/settings_review.h"
+#include "lib/engine/postgres/slots.h"
+#include "lib/engine/postgres/status_board.h"
+#include "lib/engine/postgres/sync_set.h"
+#include "lib/engine/postgres/wal_position.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::engine::postgres {
@@ -71,126 +81,23 @@ class PostgresEngine : public Engine {
   absl::Status Reinit(MonoTime deadline) override;
   absl::Status FindRestored(const std::string& prepared_by, MonoTime deadline) override;
   void Cancel() override;
-  uint64_t Progress() const override { return progress_.load(std::memory_order_relaxed); }
+  uint64_t Progress() const override { return board_.progress(); }
 
  private:
-  // A leader as the others see it over TCP, with the rights of the replication role.
-  struct LeaderFacts {
-    std::string system_id;
-    uint32_t timeline = 0;
-    uint32_t checkpoint_timeline = 0;
-    uint64_t end = 0;
-    uint64_t wal_segment = 16 << 20;  // bytes of each file of its log
-    Lineage lineage;
-  };
-  struct Target {  // whom to follow
-    election::Member member;
-    election::Epoch epoch = 0;
-    std::string cluster_id;
-    std::string why;  // a clone takes the place of data: for people
-  };
-  struct Position {  // proven: nothing behind it is in the log
-    uint64_t offset = 0;
-    uint32_t timeline = 0;
-    bool in_recovery = false;
-    uint64_t to_replay = 0;  // standby: of the bytes before it
-  };
-
   explicit PostgresEngine(Options options);
 
   // engine.cc: the frame of an operation
   void ClearCancel();
   void BeginOperation();
-  void Say(std::string activity);        // "" : nothing runs
-  void SetProblem(std::string problem);  // for people, until the next operation
-  void SetDataProblem(std::string problem);
-  Settings ActiveSettings();
-  absl::Status Foreign(const std::string& cluster_id);  // the data are of another cluster
-  absl::Status CheckVersions(MonoTime deadline);        // data against binaries
-  absl::StatusOr<int> BinaryMajor(MonoTime deadline);
-  absl::StatusOr<ControlData> ReadControlData(MonoTime deadline) {
-    return ReadControlData(dir_.path(), deadline);
-  }
-  absl::StatusOr<ControlData> ReadControlData(const std::string& dir, MonoTime deadline);
-  int ConfMajor() const;
-
-  // sessions.cc
-  ConnectOptions Local(const std::string& role, const std::string& directory, int statement_timeout_ms) const;
-  absl::Status Control(MonoTime deadline);  // control_ is connected
-  absl::Status ControlIn(const std::string& directory, MonoTime deadline);
-  absl::StatusOr<Rows> Sql(const char* sql, const std::vector<std::string>& parameters, MonoTime deadline);
-  absl::Status WaitAccepting(const std::string& directory, uint32_t starts, MonoTime deadline);
-  ConnectOptions AccountSession(const std::string& database) const;
-  void DropSessions();
-  void AskToQuit(MonoTime deadline);
-  absl::StatusOr<bool> InRecovery(MonoTime deadline);
-
-  // settings.cc
-  absl::StatusOr<std::string> ServerObjects(const char* question, MonoTime deadline);
-  const char* StartQuestion();
-  absl::Status AskParser(const char* question, MonoTime deadline);
-  absl::Status TrySettings(shim::StartKind kind, MonoTime deadline);
-  absl::Status StartEnded(MonoTime deadline);
-  absl::StatusOr<bool> ServerTakes(MonoTime deadline);
-  absl::Status ReviewSettings(MonoTime deadline);
-  void LookAtMinimums(bool standby, Details* details, MonoTime deadline);
-  absl::Status ReadMinimums(bool standby, bool replay_paused, MonoTime deadline);
-  void TellProblems() const;
-
-  // conf_store.cc
-  void LoadRole();
-  Settings ServerSettings(const std::string& dir);  // as a server of these data gets them
-  absl::Status WriteRole(const std::string& dir, const RoleState& role);   // mainstay.conf only
-  absl::Status WriteFiles(const std::string& dir, const RoleState& role);  // and everything around it
-  absl::Status SetRole(const RoleState& role);  // of the data directory, and remembers it
-  absl::Status ReloadConf(MonoTime deadline);   // pg_reload_conf, or the signal
-  absl::Status AwaitSetting(const char* name, const std::string& value, MonoTime deadline);
-  RoleState StandbyRole(election::Epoch epoch) const;  // the barrier, streams from nobody
+  void DropSessions();  // and what was known of this start of the server
 
   // lifecycle.cc
-  std::string FullDisks() const;
-  bool LookAtDisks(MonoTime now);                     // one is full
-  absl::Status WithDisks(absl::Status status) const;  // and which of them are full
-  std::string IsolatedSocketDir() const {
-    return options_.private_socket_dir.empty() ? DirName(options_.data_dir) : options_.private_socket_dir;
-  }
-  absl::Status RaiseWalLevel(MonoTime deadline);
-  absl::StatusOr<uint32_t> StartAs(shim::StartKind kind, election::Epoch epoch, MonoTime deadline);
-  absl::Status StartDetached(
-      MonoTime deadline);  // as a standby that streams from nobody; accepts connections at the end
+  bool LookAtDisks(MonoTime now);  // one is full
   absl::Status StartPrimary(election::Epoch epoch, MonoTime deadline);
-  absl::Status StopClean(MonoTime deadline);  // fast shutdown, then kill
-  bool OnlyArchives(MonoTime deadline);       // is all that is left of the shutdown
-  absl::StatusOr<LogEnd> EndOfStopped(MonoTime deadline);
-
-  // freeze.cc
-  absl::Status Detach(MonoTime deadline);
-  absl::Status ConfirmReread(MonoTime deadline);
-  absl::Status UnblockReplay(MonoTime began, int* stage, MonoTime deadline);
-  absl::Status EndClients(MonoTime deadline);
-  absl::StatusOr<WalEnd> EndOnDisk(uint64_t replayed, MonoTime deadline);
-  // Unavailable: not proven yet; ask again.
-  absl::StatusOr<Position> StandbyPosition(MonoTime deadline);
-
-  // compare.cc
-  absl::StatusOr<uint32_t> TimelineAt(uint64_t offset, MonoTime deadline);
-  absl::StatusOr<Ancestry> CompareLogs(Connection* session, const Target& target, const LeaderFacts& facts,
-                                       uint64_t leader_end, const Position& at, MonoTime deadline);
-
-  bool StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline);
 
   // closed_standby.cc: what takes no connections
-  static MonoTime ClosedFrom(MonoTime deadline);  // who takes no connections by then is treated as closed
-  absl::Status AwaitStandby(uint32_t starts, MonoTime deadline);  // DeadlineExceeded: it is closed
-  bool StillStarting() const;  // by the server's own word; one that hangs, or is full, has let somebody in
-  absl::Status AwaitRecovered(uint32_t starts, MonoTime deadline);
-  bool NeverStreamed(uint32_t starts, MonoTime deadline);  // this start, which takes no connections
-  absl::StatusOr<Position> PositionOnDisk(const ControlData& control, MonoTime deadline);
   absl::StatusOr<LogEnd> FreezeClosed(MonoTime deadline);
   absl::StatusOr<LogEnd> OpenClosed(const election::EngineRequest& op, MonoTime deadline);
-  absl::Status FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
-                            MonoTime deadline);
-  absl::Status AwaitReplayedOnDisk(uint64_t end, MonoTime deadline);
 
   // promote.cc
   absl::StatusOr<LogEnd> PromoteStandby(const election::EngineRequest& op, MonoTime deadline);
@@ -204,7 +111,6 @@ class PostgresEngine : public Engine {
   absl::Status MarkEpoch(election::Epoch epoch, MonoTime deadline);
   void CheckpointInBackground();
   void SettleAsPrimary(MonoTime deadline);
-  absl::StatusOr<Position> PrimaryPosition(MonoTime deadline);
 
   // clients.cc
   void SendClientsAway(bool streams, MonoTime deadline);
@@ -213,69 +119,6 @@ class PostgresEngine : public Engine {
   void KeepAccounts(const election::DbReport& report, MonoTime deadline);
   absl::Status KeepOwnAccess(MonoTime deadline);
   void KeepPasswords(MonoTime now);
-  void KeepSummaries(const election::DbReport& report, MonoTime deadline);
-  absl::StatusOr<uint64_t> Unsummarized(MonoTime deadline);
-  absl::Status RestoreHome(const std::string& directory, const absl::Status& why, MonoTime deadline);
-
-  // slots.cc
-  void DropSlot(const std::string& name, MonoTime deadline);
-  absl::Status KeepSlots(const std::vector<election::Member>& peers, bool drop_strangers, MonoTime deadline);
-
-  // sync.cc
-  absl::StatusOr<LogEnd> ApplySync(const election::EngineRequest& op, MonoTime deadline);
-  absl::Status AwaitWalsenders(const std::vector<std::string>& names, MonoTime deadline);
-  absl::Status AwaitSentinel(Connection* sentinel, MonoTime deadline);
-
-  void CopySlots(const election::DbReport& report, uint64_t replayed, MonoTime deadline);
-  absl::Status NoteFormerSlots(MonoTime deadline);
-  absl::Status DropStaleSlots(MonoTime deadline);
-  void NameSlotsWithoutCopies(MonoTime deadline);
-  void OpenSlots(MonoTime deadline);
-  void InheritArchiveSlot(const election::Member& leader, MonoTime deadline);
-  void CutOffConsumers(MonoTime deadline);
-
-  // leader.cc
-  absl::StatusOr<ConnectOptions> LeaderSession(const election::Member& leader) const;
-  absl::StatusOr<std::unique_ptr<Connection>> ConnectLeader(const election::Member& leader,
-                                                            MonoTime deadline);
-  absl::StatusOr<LeaderFacts> AskLeader(Connection* session, const Target& target, MonoTime deadline);
-  static absl::StatusOr<Lineage> LeaderLineage(Connection* session, uint32_t timeline, MonoTime deadline);
-  absl::Status AwaitLeaderCheckpoint(Connection* session, const Target& target, LeaderFacts* facts,
-                                     MonoTime deadline);
-  absl::Status EnsureSlotAtLeader(Connection* session, MonoTime deadline);
-  absl::StatusOr<std::string> LeaderConninfo(const election::Member& leader,
-                                             const std::string& application_name) const;
-
-  // follow.cc, rejoin.cc, clone.cc
-  absl::Status FollowRunning(Connection* session, const Target& target, const LeaderFacts& facts,
-                             MonoTime deadline);
-  void CountLost(const election::Name& leader, uint32_t timeline, uint64_t end, uint64_t bytes);
-  absl::Status Attach(const Target& target, MonoTime deadline);
-  absl::Status StartAttached(const Target& target, MonoTime deadline);
-  absl::Status FollowStopped(Connection* session, const Target& target, const LeaderFacts& facts,
-                             MonoTime deadline);
-  absl::Status Rejoin(Connection* session, const Target& target, LeaderFacts facts, const Ancestry& ancestry,
-                      MonoTime deadline);
-  absl::Status AwaitReplayed(MonoTime deadline);
-  absl::Status Rewind(Connection* session, const Target& target, LeaderFacts facts, MonoTime deadline);
-  absl::Status CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
-                            const std::string& why, MonoTime deadline);
-  absl::Status RewindOnce(const Target& target, bool* touched, MonoTime deadline);
-  absl::Status Clone(Connection* session, const Target& target, const LeaderFacts& facts, MonoTime deadline);
-  absl::Status CloneInto(Connection* session, const Target& target, const LeaderFacts& facts,
-                         MonoTime deadline);
-  // Does `work` and tells of its begin and its end (Options::told).
-  absl::Status Told(const char* action, const Target& target, const std::function<absl::Status()>& work);
-  std::string WalForClone(MonoTime deadline);
-  absl::Status RunBasebackup(const Target& target, const CopyPlan& plan, MonoTime deadline);
-  absl::StatusOr<CopyPlan> PlanClone(Connection* session, const std::string& system_id, MonoTime deadline);
-  absl::Status CanClone(MonoTime deadline);
-  absl::Status KeepPresent(const absl::Status& why);
-  absl::Status RemoveUseless(MonoTime deadline);
-  static void NoteOwnFolders(const std::string& old, const CopyPlan& plan);
-  absl::Status RemoveFormer(const std::string& old, MonoTime deadline);
-  absl::StatusOr<RoleState> RoleFor(const Target& target, const std::string& nonce) const;
-  absl::Status PrepareStopped(MonoTime deadline);
 
   // bootstrap.cc
   absl::Status RunInitdb(MonoTime deadline);
@@ -310,10 +153,7 @@ class PostgresEngine : public Engine {
   election::Verdict ProbeLogin(MonoTime deadline);
   void ReadReplicas(MonoTime deadline, election::DbReport* report, Details* details);
   void KeepStandbys(election::DbReport* report) const;
-  void ReadPending(MonoTime deadline, Details* details);
   void ReadTimelines(uint32_t timeline, Details* details);
-  void CleanUp(const election::DbReport& report, MonoTime deadline);
-  void GuardSettings(const std::string& sync_in_force);
   void Identify(bool running, election::DbReport* report);
 
   const Options options_;
@@ -321,39 +161,34 @@ class PostgresEngine : public Engine {
   std::optional<FileLock> lock_;
   DataDir dir_;
   Canceller canceller_;
-  std::atomic<uint64_t> progress_{0};
   shim::Client shim_;
+  StatusBoard board_;
+  Binaries binaries_;
+  const Instance instance_;  // refers to the above
 
-  Connection control_;       // superuser: actions
+  // Each part uses only parts above it.
+  SettingsGuard guard_;
+  OwnAccess own_access_;
+  ControlSession control_;
+  ConfStore conf_;
+  SettingsReview review_;
+  WalPosition wal_;
+  SyncSet sync_;
+  LeaderClient leader_;
+  Peers peers_;
+  ReplicationSlots slots_;
+  Postmaster postmaster_;
+  Detacher detacher_;
+  Follower follower_;
+
   Connection probe_;         // agent's role: the reserved one
   bool self_asked_ = false;  // what it has not answered yet is the probe's own question
   Connection login_;         // agent's role: opened anew by probes
   Connection background_;    // a CHECKPOINT that nobody waits for
-  Connection home_;          // makes or opens the database postgres
   AccountKeeper accounts_;
-  StandbySlots standby_slots_;
-  OwnAccess own_access_;
-  bool away_from_home_ = false;  // control_ is in template1: there is no database postgres
 
-  RoleState role_;
-  bool role_known_ = false;
-  std::vector<election::Member> peers_;  // of the last operation that named them
-  Target last_target_;                   // of the last Follow
-  int binary_major_ = 0;
-  uint64_t last_offset_ = 0;
-  std::optional<WalEnd> wal_end_;                // of this start, before anything was received
-  std::pair<uint32_t, uint64_t> lost_at_{0, 0};  // where the data ended that were thrown away last
-  LossHistory losses_;
-  std::vector<election::Standby> last_standbys_;  // that a primary told of, under last_standbys_epoch_
-  election::Epoch last_standbys_epoch_ = 0;
-  uint32_t last_timeline_ = 0;
   uint32_t accepted_starts_ = 0;  // the last start of which a session was had
-  uint32_t closed_starts_ = 0;    // the last start without a stream that takes no connections
-  bool waits_proven_ = false;     // commits of this start wait for standbys: seen, or so since it started
   bool settle_due_ = false;       // just opened: slots and a checkpoint are still to be made
-  int fresh_failures_ = 0;        // a clone that did not become consistent
-  int clones_ = 0;                // in place of data that could not follow, none of which has streamed yet
-  MonoTime next_clone_;
   FormerPrimary former_primary_;
   FenceGuard standing_;
   ShimStatus shim_status_;
@@ -364,42 +199,15 @@ class PostgresEngine : public Engine {
   MonoTime identity_until_;  // a probe of a running database looks again from here on
   MonoTime next_login_;
   election::Verdict login_verdict_ = election::Verdict::kOk;
-  MonoTime next_cleanup_;
   MonoTime next_disks_;
-  MonoTime next_slot_note_;
-  MonoTime next_details_;
+  bool disk_full_ = false;
   uint32_t history_of_ = 0;  // the timeline whose history file `former_` is
   MonoTime next_history_;
   FormerTimelines former_;
-  std::map<std::string, MonoTime> stranger_since_;  // slots of nobody, first seen idle
 
-  SettingsGuard guard_;
-  StandbyMinimums minimums_;  // when it was last started as a standby
-  bool wal_minimal_ = false;  // then, too
-  StandbyMinimums held_;      // what this start, as a standby, has instead of less
-  std::string restart_due_;   // as Details has it
-  bool replay_waits_ = false;
-  MonoTime looked_at_minimums_;
   MonoTime looked_ahead_;
   std::vector<std::vector<std::string>> seen_ahead_;  // by each look
-  MonoTime next_review_;                              // of settings that no server has run with
-  bool summarize_ = true;
   MonoTime next_passwords_;
-  MonoTime next_summaries_;  // when to look whether that is right
-
-  std::mutex mutex_;  // guards what follows
-  Details details_;
-  std::string activity_;
-  std::string problem_;             // of the last operation, as far as people can help
-  std::vector<std::string> ahead_;  // what the next start would meet
-  std::string server_certificate_;
-  std::string failover_drops_;  // logical slots
-  std::string slot_note_;       // for people, for a while
-  MonoTime slot_note_until_;
-  std::string data_problem_;  // why the data directory is not used
-  std::string full_disks_;
-  std::string account_problem_;
-  std::string password_problem_;
 };
 
 }  // namespace mainstay::engine::postgres

@@ -5,6 +5,7 @@
 // proof, but late or new sessions are refused or slow; kHung, processes run and there is no proof, or no new
 // session got any answer for Options::login_patience.
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "lib/base/log.h"
@@ -73,7 +74,7 @@ void PostgresEngine::Identify(bool running, DbReport* report) {
     absl::Status usable;
     if (!running) usable = dir_.CheckData();
     if (!running && usable.ok()) usable = dir_.CheckRecovered();
-    SetDataProblem(std::string(usable.message()));
+    board_.SetDataProblem(std::string(usable.message()));
   }
   report->empty = identity_.empty;
   report->unopened = identity_.unopened;
@@ -88,10 +89,10 @@ void PostgresEngine::ProbeStopped(const shim::State& state, DbReport* report) {
     report->state = DbState::kDead;
   }
   if (!report->empty) {
-    report->offset = last_offset_;
-    report->timeline = last_timeline_;
+    report->offset = wal_.last_offset();
+    report->timeline = wal_.last_timeline();
   }
-  if (control_.open() || probe_.open()) DropSessions();
+  if (control_.connection().open() || probe_.open()) DropSessions();
 }
 
 // The reserved session's answer. `*late`: it belongs to an
@@ -107,7 +108,7 @@ absl::StatusOr<Rows> PostgresEngine::ProbeQuery(MonoTime deadline, bool* late) {
   if (!*late) {
     if (!probe_.open()) {
       MAINSTAY_RETURN_IF_ERROR(
-          probe_.Connect(Local(options_.agent_role, options_.socket_dir, 30'000), deadline));
+          probe_.Connect(control_.Local(options_.agent_role, options_.socket_dir, 30'000), deadline));
     }
     MAINSTAY_RETURN_IF_ERROR(probe_.SendPrepared("mainstay_self", kSelf, {}, deadline));
   }
@@ -122,7 +123,7 @@ Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
   if (!login_.connecting()) {
     if (now < next_login_) return login_verdict_;
     next_login_ = now + options_.login_interval;
-    if (!login_.Begin(Local(options_.agent_role, options_.socket_dir, 1000)).ok())
+    if (!login_.Begin(control_.Local(options_.agent_role, options_.socket_dir, 1000)).ok())
       return login_verdict_ = Verdict::kSaturated;
   }
   const absl::Status status = login_.AwaitConnected(std::min(deadline, now + milliseconds(100)));
@@ -146,42 +147,6 @@ Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
   }
   login_.Close();
   return login_verdict_;
-}
-
-// ALTER SYSTEM can take over what the election keeps. It is
-// taken out again; the files are then read by everybody.
-void PostgresEngine::GuardSettings(const std::string& sync_in_force) {
-  LoadRole();
-  if (!role_known_ || sync_in_force == role_.sync) return;
-  static LogLimiter limiter(seconds(10));
-  if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
-    Log(LogLevel::kError, "postgres",
-        "synchronous_standby_names is not what the election set: setting it again",
-        {{"found", sync_in_force}});
-  }
-  const MonoTime soon = BootClock().Now() + milliseconds(200);
-  absl::Status status = SetRole(role_);
-  if (status.ok()) status = ReloadConf(soon);
-  if (!status.ok()) Log(LogLevel::kWarn, "postgres", "could not set it", {{"error", status}});
-}
-
-// Former data directories go once the new one streams. A bite at a time: probes must not wait.
-void PostgresEngine::CleanUp(const DbReport& report, MonoTime deadline) {
-  const MonoTime now = BootClock().Now();
-  if (report.streaming_from.empty()) return;
-  clones_ = 0;  // the last one was of use
-  next_clone_ = MonoTime();
-  if (now < next_cleanup_) return;
-  next_cleanup_ = now + seconds(5);
-  const std::vector<std::string> old = dir_.OldOnes();
-  if (old.empty() && !Exists(dir_.Removed())) return;
-  const absl::Status status = RemoveFormer(old.empty() ? "" : old.front(),
-                                           std::max(now + milliseconds(100), deadline - milliseconds(100)));
-  if (!status.ok() && !absl::IsDeadlineExceeded(status) && !absl::IsCancelled(status)) {
-    static LogLimiter limiter(std::chrono::hours(1));
-    if (uint64_t held = 0; limiter.Allow(now, &held))
-      Log(LogLevel::kWarn, "postgres", "former data could not be removed", {{"error", status}});
-  }
 }
 
 // No answer of the reserved session: is it starting, full, or hung?
@@ -208,7 +173,7 @@ void PostgresEngine::JudgeFailure(const absl::Status& status, uint32_t starts, M
   static LogLimiter limiter(seconds(30));
   if (uint64_t held = 0; state != "53300" && limiter.Allow(BootClock().Now(), &held))
     Log(LogLevel::kError, "postgres", "the agent's role is refused by the database", {{"error", status}});
-  const auto rows = Sql(kSelf, {}, deadline);
+  const auto rows = control_.Sql(kSelf, {}, deadline);
   const std::string second = SqlState(rows.status());
   if (rows.ok() || (!second.empty() && !TellsOfDamage(second))) report->verdict = Verdict::kSaturated;
   if (!rows.ok()) return;
@@ -221,13 +186,13 @@ void PostgresEngine::JudgeFailure(const absl::Status& status, uint32_t starts, M
 }
 
 void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbReport* report) {
-  LoadRole();
+  conf_.LoadRole();
   bool late = false;
   const auto rows = ProbeQuery(deadline, &late);
   if (!rows.ok()) {
-    report->offset = last_offset_;
-    report->timeline = last_timeline_;
-    report->writable = role_.primary && accepted_starts_ == state.starts;
+    report->offset = wal_.last_offset();
+    report->timeline = wal_.last_timeline();
+    report->writable = conf_.role().primary && accepted_starts_ == state.starts;
     KeepStandbys(report);
     JudgeFailure(rows.status(), state.starts, deadline, report);
     if (report->verdict == Verdict::kSaturated) {
@@ -244,33 +209,30 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   details.start_unix_ms = rows->number(0, kStartedMs);
   if (rows->truth(0, kIsStandby)) {
     ReadStandby(*rows, report, &details);
-    CopySlots(*report, details.replay_offset, deadline);
-    details.restart_for = standby_slots_.WantsRestart();
+    slots_.Copy(*report, details.replay_offset, deadline);
+    details.restart_for = slots_.copies().WantsRestart();
     SendClientsAway(!report->streaming_from.empty(), deadline);
   } else {
     ReadPrimary(*rows, report, &details);
     ReadReplicas(deadline, report, &details);
     SettleAsPrimary(deadline);
-    NameSlotsWithoutCopies(deadline);
+    slots_.NameThoseWithoutCopies(deadline);
     former_primary_.Leads();
   }
   details.former_primary = options_.behind_services && former_primary_.active();
-  ReadPending(deadline, &details);
-  LookAtMinimums(rows->truth(0, kIsStandby), &details, deadline);
+  review_.ReadPending(&probe_, deadline, &details);
+  review_.LookAtMinimums(&probe_, rows->truth(0, kIsStandby), &details, deadline);
   ReadTimelines(report->timeline, &details);
-  last_offset_ = std::max(report->offset, report->timeline == last_timeline_ ? last_offset_ : 0);
-  last_timeline_ = report->timeline;
+  wal_.Remember(std::max(report->offset, report->timeline == wal_.last_timeline() ? wal_.last_offset() : 0),
+                report->timeline);
   const Verdict login = ProbeLogin(deadline);
   if (login == Verdict::kHung || (login == Verdict::kSaturated && report->verdict == Verdict::kOk))
     report->verdict = login;
-  {
-    const std::lock_guard<std::mutex> guard(mutex_);
-    details_ = std::move(details);
-  }
-  GuardSettings(rows->text(0, kSyncNames));
-  CleanUp(*report, deadline);
+  board_.SetDetails(std::move(details));
+  sync_.Guard(rows->text(0, kSyncNames));
+  if (!report->streaming_from.empty()) follower_.Streaming(deadline);
   KeepAccounts(*report, deadline);
-  KeepSummaries(*report, deadline);
+  conf_.KeepSummaries(*report, deadline);
   LookAhead(deadline);
 }
 

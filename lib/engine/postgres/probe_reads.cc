@@ -1,5 +1,7 @@
 // What a probe of PostgreSQL reads off the answer.
 #include <algorithm>
+#include <memory>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
@@ -21,11 +23,6 @@ constexpr char kReplicas[] =
     "SELECT application_name, COALESCE(state, ''), sent_lsn, flush_lsn, replay_lsn, COALESCE(sync_state, '')"
     " FROM pg_catalog.pg_stat_replication ORDER BY backend_start LIMIT 64";
 
-// (restore_command: 13 keeps that of the recovery by which it opened, without effect.)
-constexpr char kPending[] =
-    "SELECT name FROM pg_catalog.pg_settings WHERE pending_restart"
-    " AND name OPERATOR(pg_catalog.<>) 'restore_command' LIMIT 50";
-
 }  // namespace
 
 void PostgresEngine::ReadStandby(const Rows& rows, DbReport* report, Details* details) {
@@ -33,12 +30,12 @@ void PostgresEngine::ReadStandby(const Rows& rows, DbReport* report, Details* de
   report->offset = std::max(rows.lsn(0, kReceived), replayed);
   if (rows.null(0, kReceived)) {
     // Just started: more may be on disk. When that cannot be read in time, this is the least that it has.
-    const auto end = EndOnDisk(replayed, BootClock().Now() + milliseconds(100));
+    const auto end = wal_.EndOnDisk(replayed, BootClock().Now() + milliseconds(100));
     if (end.ok()) report->offset = std::max(report->offset, end->offset);
   }
   report->to_replay = report->offset - replayed;
   report->timeline = static_cast<uint32_t>(rows.number(0, kStreamTimeline));
-  if (report->timeline == 0) report->timeline = last_timeline_;
+  if (report->timeline == 0) report->timeline = wal_.last_timeline();
   details->replay_offset = replayed;
   details->replayed_unix_ms = rows.number(0, kReplayedMs);
   details->replay_paused = rows.truth(0, kReplayPaused);
@@ -66,10 +63,10 @@ void PostgresEngine::ReadReplicas(MonoTime deadline, DbReport* report, Details* 
                                  rows->lsn(i, 4),
                                  rows->text(i, 5) == "quorum" || rows->text(i, 5) == "sync"});
     // Connections made under an older epoch do not count (rule S6).
-    if (id->epoch != role_.epoch) continue;
-    const auto peer = std::find_if(peers_.begin(), peers_.end(),
+    if (id->epoch != conf_.role().epoch) continue;
+    const auto peer = std::find_if(peers_.members.begin(), peers_.members.end(),
                                    [&](const election::Member& m) { return m.name == id->member; });
-    const bool expected = peer != peers_.end() && peer->data_nonce == id->nonce;
+    const bool expected = peer != peers_.members.end() && peer->data_nonce == id->nonce;
     const auto have = std::find_if(report->standbys.begin(), report->standbys.end(),
                                    [&](const auto& s) { return s.name == id->member; });
     if (have == report->standbys.end()) {
@@ -80,32 +77,20 @@ void PostgresEngine::ReadReplicas(MonoTime deadline, DbReport* report, Details* 
       *have = {id->member, streaming, rows->lsn(i, 3)};
     }
   }
-  last_standbys_ = report->standbys;
-  last_standbys_epoch_ = role_.epoch;
+  peers_.standbys = report->standbys;
+  peers_.standbys_epoch = conf_.role().epoch;
 }
 
 // A primary that does not answer tells nothing of its standbys. "None streams" would take them out of the
 // sync set, and then nobody could take over from it.
 void PostgresEngine::KeepStandbys(DbReport* report) const {
-  if (report->writable && last_standbys_epoch_ == role_.epoch) report->standbys = last_standbys_;
+  if (report->writable && peers_.standbys_epoch == conf_.role().epoch) report->standbys = peers_.standbys;
 }
 
 void PostgresEngine::ReadPrimary(const Rows& rows, DbReport* report, Details*) {
   report->writable = true;
   report->offset = rows.lsn(0, kFlush);
   report->timeline = TimelineOfWalFile(rows.text(0, kWalFile)).value_or(0);
-}
-
-void PostgresEngine::ReadPending(MonoTime deadline, Details* details) {
-  const MonoTime now = BootClock().Now();
-  if (now < next_details_) {
-    const std::lock_guard<std::mutex> guard(mutex_);
-    details->pending_restart = details_.pending_restart;
-    return;
-  }
-  next_details_ = now + seconds(15);
-  const auto rows = probe_.QueryPrepared("mainstay_pending", kPending, {}, deadline);
-  for (int i = 0; rows.ok() && i < rows->size(); ++i) details->pending_restart.push_back(rows->text(i, 0));
 }
 
 // The history file of the timeline, once for each: for people. One that is not there yet is looked for again.

@@ -16,21 +16,22 @@ constexpr uint64_t kWorthTelling = 16 << 20;
 
 // A query of a client may hold replay up for as long as max_standby_streaming_delay allows, or for ever.
 absl::Status PostgresEngine::EndConflict(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                            Sql("SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type "
-                                "OPERATOR(pg_catalog.=) 'startup'"
-                                " AND (wait_event OPERATOR(pg_catalog.~~) 'RecoveryConflict%'"
-                                " OR wait_event_type OPERATOR(pg_catalog.=) ANY ('{Lock,BufferPin}'))",
-                                {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const Rows rows, control_.Sql("SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type "
+                                    "OPERATOR(pg_catalog.=) 'startup'"
+                                    " AND (wait_event OPERATOR(pg_catalog.~~) 'RecoveryConflict%'"
+                                    " OR wait_event_type OPERATOR(pg_catalog.=) ANY ('{Lock,BufferPin}'))",
+                                    {}, deadline));
   if (rows.size() == 0) return absl::OkStatus();
   Log(LogLevel::kWarn, "postgres",
       "a client's query holds up the promotion: ending the clients of this standby",
       {{"startup_process", rows.text(0, 0)}});
-  return EndClients(deadline);
+  return control_.EndClients(deadline);
 }
 
 absl::Status PostgresEngine::TriggerPromotion(MonoTime* deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows asked, Sql("SELECT pg_catalog.pg_promote(false, 1)", {}, *deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows asked,
+                            control_.Sql("SELECT pg_catalog.pg_promote(false, 1)", {}, *deadline));
   if (!asked.truth(0, 0)) return absl::InternalError("pg_promote could not signal the postmaster");
   return AwaitOpened(deadline);
 }
@@ -43,19 +44,19 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
   uint64_t replayed = 0, end = 0;
   MonoTime moved = BootClock().Now();
   for (;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql("SELECT pg_catalog.pg_is_in_recovery(), "
-                                                   "pg_catalog.pg_last_wal_replay_lsn(),"
-                                                   " pg_catalog.pg_last_wal_receive_lsn()",
-                                                   {}, *deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql("SELECT pg_catalog.pg_is_in_recovery(), "
+                                                            "pg_catalog.pg_last_wal_replay_lsn(),"
+                                                            " pg_catalog.pg_last_wal_receive_lsn()",
+                                                            {}, *deadline));
     if (!rows.truth(0, 0)) return absl::OkStatus();
     const MonoTime now = BootClock().Now();
-    end = std::max({end, rows.lsn(0, 2), wal_end_.value_or(WalEnd{}).offset});
+    end = std::max({end, rows.lsn(0, 2), wal_.known_end_on_disk()});
     if (const uint64_t at = rows.lsn(0, 1); at > replayed) {
       replayed = at;
       moved = now;
       *deadline = std::max(*deadline, now + patience);
-      progress_.fetch_add(1, std::memory_order_relaxed);
-      if (end > at + kWorthTelling) Say(absl::StrCat("replaying, ", (end - at) >> 20, " MB left"));
+      board_.NoteProgress();
+      if (end > at + kWorthTelling) board_.Say(absl::StrCat("replaying, ", (end - at) >> 20, " MB left"));
     } else if (now - moved > milliseconds(100)) {
       MAINSTAY_RETURN_IF_ERROR(EndConflict(*deadline));
       moved = now;  // they need a moment
@@ -73,29 +74,31 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
 absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(op.memory));
-  LoadRole();
-  if (SqlState(Control(deadline)) == kCannotConnectNow && StillStarting()) return OpenClosed(op, deadline);
+  conf_.LoadRole();
+  if (SqlState(control_.Connect(deadline)) == kCannotConnectNow && postmaster_.StillStarting())
+    return OpenClosed(op, deadline);
   RoleState role;
   role.epoch = op.epoch;
   role.primary = true;
   role.names = op.sync;
   MAINSTAY_ASSIGN_OR_RETURN(role.sync, SyncNamesValue(op.sync, op.peers, op.epoch));
-  MAINSTAY_ASSIGN_OR_RETURN(const Position before, StandbyPosition(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position before, wal_.OfStandby(deadline));
   if (!before.in_recovery) {
     // Promoted already (an answer was lost): only what is missing.
-    return FinishOpening(op, role_.primary && role_.epoch == op.epoch ? before.timeline - 1 : 0, deadline);
+    return FinishOpening(op, conf_.role().primary && conf_.role().epoch == op.epoch ? before.timeline - 1 : 0,
+                         deadline);
   }
   // As a standby it ran under the barrier, so whoever has not read the new names yet acknowledges nothing.
-  MAINSTAY_RETURN_IF_ERROR(SetRole(role));
-  MAINSTAY_RETURN_IF_ERROR(ReloadConf(deadline));
-  MAINSTAY_RETURN_IF_ERROR(AwaitSetting("synchronous_standby_names", role.sync, deadline));
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
+  MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("synchronous_standby_names", role.sync, deadline));
   MAINSTAY_RETURN_IF_ERROR(standing_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(20), deadline));
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
-  OpenSlots(deadline);
+  slots_.Open(deadline);
   const absl::Status promoted = TriggerPromotion(&deadline);
-  Say("");
+  board_.Say("");
   MAINSTAY_RETURN_IF_ERROR(promoted);
-  waits_proven_ = !role.sync.empty();
+  sync_.Promoted(role);
   return FinishOpening(op, before.timeline, deadline);
 }
 

@@ -7,9 +7,10 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/cloner.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/former_data.h"
-#include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/tablespaces.h"
 
 namespace mainstay::engine::postgres {
 
@@ -37,7 +38,7 @@ absl::Status PostgresEngine::CheckRestored(MonoTime deadline) {
         absl::StrCat("no restored data are ready on ", options_.member,
                      ": run `mainstay restore --in-place` where this agent runs, beside the primary"));
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, ReadControlData(dir, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(dir, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string here, dir_.SystemId());
   if (control.system_id != here) {
     return absl::FailedPreconditionError(
@@ -51,11 +52,11 @@ absl::Status PostgresEngine::CheckRestored(MonoTime deadline) {
 
 absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CheckRestored(deadline));
-  MAINSTAY_RETURN_IF_ERROR(PrepareStopped(deadline));
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   const std::string dir = dir_.Earlier();
   // Everything that makes it ours before it takes its place, as for a clone.
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir).status());
-  MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir, StandbyRole(0)));
+  MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir, StandbyRole(0)));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Tablespace> tablespaces, LinkedTablespaces(dir_.path()));
   CopyPlan replaced;
   for (const Tablespace& t : tablespaces) replaced.own.push_back(t.folder);
@@ -63,10 +64,9 @@ absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   if (unlink((dir + kRestoredFile).c_str()) != 0) return ErrnoStatus(errno, "removing", dir + kRestoredFile);
   MAINSTAY_RETURN_IF_ERROR(SyncDir(dir));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string former, shim_.SwapDataDir(dir, deadline));
-  NoteOwnFolders(former, replaced);
-  role_known_ = false;
-  last_offset_ = 0;
-  last_timeline_ = 0;
+  Cloner::NoteOwnFolders(former, replaced);
+  conf_.ForgetRole();
+  wal_.Remember(0, 0);
   Log(LogLevel::kWarn, "postgres", "the data of an earlier time are in place",
       {{"former data", absl::StrJoin(FoldersOfFormer(former, dir_.path()), " ")},
        {"remove them", "when nobody needs them"}});

@@ -1,38 +1,25 @@
-// Are the data of this member a prefix of the leader's? By the numbers of timelines and positions first, then
-// by the log itself: the numbers alone can be equal by chance.
+#include "lib/engine/postgres/wal_comparer.h"
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/log_match.h"
 #include "lib/engine/postgres/lsn.h"
+#include "lib/engine/postgres/wal_end.h"
 #include "lib/engine/postgres/wal_records.h"
 
 namespace mainstay::engine::postgres {
 
-// The newest timeline that has a file for the last byte
-// before `offset`. pg_control may lag behind the stream.
-absl::StatusOr<uint32_t> PostgresEngine::TimelineAt(uint64_t offset, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const Rows rows,
-      Sql("SELECT setting FROM pg_catalog.pg_settings WHERE name OPERATOR(pg_catalog.=) 'wal_segment_size'",
-          {}, deadline));
-  const uint64_t segment = static_cast<uint64_t>(std::max<int64_t>(rows.number(0, 0), 1 << 20));
-  const std::string name = WalFileName(0, offset == 0 ? 0 : offset - 1, segment);
-  const uint32_t best = NewestTimeline(dir_.In("pg_wal"), absl::string_view(name).substr(8));
-  if (best == 0)
-    return absl::NotFoundError(
-        absl::StrCat("no local WAL file contains the end position ", FormatLsn(offset)));
-  return best;
-}
+WalComparer::WalComparer(const Instance& instance)
+    : dir_(instance.dir), canceller_(instance.canceller), binaries_(instance.binaries) {}
 
 // `leader_end` was asked for after `at`.
-absl::StatusOr<Ancestry> PostgresEngine::CompareLogs(Connection* session, const Target& target,
-                                                     const LeaderFacts& facts, uint64_t leader_end,
-                                                     const Position& at, MonoTime deadline) {
+absl::StatusOr<Ancestry> WalComparer::CompareLogs(Connection* session, const Target& target,
+                                                  const LeaderFacts& facts, uint64_t leader_end,
+                                                  const Position& at, MonoTime deadline) {
   LogMatcher logs(session, facts.lineage, dir_.In("pg_wal"), facts.wal_segment);
   Ancestry out = Compare(facts.lineage, leader_end, at.timeline, at.offset);
   const uint64_t shared = std::min(at.offset, SharedUntil(facts.lineage, leader_end, at.timeline));
@@ -75,8 +62,8 @@ absl::StatusOr<Ancestry> PostgresEngine::CompareLogs(Connection* session, const 
 }
 
 // Of data that do not run: a server that needs a stream to become consistent, and gets none, waits for ever.
-bool PostgresEngine::StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline) {
-  const auto control = ReadControlData(deadline);
+bool WalComparer::StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline) {
+  const auto control = binaries_.ReadControlData(deadline);
   if (!control.ok()) return false;
   const auto end =
       FindWalEnd(dir_.In("pg_wal"), control->redo, [&] { return canceller_.Sleep(Duration(0), deadline); });

@@ -1,5 +1,5 @@
-// A clone: pg_basebackup of the primary into <data>.new, made ours, swapped in by rename. The old directory
-// stays until the new one streams. Whether to clone, rewind or just follow: Follow() in follow.cc.
+#include "lib/engine/postgres/cloner.h"
+
 #include <errno.h>
 #include <stdio.h>
 
@@ -8,24 +8,42 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/progress.h"
+#include "lib/engine/postgres/tablespaces.h"
+#include "lib/engine/postgres/volumes.h"
 #include "lib/engine/postgres/wal_volume.h"
 
 namespace mainstay::engine::postgres {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
 namespace {
 
 constexpr char kFoldersFile[] = "/mainstay.tablespaces";
 
 }  // namespace
 
+Cloner::Cloner(const Instance& instance, const SettingsGuard& guard, ConfStore& conf, WalPosition& wal,
+               LeaderClient& leader, Postmaster& postmaster)
+    : options_(instance.options),
+      dir_(instance.dir),
+      shim_(instance.shim),
+      board_(instance.board),
+      guard_(guard),
+      conf_(conf),
+      wal_(wal),
+      leader_(leader),
+      postmaster_(postmaster) {}
+
 // Whether the leader can be copied here, before anything here is given up for it.
-absl::StatusOr<CopyPlan> PostgresEngine::PlanClone(Connection* session, const std::string& system_id,
-                                                   MonoTime deadline) {
+absl::StatusOr<CopyPlan> Cloner::PlanClone(Connection* session, const std::string& system_id,
+                                           MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(dir_.New(), deadline));
   MAINSTAY_ASSIGN_OR_RETURN(CopyPlan plan,
                             PlanCopy(session, dir_.path(), options_.member, system_id, deadline));
@@ -49,11 +67,11 @@ absl::StatusOr<CopyPlan> PostgresEngine::PlanClone(Connection* session, const st
 }
 
 // Half rewound, the present data can never be started again: they may go first when there is no room beside.
-absl::Status PostgresEngine::RemoveUseless(MonoTime deadline) {
+absl::Status Cloner::RemoveUseless(MonoTime deadline) {
   Log(LogLevel::kWarn, "postgres",
       "no room for a clone beside the data that a rewind left half done: removing those first",
       {{"directory", dir_.path()}});
-  MAINSTAY_RETURN_IF_ERROR(PrepareStopped(deadline));
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   if (rename(dir_.path().c_str(), dir_.New().c_str()) != 0)
     return ErrnoStatus(errno, "putting aside", dir_.path());
   MAINSTAY_RETURN_IF_ERROR(SyncDir(DirName(dir_.path())));
@@ -61,7 +79,7 @@ absl::Status PostgresEngine::RemoveUseless(MonoTime deadline) {
 }
 
 // What stays of a former copy outside of its directory is noted in it, so that it can go with it.
-void PostgresEngine::NoteOwnFolders(const std::string& old, const CopyPlan& plan) {
+void Cloner::NoteOwnFolders(const std::string& old, const CopyPlan& plan) {
   if (old.empty() || plan.own.empty()) return;
   const absl::Status noted =
       AtomicWriteFile(absl::StrCat(old, kFoldersFile), absl::StrJoin(plan.own, "\n"), {.mode = 0600});
@@ -71,7 +89,7 @@ void PostgresEngine::NoteOwnFolders(const std::string& old, const CopyPlan& plan
 }
 
 // Renamed before anything in it goes: the rest of it could not be told from somebody's files.
-absl::Status PostgresEngine::RemoveFormer(const std::string& old, MonoTime deadline) {
+absl::Status Cloner::RemoveFormer(const std::string& old, MonoTime deadline) {
   if (Exists(dir_.Removed())) return shim_.RemoveStale(dir_.Removed(), deadline);
   const auto folders = ReadFile(absl::StrCat(old, kFoldersFile), 1 << 20);
   // Without a version a former release has begun to remove the directory itself: the folders went before.
@@ -90,7 +108,7 @@ absl::Status PostgresEngine::RemoveFormer(const std::string& old, MonoTime deadl
 }
 
 // Where pg_wal has a volume of its own the clone's goes there, too; "" : into the data directory.
-std::string PostgresEngine::WalForClone(MonoTime deadline) {
+std::string Cloner::WalForClone(MonoTime deadline) {
   absl::StatusOr<std::string> folder = WalFolderForCopy(dir_.path(), deadline);
   if (folder.ok() && !folder->empty()) {
     shim::ToolRequest request;  // as in PlanClone
@@ -107,14 +125,15 @@ std::string PostgresEngine::WalForClone(MonoTime deadline) {
   return "";
 }
 
-absl::Status PostgresEngine::RunBasebackup(const Target& target, const CopyPlan& plan, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string conninfo,
-                            LeaderConninfo(target.member, absl::StrCat("mainstay_clone_", options_.member)));
+absl::Status Cloner::RunBasebackup(const Target& target, const CopyPlan& plan, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::string conninfo,
+      leader_.Conninfo(target.member, absl::StrCat("mainstay_clone_", options_.member)));
   shim::ToolRequest request;
   request.tool = shim::Tool::kBasebackup;
   request.args = {"-D", dir_.New(), "-d", conninfo, "-X", "stream",
                   "-c", "fast",     "-P", "-w",     "-S", SlotName(options_.member)};
-  if (const uint64_t rate = ActiveSettings().clone_rate_bytes; rate > 0) {
+  if (const uint64_t rate = guard_.Active().clone_rate_bytes; rate > 0) {
     request.args.push_back("-r");
     request.args.push_back(absl::StrCat(std::clamp<uint64_t>(rate >> 10, 32, 1048576), "k"));
   }
@@ -125,14 +144,14 @@ absl::Status PostgresEngine::RunBasebackup(const Target& target, const CopyPlan&
   request.passfile = options_.password_file;
   ProgressReader reader;
   const std::string why = target.why.empty() ? "" : absl::StrCat(", because ", target.why);
-  Say(absl::StrCat("cloning from ", target.member.name, why));
+  board_.Say(absl::StrCat("cloning from ", target.member.name, why));
   const auto on_output = [&](int, absl::string_view text) {
     if (const auto p = reader.Add(text); p.has_value())
-      Say(absl::StrCat("cloning from ", target.member.name, ": ", ToText(*p), why));
+      board_.Say(absl::StrCat("cloning from ", target.member.name, ": ", ToText(*p), why));
   };
   const auto result = shim_.RunTool(request, on_output,
-                                    std::min(deadline, BootClock().Now() + ActiveSettings().clone_timeout));
-  Say("");
+                                    std::min(deadline, BootClock().Now() + guard_.Active().clone_timeout));
+  board_.Say("");
   if (!result.ok()) return result.status();
   if (!result->ok())
     return absl::InternalError(
@@ -140,62 +159,37 @@ absl::Status PostgresEngine::RunBasebackup(const Target& target, const CopyPlan&
   return absl::OkStatus();
 }
 
-absl::Status PostgresEngine::Told(const char* action, const Target& target,
-                                  const std::function<absl::Status()>& work) {
-  DataWork news;
-  news.action = action;
-  news.detail = absl::StrCat("from ", target.member.name, " at ", target.member.db_address,
-                             target.why.empty() ? "" : ", because ", target.why);
-  const MonoTime began = BootClock().Now();
-  if (options_.told) options_.told(news);
-  news.ended = true;
-  news.status = work();
-  news.took = BootClock().Now() - began;
-  if (options_.told) options_.told(news);
-  return news.status;
-}
-
-absl::Status PostgresEngine::Clone(Connection* session, const Target& target, const LeaderFacts& facts,
-                                   MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(
-      Told("database.clone", target, [&] { return CloneInto(session, target, facts, deadline); }));
-  return StartAttached(target, deadline);
-}
-
-absl::Status PostgresEngine::CloneInto(Connection* session, const Target& target, const LeaderFacts& facts,
-                                       MonoTime deadline) {
+absl::Status Cloner::CloneInto(Connection* session, const Target& target, const LeaderFacts& facts,
+                               MonoTime deadline) {
   absl::StatusOr<CopyPlan> plan = PlanClone(session, facts.system_id, deadline);
   if (absl::IsResourceExhausted(plan.status()) && dir_.Has(Marker::kRewinding)) {
     MAINSTAY_RETURN_IF_ERROR(RemoveUseless(deadline));
     plan = PlanClone(session, facts.system_id, deadline);
   }
   if (!plan.ok()) return KeepPresent(plan.status());
-  MAINSTAY_RETURN_IF_ERROR(PrepareStopped(deadline));
-  MAINSTAY_RETURN_IF_ERROR(EnsureSlotAtLeader(session, deadline));
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
+  MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
   MAINSTAY_RETURN_IF_ERROR(RunBasebackup(target, *plan, deadline));
   // Everything that makes it ours before it takes its place: after the swap it is complete.
   MAINSTAY_ASSIGN_OR_RETURN(const std::string nonce, dir_.DrawNonce(dir_.New()));
-  MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, RoleFor(target, nonce));
-  MAINSTAY_RETURN_IF_ERROR(WriteFiles(dir_.New(), role));
+  MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
+  MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
   MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.New()));
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.New() + "/mainstay.fresh"));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string old, shim_.SwapDataDir(dir_.New(), deadline));
   NoteOwnFolders(old, *plan);
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kRewinding, false));
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, false));
-  role_ = role;
-  role_known_ = true;
-  last_offset_ = 0;
-  last_timeline_ = 0;
-  fresh_failures_ = 0;
+  conf_.AdoptRole(role);
+  wal_.Remember(0, 0);
   Log(LogLevel::kInfo, "postgres", "cloned", {{"from", target.member.name}, {"former data", old}});
   return absl::OkStatus();
 }
 
 // A clone turned out to be impossible. Data that an
 // administrator asked to be made anew are as good as before.
-absl::Status PostgresEngine::KeepPresent(const absl::Status& why) {
-  SetProblem(std::string(why.message()));
+absl::Status Cloner::KeepPresent(const absl::Status& why) {
+  board_.SetProblem(std::string(why.message()));
   const bool impossible = absl::IsResourceExhausted(why) || absl::IsFailedPrecondition(why);
   if (!impossible || !dir_.Has(Marker::kReinit)) return why;
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, false));
@@ -203,51 +197,20 @@ absl::Status PostgresEngine::KeepPresent(const absl::Status& why) {
   return why;
 }
 
-absl::Status PostgresEngine::Reinit(MonoTime deadline) {
-  BeginOperation();
-  LoadRole();
-  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-  if (state.running()) {
-    absl::StatusOr<bool> standby = InRecovery(deadline);
-    if (SqlState(standby.status()) == kCannotConnectNow) standby = dir_.HasStandbySignal();
-    MAINSTAY_RETURN_IF_ERROR(standby.status());
-    if (!*standby)
-      return absl::FailedPreconditionError("this member is the primary: switch over first, then reinit it");
-  } else if (role_.primary && !dir_.Empty()) {
-    return absl::FailedPreconditionError(
-        "these data were last the primary's: let the member follow another one first, then reinit it");
+// Former data directories go once the new one streams. A bite at a time: probes must not wait.
+void Cloner::RemoveFormerData(MonoTime deadline) {
+  const MonoTime now = BootClock().Now();
+  if (now < next_cleanup_) return;
+  next_cleanup_ = now + seconds(5);
+  const std::vector<std::string> old = dir_.OldOnes();
+  if (old.empty() && !Exists(dir_.Removed())) return;
+  const absl::Status status = RemoveFormer(old.empty() ? "" : old.front(),
+                                           std::max(now + milliseconds(100), deadline - milliseconds(100)));
+  if (!status.ok() && !absl::IsDeadlineExceeded(status) && !absl::IsCancelled(status)) {
+    static LogLimiter limiter(std::chrono::hours(1));
+    if (uint64_t held = 0; limiter.Allow(now, &held))
+      Log(LogLevel::kWarn, "postgres", "former data could not be removed", {{"error", status}});
   }
-  // Files that are no data need no such care, and the election, which tries to follow all the time, would interrupt it.
-  const bool useless = !dir_.CheckData().ok() && !last_target_.member.name.empty();
-  if (const absl::Status possible = useless ? absl::OkStatus() : CanClone(deadline); !possible.ok()) {
-    return absl::Status(possible.code(),
-                        absl::StrCat("not begun, the present data are kept: ", possible.message()));
-  }
-  // From here on it counts as empty; the old data stay until the new ones stream.
-  MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, true));
-  return StopClean(deadline);
-}
-
-// Asks the leader that this member followed last.
-absl::Status PostgresEngine::CanClone(MonoTime deadline) {
-  Target target = last_target_;
-  if (target.member.name.empty()) {
-    target.member.name = role_.leader;
-    target.member.db_address = AddressIn(role_.primary_conninfo);
-    target.epoch = role_.epoch;
-  }
-  if (target.member.name.empty())
-    return absl::UnavailableError("no primary is known to clone from; `mainstay why` tells more");
-  MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session,
-                            ConnectLeader(target.member, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const LeaderFacts facts, AskLeader(session.get(), target, deadline));
-  const absl::Status status = PlanClone(session.get(), facts.system_id, deadline).status();
-  if (!absl::IsResourceExhausted(status)) return status;
-  return absl::ResourceExhaustedError(
-      absl::StrCat(status.message(),
-                   ". Make room, or give up this copy first, without another one until the clone is done: "
-                   "`mainstay fence ",
-                   options_.member, "`, remove ", dir_.path(), ", `mainstay unfence ", options_.member, "`"));
 }
 
 }  // namespace mainstay::engine::postgres

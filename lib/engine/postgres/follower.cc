@@ -1,0 +1,233 @@
+#include "lib/engine/postgres/follower.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/log.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+
+namespace mainstay::engine::postgres {
+
+using std::chrono::seconds;
+
+namespace {
+
+constexpr char kFreshFile[] =
+    "mainstay.fresh";  // cloned or rewound: needs the leader's stream to become consistent
+
+}  // namespace
+
+Follower::Follower(const Instance& instance, const SettingsGuard& guard, ControlSession& control,
+                   ConfStore& conf, WalPosition& wal, LeaderClient& leader, ReplicationSlots& slots,
+                   Postmaster& postmaster, Detacher& detacher)
+    : options_(instance.options),
+      dir_(instance.dir),
+      canceller_(instance.canceller),
+      shim_(instance.shim),
+      board_(instance.board),
+      binaries_(instance.binaries),
+      guard_(guard),
+      control_(control),
+      conf_(conf),
+      wal_(wal),
+      leader_(leader),
+      slots_(slots),
+      postmaster_(postmaster),
+      detacher_(detacher),
+      comparer_(instance),
+      rewinder_(instance, control, conf, leader, postmaster),
+      cloner_(instance, guard, conf, wal, leader, postmaster) {}
+
+absl::Status Follower::Attach(const Target& target, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
+  MAINSTAY_RETURN_IF_ERROR(slots_.DropStale(deadline));
+  std::string nonce = dir_.Nonce();
+  MAINSTAY_RETURN_IF_ERROR(StandbySlots::Unproven(dir_.path(), nonce));
+  if (nonce.empty()) {
+    MAINSTAY_ASSIGN_OR_RETURN(nonce, dir_.DrawNonce(dir_.path()));
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
+  postmaster_.ForgetClosed();
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
+  return conf_.Reload(deadline);
+}
+
+// Straight from the leader (cloned, rewound): consistent only with its stream.
+absl::Status Follower::StartAttached(const Target& target, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
+  std::string nonce = dir_.Nonce();
+  if (nonce.empty()) {
+    MAINSTAY_ASSIGN_OR_RETURN(nonce, dir_.DrawNonce(dir_.path()));
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
+  slots_.InheritArchiveSlot(target.member, deadline);
+  MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts,
+                            postmaster_.StartAs(shim::StartKind::kStandby, 0, deadline));
+  board_.Say("starting");
+  const absl::Status status = postmaster_.WaitAccepting(
+      options_.socket_dir, starts, std::min(deadline, BootClock().Now() + std::chrono::seconds(20)));
+  board_.Say("");
+  if (status.ok()) {
+    fresh_failures_ = 0;
+    return Remove(dir_.In(kFreshFile));
+  }
+  if (!absl::IsDeadlineExceeded(status)) {
+    fresh_failures_++;
+    return status;
+  }
+  // Much to replay: probes tell when it is there.
+  fresh_failures_++;
+  return absl::OkStatus();
+}
+
+// Once for the same end of the same data, however often a rewind is tried again.
+void Follower::CountLost(const election::Name& leader, uint32_t timeline, uint64_t end, uint64_t bytes) {
+  if (lost_at_ == std::make_pair(timeline, end)) return;
+  lost_at_ = {timeline, end};
+  Loss loss;
+  loss.found_ms = UnixMillis();
+  loss.leader = leader;
+  loss.bytes = bytes;
+  board_.AddLoss(std::move(loss));
+}
+
+absl::Status Follower::FollowRunning(Connection* session, const Target& target, const LeaderFacts& facts,
+                                     MonoTime deadline) {
+  const bool same = conf_.role_known() && conf_.role().leader == target.member.name &&
+                    !conf_.role().primary_conninfo.empty();
+  if (!same && !conf_.role().primary_conninfo.empty()) {
+    // What still comes from a former leader must not come after the comparison.
+    MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(StandbyRole(conf_.role().epoch)));
+    MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
+    MAINSTAY_RETURN_IF_ERROR(
+        detacher_.Detach(std::min(deadline, BootClock().Now() + std::chrono::seconds(5))));
+  }
+  Position at;
+  Ancestry ancestry;
+  for (int look = 1;; ++look) {
+    MAINSTAY_ASSIGN_OR_RETURN(at, wal_.OfStandby(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(at.timeline, wal_.TimelineAt(at.offset, deadline));
+    // Its end after ours: while we stream from it, ours grows.
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                              session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(ancestry,
+                              comparer_.CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
+    // One that still receives from this leader may be right at the end of a file that was removed there.
+    if (!ancestry.log_gone || !same || look == 2) break;
+    MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(std::chrono::seconds(2), deadline));
+  }
+  if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
+  if (!ancestry.ancestor) {
+    if (!LeftByRestore(facts.lineage, at.timeline))
+      CountLost(target.member.name, at.timeline, at.offset, ancestry.beyond);
+    return Rejoin(session, target, facts, ancestry, deadline);
+  }
+  MAINSTAY_RETURN_IF_ERROR(Remove(dir_.In(kFreshFile)));
+  MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
+  return Attach(target, deadline);
+}
+
+absl::Status Follower::FollowStopped(Connection* session, const Target& target, const LeaderFacts& facts,
+                                     MonoTime deadline) {
+  if (Exists(dir_.In(kFreshFile))) {
+    if (fresh_failures_ >= 2 || comparer_.StreamIsGone(session, facts, deadline))
+      return Clone(session, target, facts, deadline);
+    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
+    return StartAttached(target, deadline);
+  }
+  board_.Say("starting to find the end of the local WAL");
+  const absl::Status started = postmaster_.StartDetached(
+      Postmaster::ClosedFrom(std::min(deadline, BootClock().Now() + guard_.Active().start_timeout)));
+  board_.Say("");
+  if (absl::IsDeadlineExceeded(started) && postmaster_.StillStarting())
+    return FollowClosed(session, target, facts, deadline);
+  if (absl::IsInternal(started) || absl::IsFailedPrecondition(started)) {
+    Log(LogLevel::kError, "postgres", "the database does not start as a standby", {{"error", started}});
+  }
+  MAINSTAY_RETURN_IF_ERROR(started);
+  return FollowRunning(session, target, facts, deadline);
+}
+
+absl::Status Follower::FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
+                                    MonoTime deadline) {
+  const bool on_its_way = !conf_.role().primary && conf_.role().leader == target.member.name &&
+                          conf_.role().epoch == target.epoch && !conf_.role().primary_conninfo.empty();
+  if (on_its_way)
+    return absl::OkStatus();  // its primary sees the stream; probes tell when it lets readers in
+  if (!conf_.role().primary_conninfo.empty() || conf_.role().primary) {
+    MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
+    return FollowStopped(session, target, facts, deadline);
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OnDisk(control, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                            session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Ancestry ancestry,
+                            comparer_.CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
+  if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
+  if (ancestry.ancestor) {
+    MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
+    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
+    return StartAttached(target, deadline);
+  }
+  if (!LeftByRestore(facts.lineage, at.timeline))
+    CountLost(target.member.name, at.timeline, at.offset, ancestry.beyond);
+  if (!ancestry.rewindable) return CloneInstead(session, target, facts, ancestry.why, deadline);
+  const absl::Status replayed = rewinder_.AwaitReplayedOnDisk(
+      at.offset, std::min(deadline, BootClock().Now() + guard_.Active().start_timeout));
+  if (absl::IsDeadlineExceeded(replayed)) return CloneInstead(session, target, facts, ancestry.why, deadline);
+  MAINSTAY_RETURN_IF_ERROR(replayed);
+  return Rewind(session, target, facts, deadline);
+}
+
+absl::Status Follower::Foreign(const std::string& cluster_id) {
+  if (cluster_id.empty() || dir_.Empty()) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string own, dir_.SystemId());
+  if (own == cluster_id || dir_.Unopened()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the data in ", dir_.path(), " have system identifier ", own, ", the cluster has ",
+                   cluster_id, ": they belong to another cluster. Move the directory away to clone again"));
+}
+
+absl::Status Follower::Follow(const election::Member& leader, election::Epoch epoch,
+                              const std::string& cluster_id, MonoTime deadline) {
+  if (leader.name == options_.member) return absl::InvalidArgumentError("a member cannot follow itself");
+  const Target target{leader, epoch, cluster_id};
+  if (absl::Status usable = dir_.CheckData(); !usable.ok()) {
+    last_target_ = target;  // for a reinit
+    return usable;
+  }
+  MAINSTAY_RETURN_IF_ERROR(Foreign(cluster_id));
+  MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));
+  last_target_ = target;
+  MAINSTAY_ASSIGN_OR_RETURN(shim::State state, shim_.GetState(deadline));
+  if (!state.running()) MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
+  MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session, leader_.Connect(leader, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(LeaderFacts facts, leader_.Ask(session.get(), target, deadline));
+  MAINSTAY_RETURN_IF_ERROR(Foreign(facts.system_id));
+  // Founded here and never opened, while another member founded the real cluster: nothing is in it.
+  const bool stray = dir_.Unopened() && dir_.SystemId().value_or("") != facts.system_id;
+  if (dir_.Empty() || dir_.Has(Marker::kRewinding) || stray) {
+    MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
+    return Clone(session.get(), target, facts, deadline);
+  }
+  if (state.running()) {
+    const absl::Status open = postmaster_.AwaitStandby(state.starts, deadline);
+    if (absl::IsDeadlineExceeded(open) && postmaster_.StillStarting())
+      return FollowClosed(session.get(), target, facts, deadline);
+    MAINSTAY_RETURN_IF_ERROR(open);
+    MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
+    if (standby) return FollowRunning(session.get(), target, facts, deadline);
+    // Told to follow, but it still writes: it must not.
+    MAINSTAY_RETURN_IF_ERROR(
+        postmaster_.StopClean(std::min(deadline, BootClock().Now() + std::chrono::seconds(15))));
+  }
+  return FollowStopped(session.get(), target, facts, deadline);
+}
+
+}  // namespace mainstay::engine::postgres
