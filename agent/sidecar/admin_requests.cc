@@ -5,16 +5,8 @@ namespace mainstay::agent {
 using election::AdminStatus;
 
 void AdminRequests::Submit(const rpc::AdminCommand& command, Done done) {
-  if (const auto known = known_.find(command.id); known != known_.end()) {
-    done(known->second);
-    return;
-  }
-  if (const auto open = open_.find(command.id); open != open_.end()) {
-    if (open->second.waiting.size() < kMaxOpen) {
-      open->second.waiting.push_back(std::move(done));
-    } else {
-      done({AdminStatus::kRefused, "too many callers wait for this request already"});
-    }
+  if (open_.contains(command.id)) {
+    done({AdminStatus::kRefused, "another request with this id is under way: use a new id"});
     return;
   }
   if (open_.size() >= kMaxOpen) {
@@ -28,7 +20,7 @@ void AdminRequests::Submit(const rpc::AdminCommand& command, Done done) {
   const std::string id = command.id;
   Open& open = open_[id];
   open.command = command;
-  open.waiting.push_back(std::move(done));
+  open.done = std::move(done);
   open.timeout = loop_->At(command.deadline, [this, id] {
     Answer(id, AdminStatus::kFailed,
            "no answer by the deadline; it may still happen: see `mainstay status` and `mainstay why`");
@@ -41,18 +33,8 @@ void AdminRequests::Answer(const std::string& id, AdminStatus status, std::strin
   if (node.empty()) return;
   loop_->Cancel(node.mapped().timeout);
   const rpc::AdminAnswer answer{status, std::move(message)};
-  // A refusal did nothing: asking again later is a new attempt, not a repetition.
-  if (status != AdminStatus::kRefused) Remember(id, answer);
   ended_(node.mapped().command, answer);
-  for (Done& done : node.mapped().waiting) done(answer);
-}
-
-void AdminRequests::Remember(const std::string& id, const rpc::AdminAnswer& answer) {
-  if (known_.emplace(id, answer).second) order_.push_back(id);
-  if (order_.size() > kMaxRemembered) {
-    known_.erase(order_.front());
-    order_.pop_front();
-  }
+  node.mapped().done(answer);
 }
 
 void AdminRequests::Close() {

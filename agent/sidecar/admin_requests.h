@@ -1,19 +1,17 @@
 // Requests of people and of other members that wait for an answer of the core (or of the engine).
 //
-// Every request is answered exactly once: by its answer, or at its deadline. Idempotency: the same id again
-// gets the answer of the first (the last kMaxRemembered are known), while it is under way it waits for the
-// same answer. Bounds: kMaxOpen requests of each kind; more are refused.
+// Every request is answered exactly once: by its answer, or at its deadline. Nothing is remembered afterwards:
+// rpc::IdempotencyCache answers repeated ids before they get here, and the agent's own requests have unique ids.
+// Bounds: kMaxOpen requests of each kind; more are refused.
 //
 // Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_SIDECAR_ADMIN_REQUESTS_H_
 #define MAINSTAY_AGENT_SIDECAR_ADMIN_REQUESTS_H_
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "agent/sidecar/loop.h"
 #include "lib/election/action.h"
@@ -26,7 +24,6 @@ namespace mainstay::agent {
 class AdminRequests {
  public:
   static constexpr size_t kMaxOpen = 16;
-  static constexpr size_t kMaxRemembered = 128;
   using Done = std::function<void(rpc::AdminAnswer)>;
   // Does the thing; the answer comes through Answer(command.id, ...).
   using Begin = std::function<void(const rpc::AdminCommand&)>;
@@ -44,17 +41,14 @@ class AdminRequests {
  private:
   struct Open {
     rpc::AdminCommand command;
-    std::vector<Done> waiting;
+    Done done;
     TimerId timeout = 0;
   };
-  void Remember(const std::string& id, const rpc::AdminAnswer& answer);
 
   Loop* const loop_;
   const Begin begin_;
   const Ended ended_;
   std::map<std::string, Open> open_;
-  std::map<std::string, rpc::AdminAnswer> known_;
-  std::deque<std::string> order_;  // of known_, oldest first
 };
 
 // Of other members: freezes and promises. T is FreezeAnswered or PromiseAnswered.

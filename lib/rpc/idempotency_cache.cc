@@ -8,7 +8,8 @@ void IdempotencyCache::Expire(MonoTime now) {
   // Running ones stay, whatever their age: forgetting one would do its thing twice.
   for (auto it = order_.begin(); it != order_.end();) {
     const Entry& e = entries_[*it];
-    const bool old = now - e.at > kKeepAnswers || entries_.size() >= kMaxAnswers;
+    const bool refused = e.answer && e.answer->status == election::AdminStatus::kRefused;
+    const bool old = (refused && now - e.at > kKeepRefusals) || entries_.size() >= kMaxAnswers;
     if (!e.answer || !old) {
       ++it;
       continue;

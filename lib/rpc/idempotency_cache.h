@@ -1,7 +1,8 @@
 // Idempotency: the same id again gets the same answer, and the thing is done once. A request that repeats a
 // running one waits for it. Refusals are replayed too, as agent.proto promises: a new attempt needs a new id.
 //
-// Bounds: the last kMaxAnswers ids for kKeepAnswers; of a running one at most kMaxWaiters repetitions.
+// Bounds: the last kMaxAnswers ids; of a running one at most kMaxWaiters repetitions. Only refusals, which did
+// nothing, also expire with time: a coordinator that resumes a plan an hour later must not repeat a restart.
 // Thread rules: any thread; answers are delivered without a lock held.
 #ifndef MAINSTAY_LIB_RPC_IDEMPOTENCY_CACHE_H_
 #define MAINSTAY_LIB_RPC_IDEMPOTENCY_CACHE_H_
@@ -22,7 +23,7 @@ namespace mainstay::rpc {
 
 inline constexpr size_t kMaxAnswers = 256;
 inline constexpr size_t kMaxWaiters = 8;
-inline constexpr Duration kKeepAnswers = std::chrono::minutes(10);
+inline constexpr Duration kKeepRefusals = std::chrono::minutes(10);
 
 class IdempotencyCache {
  public:

@@ -97,6 +97,21 @@ TEST(Admin, TheSameIdIsDoneOnce) {
             absl::StatusCode::kInvalidArgument);
 }
 
+TEST(Admin, ARefusalIsReplayedAndANewIdIsANewAttempt) {
+  Agent a("a");
+  a.port.on_submit = [](const AdminCommand&, const std::function<void(AdminAnswer)>& done) {
+    done({election::AdminStatus::kRefused, "not now"});
+  };
+  AdminClient client(a.server->address());
+  for (const char* id : {"attempt-1", "attempt-1", "attempt-2"}) {
+    const auto reply = client.Call(Command(AdminVerb::kPause, id), {}, seconds(5));
+    ASSERT_TRUE(reply.ok()) << reply.status();
+    EXPECT_EQ(reply->status(), v1::ADMIN_STATUS_REFUSED);
+    EXPECT_EQ(reply->message(), "not now");
+  }
+  EXPECT_EQ(a.port.commands().size(), 2u);
+}
+
 TEST(Admin, ExpectationsAreChecked) {
   Agent a("a");
   a.port.Publish([](StatusView& v) {

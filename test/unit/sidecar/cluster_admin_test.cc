@@ -43,17 +43,31 @@ TEST(Cluster, SwitchoverToAStrangerIsRefusedAndSaysWhy) {
   EXPECT_EQ(c.Primary(), primary);
 }
 
-TEST(Cluster, PauseResumeAndIdempotency) {
+TEST(Cluster, PauseAndResume) {
   SimCluster c({});
   c.StartAll();
   ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();
   const Name primary = c.Primary();
-  EXPECT_EQ(c.Ask(primary, rpc::AdminVerb::kPause, "", seconds(10), "pause-0001").status, AdminStatus::kDone);
+  EXPECT_EQ(c.Ask(primary, rpc::AdminVerb::kPause).status, AdminStatus::kDone);
   EXPECT_TRUE(c.driver(primary).board().Get()->paused);
   EXPECT_EQ(c.Ask(primary, rpc::AdminVerb::kResume).status, AdminStatus::kDone);
-  // The same id again: the same answer, and it is not done again.
-  EXPECT_EQ(c.Ask(primary, rpc::AdminVerb::kPause, "", seconds(10), "pause-0001").status, AdminStatus::kDone);
   EXPECT_FALSE(c.driver(primary).board().Get()->paused);
+}
+
+TEST(AdminRequests, ACollidingIdDoesNotTakeTheAnswerOfTheFirst) {
+  SimLoop loop;
+  int begun = 0;
+  AdminRequests requests(
+      &loop, [&](const auto&) { ++begun; }, [](const auto&, const auto&) {});
+  const rpc::AdminCommand command{.id = "id", .deadline = loop.Now() + seconds(1)};
+  std::vector<AdminStatus> first, second;
+  requests.Submit(command, [&](const rpc::AdminAnswer& a) { first.push_back(a.status); });
+  requests.Submit(command, [&](const rpc::AdminAnswer& a) { second.push_back(a.status); });
+  requests.Answer("id", AdminStatus::kDone, "");
+  loop.RunFor(seconds(2));
+  EXPECT_EQ(begun, 1);
+  EXPECT_EQ(first, std::vector{AdminStatus::kDone});
+  EXPECT_EQ(second, std::vector{AdminStatus::kRefused});
 }
 
 TEST(Cluster, FenceKeepsAMemberDownAndUnfenceBringsItBack) {

@@ -317,10 +317,9 @@ bool SimCluster::HasAll(const Name& name) {
   return true;
 }
 
-rpc::AdminAnswer SimCluster::Ask(const Name& at, rpc::AdminVerb verb, const Name& target, Duration bound,
-                                 const std::string& id) {
+rpc::AdminAnswer SimCluster::Ask(const Name& at, rpc::AdminVerb verb, const Name& target, Duration bound) {
   rpc::AdminCommand command;
-  command.id = id.empty() ? "request-" + std::to_string(next_request_++) : id;
+  command.id = "request-" + std::to_string(next_request_++);
   command.verb = verb;
   command.target = target;
   command.deadline = loop_.Now() + bound;
