@@ -6,6 +6,7 @@
 #include "agent/coordinator/planner.h"
 #include "google/protobuf/util/time_util.h"
 #include "lib/base/log.h"
+#include "lib/base/scheduled_time.h"
 #include "lib/base/wall_clock.h"
 
 namespace mainstay::agent {
@@ -17,9 +18,6 @@ using coordinator::PlanSeen;
 namespace {
 
 constexpr Duration kTick = std::chrono::milliseconds(100);
-// A wall clock may step: it is looked at this often while something waits for its time.
-constexpr Duration kLookAtClock = std::chrono::seconds(10);
-constexpr Duration kPlannedTick = std::chrono::seconds(1);  // its time has come, and it cannot be done yet
 
 }  // namespace
 
@@ -29,10 +27,8 @@ MonoTime Planner::NextTick() const {
   for (const auto& [key, shelf] : shelves_) {
     if (shelf.running != nullptr) next = std::min(next, now + kTick);
     if (!shelf.planned) continue;
-    const int64_t left =
-        google::protobuf::util::TimeUtil::TimestampToMilliseconds(shelf.planned->at()) - UnixMillis();
-    const Duration wait = left <= 0 ? kPlannedTick : std::chrono::milliseconds(left);
-    next = std::min(next, now + std::min(wait, kLookAtClock));
+    const ScheduledTime at(google::protobuf::util::TimeUtil::TimestampToMilliseconds(shelf.planned->at()));
+    next = std::min(next, now + at.UntilNextCheck(UnixMillis()));
   }
   return next;
 }

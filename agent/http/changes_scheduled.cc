@@ -1,4 +1,5 @@
-// Runs the switchovers and restarts that were scheduled through Patroni's API.
+// Runs the switchovers and restarts that were scheduled through Patroni's API, by Patroni's rules: one
+// attempt, without a coordinator. `mainstay switchover --at` is a plan instead (lib/coordinator/plan_time.cc).
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <utility>
@@ -7,6 +8,7 @@
 #include "agent/http/changes.h"
 #include "lib/base/log.h"
 #include "lib/base/random.h"
+#include "lib/base/scheduled_time.h"
 #include "lib/base/thread.h"
 #include "lib/base/wall_clock.h"
 
@@ -17,8 +19,6 @@ using rpc::AdminCommand;
 using rpc::AdminVerb;
 
 constexpr Duration kPatience = std::chrono::minutes(5);
-// A wall clock may step: it is looked at this often while something is scheduled.
-constexpr Duration kLook = std::chrono::seconds(30);
 constexpr int64_t kStaleMs = 60 * 1000;
 
 }  // namespace
@@ -58,9 +58,8 @@ void HttpChanges::ArmSchedule() {
   int64_t due = INT64_MAX;
   if (schedules_.switchover) due = schedules_.switchover->at_unix_ms;
   if (schedules_.restart) due = std::min(due, schedules_.restart->at_unix_ms);
-  const Duration left = std::chrono::milliseconds(std::max<int64_t>(0, due - UnixMillis()));
   if (timer_ == nullptr) timer_ = std::make_unique<boost::asio::steady_timer>(*parts_.loop);
-  timer_->expires_after(std::min(left, kLook));
+  timer_->expires_after(ScheduledTime(due).UntilNextCheck(UnixMillis()));
   timer_->async_wait([this, alive = std::weak_ptr<Gate>(gate_)](const boost::system::error_code& e) {
     if (!e && !Gone(alive)) Due();
   });
@@ -71,11 +70,11 @@ void HttpChanges::Due() {
   const int64_t now = UnixMillis();
   Schedules next = schedules_;
   std::vector<std::function<void()>> tasks;
-  if (next.switchover && next.switchover->at_unix_ms <= now) {
+  if (next.switchover && ScheduledTime(next.switchover->at_unix_ms).IsDue(now)) {
     tasks.emplace_back([this, what = *next.switchover] { RunSwitchover(what); });
     next.switchover.reset();
   }
-  if (next.restart && next.restart->at_unix_ms <= now) {
+  if (next.restart && ScheduledTime(next.restart->at_unix_ms).IsDue(now)) {
     tasks.emplace_back([this, what = *next.restart] { RunRestart(what); });
     next.restart.reset();
   }
@@ -118,7 +117,7 @@ std::shared_ptr<HttpChanges::Job> HttpChanges::ScheduledJob(const char* method, 
 
 void HttpChanges::RunSwitchover(const ScheduledSwitchover& what) {
   const auto job = ScheduledJob("POST /switchover", what.actor);
-  if (UnixMillis() - what.at_unix_ms > kStaleMs)
+  if (ScheduledTime(what.at_unix_ms).IsMissed(UnixMillis(), kStaleMs))
     return Drop(job, AdminVerb::kSwitchover, "its time was missed by more than a minute");
   if (job->view->paused) return Drop(job, AdminVerb::kSwitchover, "the cluster is paused");
   if (job->view->leader != what.leader)
@@ -131,7 +130,7 @@ void HttpChanges::RunSwitchover(const ScheduledSwitchover& what) {
 
 void HttpChanges::RunRestart(const ScheduledRestart& what) {
   const auto job = ScheduledJob("POST /restart", what.actor);
-  if (UnixMillis() - what.at_unix_ms > kStaleMs)
+  if (ScheduledTime(what.at_unix_ms).IsMissed(UnixMillis(), kStaleMs))
     return Drop(job, AdminVerb::kRestart, "its time was missed by more than a minute");
   if (job->view->paused) return Drop(job, AdminVerb::kRestart, "the cluster is paused");
   if (!patroni::RestartMatches(what, FactsNow(*job->view)))

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/util/time_util.h"
+#include "lib/base/scheduled_time.h"
 #include "lib/base/wall_clock.h"
 #include "lib/coordinator/plan.h"
 
@@ -31,7 +32,7 @@ bool End(v1::Plan* plan, v1::StepState state, const std::string& why) {
 
 absl::Status CheckTime(int64_t at_unix_ms, int64_t unix_ms) {
   const std::string at = absl::StrCat("at = ", FormatUtcMillis(at_unix_ms), ": ");
-  if (at_unix_ms <= unix_ms)
+  if (ScheduledTime(at_unix_ms).IsDue(unix_ms))
     return absl::InvalidArgumentError(absl::StrCat(at, "is in the past (it is ", FormatUtcMillis(unix_ms),
                                                    " here); leave it out to do it now"));
   if (at_unix_ms - unix_ms > kFurthestMs)
@@ -49,9 +50,9 @@ bool WaitsForItsTime(const v1::Plan& plan) {
 
 bool TimeHasCome(v1::Plan* plan, const ClusterNow& cluster, int64_t unix_ms) {
   const int64_t at = TimeUtil::TimestampToMilliseconds(plan->at());
-  if (unix_ms < at) return false;
+  if (!ScheduledTime(at).IsDue(unix_ms)) return false;
   v1::Step* step = TimeStep(plan);
-  if (unix_ms - at > kLatestMs)
+  if (ScheduledTime(at).IsMissed(unix_ms, kLatestMs))
     return End(plan, v1::STEP_STATE_FAILED,
                absl::StrCat("its time passed more than 10 minutes ago and it could not be done (",
                             step == nullptr ? "" : step->message(), "); nothing was done: try again"));
