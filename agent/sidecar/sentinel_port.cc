@@ -1,7 +1,6 @@
 #include "agent/sidecar/sentinel_port.h"
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -11,7 +10,6 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/engine/redis/names.h"
-#include "lib/sentinel/server.h"
 
 namespace mainstay::agent {
 namespace {
@@ -34,51 +32,6 @@ std::function<absl::StatusOr<std::vector<std::string>>()> PasswordsOf(const std:
     return lines;
   };
 }
-
-class SentinelPortImpl : public SentinelPort {
- public:
-  SentinelPortImpl(Loop* loop, rpc::Port* port, Duration suspicion, uint16_t number)
-      : loop_(loop), port_(port), suspicion_(suspicion), number_(number) {}
-  ~SentinelPortImpl() override {
-    port_->Unsubscribe(subscription_);
-    loop_->Cancel(timer_);
-    *alive_ = false;
-  }
-
-  absl::Status Listen(boost::asio::io_context& io, sentinel::Server::Options options) {
-    MAINSTAY_ASSIGN_OR_RETURN(server_, sentinel::Server::Start(io, std::move(options)));
-    subscription_ = port_->Subscribe([this, alive = alive_, waits = waits_] {
-      if (waits->exchange(true)) return;  // one look for many changes
-      loop_->Post([this, alive, waits] {
-        waits->store(false);
-        if (*alive) Look();
-      });
-    });
-    LookAgain();
-    return absl::OkStatus();
-  }
-  std::string address() const override { return server_->address(); }
-
- private:
-  void Look() {
-    const std::shared_ptr<const rpc::StatusView> status = port_->Snapshot();
-    if (status != nullptr) server_->Publish(ToSentinelView(*status, number_, suspicion_, loop_->Now()));
-  }
-  void LookAgain() {
-    Look();
-    timer_ = loop_->At(loop_->Now() + kLookAgain, [this] { LookAgain(); });
-  }
-
-  Loop* const loop_;
-  rpc::Port* const port_;
-  const Duration suspicion_;
-  const uint16_t number_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // loop's thread
-  const std::shared_ptr<std::atomic<bool>> waits_ = std::make_shared<std::atomic<bool>>(false);
-  std::unique_ptr<sentinel::Server> server_;
-  uint64_t subscription_ = 0;
-  TimerId timer_ = 0;
-};
 
 }  // namespace
 
@@ -127,9 +80,42 @@ absl::StatusOr<std::unique_ptr<SentinelPort>> SentinelPort::Start(boost::asio::i
   const std::optional<sentinel::Address> listens = ToAddress(r.sentinel_listen);
   options.identity.port = listens.has_value() ? listens->port : 0;
   options.identity.passwords = PasswordsOf(r.sentinel_password_file);
-  auto out = std::make_unique<SentinelPortImpl>(loop, port, config.settings.suspicion, options.identity.port);
+  std::unique_ptr<SentinelPort> out(
+      new SentinelPort(loop, port, config.settings.suspicion, options.identity.port));
   MAINSTAY_RETURN_IF_ERROR(out->Listen(io, std::move(options)));
   return out;
+}
+
+SentinelPort::SentinelPort(Loop* loop, rpc::Port* port, Duration suspicion, uint16_t number)
+    : loop_(loop), port_(port), suspicion_(suspicion), number_(number) {}
+
+SentinelPort::~SentinelPort() {
+  port_->Unsubscribe(subscription_);
+  loop_->Cancel(timer_);
+  *alive_ = false;
+}
+
+absl::Status SentinelPort::Listen(boost::asio::io_context& io, sentinel::Server::Options options) {
+  MAINSTAY_ASSIGN_OR_RETURN(server_, sentinel::Server::Start(io, std::move(options)));
+  subscription_ = port_->Subscribe([this, alive = alive_, waits = waits_] {
+    if (waits->exchange(true)) return;  // one look for many changes
+    loop_->Post([this, alive, waits] {
+      waits->store(false);
+      if (*alive) Publish();
+    });
+  });
+  PublishPeriodically();
+  return absl::OkStatus();
+}
+
+void SentinelPort::Publish() {
+  const std::shared_ptr<const rpc::StatusView> status = port_->Snapshot();
+  if (status != nullptr) server_->Publish(ToSentinelView(*status, number_, suspicion_, loop_->Now()));
+}
+
+void SentinelPort::PublishPeriodically() {
+  Publish();
+  timer_ = loop_->At(loop_->Now() + kLookAgain, [this] { PublishPeriodically(); });
 }
 
 }  // namespace mainstay::agent

@@ -10,14 +10,16 @@
 #ifndef MAINSTAY_AGENT_SIDECAR_SENTINEL_PORT_H_
 #define MAINSTAY_AGENT_SIDECAR_SENTINEL_PORT_H_
 
+#include <atomic>
 #include <boost/asio/io_context.hpp>
+#include <cstdint>
 #include <memory>
-#include <string>
 
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
 #include "agent/sidecar/loop.h"
 #include "lib/rpc/port.h"
+#include "lib/sentinel/server.h"
 #include "lib/sentinel/view.h"
 
 namespace mainstay::agent {
@@ -29,8 +31,23 @@ class SentinelPort {
  public:
   static absl::StatusOr<std::unique_ptr<SentinelPort>> Start(boost::asio::io_context& io, Loop* loop,
                                                              const Config& config, rpc::Port* port);
-  virtual ~SentinelPort() = default;
-  virtual std::string address() const = 0;
+  ~SentinelPort();
+
+ private:
+  SentinelPort(Loop* loop, rpc::Port* port, Duration suspicion, uint16_t number);
+  absl::Status Listen(boost::asio::io_context& io, sentinel::Server::Options options);
+  void Publish();
+  void PublishPeriodically();
+
+  Loop* const loop_;
+  rpc::Port* const port_;
+  const Duration suspicion_;
+  const uint16_t number_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // loop's thread
+  const std::shared_ptr<std::atomic<bool>> waits_ = std::make_shared<std::atomic<bool>>(false);
+  std::unique_ptr<sentinel::Server> server_;
+  uint64_t subscription_ = 0;
+  TimerId timer_ = 0;
 };
 
 }  // namespace mainstay::agent
