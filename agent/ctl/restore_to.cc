@@ -4,9 +4,9 @@
 #include <ostream>
 #include <system_error>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/progress.h"
+#include "lib/backup/data_files.h"
 #include "lib/backup/former_files.h"
 #include "lib/backup/recover.h"
 #include "lib/base/file.h"
@@ -27,8 +27,8 @@ bool IsUnusedBackup(const std::string& dir) {
     return engine::postgres::Exists(absl::StrCat(dir, "/", name));
   };
   if (has("postmaster.pid")) return false;
-  if (absl::StrContains(ReadFile(dir + "/backup_label", 64 << 10).value_or(""), "\nLABEL: mainstay\n"))
-    return true;
+  const std::string label = ReadFile(dir + "/backup_label", backup::kMaxBackupLabelBytes).value_or("");
+  if (backup::ParseBackupLabel(label).name == "mainstay") return true;
   if (has("global/pg_control") || has("postmaster.opts")) return false;
   return HasNothing(dir) || has("base") || has("global") || has("PG_VERSION") || backup::HasSetAside(dir);
 }

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "lib/engine/postgres/crc32c.h"
+#include "lib/engine/postgres/lsn.h"
 
 namespace mainstay::backup {
 namespace {
@@ -100,12 +101,18 @@ bool IsControlFileWhole(absl::string_view content) {
   return false;
 }
 
-uint32_t StartTimeline(absl::string_view label) {
-  for (absl::string_view line : absl::StrSplit(label, '\n')) {
-    uint32_t timeline = 0;
-    if (absl::ConsumePrefix(&line, "START TIMELINE: ") && absl::SimpleAtoi(line, &timeline)) return timeline;
+BackupLabel ParseBackupLabel(absl::string_view text) {
+  BackupLabel label;
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+    if (absl::ConsumePrefix(&line, "START WAL LOCATION: ")) {  // 0/4000028 (file ...)
+      label.start_lsn = engine::postgres::ParseLsn(line.substr(0, line.find(' '))).value_or(0);
+    } else if (absl::ConsumePrefix(&line, "START TIMELINE: ")) {
+      if (!absl::SimpleAtoi(line, &label.start_timeline)) label.start_timeline = 0;
+    } else if (absl::ConsumePrefix(&line, "LABEL: ")) {
+      label.name = std::string(line);
+    }
   }
-  return 0;
+  return label;
 }
 
 bool HasMountInside(absl::string_view mountinfo, absl::string_view dir) {

@@ -34,8 +34,16 @@ std::optional<RelationFile> ParseRelationFile(absl::string_view path);
 bool IsPageRestorable(char* page, uint32_t block, uint64_t backup_start);
 bool IsControlFileWhole(absl::string_view content);
 
-// Of a backup_label; 0: it names none.
-uint32_t StartTimeline(absl::string_view label);
+inline constexpr size_t kMaxBackupLabelBytes = 64 << 10;
+// The fields of a backup_label; 0 or "" for one that is missing or malformed.
+struct BackupLabel {
+  uint64_t start_lsn = 0;
+  uint32_t start_timeline = 0;
+  std::string name;
+};
+BackupLabel ParseBackupLabel(absl::string_view text);
+inline uint32_t StartTimeline(absl::string_view label) { return ParseBackupLabel(label).start_timeline; }
+
 // Whether, by /proc/PID/mountinfo, something that belongs in a backup is mounted inside the data directory.
 bool HasMountInside(absl::string_view mountinfo, absl::string_view dir);
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
+#include "lib/backup/data_files.h"
 #include "lib/backup/layout.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
@@ -109,11 +109,9 @@ absl::Status CopyWal(Primary* leader, const PrimaryFacts& facts, const std::vect
   return absl::OkStatus();
 }
 
-// Of "START WAL LOCATION: 0/4000028 (file ...)"; 0: these data were started before.
+// 0: these data were started before.
 uint64_t ReplayStart(const std::string& data_dir) {
-  const std::string label = ReadFile(data_dir + "/backup_label", 64 << 10).value_or("");
-  const std::vector<absl::string_view> words = absl::StrSplit(label, ' ');
-  return words.size() > 3 ? engine::postgres::ParseLsn(words[3]).value_or(0) : 0;
+  return ParseBackupLabel(ReadFile(data_dir + "/backup_label", kMaxBackupLabelBytes).value_or("")).start_lsn;
 }
 
 }  // namespace

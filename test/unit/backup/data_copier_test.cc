@@ -172,5 +172,18 @@ TEST(DataFiles, MountsThatOnlyTheServerMaySee) {
     EXPECT_FALSE(hides(point)) << point;
 }
 
+TEST(BackupLabel, HasItsFieldsOrZeroes) {
+  const BackupLabel label = ParseBackupLabel(
+      "START WAL LOCATION: 1/4000028 (file 000000030000000100000004)\nCHECKPOINT LOCATION: 1/4000060\n"
+      "START TIME: 2026-12-24 11:33:11 UTC\nLABEL: mainstay by hand\nSTART TIMELINE: 3\n");
+  EXPECT_EQ(label.start_lsn, 0x104000028u);
+  EXPECT_EQ(label.start_timeline, 3u);
+  EXPECT_EQ(label.name, "mainstay by hand");
+  const BackupLabel damaged = ParseBackupLabel("START WAL LOCATION: 1/\nSTART TIMELINE: 99999999999\nLABEL");
+  EXPECT_EQ(damaged.start_lsn, 0u);
+  EXPECT_EQ(damaged.start_timeline, 0u);
+  EXPECT_EQ(damaged.name, "");
+}
+
 }  // namespace
 }  // namespace mainstay::backup
