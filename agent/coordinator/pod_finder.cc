@@ -171,19 +171,19 @@ class PodFinder::Watcher {
     while (!Stopping()) {
       const kube::Watch::Item item = watch->Next(MonoTime::Never());
       switch (item.got) {
-        case kube::Watch::Got::kEvent:
+        case kube::Watch::Outcome::kEvent:
           if (std::string v = kube::MetaText(item.event.object, "resourceVersion"); !v.empty())
             *version = std::move(v);
           Tell(item.event);
           break;
-        case kube::Watch::Got::kTimeout:
-        case kube::Watch::Got::kInterrupted:
+        case kube::Watch::Outcome::kTimeout:
+        case kube::Watch::Outcome::kInterrupted:
           break;
-        case kube::Watch::Got::kEnded:
+        case kube::Watch::Outcome::kEnded:
           return true;
-        case kube::Watch::Got::kExpired:
+        case kube::Watch::Outcome::kExpired:
           return false;
-        case kube::Watch::Got::kFailed:
+        case kube::Watch::Outcome::kFailed:
           *error = item.error;
           return false;
       }

@@ -20,7 +20,7 @@ StoreDone ToStoreDone(const lease::StoreAnswer& answer, int64_t* acquire_unix_ms
   done.version = answer.version;
   done.problem = answer.detail;
   if (answer.outcome != StoreOutcome::kOk) return done;
-  election::Decoded decoded = election::Decode(answer.document);
+  election::DecodeResult decoded = election::Decode(answer.document);
   if (decoded.record.has_value()) {
     done.record = std::move(decoded.record);
     *acquire_unix_ms = decoded.acquire_unix_ms;

@@ -24,12 +24,12 @@
 namespace mainstay {
 namespace {
 
-struct Explained {
+struct ErrnoAdvice {
   absl::StatusCode code;
   const char* remedy;
 };
 
-Explained Explain(int error) {
+ErrnoAdvice Explain(int error) {
   switch (error) {
     case ENOENT:
       return {absl::StatusCode::kNotFound, "create it or correct the path"};
@@ -132,7 +132,7 @@ void UniqueFd::reset(int fd) {
 }
 
 absl::Status ErrnoStatus(int error, absl::string_view doing, absl::string_view path) {
-  const Explained e = Explain(error);
+  const ErrnoAdvice e = Explain(error);
   char buffer[128];
   return absl::Status(
       e.code, absl::StrCat(doing, " ", path, ": ", strerror_r(error, buffer, sizeof buffer), "; ", e.remedy));

@@ -295,7 +295,7 @@ absl::Status Prefixed(absl::string_view part, const absl::Status& status) {
   return absl::Status(status.code(), absl::StrCat(part, ": ", status.message()));
 }
 
-absl::Status DecodeInto(const Document& doc, Decoded* out) {
+absl::Status DecodeInto(const Document& doc, DecodeResult* out) {
   const size_t bytes = doc.leader.size() + doc.renewal.size() + doc.state.size();
   if (bytes > kMaxDocumentBytes) {
     return absl::InvalidArgumentError(
@@ -366,8 +366,8 @@ Document Encode(const Record& record, int64_t unix_ms, int64_t acquire_unix_ms) 
   return Encode(record, EncodeState(record), unix_ms, acquire_unix_ms);
 }
 
-Decoded Decode(const Document& document) {
-  Decoded out;
+DecodeResult Decode(const Document& document) {
+  DecodeResult out;
   const absl::Status status = DecodeInto(document, &out);
   if (status.ok()) return out;
   out.problem = std::string(status.message());

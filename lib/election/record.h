@@ -154,14 +154,15 @@ StateText EncodeState(const Record& record);
 // `state` is of `record`, or of one that differs in its renewal alone.
 Document Encode(const Record& record, const StateText& state, int64_t unix_ms, int64_t acquire_unix_ms);
 
-struct Decoded {
+struct DecodeResult {
   std::optional<Record> record;  // absent: unreadable
   int64_t acquire_unix_ms = 0;
   std::string problem;  // why it is unreadable, or what was edited by hand ("" = sound): names the field, the
                         // value, the remedy
 };
+using Decoded [[deprecated("DecodeResult")]] = DecodeResult;
 // Never fails hard: damage is an answer. A record whose check does not fit has `problem` set and no `record`.
-Decoded Decode(const Document& document);
+DecodeResult Decode(const Document& document);
 
 const char* ToString(Durability d);
 std::optional<Durability> ParseDurability(const std::string& text);

@@ -149,12 +149,13 @@ struct State {
   bool take_hint = false;
   // Who was let go first though it has no more than this
   // member, and how often while the lock stayed the same.
-  struct Yielded {
+  struct Deferral {
     Name to;
     std::string version;
     int times = 0;
   };
-  Yielded yielded;
+  using Yielded [[deprecated("Deferral")]] = Deferral;
+  Deferral yielded;
   std::string nobody_told;  // version of the record for which "nobody can lead" was told
   std::string pause_told;   // and for which "wait before the next opening" was
   int attempts = 0;

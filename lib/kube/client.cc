@@ -76,8 +76,8 @@ struct Client::Exchange {
   bool sent = false;    // any of it may have left in an attempt that was not refused
   Error error;          // when there is no answer
   bool fresh_tried = false, refused_tried = false, ca_tried = false;
-  std::shared_ptr<SSL_CTX> context;  // of the connection that was used
-  std::unique_ptr<Pooled> old;       // with older certificates, until those of `context` have worked
+  std::shared_ptr<SSL_CTX> context;       // of the connection that was used
+  std::unique_ptr<PooledConnection> old;  // with older certificates, until those of `context` have worked
 };
 
 absl::StatusOr<std::unique_ptr<Client>> Client::Create(ClusterConfig config, Options options) {
@@ -105,8 +105,8 @@ std::string Client::Host() const {
 
 // ---- connections ----
 
-std::unique_ptr<Client::Pooled> Client::TakeIdle(Priority priority) {
-  std::unique_ptr<Pooled> idle;
+std::unique_ptr<Client::PooledConnection> Client::TakeIdle(Priority priority) {
+  std::unique_ptr<PooledConnection> idle;
   const std::lock_guard<std::mutex> lock(mutex_);
   idle = std::move(idle_[static_cast<size_t>(priority)]);
   if (idle == nullptr) return nullptr;
@@ -122,7 +122,7 @@ bool Client::Outdated(const std::shared_ptr<SSL_CTX>& context) {
   return now.ok() && *now != context && BootClock().Now() >= certificates_again_;
 }
 
-void Client::GoBack(Priority priority, std::unique_ptr<Pooled> old, const std::string& why) {
+void Client::GoBack(Priority priority, std::unique_ptr<PooledConnection> old, const std::string& why) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     certificates_again_ = BootClock().Now() + kCertificatesAgain;
@@ -132,13 +132,13 @@ void Client::GoBack(Priority priority, std::unique_ptr<Pooled> old, const std::s
       {{"problem", why}});
 }
 
-void Client::Release(Pooled* connection) {
+void Client::Release(PooledConnection* connection) {
   const std::lock_guard<std::mutex> lock(mutex_);
   busy_.erase(&connection->stream);
 }
 
-void Client::PutBack(Priority priority, std::unique_ptr<Pooled> connection) {
-  std::unique_ptr<Pooled> old;  // closed outside of the lock
+void Client::PutBack(Priority priority, std::unique_ptr<PooledConnection> connection) {
+  std::unique_ptr<PooledConnection> old;  // closed outside of the lock
   const std::lock_guard<std::mutex> lock(mutex_);
   connection->idle_since = BootClock().Now();
   old = std::exchange(idle_[static_cast<size_t>(priority)], std::move(connection));
@@ -205,7 +205,7 @@ bool Client::Admit(const Call& call, const std::string& what, Error* error) {
 
 // A connection for `x`: the kept one, or a new one. While there is an old one to go back to, half of the time
 // is for the new one.
-IoStatus Client::Connect(const Call& call, Exchange* x, std::unique_ptr<Pooled>* out) {
+IoStatus Client::Connect(const Call& call, Exchange* x, std::unique_ptr<PooledConnection>* out) {
   *out = TakeIdle(call.priority);
   x->reused = *out != nullptr && !Outdated((*out)->context);
   MonoTime deadline = call.deadline;
@@ -217,7 +217,7 @@ IoStatus Client::Connect(const Call& call, Exchange* x, std::unique_ptr<Pooled>*
     const MonoTime now = BootClock().Now();
     deadline = now + (call.deadline - now) / 2;
   }
-  *out = std::make_unique<Pooled>();
+  *out = std::make_unique<PooledConnection>();
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     busy_.insert(&(*out)->stream);
@@ -229,7 +229,7 @@ IoStatus Client::Connect(const Call& call, Exchange* x, std::unique_ptr<Pooled>*
 
 // Writes the request and reads the answer.
 void Client::Converse(const HttpRequest& request, const std::string& token, const Call& call, Exchange* x) {
-  std::unique_ptr<Pooled> connection;
+  std::unique_ptr<PooledConnection> connection;
   IoStatus io = Connect(call, x, &connection);
   x->decoder = ResponseDecoder(kMaxBodyBytes);
   absl::Status decoded;

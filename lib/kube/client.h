@@ -131,7 +131,7 @@ class Client {
 
  private:
   friend class Watch;
-  struct Pooled {
+  struct PooledConnection {
     Stream stream;
     std::shared_ptr<SSL_CTX> context;
     MonoTime idle_since;
@@ -144,14 +144,14 @@ class Client {
   // One attempt. True: over, `x` says how; false: try again.
   bool Attempt(const HttpRequest& request, const Call& call, Exchange* x);
   void Converse(const HttpRequest& request, const std::string& token, const Call& call, Exchange* x);
-  std::unique_ptr<Pooled> TakeIdle(Priority priority);
+  std::unique_ptr<PooledConnection> TakeIdle(Priority priority);
   // Whether a connection under `context` is to be given up for one with the certificates of now.
   bool Outdated(const std::shared_ptr<SSL_CTX>& context);
   // The connection that was opened instead of `old` is no good: `old` serves on.
-  void GoBack(Priority priority, std::unique_ptr<Pooled> old, const std::string& why);
-  void Release(Pooled* connection);
-  IoStatus Connect(const Call& call, Exchange* x, std::unique_ptr<Pooled>* out);
-  void PutBack(Priority priority, std::unique_ptr<Pooled> connection);
+  void GoBack(Priority priority, std::unique_ptr<PooledConnection> old, const std::string& why);
+  void Release(PooledConnection* connection);
+  IoStatus Connect(const Call& call, Exchange* x, std::unique_ptr<PooledConnection>* out);
+  void PutBack(Priority priority, std::unique_ptr<PooledConnection> connection);
   IoStatus Open(Stream* stream, MonoTime deadline, std::shared_ptr<SSL_CTX>* context);
   // `io` of a connection that is being opened: worth one more try with newer authorities?
   bool NewerAuthorities(Io io, const std::shared_ptr<SSL_CTX>& context, bool* tried);
@@ -165,7 +165,7 @@ class Client {
   std::mutex mutex_;
   std::condition_variable interrupted_;
   uint64_t interrupts_ = 0;
-  std::array<std::unique_ptr<Pooled>, 2> idle_;
+  std::array<std::unique_ptr<PooledConnection>, 2> idle_;
   MonoTime certificates_again_;  // before, connections with older ones are good enough
   std::unordered_set<Stream*> busy_;
 
@@ -179,7 +179,7 @@ class Watch {
   // How long after the server's own timeout a silent watch is given up.
   static constexpr Duration kGrace = std::chrono::seconds(10);
 
-  enum class Got : uint8_t {
+  enum class Outcome : uint8_t {
     kEvent,
     kTimeout,      // the caller's deadline; the watch goes on
     kInterrupted,  // the watch goes on
@@ -188,7 +188,7 @@ class Watch {
     kFailed,       // `error` says what
   };
   struct Item {
-    Got got = Got::kFailed;
+    Outcome got = Outcome::kFailed;
     WatchEvent event;
     Error error;
   };
@@ -204,7 +204,7 @@ class Watch {
   friend class Client;
   Watch(std::string what, MonoTime end);
   Item FromLine(const std::string& line);
-  Item End(Got got, std::string reason, const std::string& text);
+  Item End(Outcome got, std::string reason, const std::string& text);
 
   const std::string what_;
   const MonoTime end_;  // given up then

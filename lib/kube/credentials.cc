@@ -35,7 +35,7 @@ Credentials::Credentials(const ClusterConfig& config) : context_name_(config.con
   key_.source = config.client_key;
 }
 
-bool Credentials::Refresh(Watched* w, bool force, absl::Status* problem) {
+bool Credentials::Refresh(CachedText* w, bool force, absl::Status* problem) {
   if (w->source.file.empty()) {
     if (!w->read_at.is_past()) return false;
     w->read_at = BootClock().Now();
@@ -109,7 +109,7 @@ absl::StatusOr<std::string> Credentials::Token() {
 absl::Status Credentials::RefreshContext(bool force) {
   RefreshKubeconfig(force);
   absl::Status problem;
-  for (Watched* w : {&ca_, &cert_, &key_}) {
+  for (CachedText* w : {&ca_, &cert_, &key_}) {
     if (Refresh(w, force, &problem)) stale_ = true;
     if (!problem.ok()) return problem;
   }
@@ -123,12 +123,12 @@ absl::Status Credentials::RefreshContext(bool force) {
     return absl::OkStatus();
   }
   std::string where;
-  for (const Watched* w : {&ca_, &cert_, &key_})
+  for (const CachedText* w : {&ca_, &cert_, &key_})
     if (!w->source.file.empty()) absl::StrAppend(&where, where.empty() ? " " : ", ", w->source.file);
   const auto status = absl::FailedPreconditionError(absl::StrCat(
       "certificates", where.empty() ? " of the kubeconfig" : where, ": ", made.status().message()));
   // Certificate and key are swapped one after the other, so halves are seen: the old pair stays meanwhile.
-  for (Watched* w : {&ca_, &cert_, &key_}) w->read_at = w->source.file.empty() ? now : MonoTime();
+  for (CachedText* w : {&ca_, &cert_, &key_}) w->read_at = w->source.file.empty() ? now : MonoTime();
   rebuild_at_ = now + kRebuild;
   if (context_ == nullptr) return status;
   Log(LogLevel::kWarn, "kube", "new certificates cannot be used, the old ones stay", {{"problem", status}});

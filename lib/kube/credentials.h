@@ -42,7 +42,7 @@ class Credentials {
 
  private:
   // One text and when it was read.
-  struct Watched {
+  struct CachedText {
     Source source;
     std::string text;
     MonoTime read_at;
@@ -50,16 +50,16 @@ class Credentials {
     uint64_t inode = 0;
   };
   // Reads `w` if it is time or `force`. True: it differs from before. Keeps the old text on failure.
-  bool Refresh(Watched* w, bool force, absl::Status* problem);
+  bool Refresh(CachedText* w, bool force, absl::Status* problem);
   absl::Status RefreshContext(bool force);
   // Takes over what a changed kubeconfig says of the four below.
   void RefreshKubeconfig(bool force);
 
   const std::string context_name_;
   std::mutex mutex_;
-  Watched kubeconfig_;
+  CachedText kubeconfig_;
   std::string kubeconfig_problem_;  // told already
-  Watched token_, ca_, cert_, key_;
+  CachedText token_, ca_, cert_, key_;
   std::shared_ptr<SSL_CTX> context_;
   bool stale_ = true;    // context_ is not made of what was read last
   MonoTime rebuild_at_;  // not before

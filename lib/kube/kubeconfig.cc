@@ -93,11 +93,11 @@ class Reader {
   }
 
   absl::Status RefuseOthers(const YAML::Node& u, const std::string& path) const {
-    struct Refused {
+    struct UnsupportedKey {
       const char* key;
       const char* why;
     };
-    constexpr Refused kRefused[] = {
+    constexpr UnsupportedKey kRefused[] = {
         {"exec",
          "is not supported: Mainstay runs no credential plugins; put a token of a ServiceAccount (kubectl "
          "create token) or a client certificate into the user"},
@@ -108,7 +108,7 @@ class Reader {
         {"as-uid", "impersonation is not supported; use a user of its own"},
         {"as-groups", "impersonation is not supported; use a user of its own"},
     };
-    for (const Refused& r : kRefused) {
+    for (const UnsupportedKey& r : kRefused) {
       const YAML::Node at = u[r.key];
       if (at.IsDefined() && !at.IsNull()) return Problem(absl::StrCat(path, ".", r.key), r.why);
     }

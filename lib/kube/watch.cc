@@ -96,7 +96,7 @@ Watch::Watch(std::string what, MonoTime end)
     : what_(std::move(what)), end_(end), decoder_(kStreamBytes, /*stream=*/true) {}
 Watch::~Watch() = default;
 
-Watch::Item Watch::End(Got got, std::string reason, const std::string& text) {
+Watch::Item Watch::End(Outcome got, std::string reason, const std::string& text) {
   over_ = true;
   Item item;
   item.got = got;
@@ -107,49 +107,49 @@ Watch::Item Watch::End(Got got, std::string reason, const std::string& text) {
 
 Watch::Item Watch::FromLine(const std::string& line) {
   absl::StatusOr<WatchEvent> event = ParseWatchEvent(line);
-  if (!event.ok()) return End(Got::kFailed, reason::kBadAnswer, std::string(event.status().message()));
+  if (!event.ok()) return End(Outcome::kFailed, reason::kBadAnswer, std::string(event.status().message()));
   Item item;
   if (event->type != WatchEvent::Type::kError) {
-    item.got = Got::kEvent;
+    item.got = Outcome::kEvent;
     item.event = *std::move(event);
     return item;
   }
   over_ = true;
   const bool expired =
       event->error.code == 410 || event->error.reason == "Expired" || event->error.reason == "Gone";
-  item.got = expired ? Got::kExpired : Got::kFailed;
+  item.got = expired ? Outcome::kExpired : Outcome::kFailed;
   item.error = std::move(event->error);
   return item;
 }
 
 Watch::Item Watch::Next(MonoTime deadline) {
-  if (over_) return End(Got::kEnded, "", "is over");
+  if (over_) return End(Outcome::kEnded, "", "is over");
   for (;;) {
     if (!decoder_.body()->empty()) {
       const std::string bytes = std::exchange(*decoder_.body(), {});
       const absl::Status fed = lines_.Feed(bytes);
-      if (!fed.ok()) return End(Got::kFailed, reason::kTooLarge, std::string(fed.message()));
+      if (!fed.ok()) return End(Outcome::kFailed, reason::kTooLarge, std::string(fed.message()));
     }
     if (const std::optional<std::string> line = lines_.Next()) return FromLine(*line);
     if (decoder_.done()) {
       if (lines_.partial())
-        return End(Got::kFailed, reason::kBadAnswer, "it ended in the middle of an event");
-      return End(Got::kEnded, "", "the server ended it");
+        return End(Outcome::kFailed, reason::kBadAnswer, "it ended in the middle of an event");
+      return End(Outcome::kEnded, "", "the server ended it");
     }
     bytes_.clear();
     const IoStatus io = stream_.Read(&bytes_, std::min(deadline, end_));
     if (io.ok()) {
       const absl::Status fed = decoder_.Feed(bytes_);
-      if (!fed.ok()) return End(Got::kFailed, reason::kBadAnswer, std::string(fed.message()));
+      if (!fed.ok()) return End(Outcome::kFailed, reason::kBadAnswer, std::string(fed.message()));
       continue;
     }
     if (io.io == Io::kInterrupted || (io.io == Io::kTimeout && BootClock().Now() < end_)) {
       Item item;
-      item.got = io.io == Io::kInterrupted ? Got::kInterrupted : Got::kTimeout;
+      item.got = io.io == Io::kInterrupted ? Outcome::kInterrupted : Outcome::kTimeout;
       return item;
     }
-    if (io.io == Io::kTimeout) return End(Got::kEnded, reason::kTimeout, "silent beyond its time");
-    return End(Got::kFailed, reason::kUnreachable, io.text);
+    if (io.io == Io::kTimeout) return End(Outcome::kEnded, reason::kTimeout, "silent beyond its time");
+    return End(Outcome::kFailed, reason::kUnreachable, io.text);
   }
 }
 

@@ -32,11 +32,11 @@ BoundedWorker::~BoundedWorker() {
   thread_.Join(std::chrono::seconds(1));
 }
 
-BoundedWorker::Ran BoundedWorker::Run(std::function<void()> call, MonoTime deadline) {
+BoundedWorker::Outcome BoundedWorker::Run(std::function<void()> call, MonoTime deadline) {
   auto job = std::make_shared<Shared::Job>();
   job->call = std::move(call);
   std::unique_lock<std::mutex> lock(shared_->mutex);
-  if (shared_->queue.size() >= kMaxQueue) return Ran::kNotBegun;
+  if (shared_->queue.size() >= kMaxQueue) return Outcome::kNotBegun;
   shared_->queue.push_back(job);
   shared_->work.notify_one();
   while (job->stage != Shared::Stage::kDone) {
@@ -46,12 +46,12 @@ BoundedWorker::Ran BoundedWorker::Run(std::function<void()> call, MonoTime deadl
       job->stage = Shared::Stage::kGivenUp;
       const auto it = std::find(shared_->queue.begin(), shared_->queue.end(), job);
       if (it != shared_->queue.end()) shared_->queue.erase(it);
-      return begun ? Ran::kHangs : Ran::kNotBegun;
+      return begun ? Outcome::kHangs : Outcome::kNotBegun;
     }
     // In slices: a condition variable waits on CLOCK_MONOTONIC, which a suspend stops.
     shared_->done.wait_for(lock, std::min<Duration>(deadline - now, std::chrono::milliseconds(500)));
   }
-  return Ran::kDone;
+  return Outcome::kDone;
 }
 
 void BoundedWorker::Loop(std::shared_ptr<Shared> shared) {

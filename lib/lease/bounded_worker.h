@@ -24,11 +24,12 @@ class BoundedWorker {
   BoundedWorker(const BoundedWorker&) = delete;
   BoundedWorker& operator=(const BoundedWorker&) = delete;
 
-  enum class Ran { kDone, kHangs, kNotBegun };
+  enum class Outcome { kDone, kHangs, kNotBegun };
+  using Ran [[deprecated("Outcome")]] = Outcome;
   // Runs `call` on the worker. kDone: it returned in time. kHangs: it was begun and may still have an effect.
   // kNotBegun: it was not and never will be. `call` must own all that it touches (it may outlive the caller
   // and this object).
-  Ran Run(std::function<void()> call, MonoTime deadline);
+  Outcome Run(std::function<void()> call, MonoTime deadline);
 
  private:
   struct Shared;

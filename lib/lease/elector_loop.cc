@@ -31,7 +31,7 @@ StoreDone Decoded(const StoreAnswer& answer) {
 StoreDone DecodedRead(const StoreAnswer& answer) {
   StoreDone done = Decoded(answer);
   if (answer.outcome != StoreOutcome::kOk) return done;
-  election::Decoded decoded = election::Decode(answer.document);
+  election::DecodeResult decoded = election::Decode(answer.document);
   done.record = std::move(decoded.record);
   done.problem = std::move(decoded.problem);
   if (!done.record) done.outcome = StoreOutcome::kUnreadable;

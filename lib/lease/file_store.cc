@@ -57,18 +57,18 @@ std::string EncodeFile(const std::string& version, const Document& d) {
          "\n";
 }
 
-struct Parsed {
+struct FileContent {
   std::string version;
   Document document;
   bool sound = false;  // the sum fits: nobody edited it
 };
 
-absl::StatusOr<Parsed> ParseFile(const std::string& text) {
+absl::StatusOr<FileContent> ParseFile(const std::string& text) {
   MAINSTAY_ASSIGN_OR_RETURN(const Json json, ParseJson(text, kMaxFileBytes));
   const JsonView view(&json, kFile);
   MAINSTAY_ASSIGN_OR_RETURN(const std::string format, view.String("format", 64));
   if (format != kFormat) return view.Wrong("format", kFormat);
-  Parsed out;
+  FileContent out;
   MAINSTAY_ASSIGN_OR_RETURN(out.version, view.String("version", 64));
   MAINSTAY_ASSIGN_OR_RETURN(out.document.leader, view.String("leader", election::kMaxDocumentBytes));
   MAINSTAY_ASSIGN_OR_RETURN(out.document.renewal, view.String("renewal", election::kMaxDocumentBytes));
@@ -103,7 +103,8 @@ StoreAnswer ReadAt(int dir_fd, const std::string& dir, Own* own) {
     own->Read(st, known->version);
     return *known;
   }
-  const absl::StatusOr<Parsed> parsed = text.ok() ? ParseFile(*text) : absl::StatusOr<Parsed>(text.status());
+  const absl::StatusOr<FileContent> parsed =
+      text.ok() ? ParseFile(*text) : absl::StatusOr<FileContent>(text.status());
   if (!parsed.ok()) {
     return {StoreOutcome::kUnreadable,
             EditedVersion(st, text.ok() ? absl::string_view(*text) : ""),
@@ -296,12 +297,12 @@ StoreAnswer FileStore::Run(StoreAnswer (*call)(const std::string&, const FileSto
       },
       deadline);
   switch (ran) {
-    case BoundedWorker::Ran::kDone:
+    case BoundedWorker::Outcome::kDone:
       return c->answer;
-    case BoundedWorker::Ran::kHangs:
+    case BoundedWorker::Outcome::kHangs:
       return Unknown(
           absl::StrCat("no answer from the disk under ", dir_, " by the deadline; check its load"));
-    case BoundedWorker::Ran::kNotBegun:
+    case BoundedWorker::Outcome::kNotBegun:
       break;
   }
   return Unknown(absl::StrCat("an earlier request still hangs on the disk under ", dir_,
@@ -318,18 +319,18 @@ StoreAnswer FileStore::Update(const Document& document, const std::string& if_ve
   return Run(&DoUpdate, document, if_version, deadline);
 }
 
-FileStore::Look FileStore::LookNow(const std::string& seen, bool first) {
+FileStore::Comparison FileStore::LookNow(const std::string& seen, bool first) {
   struct stat st {};
   if (stat(absl::StrCat(dir_, "/", kFile).c_str(), &st) == 0) {
     // What we write ourselves meanwhile is no news: a holder would read its own renewals for nothing.
-    if (!first && own_->IsPut(st)) return Look::kSame;
+    if (!first && own_->IsPut(st)) return Comparison::kSame;
     const std::optional<std::string> known = own_->VersionOf(st);
-    if (known) return *known == seen ? Look::kSame : Look::kChanged;
-    if (!first) return Look::kChanged;  // whoever waits reads it next: once is enough
+    if (known) return *known == seen ? Comparison::kSame : Comparison::kChanged;
+    if (!first) return Comparison::kChanged;  // whoever waits reads it next: once is enough
   }
   const StoreAnswer now = DoRead(dir_, options_, {}, "", MonoTime::Never(), own_.get());
-  if (now.outcome == StoreOutcome::kUnknown) return Look::kUnknown;
-  return now.version == seen ? Look::kSame : Look::kChanged;
+  if (now.outcome == StoreOutcome::kUnknown) return Comparison::kUnknown;
+  return now.version == seen ? Comparison::kSame : Comparison::kChanged;
 }
 
 bool FileStore::WaitOnce(int inotify_fd, MonoTime deadline) {
@@ -368,12 +369,13 @@ bool FileStore::WaitWith(const UniqueFd& notify, const std::string& seen, MonoTi
           notify.get(), dir_.c_str(),
           IN_MOVED_TO | IN_CLOSE_WRITE | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR);
     }
-    const Look look = LookNow(seen, first || watch < 0);  // after the watch: no change falls between
-    if (look == Look::kChanged) return true;
+    const Comparison look = LookNow(seen, first || watch < 0);  // after the watch: no change falls between
+    if (look == Comparison::kChanged) return true;
     if (BootClock().Now() >= deadline) return false;
     // Without a watch (limit reached, directory missing) we look every 100 ms.
-    const MonoTime until =
-        watch >= 0 && look == Look::kSame ? deadline : std::min(deadline, BootClock().Now() + kPollEvery);
+    const MonoTime until = watch >= 0 && look == Comparison::kSame
+                               ? deadline
+                               : std::min(deadline, BootClock().Now() + kPollEvery);
     if (WaitOnce(watch >= 0 ? notify.get() : -1, until)) return true;
   }
 }

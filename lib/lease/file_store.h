@@ -63,9 +63,9 @@ class FileStore : public Store {
   StoreAnswer Run(StoreAnswer (*call)(const std::string& dir, const FileStoreOptions&, const Document&,
                                       const std::string& if_version, MonoTime deadline, FileStoreOwn* own),
                   const Document& document, const std::string& if_version, MonoTime deadline);
-  enum class Look : uint8_t { kSame, kChanged, kUnknown };
+  enum class Comparison : uint8_t { kSame, kChanged, kUnknown };
   // Whether what is there is `seen`; not `first`: kChanged also for what would have to be read to know.
-  Look LookNow(const std::string& seen, bool first);
+  Comparison LookNow(const std::string& seen, bool first);
   // The inotify of the last WaitChange, or a new one. Making and unmaking one is dear in the kernel.
   UniqueFd TakeNotify();
   bool WaitWith(const UniqueFd& notify, const std::string& seen, MonoTime deadline);

@@ -33,7 +33,7 @@ class ConfigMapStore : public Store {
         object_(client, {"", "v1", options.ns, "configmaps", options.name, ""}) {}
 
   StoreAnswer Read(MonoTime deadline) override {
-    Held held;
+    VersionedObject held;
     StoreAnswer answer = object_.Get(deadline, &held);
     if (answer.outcome == StoreOutcome::kOk) answer.document = FromConfigMap(*held.object);
     return answer;
@@ -43,13 +43,13 @@ class ConfigMapStore : public Store {
     if (StoreAnswer fits = CheckSize(document); fits.outcome != StoreOutcome::kOk) return fits;
     Json object = NewObject("v1", "ConfigMap", object_.resource(), labels_);
     PutIntoConfigMap(document, &object);
-    Held held;
+    VersionedObject held;
     return object_.Post(object, deadline, &held);
   }
 
   StoreAnswer Update(const Document& document, const std::string& if_version, MonoTime deadline) override {
     if (StoreAnswer fits = CheckSize(document); fits.outcome != StoreOutcome::kOk) return fits;
-    Held held;
+    VersionedObject held;
     return object_.Put(
         if_version,
         [&](Json* object) {
@@ -61,12 +61,12 @@ class ConfigMapStore : public Store {
   }
 
   bool WaitChange(const std::string& seen, MonoTime deadline) override {
-    Held held;
+    VersionedObject held;
     return object_.Await(seen, deadline, &held);
   }
 
   std::optional<StoreAnswer> Await(const std::string& seen, MonoTime deadline, Duration) override {
-    Held held;
+    VersionedObject held;
     if (!object_.Await(seen, deadline, &held)) return std::nullopt;
     if (held.object == nullptr)
       return StoreAnswer{StoreOutcome::kNotFound, "", {}, "kube store: the watch sees no object"};

@@ -163,7 +163,7 @@ std::string LeaseStore::Describe() const {
 }
 
 // The document that this version of the Lease means. *key_is_gone: the ConfigMap has no such text.
-StoreAnswer LeaseStore::Compose(const Held& held, MonoTime deadline, bool* key_is_gone) {
+StoreAnswer LeaseStore::Compose(const VersionedObject& held, MonoTime deadline, bool* key_is_gone) {
   StoreAnswer answer = Fine();
   answer.version = held.version;
   answer.document = FromLease(*held.object);
@@ -187,7 +187,7 @@ StoreAnswer LeaseStore::Read(MonoTime deadline) {
   std::string gone_at;
   for (int attempt = 0; attempt < kReadTries; ++attempt) {
     const std::set<std::string> listed = texts_.Listed();
-    Held held;
+    VersionedObject held;
     StoreAnswer answer = lock_.Get(deadline, &held);
     if (answer.outcome != StoreOutcome::kOk) return answer;
     texts_.Judge(listed, held.version, GetRef(*held.object).key);
@@ -226,7 +226,7 @@ StoreAnswer LeaseStore::Create(const Document& document, MonoTime deadline) {
   PutIntoLease(document, UnixMillis() * 1000, &lease);
   PutRef(ref, &lease);
   const std::set<std::string> listed = texts_.Listed();
-  Held held;
+  VersionedObject held;
   StoreAnswer answer = lock_.Post(lease, deadline, &held);
   if (answer.outcome == StoreOutcome::kOk) texts_.Judge(listed, held.version, ref.key);
   return answer;
@@ -236,7 +236,7 @@ StoreAnswer LeaseStore::Update(const Document& document, const std::string& if_v
   if (StoreAnswer fits = CheckSize(document); fits.outcome != StoreOutcome::kOk) return fits;
   StateRef ref;
   std::set<std::string> listed;
-  Held held;
+  VersionedObject held;
   StoreAnswer answer = lock_.Put(
       if_version,
       [&](Json* lease) {
@@ -277,13 +277,13 @@ void LeaseStore::Verify(const StateRef& ref, MonoTime deadline) {
 }
 
 bool LeaseStore::WaitChange(const std::string& seen, MonoTime deadline) {
-  Held held;
+  VersionedObject held;
   return lock_.Await(seen, deadline, &held);
 }
 
 std::optional<StoreAnswer> LeaseStore::Await(const std::string& seen, MonoTime deadline,
                                              Duration read_timeout) {
-  Held held;
+  VersionedObject held;
   if (!lock_.Await(seen, deadline, &held)) return std::nullopt;
   if (held.object == nullptr)
     return StoreAnswer{StoreOutcome::kNotFound, "", {}, "kube store: the watch sees no lease"};

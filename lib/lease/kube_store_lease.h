@@ -80,7 +80,7 @@ class LeaseStore : public Store {
   std::string Describe() const override;
 
  private:
-  StoreAnswer Compose(const Held& held, MonoTime deadline, bool* key_is_gone);
+  StoreAnswer Compose(const VersionedObject& held, MonoTime deadline, bool* key_is_gone);
   // Where `document`'s state is or is now put. kOk or kUnknown.
   StoreAnswer Place(const Document& document, const StateRef* now, const std::string& for_version,
                     MonoTime deadline, StateRef* ref);

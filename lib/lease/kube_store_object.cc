@@ -22,8 +22,8 @@ StoreAnswer Unknown(absl::string_view detail) {
   return {StoreOutcome::kUnknown, "", {}, absl::StrCat("kube store: ", detail)};
 }
 
-Held ToHeld(Json object) {
-  Held held;
+VersionedObject ToVersioned(Json object) {
+  VersionedObject held;
   held.version = VersionOf(object);
   held.object = std::make_shared<const Json>(std::move(object));
   return held;
@@ -50,28 +50,28 @@ LockObject::LockObject(kube::Client* client, kube::Resource resource)
 
 // ---- calls ----
 
-void LockObject::Keep(const Held& held) {
+void LockObject::Keep(const VersionedObject& held) {
   const std::lock_guard<std::mutex> lock(mutex_);
   answered_ = held;
 }
 
-Held LockObject::Known(const std::string& version) {
+VersionedObject LockObject::Known(const std::string& version) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  for (const Held* held : {&answered_, &watched_})
+  for (const VersionedObject* held : {&answered_, &watched_})
     if (held->object != nullptr && held->version == version) return *held;
   return {};
 }
 
-StoreAnswer LockObject::Get(MonoTime deadline, Held* held) {
+StoreAnswer LockObject::Get(MonoTime deadline, VersionedObject* held) {
   kube::Result r = client_->Get(resource_, CallUntil(deadline));
   if (!r.ok()) return ToAnswer(r.error);
-  *held = ToHeld(*std::move(r.object));
+  *held = ToVersioned(*std::move(r.object));
   if (held->version.empty()) return Unknown("the API server's object has no uid or resourceVersion");
   Keep(*held);
   return {StoreOutcome::kOk, held->version, {}, ""};
 }
 
-StoreAnswer LockObject::Post(const Json& object, MonoTime deadline, Held* held) {
+StoreAnswer LockObject::Post(const Json& object, MonoTime deadline, VersionedObject* held) {
   kube::Resource where = resource_;
   where.name.clear();
   kube::Result r = client_->Create(where, object, CallUntil(deadline));
@@ -83,15 +83,15 @@ StoreAnswer LockObject::Post(const Json& object, MonoTime deadline, Held* held) 
       answer.outcome = StoreOutcome::kUnknown;
     return answer;
   }
-  *held = ToHeld(*std::move(r.object));
+  *held = ToVersioned(*std::move(r.object));
   if (held->version.empty()) return Unknown("the API server's object has no uid or resourceVersion");
   Keep(*held);
   return {StoreOutcome::kOk, held->version, {}, ""};
 }
 
 StoreAnswer LockObject::Put(const std::string& if_version, const Change& change, MonoTime deadline,
-                            Held* held) {
-  Held base = Known(if_version);
+                            VersionedObject* held) {
+  VersionedObject base = Known(if_version);
   if (base.object == nullptr) {  // not ours and not watched: only now and then, after a restart
     StoreAnswer now = Get(deadline, &base);
     if (now.outcome != StoreOutcome::kOk) return now;
@@ -115,7 +115,7 @@ StoreAnswer LockObject::Put(const std::string& if_version, const Change& change,
       return AfterConflict(if_version, answer.detail, deadline);
     return answer;
   }
-  *held = ToHeld(*std::move(r.object));
+  *held = ToVersioned(*std::move(r.object));
   if (held->version.empty()) return Unknown("the API server's object has no uid or resourceVersion");
   Keep(*held);
   return {StoreOutcome::kOk, held->version, {}, ""};
@@ -124,7 +124,7 @@ StoreAnswer LockObject::Put(const std::string& if_version, const Change& change,
 // A PUT with a uid is answered 409 also when nothing is there, or when a quota was in the way: look.
 StoreAnswer LockObject::AfterConflict(const std::string& if_version, const std::string& said,
                                       MonoTime deadline) {
-  Held held;
+  VersionedObject held;
   const StoreAnswer now = Get(deadline, &held);
   if (now.outcome == StoreOutcome::kNotFound) return now;
   if (now.outcome == StoreOutcome::kOk && now.version == if_version)
@@ -192,7 +192,7 @@ void LockObject::OpenWatch(MonoTime deadline) {
   std::shared_ptr<kube::Watch> watch =
       client_->OpenWatch(all, options, CallUntil(std::min(until, BootClock().Now() + kOpenPatience)), &error);
   if (watch == nullptr) return DropWatch(error.message);
-  seen_ = Seen::kNothing;
+  presence_ = Presence::kNothing;
   opened_at_ = BootClock().Now();
   const std::lock_guard<std::mutex> lock(mutex_);
   watch_ = std::move(watch);
@@ -204,41 +204,42 @@ void LockObject::TakeEvent(const kube::WatchEvent& event) {
   if (event.type == Type::kBookmark || kube::MetaText(event.object, "name") != resource_.name) return;
   failures_ = 0;
   const std::lock_guard<std::mutex> lock(mutex_);
-  seen_ = event.type == Type::kDeleted ? Seen::kAbsent : Seen::kPresent;
-  watched_ = event.type == Type::kDeleted ? Held{} : ToHeld(event.object);
+  presence_ = event.type == Type::kDeleted ? Presence::kAbsent : Presence::kPresent;
+  watched_ = event.type == Type::kDeleted ? VersionedObject{} : ToVersioned(event.object);
 }
 
 void LockObject::WatchStep(MonoTime deadline) {
-  using Got = kube::Watch::Got;
+  using Outcome = kube::Watch::Outcome;
   const MonoTime absent_at = opened_at_ + kAbsentAfter;
-  kube::Watch::Item item = watch_->Next(seen_ == Seen::kNothing ? std::min(deadline, absent_at) : deadline);
+  kube::Watch::Item item =
+      watch_->Next(presence_ == Presence::kNothing ? std::min(deadline, absent_at) : deadline);
   switch (item.got) {
-    case Got::kEvent:
+    case Outcome::kEvent:
       return TakeEvent(item.event);
-    case Got::kTimeout:
-      if (seen_ == Seen::kNothing && BootClock().Now() >= absent_at) {
+    case Outcome::kTimeout:
+      if (presence_ == Presence::kNothing && BootClock().Now() >= absent_at) {
         const std::lock_guard<std::mutex> lock(mutex_);
-        seen_ = Seen::kAbsent;
-        watched_ = Held{};
+        presence_ = Presence::kAbsent;
+        watched_ = VersionedObject{};
       }
       return;
-    case Got::kInterrupted:
+    case Outcome::kInterrupted:
       return;
-    case Got::kEnded:
-    case Got::kExpired: {
+    case Outcome::kEnded:
+    case Outcome::kExpired: {
       const bool soon = BootClock().Now() < opened_at_ + kShortLife;
       return DropWatch(soon ? item.error.message : "");
     }
-    case Got::kFailed:
+    case Outcome::kFailed:
       return DropWatch(item.error.message);
   }
 }
 
-bool LockObject::Await(const std::string& seen, MonoTime deadline, Held* held) {
+bool LockObject::Await(const std::string& seen, MonoTime deadline, VersionedObject* held) {
   const std::lock_guard<std::mutex> waiter(waiter_);
   for (;;) {
     if (TakeInterrupt()) return false;
-    if (watch_ != nullptr && seen_ != Seen::kNothing && watched_.version != seen) {
+    if (watch_ != nullptr && presence_ != Presence::kNothing && watched_.version != seen) {
       *held = watched_;
       return true;
     }

@@ -17,7 +17,7 @@
 namespace mainstay::lease {
 
 // An object and its version; none: it is not there.
-struct Held {
+struct VersionedObject {
   std::string version;
   std::shared_ptr<const Json> object;
 };
@@ -30,25 +30,26 @@ class LockObject {
   LockObject(kube::Client* client, kube::Resource resource);
 
   // kOk with `held`, kNotFound, kUnknown. A consistent read.
-  StoreAnswer Get(MonoTime deadline, Held* held);
+  StoreAnswer Get(MonoTime deadline, VersionedObject* held);
   // kOk, kConflict, kUnknown.
-  StoreAnswer Post(const Json& object, MonoTime deadline, Held* held);
+  StoreAnswer Post(const Json& object, MonoTime deadline, VersionedObject* held);
   // `change` edits a copy of the object at `if_version`, which is then put in its place. `change` may refuse:
   // then its answer is the answer. kOk, kConflict, kNotFound, kUnknown.
   using Change = std::function<StoreAnswer(Json* object)>;
-  StoreAnswer Put(const std::string& if_version, const Change& change, MonoTime deadline, Held* held);
+  StoreAnswer Put(const std::string& if_version, const Change& change, MonoTime deadline,
+                  VersionedObject* held);
 
   // True: the version differs from `seen`, and `held` is what the watch said (no object: it is gone). False:
   // deadline, or Interrupt.
-  bool Await(const std::string& seen, MonoTime deadline, Held* held);
+  bool Await(const std::string& seen, MonoTime deadline, VersionedObject* held);
   void Interrupt();
 
   const kube::Resource& resource() const { return resource_; }
   kube::Call CallUntil(MonoTime deadline) const { return {deadline, kube::Priority::kLease}; }
 
  private:
-  Held Known(const std::string& version);
-  void Keep(const Held& held);
+  VersionedObject Known(const std::string& version);
+  void Keep(const VersionedObject& held);
   StoreAnswer AfterConflict(const std::string& if_version, const std::string& said, MonoTime deadline);
   bool TakeInterrupt();
   void OpenWatch(MonoTime deadline);
@@ -62,14 +63,14 @@ class LockObject {
 
   std::mutex mutex_;  // of everything below but the waiter's own
   std::condition_variable wake_;
-  Held answered_;  // by the last answer
-  Held watched_;   // by the last event of the watch
+  VersionedObject answered_;  // by the last answer
+  VersionedObject watched_;   // by the last event of the watch
   bool interrupted_ = false;
   std::shared_ptr<kube::Watch> watch_;
 
   // The waiter's own.
   std::mutex waiter_;
-  enum class Seen : uint8_t { kNothing, kPresent, kAbsent } seen_ = Seen::kNothing;
+  enum class Presence : uint8_t { kNothing, kPresent, kAbsent } presence_ = Presence::kNothing;
   MonoTime opened_at_;
   MonoTime next_open_;
   int failures_ = 0;

@@ -16,6 +16,7 @@
 #include "lib/election/settings.h"
 #include "lib/election/state.h"
 #include "lib/election/table.h"
+#include "lib/lease/bounded_worker.h"
 #include "lib/lease/elector.h"
 #include "lib/lease/file_store.h"
 #include "lib/lease/memory_store.h"
@@ -82,6 +83,13 @@ bool Lead(const std::string& directory) {
   callbacks.on_started = [](const lease::Permission& permission) { static_cast<void>(permission.epoch()); };
   auto elector = lease::Elector::Create(store->get(), options, std::move(callbacks));
   return elector.ok() && (*elector)->RunUntil([] { return true; });
+}
+
+bool Inspect(const election::Document& document, const election::State& state, lease::BoundedWorker* worker) {
+  const election::Decoded decoded = election::Decode(document);
+  const election::State::Yielded& yielded = state.yielded;
+  return decoded.record && yielded.times == 0 &&
+         worker->Run([] {}, state.next_attempt) == lease::BoundedWorker::Ran::kDone;
 }
 
 static_assert(std::is_copy_constructible_v<election::EngineDone> &&

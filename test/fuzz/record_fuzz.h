@@ -38,13 +38,13 @@ inline void FixCheck(Document* d) {
 }
 
 inline void CheckDocument(const Document& d) {
-  const Decoded decoded = Decode(d);
+  const DecodeResult decoded = Decode(d);
   if (decoded.record.has_value() != decoded.problem.empty())
     FuzzFail("neither a record nor a problem, or both");
   if (!decoded.record) return;
   const Document again = Encode(*decoded.record, 0, decoded.acquire_unix_ms);
   if (again.leader.size() + again.renewal.size() + again.state.size() > kMaxDocumentBytes) return;
-  const Decoded back = Decode(again);
+  const DecodeResult back = Decode(again);
   if (!back.record || !(*back.record == *decoded.record))
     FuzzFail("what was read cannot be written and read again");
 }

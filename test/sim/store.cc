@@ -217,7 +217,7 @@ void World::RestoreLock(uint32_t r) {
 }
 
 void World::CheckCodec(const Record& record) {
-  const election::Decoded d = election::Decode(election::Encode(record, 1700000000000, 1700000000000));
+  const election::DecodeResult d = election::Decode(election::Encode(record, 1700000000000, 1700000000000));
   if (!d.record.has_value()) return Fail("codec", "a record written cannot be read: " + d.problem);
   if (!(*d.record == record)) Fail("codec", "a record read differs from the one written");
 }

@@ -62,7 +62,7 @@ TEST(Record, AReleasedLeaderIsWhatClientGoWritesWhenItReleases) {
   const Document d = Encode(r, kRenewed, kAcquired);
   EXPECT_EQ(d.leader, R"({"holderIdentity":"","leaseDurationSeconds":1,"acquireTime":"2026-09-21T14:14:15Z",)"
                       R"("renewTime":"2026-09-21T14:14:15Z","leaderTransitions":3})");
-  const Decoded back = Decode(d);
+  const DecodeResult back = Decode(d);
   ASSERT_TRUE(back.record) << back.problem;
   EXPECT_EQ(*back.record, r);
 }
@@ -96,7 +96,7 @@ TEST(Record, LeaseIsRoundedUpAndAtLeastOneSecond) {
   const Document d = Encode(r, 0, 0);
   EXPECT_THAT(d.leader, HasSubstr("\"leaseDurationSeconds\":2,"));
   EXPECT_THAT(d.state, HasSubstr("\"lease_ms\":301,"));
-  const Decoded back = Decode(d);
+  const DecodeResult back = Decode(d);
   ASSERT_TRUE(back.record) << back.problem;
   EXPECT_EQ(back.record->lease, std::chrono::milliseconds(301));
 }
@@ -106,7 +106,7 @@ TEST(Record, EverythingComesBack) {
     RecordMaker make(seed);
     const Record r = make.Make();
     const Document d = Encode(r, kRenewed, kAcquired);
-    const Decoded back = Decode(d);
+    const DecodeResult back = Decode(d);
     ASSERT_TRUE(back.record) << "seed " << seed << ": " << back.problem;
     ASSERT_EQ(*back.record, r) << "seed " << seed;
     ASSERT_EQ(back.acquire_unix_ms, r.holder.empty() ? kRenewed / 1000 * 1000 : kAcquired);
@@ -149,7 +149,7 @@ TEST(Record, ARenewalIsEncodedLikeAnyOtherWrite) {
   const auto written = [&dates](const Record& record) {
     const Document d = dates.Encoded(record, kRenewed);
     EXPECT_EQ(d, Encode(record, kRenewed, kRenewed));
-    const Decoded back = Decode(d);
+    const DecodeResult back = Decode(d);
     EXPECT_TRUE(back.record.has_value()) << back.problem;
     return back.record.value_or(Record());
   };
@@ -168,7 +168,7 @@ TEST(Record, LongHistoryLosesItsOldest) {
   Record r = Small();
   r.history.clear();
   for (int i = 0; i < 40; ++i) r.history.push_back({i, "a", "x", 0});
-  const Decoded back = Decode(Encode(r, 0, 0));
+  const DecodeResult back = Decode(Encode(r, 0, 0));
   ASSERT_TRUE(back.record) << back.problem;
   ASSERT_EQ(back.record->history.size(), kMaxHistory);
   EXPECT_EQ(back.record->history.front().epoch, 8);
@@ -179,7 +179,7 @@ TEST(Record, BytesThatAreNotUtf8DoNotMakeItUnreadable) {
   Record r = Small();
   r.holder = "a_\xff\xfe";
   r.members[0].peer_address = "unix:\xc3";
-  const Decoded back = Decode(Encode(r, 0, 0));
+  const DecodeResult back = Decode(Encode(r, 0, 0));
   EXPECT_TRUE(back.record) << back.problem;
 }
 
@@ -193,7 +193,7 @@ TEST(Record, EveryFlippedByteIsSeen) {
       for (int mask : {0x01, 0x02, 0x04, 0x08, 0x10, 0x20, 0x40, 0x80, 0xff}) {
         Document bad = d;
         (bad.*part)[i] = static_cast<char>((bad.*part)[i] ^ mask);
-        const Decoded back = Decode(bad);
+        const DecodeResult back = Decode(bad);
         ASSERT_EQ(back.problem.empty(), back.record.has_value());
         if (back.record) {
           ASSERT_EQ(*back.record, r) << "byte " << i << " mask " << mask;
@@ -217,7 +217,7 @@ TEST(Record, EveryDeletedAndDoubledByteAndEveryTruncationIsSeen) {
       (more.*part).insert(i, 1, (d.*part)[i]);
       (cut.*part).resize(i);
       for (const Document* bad : {&less, &more, &cut}) {
-        const Decoded back = Decode(*bad);
+        const DecodeResult back = Decode(*bad);
         ASSERT_EQ(back.problem.empty(), back.record.has_value());
         if (back.record) {
           ASSERT_EQ(*back.record, r) << i;
@@ -278,7 +278,7 @@ TEST(Record, AnEditNamesPartAndRemedy) {
       {{d.leader, d.renewal, std::string(100'000, '[')}, "nested 100000 deep"},
   };
   for (const Case& c : cases) {
-    const Decoded back = Decode(c.document);
+    const DecodeResult back = Decode(c.document);
     EXPECT_FALSE(back.record) << c.problem;
     EXPECT_THAT(back.problem, HasSubstr(c.problem));
     EXPECT_THAT(back.problem, HasSubstr("; ")) << "no remedy";
@@ -303,7 +303,7 @@ Document WithCheck(const Document& d, const std::string& from, const std::string
 
 TEST(Record, UnknownFieldsAndAnotherLayoutAreAccepted) {
   const Document d = Encode(Small(), kRenewed, kAcquired);
-  const Decoded back = Decode(WithCheck(d, "\"freeze\":1", "\"freeze\":1,\"future\":{\"x\":[1,2]}"));
+  const DecodeResult back = Decode(WithCheck(d, "\"freeze\":1", "\"freeze\":1,\"future\":{\"x\":[1,2]}"));
   ASSERT_TRUE(back.record) << back.problem;
   EXPECT_EQ(*back.record, Small());
   // The unknown field is covered by the check as well.
@@ -344,7 +344,7 @@ TEST(Record, ValuesOutOfBoundsAreRefusedEvenWithAGoodCheck) {
       {"\"unix_ms\":1789000000000", "\"unix_ms\":[]", "state.history[0].unix_ms"},
   };
   for (const Case& c : cases) {
-    const Decoded back = Decode(WithCheck(d, c.from, c.to));
+    const DecodeResult back = Decode(WithCheck(d, c.from, c.to));
     EXPECT_FALSE(back.record) << c.to;
     EXPECT_THAT(back.problem, HasSubstr(c.problem));
   }

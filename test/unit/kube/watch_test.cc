@@ -8,7 +8,7 @@ namespace {
 
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
-using Got = Watch::Got;
+using Outcome = Watch::Outcome;
 
 constexpr char kHead[] =
     "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n";
@@ -66,12 +66,12 @@ TEST_F(KubeWatch, Events) {
   int version = 0;
   for (const Type type : {Type::kAdded, Type::kModified, Type::kBookmark, Type::kDeleted}) {
     const Watch::Item item = watch->Next(In(5s));
-    ASSERT_EQ(item.got, Got::kEvent);
+    ASSERT_EQ(item.got, Outcome::kEvent);
     EXPECT_EQ(item.event.type, type);
     EXPECT_EQ(MetaText(item.event.object, "resourceVersion"), std::to_string(++version));
   }
-  EXPECT_EQ(watch->Next(In(5s)).got, Got::kEnded);
-  EXPECT_EQ(watch->Next(In(5s)).got, Got::kEnded) << "and stays so";
+  EXPECT_EQ(watch->Next(In(5s)).got, Outcome::kEnded);
+  EXPECT_EQ(watch->Next(In(5s)).got, Outcome::kEnded) << "and stays so";
 }
 
 TEST_F(KubeWatch, ByteByByte) {
@@ -82,7 +82,7 @@ TEST_F(KubeWatch, ByteByByte) {
   ASSERT_NE(watch, nullptr) << error_.message;
   EXPECT_EQ(watch->Next(In(5s)).event.type, WatchEvent::Type::kAdded);
   EXPECT_EQ(watch->Next(In(5s)).event.type, WatchEvent::Type::kModified);
-  EXPECT_EQ(watch->Next(In(5s)).got, Got::kEnded);
+  EXPECT_EQ(watch->Next(In(5s)).got, Outcome::kEnded);
 }
 
 TEST_F(KubeWatch, CutAtEveryByte) {
@@ -99,8 +99,8 @@ TEST_F(KubeWatch, CutAtEveryByte) {
     ASSERT_NE(watch, nullptr) << error_.message;
     int events = 0;
     Watch::Item item;
-    while ((item = watch->Next(In(5s))).got == Got::kEvent) ++events;
-    EXPECT_EQ(item.got, Got::kFailed) << "cut at " << cut;
+    while ((item = watch->Next(In(5s))).got == Outcome::kEvent) ++events;
+    EXPECT_EQ(item.got, Outcome::kFailed) << "cut at " << cut;
     EXPECT_EQ(events, (cut >= Chunk(Event("ADDED", 1)).size() - 2) + (cut >= whole.size() - 2)) << cut;
   }
 }
@@ -108,9 +108,9 @@ TEST_F(KubeWatch, CutAtEveryByte) {
 TEST_F(KubeWatch, ExpiredIsToldByCodeAndByEvent) {
   Stream(Chunk(Event("ADDED", 1) + kExpiredLine), true);
   auto watch = Open();
-  EXPECT_EQ(watch->Next(In(5s)).got, Got::kEvent);
+  EXPECT_EQ(watch->Next(In(5s)).got, Outcome::kEvent);
   const Watch::Item item = watch->Next(In(5s));
-  EXPECT_EQ(item.got, Got::kExpired);
+  EXPECT_EQ(item.got, Outcome::kExpired);
   EXPECT_THAT(item.error.message, HasSubstr("too old resource version"));
   Always(StatusAnswer(410, "Expired"));
   Make();
@@ -138,10 +138,10 @@ TEST_F(KubeWatch, ADeadlineAndAnInterruptLeaveItOpen) {
   Make();
   auto watch = Open();
   ASSERT_NE(watch, nullptr);
-  EXPECT_EQ(watch->Next(In(50ms)).got, Got::kTimeout);
+  EXPECT_EQ(watch->Next(In(50ms)).got, Outcome::kTimeout);
   watch->Interrupt();
-  EXPECT_EQ(watch->Next(In(5s)).got, Got::kInterrupted);
-  EXPECT_EQ(watch->Next(In(5s)).got, Got::kEvent);
+  EXPECT_EQ(watch->Next(In(5s)).got, Outcome::kInterrupted);
+  EXPECT_EQ(watch->Next(In(5s)).got, Outcome::kEvent);
 }
 
 TEST_F(KubeWatch, ASilentOneIsGivenUp) {
@@ -150,7 +150,7 @@ TEST_F(KubeWatch, ASilentOneIsGivenUp) {
   ASSERT_NE(watch, nullptr);
   const MonoTime begin = BootClock().Now();
   const Watch::Item item = watch->Next(In(60s));
-  EXPECT_EQ(item.got, Got::kEnded);
+  EXPECT_EQ(item.got, Outcome::kEnded);
   EXPECT_LE(BootClock().Now() - begin, 1s + Watch::kGrace + 1s);
   EXPECT_GE(BootClock().Now() - begin, Watch::kGrace);
 }
@@ -162,7 +162,7 @@ TEST_F(KubeWatch, Nonsense) {
     Stream(Chunk(line), true);
     auto watch = Open();
     ASSERT_NE(watch, nullptr);
-    EXPECT_EQ(watch->Next(In(5s)).got, Got::kFailed) << line;
+    EXPECT_EQ(watch->Next(In(5s)).got, Outcome::kFailed) << line;
   }
 }
 
@@ -177,7 +177,7 @@ TEST_F(KubeWatch, ALineWithoutAnEndIsGivenUp) {
   Make();
   auto watch = Open();
   const Watch::Item item = watch->Next(In(20s));
-  EXPECT_EQ(item.got, Got::kFailed);
+  EXPECT_EQ(item.got, Outcome::kFailed);
   EXPECT_EQ(item.error.reason, reason::kTooLarge);
 }
 

@@ -9,7 +9,7 @@ namespace mainstay::lease {
 namespace {
 
 using namespace std::chrono_literals;
-using Ran = BoundedWorker::Ran;
+using Outcome = BoundedWorker::Outcome;
 
 MonoTime In(Duration d) { return BootClock().Now() + d; }
 
@@ -17,7 +17,7 @@ TEST(BoundedWorker, RunsInOrder) {
   BoundedWorker worker;
   std::vector<int> order;
   for (int i = 0; i < 100; ++i)
-    ASSERT_EQ(worker.Run([&order, i] { order.push_back(i); }, In(5s)), Ran::kDone);
+    ASSERT_EQ(worker.Run([&order, i] { order.push_back(i); }, In(5s)), Outcome::kDone);
   ASSERT_EQ(order.size(), 100u);
   EXPECT_TRUE(std::is_sorted(order.begin(), order.end()));
 }
@@ -31,12 +31,13 @@ TEST(BoundedWorker, ACallThatHangsCostsTheDeadlineAndWhatWaitsIsNeverBegun) {
     const auto hang = [released, end = In(20s)] {
       while (!*released && BootClock().Now() < end) std::this_thread::sleep_for(1ms);
     };
-    EXPECT_EQ(worker.Run(hang, In(50ms)), Ran::kHangs);
-    EXPECT_EQ(worker.Run([begun] { ++*begun; }, In(50ms)), Ran::kNotBegun);
+    EXPECT_EQ(worker.Run(hang, In(50ms)), Outcome::kHangs);
+    EXPECT_EQ(worker.Run([begun] { ++*begun; }, In(50ms)), Outcome::kNotBegun);
     EXPECT_LT(BootClock().Now() - begin, 10s);
     *released = true;
-    EXPECT_EQ(worker.Run([begun] { EXPECT_EQ(*begun, 0) << "given up means never"; }, In(10s)), Ran::kDone);
-    EXPECT_EQ(worker.Run([begun] { ++*begun; }, In(10s)), Ran::kDone);
+    EXPECT_EQ(worker.Run([begun] { EXPECT_EQ(*begun, 0) << "given up means never"; }, In(10s)),
+              Outcome::kDone);
+    EXPECT_EQ(worker.Run([begun] { ++*begun; }, In(10s)), Outcome::kDone);
   }
   EXPECT_EQ(*begun, 1);
 }
@@ -53,7 +54,7 @@ TEST(BoundedWorker, TheDestructorDoesNotWaitForEver) {
                     *ended = true;
                   },
                   In(1s)),
-              Ran::kHangs);
+              Outcome::kHangs);
   }
   EXPECT_LT(BootClock().Now() - begin, 4s);
   EXPECT_FALSE(*ended);
