@@ -167,9 +167,10 @@ std::vector<std::string> RefusedByRedis(const agent::Config& whole) {
   out = guard.Problems();
   for (std::string& harmful : guard.Harmful()) out.push_back(std::move(harmful));
   const auto alone = [&](const engine::redis::AclUsers& users, bool have_file) {
-    const engine::redis::Door door{whole.settings.self.db_address, config.bind, &config.parameters, server};
+    const engine::redis::Exposure exposure{whole.settings.self.db_address, config.bind, &config.parameters,
+                                           server};
     const engine::redis::AclUsers clients = engine::redis::ClientUsers(users, have_file);
-    const std::string why = WhyAlone(clients, door), exposed = WhyExposed(clients, have_file, door);
+    const std::string why = WhyAlone(clients, exposure), exposed = WhyExposed(clients, have_file, exposure);
     if (!why.empty() && !whole.members.empty()) out.push_back(why);
     if (!exposed.empty()) out.push_back(exposed);
   };
@@ -183,7 +184,7 @@ std::vector<std::string> RefusedByRedis(const agent::Config& whole) {
     out.push_back(absl::StrCat("redis.users_file: ", users.status().message()));
     return out;
   }
-  const engine::redis::ToldUsers told = engine::redis::ReadAllOf(config.users_file, *users, read);
+  const engine::redis::ParsedUsers told = engine::redis::ReadAllOf(config.users_file, *users, read);
   for (const auto& [user, problem] : told.problems) out.push_back(problem);
   alone(told.users, true);
   return out;

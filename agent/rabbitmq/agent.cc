@@ -156,7 +156,7 @@ absl::Status RabbitAgent::Build() {
   parts.loop = &loop_;
   parts.settings = settings_;
   if (outputs_->database_log() != nullptr) {
-    parts.words = std::make_shared<BootWords>();
+    parts.words = std::make_shared<BootOutput>();
     outputs_->WatchLog([words = parts.words](const audit::DatabaseLine& line) { words->Add(line); });
   }
   parts.start_failed = [this](int times, const std::string& why) { StartFailed(times, why); };

@@ -16,10 +16,10 @@ namespace mainstay::agent {
 
 class RabbitmqApi : public rpc::Port {
  public:
-  using Submitted = std::function<void(const rpc::AdminCommand&, std::function<void(rpc::AdminAnswer)>)>;
+  using SubmitFn = std::function<void(const rpc::AdminCommand&, std::function<void(rpc::AdminAnswer)>)>;
   using Facts = std::function<absl::StatusOr<std::string>()>;
   // `submit` is called on the loop, `facts` by any thread.
-  RabbitmqApi(Loop* loop, std::function<MonoTime()> turned_at, Submitted submit, Facts facts)
+  RabbitmqApi(Loop* loop, std::function<MonoTime()> turned_at, SubmitFn submit, Facts facts)
       : loop_(loop), turned_at_(std::move(turned_at)), submit_(std::move(submit)), facts_(std::move(facts)) {}
 
   void Put(rpc::StatusView view) { board_.Put(std::move(view)); }
@@ -47,7 +47,7 @@ class RabbitmqApi : public rpc::Port {
 
   Loop* const loop_;
   const std::function<MonoTime()> turned_at_;
-  const Submitted submit_;
+  const SubmitFn submit_;
   const Facts facts_;
   ViewBoard board_;
   const std::shared_ptr<std::atomic<int>> waiting_ = std::make_shared<std::atomic<int>>(0);

@@ -62,7 +62,7 @@ std::vector<std::string> WorkSentences(const MaintainerStatus& s) {
   std::vector<std::string> out;
   if (s.memory) {
     const ClusterPlan& m = *s.memory;
-    if (m.founding) out.push_back(absl::StrCat("founding by ", m.founding->name));
+    if (m.bootstrap) out.push_back(absl::StrCat("founding by ", m.bootstrap->name));
     if (m.repair)
       out.push_back(absl::StrCat("repair of ", m.repair->name, ": ", ToString(m.repair->step),
                                  " (of forget, join, grow, sync, rebalance)"));
@@ -258,7 +258,7 @@ void ClusteredNode::WriteMetrics(metrics::Writer& w) {
   const ClusterPlan m = s.memory.value_or(ClusterPlan());
   w.Family("mainstay_rabbitmq_maintenance_work", metrics::Type::kGauge,
            "1 while this kind of work on the cluster is under way.");
-  w.Sample({{"work", "founding"}}, m.founding ? 1 : 0);
+  w.Sample({{"work", "founding"}}, m.bootstrap ? 1 : 0);
   w.Sample({{"work", "removal"}}, m.removal ? 1 : 0);
   w.Sample({{"work", "repair"}}, m.repair ? 1 : 0);
   w.Sample({{"work", "restart"}}, m.token ? 1 : 0);

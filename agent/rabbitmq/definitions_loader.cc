@@ -127,7 +127,7 @@ void DefinitionsLoader::TellLoaded() const {
   if (parts_.audit != nullptr) parts_.audit->Write(event);
   event.outcome = audit::Outcome::kFailure;
   event.level = "warn";
-  for (const rabbitmq::LoadReport::Refused& r : report_->refused) {
+  for (const rabbitmq::LoadReport::Rejection& r : report_->refused) {
     event.msg = absl::StrCat(config_.definitions_file, ": not loaded: ", r.sentence);
     Log(LogLevel::kWarn, "rabbitmq", event.msg);
     if (parts_.audit != nullptr) parts_.audit->Write(event);
@@ -137,7 +137,7 @@ void DefinitionsLoader::TellLoaded() const {
 std::vector<std::string> DefinitionsLoader::Sentences(const RabbitmqConfig& config,
                                                       const rabbitmq::LoadReport& report, size_t most) {
   std::vector<std::string> out;
-  for (const rabbitmq::LoadReport::Refused& r : report.refused) {
+  for (const rabbitmq::LoadReport::Rejection& r : report.refused) {
     if (out.size() == most) break;
     out.push_back(absl::StrCat(config.definitions_file, ": not loaded: ", r.sentence));
   }

@@ -115,7 +115,7 @@ DefinitionsManager::Result DefinitionsManager::OfTopology(const Job& job, bool a
   };
   erlang::Session session(ClientOf(job.config));
   rabbitmq::Declarer declarer(&session);
-  const rabbitmq::Declared declared{*text, ReadSecret, may_go};
+  const rabbitmq::Declaration declared{*text, ReadSecret, may_go};
   auto report = apply ? rabbitmq::Repaired(&declarer, declared) : rabbitmq::Compared(&declarer, declared);
   out.status = absl::IsInvalidArgument(report.status())
                    ? absl::InvalidArgumentError(
@@ -214,7 +214,7 @@ void DefinitionsManager::OnNode() {
   const bool configured = !config_.topology_file.empty() || !config_.backup_dir.empty();
   if (ended_ || (!configured && !flags_off_)) return;
   if (!parts_.leads()) return Forget();
-  if (worker_ != nullptr || !parts_.node->View()->judgement.ready.ok) return;
+  if (worker_ != nullptr || !parts_.node->View()->health.ready.ok) return;
   const MonoTime now = parts_.loop->Now();
   if (!config_.topology_file.empty() && now >= look_due_) {
     look_due_ = now + config_.topology_interval;
@@ -242,7 +242,7 @@ void DefinitionsManager::Submit(const rpc::AdminCommand& command, Done done) {
   const bool topology = command.task == BrokerTask::kTopology || command.task == BrokerTask::kApplyTopology;
   if (!parts_.leads())
     return refuse("this member is not the maintenance leader; `mainstay status` shows which one is");
-  if (!parts_.node->View()->judgement.ready.ok)
+  if (!parts_.node->View()->health.ready.ok)
     return refuse("this member's broker is not ready: try again when it is");
   if (topology && config_.topology_file.empty())
     return refuse("nothing is declared: rabbitmq.topology_file is not configured");

@@ -25,7 +25,7 @@ namespace mainstay::agent {
 // What is known of this node at one moment; immutable once it was published.
 struct NodeView {
   rabbitmq::Facts facts;
-  rabbitmq::NodeHealth judgement;
+  rabbitmq::NodeHealth health;
   bool shim_connected = false;
   bool running = false;              // its process, as the shim says
   bool blank = false;                // there is no data

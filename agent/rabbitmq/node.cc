@@ -181,7 +181,7 @@ rabbitmq::NodeHealth Node::JudgeNow() const {
 void Node::Publish() {
   auto next = std::make_shared<NodeView>();
   next->facts = node_facts_.Now(parts_.loop->Now());
-  next->judgement = rabbitmq::Judge(next->facts, limits_);
+  next->health = rabbitmq::Judge(next->facts, limits_);
   next->shim_connected = shim_.connected;
   next->running = shim_.running;
   next->blank = blank_ && !shim_.running;
@@ -192,7 +192,7 @@ void Node::Publish() {
   next->members = node_facts_.members();
   next->failed_starts = failed_starts_;
   if (next->facts.boot == rabbitmq::BootState::kReady && shim_.running) KeepSettings();
-  Tell(next->judgement);
+  Tell(next->health);
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     view_ = std::move(next);

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "agent/config/config.h"
-#include "agent/rabbitmq/boot_words.h"
+#include "agent/rabbitmq/boot_output.h"
 #include "agent/rabbitmq/interfaces.h"
 #include "agent/rabbitmq/node_facts.h"
 #include "agent/rabbitmq/node_keeper.h"
@@ -37,7 +37,7 @@ class Node : public NodePort, public FenceSink {
     std::function<void()> changed;                      // after each look, start and end
     std::function<void()> ending;                       // the container was told to end; once
     std::shared_ptr<rabbitmq::SettingsGuard> settings;  // with which it is started
-    std::shared_ptr<BootWords> words;                   // what it wrote since then; null: not known
+    std::shared_ptr<BootOutput> words;                  // what it wrote since then; null: not known
     // It ended before it was ready, so many times in a row.
     std::function<void(int times, const std::string& why)> start_failed;
   };
@@ -79,7 +79,7 @@ class Node : public NodePort, public FenceSink {
   void BeginProbe();
   void EndProbe(const amqp::Result& result);
   void Publish();
-  void Tell(const rabbitmq::NodeHealth& judgement);
+  void Tell(const rabbitmq::NodeHealth& health);
   void KeepSettings();
   void StartFailed();
 

@@ -53,7 +53,7 @@ rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime 
   view.cluster = config.cluster;
   view.member = config.name;
   view.engine = ToString(config.engine);
-  view.phase = ToString(node.judgement.state);
+  view.phase = ToString(node.health.state);
   view.database = ShowDatabase(node);
   view.shim_connected = node.shim_connected;
   view.warnings = ShowWarnings(node);
@@ -65,7 +65,7 @@ rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime 
   self.heard_at = now;
   self.peer_address = config.settings.self.peer_address;
   self.db_address = config.settings.self.db_address;
-  self.detail = node.judgement.sentence;
+  self.detail = node.health.sentence;
   self.in_record = true;
   view.members.push_back(std::move(self));
   for (const ExpectedMember& m : config.members) {
@@ -79,7 +79,7 @@ rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime 
 }
 
 rpc::BrokerView ShowBroker(const NodeView& view, const std::string& node) {
-  const rabbitmq::NodeHealth& j = view.judgement;
+  const rabbitmq::NodeHealth& j = view.health;
   rpc::BrokerView out;
   out.node = node;
   out.state = ToString(j.state);
@@ -99,9 +99,9 @@ rpc::BrokerView ShowBroker(const NodeView& view, const std::string& node) {
 
 rpc::DatabaseView ShowDatabase(const NodeView& view) {
   rpc::DatabaseView out;
-  out.state = ToDbState(view.judgement.state);
-  out.verdict = ToVerdict(view.judgement.state);
-  out.writable = view.judgement.state == NodeState::kRunning;
+  out.state = ToDbState(view.health.state);
+  out.verdict = ToVerdict(view.health.state);
+  out.writable = view.health.state == NodeState::kRunning;
   out.empty = view.blank;
   out.system_id = view.cluster_id;
   out.version = view.version;
@@ -111,7 +111,7 @@ rpc::DatabaseView ShowDatabase(const NodeView& view) {
 }
 
 std::vector<std::string> ShowWarnings(const NodeView& view) {
-  const rabbitmq::NodeHealth& j = view.judgement;
+  const rabbitmq::NodeHealth& j = view.health;
   std::vector<std::string> out = j.notes;
   const auto add = [&out](const std::string& sentence) {
     if (std::find(out.begin(), out.end(), sentence) == out.end()) out.push_back(sentence);
@@ -124,7 +124,7 @@ std::vector<std::string> ShowWarnings(const NodeView& view) {
 }
 
 std::string ViewKey(const NodeView& v) {
-  const rabbitmq::NodeHealth& j = v.judgement;
+  const rabbitmq::NodeHealth& j = v.health;
   return absl::StrCat(ToString(j.state), j.live.ok, j.ready.ok, j.started.ok, v.shim_connected, v.running,
                       v.blank, v.pod_ending, v.version, v.cluster_id, "|", j.notes.size(), "|", v.facts.doing,
                       "|", v.facts.taken_out, "|", absl::StrJoin(v.members.running, ","));

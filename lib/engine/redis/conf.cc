@@ -19,7 +19,7 @@ namespace {
 
 constexpr size_t kMaxValue = 4096;
 
-struct Kept {
+struct ReservedSetting {
   const char* name;
   const char* why;
 };
@@ -28,7 +28,7 @@ constexpr char kSection[] = "it is set in the redis section of the configuration
 constexpr char kUsers[] = "users are defined in redis.users_file";
 constexpr char kProcess[] = "mainstay-shim runs the server in the foreground and takes its output";
 constexpr char kRename[] = "the agent needs the commands by their names; take them from users with ACL rules";
-constexpr Kept kKept[] = {
+constexpr ReservedSetting kReservedSettings[] = {
     {"replicaof", kElection},
     {"slaveof", kElection},
     {"masterauth", kElection},
@@ -67,7 +67,7 @@ constexpr Kept kKept[] = {
     {"enable-protected-configs", "protected settings are the agent's"},
 };
 
-struct Harmful {
+struct HarmfulSetting {
   const char* name;
   const char* value;  // "*": any; "!x": any but x
   const char* instead;
@@ -79,7 +79,7 @@ constexpr char kEvicts[] =
 constexpr char kTlsReplicas[] = "replicas would never join: the members' servers connect without TLS";
 constexpr char kLuaTimeLimit[] = "lua-time-limit", kBusyThreshold[] = "busy-reply-threshold";  // since 7.0
 constexpr char kMaxLag[] = "0 switches redis.min_replicas off";
-constexpr Harmful kHarmful[] = {
+constexpr HarmfulSetting kHarmful[] = {
     {"tls-replication", "!no", "no", kTlsReplicas},
     {"replica-priority", "!100", "100", kPriority},
     {"slave-priority", "!100", "100", kPriority},
@@ -153,9 +153,9 @@ bool HasControl(absl::string_view text) {
 }  // namespace
 
 const char* ReasonOfProtected(absl::string_view name) {
-  const auto* it =
-      std::find_if(std::begin(kKept), std::end(kKept), [&](const Kept& k) { return name == k.name; });
-  return it == std::end(kKept) ? nullptr : it->why;
+  const auto* it = std::find_if(std::begin(kReservedSettings), std::end(kReservedSettings),
+                                [&](const ReservedSetting& k) { return name == k.name; });
+  return it == std::end(kReservedSettings) ? nullptr : it->why;
 }
 
 ConfProblem CheckParameter(absl::string_view name, absl::string_view value) {
@@ -169,16 +169,16 @@ ConfProblem CheckParameter(absl::string_view name, absl::string_view value) {
   return {};
 }
 
-std::optional<Instead> InsteadOf(absl::string_view name, absl::string_view value) {
-  for (const Harmful& h : kHarmful)
-    if (name == h.name && Fits(h.value, value)) return Instead{h.instead, h.why};
+std::optional<Substitute> SubstituteFor(absl::string_view name, absl::string_view value) {
+  for (const HarmfulSetting& h : kHarmful)
+    if (name == h.name && Fits(h.value, value)) return Substitute{h.instead, h.why};
   return std::nullopt;
 }
 
 bool MayBeReplaced(absl::string_view name) {
   return name == kBusyThreshold || name == kLuaTimeLimit ||
          std::any_of(std::begin(kHarmful), std::end(kHarmful),
-                     [&](const Harmful& h) { return name == h.name; });
+                     [&](const HarmfulSetting& h) { return name == h.name; });
 }
 
 void CapBusyThreshold(Duration hung_after, std::map<std::string, std::string>* parameters) {

@@ -26,12 +26,12 @@ ConfProblem CheckParameter(absl::string_view name, absl::string_view value);
 // The reason why Mainstay keeps this parameter for itself; null when it does not.
 const char* ReasonOfProtected(absl::string_view name);
 // What is in force in the place of a value that does harm here, though the server takes it.
-struct Instead {
+struct Substitute {
   std::string value;
   std::string why;  // "" : nobody need know
 };
-std::optional<Instead> InsteadOf(absl::string_view name, absl::string_view value);
-// Whether there is a value for which something else would be in force: by InsteadOf, or by CapBusyThreshold.
+std::optional<Substitute> SubstituteFor(absl::string_view name, absl::string_view value);
+// Whether there is a value for which something else would be in force: by SubstituteFor, or by CapBusyThreshold.
 bool MayBeReplaced(absl::string_view name);
 // A script that runs for so long makes the server answer BUSY; until then it is silent, as one that hangs. 0 of
 // `hung_after`: not known.

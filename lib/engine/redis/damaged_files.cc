@@ -59,7 +59,7 @@ absl::Status RedisEngine::PutDamagedAside() {
   DataState next = data_;
   next.reinit = true;
   damaged_ = data_;
-  SeeFoldersAnew();
+  RescanFolders();
   return SaveDataState(next);
 }
 
@@ -75,7 +75,7 @@ absl::Status RedisEngine::TakeDamagedBack(MonoTime deadline) {
   }
   MAINSTAY_RETURN_IF_ERROR(PutBack(kDamagedFolder));
   damaged_.reset();
-  SeeFoldersAnew();
+  RescanFolders();
   return absl::OkStatus();
 }
 
@@ -83,7 +83,7 @@ void RedisEngine::DropDamaged() {
   if (!damaged_.has_value()) return;
   damaged_.reset();
   RemoveFolder(kDamagedFolder);
-  SeeFoldersAnew();
+  RescanFolders();
 }
 
 // An administrator gave this member's data up. The files stay until somebody deletes them.
@@ -91,7 +91,7 @@ void RedisEngine::ForgetDamaged() {
   if (!damaged_.has_value()) return;
   damaged_.reset();
   unlink(NotePath(options_).c_str());
-  SeeFoldersAnew();
+  RescanFolders();
 }
 
 // Files with which the server would not start are of no use beside a primary that has the data.

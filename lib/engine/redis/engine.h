@@ -92,15 +92,15 @@ class RedisEngine : public Engine {
   // files.cc
   absl::Status LoadDataState();  // once; what is damaged stays an error
   absl::Status SaveDataState(const DataState& held);
-  struct Saved {  // what lies in the data directory
+  struct DiskContent {  // what lies in the data directory
     FileChoice choice;
     Reach reach;  // of the chosen file, at least
     AofFiles aof;
   };
-  Saved LookAtFiles();
+  DiskContent LookAtFiles();
   absl::Status CheckWriter();
   // For a start. Without the clients' users they are told to the running server.
-  absl::Status PrepareFiles(const Saved& saved, bool with_users);
+  absl::Status PrepareFiles(const DiskContent& saved, bool with_users);
   absl::Status WriteUsers(AclUsers users);
   void CleanUp();
   std::vector<std::string> DataFiles();  // names in the data directory
@@ -125,7 +125,7 @@ class RedisEngine : public Engine {
   absl::Status PutPriorAside();
   absl::Status ClearForCopy(const Target& target, MonoTime deadline);
   void SeeOldFolders();
-  void SeeFoldersAnew();
+  void RescanFolders();
 
   // server.cc: the own server
   absl::StatusOr<Endpoint> Own() const;
@@ -202,7 +202,7 @@ class RedisEngine : public Engine {
   };
   absl::Status TrySettings(MonoTime deadline);  // by the server's parser, before a start
   absl::Status ApplySettings(MonoTime deadline);
-  Door DoorOf(const Settings& settings, const ServerVersion& server) const;
+  Exposure ExposureOf(const Settings& settings, const ServerVersion& server) const;
   Users WantedUsers(const AclUsers& former, const ServerVersion& server) const;
   AclUsers AcceptedUsers() const;  // with the rules that a server took last
   AclUsers ProvenUsers() const;

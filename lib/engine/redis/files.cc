@@ -65,10 +65,10 @@ absl::Status RedisEngine::SaveDataState(const DataState& data) {
 
 // Redis loads nothing but the append-only file when appendonly is on, and nothing but dump.rdb when it is
 // off: right after it was switched on, or off, it would start with old data or none.
-RedisEngine::Saved RedisEngine::LookAtFiles() {
+RedisEngine::DiskContent RedisEngine::LookAtFiles() {
   const Settings settings = ActiveSettings();
   const std::string& dir = options_.data_dir;
-  Saved out;
+  DiskContent out;
   out.aof = ReadAofFiles(dir, AofName(settings));
   const RdbFile rdb = ReadRdbFile(dir);
   if (mark_looked_for_ != out.aof.changed_ns) {  // asked for at each probe of a server that is down
@@ -84,7 +84,7 @@ RedisEngine::Saved RedisEngine::LookAtFiles() {
 
 // After a start that failed: has another version saved what was to be loaded?
 absl::Status RedisEngine::CheckWriter() {
-  const Saved saved = LookAtFiles();
+  const DiskContent saved = LookAtFiles();
   const SavedBy by =
       ReadSavedBy(saved.choice.file == SavedFile::kRdb ? options_.data_dir + "/dump.rdb" : saved.aof.base);
   if (CanRead(server_version_, by)) return absl::OkStatus();
@@ -98,7 +98,7 @@ absl::Status RedisEngine::CheckWriter() {
 }
 
 // Notes what is loaded, because a process that loaded an append-only file does not tell how far it reaches.
-absl::Status RedisEngine::PrepareFiles(const Saved& saved, bool with_users) {
+absl::Status RedisEngine::PrepareFiles(const DiskContent& saved, bool with_users) {
   const SavedFile file = saved.choice.file;
   if (!saved.choice.problem.empty()) {
     return absl::FailedPreconditionError(

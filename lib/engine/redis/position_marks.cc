@@ -58,38 +58,38 @@ class Reader {
   std::string window_;
 };
 
-enum class Found : uint8_t { kYes, kCutShort, kOther };
+enum class ScanResult : uint8_t { kYes, kCutShort, kOther };
 
 // "*3\r\n", "$14\r\n"
-Found Number(Reader* in, char kind, uint64_t* out) {
+ScanResult Number(Reader* in, char kind, uint64_t* out) {
   const absl::string_view text = in->Peek(kLongestNumber + 3);
-  if (text.empty()) return Found::kCutShort;
-  if (text[0] != kind) return Found::kOther;
+  if (text.empty()) return ScanResult::kCutShort;
+  if (text[0] != kind) return ScanResult::kOther;
   const size_t end = text.find("\r\n");
   if (end == absl::string_view::npos)
-    return text.size() < kLongestNumber + 3 ? Found::kCutShort : Found::kOther;
+    return text.size() < kLongestNumber + 3 ? ScanResult::kCutShort : ScanResult::kOther;
   const absl::string_view digits = text.substr(1, end - 1);
   if (digits.empty() ||
       !std::all_of(digits.begin(), digits.end(), [](char c) { return c >= '0' && c <= '9'; }))
-    return Found::kOther;
-  if (!absl::SimpleAtoi(digits, out) || *out > (uint64_t{1} << 40)) return Found::kOther;
+    return ScanResult::kOther;
+  if (!absl::SimpleAtoi(digits, out) || *out > (uint64_t{1} << 40)) return ScanResult::kOther;
   in->Skip(end + 2);
-  return Found::kYes;
+  return ScanResult::kYes;
 }
 
 // One argument; `word`, if asked for, gets it when it is short.
-Found Argument(const Commands& file, Reader* in, std::string* word) {
+ScanResult Argument(const Commands& file, Reader* in, std::string* word) {
   uint64_t length = 0;
-  if (const Found found = Number(in, '$', &length); found != Found::kYes) return found;
+  if (const ScanResult found = Number(in, '$', &length); found != ScanResult::kYes) return found;
   if (word != nullptr && length <= 64) *word = std::string(in->Peek(static_cast<size_t>(length)));
-  if (in->at() + length + 2 > file.size) return Found::kCutShort;
+  if (in->at() + length + 2 > file.size) return ScanResult::kCutShort;
   in->Skip(length);
-  if (in->Peek(2) != "\r\n") return Found::kOther;
+  if (in->Peek(2) != "\r\n") return ScanResult::kOther;
   in->Skip(2);
-  return Found::kYes;
+  return ScanResult::kYes;
 }
 
-struct Counted {
+struct CommandCount {
   bool commands = true;  // false: there is something else among them
   bool closed = true;    // no transaction is open at the end
   uint64_t bytes = 0;    // of writes that would be loaded
@@ -97,8 +97,8 @@ struct Counted {
 };
 
 // From the begin of a command on. `open`: in the middle of a transaction, whose own bytes do not count.
-Counted Count(const Commands& file, uint64_t from, bool open) {
-  Counted out;
+CommandCount Count(const Commands& file, uint64_t from, bool open) {
+  CommandCount out;
   out.end = from;
   Reader in(file, from);
   uint64_t pending = 0;
@@ -114,11 +114,11 @@ Counted Count(const Commands& file, uint64_t from, bool open) {
     }
     uint64_t arguments = 0;
     std::string name;
-    Found found = Number(&in, '*', &arguments);
-    for (uint64_t i = 0; i < arguments && found == Found::kYes; ++i)
+    ScanResult found = Number(&in, '*', &arguments);
+    for (uint64_t i = 0; i < arguments && found == ScanResult::kYes; ++i)
       found = Argument(file, &in, i == 0 ? &name : nullptr);
-    if (found == Found::kOther) out.commands = false;
-    if (found != Found::kYes) break;
+    if (found == ScanResult::kOther) out.commands = false;
+    if (found != ScanResult::kYes) break;
     if (!absl::EqualsIgnoreCase(name, "select")) pending += in.at() - begin;
     if (absl::EqualsIgnoreCase(name, "multi")) open = true;
     if (absl::EqualsIgnoreCase(name, "exec")) {
@@ -140,14 +140,14 @@ std::optional<FoundMark> ReadMark(const Commands& file, uint64_t at) {
   Reader in(file, at + BeginOfMark().size());
   std::string value;
   FoundMark out;
-  if (Argument(file, &in, &value) != Found::kYes) return std::nullopt;
+  if (Argument(file, &in, &value) != ScanResult::kYes) return std::nullopt;
   const std::vector<absl::string_view> words = absl::StrSplit(value, ' ');
   if (words.size() != 2 || !absl::SimpleAtoi(words[0], &out.epoch) ||
       !absl::SimpleAtoi(words[1], &out.offset) || out.epoch <= 0 || out.offset < 0)
     return std::nullopt;
   // Text like this in a client's value is followed by something that is no command. A transaction that was
   // cut short is not loaded.
-  const Counted counted = Count(file, in.at(), true);
+  const CommandCount counted = Count(file, in.at(), true);
   if (!counted.commands || counted.end <= in.at()) return std::nullopt;
   out.since = counted.bytes;
   out.end = counted.end;
@@ -185,7 +185,7 @@ std::optional<FoundMark> FindMark(const std::vector<Commands>& files) {
   while (i > 0 && !out.has_value() && budget > 0) out = FindIn(files[--i], &budget);
   if (!out.has_value()) return std::nullopt;
   for (++i; i < files.size(); ++i) {
-    const Counted counted = Count(files[i], 0, false);
+    const CommandCount counted = Count(files[i], 0, false);
     if (!counted.commands) return std::nullopt;
     out->since += counted.bytes;
     out->end = counted.end;

@@ -115,7 +115,7 @@ void RedisEngine::SeeOldFolders() {
   old_folders_ = std::move(told);
 }
 
-void RedisEngine::SeeFoldersAnew() {
+void RedisEngine::RescanFolders() {
   next_old_look_ = MonoTime();
   SeeOldFolders();
 }

@@ -154,7 +154,7 @@ absl::Status RedisEngine::ApplySettings(MonoTime deadline) {
 
 // ---- users ----
 
-Door RedisEngine::DoorOf(const Settings& settings, const ServerVersion& server) const {
+Exposure RedisEngine::ExposureOf(const Settings& settings, const ServerVersion& server) const {
   return {options_.db_address, options_.bind, &settings.parameters, server};
 }
 
@@ -165,7 +165,7 @@ RedisEngine::Users RedisEngine::WantedUsers(const AclUsers& former, const Server
   const std::string& path = settings.users_file;
   Users out;
   if (path.empty()) {
-    out.wanted = ClientUsers({}, LetsAllIn(DoorOf(settings, server)));
+    out.wanted = ClientUsers({}, LetsAllIn(ExposureOf(settings, server)));
     return out;
   }
   const auto keep = [&](const std::string& user, absl::string_view problem) {
@@ -184,7 +184,7 @@ RedisEngine::Users RedisEngine::WantedUsers(const AclUsers& former, const Server
     out.wanted = ClientUsers(former, true);
     return out;
   }
-  ToldUsers told = ReadAllOf(path, *text, ReadUsersFile);
+  ParsedUsers told = ReadAllOf(path, *text, ReadUsersFile);
   out.wanted = std::move(told.users);
   out.typed = std::move(told.typed);
   for (const auto& [user, problem] : told.problems) keep(user, problem);
@@ -246,8 +246,9 @@ absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
       MAINSTAY_RETURN_IF_ERROR(Ask({"ACL", "DELUSER", name}, deadline).status());
   users_ = next;
   const Settings active = guard_.Active();
-  const Door door = DoorOf(active, running_);
-  std::string alone = WhyAlone(next, door), exposed = WhyExposed(next, !active.users_file.empty(), door);
+  const Exposure exposure = ExposureOf(active, running_);
+  std::string alone = WhyAlone(next, exposure),
+              exposed = WhyExposed(next, !active.users_file.empty(), exposure);
   {
     const std::lock_guard<std::mutex> guard(mutex_);
     user_problems_ = std::move(users.problems);

@@ -89,7 +89,7 @@ Settings SettingsGuard::Plain(Settings settings, std::vector<std::string>* told)
   told->clear();
   for (auto it = settings.parameters.begin(); it != settings.parameters.end();) {
     it->second = PlainValue(it->second);
-    const std::optional<Instead> instead = InsteadOf(it->first, it->second);
+    const std::optional<Substitute> instead = SubstituteFor(it->first, it->second);
     if (!instead.has_value()) {
       ++it;
       continue;
@@ -237,7 +237,7 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
   for (const std::string& name : blamed) RefuseLocked(name, words);
   if (!blamed.empty()) return true;
   if (unproven.empty()) return false;
-  before_failure_ = Blame{active_.parameters, problems_};
+  before_failure_ = Suspects{active_.parameters, problems_};
   if (unproven.size() == 1) return RefuseLocked(unproven[0], words);
   Settings former = configured_;
   former.parameters = before;

@@ -85,11 +85,11 @@ class SettingsGuard {
   std::vector<std::string> problems_;
   std::vector<std::string> harmful_;  // in `configured_`
   // Before a start without all that no server ran with; kept until it is known whether that was to blame.
-  struct Blame {
+  struct Suspects {
     Parameters parameters;
     std::vector<std::string> problems;
   };
-  std::optional<Blame> before_failure_;
+  std::optional<Suspects> before_failure_;
 };
 
 }  // namespace mainstay::engine::redis

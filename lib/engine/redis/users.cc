@@ -151,8 +151,8 @@ absl::StatusOr<AclUsers> WithPasswords(AclUsers users, const ReadText& read) {
   return users;
 }
 
-ToldUsers ReadAllOf(const std::string& path, absl::string_view text, const ReadText& read) {
-  ToldUsers out;
+ParsedUsers ReadAllOf(const std::string& path, absl::string_view text, const ReadText& read) {
+  ParsedUsers out;
   const UsersFile file = ReadUsers(text);
   for (const auto& [name, rules] : file.users) {
     const std::string where = absl::StrCat(path, " line ", file.lines.at(name));
@@ -176,14 +176,14 @@ bool IsOfThisMachine(absl::string_view host) {
   return host == "localhost" || host == "::1" || absl::StartsWith(host, "127.");
 }
 
-bool ListensHereOnly(const Door& door) {
-  const std::vector<absl::string_view> bound = absl::StrSplit(door.bind, ' ', absl::SkipEmpty());
+bool ListensHereOnly(const Exposure& exposure) {
+  const std::vector<absl::string_view> bound = absl::StrSplit(exposure.bind, ' ', absl::SkipEmpty());
   return std::all_of(bound.begin(), bound.end(), IsOfThisMachine);
 }
 
-bool IsProtected(const Door& door) {
-  const auto mode = door.parameters->find("protected-mode");
-  return mode == door.parameters->end() || !absl::EqualsIgnoreCase(mode->second, "no");
+bool IsProtected(const Exposure& exposure) {
+  const auto mode = exposure.parameters->find("protected-mode");
+  return mode == exposure.parameters->end() || !absl::EqualsIgnoreCase(mode->second, "no");
 }
 
 bool DefaultIsOpen(const AclUsers& clients) {
@@ -197,30 +197,30 @@ bool DefaultIsOpen(const AclUsers& clients) {
 }
 }  // namespace
 
-std::string WhyAlone(const AclUsers& clients, const Door& door) {
-  const std::optional<HostPort> at = ParseHostPort(door.address);
+std::string WhyAlone(const AclUsers& clients, const Exposure& exposure) {
+  const std::optional<HostPort> at = ParseHostPort(exposure.address);
   if (!at.has_value() || IsOfThisMachine(at->host)) return "";
-  if (ListensHereOnly(door))
-    return absl::StrCat("redis.bind = '", door.bind,
+  if (ListensHereOnly(exposure))
+    return absl::StrCat("redis.bind = '", exposure.bind,
                         "': members on other machines cannot join; write '* -::*'");
-  if (!IsProtected(door) || LetsAllIn(door) || !DefaultIsOpen(clients)) return "";
+  if (!IsProtected(exposure) || LetsAllIn(exposure) || !DefaultIsOpen(clients)) return "";
   return "redis.users_file: the user default has no password, so Redis answers this machine only, and "
          "members on "
          "other machines cannot join; write the clients' users there, with passwords";
 }
 
-bool LetsAllIn(const Door& door) {
-  return !HasProtectedMode(door.server) && IsProtected(door) && !ListensHereOnly(door);
+bool LetsAllIn(const Exposure& exposure) {
+  return !HasProtectedMode(exposure.server) && IsProtected(exposure) && !ListensHereOnly(exposure);
 }
 
-std::string WhyExposed(const AclUsers& clients, bool have_file, const Door& door) {
-  if (!LetsAllIn(door)) return "";
+std::string WhyExposed(const AclUsers& clients, bool have_file, const Exposure& exposure) {
+  if (!LetsAllIn(exposure)) return "";
   if (!have_file)
-    return absl::StrCat("redis.users_file is not set, and ", door.server.ToString(),
+    return absl::StrCat("redis.users_file is not set, and ", exposure.server.ToString(),
                         " would let every machine in without a password: no client can log in. Write the "
                         "clients' users there, with passwords");
   if (!DefaultIsOpen(clients)) return "";
-  return absl::StrCat("redis.users_file: the user default has no password, and ", door.server.ToString(),
+  return absl::StrCat("redis.users_file: the user default has no password, and ", exposure.server.ToString(),
                       " lets every machine in: give it one, or write 'user default off'");
 }
 

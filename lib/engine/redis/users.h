@@ -45,30 +45,30 @@ std::vector<std::string> PasswordFiles(const AclUsers& users);
 absl::StatusOr<AclRules> WithPasswords(const std::string& user, const AclRules& rules, const ReadText& read);
 absl::StatusOr<AclUsers> WithPasswords(AclUsers users, const ReadText& read);
 // A whole file with the passwords of others.
-struct ToldUsers {
+struct ParsedUsers {
   AclUsers users;  // without those that have a problem
   // By name: where the line is ("/s/users line 3"), and its rules as they are typed.
   std::map<std::string, std::pair<std::string, AclRules>> typed;
   std::vector<std::pair<std::string, std::string>> problems;  // user, sentence
 };
-ToldUsers ReadAllOf(const std::string& path, absl::string_view text, const ReadText& read);
+ParsedUsers ReadAllOf(const std::string& path, absl::string_view text, const ReadText& read);
 // What the configuration's users are: those of the file, and the default user (off when the file has others
 // only; without a file everything but administration).
 AclUsers ClientUsers(const AclUsers& from_file, bool have_file);
 // Why the servers of members on other machines cannot copy this one: it listens here only, or its user default
 // has no password, and then Redis answers this machine alone (protected-mode). "" : they can, or `address`,
 // host:port, is of this machine.
-struct Door {
+struct Exposure {
   absl::string_view address, bind;
   const std::map<std::string, std::string>* parameters = nullptr;
   ServerVersion server = {};
 };
-std::string WhyAlone(const AclUsers& clients, const Door& door);
+std::string WhyAlone(const AclUsers& clients, const Exposure& exposure);
 // Whether the server lets every machine in as the user default, if that has no password, though nobody asked
 // for that (HasProtectedMode). Then only a file makes it a user.
-bool LetsAllIn(const Door& door);
+bool LetsAllIn(const Exposure& exposure);
 std::string WhyExposed(const AclUsers& clients, bool have_file,
-                       const Door& door);  // what to do then; "": nothing
+                       const Exposure& exposure);  // what to do then; "": nothing
 const AclRules* FindUser(const AclUsers& users, absl::string_view name);
 
 // A server runs the transactions of its append-only file as the user default, and drops without an error to

@@ -54,7 +54,7 @@ void Probe::Close(MonoTime deadline) {
     connection_.CloseKindly(deadline);
   }
   round_.reset();
-  blocked_ = Blocked();
+  blocked_ = BlockState();
 }
 
 void Probe::PutOff(const Result& r) {
@@ -76,7 +76,7 @@ bool Probe::Enter(Result* r, MonoTime deadline) {
   }
   deadline = std::min(deadline, began + options_.open_timeout);
   round_.reset();
-  blocked_ = Blocked();
+  blocked_ = BlockState();
   queue_.clear();
   r->step = Step::kLogin;
   const absl::StatusOr<Login> login = options_.login();
@@ -144,7 +144,7 @@ Trouble Probe::Handle(const Event& event) {
       if (round_) paused_ = true;
       return {};
     case Event::Kind::kUnblocked:
-      blocked_ = Blocked();
+      blocked_ = BlockState();
       return {};
     case Event::Kind::kConnectionClose:
       return FromClose(event.code, event.text, Step::kConfirm);

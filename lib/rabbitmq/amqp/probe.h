@@ -81,7 +81,7 @@ class Probe {
   std::optional<Round> round_;
   bool paused_ = false;  // the round was blocked for a while
   int silent_ = 0;       // checks in a row that the round was waited for in vain
-  Blocked blocked_;
+  BlockState blocked_;
   const std::string nonce_;
   uint64_t messages_ = 0;
   uint64_t connections_ = 0;

@@ -119,8 +119,8 @@ const char* ToString(State state) {
   return "unknown";
 }
 
-Blocked ReadBlocked(absl::string_view reason, MonoTime now) {
-  Blocked out;
+BlockState ReadBlocked(absl::string_view reason, MonoTime now) {
+  BlockState out;
   out.on = true;
   out.memory = absl::StrContains(reason, "memory");
   out.disk = absl::StrContains(reason, "disk");

@@ -46,7 +46,7 @@ struct Trouble {
 };
 
 // Why the broker takes no publishes.
-struct Blocked {
+struct BlockState {
   bool on = false;
   bool memory = false;
   bool disk = false;
@@ -54,7 +54,7 @@ struct Blocked {
   MonoTime since;
 };
 // By the reason that connection.blocked carries; any bytes.
-Blocked ReadBlocked(absl::string_view reason, MonoTime now);
+BlockState ReadBlocked(absl::string_view reason, MonoTime now);
 
 // A close that the broker sent. 403 is a matter of rights
 // wherever it comes, 530 when the connection is opened.
@@ -66,7 +66,7 @@ struct Result {
   MonoTime ended;
   Step step = Step::kConnect;  // that it came to
   Trouble trouble;
-  Blocked blocked;
+  BlockState blocked;
   bool skipped = false;            // too early to connect again: nothing was tried, `trouble` is the last one
   bool fresh = false;              // `trouble` is of the second connection, which tests only the entrance
   uint32_t stale_nacks = 0;        // messages refused on a channel whose successor took them
@@ -86,7 +86,7 @@ struct Verdict {
   Trouble trouble;
   Step step = Step::kConnect;
   bool fresh = false;
-  Blocked blocked;
+  BlockState blocked;
   MonoTime since;    // when the state (for kFailed: the kind of failure) began
   MonoTime last_ok;  // when a message last made the whole round; the distant past: never
   int in_row = 0;    // checks in a row with this state and failure

@@ -51,7 +51,7 @@ absl::Status ReadMembers(const JsonView& in, ClusterPlan* out) {
 absl::Status ReadUnderWay(const JsonView& in, ClusterPlan* out) {
   if (in.Has("founding")) {
     MAINSTAY_ASSIGN_OR_RETURN(const JsonView v, in.Object("founding"));
-    Founding& f = out->founding.emplace();
+    Bootstrap& f = out->bootstrap.emplace();
     MAINSTAY_RETURN_IF_ERROR(ReadNamedDisk(v, &f));
     MAINSTAY_ASSIGN_OR_RETURN(f.nonce, v.String("nonce", kMaxText));
     MAINSTAY_ASSIGN_OR_RETURN(f.confirmed, v.Bool("confirmed"));
@@ -141,11 +141,11 @@ std::string EncodeClusterPlan(const ClusterPlan& m) {
   for (size_t i = skip; i < m.forgotten.size(); ++i)
     forgotten.push_back({{"name", m.forgotten[i].name}, {"disk", m.forgotten[i].disk}});
   out["forgotten"] = std::move(forgotten);
-  if (m.founding)
-    out["founding"] = {{"name", m.founding->name},
-                       {"disk", m.founding->disk},
-                       {"nonce", m.founding->nonce},
-                       {"confirmed", m.founding->confirmed}};
+  if (m.bootstrap)
+    out["founding"] = {{"name", m.bootstrap->name},
+                       {"disk", m.bootstrap->disk},
+                       {"nonce", m.bootstrap->nonce},
+                       {"confirmed", m.bootstrap->confirmed}};
   if (m.repair)
     out["repair"] = {{"name", m.repair->name}, {"disk", m.repair->disk}, {"step", ToString(m.repair->step)}};
   if (m.token)

@@ -39,11 +39,11 @@ struct MemberEntry {
 
 // Two steps: first everybody must have seen this and still be blank, then the founder may start. What was
 // recorded before under another nonce (and may have been deleted) is void for whoever has seen this one.
-struct Founding {
+struct Bootstrap {
   std::string name, disk;
   std::string nonce;
   bool confirmed = false;
-  friend bool operator==(const Founding&, const Founding&) = default;
+  friend bool operator==(const Bootstrap&, const Bootstrap&) = default;
 };
 
 // A member that lost its disk, or a new one: its steps, each recorded before it is taken.
@@ -82,7 +82,7 @@ struct NamedDisk {
 struct ClusterPlan {
   int64_t epoch = 0;       // of the leader that wrote it
   std::string cluster_id;  // RabbitMQ's own; "" until the founder is up
-  std::optional<Founding> founding;
+  std::optional<Bootstrap> bootstrap;
   std::vector<MemberEntry> members;  // sorted by name
   std::vector<NamedDisk> forgotten;  // removed with their data: these disks may not come back; newest last
   std::optional<Repair> repair;

@@ -21,7 +21,7 @@ namespace mainstay::rabbitmq::cluster {
 
 struct DiskNote {
   std::string disk;
-  Begun begun = Begun::kNo;
+  DataOrigin begun = DataOrigin::kNo;
   std::string marker;
   // A request, and the run of the broker that it is about: over when that run ended, but for kReinitialize.
   std::string request_id, request_run;

@@ -70,7 +70,7 @@ std::string EncodeFacts(const MemberFacts& f) {
                               {"declined", f.declined},
                               {"critical_known", f.critical_known},
                               {"critical", critical},
-                              {"seen_founding", f.seen_founding}});
+                              {"seen_founding", f.seen_bootstrap}});
 }
 
 absl::StatusOr<MemberFacts> DecodeFacts(absl::string_view text) {
@@ -90,7 +90,7 @@ absl::StatusOr<MemberFacts> DecodeFacts(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(out.declined, in.StringOr("declined", kMaxText, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.critical_known, in.Bool("critical_known"));
   MAINSTAY_ASSIGN_OR_RETURN(out.critical, in.Strings("critical", kMaxCritical, kMaxText));
-  MAINSTAY_ASSIGN_OR_RETURN(out.seen_founding, in.StringOr("seen_founding", kMaxText, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.seen_bootstrap, in.StringOr("seen_founding", kMaxText, ""));
   return out;
 }
 

@@ -36,7 +36,7 @@ enum class Broker : uint8_t {
 const char* ToString(Broker broker);
 
 // How the data on a disk began, as the agent noted beside them before the broker was first started.
-enum class Begun : uint8_t { kNo, kBootstrap, kJoin };
+enum class DataOrigin : uint8_t { kNo, kBootstrap, kJoin };
 
 // What a member wants to be let do. One at a time; who asked for it is the audit's matter.
 enum class RestartKind : uint8_t {
@@ -53,10 +53,11 @@ struct MemberFacts {
   bool named = true;   // by the leader's configuration; false: on record alone, and nobody asks it
 
   // ---- its disk ----
-  std::string disk;          // an id that the agent put on it; another one: another disk, or wiped
-  bool blank = false;        // no data, and none were begun
-  Begun begun = Begun::kNo;  // what Mainstay ordered when it was blank; kNo: blank, or had data before
-  std::string marker;        // id of the cluster that these data were seen to belong to; "": never confirmed
+  std::string disk;    // an id that the agent put on it; another one: another disk, or wiped
+  bool blank = false;  // no data, and none were begun
+  DataOrigin begun =
+      DataOrigin::kNo;  // what Mainstay ordered when it was blank; kNo: blank, or had data before
+  std::string marker;   // id of the cluster that these data were seen to belong to; "": never confirmed
   std::vector<std::string>
       at_shutdown;  // nodes that ran when this one stopped (its own included); none known
 
@@ -86,8 +87,8 @@ struct MemberFacts {
   bool critical_known = false;
   std::vector<std::string> critical;  // queues that lose their quorum when it stops
 
-  // The founding (ClusterPlan::founding) that its agent saw last: since then it has acted on no other.
-  std::string seen_founding;
+  // The bootstrap (ClusterPlan::bootstrap) that its agent saw last: since then it has acted on no other.
+  std::string seen_bootstrap;
 
   bool ready() const { return heard && broker == Broker::kReady; }
   friend bool operator==(const MemberFacts&, const MemberFacts&) = default;

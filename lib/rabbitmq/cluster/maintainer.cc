@@ -104,7 +104,7 @@ void Maintainer::Take(const lease::StoreAnswer& answer) {
   absl::StatusOr<ClusterPlan> memory = DecodeClusterPlan(answer.document.state);
   if (memory.ok()) {
     highest_epoch_ = std::max(highest_epoch_, memory->epoch);
-    if (memory->founding) seen_founding_ = memory->founding->nonce;
+    if (memory->bootstrap) seen_bootstrap_ = memory->bootstrap->nonce;
     cell_.memory = *std::move(memory);
   } else {
     cell_.problem = std::string(memory.status().message());
@@ -137,8 +137,8 @@ absl::Status Maintainer::WriteClusterPlan(const ClusterPlan& next) {
 
 // ---- the member's part ----
 
-Own Maintainer::MakeOwn(const MemberFacts& facts) const {
-  Own own;
+MemberInput Maintainer::MakeOwn(const MemberFacts& facts) const {
+  MemberInput own;
   own.facts = facts;
   own.memory_known = cell_.known;
   // What was read before and cannot be read now is no order.
@@ -201,14 +201,14 @@ absl::Status Maintainer::TurnOwn(MemberFacts* facts) {
   MAINSTAY_ASSIGN_OR_RETURN(*facts, observer_.Look());
   TakeRequests(facts);
   facts->declined = declined_;
-  facts->seen_founding = seen_founding_;
+  facts->seen_bootstrap = seen_bootstrap_;
   // Over, or taken back: the next one is another.
   if (cell_.known && !(cell_.memory && cell_.memory->force_boot)) marked_ = forced_ = queues_alone_ = false;
   Act act = Decide(MakeOwn(*facts));
   if (act.kind != Act::Kind::kNothing) {
     // Nothing is done on an old reading.
     ReadClusterPlan();
-    facts->seen_founding = seen_founding_;
+    facts->seen_bootstrap = seen_bootstrap_;
     act = Decide(MakeOwn(*facts));
   }
   Publish(*facts, act);

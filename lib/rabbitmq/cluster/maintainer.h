@@ -118,7 +118,7 @@ class Maintainer {
   absl::Status TurnOwn(MemberFacts* facts);
   void TakeRequests(MemberFacts* facts);
   bool TakeBack(const MemberFacts& facts);
-  Own MakeOwn(const MemberFacts& facts) const;
+  MemberInput MakeOwn(const MemberFacts& facts) const;
   absl::Status Carry(const Act& act, const MemberFacts& facts);
   absl::Status ForceBoot(const MemberFacts& facts);
   void Publish(const MemberFacts& facts, const Act& act);
@@ -159,7 +159,7 @@ class Maintainer {
   bool forced_ = false;  // Khepri was told that this node is alone
   bool queues_alone_ = false;
   MonoTime drain_began_ = BootClock().Now();  // or before: an agent may find its broker at it
-  std::string seen_founding_;
+  std::string seen_bootstrap_;
   std::string declined_;  // MemberFacts::declined
   std::string last_told_;
   std::string failed_act_;  // what the member's part failed at last

@@ -19,27 +19,29 @@ Act Make(Kind kind, const char* row, std::string sentence) {
 }
 Act Rest(const char* row, std::string sentence) { return Make(Kind::kNothing, row, std::move(sentence)); }
 
-Act Start(const char* row, std::string sentence, Begun begun, std::vector<std::string> join = {}) {
+Act Start(const char* row, std::string sentence, DataOrigin begun, std::vector<std::string> join = {}) {
   Act out = Make(Kind::kStart, row, std::move(sentence));
   out.begun = begun;
   out.join = std::move(join);
   return out;
 }
 
-bool Mine(const Own& o, const MemberEntry* e) { return e != nullptr && e->disk == o.facts.disk; }
+bool Mine(const MemberInput& o, const MemberEntry* e) { return e != nullptr && e->disk == o.facts.disk; }
 
 // Data that began by our order to join, and were never seen to belong to a cluster.
-bool Unconfirmed(const Own& o) { return o.facts.begun == Begun::kJoin && o.facts.marker.empty(); }
+bool Unconfirmed(const MemberInput& o) {
+  return o.facts.begun == DataOrigin::kJoin && o.facts.marker.empty();
+}
 
 // A person confirmed that it goes on without the others.
-bool Forced(const Own& o) {
+bool Forced(const MemberInput& o) {
   const std::optional<NamedDisk>& boot = o.memory->force_boot;
   return boot && boot->name == o.facts.name && boot->disk == o.facts.disk;
 }
 
 // The broker counts the members on record, all of them, and its disk was seen in their cluster: it is no
 // other cluster, whatever it calls itself.
-bool SameMembers(const Own& o) {
+bool SameMembers(const MemberInput& o) {
   const std::vector<std::string>& nodes = o.facts.nodes;
   const std::vector<MemberEntry>& members = o.memory->members;
   const bool all = std::all_of(members.begin(), members.end(), [&](const MemberEntry& e) {
@@ -53,7 +55,7 @@ bool SameMembers(const Own& o) {
 
 // It asked to begin anew, and its former self is out of the cluster: only now are its data worth nothing. A
 // memory that was written anew does not know whom it forgot, but who is a member.
-bool BeginsAnew(const Own& o) {
+bool Reinitializes(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (!f.wants(RestartKind::kReinitialize) || !o.memory_known || !o.memory || o.memory->cluster_id.empty())
     return false;
@@ -61,7 +63,7 @@ bool BeginsAnew(const Own& o) {
          (f.marker == o.memory->cluster_id && o.memory->Find(f.name) == nullptr);
 }
 
-Act StartWithData(const Own& o) {
+Act StartWithData(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (!o.memory)
     return Start("start.data", "has data: starts without waiting for the lock or a leader", f.begun);
@@ -79,7 +81,7 @@ Act StartWithData(const Own& o) {
                 absl::StrCat("the data on this disk belong to cluster ", f.marker, ", not to ", m.cluster_id,
                              ": it stays down; attach the right disk, or empty this one"));
   const MemberEntry* entry = m.Find(f.name);
-  if (f.begun == Begun::kBootstrap && f.marker.empty() && !m.cluster_id.empty() && !Mine(o, entry))
+  if (f.begun == DataOrigin::kBootstrap && f.marker.empty() && !m.cluster_id.empty() && !Mine(o, entry))
     return Rest("stay.second",
                 absl::StrCat("began a cluster that was never confirmed, while ", m.cluster_id,
                              " is the one on record: it stays down; empty its disk, and it joins that one"));
@@ -88,11 +90,11 @@ Act StartWithData(const Own& o) {
   return Start("start.data", "has data: starts", f.begun);
 }
 
-Act WhileStopped(const Own& o) {
+Act WhileStopped(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (o.ending) return Rest("stay.ending", "the agent is shutting down: the broker stays down");
   // Also when the wiping ended in the middle and what is left looks blank.
-  if (BeginsAnew(o))
+  if (Reinitializes(o))
     return Make(Kind::kWipe, "wipe.anew",
                 "reinit: it has left the cluster, deletes its data and joins again");
   if (!f.blank && Unconfirmed(o)) {
@@ -110,10 +112,10 @@ Act WhileStopped(const Own& o) {
   if (!o.memory) return Rest("wait.leader", "blank: waits for a maintenance leader");
   const ClusterPlan& m = *o.memory;
   if (m.cluster_id.empty()) {
-    if (m.founding && m.founding->name == f.name && m.founding->disk == f.disk && m.founding->confirmed)
-      return Start("start.found", "founds the cluster", Begun::kBootstrap);
+    if (m.bootstrap && m.bootstrap->name == f.name && m.bootstrap->disk == f.disk && m.bootstrap->confirmed)
+      return Start("start.found", "founds the cluster", DataOrigin::kBootstrap);
     return Rest("wait.founder",
-                absl::StrCat("blank: waits until ", m.founding ? m.founding->name : "somebody",
+                absl::StrCat("blank: waits until ", m.bootstrap ? m.bootstrap->name : "somebody",
                              " has founded the cluster"));
   }
   const MemberEntry* entry = m.Find(f.name);
@@ -124,7 +126,7 @@ Act WhileStopped(const Own& o) {
     if (e.name != f.name && e.state == MemberState::kMember) join.push_back(e.node);
   if (join.empty()) return Rest("wait.peers", "blank: there is no member to join");
   std::string sentence = absl::StrCat("joins ", absl::StrJoin(join, ", "));
-  return Start("start.join", std::move(sentence), Begun::kJoin, std::move(join));
+  return Start("start.join", std::move(sentence), DataOrigin::kJoin, std::move(join));
 }
 
 // Why it must not stop now; "": it may. A drained node has stopped its own replicas, so from then on RabbitMQ
@@ -137,7 +139,7 @@ std::string RestartDanger(const MemberFacts& f) {
 }
 
 // Its part of a restart for which it has the token. Nothing: no token.
-std::optional<Act> WithToken(const Own& o) {
+std::optional<Act> WithToken(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   const std::optional<Token>& t = o.memory->token;
   if (!t || t->phase != TokenPhase::kGranted || t->name != f.name || t->disk != f.disk || t->start != f.start)
@@ -158,7 +160,7 @@ std::optional<Act> WithToken(const Own& o) {
   return Make(Kind::kStop, "token.stop", "has the restart token, and is drained: stops");
 }
 
-std::optional<Act> WhileRemoved(const Own& o) {
+std::optional<Act> WhileRemoved(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   const std::optional<Removal>& r = o.memory->removal;
   if (!r || r->name != f.name) return std::nullopt;
@@ -182,7 +184,7 @@ std::optional<Act> WhileRemoved(const Own& o) {
                            "` cancels that"));
 }
 
-Act WhileRunning(const Own& o) {
+Act WhileRunning(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (!o.memory) return Rest("run", "runs");
   const ClusterPlan& m = *o.memory;
@@ -256,7 +258,7 @@ const char* ToString(Act::Kind kind) {
   return "";
 }
 
-Act Decide(const Own& own) {
+Act Decide(const MemberInput& own) {
   if (own.facts.broker == Broker::kUnknown)
     return Rest("unknown",
                 "the broker's process does not answer: the agent takes no action; check the broker's log");

@@ -18,7 +18,7 @@ namespace mainstay::rabbitmq::cluster {
 // For so long a drain may move the leaders of queues; then the broker stops with those that are left.
 inline constexpr Duration kDrainTime = std::chrono::seconds(60);
 
-struct Own {
+struct MemberInput {
   MemberFacts facts;  // heard
   // The memory: nothing: it could not be read. A memory without content: it is not there.
   bool memory_known = false;
@@ -49,13 +49,13 @@ struct Act {
   const char* row = "";
   std::string sentence;
   std::vector<std::string> join;
-  Begun begun = Begun::kNo;
+  DataOrigin begun = DataOrigin::kNo;
   std::string marker;
   bool in_service = true;  // false: clients must not be sent here
 };
 const char* ToString(Act::Kind kind);
 
-Act Decide(const Own& own);
+Act Decide(const MemberInput& own);
 
 }  // namespace mainstay::rabbitmq::cluster
 

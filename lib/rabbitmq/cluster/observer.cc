@@ -16,7 +16,7 @@ absl::Status Observer::OfDisk(MemberFacts* f) {
   f->disk = note.disk;
   f->begun = note.begun;
   f->marker = note.marker;
-  f->blank = !data && note.begun == Begun::kNo;
+  f->blank = !data && note.begun == DataOrigin::kNo;
   f->khepri = disk_.OnKhepri();
   // Damage there is RabbitMQ's business; for us it is only what people are told.
   if (auto nodes = disk_.AtShutdown(); nodes.ok()) f->at_shutdown = *std::move(nodes);

@@ -71,9 +71,9 @@ Step Plan(const View& view, const std::optional<ClusterPlan>& memory, const Sett
                   "a new maintenance leader: late writes of the previous one are refused from now on",
                   std::move(next));
   }
-  if (memory->cluster_id.empty()) return PlanFounding(c);
+  if (memory->cluster_id.empty()) return PlanBootstrap(c);
   for (auto* row : {AnswerRequest, Learn, Lead, ContinueToken, Repairs, ContinueRemoval, HealPartition,
-                    GrantToken, KeepReplicas, BeginAnew, RebalanceDue}) {
+                    GrantToken, KeepReplicas, BeginReinitialize, RebalanceDue}) {
     if (std::optional<Step> step = row(c)) return *std::move(step);
   }
   const std::string trouble = c.Unwhole();

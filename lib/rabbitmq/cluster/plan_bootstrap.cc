@@ -64,7 +64,7 @@ ClusterPlan Adopted(const View& v, const std::string& id, const RunningCluster& 
 Step Propose(const View& v, int64_t epoch, const char* row) {
   ClusterPlan next;
   next.epoch = epoch;
-  next.founding = Founding{.name = v.self, .disk = v.Find(v.self)->disk, .nonce = v.nonce};
+  next.bootstrap = Bootstrap{.name = v.self, .disk = v.Find(v.self)->disk, .nonce = v.nonce};
   return Record(row,
                 absl::StrCat("every member is blank: ", v.self,
                              " will create the cluster once all have confirmed that"),
@@ -104,9 +104,9 @@ Step PlanWithoutMemory(const View& view, int64_t epoch) {
   return Propose(view, epoch, "found.propose");
 }
 
-Step PlanFounding(const Case& c) {
-  if (!c.m.founding) return PlanWithoutMemory(c.v, c.v.epoch);
-  const Founding& fo = *c.m.founding;
+Step PlanBootstrap(const Case& c) {
+  if (!c.m.bootstrap) return PlanWithoutMemory(c.v, c.v.epoch);
+  const Bootstrap& fo = *c.m.bootstrap;
   const MemberFacts* f = c.v.Find(fo.name);
   const bool blank_elsewhere = f == nullptr || (f->heard && f->blank && f->disk != fo.disk);
   const std::vector<std::string> data = WithData(c.v);
@@ -114,12 +114,12 @@ Step PlanFounding(const Case& c) {
     // Nobody acted on it, or what it made is gone.
     if (!data.empty() || blank_elsewhere) return PlanWithoutMemory(c.v, c.v.epoch);
     for (const MemberFacts& m : c.v.members) {
-      if (m.heard && m.seen_founding == fo.nonce) continue;
+      if (m.heard && m.seen_bootstrap == fo.nonce) continue;
       return Wait("found.seen",
                   absl::StrCat("waits until ", m.name, " has seen which member creates the cluster"));
     }
     ClusterPlan next = c.m;
-    next.founding->confirmed = true;
+    next.bootstrap->confirmed = true;
     return Record(
         "found.confirm",
         absl::StrCat("all members have confirmed that they are blank: ", fo.name, " creates the cluster"),

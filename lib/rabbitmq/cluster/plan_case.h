@@ -44,14 +44,14 @@ struct Case {
   const OnlyCopies* CopiesOnlyOn(const std::string& node) const;  // null: not asked
   // Queues that nobody can use while that node is down, whenever that is: they have fewer than 3 replicas.
   std::vector<std::string> DownWith(const std::string& node) const;
-  struct Missing {
+  struct MissingReplica {
     const QueueFacts* queue;
     std::string node;
   };
   // A queue with fewer replicas than it shall have, and a node for one more; `only`: on that member.
-  std::optional<Missing> FindMissing(const std::string& only = "") const;
+  std::optional<MissingReplica> FindMissing(const std::string& only = "") const;
   // A replica that a queue still counts on a node that is no member any more.
-  std::optional<Missing> FindGhost() const;
+  std::optional<MissingReplica> FindGhost() const;
 
  private:
   std::string Trouble(const QueueFacts& q, const std::string& but) const;
@@ -69,16 +69,16 @@ Step Wait(const char* row, std::string sentence);
 Step Refuse(std::string sentence);  // View::request
 Step Record(const char* row, std::string sentence, ClusterPlan next);
 Step Execute(Step::Kind kind, const char* row, std::string sentence, std::string node = "");
-Step AddReplica(const char* row, const Case::Missing& missing);
-Step DeleteReplica(const char* row, std::string sentence, const Case::Missing& where);
+Step AddReplica(const char* row, const Case::MissingReplica& missing);
+Step DeleteReplica(const char* row, std::string sentence, const Case::MissingReplica& where);
 
 // The rows, in the order in which they are asked. Nothing: not their business.
 Step PlanWithoutMemory(const View& view, int64_t epoch);  // plan_bootstrap.cc
-Step PlanFounding(const Case& c);                         // plan_bootstrap.cc
+Step PlanBootstrap(const Case& c);                        // plan_bootstrap.cc
 std::optional<Step> AnswerRequest(const Case& c);         // plan_admin.cc
 Step AskRemoval(const Case& c, const Request& r);         // plan_removal.cc
 std::optional<Step> ContinueRemoval(const Case& c);       // plan_removal.cc
-std::optional<Step> BeginAnew(const Case& c);             // plan_removal.cc
+std::optional<Step> BeginReinitialize(const Case& c);     // plan_removal.cc
 std::optional<Step> Learn(const Case& c);                 // plan_members.cc
 std::optional<Step> Repairs(const Case& c);               // plan_members.cc
 std::optional<Step> KeepReplicas(const Case& c);          // plan_members.cc

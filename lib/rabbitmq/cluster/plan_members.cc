@@ -36,7 +36,7 @@ std::string OthersTrouble(const Case& c, const std::string& name) {
   return "";
 }
 
-Step DropGhost(const char* row, const Case::Missing& ghost) {
+Step DropGhost(const char* row, const Case::MissingReplica& ghost) {
   return DeleteReplica(row,
                        absl::StrCat(NameOf(*ghost.queue), " still counts a replica on ", ghost.node,
                                     ", which is not a member"),

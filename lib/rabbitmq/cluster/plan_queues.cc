@@ -24,7 +24,7 @@ std::string CatchesUp(const QueueFacts& q, const std::string& where) {
   return absl::StrCat("may lack messages on ", where, ": ", q.unclear);
 }
 
-Step AddReplica(const char* row, const Case::Missing& missing) {
+Step AddReplica(const char* row, const Case::MissingReplica& missing) {
   Step out = Execute(Step::Kind::kAddReplica, row,
                      absl::StrCat(NameOf(*missing.queue), " gets a replica on ", missing.node), missing.node);
   out.vhost = missing.queue->vhost;
@@ -33,7 +33,7 @@ Step AddReplica(const char* row, const Case::Missing& missing) {
   return out;
 }
 
-Step DeleteReplica(const char* row, std::string sentence, const Case::Missing& where) {
+Step DeleteReplica(const char* row, std::string sentence, const Case::MissingReplica& where) {
   Step out = Execute(Step::Kind::kDeleteReplica, row, std::move(sentence), where.node);
   out.vhost = where.queue->vhost;
   out.queue = where.queue->name;
@@ -109,7 +109,7 @@ std::vector<std::string> Case::DownWith(const std::string& node) const {
   return out;
 }
 
-std::optional<Case::Missing> Case::FindMissing(const std::string& only) const {
+std::optional<Case::MissingReplica> Case::FindMissing(const std::string& only) const {
   const bool alarm = std::any_of(v.members.begin(), v.members.end(), [](const auto& f) { return f.alarm; });
   for (const QueueFacts& q : v.queues) {
     // Without a leader and a majority that runs nothing can be added.
@@ -119,17 +119,17 @@ std::optional<Case::Missing> Case::FindMissing(const std::string& only) const {
     if (q.stream && (alarm || !q.behind.empty())) continue;
     for (const MemberEntry& e : m.members) {
       if (!Usable(e) || Contains(q.members, e.node)) continue;
-      if (only.empty() || e.name == only) return Missing{&q, e.node};
+      if (only.empty() || e.name == only) return MissingReplica{&q, e.node};
     }
   }
   return std::nullopt;
 }
 
-std::optional<Case::Missing> Case::FindGhost() const {
+std::optional<Case::MissingReplica> Case::FindGhost() const {
   for (const QueueFacts& q : v.queues) {
     if (Orphan(q) || q.leader.empty()) continue;
     for (const std::string& node : q.members)
-      if (MemberOf(node) == node && !Contains(Self()->nodes, node)) return Missing{&q, node};
+      if (MemberOf(node) == node && !Contains(Self()->nodes, node)) return MissingReplica{&q, node};
   }
   return std::nullopt;
 }

@@ -222,7 +222,7 @@ Step AskRemoval(const Case& c, const Request& r) {
   return out;
 }
 
-std::optional<Step> BeginAnew(const Case& c) {
+std::optional<Step> BeginReinitialize(const Case& c) {
   for (const MemberFacts& f : c.v.members) {
     const MemberEntry* e = c.m.Find(f.name);
     // One that is out already wipes its disk by itself; then its repair begins.

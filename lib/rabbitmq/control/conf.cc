@@ -13,11 +13,11 @@ namespace {
 
 constexpr size_t kLongestValue = 4096;
 
-struct Kept {
+struct ReservedSetting {
   const char* name;  // and what begins with it and a dot
   const char* why;
 };
-constexpr Kept kKept[] = {
+constexpr ReservedSetting kReservedSettings[] = {
     {"listeners.tcp", "it follows from rabbitmq.bind and rabbitmq.port"},
     {"prometheus.tcp", "it follows from rabbitmq.prometheus_port, which the agent relays"},
     {"log.console", "the agent reads the log there"},
@@ -57,7 +57,7 @@ ConfProblem CheckParameter(absl::string_view name, absl::string_view value) {
     return {"discards the writes on the losing side of a partition",
             "leave it out (pause_minority), or see RabbitMQ's guide on partitions"};
   const bool free = std::any_of(std::begin(kFree), std::end(kFree), [&](const char* f) { return name == f; });
-  for (const Kept& kept : kKept) {
+  for (const ReservedSetting& kept : kReservedSettings) {
     if (!free && Under(name, kept.name))
       return {absl::StrCat("is managed by Mainstay: ", kept.why), "leave it out"};
   }

@@ -194,7 +194,7 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
   for (const std::string& plugin : active_.plugins)
     if (std::find(before.plugins.begin(), before.plugins.end(), plugin) == before.plugins.end())
       unproven.push_back(absl::StrCat("plugins: ", plugin));
-  before_failure_ = Blame{active_, problems_};
+  before_failure_ = Suspects{active_, problems_};
   suspected_ = true;
   active_ = before;
   problems_.push_back(absl::StrCat(

@@ -76,11 +76,11 @@ class SettingsGuard {
   bool judged_ = false;
   std::vector<std::string> problems_;
   // Before a start without all that no broker ran with; kept until it is known whether that was to blame.
-  struct Blame {
+  struct Suspects {
     Settings settings;
     std::vector<std::string> problems;
   };
-  std::optional<Blame> before_failure_;
+  std::optional<Suspects> before_failure_;
   int failures_ = 0;        // in a row, without a name in the words
   bool suspected_ = false;  // the active ones are others without proof
 };

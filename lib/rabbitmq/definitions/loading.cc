@@ -30,7 +30,7 @@ Keys KeysOf(const Json& definitions) {
   return out;
 }
 
-void Add(LoadReport::Refused refused, LoadReport* report) {
+void Add(LoadReport::Rejection refused, LoadReport* report) {
   refused.sentence = Cut(refused.sentence, kMaxSentence);
   if (report->refused.size() == kMaxRefused || refused.key.size() > kMaxKey)
     ++report->more;
@@ -114,7 +114,7 @@ absl::Status LookAgain(Declarer* declarer, LoadReport* report) {
   if (!report->unverified.empty()) return absl::OkStatus();  // more than the broker can list
   MAINSTAY_ASSIGN_OR_RETURN(const Json actual, declarer->Read());
   const Keys there = KeysOf(actual);
-  std::erase_if(report->refused, [&](const LoadReport::Refused& r) {
+  std::erase_if(report->refused, [&](const LoadReport::Rejection& r) {
     return r.missing && there.count({r.kind, r.key}) > 0;
   });
   return absl::OkStatus();
@@ -134,7 +134,7 @@ const Term& Place() {
 
 std::string EncodeReport(const LoadReport& report) {
   Json refused = Json::array();
-  for (const LoadReport::Refused& r : report.refused)
+  for (const LoadReport::Rejection& r : report.refused)
     refused.push_back({{"sentence", r.sentence}, {"kind", r.kind}, {"key", r.key}, {"missing", r.missing}});
   return DumpJson(Json{{"objects", report.objects},
                        {"more", report.more},
@@ -151,7 +151,7 @@ absl::StatusOr<LoadReport> DecodeReport(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(out.unverified, in.StringOr("unverified", kMaxSentence + 3, ""));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> refused, in.Array("refused", kMaxRefused));
   for (const JsonView& r : refused) {
-    LoadReport::Refused& one = out.refused.emplace_back();
+    LoadReport::Rejection& one = out.refused.emplace_back();
     MAINSTAY_ASSIGN_OR_RETURN(one.sentence, r.String("sentence", kMaxSentence + 3));
     MAINSTAY_ASSIGN_OR_RETURN(one.kind, r.String("kind", kMaxSentence));
     MAINSTAY_ASSIGN_OR_RETURN(one.key, r.String("key", kMaxKey));

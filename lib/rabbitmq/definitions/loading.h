@@ -23,15 +23,15 @@
 namespace mainstay::rabbitmq {
 
 struct LoadReport {
-  struct Refused {
+  struct Rejection {
     std::string sentence;
     std::string kind, key;  // ObjectKey; "": an object that nobody could ask for
     bool missing = false;   // nothing of that name is there
   };
-  size_t objects = 0;            // of the file
-  std::vector<Refused> refused;  // at most kMaxRefused
-  size_t more = 0;               // refused beyond that
-  std::string unverified;        // why it is not known what the broker has made of them; "": it is
+  size_t objects = 0;              // of the file
+  std::vector<Rejection> refused;  // at most kMaxRefused
+  size_t more = 0;                 // refused beyond that
+  std::string unverified;          // why it is not known what the broker has made of them; "": it is
 };
 inline constexpr size_t kMaxRefused = 200;
 

@@ -16,14 +16,14 @@
 namespace mainstay::rabbitmq {
 namespace {
 
-enum class Want : uint8_t { kText, kBool, kNumber, kTexts, kObject };
+enum class FieldType : uint8_t { kText, kBool, kNumber, kTexts, kObject };
 
 // One field: as the file has it, as the definitions have it (taken as well), and what it is when it is not
 // there: null: it must be there; "": it is not declared, so it is left as it is.
 struct Field {
   const char* name;
   const char* definition;
-  Want want;
+  FieldType want;
   const char* preset;
 };
 
@@ -39,33 +39,33 @@ std::vector<Section> AccountSections() {
   return {
       {"vhosts",
        "vhosts",
-       {{"name", "name", Want::kText, nullptr},
-        {"description", "description", Want::kText, ""},
-        {"tags", "tags", Want::kTexts, ""},
-        {"defaultQueueType", "default_queue_type", Want::kText, ""},
-        {"limits", "limits", Want::kObject, ""}}},
+       {{"name", "name", FieldType::kText, nullptr},
+        {"description", "description", FieldType::kText, ""},
+        {"tags", "tags", FieldType::kTexts, ""},
+        {"defaultQueueType", "default_queue_type", FieldType::kText, ""},
+        {"limits", "limits", FieldType::kObject, ""}}},
       {"users",
        "users",
-       {{"name", "name", Want::kText, nullptr},
-        {"tags", "tags", Want::kTexts, "[]"},
-        {"limits", "limits", Want::kObject, ""},
-        {"passwordFile", "password_file", Want::kText, ""},
-        {"usernameFile", "username_file", Want::kText, ""},
-        {"rotation", "rotation", Want::kTexts, ""}}},
+       {{"name", "name", FieldType::kText, nullptr},
+        {"tags", "tags", FieldType::kTexts, "[]"},
+        {"limits", "limits", FieldType::kObject, ""},
+        {"passwordFile", "password_file", FieldType::kText, ""},
+        {"usernameFile", "username_file", FieldType::kText, ""},
+        {"rotation", "rotation", FieldType::kTexts, ""}}},
       {"permissions",
        "permissions",
-       {{"user", "user", Want::kText, nullptr},
-        {"vhost", "vhost", Want::kText, R"("/")"},
-        {"configure", "configure", Want::kText, R"("")"},
-        {"write", "write", Want::kText, R"("")"},
-        {"read", "read", Want::kText, R"("")"}}},
+       {{"user", "user", FieldType::kText, nullptr},
+        {"vhost", "vhost", FieldType::kText, R"("/")"},
+        {"configure", "configure", FieldType::kText, R"("")"},
+        {"write", "write", FieldType::kText, R"("")"},
+        {"read", "read", FieldType::kText, R"("")"}}},
       {"topicPermissions",
        "topic_permissions",
-       {{"user", "user", Want::kText, nullptr},
-        {"vhost", "vhost", Want::kText, R"("/")"},
-        {"exchange", "exchange", Want::kText, nullptr},
-        {"write", "write", Want::kText, R"("")"},
-        {"read", "read", Want::kText, R"("")"}}},
+       {{"user", "user", FieldType::kText, nullptr},
+        {"vhost", "vhost", FieldType::kText, R"("/")"},
+        {"exchange", "exchange", FieldType::kText, nullptr},
+        {"write", "write", FieldType::kText, R"("")"},
+        {"read", "read", FieldType::kText, R"("")"}}},
   };
 }
 
@@ -73,44 +73,44 @@ std::vector<Section> ObjectSections() {
   return {
       {"policies",
        "policies",
-       {{"name", "name", Want::kText, nullptr},
-        {"vhost", "vhost", Want::kText, R"("/")"},
-        {"pattern", "pattern", Want::kText, nullptr},
-        {"applyTo", "apply-to", Want::kText, R"("all")"},
-        {"priority", "priority", Want::kNumber, "0"},
-        {"definition", "definition", Want::kObject, nullptr}}},
+       {{"name", "name", FieldType::kText, nullptr},
+        {"vhost", "vhost", FieldType::kText, R"("/")"},
+        {"pattern", "pattern", FieldType::kText, nullptr},
+        {"applyTo", "apply-to", FieldType::kText, R"("all")"},
+        {"priority", "priority", FieldType::kNumber, "0"},
+        {"definition", "definition", FieldType::kObject, nullptr}}},
       {"operatorPolicies",
        "parameters",
-       {{"name", "name", Want::kText, nullptr},
-        {"vhost", "vhost", Want::kText, R"("/")"},
-        {"pattern", "pattern", Want::kText, nullptr},
-        {"applyTo", "apply-to", Want::kText, R"("queues")"},
-        {"priority", "priority", Want::kNumber, "0"},
-        {"definition", "definition", Want::kObject, nullptr}}},
+       {{"name", "name", FieldType::kText, nullptr},
+        {"vhost", "vhost", FieldType::kText, R"("/")"},
+        {"pattern", "pattern", FieldType::kText, nullptr},
+        {"applyTo", "apply-to", FieldType::kText, R"("queues")"},
+        {"priority", "priority", FieldType::kNumber, "0"},
+        {"definition", "definition", FieldType::kObject, nullptr}}},
       {"exchanges",
        "exchanges",
-       {{"name", "name", Want::kText, nullptr},
-        {"vhost", "vhost", Want::kText, R"("/")"},
-        {"type", "type", Want::kText, R"("direct")"},
-        {"durable", "durable", Want::kBool, "true"},
-        {"autoDelete", "auto_delete", Want::kBool, "false"},
-        {"arguments", "arguments", Want::kObject, "{}"}}},
+       {{"name", "name", FieldType::kText, nullptr},
+        {"vhost", "vhost", FieldType::kText, R"("/")"},
+        {"type", "type", FieldType::kText, R"("direct")"},
+        {"durable", "durable", FieldType::kBool, "true"},
+        {"autoDelete", "auto_delete", FieldType::kBool, "false"},
+        {"arguments", "arguments", FieldType::kObject, "{}"}}},
       {"queues",
        "queues",
-       {{"name", "name", Want::kText, nullptr},
-        {"vhost", "vhost", Want::kText, R"("/")"},
-        {"type", "type", Want::kText, ""},
-        {"durable", "durable", Want::kBool, "true"},
-        {"autoDelete", "auto_delete", Want::kBool, "false"},
-        {"arguments", "arguments", Want::kObject, "{}"}}},
+       {{"name", "name", FieldType::kText, nullptr},
+        {"vhost", "vhost", FieldType::kText, R"("/")"},
+        {"type", "type", FieldType::kText, ""},
+        {"durable", "durable", FieldType::kBool, "true"},
+        {"autoDelete", "auto_delete", FieldType::kBool, "false"},
+        {"arguments", "arguments", FieldType::kObject, "{}"}}},
       {"bindings",
        "bindings",
-       {{"source", "source", Want::kText, nullptr},
-        {"vhost", "vhost", Want::kText, R"("/")"},
-        {"destination", "destination", Want::kText, nullptr},
-        {"destinationType", "destination_type", Want::kText, R"("queue")"},
-        {"routingKey", "routing_key", Want::kText, R"("")"},
-        {"arguments", "arguments", Want::kObject, "{}"}}},
+       {{"source", "source", FieldType::kText, nullptr},
+        {"vhost", "vhost", FieldType::kText, R"("/")"},
+        {"destination", "destination", FieldType::kText, nullptr},
+        {"destinationType", "destination_type", FieldType::kText, R"("queue")"},
+        {"routingKey", "routing_key", FieldType::kText, R"("")"},
+        {"arguments", "arguments", FieldType::kObject, "{}"}}},
   };
 }
 
@@ -123,34 +123,34 @@ const std::vector<Section>& Sections() {
   return sections;
 }
 
-const char* ToString(Want want) {
+const char* ToString(FieldType want) {
   switch (want) {
-    case Want::kText:
+    case FieldType::kText:
       return "a string (in quotes when it looks like a number)";
-    case Want::kBool:
+    case FieldType::kBool:
       return "true or false";
-    case Want::kNumber:
+    case FieldType::kNumber:
       return "a whole number";
-    case Want::kTexts:
+    case FieldType::kTexts:
       return "a list of texts";
-    case Want::kObject:
+    case FieldType::kObject:
       return "fields and their values";
   }
   return "?";
 }
 
-bool Is(const Json& value, Want want) {
+bool Is(const Json& value, FieldType want) {
   switch (want) {
-    case Want::kText:
+    case FieldType::kText:
       return value.is_string();
-    case Want::kBool:
+    case FieldType::kBool:
       return value.is_boolean();
-    case Want::kNumber:
+    case FieldType::kNumber:
       return value.is_number_integer();
-    case Want::kTexts:
+    case FieldType::kTexts:
       return value.is_array() &&
              std::all_of(value.begin(), value.end(), [](const Json& v) { return v.is_string(); });
-    case Want::kObject:
+    case FieldType::kObject:
       return value.is_object();
   }
   return false;

@@ -18,7 +18,7 @@ struct Inspection {
 };
 
 // Whoever is connected stays; whoever was idle for long enough is a difference.
-absl::Status LookAtFormer(Declarer* declarer, const FormerUser& user, const Declared& declared,
+absl::Status LookAtFormer(Declarer* declarer, const FormerUser& user, const Declaration& declared,
                           Inspection* out) {
   const std::string object = absl::StrCat("user ", user.name);
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t connections, declarer->Connections(user.name));
@@ -34,7 +34,7 @@ absl::Status LookAtFormer(Declarer* declarer, const FormerUser& user, const Decl
   return absl::OkStatus();
 }
 
-absl::StatusOr<Inspection> LookAt(Declarer* declarer, const Topology& topology, const Declared& declared) {
+absl::StatusOr<Inspection> LookAt(Declarer* declarer, const Topology& topology, const Declaration& declared) {
   Inspection out;
   out.report.declared = topology.size();
   MAINSTAY_ASSIGN_OR_RETURN(const Json actual, declarer->Read());
@@ -68,13 +68,13 @@ std::map<std::string, std::string> Reasons(const std::vector<Refusal>& refused) 
 
 }  // namespace
 
-absl::StatusOr<UpkeepReport> Compared(Declarer* declarer, const Declared& declared) {
+absl::StatusOr<UpkeepReport> Compared(Declarer* declarer, const Declaration& declared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Topology topology, ParseTopology(declared.topology));
   MAINSTAY_ASSIGN_OR_RETURN(Inspection looked, LookAt(declarer, topology, declared));
   return std::move(looked.report);
 }
 
-absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declared& declared) {
+absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declaration& declared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Topology topology, ParseTopology(declared.topology));
   MAINSTAY_ASSIGN_OR_RETURN(const Inspection before, LookAt(declarer, topology, declared));
   if (before.report.drift.empty()) return before.report;

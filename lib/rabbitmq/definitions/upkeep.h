@@ -29,17 +29,17 @@ struct UpkeepReport {
   std::vector<std::string> notes;  // why a former user is still there, a sentence each
 };
 
-struct Declared {
+struct Declaration {
   std::string topology;  // text of the file
   ReadSecret read;
   // Whether a former user, as whom nobody is connected now, was idle for long enough to go.
   std::function<bool(const std::string& user)> may_go;
 };
-absl::StatusOr<UpkeepReport> Compared(Declarer* declarer, const Declared& declared);
+absl::StatusOr<UpkeepReport> Compared(Declarer* declarer, const Declaration& declared);
 
 // Makes and changes what differs, removes what is declared absent, and former users who may go. What cannot
 // be done is left in `drift` with the reason.
-absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declared& declared);
+absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declaration& declared);
 
 // The definitions without that user and its rights.
 Json WithoutUser(Json definitions, const std::string& user);

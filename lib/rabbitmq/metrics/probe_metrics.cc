@@ -33,7 +33,7 @@ std::optional<double> Age(MonoTime at, MonoTime now) {
 void WriteBlocked(const Facts& f, metrics::Writer& w) {
   w.Family("mainstay_rabbitmq_blocked", Type::kGauge,
            "1 while publishes are held back because a node of the cluster lacks this resource.");
-  const amqp::Blocked& b = f.amqp.blocked;
+  const amqp::BlockState& b = f.amqp.blocked;
   const bool memory = b.memory || !f.alarms_memory.empty();
   const bool disk = b.disk || !f.alarms_disk.empty();
   w.Sample({{"resource", "memory"}}, memory ? 1 : 0);

@@ -31,7 +31,7 @@ struct ProbeInstruments {
   uint64_t stale_nacks = 0;
 };
 
-void WriteNodeMetrics(const Facts& facts, const NodeHealth& judgement, metrics::Writer& w);
+void WriteNodeMetrics(const Facts& facts, const NodeHealth& health, metrics::Writer& w);
 
 }  // namespace mainstay::rabbitmq
 

@@ -66,13 +66,13 @@ bool Listening(const Facts& f) {
   return f.amqp.state != amqp::State::kFailed || f.amqp.trouble.failure != amqp::Failure::kRefused;
 }
 
-struct Found {
+struct Diagnosis {
   NodeState state;
   std::string sentence;
 };
 
 // The node of which RabbitMQ itself runs.
-Found WhileRunning(const Facts& f, const Limits& limits) {
+Diagnosis WhileRunning(const Facts& f, const Limits& limits) {
   if (f.khepri && f.minority.value_or(false))
     return {NodeState::kPaused,
             absl::StrCat(
@@ -85,7 +85,7 @@ Found WhileRunning(const Facts& f, const Limits& limits) {
   return {NodeState::kRunning, "running"};
 }
 
-Found WhileBooting(const Facts& f) {
+Diagnosis WhileBooting(const Facts& f) {
   const std::string doing = f.doing.empty() ? "" : absl::StrCat(": ", f.doing);
   if (!f.awaited.empty()) {
     return {NodeState::kWaiting,
@@ -96,7 +96,7 @@ Found WhileBooting(const Facts& f) {
                                              f.ended.empty() ? "" : "; before, ", f.ended)};
 }
 
-Found WhileStopped(const Facts& f) {
+Diagnosis WhileStopped(const Facts& f) {
   if (*f.boot == BootState::kStopping) return {NodeState::kStopped, "RabbitMQ stops"};
   if (f.minority.value_or(false)) {
     return {NodeState::kPaused,
@@ -107,7 +107,7 @@ Found WhileStopped(const Facts& f) {
   return {NodeState::kStopped, "RabbitMQ is stopped (stop_app); start it: start_app"};
 }
 
-Found Find(const Facts& f, const Limits& limits) {
+Diagnosis Find(const Facts& f, const Limits& limits) {
   if (f.process && !*f.process) {
     if (f.blank)
       return {
@@ -140,7 +140,7 @@ std::string Size(int64_t bytes) {
                                : absl::StrFormat("%.1f GB", static_cast<double>(bytes) / 1e9);
 }
 
-std::string LackSentence(const Lack& l) {
+std::string ShortageSentence(const ResourceAlarm& l) {
   return l.disk ? absl::StrCat(
                       "publishers wait for disk: ", l.node, " has ", Size(l.has),
                       " free, disk_free_limit is ", Size(l.limit),
@@ -155,7 +155,7 @@ std::string LackSentence(const Lack& l) {
 std::vector<std::string> Notes(const Facts& f, NodeState state) {
   std::vector<std::string> out;
   if (state == NodeState::kBlocked)
-    for (const Lack& lack : f.shortages) out.push_back(LackSentence(lack));
+    for (const ResourceAlarm& lack : f.shortages) out.push_back(ShortageSentence(lack));
   if (state == NodeState::kBlocked && f.shortages.empty()) out.push_back(AlarmSentence(f));
   if (Remembered(f.partitions)) {
     out.push_back(absl::StrCat("was cut off from ", Names(*f.partitions),
@@ -222,7 +222,7 @@ const char* ToString(NodeState state) {
 
 NodeHealth Judge(const Facts& facts, const Limits& limits) {
   NodeHealth out;
-  Found found = Find(facts, limits);
+  Diagnosis found = Find(facts, limits);
   out.state = found.state;
   out.sentence = std::move(found.sentence);
   out.notes = Notes(facts, out.state);
@@ -230,9 +230,9 @@ NodeHealth Judge(const Facts& facts, const Limits& limits) {
   return out;
 }
 
-std::string Verbose(const NodeHealth& judgement) {
-  std::string out = absl::StrCat(judgement.sentence, "\n");
-  for (const std::string& note : judgement.notes) absl::StrAppend(&out, note, "\n");
+std::string Verbose(const NodeHealth& health) {
+  std::string out = absl::StrCat(health.sentence, "\n");
+  for (const std::string& note : health.notes) absl::StrAppend(&out, note, "\n");
   return out;
 }
 

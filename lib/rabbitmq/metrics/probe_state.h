@@ -26,7 +26,7 @@
 namespace mainstay::rabbitmq {
 
 // What an alarm is about: bytes of disk that are free and must be, or of memory that are used and may be.
-struct Lack {
+struct ResourceAlarm {
   bool disk = false;
   std::string node;
   int64_t has = 0, limit = 0;
@@ -49,7 +49,7 @@ struct Facts {
   std::optional<bool> draining;                         // rabbit_maintenance: no listener, no client
   std::vector<std::string> alarms_memory;               // nodes of the cluster that lack memory
   std::vector<std::string> alarms_disk;                 // ... disk
-  std::vector<Lack> shortages;                          // how much of it, of those that say so
+  std::vector<ResourceAlarm> shortages;                 // how much of it, of those that say so
   std::optional<std::vector<std::string>> partitions;   // that this node remembers
   std::optional<std::vector<std::string>> unreachable;  // members that it does not see
   std::optional<bool> minority;                         // it sees no majority of its members
@@ -106,7 +106,7 @@ struct NodeHealth {
 
 NodeHealth Judge(const Facts& facts, const Limits& limits = Limits());
 // For /readyz?verbose and its like: the sentence and the notes, a line each.
-std::string Verbose(const NodeHealth& judgement);
+std::string Verbose(const NodeHealth& health);
 
 }  // namespace mainstay::rabbitmq
 

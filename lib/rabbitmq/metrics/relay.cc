@@ -17,7 +17,7 @@ using metrics::Type;
 constexpr PluginAnswer kAnswers[] = {PluginAnswer::kOk, PluginAnswer::kUnreachable, PluginAnswer::kSilent,
                                      PluginAnswer::kRefused, PluginAnswer::kUnreadable};
 
-Fetched Problem(PluginAnswer answer, const std::string& text) {
+FetchResult Problem(PluginAnswer answer, const std::string& text) {
   return {.answer = answer, .problem = Cut(text, 300), .text = "", .cut = false};
 }
 
@@ -64,7 +64,7 @@ const char* ToString(PluginAnswer answer) {
   return "ok";
 }
 
-Fetched JudgeFetched(absl::StatusOr<http::GetAnswer> answer, size_t max_body) {
+FetchResult JudgeFetched(absl::StatusOr<http::GetAnswer> answer, size_t max_body) {
   if (!answer.ok()) {
     const absl::StatusCode code = answer.status().code();
     const PluginAnswer what = code == absl::StatusCode::kUnavailable        ? PluginAnswer::kUnreachable
@@ -79,7 +79,7 @@ Fetched JudgeFetched(absl::StatusOr<http::GetAnswer> answer, size_t max_body) {
   if (!absl::StartsWith(answer->content_type, "text/plain"))
     return Problem(PluginAnswer::kUnreadable,
                    absl::StrCat("rabbitmq_prometheus sends ", Cut(answer->content_type, 100)));
-  Fetched out;
+  FetchResult out;
   out.text = std::move(answer->body);
   out.cut = answer->cut;
   if (out.cut) {
@@ -91,7 +91,7 @@ Fetched JudgeFetched(absl::StatusOr<http::GetAnswer> answer, size_t max_body) {
   return out;
 }
 
-Fetched Relay::Fetch(MonoTime deadline) const {
+FetchResult Relay::Fetch(MonoTime deadline) const {
   http::GetRequest request;
   request.address = options_.address;
   request.port = options_.port;
@@ -106,7 +106,7 @@ Fetched Relay::Fetch(MonoTime deadline) const {
   return JudgeFetched(http::Get(request, deadline), options_.max_body);
 }
 
-metrics::SnapshotPtr Relay::Show(Fetched fetched, MonoTime began, MonoTime last_ok) {
+metrics::SnapshotPtr Relay::Show(FetchResult fetched, MonoTime began, MonoTime last_ok) {
   const bool ok = fetched.answer == PluginAnswer::kOk;
   metrics::FamilyList list;
   metrics::LabelText none;
@@ -140,7 +140,7 @@ metrics::SnapshotPtr Relay::Show(Fetched fetched, MonoTime began, MonoTime last_
 
 metrics::SnapshotPtr Relay::Collect(MonoTime deadline) {
   const MonoTime began = BootClock().Now();
-  Fetched fetched = Fetch(deadline);
+  FetchResult fetched = Fetch(deadline);
   if (fetched.answer == PluginAnswer::kOk) last_ok_ = began;
   return Show(std::move(fetched), began, last_ok_);
 }

@@ -42,14 +42,14 @@ struct RelayOptions {
 enum class PluginAnswer : uint8_t { kOk, kUnreachable, kSilent, kRefused, kUnreadable };
 const char* ToString(PluginAnswer answer);  // "unreachable"
 
-struct Fetched {
+struct FetchResult {
   PluginAnswer answer = PluginAnswer::kOk;
   std::string problem;  // when it is not kOk
   std::string text;     // whole lines
   bool cut = false;
 };
 // What an answer is worth. Pure, but for the moves.
-Fetched JudgeFetched(absl::StatusOr<http::GetAnswer> answer, size_t max_body);
+FetchResult JudgeFetched(absl::StatusOr<http::GetAnswer> answer, size_t max_body);
 
 class Relay : public metrics::Collector {
  public:
@@ -65,10 +65,10 @@ class Relay : public metrics::Collector {
   metrics::SnapshotPtr Late() const override;
 
   // The same without the families of the relay: for pages that are somebody else's.
-  Fetched Fetch(MonoTime deadline) const;
+  FetchResult Fetch(MonoTime deadline) const;
 
  private:
-  static metrics::SnapshotPtr Show(Fetched fetched, MonoTime began, MonoTime last_ok);
+  static metrics::SnapshotPtr Show(FetchResult fetched, MonoTime began, MonoTime last_ok);
 
   const RelayOptions options_;
   MonoTime last_ok_;

@@ -91,7 +91,7 @@ TEST(AmqpVerdict, ReasonsOfBeingBlocked) {
               {"low on file descriptors", false, false},
               {"", false, false}};
   for (const auto& row : rows) {
-    const Blocked b = ReadBlocked(row.text, At(1));
+    const BlockState b = ReadBlocked(row.text, At(1));
     EXPECT_TRUE(b.on) << row.text;
     EXPECT_EQ(b.memory, row.memory) << row.text;
     EXPECT_EQ(b.disk, row.disk) << row.text;

@@ -87,7 +87,7 @@ TEST(UsersFile, NobodyGetsInByChance) {
   std::map<std::string, std::string> parameters;
   const AclUsers open = ClientUsers({}, false), closed = ClientUsers({}, true);
   const auto door = [&](absl::string_view bind, absl::string_view version) {
-    return Door{"10.0.0.1:6379", bind, &parameters, ParseVersion(false, version)};
+    return Exposure{"10.0.0.1:6379", bind, &parameters, ParseVersion(false, version)};
   };
   EXPECT_TRUE(LetsAllIn(door("* -::*", "6.2.6")));
   EXPECT_TRUE(LetsAllIn(door("127.0.0.1 10.0.0.1", "6.2.6")));

@@ -9,9 +9,9 @@ using rabbitmq::NodeState;
 
 NodeView In(NodeState state) {
   NodeView v;
-  v.judgement.state = state;
-  v.judgement.sentence = "a sentence";
-  v.judgement.ready = {state == NodeState::kRunning, "why"};
+  v.health.state = state;
+  v.health.sentence = "a sentence";
+  v.health.ready = {state == NodeState::kRunning, "why"};
   v.version = "3.10.8";
   v.cluster_id = "id";
   v.members.all = {"rabbit@a", "rabbit@b"};
@@ -40,11 +40,11 @@ TEST(RabbitView, WhatIsShownOfANode) {
 TEST(RabbitView, WhatIsWrongIsAWarning) {
   EXPECT_TRUE(ShowWarnings(In(NodeState::kRunning)).empty());
   NodeView v = In(NodeState::kPaused);
-  v.judgement.ready.why = v.judgement.sentence;
+  v.health.ready.why = v.health.sentence;
   EXPECT_EQ(ShowWarnings(v), std::vector<std::string>{"a sentence"});
   v = In(NodeState::kRunning);
-  v.judgement.notes = {"a note"};
-  v.judgement.ready = {false, "not ready yet: definitions"};
+  v.health.notes = {"a note"};
+  v.health.ready = {false, "not ready yet: definitions"};
   EXPECT_EQ(ShowWarnings(v), (std::vector<std::string>{"a note", "not ready yet: definitions"}));
 }
 

@@ -101,7 +101,7 @@ struct ACluster {
     Down(name);
     MemberFacts& f = (*this)[name];
     f.blank = true;
-    f.begun = Begun::kNo;
+    f.begun = DataOrigin::kNo;
     f.marker = "";
     f.disk += "'";
   }

@@ -9,29 +9,29 @@ namespace {
 using Kind = Step::Kind;
 
 void AllSeen(ACluster* c, const std::string& nonce) {
-  for (MemberFacts& f : c->view.members) f.seen_founding = nonce;
+  for (MemberFacts& f : c->view.members) f.seen_bootstrap = nonce;
 }
 
-TEST(Founding, TheHolderOfTheLeaseFoundsWhateverItsNumber) {
+TEST(Bootstrap, TheHolderOfTheLeaseFoundsWhateverItsNumber) {
   ACluster c(3, "n3");
   c.Blank();
   EXPECT_EQ(c.Take(), "found.propose");
-  EXPECT_EQ(c.mem().founding->name, "n3");
-  EXPECT_FALSE(c.mem().founding->confirmed);
+  EXPECT_EQ(c.mem().bootstrap->name, "n3");
+  EXPECT_FALSE(c.mem().bootstrap->confirmed);
   EXPECT_EQ(c.Take(), "found.seen");
   AllSeen(&c, "nonce");
   EXPECT_EQ(c.Take(), "found.confirm");
-  EXPECT_TRUE(c.mem().founding->confirmed);
+  EXPECT_TRUE(c.mem().bootstrap->confirmed);
   EXPECT_EQ(c.Take(), "found.boot");
   c.Up("n3", "first");
   EXPECT_EQ(c.Take(), "found.done");
   EXPECT_EQ(c.mem().cluster_id, "C");
   ASSERT_EQ(c.mem().members.size(), 1u);
   EXPECT_EQ(c.mem().members[0].name, "n3");
-  EXPECT_FALSE(c.mem().founding.has_value());
+  EXPECT_FALSE(c.mem().bootstrap.has_value());
 }
 
-TEST(Founding, NobodyFoundsBeforeEveryMemberWasSeenBlank) {
+TEST(Bootstrap, NobodyFoundsBeforeEveryMemberWasSeenBlank) {
   ACluster c;
   c.Blank();
   c["n2"].heard = false;
@@ -39,36 +39,36 @@ TEST(Founding, NobodyFoundsBeforeEveryMemberWasSeenBlank) {
   EXPECT_NE(c.Next().sentence.find("n2"), std::string::npos);
 }
 
-TEST(Founding, DataOnAnyMemberMeansThatThereIsACluster) {
+TEST(Bootstrap, DataOnAnyMemberMeansThatThereIsACluster) {
   ACluster c;
   c.Blank();
   c["n2"].blank = false;
   EXPECT_STREQ(c.Next().row, "adopt.boot");
 }
 
-TEST(Founding, OneWhoHasNotSeenTheProposalKeepsItFromBeingConfirmed) {
+TEST(Bootstrap, OneWhoHasNotSeenTheProposalKeepsItFromBeingConfirmed) {
   ACluster c;
   c.Blank();
   c.Take();
   AllSeen(&c, "nonce");
-  c["n3"].seen_founding = "of before";
+  c["n3"].seen_bootstrap = "of before";
   EXPECT_STREQ(c.Next().row, "found.seen");
-  c["n3"].seen_founding = "nonce";
+  c["n3"].seen_bootstrap = "nonce";
   c["n3"].heard = false;
   EXPECT_STREQ(c.Next().row, "found.seen");
 }
 
-TEST(Founding, WhoeverBeganUnderAFormerOneStopsANewOne) {
+TEST(Bootstrap, WhoeverBeganUnderAFormerOneStopsANewOne) {
   ACluster c;
   c.Blank();
   c.Take();
   AllSeen(&c, "nonce");
   c["n2"].blank = false;  // it was the founder of a record that was deleted
-  c["n2"].begun = Begun::kBootstrap;
+  c["n2"].begun = DataOrigin::kBootstrap;
   EXPECT_STREQ(c.Next().row, "adopt.boot");
 }
 
-TEST(Founding, ANewLeaderWaitsForTheFounderOnRecord) {
+TEST(Bootstrap, ANewLeaderWaitsForTheFounderOnRecord) {
   ACluster c;
   c.Blank();
   c.Take();
@@ -82,7 +82,7 @@ TEST(Founding, ANewLeaderWaitsForTheFounderOnRecord) {
   EXPECT_STREQ(c.Next().row, "found.boot");
 }
 
-TEST(Founding, AFounderThatLostItsDiskBeforeItWasUpFoundedNothing) {
+TEST(Bootstrap, AFounderThatLostItsDiskBeforeItWasUpFoundedNothing) {
   ACluster c;
   c.Blank();
   c.Take();
@@ -91,7 +91,7 @@ TEST(Founding, AFounderThatLostItsDiskBeforeItWasUpFoundedNothing) {
   c["n1"].disk = "another";
   c.view.nonce = "nonce2";
   EXPECT_EQ(c.Take(), "found.propose");
-  EXPECT_EQ(c.mem().founding->nonce, "nonce2");
+  EXPECT_EQ(c.mem().bootstrap->nonce, "nonce2");
 }
 
 TEST(ClusterPlan, AnIdOnRecordAndNobodyWithDataIsLostNotFoundedAnew) {

@@ -12,7 +12,7 @@ ClusterPlan Full() {
   ClusterPlan m;
   m.epoch = 12;
   m.cluster_id = "rabbitmq-cluster-id-x";
-  m.founding = Founding{"n1", "d1", "nonce", true};
+  m.bootstrap = Bootstrap{"n1", "d1", "nonce", true};
   m.members = {{"n1", "rabbit@h1", "d1", "run1", MemberState::kMember},
                {"n2", "rabbit@h2", "d2", "", MemberState::kJoining}};
   m.forgotten = {{"n9", "d9"}};
@@ -52,7 +52,7 @@ TEST(FactsText, ComeBackAsTheyWere) {
   f.name = "n1";
   f.node = "rabbit@h1";
   f.disk = "d";
-  f.begun = Begun::kJoin;
+  f.begun = DataOrigin::kJoin;
   f.marker = "C";
   f.at_shutdown = {"rabbit@h1"};
   f.broker = Broker::kPaused;
@@ -64,14 +64,14 @@ TEST(FactsText, ComeBackAsTheyWere) {
   f.request_id = "w";
   f.restart_kind = RestartKind::kDrain;
   f.critical = {"q"};
-  f.seen_founding = "nonce";
+  f.seen_bootstrap = "nonce";
   const auto back = DecodeFacts(EncodeFacts(f));
   ASSERT_TRUE(back.ok()) << back.status();
   EXPECT_EQ(*back, f);
 }
 
 // While members are updated one after the other.
-TEST(FactsText, AnAgentOfBeforeWishesRestarts) {
+TEST(FactsText, AnAgentOfBeforeRequestsRestarts) {
   MemberFacts f;
   f.request_id = "w";
   std::string text = EncodeFacts(f);

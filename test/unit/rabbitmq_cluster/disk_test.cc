@@ -69,7 +69,7 @@ TEST_F(DiskTest, AWipeTakesTheDataAndMakesAnotherDisk) {
   Disk d(data(), note());
   ASSERT_TRUE(d.Open().ok());
   DiskNote n = d.note();
-  n.begun = Begun::kJoin;
+  n.begun = DataOrigin::kJoin;
   ASSERT_TRUE(d.Write(n).ok());
   Put(data() + "/schema.DAT");
   Put(data() + "-feature_flags");
@@ -77,7 +77,7 @@ TEST_F(DiskTest, AWipeTakesTheDataAndMakesAnotherDisk) {
   EXPECT_FALSE(*d.HasData());
   EXPECT_FALSE(fs::exists(data() + "-feature_flags"));
   EXPECT_NE(d.note().disk, n.disk);
-  EXPECT_EQ(d.note().begun, Begun::kNo);
+  EXPECT_EQ(d.note().begun, DataOrigin::kNo);
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ struct AMember {
   std::string Row() const { return Decide(own).row; }
   Did What() const { return Decide(own).kind; }
   ClusterPlan& mem() { return *own.memory; }
-  Own own;
+  MemberInput own;
 };
 
 TEST(Start, DataStartWhateverThereIsOfTheMemory) {
@@ -75,7 +75,7 @@ TEST(Start, ABlankOneJoinsTheMembersWhenItIsItsTurn) {
   m.mem().Find("n2")->state = MemberState::kJoining;
   EXPECT_EQ(m.Row(), "start.join");
   EXPECT_EQ(Decide(m.own).join, (std::vector<std::string>{"rabbit@h1", "rabbit@h3"}));
-  EXPECT_EQ(Decide(m.own).begun, Begun::kJoin);
+  EXPECT_EQ(Decide(m.own).begun, DataOrigin::kJoin);
   m.own.facts.disk = "another";
   EXPECT_EQ(m.Row(), "wait.turn");
 }
@@ -84,20 +84,20 @@ TEST(Start, ABlankOneFoundsOnlyWhenConfirmedAndWhileThereIsNoId) {
   AMember m;
   m.Blank();
   m.own.memory = ClusterPlan{.epoch = 1};
-  m.mem().founding = Founding{.name = "n2", .disk = "d2", .nonce = "x"};
+  m.mem().bootstrap = Bootstrap{.name = "n2", .disk = "d2", .nonce = "x"};
   EXPECT_EQ(m.Row(), "wait.founder");
-  m.mem().founding->confirmed = true;
+  m.mem().bootstrap->confirmed = true;
   EXPECT_EQ(m.Row(), "start.found");
-  m.mem().founding->name = "n1";
+  m.mem().bootstrap->name = "n1";
   EXPECT_EQ(m.Row(), "wait.founder");
-  m.mem().founding->name = "n2";
+  m.mem().bootstrap->name = "n2";
   m.mem().cluster_id = "C";
   EXPECT_EQ(m.Row(), "wait.turn");
 }
 
 TEST(Start, AJoiningThatWasNeverConfirmedIsWipedAndBegunAnew) {
   AMember m;
-  m.own.facts.begun = Begun::kJoin;
+  m.own.facts.begun = DataOrigin::kJoin;
   m.mem().Find("n2")->state = MemberState::kJoining;
   EXPECT_EQ(m.What(), Did::kWipe);
   m.own.memory_known = false;
@@ -110,7 +110,7 @@ TEST(Start, AJoiningThatWasNeverConfirmedIsWipedAndBegunAnew) {
 TEST(Start, ConfirmedDataAreNeverWiped) {
   AMember m;
   m.Data();
-  m.own.facts.begun = Begun::kJoin;
+  m.own.facts.begun = DataOrigin::kJoin;
   m.mem().members.clear();
   EXPECT_EQ(m.What(), Did::kStart);
 }
@@ -241,7 +241,7 @@ TEST(MemberToken, StopsWhenItsQueuesAreLedElsewhere) {
   EXPECT_EQ(m.What(), Did::kStop) << "waited for ever";
 }
 
-TEST(MemberToken, OfAFormerWishOrRunOrDiskIsVoid) {
+TEST(MemberToken, OfAFormerRequestOrRunOrDiskIsVoid) {
   AMember m;
   m.Running().Token("w2");
   EXPECT_EQ(m.What(), Did::kNothing);
@@ -322,7 +322,7 @@ TEST(MemberRemoval, DoesNotStopForOneThatWasTakenBack) {
   EXPECT_EQ(m.What(), Did::kStop);
 }
 
-TEST(MemberDrain, StaysDrainedUntilTheWishIsTakenBack) {
+TEST(MemberDrain, StaysDrainedUntilTheRequestIsTakenBack) {
   AMember m;
   m.Running().Token("w");
   m.own.facts.restart_kind = RestartKind::kDrain;

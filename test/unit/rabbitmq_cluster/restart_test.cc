@@ -8,7 +8,7 @@ namespace {
 
 using Kind = Step::Kind;
 
-TEST(Token, ARestartFromWishToRelease) {
+TEST(Token, ARestartFromRequestToRelease) {
   ACluster c;
   c["n2"].request_id = "w";
   EXPECT_EQ(c.Take(), "token.grant");
@@ -177,7 +177,7 @@ TEST(Token, AHolderThatReturnsWithoutItsDiskIsRepaired) {
   EXPECT_EQ(c.Take(), "repair.begin");
 }
 
-TEST(Token, AWishThatWasTakenBackFreesIt) {
+TEST(Token, ARequestThatWasTakenBackFreesIt) {
   ACluster c;
   c["n2"].request_id = "w";
   c.Take();

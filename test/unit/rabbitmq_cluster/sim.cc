@@ -77,7 +77,7 @@ void World::Carry(Node* n, const Act& act) {
       n->at_shutdown.clear();
       if (cut) break;
       n->disk = Id("disk");
-      n->begun = Begun::kNo;
+      n->begun = DataOrigin::kNo;
       n->marker.clear();
       n->drained_here = false;
       if (n->restart_kind == RestartKind::kReinitialize && !n->request_id.empty()) {
@@ -98,12 +98,12 @@ void World::Carry(Node* n, const Act& act) {
 
 void World::TurnAgent(Node* n) {
   if (!n->agent) return;
-  Own own;
+  MemberInput own;
   own.facts = FactsOf(*n);
   own.drained_here = n->drained_here;
   own.memory_known = !(tick_ < faults_until_ && Chance(0.1));
   if (own.memory_known) own.memory = memory_;
-  if (own.memory && own.memory->founding) n->seen_founding = own.memory->founding->nonce;
+  if (own.memory && own.memory->bootstrap) n->seen_bootstrap = own.memory->bootstrap->nonce;
   Carry(n, Decide(own));
 }
 

@@ -28,10 +28,10 @@ struct Node {
   std::string disk;
   bool data = false;         // anything of the broker's
   std::string data_cluster;  // "": data of a start that was cut off in the middle
-  Begun begun = Begun::kNo;
+  DataOrigin begun = DataOrigin::kNo;
   std::string marker;
   std::set<std::string> at_shutdown;
-  std::string last_wish;  // on the disk as well
+  std::string last_request;  // on the disk as well
   bool drained_here = false;
   // The broker.
   bool process = false, ready = false, draining = false;
@@ -41,7 +41,7 @@ struct Node {
   bool by_hand = false;  // it is down because an agent stopped it
   // The agent.
   bool agent = true;
-  std::string request_id, declined, seen_founding;
+  std::string request_id, declined, seen_bootstrap;
   RestartKind restart_kind = RestartKind::kRestart;
 };
 

@@ -158,7 +158,7 @@ MemberFacts World::FactsOf(const Node& n) const {
   f.node = n.node;
   f.heard = true;
   f.disk = n.disk;
-  f.blank = !n.data && n.begun == Begun::kNo;
+  f.blank = !n.data && n.begun == DataOrigin::kNo;
   f.begun = n.begun;
   f.marker = n.marker;
   f.at_shutdown.assign(n.at_shutdown.begin(), n.at_shutdown.end());
@@ -167,7 +167,7 @@ MemberFacts World::FactsOf(const Node& n) const {
   f.request_id = n.request_id;
   f.restart_kind = n.restart_kind;
   f.declined = n.declined;
-  f.seen_founding = n.seen_founding;
+  f.seen_bootstrap = n.seen_bootstrap;
   if (!n.ready) return f;
   f.cluster_id = n.data_cluster;
   for (const std::string& m : clusters_.at(n.data_cluster)) {

@@ -21,7 +21,7 @@ class Loading : public ::testing::Test {
     EXPECT_TRUE(report.ok()) << report.status();
     std::vector<std::string> out;
     if (report.ok()) last = *report;
-    for (const LoadReport::Refused& r : last.refused) out.push_back(r.sentence);
+    for (const LoadReport::Rejection& r : last.refused) out.push_back(r.sentence);
     return out;
   }
   Broker broker;

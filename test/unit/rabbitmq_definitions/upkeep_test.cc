@@ -14,7 +14,7 @@ using ::testing::HasSubstr;
 
 class Upkeep : public ::testing::Test {
  protected:
-  Declared Of(const std::string& topology) {
+  Declaration Of(const std::string& topology) {
     return {topology, [this](const std::string& path) -> absl::StatusOr<std::string> { return files[path]; },
             [this](const std::string&) { return grace_over; }};
   }
@@ -29,7 +29,7 @@ constexpr char kRotated[] =
     "[{user: shop, write: '.*'}]}";
 
 TEST_F(Upkeep, ComparesWithoutATouchAndRepairsOnce) {
-  const Declared declared = Of("{queues: [{name: orders}], vhosts: [{name: shop}]}");
+  const Declaration declared = Of("{queues: [{name: orders}], vhosts: [{name: shop}]}");
   auto report = Compared(&declarer, declared);
   ASSERT_TRUE(report.ok()) << report.status();
   EXPECT_EQ(report->drift.size(), 2u);

@@ -1,8 +1,8 @@
 // Keeps the broker's output since its last start, to explain a failed boot.
 //
 // Thread rules: any thread.
-#ifndef MAINSTAY_AGENT_RABBITMQ_BOOT_WORDS_H_
-#define MAINSTAY_AGENT_RABBITMQ_BOOT_WORDS_H_
+#ifndef MAINSTAY_AGENT_RABBITMQ_BOOT_OUTPUT_H_
+#define MAINSTAY_AGENT_RABBITMQ_BOOT_OUTPUT_H_
 
 #include <mutex>
 #include <string>
@@ -11,7 +11,7 @@
 
 namespace mainstay::agent {
 
-class BootWords {
+class BootOutput {
  public:
   void Begin() {
     const std::lock_guard<std::mutex> guard(mutex_);
@@ -36,4 +36,4 @@ class BootWords {
 
 }  // namespace mainstay::agent
 
-#endif  // MAINSTAY_AGENT_RABBITMQ_BOOT_WORDS_H_
+#endif  // MAINSTAY_AGENT_RABBITMQ_BOOT_OUTPUT_H_
