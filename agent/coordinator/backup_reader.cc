@@ -14,7 +14,7 @@
 namespace mainstay::agent {
 
 using coordinator::ClusterKey;
-using coordinator::PlanSeen;
+using coordinator::PlanStatus;
 
 namespace {
 
@@ -82,7 +82,7 @@ void BackupReader::List(const ClusterKey& key, MonoTime deadline, const Done<v1:
       });
 }
 
-void BackupReader::Describe(const ClusterKey& key, PlanSeen seen, const Done<PlanSeen>& done) {
+void BackupReader::Describe(const ClusterKey& key, PlanStatus seen, const Done<PlanStatus>& done) {
   v1::ReadBackupsRequest request;
   *request.mutable_restore_to() = seen.plan.restore_to();
   request.set_backup(seen.plan.backup());

@@ -24,8 +24,8 @@ class BackupReader {
   using Done = std::function<void(absl::StatusOr<T>)>;
   void List(const coordinator::ClusterKey& key, MonoTime deadline, const Done<v1::ListBackupsReply>& done);
   // Completes the dry run of a restore: what it would take from the storage.
-  void Describe(const coordinator::ClusterKey& key, coordinator::PlanSeen seen,
-                const Done<coordinator::PlanSeen>& done);
+  void Describe(const coordinator::ClusterKey& key, coordinator::PlanStatus seen,
+                const Done<coordinator::PlanStatus>& done);
 
  private:
   void Ask(const coordinator::ClusterKey& key, const v1::ReadBackupsRequest& request, Duration patience,

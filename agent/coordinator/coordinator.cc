@@ -257,7 +257,7 @@ absl::Status Coordinator::BuildPage() {
   page_ = std::make_unique<page::Page>(page::Page::Options{.port = api_.get(),
                                                            .name = settings_.name,
                                                            .version = MAINSTAY_VERSION,
-                                                           .judge = page::MakeJudge(tokens_.get())});
+                                                           .authorize = page::MakeAuthorizer(tokens_.get())});
   http::Server::Options options;
   options.address = settings_.listen_http;
   options.max_connections = options.max_tls_connections = kBrowsers;

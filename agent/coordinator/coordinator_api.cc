@@ -11,7 +11,7 @@ namespace mainstay::agent {
 using coordinator::ClusterKey;
 using coordinator::ClusterNow;
 using coordinator::Member;
-using coordinator::PlanSeen;
+using coordinator::PlanStatus;
 
 namespace {
 
@@ -278,8 +278,8 @@ void CoordinatorApi::ListPlans(v1::ListPlansRequest request, Done<v1::ListPlansR
   });
 }
 
-void CoordinatorApi::Plan(v1::FollowPlanRequest request, Done<PlanSeen> done) {
-  OnLoop(std::move(done), [this, request = std::move(request)]() -> absl::StatusOr<PlanSeen> {
+void CoordinatorApi::Plan(v1::FollowPlanRequest request, Done<PlanStatus> done) {
+  OnLoop(std::move(done), [this, request = std::move(request)]() -> absl::StatusOr<PlanStatus> {
     MAINSTAY_ASSIGN_OR_RETURN(const ClusterKey key, parts_.fleet->Resolve(request.cluster()));
     return PlannerOf(key, request.id())->Seen(key, request.id());
   });
@@ -307,14 +307,14 @@ void CoordinatorApi::Events(std::shared_ptr<coordinator::Cursor> cursor, size_t 
          });
 }
 
-void CoordinatorApi::Change(v1::ClusterRef cluster, coordinator::Ask ask, Done<PlanSeen> done) {
+void CoordinatorApi::Change(v1::ClusterRef cluster, coordinator::PlanRequest ask, Done<PlanStatus> done) {
   parts_.loop->Post([this, cluster = std::move(cluster), ask = std::move(ask), done = std::move(done)] {
     const auto key = parts_.fleet->ResolveForChange(cluster);
     if (!key.ok()) return done(key.status());
     if (ask.verb == rpc::AdminVerb::kBackup) return parts_.backups->Change(*key, ask, done);
     if (ask.verb != rpc::AdminVerb::kPrepareRestore || !ask.meta.dry_run())
       return parts_.planner->Change(*key, ask, done);
-    parts_.planner->Change(*key, ask, [this, key = *key, done](const absl::StatusOr<PlanSeen>& seen) {
+    parts_.planner->Change(*key, ask, [this, key = *key, done](const absl::StatusOr<PlanStatus>& seen) {
       seen.ok() && seen->dry_run ? reader_.Describe(key, *seen, done) : done(seen);
     });
   });

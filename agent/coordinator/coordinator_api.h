@@ -39,7 +39,7 @@ class CoordinatorApi : public rpc::CoordinatorPort {
   void History(v1::HistoryRequest request, Done<v1::HistoryReply> done) override;
   void Why(v1::CoordinatorWhyRequest request, MonoTime deadline, Done<v1::CoordinatorWhyReply> done) override;
   void ListPlans(v1::ListPlansRequest request, Done<v1::ListPlansReply> done) override;
-  void Plan(v1::FollowPlanRequest request, Done<coordinator::PlanSeen> done) override;
+  void Plan(v1::FollowPlanRequest request, Done<coordinator::PlanStatus> done) override;
   void Events(std::shared_ptr<coordinator::Cursor> cursor, size_t limit,
               Done<std::vector<v1::ClusterEvent>> done) override;
   void Logs(std::shared_ptr<rpc::LogCursor> cursor, Done<std::vector<v1::LogLine>> done) override;
@@ -48,7 +48,8 @@ class CoordinatorApi : public rpc::CoordinatorPort {
                   Done<v1::EditConfigReply> done) override;
   void ListBackups(v1::ListBackupsRequest request, MonoTime deadline,
                    Done<v1::ListBackupsReply> done) override;
-  void Change(v1::ClusterRef cluster, coordinator::Ask ask, Done<coordinator::PlanSeen> done) override;
+  void Change(v1::ClusterRef cluster, coordinator::PlanRequest ask,
+              Done<coordinator::PlanStatus> done) override;
   void Cancel(v1::CancelPlanRequest request, std::string actor, Done<v1::CancelPlanReply> done) override;
 
  private:

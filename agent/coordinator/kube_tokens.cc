@@ -38,14 +38,14 @@ const char* VerbOf(const std::string& method) {
 // Answers exactly once, also when a queue drops it.
 class Once {
  public:
-  explicit Once(rpc::TokenJudge::Done done) : done_(std::move(done)) {}
+  explicit Once(rpc::TokenAuthorizer::Done done) : done_(std::move(done)) {}
   ~Once() { Say(absl::UnavailableError("the coordinator ends"), ""); }
   void Say(const absl::Status& may, const std::string& name) {
     if (const auto done = std::exchange(done_, nullptr)) done(may, name);
   }
 
  private:
-  rpc::TokenJudge::Done done_;
+  rpc::TokenAuthorizer::Done done_;
 };
 
 absl::Status CannotTell(const kube::Error& error) {
@@ -76,7 +76,7 @@ void KubeTokens::Stop() {
   if (!std::exchange(stopped_, true)) worker_.Stop(std::chrono::seconds(5));
 }
 
-void KubeTokens::Judge(std::string token, std::string method, Done done) {
+void KubeTokens::Authorize(std::string token, std::string method, Done done) {
   const std::string verb = VerbOf(method);
   const std::string digest = token.empty() || token.size() > kMaxToken ? "" : Digest(token);
   if (digest.empty()) return done(absl::UnauthenticatedError("that is not a token"), "");
@@ -115,14 +115,14 @@ void KubeTokens::Ask(const std::string& token, const std::string& digest, const 
                      const Done& done) {
   std::string name;
   if (const auto known = Known(digest, verb, &name)) return done(*known, name);  // somebody asked before us
-  Person person;
+  TokenUser person;
   {
     std::lock_guard lock(mu_);
     if (const auto it = people_.find(digest); it != people_.end() && it->second.until > BootClock().Now())
       person = it->second;
   }
   if (person.name.empty()) {
-    absl::StatusOr<Person> found = Review(token);
+    absl::StatusOr<TokenUser> found = Review(token);
     if (!found.ok()) return done(found.status(), "");
     person = *std::move(found);
   }
@@ -137,7 +137,7 @@ void KubeTokens::Ask(const std::string& token, const std::string& digest, const 
   done(may, name);
 }
 
-absl::StatusOr<KubeTokens::Person> KubeTokens::Review(const std::string& token) {
+absl::StatusOr<KubeTokens::TokenUser> KubeTokens::Review(const std::string& token) {
   Json spec = {{"token", token}};
   if (!options_.audience.empty()) spec["audiences"] = Json::array({options_.audience});
   const kube::Result result =
@@ -145,7 +145,7 @@ absl::StatusOr<KubeTokens::Person> KubeTokens::Review(const std::string& token) 
                       ReviewOf("authentication.k8s.io", "TokenReview", std::move(spec)));
   if (!result.ok()) return CannotTell(result.error);
   const Json* status = StatusOf(result);
-  Person out;
+  TokenUser out;
   out.until = BootClock().Now() + options_.keep_refusal;
   out.known = absl::UnauthenticatedError("Kubernetes rejected the token; check its expiry and audience");
   if (!IsTrue(status, "authenticated")) return out;
@@ -168,7 +168,7 @@ absl::StatusOr<KubeTokens::Person> KubeTokens::Review(const std::string& token) 
   return out;
 }
 
-absl::Status KubeTokens::MayDo(const Person& person, const std::string& verb) {
+absl::Status KubeTokens::MayDo(const TokenUser& person, const std::string& verb) {
   Json spec = {
       {"user", person.user["username"]},
       {"resourceAttributes",
@@ -187,7 +187,7 @@ absl::Status KubeTokens::MayDo(const Person& person, const std::string& verb) {
                    options_.ns.empty() ? " in all namespaces" : " in namespace " + options_.ns));
 }
 
-void KubeTokens::Keep(const std::string& digest, Person person) {
+void KubeTokens::Keep(const std::string& digest, TokenUser person) {
   std::lock_guard lock(mu_);
   people_[digest] = std::move(person);
   if (people_.size() <= options_.most) return;

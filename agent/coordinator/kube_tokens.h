@@ -8,7 +8,7 @@
 // costs nothing; others wait in a queue for one thread, and are refused (kResourceExhausted) when it is full,
 // so that a flood of invented tokens reaches neither the API server's limits nor those who were let in.
 //
-// Thread rules: as rpc::TokenJudge. The destructor answers whoever waits.
+// Thread rules: as rpc::TokenAuthorizer. The destructor answers whoever waits.
 #ifndef MAINSTAY_AGENT_COORDINATOR_KUBE_TOKENS_H_
 #define MAINSTAY_AGENT_COORDINATOR_KUBE_TOKENS_H_
 
@@ -24,11 +24,11 @@
 #include "lib/base/json.h"
 #include "lib/base/time.h"
 #include "lib/kube/object.h"
-#include "lib/rpc/token_judge.h"
+#include "lib/rpc/token_authorizer.h"
 
 namespace mainstay::agent {
 
-class KubeTokens : public rpc::TokenJudge {
+class KubeTokens : public rpc::TokenAuthorizer {
  public:
   struct Options {
     // POSTs a review; kube::Client::Create outside of tests. Called by one thread.
@@ -47,11 +47,11 @@ class KubeTokens : public rpc::TokenJudge {
   // answers while it lives.
   void Stop();
 
-  void Judge(std::string token, std::string method, Done done) override;
+  void Authorize(std::string token, std::string method, Done done) override;
   std::string NameOf(const std::string& token) override;
 
  private:
-  struct Person {
+  struct TokenUser {
     absl::Status known;  // not OK: the token is nobody's
     std::string name;
     Json user;  // as the TokenReview told it
@@ -61,15 +61,15 @@ class KubeTokens : public rpc::TokenJudge {
   // Absent: it has to be asked.
   std::optional<absl::Status> Known(const std::string& digest, const std::string& verb, std::string* name);
   void Ask(const std::string& token, const std::string& digest, const std::string& verb, const Done& done);
-  absl::StatusOr<Person> Review(const std::string& token);
-  absl::Status MayDo(const Person& person, const std::string& verb);
-  void Keep(const std::string& digest, Person person);
+  absl::StatusOr<TokenUser> Review(const std::string& token);
+  absl::Status MayDo(const TokenUser& person, const std::string& verb);
+  void Keep(const std::string& digest, TokenUser person);
 
   const Options options_;
   std::mutex mu_;
-  std::map<std::string, Person> people_;  // by digest
-  bool stopped_ = false;                  // of whoever calls Stop
-  ThreadWorker worker_;                   // last: its thread ends before the rest goes
+  std::map<std::string, TokenUser> people_;  // by digest
+  bool stopped_ = false;                     // of whoever calls Stop
+  ThreadWorker worker_;                      // last: its thread ends before the rest goes
 };
 
 }  // namespace mainstay::agent

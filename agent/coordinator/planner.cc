@@ -12,12 +12,12 @@
 
 namespace mainstay::agent {
 
-using coordinator::Ask;
 using coordinator::ClusterKey;
 using coordinator::HasEnded;
 using coordinator::IsRecorded;
 using coordinator::Next;
-using coordinator::PlanSeen;
+using coordinator::PlanRequest;
+using coordinator::PlanStatus;
 using coordinator::Question;
 
 namespace {
@@ -45,9 +45,9 @@ void Planner::Show(const ClusterKey& key, const std::string& plan) const {
   if (parts_.records) parts_.fleet->SetPlan(key, plan);
 }
 
-std::shared_ptr<Planner::Running> Planner::RunningOf(const ClusterKey& key) const {
-  const auto it = shelves_.find(key);
-  return it == shelves_.end() ? nullptr : it->second.running;
+std::shared_ptr<Planner::ActivePlan> Planner::RunningOf(const ClusterKey& key) const {
+  const auto it = clusters_.find(key);
+  return it == clusters_.end() ? nullptr : it->second.running;
 }
 
 LockPlace Planner::LockOf(const ClusterKey& key) const {
@@ -65,7 +65,7 @@ LockPlace Planner::LockOf(const ClusterKey& key) const {
           now.leader == nullptr ? "" : now.leader->status()->database().system_id()};
 }
 
-PlanSeen Planner::SeenOf(const ClusterKey& key, const v1::Plan& plan) const {
+PlanStatus Planner::StatusOf(const ClusterKey& key, const v1::Plan& plan) const {
   const coordinator::ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
   return {.plan = plan, .leader = now.leader_name(), .epoch = now.epoch};
 }
@@ -73,16 +73,16 @@ PlanSeen Planner::SeenOf(const ClusterKey& key, const v1::Plan& plan) const {
 // ---- the record ----
 
 void Planner::WithRecord(const ClusterKey& key, std::function<void(const absl::Status&)> then) {
-  Shelf& shelf = shelves_[key];
-  if (shelf.read || !parts_.records) return then(absl::OkStatus());
-  shelf.waiting.push_back(std::move(then));
+  ClusterPlans& plans = clusters_[key];
+  if (plans.read || !parts_.records) return then(absl::OkStatus());
+  plans.waiting.push_back(std::move(then));
   Read(key);
 }
 
 void Planner::Read(const ClusterKey& key) {
-  Shelf& shelf = shelves_[key];
-  if (shelf.reading) return;
-  shelf.reading = true;
+  ClusterPlans& plans = clusters_[key];
+  if (plans.reading) return;
+  plans.reading = true;
   const bool taken = parts_.worker->Run([this, key, where = LockOf(key), term = term_, loop = parts_.loop] {
     auto record = ReadPlans(where, BootClock().Now() + kStorePatience);
     loop->Post([this, key, term, record = std::move(record)] {
@@ -93,54 +93,54 @@ void Planner::Read(const ClusterKey& key) {
 }
 
 void Planner::TookRecord(const ClusterKey& key, absl::StatusOr<PlanRecord> record) {
-  Shelf& shelf = shelves_[key];
-  shelf.reading = false;
-  shelf.read = record.ok();
-  shelf.read_again = parts_.loop->Now() + kReadPause;
+  ClusterPlans& plans = clusters_[key];
+  plans.reading = false;
+  plans.read = record.ok();
+  plans.read_again = parts_.loop->Now() + kReadPause;
   if (record.ok()) {
-    shelf.version = record->version;
-    std::vector<v1::Plan> unrecorded = std::move(shelf.ended);
-    shelf.ended.clear();
-    shelf.planned.reset();
+    plans.version = record->version;
+    std::vector<v1::Plan> unrecorded = std::move(plans.ended);
+    plans.ended.clear();
+    plans.planned.reset();
     for (v1::Plan& plan : record->plans) {
       if (HasEnded(plan.state())) {
-        shelf.ended.push_back(std::move(plan));
+        plans.ended.push_back(std::move(plan));
       } else if (coordinator::WaitsForItsTime(plan)) {
-        shelf.planned = std::move(plan);
-      } else if (shelf.running == nullptr) {
+        plans.planned = std::move(plan);
+      } else if (plans.running == nullptr) {
         Log(LogLevel::kInfo, "coordinator", "resuming a plan",
             {{"cluster", key.ToString()}, {"plan", plan.id()}, {"verb", plan.verb()}});
         Show(key, plan.id());
-        shelf.running = std::make_shared<Running>(std::move(plan));
+        plans.running = std::make_shared<ActivePlan>(std::move(plan));
       }
     }
     for (v1::Plan& plan : unrecorded) {
-      if (!IsRecorded(plan)) shelf.ended.push_back(std::move(plan));
+      if (!IsRecorded(plan)) plans.ended.push_back(std::move(plan));
     }
     Arm();
   }
-  for (const auto& then : std::exchange(shelf.waiting, {})) then(record.status());
+  for (const auto& then : std::exchange(plans.waiting, {})) then(record.status());
 }
 
 // Writes all of the cluster's recorded plans.
 void Planner::Record(const ClusterKey& key, std::function<void(const absl::Status&)> then) {
-  Shelf& shelf = shelves_[key];
-  if (shelf.writing) {
-    shelf.writes.emplace_back([this, key, then = std::move(then)] { Record(key, then); });
+  ClusterPlans& plans = clusters_[key];
+  if (plans.writing) {
+    plans.writes.emplace_back([this, key, then = std::move(then)] { Record(key, then); });
     return;
   }
-  shelf.writing = true;
-  std::vector<v1::Plan> plans;
-  if (shelf.planned) plans.push_back(*shelf.planned);
-  if (shelf.running != nullptr && IsRecorded(shelf.running->run.plan()))
-    plans.push_back(shelf.running->run.plan());
-  for (const v1::Plan& plan : shelf.ended) {
-    if (IsRecorded(plan)) plans.push_back(plan);
+  plans.writing = true;
+  std::vector<v1::Plan> recorded;
+  if (plans.planned) recorded.push_back(*plans.planned);
+  if (plans.running != nullptr && IsRecorded(plans.running->run.plan()))
+    recorded.push_back(plans.running->run.plan());
+  for (const v1::Plan& plan : plans.ended) {
+    if (IsRecorded(plan)) recorded.push_back(plan);
   }
   const auto took = [this, key, term = term_,
                      then = std::move(then)](const absl::StatusOr<std::string>& version) {
     if (term != term_) return;
-    Shelf& now = shelves_[key];
+    ClusterPlans& now = clusters_[key];
     now.writing = false;
     if (version.ok()) now.version = *version;
     then(version.status());
@@ -149,17 +149,17 @@ void Planner::Record(const ClusterKey& key, std::function<void(const absl::Statu
     now.writes.pop_front();
     next();
   };
-  const bool taken = parts_.worker->Run(
-      [where = LockOf(key), plans = std::move(plans), version = shelf.version, took, loop = parts_.loop] {
-        auto written = WritePlans(where, plans, version, BootClock().Now() + kStorePatience);
-        loop->Post([took, written = std::move(written)] { took(written); });
-      });
+  const bool taken = parts_.worker->Run([where = LockOf(key), recorded = std::move(recorded),
+                                         version = plans.version, took, loop = parts_.loop] {
+    auto written = WritePlans(where, recorded, version, BootClock().Now() + kStorePatience);
+    loop->Post([took, written = std::move(written)] { took(written); });
+  });
   if (!taken) took(absl::UnavailableError("too many records are being written"));
 }
 
 // Records the plan that runs, again and again if it must be, and then goes on.
 void Planner::TryRecord(const ClusterKey& key, std::function<void()> then) {
-  const std::shared_ptr<Running> running = RunningOf(key);
+  const std::shared_ptr<ActivePlan> running = RunningOf(key);
   if (!IsRecorded(running->run.plan())) return then();
   running->busy = true;
   Record(key, [this, key, running, then = std::move(then)](const absl::Status& status) mutable {
@@ -174,9 +174,9 @@ void Planner::TryRecord(const ClusterKey& key, std::function<void()> then) {
       // Another coordinator goes on with it: what it wrote is the truth.
       Log(LogLevel::kWarn, "coordinator", "another coordinator has the plan now",
           {{"cluster", key.ToString()}, {"plan", running->run.plan().id()}});
-      Shelf& shelf = shelves_[key];
-      shelf.running.reset();
-      shelf.read = false;
+      ClusterPlans& plans = clusters_[key];
+      plans.running.reset();
+      plans.read = false;
       return Read(key);
     }
     if (running->trouble.is_past()) running->trouble = now;
@@ -195,12 +195,12 @@ void Planner::TryRecord(const ClusterKey& key, std::function<void()> then) {
 // ---- beginning ----
 
 // A repetition finds its plan; another request under the same id is refused. True: `done` was called.
-bool Planner::FindSame(const Shelf& shelf, const ClusterKey& key, const Ask& ask,
-                       const Done<PlanSeen>& done) const {
+bool Planner::FindSame(const ClusterPlans& plans, const ClusterKey& key, const PlanRequest& ask,
+                       const Done<PlanStatus>& done) const {
   std::vector<const v1::Plan*> known;
-  if (shelf.running != nullptr) known.push_back(&shelf.running->run.plan());
-  if (shelf.planned) known.push_back(&*shelf.planned);
-  for (const v1::Plan& plan : shelf.ended) known.push_back(&plan);
+  if (plans.running != nullptr) known.push_back(&plans.running->run.plan());
+  if (plans.planned) known.push_back(&*plans.planned);
+  for (const v1::Plan& plan : plans.ended) known.push_back(&plan);
   for (const v1::Plan* plan : known) {
     if (plan->id() != ask.meta.id()) continue;
     const bool same =
@@ -208,7 +208,7 @@ bool Planner::FindSame(const Shelf& shelf, const ClusterKey& key, const Ask& ask
         plan->accept_loss() == ask.accept_loss && plan->backup() == ask.backup &&
         google::protobuf::util::TimeUtil::TimestampToMilliseconds(plan->restore_to()) == ask.restore_ms;
     if (same) {
-      done(SeenOf(key, *plan));
+      done(StatusOf(key, *plan));
     } else {
       done(absl::InvalidArgumentError(absl::StrCat("meta.id = ", ask.meta.id(),
                                                    ": already used by another request, ", plan->verb(),
@@ -219,7 +219,7 @@ bool Planner::FindSame(const Shelf& shelf, const ClusterKey& key, const Ask& ask
   return false;
 }
 
-void Planner::Change(const ClusterKey& key, const Ask& ask, const Done<PlanSeen>& done) {
+void Planner::Change(const ClusterKey& key, const PlanRequest& ask, const Done<PlanStatus>& done) {
   if (absl::Status status = coordinator::CheckMeta(ask.meta); !status.ok()) return done(status);
   if (absl::Status status = MayChange(); !status.ok()) return done(status);
   WithRecord(key, [this, key, ask, done](const absl::Status& status) {
@@ -231,11 +231,11 @@ void Planner::Change(const ClusterKey& key, const Ask& ask, const Done<PlanSeen>
   });
 }
 
-void Planner::Begin(const ClusterKey& key, const Ask& ask, const Done<PlanSeen>& done, int looks) {
-  Shelf& shelf = shelves_[key];
-  if (FindSame(shelf, key, ask, done)) return;
-  if (shelf.running != nullptr && !ask.meta.dry_run()) {
-    const v1::Plan& other = shelf.running->run.plan();
+void Planner::Begin(const ClusterKey& key, const PlanRequest& ask, const Done<PlanStatus>& done, int looks) {
+  ClusterPlans& plans = clusters_[key];
+  if (FindSame(plans, key, ask, done)) return;
+  if (plans.running != nullptr && !ask.meta.dry_run()) {
+    const v1::Plan& other = plans.running->run.plan();
     return done(absl::AbortedError(absl::StrCat(
         other.verb(), " of ", key.ToString(), ", requested by ", other.actor(),
         ", is under way: wait for it to finish (`mainstay plans`), or cancel it (`mainstay cancel ",
@@ -257,7 +257,7 @@ void Planner::Begin(const ClusterKey& key, const Ask& ask, const Done<PlanSeen>&
       return done(status);
     if (!ask.meta.dry_run()) return BeginPlanned(key, *std::move(plan), done);
   }
-  PlanSeen seen = SeenOf(key, *plan);
+  PlanStatus seen = StatusOf(key, *plan);
   seen.dry_run = ask.meta.dry_run();
   if (!seen.dry_run) {
     Log(LogLevel::kInfo, "coordinator", "a plan begins",
@@ -267,15 +267,15 @@ void Planner::Begin(const ClusterKey& key, const Ask& ask, const Done<PlanSeen>&
          {"actor", plan->actor()},
          {"reason", plan->reason()}});
     Show(key, plan->id());
-    shelf.running = std::make_shared<Running>(*std::move(plan));
+    plans.running = std::make_shared<ActivePlan>(*std::move(plan));
     Arm();
   }
   done(std::move(seen));
 }
 
-absl::StatusOr<PlanSeen> Planner::Seen(const ClusterKey& key, const std::string& id) const {
+absl::StatusOr<PlanStatus> Planner::Seen(const ClusterKey& key, const std::string& id) const {
   for (const v1::Plan& plan : Plans(key)) {
-    if (plan.id() == id) return SeenOf(key, plan);
+    if (plan.id() == id) return StatusOf(key, plan);
   }
   if (absl::Status status = MayChange(); !status.ok()) return status;
   return absl::NotFoundError(
@@ -284,8 +284,8 @@ absl::StatusOr<PlanSeen> Planner::Seen(const ClusterKey& key, const std::string&
 
 std::vector<v1::Plan> Planner::Plans(const ClusterKey& key) const {
   std::vector<v1::Plan> out;
-  const auto it = shelves_.find(key);
-  if (it == shelves_.end()) return out;
+  const auto it = clusters_.find(key);
+  if (it == clusters_.end()) return out;
   if (it->second.running != nullptr) out.push_back(it->second.running->run.plan());
   if (it->second.planned) out.push_back(*it->second.planned);
   out.insert(out.end(), it->second.ended.begin(), it->second.ended.end());
@@ -294,16 +294,16 @@ std::vector<v1::Plan> Planner::Plans(const ClusterKey& key) const {
 
 std::vector<ClusterKey> Planner::Keys() const {
   std::vector<ClusterKey> out;
-  for (const auto& [key, shelf] : shelves_) out.push_back(key);
+  for (const auto& [key, plans] : clusters_) out.push_back(key);
   return out;
 }
 
 absl::StatusOr<v1::Plan> Planner::Cancel(const ClusterKey& key, const std::string& id,
                                          const std::string& by) {
   MAINSTAY_RETURN_IF_ERROR(MayChange());
-  MAINSTAY_ASSIGN_OR_RETURN(const PlanSeen seen, Seen(key, id));
+  MAINSTAY_ASSIGN_OR_RETURN(const PlanStatus seen, Seen(key, id));
   if (coordinator::WaitsForItsTime(seen.plan)) return CancelPlanned(key, by);
-  const std::shared_ptr<Running> running = RunningOf(key);
+  const std::shared_ptr<ActivePlan> running = RunningOf(key);
   if (running == nullptr || running->run.plan().id() != id)
     return absl::FailedPreconditionError(
         absl::StrCat("plan ", id, " has ended already: ", seen.plan.message()));
@@ -327,12 +327,12 @@ absl::Status Planner::MayChange() const {
 void Planner::Lead(bool leads) {
   if (leads_.exchange(leads) == leads) return;
   ++term_;
-  for (auto& [key, shelf] : shelves_) {
-    if (shelf.running != nullptr) Show(key, "");
-    for (const auto& then : std::exchange(shelf.waiting, {}))
+  for (auto& [key, plans] : clusters_) {
+    if (plans.running != nullptr) Show(key, "");
+    for (const auto& then : std::exchange(plans.waiting, {}))
       then(absl::UnavailableError("another replica of the coordinator makes changes now; try again"));
   }
-  shelves_.clear();  // the records know better from here on
+  clusters_.clear();  // the records know better from here on
   if (!leads) return;
   for (const ClusterKey& key : parts_.fleet->Keys()) Heard(key);
 }
@@ -340,13 +340,13 @@ void Planner::Lead(bool leads) {
 void Planner::Heard(const ClusterKey& key) {
   // Plans beside the lock of one that shares its name wait for a coordinator that knows it alone.
   if (!leads_ || !parts_.records || parts_.fleet->HasNamesake(key)) return;
-  Shelf& shelf = shelves_[key];
-  if (shelf.read || shelf.reading || parts_.loop->Now() < shelf.read_again) return;
+  ClusterPlans& plans = clusters_[key];
+  if (plans.read || plans.reading || parts_.loop->Now() < plans.read_again) return;
   Read(key);
 }
 
 void Planner::Drive(const ClusterKey& key) {
-  const std::shared_ptr<Running> running = RunningOf(key);
+  const std::shared_ptr<ActivePlan> running = RunningOf(key);
   if (running == nullptr || running->busy || !MayChange().ok()) return;
   Next next = running->run.Look(parts_.fleet->Now(key, parts_.loop->Now()), parts_.loop->Now());
   if (next.kind == Next::Kind::kEnded) return End(key);
@@ -355,7 +355,7 @@ void Planner::Drive(const ClusterKey& key) {
 }
 
 void Planner::Send(const ClusterKey& key, const Question& question) {
-  const std::shared_ptr<Running> running = RunningOf(key);
+  const std::shared_ptr<ActivePlan> running = RunningOf(key);
   if (HasEnded(running->run.plan().state())) return End(key);  // cancelled while it was recorded
   const uint64_t asked = ++running->asked;
   const auto answered = [this, key, running, asked](const absl::StatusOr<rpc::AdminAnswer>& answer) {
@@ -374,20 +374,20 @@ void Planner::Send(const ClusterKey& key, const Question& question) {
       });
 }
 
-void Planner::Keep(Shelf* shelf, const v1::Plan& ended) {
-  shelf->ended.insert(shelf->ended.begin(), ended);
-  if (shelf->ended.size() > coordinator::kMaxKeptPlans) shelf->ended.pop_back();
+void Planner::Keep(ClusterPlans* plans, const v1::Plan& ended) {
+  plans->ended.insert(plans->ended.begin(), ended);
+  if (plans->ended.size() > coordinator::kMaxKeptPlans) plans->ended.pop_back();
 }
 
 void Planner::End(const ClusterKey& key) {
-  const std::shared_ptr<Running> running = RunningOf(key);
-  Shelf& shelf = shelves_[key];
+  const std::shared_ptr<ActivePlan> running = RunningOf(key);
+  ClusterPlans& plans = clusters_[key];
   const v1::Plan& plan = running->run.plan();
   if (const auto q = running->run.EndJob(parts_.fleet->Now(key, parts_.loop->Now())); q && MayChange().ok())
     parts_.forward->Call(q->address, q->command, {}, kCall, [](const absl::StatusOr<rpc::AdminAnswer>&) {});
   // Recorded first: whoever reads that it ended may begin another.
   const auto last = [this, key, running] {
-    Shelf& now = shelves_[key];
+    ClusterPlans& now = clusters_[key];
     const v1::Plan& ended = running->run.plan();
     Log(ended.state() == v1::STEP_STATE_DONE ? LogLevel::kInfo : LogLevel::kWarn, "coordinator",
         "a plan has ended",
@@ -402,7 +402,7 @@ void Planner::End(const ClusterKey& key) {
   };
   const bool hopeless =
       !running->trouble.is_past() && parts_.loop->Now() - running->trouble > kRecordPatience;
-  if (!IsRecorded(plan) || !shelf.read || hopeless) return last();
+  if (!IsRecorded(plan) || !plans.read || hopeless) return last();
   TryRecord(key, last);
 }
 

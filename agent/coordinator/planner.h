@@ -50,9 +50,10 @@ class Planner {
   template <typename T>
   using Done = std::function<void(absl::StatusOr<T>)>;
   // Begins a plan, or finds the one of the same id.
-  void Change(const coordinator::ClusterKey& key, const coordinator::Ask& ask,
-              const Done<coordinator::PlanSeen>& done);
-  absl::StatusOr<coordinator::PlanSeen> Seen(const coordinator::ClusterKey& key, const std::string& id) const;
+  void Change(const coordinator::ClusterKey& key, const coordinator::PlanRequest& ask,
+              const Done<coordinator::PlanStatus>& done);
+  absl::StatusOr<coordinator::PlanStatus> Seen(const coordinator::ClusterKey& key,
+                                               const std::string& id) const;
   absl::StatusOr<v1::Plan> Cancel(const coordinator::ClusterKey& key, const std::string& id,
                                   const std::string& by);
   // Newest first.
@@ -69,8 +70,8 @@ class Planner {
   LockPlace LockOf(const coordinator::ClusterKey& key) const;
 
  private:
-  struct Running {
-    explicit Running(v1::Plan plan) : run(std::move(plan)) {}
+  struct ActivePlan {
+    explicit ActivePlan(v1::Plan plan) : run(std::move(plan)) {}
     coordinator::PlanRun run;
     bool busy = false;   // its record is being written
     uint64_t asked = 0;  // tells answers apart
@@ -78,13 +79,13 @@ class Planner {
     MonoTime trouble;    // since when it cannot be recorded
   };
   // What is known of the plans of one cluster.
-  struct Shelf {
+  struct ClusterPlans {
     bool read = false;
     bool reading = false;
     MonoTime read_again;
     std::string version;
     std::vector<v1::Plan> ended;  // newest first
-    std::shared_ptr<Running> running;
+    std::shared_ptr<ActivePlan> running;
     std::optional<v1::Plan> planned;                                // waits for its time
     std::vector<std::function<void(const absl::Status&)>> waiting;  // for the record
     bool writing = false;
@@ -95,28 +96,28 @@ class Planner {
   void WithRecord(const coordinator::ClusterKey& key, std::function<void(const absl::Status&)> then);
   void Read(const coordinator::ClusterKey& key);
   void TookRecord(const coordinator::ClusterKey& key, absl::StatusOr<PlanRecord> record);
-  void Begin(const coordinator::ClusterKey& key, const coordinator::Ask& ask,
-             const Done<coordinator::PlanSeen>& done, int looks = 0);
-  bool FindSame(const Shelf& shelf, const coordinator::ClusterKey& key, const coordinator::Ask& ask,
-                const Done<coordinator::PlanSeen>& done) const;
-  coordinator::PlanSeen SeenOf(const coordinator::ClusterKey& key, const v1::Plan& plan) const;
+  void Begin(const coordinator::ClusterKey& key, const coordinator::PlanRequest& ask,
+             const Done<coordinator::PlanStatus>& done, int looks = 0);
+  bool FindSame(const ClusterPlans& plans, const coordinator::ClusterKey& key,
+                const coordinator::PlanRequest& ask, const Done<coordinator::PlanStatus>& done) const;
+  coordinator::PlanStatus StatusOf(const coordinator::ClusterKey& key, const v1::Plan& plan) const;
   void Record(const coordinator::ClusterKey& key, std::function<void(const absl::Status&)> then);
   void TryRecord(const coordinator::ClusterKey& key, std::function<void()> then);
   void Drive(const coordinator::ClusterKey& key);
   void Send(const coordinator::ClusterKey& key, const coordinator::Question& question);
   void End(const coordinator::ClusterKey& key);
   void BeginPlanned(const coordinator::ClusterKey& key, v1::Plan plan,
-                    const Done<coordinator::PlanSeen>& done);
+                    const Done<coordinator::PlanStatus>& done);
   void LookAtPlanned(const coordinator::ClusterKey& key);
   absl::StatusOr<v1::Plan> CancelPlanned(const coordinator::ClusterKey& key, const std::string& by);
-  void Keep(Shelf* shelf, const v1::Plan& ended);
+  void Keep(ClusterPlans* plans, const v1::Plan& ended);
   MonoTime NextTick() const;
   void Arm();
   void Tick();
-  std::shared_ptr<Running> RunningOf(const coordinator::ClusterKey& key) const;
+  std::shared_ptr<ActivePlan> RunningOf(const coordinator::ClusterKey& key) const;
 
   const Parts parts_;
-  std::map<coordinator::ClusterKey, Shelf> shelves_;
+  std::map<coordinator::ClusterKey, ClusterPlans> clusters_;
   uint64_t term_ = 0;  // answers of an earlier one are not taken
   std::atomic<bool> leads_ = false;
   TimerId timer_ = 0;

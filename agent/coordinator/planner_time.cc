@@ -13,7 +13,7 @@ namespace mainstay::agent {
 
 using coordinator::ClusterKey;
 using coordinator::HasEnded;
-using coordinator::PlanSeen;
+using coordinator::PlanStatus;
 
 namespace {
 
@@ -24,10 +24,10 @@ constexpr Duration kTick = std::chrono::milliseconds(100);
 MonoTime Planner::NextTick() const {
   const MonoTime now = parts_.loop->Now();
   MonoTime next = MonoTime::Never();
-  for (const auto& [key, shelf] : shelves_) {
-    if (shelf.running != nullptr) next = std::min(next, now + kTick);
-    if (!shelf.planned) continue;
-    const ScheduledTime at(google::protobuf::util::TimeUtil::TimestampToMilliseconds(shelf.planned->at()));
+  for (const auto& [key, plans] : clusters_) {
+    if (plans.running != nullptr) next = std::min(next, now + kTick);
+    if (!plans.planned) continue;
+    const ScheduledTime at(google::protobuf::util::TimeUtil::TimestampToMilliseconds(plans.planned->at()));
     next = std::min(next, now + at.UntilNextCheck(UnixMillis()));
   }
   return next;
@@ -47,10 +47,10 @@ void Planner::Arm() {
 void Planner::Tick() {
   std::vector<ClusterKey> running;
   std::vector<ClusterKey> planned;
-  for (const auto& [key, shelf] : shelves_) {
-    if (shelf.running != nullptr) {
+  for (const auto& [key, plans] : clusters_) {
+    if (plans.running != nullptr) {
       running.push_back(key);
-    } else if (shelf.planned) {
+    } else if (plans.planned) {
       planned.push_back(key);
     }
   }
@@ -60,22 +60,22 @@ void Planner::Tick() {
 }
 
 // Told as accepted only when it is recorded: whoever asked will not be there at its time.
-void Planner::BeginPlanned(const ClusterKey& key, v1::Plan plan, const Done<PlanSeen>& done) {
-  Shelf& shelf = shelves_[key];
-  if (shelf.planned)
-    return done(absl::AbortedError(absl::StrCat(shelf.planned->verb(), " of ", key.ToString(),
+void Planner::BeginPlanned(const ClusterKey& key, v1::Plan plan, const Done<PlanStatus>& done) {
+  ClusterPlans& plans = clusters_[key];
+  if (plans.planned)
+    return done(absl::AbortedError(absl::StrCat(plans.planned->verb(), " of ", key.ToString(),
                                                 " is already scheduled; `mainstay cancel ",
-                                                shelf.planned->id(), "` cancels it")));
-  shelf.planned = std::move(plan);
-  Record(key, [this, key, id = shelf.planned->id(), done](const absl::Status& status) {
-    Shelf& now = shelves_[key];
+                                                plans.planned->id(), "` cancels it")));
+  plans.planned = std::move(plan);
+  Record(key, [this, key, id = plans.planned->id(), done](const absl::Status& status) {
+    ClusterPlans& now = clusters_[key];
     if (!now.planned || now.planned->id() != id)
       return done(absl::AbortedError("it was cancelled meanwhile"));
     if (status.ok()) {
       Log(LogLevel::kInfo, "coordinator", "a plan was scheduled",
           {{"cluster", key.ToString()}, {"plan", id}});
       Arm();
-      return done(SeenOf(key, *now.planned));
+      return done(StatusOf(key, *now.planned));
     }
     // It may have been written all the same: the record tells.
     now.planned.reset();
@@ -87,33 +87,33 @@ void Planner::BeginPlanned(const ClusterKey& key, v1::Plan plan, const Done<Plan
 }
 
 absl::StatusOr<v1::Plan> Planner::CancelPlanned(const ClusterKey& key, const std::string& by) {
-  Shelf& shelf = shelves_[key];
-  coordinator::PlanRun run(*std::exchange(shelf.planned, std::nullopt));
+  ClusterPlans& plans = clusters_[key];
+  coordinator::PlanRun run(*std::exchange(plans.planned, std::nullopt));
   run.Cancel(by);
-  Keep(&shelf, run.plan());
+  Keep(&plans, run.plan());
   Record(key, [this, key](const absl::Status& status) {
     if (status.ok()) return;
     Log(LogLevel::kWarn, "coordinator", "the cancellation of a plan could not be saved; cancel it again",
         {{"cluster", key.ToString()}, {"error", status}});
-    shelves_[key].read = false;  // the record is the truth
+    clusters_[key].read = false;  // the record is the truth
   });
   return run.plan();
 }
 
 void Planner::LookAtPlanned(const ClusterKey& key) {
-  Shelf& shelf = shelves_[key];
-  if (!MayChange().ok() || !shelf.planned || shelf.running != nullptr) return;
-  if (!coordinator::TimeHasCome(&*shelf.planned, parts_.fleet->Now(key, parts_.loop->Now()), UnixMillis()))
+  ClusterPlans& plans = clusters_[key];
+  if (!MayChange().ok() || !plans.planned || plans.running != nullptr) return;
+  if (!coordinator::TimeHasCome(&*plans.planned, parts_.fleet->Now(key, parts_.loop->Now()), UnixMillis()))
     return;
-  const v1::Plan plan = *std::exchange(shelf.planned, std::nullopt);
+  const v1::Plan plan = *std::exchange(plans.planned, std::nullopt);
   Log(LogLevel::kInfo, "coordinator", "a scheduled plan is due",
       {{"cluster", key.ToString()}, {"plan", plan.id()}, {"result", plan.message()}});
   if (HasEnded(plan.state())) {
-    Keep(&shelf, plan);
+    Keep(&plans, plan);
     return Record(key, [](const absl::Status&) {});  // ends in the same way for whoever reads it as it was
   }
   Show(key, plan.id());
-  shelf.running = std::make_shared<Running>(plan);
+  plans.running = std::make_shared<ActivePlan>(plan);
 }
 
 }  // namespace mainstay::agent

@@ -68,27 +68,27 @@ std::string WhyNot(const std::string& member, const absl::StatusOr<v1::SettingsR
 
 }  // namespace
 
-absl::StatusOr<SharedSettings::Scene> SharedSettings::Look(const v1::ClusterRef& cluster,
-                                                           MonoTime deadline) const {
-  Scene scene;
-  MAINSTAY_ASSIGN_OR_RETURN(scene.key, parts_.fleet->Resolve(cluster));
-  const ClusterNow now = parts_.fleet->Now(scene.key, parts_.loop->Now());
-  scene.leader = now.leader_name();
-  scene.lock = parts_.planner->LockOf(scene.key);
-  scene.deadline = deadline - kWayBack;
+absl::StatusOr<SharedSettings::ClusterSnapshot> SharedSettings::Look(const v1::ClusterRef& cluster,
+                                                                     MonoTime deadline) const {
+  ClusterSnapshot snapshot;
+  MAINSTAY_ASSIGN_OR_RETURN(snapshot.key, parts_.fleet->Resolve(cluster));
+  const ClusterNow now = parts_.fleet->Now(snapshot.key, parts_.loop->Now());
+  snapshot.leader = now.leader_name();
+  snapshot.lock = parts_.planner->LockOf(snapshot.key);
+  snapshot.deadline = deadline - kWayBack;
   for (const Member& m : now.members) {
     if (m.up()) {
-      scene.up.push_back({m.name, m.address});
+      snapshot.up.push_back({m.name, m.address});
     } else {
-      scene.down.push_back(m.name);
+      snapshot.down.push_back(m.name);
     }
   }
-  std::stable_partition(scene.up.begin(), scene.up.end(),
-                        [&](const Target& a) { return a.member == scene.leader; });
-  if (scene.up.empty())
+  std::stable_partition(snapshot.up.begin(), snapshot.up.end(),
+                        [&](const Target& a) { return a.member == snapshot.leader; });
+  if (snapshot.up.empty())
     return absl::FailedPreconditionError(
-        absl::StrCat("no member of ", scene.key.ToString(), " is reachable"));
-  return scene;
+        absl::StrCat("no member of ", snapshot.key.ToString(), " is reachable"));
+  return snapshot;
 }
 
 SharedSettings::Replies SharedSettings::AskAll(const std::vector<Target>& members,
@@ -107,40 +107,42 @@ SharedSettings::Replies SharedSettings::AskAll(const std::vector<Target>& member
 
 // ---- reading ----
 
-absl::StatusOr<v1::GetConfigReply> SharedSettings::GetNow(const Scene& scene, const Target& member) const {
-  const Replies replies = AskAll({member}, {}, scene.deadline);
+absl::StatusOr<v1::GetConfigReply> SharedSettings::GetNow(const ClusterSnapshot& snapshot,
+                                                          const Target& member) const {
+  const Replies replies = AskAll({member}, {}, snapshot.deadline);
   if (!replies[0].ok()) return replies[0].status();
   v1::GetConfigReply out;
   out.set_member(member.member);
   out.set_yaml(replies[0]->yaml());
-  const auto note =
-      ReadLockDocument(scene.lock, kSharedSettings, std::min(scene.deadline, BootClock().Now() + kStore));
+  const auto note = ReadLockDocument(snapshot.lock, kSharedSettings,
+                                     std::min(snapshot.deadline, BootClock().Now() + kStore));
   if (!note.ok()) {  // what is in force is worth telling all the same
     out.set_shared(replies[0]->shared());
     return out;
   }
   out.set_shared(note->text);
   out.set_version(VersionOf(*note));
-  out.set_where(LockDocumentPlace(scene.lock, kSharedSettings));
+  out.set_where(LockDocumentPlace(snapshot.lock, kSharedSettings));
   return out;
 }
 
 void SharedSettings::Get(const v1::GetConfigRequest& request, MonoTime deadline,
                          const Done<v1::GetConfigReply>& done) {
-  const absl::StatusOr<Scene> scene = Look(request.cluster(), deadline);
-  if (!scene.ok()) return done(scene.status());
-  const auto asked = std::find_if(scene->up.begin(), scene->up.end(), [&](const Target& a) {
+  const absl::StatusOr<ClusterSnapshot> snapshot = Look(request.cluster(), deadline);
+  if (!snapshot.ok()) return done(snapshot.status());
+  const auto asked = std::find_if(snapshot->up.begin(), snapshot->up.end(), [&](const Target& a) {
     return request.member().empty() || a.member == request.member();
   });
-  if (asked == scene->up.end()) {
-    const bool down = std::count(scene->down.begin(), scene->down.end(), request.member()) > 0;
+  if (asked == snapshot->up.end()) {
+    const bool down = std::count(snapshot->down.begin(), snapshot->down.end(), request.member()) > 0;
     return done(
         down ? absl::FailedPreconditionError(
                    absl::StrCat(request.member(), " is unreachable; name another member"))
              : absl::NotFoundError(absl::StrCat(request.member(), " is not a member of ",
-                                                scene->key.ToString(), "; `mainstay status` lists them")));
+                                                snapshot->key.ToString(), "; `mainstay status` lists them")));
   }
-  if (!parts_.worker->Run([this, scene = *scene, asked = *asked, done] { done(GetNow(scene, asked)); }))
+  if (!parts_.worker->Run(
+          [this, snapshot = *snapshot, asked = *asked, done] { done(GetNow(snapshot, asked)); }))
     done(absl::ResourceExhaustedError("too many configurations are being read; try again"));
 }
 
@@ -154,32 +156,34 @@ void SharedSettings::Edit(const v1::EditConfigRequest& request, const std::strin
         absl::InvalidArgumentError(absl::StrCat("yaml: is longer than ", kMaxShared, " bytes; shorten it")));
   if (absl::Status status = parts_.planner->MayChange(); !status.ok()) return done(status);
   if (auto key = parts_.fleet->ResolveForChange(request.cluster()); !key.ok()) return done(key.status());
-  const absl::StatusOr<Scene> scene = Look(request.cluster(), deadline);
-  if (!scene.ok()) return done(scene.status());
+  const absl::StatusOr<ClusterSnapshot> snapshot = Look(request.cluster(), deadline);
+  if (!snapshot.ok()) return done(snapshot.status());
   const absl::Status expected =
-      coordinator::CheckExpected(request.meta(), parts_.fleet->Now(scene->key, parts_.loop->Now()));
+      coordinator::CheckExpected(request.meta(), parts_.fleet->Now(snapshot->key, parts_.loop->Now()));
   if (!expected.ok()) return done(expected);
   if (!parts_.worker->Run(
-          [this, scene = *scene, request, actor, done] { done(EditNow(scene, request, actor)); }))
+          [this, snapshot = *snapshot, request, actor, done] { done(EditNow(snapshot, request, actor)); }))
     done(absl::ResourceExhaustedError("too many configurations are being changed; try again"));
 }
 
-absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const Scene& scene,
+absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const ClusterSnapshot& snapshot,
                                                             const v1::EditConfigRequest& request,
                                                             const std::string& actor) const {
-  const auto soon = [&] { return std::min(scene.deadline, BootClock().Now() + kStore); };
-  MAINSTAY_ASSIGN_OR_RETURN(const LockDocument before, ReadLockDocument(scene.lock, kSharedSettings, soon()));
+  const auto soon = [&] { return std::min(snapshot.deadline, BootClock().Now() + kStore); };
+  MAINSTAY_ASSIGN_OR_RETURN(const LockDocument before,
+                            ReadLockDocument(snapshot.lock, kSharedSettings, soon()));
   // The same text again is the same request again: an answer that was lost.
   const bool written = before.text == request.yaml() && !before.version.empty();
   if (!written && request.version() != VersionOf(before))
     return absl::AbortedError(
-        absl::StrCat("the shared settings of ", scene.key.ToString(),
+        absl::StrCat("the shared settings of ", snapshot.key.ToString(),
                      " have changed since you read them; read them again (`mainstay config show`)"));
   v1::SettingsRequest candidate;
   candidate.set_candidate(request.yaml());
-  const Replies replies = AskAll(scene.up, candidate, scene.deadline);
+  const Replies replies = AskAll(snapshot.up, candidate, snapshot.deadline);
   std::string why;
-  for (size_t i = 0; i < replies.size(); ++i) absl::StrAppend(&why, WhyNot(scene.up[i].member, replies[i]));
+  for (size_t i = 0; i < replies.size(); ++i)
+    absl::StrAppend(&why, WhyNot(snapshot.up[i].member, replies[i]));
   if (!why.empty()) return absl::InvalidArgumentError(absl::StrCat("nothing was changed:\n", why));
   v1::EditConfigReply out;
   for (const v1::SettingChange& c : replies[0]->changes()) {
@@ -195,31 +199,32 @@ absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const Scene& scene,
     MAINSTAY_RETURN_IF_ERROR(parts_.planner->MayChange());
     MAINSTAY_ASSIGN_OR_RETURN(
         *out.mutable_version(),
-        WriteLockDocument(scene.lock, kSharedSettings, {request.yaml(), before.version}, soon()));
+        WriteLockDocument(snapshot.lock, kSharedSettings, {request.yaml(), before.version}, soon()));
     Log(LogLevel::kInfo, "coordinator", "shared settings were changed",
-        {{"cluster", scene.key.ToString()},
+        {{"cluster", snapshot.key.ToString()},
          {"actor", actor},
          {"reason", request.meta().reason()},
          {"change", out.diff()}});
   }
-  for (std::string& refused : ReloadAll(scene, request, actor)) out.add_refused(std::move(refused));
-  TellEffect(scene, request.yaml(), &out);
+  for (std::string& refused : ReloadAll(snapshot, request, actor)) out.add_refused(std::move(refused));
+  TellEffect(snapshot, request.yaml(), &out);
   return out;
 }
 
 // At once where the file is there already; otherwise, and where this fails, agents look at it every 10 s.
 // Who refused it, and why.
-std::vector<std::string> SharedSettings::ReloadAll(const Scene& scene, const v1::EditConfigRequest& request,
+std::vector<std::string> SharedSettings::ReloadAll(const ClusterSnapshot& snapshot,
+                                                   const v1::EditConfigRequest& request,
                                                    const std::string& actor) const {
-  const Duration patience = std::min<Duration>(kAsk, scene.deadline - BootClock().Now());
-  auto answers = std::make_shared<Answers<rpc::AdminAnswer>>(scene.up.size());
-  for (size_t i = 0; i < scene.up.size(); ++i) {
+  const Duration patience = std::min<Duration>(kAsk, snapshot.deadline - BootClock().Now());
+  auto answers = std::make_shared<Answers<rpc::AdminAnswer>>(snapshot.up.size());
+  for (size_t i = 0; i < snapshot.up.size(); ++i) {
     rpc::AdminCommand command;
     command.id = absl::StrCat(request.meta().id(), "-", i + 1);
     command.verb = rpc::AdminVerb::kReload;
     command.reason = absl::StrCat("shared settings, by the coordinator for ", actor);
     parts_.loop->Post(
-        [forward = parts_.forward, address = scene.up[i].address, command, patience, answers, i] {
+        [forward = parts_.forward, address = snapshot.up[i].address, command, patience, answers, i] {
           forward->Call(address, command, {}, patience,
                         [answers, i](const auto& answer) { answers->Put(i, answer); });
         });
@@ -229,18 +234,19 @@ std::vector<std::string> SharedSettings::ReloadAll(const Scene& scene, const v1:
   for (size_t i = 0; i < all.size(); ++i) {
     if (all[i].ok() && (all[i]->status == election::AdminStatus::kRefused ||
                         all[i]->status == election::AdminStatus::kFailed))
-      refused.push_back(absl::StrCat(scene.up[i].member, ": ", all[i]->message));
+      refused.push_back(absl::StrCat(snapshot.up[i].member, ": ", all[i]->message));
   }
   return refused;
 }
 
-void SharedSettings::TellEffect(const Scene& scene, const std::string& yaml, v1::EditConfigReply* out) const {
-  const Replies now = AskAll(scene.up, {}, scene.deadline);
+void SharedSettings::TellEffect(const ClusterSnapshot& snapshot, const std::string& yaml,
+                                v1::EditConfigReply* out) const {
+  const Replies now = AskAll(snapshot.up, {}, snapshot.deadline);
   for (size_t i = 0; i < now.size(); ++i) {
     const bool there = now[i].ok() && now[i]->shared() == yaml;
-    *(there ? out->add_in_force() : out->add_waiting()) = scene.up[i].member;
+    *(there ? out->add_in_force() : out->add_waiting()) = snapshot.up[i].member;
   }
-  for (const std::string& member : scene.down) out->add_waiting(member);
+  for (const std::string& member : snapshot.down) out->add_waiting(member);
 }
 
 }  // namespace mainstay::agent

@@ -44,7 +44,7 @@ class SharedSettings {
     std::string address;
   };
   // A cluster as it was when the request came.
-  struct Scene {
+  struct ClusterSnapshot {
     coordinator::ClusterKey key;
     std::string leader;
     LockPlace lock;
@@ -54,15 +54,16 @@ class SharedSettings {
   };
   using Replies = std::vector<absl::StatusOr<v1::SettingsReply>>;
 
-  absl::StatusOr<Scene> Look(const v1::ClusterRef& cluster, MonoTime deadline) const;
+  absl::StatusOr<ClusterSnapshot> Look(const v1::ClusterRef& cluster, MonoTime deadline) const;
   Replies AskAll(const std::vector<Target>& members, const v1::SettingsRequest& request,
                  MonoTime deadline) const;
-  absl::StatusOr<v1::GetConfigReply> GetNow(const Scene& scene, const Target& member) const;
-  absl::StatusOr<v1::EditConfigReply> EditNow(const Scene& scene, const v1::EditConfigRequest& request,
+  absl::StatusOr<v1::GetConfigReply> GetNow(const ClusterSnapshot& snapshot, const Target& member) const;
+  absl::StatusOr<v1::EditConfigReply> EditNow(const ClusterSnapshot& snapshot,
+                                              const v1::EditConfigRequest& request,
                                               const std::string& actor) const;
-  std::vector<std::string> ReloadAll(const Scene& scene, const v1::EditConfigRequest& request,
+  std::vector<std::string> ReloadAll(const ClusterSnapshot& snapshot, const v1::EditConfigRequest& request,
                                      const std::string& actor) const;
-  void TellEffect(const Scene& scene, const std::string& yaml, v1::EditConfigReply* out) const;
+  void TellEffect(const ClusterSnapshot& snapshot, const std::string& yaml, v1::EditConfigReply* out) const;
 
   const Parts parts_;
 };

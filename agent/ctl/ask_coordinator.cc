@@ -21,10 +21,10 @@ namespace {
 Duration PauseAfter(Duration waited) { return std::chrono::milliseconds(waited < kToRead ? 50 : 300); }
 
 // A socket of this machine is one replica's, whom asking again does not change.
-Duration PatienceWith(const std::vector<std::string>& addresses, Duration wished) {
+Duration PatienceWith(const std::vector<std::string>& addresses, Duration requested) {
   const bool local = std::all_of(addresses.begin(), addresses.end(),
                                  [](const std::string& a) { return absl::StartsWith(a, "unix:"); });
-  return local && wished == kToRead ? kToRead / 10 : wished;
+  return local && requested == kToRead ? kToRead / 10 : requested;
 }
 
 }  // namespace

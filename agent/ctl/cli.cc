@@ -41,7 +41,7 @@ namespace mainstay::ctl {
 namespace {
 
 // `show` once, or with --watch again and again, each time whole: no flicker.
-int Again(const Parsed& p, const Program& program, const std::function<int(const Program&)>& show) {
+int Again(const CommandLine& p, const Program& program, const std::function<int(const Program&)>& show) {
   const auto interval = agent::schema::ParseDurationText(p.status.interval);
   if (!interval || *interval < std::chrono::milliseconds(100)) {
     *program.err << "mainstay: --interval " << p.status.interval
@@ -64,7 +64,7 @@ int Again(const Parsed& p, const Program& program, const std::function<int(const
   }
 }
 
-int PrintStatus(const Cluster& cluster, const Parsed& p, const Program& program) {
+int PrintStatus(const Cluster& cluster, const CommandLine& p, const Program& program) {
   const bool all = p.status.check == "all";
   *program.out << (IsData(p.common)
                        ? AsData(StatusJson(cluster, !p.status.watch, all), p.common)
@@ -76,13 +76,13 @@ int PrintStatus(const Cluster& cluster, const Parsed& p, const Program& program)
 }
 
 // By way of a coordinator.
-int ShowStatusOf(const Parsed& p, const Program& program) {
+int ShowStatusOf(const CommandLine& p, const Program& program) {
   const auto cluster = AskCoordinator(p.common, program);
   if (!cluster.ok()) return ExplainCoordinator("status", cluster.status(), p.common, program);
   return PrintStatus(*cluster, p, program);
 }
 
-int ShowStatus(const Parsed& p, const Program& program) {
+int ShowStatus(const CommandLine& p, const Program& program) {
   if (!Coordinators(p.common, program).empty())
     return Again(p, program, [&p](const Program& to) { return ShowStatusOf(p, to); });
   const Seeds seeds = FindSeeds(p.common, program);
@@ -104,7 +104,7 @@ int ShowStatus(const Parsed& p, const Program& program) {
   });
 }
 
-int ShowWhy(const Parsed& p, const Program& program) {
+int ShowWhy(const CommandLine& p, const Program& program) {
   if (!Coordinators(p.common, program).empty()) return CoordinatorWhy(p.member, p.limit, p.common, program);
   const Seeds seeds = FindSeeds(p.common, program);
   if (!seeds.problem.empty()) {
@@ -133,7 +133,7 @@ int ShowWhy(const Parsed& p, const Program& program) {
   return kExitOk;
 }
 
-int ShowFsm(const Parsed& p, const Program& program) {
+int ShowFsm(const CommandLine& p, const Program& program) {
   const std::string text = p.common.output == "json"      ? election::TableAsJson()
                            : p.common.output == "mermaid" ? election::TableAsMermaid()
                                                           : election::TableAsText();
@@ -152,7 +152,7 @@ int CompleteWords(std::vector<std::string> words, const CLI::App& root, const Pr
 }
 
 // What an agent cannot do. Passed over in silence, `--dry-run` would change the cluster.
-std::string NeedsCoordinator(const Parsed& p) {
+std::string NeedsCoordinator(const CommandLine& p) {
   const char* const what = !p.at.empty() ? "--at needs a coordinator; add --coordinator ADDRESS"
                            : p.common.dry_run && p.command.verb != rpc::AdminVerb::kBroker
                                ? "--dry-run needs a coordinator; add --coordinator ADDRESS"
@@ -162,7 +162,7 @@ std::string NeedsCoordinator(const Parsed& p) {
   return *what == '\0' ? "" : absl::StrCat(what, "; nothing was done. Give --coordinator");
 }
 
-int ChangeCluster(Parsed p, const Program& program) {
+int ChangeCluster(CommandLine p, const Program& program) {
   if (!p.durability.empty()) {
     p.command.durability = p.durability == "async"    ? election::Durability::kAsync
                            : p.durability == "strict" ? election::Durability::kStrict
@@ -187,7 +187,7 @@ int ChangeCluster(Parsed p, const Program& program) {
 
 // The verbs that ask no agent and no coordinator: they work whatever the contexts are like. Nothing: another
 // verb.
-std::optional<int> RunAlone(const Parsed& p, const Program& program) {
+std::optional<int> RunAlone(const CommandLine& p, const Program& program) {
   if (p.verb == "agent") return RunAgent(p.agent, program);
   if (p.verb == "coordinator") return RunCoordinator(p.agent, program);
   if (p.verb == "fsm") return ShowFsm(p, program);
@@ -207,7 +207,7 @@ std::optional<int> RunAlone(const Parsed& p, const Program& program) {
   return kExitOk;
 }
 
-int Dispatch(Parsed p, const Program& program) {
+int Dispatch(CommandLine p, const Program& program) {
   const auto timeout = agent::schema::ParseDurationText(p.timeout);
   if (!timeout || *timeout < std::chrono::milliseconds(10) || *timeout > std::chrono::minutes(9)) {
     *program.err << "mainstay: --timeout " << p.timeout
@@ -268,7 +268,7 @@ int Main(const std::vector<std::string>& arguments, const Program& program) {
   root.footer(
       "Exit codes: 0 done, 1 failed, 2 usage, 3 refused, 4 unreachable, 5 unknown (no answer in time). "
       "docs/CLI.md");
-  Parsed parsed;
+  CommandLine parsed;
   BuildGrammar(&root, &parsed);
   if (!arguments.empty() && arguments[0] == "__complete")
     return CompleteWords({arguments.begin() + 1, arguments.end()}, root, program);

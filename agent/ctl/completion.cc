@@ -64,9 +64,9 @@ const Grammar::Option* FindOption(const Grammar& verb, const std::string& word) 
 }
 
 // Only those that begin like what is written.
-class Found {
+class Candidates {
  public:
-  explicit Found(std::string begun) : begun_(std::move(begun)) {}
+  explicit Candidates(std::string begun) : begun_(std::move(begun)) {}
   void Add(const std::string& word, const std::string& help = "") {
     if (!absl::StartsWith(word, begun_)) return;
     out_.push_back(help.empty() ? word : absl::StrCat(word, "\t", help));
@@ -82,7 +82,7 @@ class Found {
 };
 
 void AddValues(const Grammar::Option& option, const std::vector<std::string>& words, const Names& names,
-               Found* found) {
+               Candidates* found) {
   if (!option.values.empty()) return found->AddAll(option.values);
   const std::string& name = option.names.front();
   if (name == "--cluster" || name == "--context") return found->AddAll(names(name.substr(2), words));
@@ -123,7 +123,7 @@ std::vector<std::string> Complete(const Grammar& root, const std::vector<std::st
       at = &*verb;
     }
   }
-  Found found(begun);
+  Candidates found(begun);
   if (wants != nullptr) {
     if (TakesFile(wants->names.front())) return {kFiles};
     AddValues(*wants, words, names, &found);

@@ -10,7 +10,7 @@
 namespace mainstay::ctl {
 namespace {
 
-void AddCoordinator(CLI::App* app, Parsed* p) {
+void AddCoordinator(CLI::App* app, CommandLine* p) {
   app->add_option("--token-file", p->common.token_file,
                   "file with a Kubernetes token, for a coordinator that accepts them; needs --tls-ca");
   app->add_option("--coordinator", p->common.coordinators,
@@ -20,10 +20,10 @@ void AddCoordinator(CLI::App* app, Parsed* p) {
   app->add_option("--context", p->common.context, "use a context saved by `mainstay context add`");
 }
 
-void AddTls(CLI::App* app, Parsed* p);
+void AddTls(CLI::App* app, CommandLine* p);
 
 // `backup`, `backup list` and `restore` work beside a member, and from anywhere by a coordinator.
-void AddCoordinatorToBackups(CLI::App* root, Parsed* p) {
+void AddCoordinatorToBackups(CLI::App* root, CommandLine* p) {
   CLI::App* backup = root->get_subcommand("backup");
   for (CLI::App* app : {backup, backup->get_subcommand("list"), root->get_subcommand("restore")}) {
     app->add_option("--coordinator", p->common.coordinators,
@@ -39,19 +39,19 @@ void AddCoordinatorToBackups(CLI::App* root, Parsed* p) {
   }
 }
 
-void AddOutput(CLI::App* app, Parsed* p) {
+void AddOutput(CLI::App* app, CommandLine* p) {
   app->add_option("-o,--output", p->common.output, "text, wide, json or yaml")
       ->check(CLI::IsMember({"text", "wide", "json", "yaml"}))
       ->capture_default_str();
 }
 
-void AddWatch(CLI::App* app, Parsed* p) {
+void AddWatch(CLI::App* app, CommandLine* p) {
   app->add_flag("-w,--watch", p->status.watch, "refresh until interrupted");
   app->add_option("--interval", p->status.interval, "time between refreshes")->capture_default_str();
   app->add_option("--rounds", p->status.rounds, "with --watch: exit after this many refreshes")->group("");
 }
 
-void AddTls(CLI::App* app, Parsed* p) {
+void AddTls(CLI::App* app, CommandLine* p) {
   app->add_option("--tls-dir", p->common.tls_dir,
                   "folder with your ca.crt, tls.crt and tls.key, as `mainstay certs issue` creates it");
   app->add_option("--tls-ca", p->common.tls_ca,
@@ -64,14 +64,14 @@ void AddTls(CLI::App* app, Parsed* p) {
 }
 
 // Of the verbs that only a coordinator has.
-void AddCoordinatorVerb(CLI::App* app, Parsed* p) {
+void AddCoordinatorVerb(CLI::App* app, CommandLine* p) {
   AddCoordinator(app, p);
   AddTls(app, p);
   app->add_option("--timeout", p->timeout, "how long to wait, such as 5s")->capture_default_str();
   AddOutput(app, p);
 }
 
-void AddCommon(CLI::App* app, Parsed* p) {
+void AddCommon(CLI::App* app, CommandLine* p) {
   AddCoordinator(app, p);
   app->add_option("--address,--agent", p->common.addresses,
                   "agent to ask: host:port or unix:/path; repeatable");
@@ -81,7 +81,7 @@ void AddCommon(CLI::App* app, Parsed* p) {
   AddOutput(app, p);
 }
 
-CLI::App* AddAdmin(CLI::App* root, Parsed* p, const char* name, const char* help, rpc::AdminVerb verb,
+CLI::App* AddAdmin(CLI::App* root, CommandLine* p, const char* name, const char* help, rpc::AdminVerb verb,
                    const char* target) {
   CLI::App* app = root->add_subcommand(name, help);
   AddCommon(app, p);
@@ -126,7 +126,7 @@ CLI::App* AddAdmin(CLI::App* root, Parsed* p, const char* name, const char* help
 }
 
 // RabbitMQ's definitions; all of them are asked of the maintenance leader.
-void AddBroker(CLI::App* root, Parsed* p) {
+void AddBroker(CLI::App* root, CommandLine* p) {
   using rpc::BrokerTask;
   CLI::App* broker =
       root->add_subcommand("broker", "manage RabbitMQ's topology, definitions and feature flags");
@@ -152,7 +152,7 @@ void AddBroker(CLI::App* root, Parsed* p) {
       ->add_flag("--enable", p->enable, "enable them, once all members are upgraded; cannot be undone");
 }
 
-void AddCerts(CLI::App* root, Parsed* p) {
+void AddCerts(CLI::App* root, CommandLine* p) {
   CLI::App* certs = root->add_subcommand("certs", "manage a certificate authority and its certificates");
   certs->require_subcommand(1);
   CertsFlags* const f = &p->certs;
@@ -190,14 +190,14 @@ void AddCerts(CLI::App* root, Parsed* p) {
       ->capture_default_str();
 }
 
-void AddAgentFlags(CLI::App* app, Parsed* p) {
+void AddAgentFlags(CLI::App* app, CommandLine* p) {
   app->add_option("--config", p->agent.config_file, "configuration file (docs/CONFIGURATION.md)");
   app->add_option("--set", p->agent.sets, "path=value, overrides file and environment; repeatable");
   for (const NamedFlag& f : NamedFlags()) app->add_option(f.flag, p->agent.named[f.flag], f.help);
 }
 
 // Of config_and_log_verbs.h.
-void AddPapers(CLI::App* root, CLI::App* config, Parsed* p) {
+void AddConfigAndLogs(CLI::App* root, CLI::App* config, CommandLine* p) {
   const auto verb = [p](CLI::App* parent, const char* name, const char* full, const char* help) {
     CLI::App* app = parent->add_subcommand(name, help);
     app->callback([p, full] { p->verb = full; });
@@ -227,7 +227,7 @@ void AddPapers(CLI::App* root, CLI::App* config, Parsed* p) {
   edit->add_option("--reason", p->common.reason, "reason to record in the audit log");
 }
 
-void AddContexts(CLI::App* root, Parsed* p) {
+void AddContexts(CLI::App* root, CommandLine* p) {
   CLI::App* context = root->add_subcommand("context", "manage saved connection settings");
   context->require_subcommand(1);
   const auto verb = [&](const char* name, const char* help) {
@@ -246,7 +246,7 @@ void AddContexts(CLI::App* root, Parsed* p) {
   AddOutput(verb("list", "list contexts; * marks the default"), p);
 }
 
-void AddAdmins(CLI::App* root, Parsed* p) {
+void AddAdmins(CLI::App* root, CommandLine* p) {
   using rpc::AdminVerb;
   AddAdmin(root, p, "switchover", "switch to another primary without losing an acknowledged write",
            AdminVerb::kSwitchover, "the new primary (optional)");
@@ -267,7 +267,7 @@ void AddAdmins(CLI::App* root, Parsed* p) {
 
 }  // namespace
 
-void BuildGrammar(CLI::App* root, Parsed* p) {
+void BuildGrammar(CLI::App* root, CommandLine* p) {
   const auto verb = [&](CLI::App* parent, const char* name, const char* help) {
     CLI::App* app = parent->add_subcommand(name, help);
     const std::string full = parent == root ? name : absl::StrCat(parent->get_name(), " ", name);
@@ -320,7 +320,7 @@ void BuildGrammar(CLI::App* root, Parsed* p) {
   AddAgentFlags(print, p);
   print->add_flag("--origin", p->origin, "show where each value comes from");
   verb(config, "docs", "print the reference of all settings, as Markdown");
-  AddPapers(root, config, p);
+  AddConfigAndLogs(root, config, p);
   AddCerts(root, p);
   verb(root, "version", "print the version");
   AddContexts(root, p);

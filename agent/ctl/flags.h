@@ -29,7 +29,7 @@ struct StatusFlags {
 };
 
 // Options of verbs that were not named are as they stand here.
-struct Parsed {
+struct CommandLine {
   Common common;
   std::string timeout = "30s";
   StatusFlags status;
@@ -56,7 +56,7 @@ struct Parsed {
 };
 
 // Adds all verbs and their options to `root`; parsing then fills in `p`, which must outlive it.
-void BuildGrammar(CLI::App* root, Parsed* p);
+void BuildGrammar(CLI::App* root, CommandLine* p);
 
 }  // namespace mainstay::ctl
 

@@ -214,7 +214,7 @@ class Change {
   const rpc::AdminCommand& command_;
   const Common& common_;
   const Program& program_;
-  coordinator::Ask ask_;
+  coordinator::PlanRequest ask_;
   MonoTime began_;
   int steps_ = 0;
   int running_ = 0;  // the last step that was told of

@@ -114,7 +114,7 @@ void HttpChanges::Dispatch(const std::shared_ptr<Job>& job) {
 // ---- asking ----
 
 void HttpChanges::Run(const std::shared_ptr<Job>& job, AdminCommand command, bool of_leader,
-                      Answered answered) {
+                      AnswerFn answered) {
   const auto view = parts_.port->Snapshot();
   command.id = "http-" + RandomHex(8);
   command.actor = job->actor.name;
@@ -128,7 +128,7 @@ void HttpChanges::Run(const std::shared_ptr<Job>& job, AdminCommand command, boo
   // The answer may come on any thread, and late: always through the loop, and only while we live. After the
   // step that gave it, so that the view is the new one.
   auto* const loop = parts_.loop;
-  const Answered end = [this, loop, alive = std::weak_ptr<Gate>(gate_), record, began,
+  const AnswerFn end = [this, loop, alive = std::weak_ptr<Gate>(gate_), record, began,
                         answered = std::move(answered)](const AdminAnswer& answer) {
     boost::asio::post(*loop, [this, alive, record, began, answered, answer]() mutable {
       if (Gone(alive)) return;
@@ -147,7 +147,7 @@ void HttpChanges::Run(const std::shared_ptr<Job>& job, AdminCommand command, boo
 }
 
 void HttpChanges::Hand(const AdminCommand& command, const std::string& to, const std::string& expected,
-                       const Answered& answered) {
+                       const AnswerFn& answered) {
   const auto view = parts_.port->Snapshot();
   std::string address;
   for (const rpc::MemberView& m : view->members) {
@@ -285,7 +285,8 @@ void HttpChanges::Config(const std::shared_ptr<Job>& job, bool replace) {
   // What /config says when all of it is done: this member may learn of it later than the leader.
   const auto after = std::make_shared<rpc::StatusView>(*job->view);
   if (asked.value.pause) after->paused = *asked.value.pause;
-  if (asked.value.durability) after->durability.wished = after->durability.in_force = *asked.value.durability;
+  if (asked.value.durability)
+    after->durability.requested = after->durability.in_force = *asked.value.durability;
   const auto finish = [this, job, after] {
     const auto done = FactsNow(*after);
     job->reply({.status = 200,

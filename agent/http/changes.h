@@ -55,7 +55,7 @@ class HttpChanges {
     std::shared_ptr<const rpc::StatusView> view;
     std::string method;  // "POST /switchover", for the audit log
   };
-  using Answered = std::function<void(const rpc::AdminAnswer&)>;
+  using AnswerFn = std::function<void(const rpc::AdminAnswer&)>;
 
   patroni::Facts FactsNow(const rpc::StatusView& view) const;
   void Denied(const http::Request& request, const http::Response& refused, const std::string& who);
@@ -72,9 +72,9 @@ class HttpChanges {
 
   // Does `verb` here, or with `of_leader` at the leader (at
   // `of_member` when that is named), with its audit lines.
-  void Run(const std::shared_ptr<Job>& job, rpc::AdminCommand command, bool of_leader, Answered answered);
+  void Run(const std::shared_ptr<Job>& job, rpc::AdminCommand command, bool of_leader, AnswerFn answered);
   void Hand(const rpc::AdminCommand& command, const std::string& to, const std::string& expected,
-            const Answered& answered);
+            const AnswerFn& answered);
 
   void Keep(Schedules next, std::function<void(const absl::Status&)> done);
   void ArmSchedule();

@@ -263,7 +263,7 @@ void WriteViewMetrics(const rpc::StatusView& v, MonoTime now, metrics::Writer& w
   States(w, "mainstay_durability", "Durability in force; 1 for the current one.", "mode", kDurabilities,
          v.durability.in_force);
   Gauge(w, "mainstay_durability_degraded", "1 while the durability in force is not the requested one.",
-        v.durability.in_force == v.durability.wished ? 0 : 1);
+        v.durability.in_force == v.durability.requested ? 0 : 1);
   Gauge(w, "mainstay_sync_standbys", "Standbys that can acknowledge writes.",
         static_cast<double>(v.durability.sync.names.size()));
   Gauge(w, "mainstay_paused", "1 while automatic failover is paused.", v.paused ? 1 : 0);

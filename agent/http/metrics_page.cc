@@ -46,9 +46,9 @@ constexpr size_t kOwnBytes = 32 * 1024;
 }  // namespace
 
 // Samples that bounds cut off, counted over all scrapes. Any thread.
-class MetricsPage::Ledger {
+class MetricsPage::DropCounter {
  public:
-  void Add(const metrics::Dropped& dropped) {
+  void Add(const metrics::DroppedSamples& dropped) {
     const std::lock_guard<std::mutex> lock(mutex_);
     for (const auto& [family, samples] : dropped) counts_.Add({family}, static_cast<double>(samples));
   }
@@ -63,12 +63,12 @@ class MetricsPage::Ledger {
 };
 
 // A scrape that waits for the database: answered by the scraper's thread or by the timer, whichever is first.
-struct MetricsPage::Waiting {
-  Waiting(boost::asio::io_context& loop, metrics::Writer w, http::Reply r, std::shared_ptr<Ledger> l,
-          metrics::Bounds b, std::string p)
+struct MetricsPage::PendingScrape {
+  PendingScrape(boost::asio::io_context& loop, metrics::Writer w, http::Reply r,
+                std::shared_ptr<DropCounter> l, metrics::Bounds b, std::string p)
       : writer(std::move(w)),
         reply(std::move(r)),
-        ledger(std::move(l)),
+        drops(std::move(l)),
         bounds(b),
         prefix(std::move(p)),
         timer(loop) {}
@@ -77,8 +77,8 @@ struct MetricsPage::Waiting {
     if (answered.exchange(true)) return;
     const metrics::Snapshot none;
     const metrics::Snapshot& shown = snapshot == nullptr ? none : *snapshot;
-    ledger->Add(metrics::WriteSnapshot(shown, prefix.c_str(), late, BootClock().Now(), bounds, writer));
-    ledger->Write(writer);
+    drops->Add(metrics::WriteSnapshot(shown, prefix.c_str(), late, BootClock().Now(), bounds, writer));
+    drops->Write(writer);
     const metrics::Format format = writer.format();
     reply({.status = 200,
            .content_type = metrics::ContentType(format),
@@ -89,7 +89,7 @@ struct MetricsPage::Waiting {
   std::atomic<bool> answered{false};
   metrics::Writer writer;
   const http::Reply reply;
-  const std::shared_ptr<Ledger> ledger;
+  const std::shared_ptr<DropCounter> drops;
   const metrics::Bounds bounds;
   const std::string prefix;
   boost::asio::steady_timer timer;
@@ -101,7 +101,7 @@ void MetricsPage::WriteDropped(const metrics::CounterBy& counts, metrics::Writer
 }
 
 MetricsPage::MetricsPage(Sources sources)
-    : sources_(std::move(sources)), ledger_(std::make_shared<Ledger>()) {}
+    : sources_(std::move(sources)), drops_(std::make_shared<DropCounter>()) {}
 
 void MetricsPage::WriteOwn(const rpc::StatusView& view, MonoTime now, const http::Counters& http,
                            metrics::Writer& w) const {
@@ -160,9 +160,9 @@ void MetricsPage::Answer(const http::Request& request, const rpc::StatusView& vi
   }
   metrics::Scraper* scraper = sources_.scraper;
   const MonoTime deadline = metrics::ScrapeDeadline(request.scrape_timeout, now, sources_.patience);
-  auto waiting =
-      std::make_shared<Waiting>(*sources_.loop, std::move(w), reply, ledger_,
-                                sources_.bounds ? sources_.bounds() : metrics::Bounds(), scraper->prefix());
+  auto waiting = std::make_shared<PendingScrape>(*sources_.loop, std::move(w), reply, drops_,
+                                                 sources_.bounds ? sources_.bounds() : metrics::Bounds(),
+                                                 scraper->prefix());
   // Seconds at most, of a clock that stands still in a suspend: so does the one who waits.
   waiting->timer.expires_after(
       std::chrono::duration_cast<boost::asio::steady_timer::duration>(deadline + kGrace - now));

@@ -53,14 +53,14 @@ class MetricsPage {
   static void WriteDropped(const metrics::CounterBy& counts, metrics::Writer& w);
 
  private:
-  struct Waiting;
-  class Ledger;
+  struct PendingScrape;
+  class DropCounter;
 
   void WriteOwn(const rpc::StatusView& view, MonoTime now, const http::Counters& http,
                 metrics::Writer& w) const;
 
   const Sources sources_;
-  const std::shared_ptr<Ledger> ledger_;
+  const std::shared_ptr<DropCounter> drops_;
 };
 
 }  // namespace mainstay::agent

@@ -35,7 +35,7 @@ absl::StatusOr<std::string> ByCertificate(const http::Request& request, const st
 
 }  // namespace
 
-Judge MakeJudge(rpc::TokenJudge* tokens) {
+Authorizer MakeAuthorizer(rpc::TokenAuthorizer* tokens) {
   return [tokens](const http::Request& request, const std::string& method, const Verdict& done) {
     if (request.peer == "unix:") return done("local");
     if (!request.tls) {
@@ -48,7 +48,7 @@ Judge MakeJudge(rpc::TokenJudge* tokens) {
       return done(absl::UnauthenticatedError(tokens == nullptr
                                                  ? "a client certificate is needed"
                                                  : "a client certificate or a token is needed"));
-    tokens->Judge(std::move(token), method, [done](const absl::Status& may, const std::string& name) {
+    tokens->Authorize(std::move(token), method, [done](const absl::Status& may, const std::string& name) {
       may.ok() ? done(name) : done(may);
     });
   };

@@ -1,5 +1,4 @@
-// Who asks the page for something, and whether he may. Thread rules: pure functions; a Judge answers on any
-// thread.
+// Who asks the page for something, and whether he may. Thread rules: an Authorizer answers on any thread.
 #ifndef MAINSTAY_AGENT_PAGE_ACCESS_H_
 #define MAINSTAY_AGENT_PAGE_ACCESS_H_
 
@@ -9,19 +8,19 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/http/server.h"
-#include "lib/rpc/token_judge.h"
+#include "lib/rpc/token_authorizer.h"
 
 namespace mainstay::page {
 
 // May whoever sent `request` call `method`, a row of
 // lib/rpc/rights.h? `done` comes once: his name, or why not.
 using Verdict = std::function<void(absl::StatusOr<std::string> name)>;
-using Judge = std::function<void(const http::Request& request, const std::string& method, Verdict done)>;
+using Authorizer = std::function<void(const http::Request& request, const std::string& method, Verdict done)>;
 
 // In this order: a unix socket, and this machine in plaintext, as the coordinator's own socket: everything.
 // By TLS a client certificate with a role for all clusters, else a token that `tokens` (null: none are taken)
 // knows. Plaintext from elsewhere: nothing.
-Judge MakeJudge(rpc::TokenJudge* tokens);
+Authorizer MakeAuthorizer(rpc::TokenAuthorizer* tokens);
 
 // Of a request in plaintext: Host must name this machine, so
 // that no name of a stranger's site leads here (DNS rebinding).

@@ -144,20 +144,20 @@ void Page::Me(const http::Request& request, http::Reply reply) const {
   auto round = std::make_shared<Round>();
   round->next = [this, request, reply = std::move(reply), weak = std::weak_ptr<Round>(round)](size_t at) {
     const auto self = weak.lock();
-    options_.judge(request, MethodNamed(kRoles[at].second),
-                   [this, self, at, reply](const absl::StatusOr<std::string>& name) {
-                     if (name.ok()) {
-                       self->role = kRoles[at].first;
-                       self->name = *name;
-                       if (at + 1 < std::size(kRoles)) return self->next(at + 1);
-                     } else if (at == 0) {
-                       return reply(ErrorAnswer(name.status()));
-                     }
-                     OrderedJson out = {{"name", self->name}, {"role", self->role}};
-                     out["coordinator"] = options_.name;
-                     out["version"] = options_.version;
-                     reply(JsonAnswer(DumpJson(out)));
-                   });
+    options_.authorize(request, MethodNamed(kRoles[at].second),
+                       [this, self, at, reply](const absl::StatusOr<std::string>& name) {
+                         if (name.ok()) {
+                           self->role = kRoles[at].first;
+                           self->name = *name;
+                           if (at + 1 < std::size(kRoles)) return self->next(at + 1);
+                         } else if (at == 0) {
+                           return reply(ErrorAnswer(name.status()));
+                         }
+                         OrderedJson out = {{"name", self->name}, {"role", self->role}};
+                         out["coordinator"] = options_.name;
+                         out["version"] = options_.version;
+                         reply(JsonAnswer(DumpJson(out)));
+                       });
   };
   round->next(0);
 }
@@ -168,10 +168,11 @@ void Page::Read(const http::Request& request, const std::string& what, http::Rep
     return reply(
         ErrorAnswer(absl::NotFoundError("not found; the endpoints are me, clusters, cluster, history, why, "
                                         "plans, backups, events, change, cancel")));
-  options_.judge(request, MethodNamed(method->second),
-                 [this, request, what, reply = std::move(reply)](const absl::StatusOr<std::string>& name) {
-                   name.ok() ? Tell(request, what, reply) : reply(ErrorAnswer(name.status()));
-                 });
+  options_.authorize(
+      request, MethodNamed(method->second),
+      [this, request, what, reply = std::move(reply)](const absl::StatusOr<std::string>& name) {
+        name.ok() ? Tell(request, what, reply) : reply(ErrorAnswer(name.status()));
+      });
 }
 
 void Page::Tell(const http::Request& request, const std::string& what, http::Reply reply) const {
@@ -221,28 +222,30 @@ void Page::Change(const http::Request& request, http::Reply reply) const {
   absl::StatusOr<ChangeRequest> change = ParseChange(request.body);
   if (!change.ok()) return reply(ErrorAnswer(change.status()));
   const std::string method = MethodNamed(coordinator::MethodOf(change->ask.verb));
-  options_.judge(request, method,
-                 [this, change = *std::move(change),
-                  reply = std::move(reply)](const absl::StatusOr<std::string>& name) mutable {
-                   if (!name.ok()) return reply(ErrorAnswer(name.status()));
-                   change.ask.actor = *name;
-                   options_.port->Change(change.cluster, change.ask,
-                                         [reply](const absl::StatusOr<coordinator::PlanSeen>& seen) {
-                                           reply(seen.ok() ? JsonAnswer(rpc::MessageToJson(seen->plan, false))
-                                                           : ErrorAnswer(seen.status()));
-                                         });
-                 });
+  options_.authorize(request, method,
+                     [this, change = *std::move(change),
+                      reply = std::move(reply)](const absl::StatusOr<std::string>& name) mutable {
+                       if (!name.ok()) return reply(ErrorAnswer(name.status()));
+                       change.ask.actor = *name;
+                       options_.port->Change(change.cluster, change.ask,
+                                             [reply](const absl::StatusOr<coordinator::PlanStatus>& seen) {
+                                               reply(seen.ok()
+                                                         ? JsonAnswer(rpc::MessageToJson(seen->plan, false))
+                                                         : ErrorAnswer(seen.status()));
+                                             });
+                     });
 }
 
 void Page::Cancel(const http::Request& request, http::Reply reply) const {
   if (const absl::Status status = CheckIntent(request); !status.ok()) return reply(ErrorAnswer(status));
   const absl::StatusOr<v1::CancelPlanRequest> cancel = ParseCancel(request.body);
   if (!cancel.ok()) return reply(ErrorAnswer(cancel.status()));
-  options_.judge(request, MethodNamed("CancelPlan"),
-                 [this, cancel = *cancel, reply = std::move(reply)](const absl::StatusOr<std::string>& name) {
-                   if (!name.ok()) return reply(ErrorAnswer(name.status()));
-                   options_.port->Cancel(cancel, *name, AsJson<v1::CancelPlanReply>(reply));
-                 });
+  options_.authorize(
+      request, MethodNamed("CancelPlan"),
+      [this, cancel = *cancel, reply = std::move(reply)](const absl::StatusOr<std::string>& name) {
+        if (!name.ok()) return reply(ErrorAnswer(name.status()));
+        options_.port->Cancel(cancel, *name, AsJson<v1::CancelPlanReply>(reply));
+      });
 }
 
 void Page::Events(const http::Request& request, const http::Reply& reply) const {

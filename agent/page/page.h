@@ -1,7 +1,7 @@
 // The coordinator's live page and the JSON beside it (docs/COORDINATOR.md, "The page"): clusters, members,
 // decisions, and what operators may do.
 //
-//   page::Page page({.port = api, .name = "c1", .judge = page::MakeJudge(nullptr)});
+//   page::Page page({.port = api, .name = "c1", .judge = page::MakeAuthorizer(nullptr)});
 //   http::Server::Start(loop, options, [&](const auto& r, auto reply) { page.Answer(r, reply); });
 //
 // Who may do what is asked of `judge` for each request, by the rights of the same gRPC method; what changes
@@ -26,7 +26,7 @@ class Page {
     rpc::CoordinatorPort* port = nullptr;
     std::string name;     // of this replica
     std::string version;  // of this release
-    Judge judge;
+    Authorizer authorize;
   };
   explicit Page(Options options) : options_(std::move(options)) {}
 

@@ -19,7 +19,7 @@ v1::ClusterRef ToRef(const std::string& text);
 
 struct ChangeRequest {
   v1::ClusterRef cluster;
-  coordinator::Ask ask;
+  coordinator::PlanRequest ask;
 };
 // {cluster, verb: "switchover", id, target?, members?, expected_epoch?,
 // reason?, dry_run?, accept_loss?, pending_only?, in_place?}

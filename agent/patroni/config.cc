@@ -46,12 +46,12 @@ Json Shown(const Facts& f, const std::string& key) {
   return it == json->end() ? Json(nullptr) : *it;
 }
 
-struct Wanted {
+struct ConfigPatch {
   std::optional<bool> pause, sync, strict;
 };
 
 // "" or what is wrong with one setting. null takes it back to its default.
-std::string Take(const std::string& key, const Json& value, const Facts& f, Wanted* wanted) {
+std::string Take(const std::string& key, const Json& value, const Facts& f, ConfigPatch* wanted) {
   std::optional<bool> truth = value.is_null() ? std::optional<bool>(false) : Truth(value);
   if (key == "pause" || key == "synchronous_mode" || key == "synchronous_mode_strict") {
     if (key == "synchronous_mode" && value == "quorum") truth = true;
@@ -98,7 +98,7 @@ ParseResult<ConfigAsk> ReadConfig(const http::Request& request, const Facts& f, 
     return refuse(503, "the cluster's record is not known here; ask another member");
   if (!request.if_match.empty() && request.if_match != "*" && request.if_match != ConfigTag(f))
     return refuse(409, "the configuration has changed and no longer matches If-Match: read it again");
-  Wanted wanted;
+  ConfigPatch wanted;
   std::string wrong;
   for (const auto& [key, value] : json->items()) {
     const std::string problem = Take(key, value, f, &wanted);
@@ -110,7 +110,7 @@ ParseResult<ConfigAsk> ReadConfig(const http::Request& request, const Facts& f, 
     absl::StrAppend(&wrong, problem, "\n");
   }
   if (!wrong.empty()) return refuse(422, wrong);
-  const Durability now = Wished(f);
+  const Durability now = RequestedDurability(f);
   if (replace) {  // what is not named gets its default
     if (!wanted.pause) wanted.pause = false;
     if (!wanted.sync) wanted.sync = f.options.durability != Durability::kAsync;

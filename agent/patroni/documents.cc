@@ -238,8 +238,8 @@ int ServerVersion(const std::string& version) {
   return major * 10000 + minor;
 }
 
-election::Durability Wished(const Facts& f) {
-  return f.view.role == election::Role::kPrimary ? f.view.durability.wished : f.view.durability.in_force;
+election::Durability RequestedDurability(const Facts& f) {
+  return f.view.role == election::Role::kPrimary ? f.view.durability.requested : f.view.durability.in_force;
 }
 
 int64_t LockSeen(const Facts& f) {
@@ -314,7 +314,7 @@ std::string HistoryDocument(const Facts& f) {
 std::optional<std::string> ConfigDocument(const Facts& f) {
   const auto& v = f.view;
   if (v.lock.record_changed_at.is_past()) return std::nullopt;
-  const election::Durability d = Wished(f);
+  const election::Durability d = RequestedDurability(f);
   OrderedJson out;
   out["ttl"] = Seconds(f.options.lease);
   out["loop_wait"] = Seconds(f.options.renew);

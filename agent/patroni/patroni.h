@@ -69,7 +69,7 @@ const rpc::MemberView* Find(const rpc::StatusView& v, const election::Name& name
 // As Patroni's parse_bool: true, "true", "on", "yes", "1", 1, and their opposites; absent: none of them.
 std::optional<bool> Truth(const Json& value);
 // The durability that people want, as far as this member knows: the primary knows best.
-election::Durability Wished(const Facts& f);
+election::Durability RequestedDurability(const Facts& f);
 // When the lock was last known to answer, in seconds since 1970; 0: never.
 int64_t LockSeen(const Facts& f);
 // This primary goes on by the promises of the others.

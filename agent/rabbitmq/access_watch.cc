@@ -48,7 +48,7 @@ struct AccessWatch::Shared : OutputThread {
   const AccessWatchOptions options;
   std::string file;  // "": none yet
   uint64_t offset = 0;
-  audit::Dropped missing;
+  audit::DroppedLines missing;
   LogLimiter limiter{std::chrono::minutes(1)};
 };
 
@@ -160,7 +160,7 @@ void AccessWatch::Shared::TellMissing() {
   if (Put([this](const audit::Identity& who, uint64_t seq, int64_t unix_us) {
         return audit::Format(missing, who, seq, unix_us);
       }))
-    missing = audit::Dropped();
+    missing = audit::DroppedLines();
 }
 
 // True: there may be more at once.

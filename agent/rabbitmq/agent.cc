@@ -113,7 +113,7 @@ class RabbitAgent {
   std::shared_ptr<rpc::TlsFiles> tls_;       // null: without TLS
   ThreadWorker volume_worker_{"volume", 4};  // and for Events
   std::vector<std::string> dangers_;
-  Room room_;
+  DiskSpace room_;
   std::unique_ptr<RabbitmqApi> port_;
   std::unique_ptr<EventWatch> events_;   // null: none are told
   std::unique_ptr<AccessWatch> access_;  // null: there is no HTTP access log
@@ -295,7 +295,7 @@ void RabbitAgent::LookForDangers() {
                         {config_.rabbitmq.data_dir, tls_,
                          // Where the agent sees the broker's file, too.
                          [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }},
-                        [this](std::vector<std::string> dangers, const Room& room) {
+                        [this](std::vector<std::string> dangers, const DiskSpace& room) {
                           room_ = room;
                           dangers_ = std::move(dangers);
                         });

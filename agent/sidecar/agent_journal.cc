@@ -111,7 +111,7 @@ void AgentJournal::Exited(const DatabaseExit& exit, election::Epoch epoch) {
   event.reason = exit.kind == ExitKind::kUnasked  ? "database-died"
                  : exit.kind == ExitKind::kFenced ? "deadline"
                                                   : last_row_;
-  audit::Standing before;
+  audit::RoleState before;
   before.role = ToString(role_);
   before.epoch = epoch;
   event.before = before;

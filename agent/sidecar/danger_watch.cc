@@ -8,14 +8,14 @@
 namespace mainstay::agent {
 
 void LookForDangers(Loop* loop, Worker* worker, DangerSources sources,
-                    std::function<void(std::vector<std::string>, const Room&)> found) {
+                    std::function<void(std::vector<std::string>, const DiskSpace&)> found) {
   CertificateDates dates;
   if (sources.tls != nullptr) {
     const auto material = sources.tls->Current();
     dates = {material->issued, material->expires, material->ca_issued, material->ca_expires};
   }
   worker->Run([loop, dates, sources = std::move(sources), found = std::move(found)]() mutable {
-    const Room room = VolumeRoom(DirName(sources.data_dir));
+    const DiskSpace room = VolumeSpace(DirName(sources.data_dir));
     const rpc::TlsDates server = rpc::DatesOf(sources.server_certificate());
     dates.server_issued = server.issued;
     dates.server_expires = server.expires;

@@ -25,7 +25,7 @@ struct DangerSources {
 // One look, on `worker`, because a volume may hang: no answer then, and what was found last stays. `found` is
 // called on the loop's thread.
 void LookForDangers(Loop* loop, Worker* worker, DangerSources sources,
-                    std::function<void(std::vector<std::string> dangers, const Room& room)> found);
+                    std::function<void(std::vector<std::string> dangers, const DiskSpace& room)> found);
 
 }  // namespace mainstay::agent
 

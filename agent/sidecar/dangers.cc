@@ -17,14 +17,14 @@ constexpr int64_t kNoticeShare = 5;         // of shorter ones; who renews by it
 
 }  // namespace
 
-Room VolumeRoom(const std::string& path) {
+DiskSpace VolumeSpace(const std::string& path) {
   struct statvfs fs = {};
   if (statvfs(path.c_str(), &fs) != 0) return {};
   return {uint64_t{fs.f_blocks} * fs.f_frsize, uint64_t{fs.f_bavail} * fs.f_frsize};
 }
 
-std::vector<std::string> Dangers(const std::string& data_dir, const Room& room, const CertificateDates& dates,
-                                 int64_t now) {
+std::vector<std::string> Dangers(const std::string& data_dir, const DiskSpace& room,
+                                 const CertificateDates& dates, int64_t now) {
   std::vector<std::string> out;
   if (room.total != 0 && room.free < room.total / kLeastFree) {
     out.push_back(absl::StrCat("The volume of ", data_dir, " is nearly full: ", room.free >> 20, " of ",

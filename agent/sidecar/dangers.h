@@ -1,6 +1,6 @@
 // Early warnings: a volume that fills up, a certificate that expires. Told while there is time.
 //
-// Thread rules: pure functions, but VolumeRoom, which may block
+// Thread rules: pure functions, but VolumeSpace, which may block
 // on a disk that hangs. Units: bytes, seconds since 1970.
 #ifndef MAINSTAY_AGENT_SIDECAR_DANGERS_H_
 #define MAINSTAY_AGENT_SIDECAR_DANGERS_H_
@@ -11,12 +11,12 @@
 
 namespace mainstay::agent {
 
-struct Room {
+struct DiskSpace {
   uint64_t total = 0;  // 0: not known
   uint64_t free = 0;   // for the database's user
-  friend bool operator==(const Room&, const Room&) = default;
+  friend bool operator==(const DiskSpace&, const DiskSpace&) = default;
 };
-Room VolumeRoom(const std::string& path);
+DiskSpace VolumeSpace(const std::string& path);
 
 struct CertificateDates {
   int64_t issued = 0, expires = 0;  // 0: there is none
@@ -25,8 +25,8 @@ struct CertificateDates {
 };
 
 // Sentences with the remedy, as `mainstay status` shows them.
-std::vector<std::string> Dangers(const std::string& data_dir, const Room& room, const CertificateDates& dates,
-                                 int64_t now);
+std::vector<std::string> Dangers(const std::string& data_dir, const DiskSpace& room,
+                                 const CertificateDates& dates, int64_t now);
 
 }  // namespace mainstay::agent
 

@@ -102,7 +102,7 @@ void Driver::SetRefused(std::string problems) {
   PublishView();
 }
 
-void Driver::SetDangers(std::vector<std::string> dangers, const Room& room) {
+void Driver::SetDangers(std::vector<std::string> dangers, const DiskSpace& room) {
   const bool changed = dangers != extras_.dangers;
   extras_.dangers = std::move(dangers);
   extras_.room = room;

@@ -93,7 +93,7 @@ class Driver : public FenceSink {
   void SetDoubts(std::vector<std::string> doubts) { extras_.doubts = std::move(doubts); }
   // Where each setting was read: "/etc/mainstay.yaml:12" by its path.
   void SetOrigins(std::map<std::string, std::string> origins) { extras_.origins = std::move(origins); }
-  void SetDangers(std::vector<std::string> dangers, const Room& room);
+  void SetDangers(std::vector<std::string> dangers, const DiskSpace& room);
   // What is known of the archive, null while this member does not archive: asked with each view, must be quick.
   void SetArchive(std::function<std::shared_ptr<const rpc::ArchiveView>()> archive) {
     archive_ = std::move(archive);

@@ -38,7 +38,7 @@ void Journal::Decide(const election::Decision& decision, election::Epoch epoch) 
     event.msg += decision.facts;
     event.msg += ")";
   }
-  audit::Standing standing;
+  audit::RoleState standing;
   standing.role = ToString(role_);
   standing.epoch = epoch;
   event.before = standing;
@@ -61,10 +61,10 @@ void Journal::Role(election::Role role, election::Epoch epoch) {
   audit::Event event =
       Event(Stage::kCompleted, "role.change",
             std::string("This member is ") + ToString(role) + " now, it was " + ToString(role_));
-  audit::Standing before;
+  audit::RoleState before;
   before.role = ToString(role_);
   before.epoch = role_epoch_;
-  audit::Standing after;
+  audit::RoleState after;
   after.role = ToString(role);
   after.epoch = epoch;
   event.before = before;

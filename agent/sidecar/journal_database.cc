@@ -60,7 +60,7 @@ void Journal::EngineBegun(const election::State& state, const election::EngineRe
   const char* action = RoleAction(op.op);
   if (*action == '\0') return;
   audit::Event event = Event(Stage::kStarted, action, std::string(ToString(op.op)) + " " + last_op_detail_);
-  audit::Standing before;
+  audit::RoleState before;
   before.role = ToString(role_);
   before.epoch = op.epoch;
   before.timeline = state.db.timeline;
@@ -88,7 +88,7 @@ void Journal::EngineEnded(const election::State& state, const election::EngineDo
   if (*action == '\0') return;
   audit::Event event = Event(done.ok ? Stage::kCompleted : Stage::kFailed, action,
                              std::string(ToString(done.op)) + " " + last_op_detail_);
-  audit::Standing after;
+  audit::RoleState after;
   after.role = ToString(role_);
   after.epoch = last_op_epoch_;
   after.timeline = done.timeline != 0 ? done.timeline : state.db.timeline;

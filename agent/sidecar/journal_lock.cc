@@ -20,7 +20,7 @@ void Journal::LockSent(const election::State& state, const election::Record& nex
       Event(Stage::kStarted, acquire ? "lease.acquire" : "lease.release",
             acquire ? "Take the lock under epoch " + std::to_string(next.epoch) : "Give the lock up");
   event.lease = Lease(state);
-  audit::Standing before;
+  audit::RoleState before;
   before.role = ToString(role_);
   before.epoch = state.view == nullptr ? 0 : state.view->epoch;
   event.before = before;
@@ -33,7 +33,7 @@ void Journal::LockLost(const election::State& state) {
     event.msg += state.view->holder.empty() ? ": nobody holds the lock"
                                             : ": " + state.view->holder + " holds the lock";
   event.lease = Lease(state);
-  audit::Standing before;
+  audit::RoleState before;
   before.role = ToString(role_);
   before.epoch = role_epoch_;
   event.before = before;
@@ -97,7 +97,7 @@ void Journal::LockDone(const election::State& before, const election::StoreDone&
   if (!ok) event.error = audit::Problem{ToString(done.outcome), done.problem};
   event.lease = Lease(before);
   event.took = took;
-  audit::Standing after;
+  audit::RoleState after;
   after.role = ToString(role_);
   after.epoch = before.store.record == nullptr ? 0 : before.store.record->epoch;
   event.after = after;

@@ -40,7 +40,7 @@ struct LogRelay::Shared : OutputThread {
   // Of the thread alone.
   std::unique_ptr<audit::LogParser> parser;
   audit::LogParser::Sink sink;
-  audit::Dropped limited, overflowed;
+  audit::DroppedLines limited, overflowed;
   MonoTime told_at;
 };
 
@@ -121,7 +121,7 @@ void LogRelay::Shared::Line(const audit::DatabaseLine& line) {
 
 // One line for each reason, at most one a second.
 void LogRelay::Shared::TellMissing() {
-  const auto tell = [this](audit::Dropped* what, const char* reason, const char* why) {
+  const auto tell = [this](audit::DroppedLines* what, const char* reason, const char* why) {
     if (what->lines + what->bytes == 0) return;
     what->reason = reason;
     what->msg = absl::StrCat(what->lines, " lines of the database's log (", what->bytes,
@@ -129,7 +129,7 @@ void LogRelay::Shared::TellMissing() {
     if (Put([what](const audit::Identity& who, uint64_t seq, int64_t unix_us) {
           return audit::Format(*what, who, seq, unix_us);
         })) {
-      *what = audit::Dropped();
+      *what = audit::DroppedLines();
     }
   };
   const MonoTime time = BootClock().Now();

@@ -254,7 +254,7 @@ void RedisWatch::Shared::Tell(const redis::RingTurn& turn, const char* ring) {
 }
 
 void RedisWatch::Shared::Missing(uint64_t lines, const char* reason, std::string msg) {
-  audit::Dropped dropped;
+  audit::DroppedLines dropped;
   dropped.lines = lines;
   dropped.reason = reason;
   dropped.msg = std::move(msg);

@@ -248,7 +248,7 @@ void Sidecar::LookForDangers() {
       config_.engine == EngineKind::kRedis ? config_.redis.data_dir : config_.postgresql.data_dir;
   agent::LookForDangers(&loop_, volume_worker_.get(),
                         {dir, tls_, [this] { return engine_.engine->LastDetails().server_certificate; }},
-                        [this](std::vector<std::string> dangers, const Room& room) {
+                        [this](std::vector<std::string> dangers, const DiskSpace& room) {
                           driver_->SetDangers(std::move(dangers), room);
                         });
   loop_.At(loop_.Now() + kDangersLookEvery, [this] { LookForDangers(); });

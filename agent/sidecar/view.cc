@@ -158,9 +158,9 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   }
   if (v->paused) warn("Paused: automatic failover is off. Run `mainstay resume` to turn it on.");
   if (v->fenced) warn("This member is fenced: its database stays stopped until `mainstay unfence`.");
-  if (v->durability.wished != v->durability.in_force && s.view != nullptr) {
+  if (v->durability.requested != v->durability.in_force && s.view != nullptr) {
     warn(std::string("Durability in force is ") + ToString(v->durability.in_force) + ", but " +
-         ToString(v->durability.wished) + " was requested.");
+         ToString(v->durability.requested) + " was requested.");
   }
   if (v->durability.in_force == election::Durability::kGuarded && s.view != nullptr &&
       s.view->voters.empty() && s.lead) {
@@ -270,7 +270,7 @@ rpc::StatusView BuildView(const State& s, const Journal& journal, const engine::
   v.lock.renewal = s.view != nullptr ? s.view->renewal : 0;
   v.database = Database(s, details, extras);
   v.durability.configured = s.set->durability;
-  v.durability.wished = election::WantedDurability(s);
+  v.durability.requested = election::WantedDurability(s);
   v.durability.in_force = s.view != nullptr ? s.view->durability : s.memory.durability;
   v.durability.sync_count = s.set->sync_count;
   if (s.view != nullptr) {

@@ -46,7 +46,7 @@ struct ViewExtras {
   OperationFailure failure;
   std::map<std::string, std::string> origins;  // of settings, by path
   std::vector<std::string> dangers;            // dangers.h
-  Room room;                                   // on the data's volume
+  DiskSpace room;                              // on the data's volume
   MonoTime started_at;
   rpc::FormerTimelines former_timelines;
   rpc::LossesView losses;

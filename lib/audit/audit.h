@@ -42,7 +42,7 @@ struct Actor {
   std::string agent;  // program, as it says
 };
 // Role and position before or after, as far as known.
-struct Standing {
+struct RoleState {
   std::string role;
   election::Epoch epoch = 0;
   uint32_t timeline = 0;
@@ -87,8 +87,8 @@ struct Event {
   std::string msg;     // a sentence
   Actor actor;
   std::optional<Request> request;
-  std::optional<Standing> before;
-  std::optional<Standing> after;
+  std::optional<RoleState> before;
+  std::optional<RoleState> after;
   std::optional<LeaseFacts> lease;
   std::optional<Duration> took;
   std::optional<Problem> error;

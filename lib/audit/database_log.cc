@@ -262,7 +262,7 @@ std::string Format(const DatabaseLine& l, const Identity& who, uint64_t seq, int
   return out;
 }
 
-std::string Format(const Dropped& dropped, const Identity& who, uint64_t seq, int64_t now_unix_us) {
+std::string Format(const DroppedLines& dropped, const Identity& who, uint64_t seq, int64_t now_unix_us) {
   std::string out;
   JsonObject o(&out, 512);
   AppendHead(o, now_unix_us, "warn", who, seq, "dropped");

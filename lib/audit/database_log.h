@@ -124,7 +124,7 @@ std::optional<double> DurationMs(absl::string_view message);
 std::optional<PgAudit> ParsePgAudit(absl::string_view message);
 
 // Why lines are missing.
-struct Dropped {
+struct DroppedLines {
   uint64_t lines = 0;
   uint64_t bytes = 0;
   const char* reason = "";  // "rate-limit", "overflow"
@@ -133,7 +133,7 @@ struct Dropped {
 
 // The JSON line with its '\n': at most kMaxLineBytes, secrets taken out. Pure.
 std::string Format(const DatabaseLine& line, const Identity& who, uint64_t seq, int64_t now_unix_us);
-std::string Format(const Dropped& dropped, const Identity& who, uint64_t seq, int64_t now_unix_us);
+std::string Format(const DroppedLines& dropped, const Identity& who, uint64_t seq, int64_t now_unix_us);
 
 class LogParser {
  public:

@@ -27,7 +27,7 @@ void AppendUtf8(std::string* out, uint32_t c) {
 
 }  // namespace
 
-void FlatJson::Byte(char c, Found found) {
+void FlatJson::Byte(char c, FieldFn found) {
   switch (at_) {
     case At::kOutside:
       if (c != '"') break;  // { , and spaces
@@ -108,7 +108,7 @@ void FlatJson::Hex(char c) {
   value_.Append(utf8);
 }
 
-void FlatJson::InString(char c, Found found) {
+void FlatJson::InString(char c, FieldFn found) {
   if (hex_left_ > 0) {
     Hex(c);
   } else if (escape_) {
@@ -130,12 +130,12 @@ void FlatJson::InString(char c, Found found) {
   }
 }
 
-void FlatJson::EndOfValue(Found found) {
+void FlatJson::EndOfValue(FieldFn found) {
   at_ = At::kOutside;
   found(name_, value_);
 }
 
-void FlatJson::Break(Found found) {
+void FlatJson::Break(FieldFn found) {
   const bool value = at_ == At::kString || at_ == At::kBare;
   at_ = At::kOutside;
   if (value) found(name_, value_);

@@ -20,20 +20,20 @@ namespace mainstay::audit {
 
 class FlatJson {
  public:
-  using Found = absl::FunctionRef<void(const std::string& name, HeadText& value)>;
+  using FieldFn = absl::FunctionRef<void(const std::string& name, HeadText& value)>;
 
-  void Byte(char c, Found found);
+  void Byte(char c, FieldFn found);
   bool inside() const { return at_ != At::kOutside; }
   // Gives what there is of the value that was begun.
-  void Break(Found found);
+  void Break(FieldFn found);
   // The next byte begins another object.
   void Restart() { at_ = At::kOutside; }
 
  private:
-  void InString(char c, Found found);
+  void InString(char c, FieldFn found);
   void InNested(char c);
   void Hex(char c);
-  void EndOfValue(Found found);
+  void EndOfValue(FieldFn found);
 
   enum class At : uint8_t { kOutside, kKey, kColon, kString, kBare, kNested };
   At at_ = At::kOutside;

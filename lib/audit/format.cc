@@ -40,7 +40,7 @@ const char* ToString(Outcome o) {
   return "?";
 }
 
-void AppendStanding(JsonObject& parent, absl::string_view key, const Standing& s) {
+void AppendRoleState(JsonObject& parent, absl::string_view key, const RoleState& s) {
   JsonObject o = parent.Open(key);
   o.Text("role", s.role);
   o.Number("epoch", s.epoch);
@@ -134,8 +134,8 @@ std::string FormatCapped(const Event& e, const Identity& who, uint64_t seq, int6
   AppendActor(line, e.actor);
   AppendIdentity(line, who);
   if (e.request) AppendRequest(line, *e.request);
-  if (e.before) AppendStanding(line, "before", *e.before);
-  if (e.after) AppendStanding(line, "after", *e.after);
+  if (e.before) AppendRoleState(line, "before", *e.before);
+  if (e.after) AppendRoleState(line, "after", *e.after);
   if (e.lease) AppendLease(line, *e.lease);
   if (e.took)
     line.Number("duration_ms", std::chrono::duration_cast<std::chrono::milliseconds>(*e.took).count());

@@ -81,7 +81,7 @@ absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterNow& cluster
   return absl::OkStatus();
 }
 
-std::vector<v1::Progress> Events(const v1::Plan* before, const PlanSeen& now) {
+std::vector<v1::Progress> Events(const v1::Plan* before, const PlanStatus& now) {
   std::vector<v1::Progress> out;
   const auto add = [&]() -> v1::Progress& {
     out.emplace_back().set_plan_id(now.plan.id());

@@ -44,7 +44,7 @@ const char* MethodOf(AdminVerb verb);
 bool ParseMethod(const std::string& text, AdminVerb* out);
 
 // A request for a change, whatever its message.
-struct Ask {
+struct PlanRequest {
   AdminVerb verb = AdminVerb::kPause;
   v1::ChangeMeta meta;
   std::string target;                // of kSwitchover and kFailover
@@ -65,7 +65,7 @@ bool HasEnded(v1::StepState state);
 
 // Errors: kInvalidArgument the request, kNotFound a member, kFailedPrecondition the cluster is not as
 // expected, its engine cannot, or an agent that is needed is not heard of.
-absl::StatusOr<v1::Plan> MakePlan(const Ask& ask, const ClusterNow& cluster, int64_t unix_ms);
+absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterNow& cluster, int64_t unix_ms);
 // Parts of it: the id and reason of a request; whether the cluster is what the caller believes.
 absl::Status CheckMeta(const v1::ChangeMeta& meta);
 absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterNow& cluster);
@@ -140,7 +140,7 @@ class PlanRun {
 // ---- what a client is told ----
 
 // A plan and how its cluster stands.
-struct PlanSeen {
+struct PlanStatus {
   v1::Plan plan;
   std::string leader;
   int64_t epoch = 0;
@@ -148,7 +148,7 @@ struct PlanSeen {
 };
 // The events that lead from `before` (null: nothing was told
 // yet) to `now`; the last one is the end when it ended.
-std::vector<v1::Progress> Events(const v1::Plan* before, const PlanSeen& now);
+std::vector<v1::Progress> Events(const v1::Plan* before, const PlanStatus& now);
 
 // ---- the record: one document beside the cluster's lock ----
 

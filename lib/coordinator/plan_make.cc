@@ -59,7 +59,7 @@ absl::Status CheckTarget(const std::string& target, const ClusterNow& cluster) {
 
 // ---- one verb each ----
 
-absl::Status Switchover(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status Switchover(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
   if (cluster.engine == "rabbitmq")
     return absl::FailedPreconditionError("RabbitMQ has no primary: a switchover does not apply");
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
@@ -73,7 +73,7 @@ absl::Status Switchover(const Ask& ask, const ClusterNow& cluster, v1::Plan* pla
 }
 
 // A failover is for when there is no leader: asked of the one that shall lead, or of any that is heard of.
-absl::Status Failover(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status Failover(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
   if (ask.meta.expected_leader().empty() && ask.meta.expected_epoch() == 0)
     return absl::InvalidArgumentError(
         "meta: a failover needs expected_leader or expected_epoch, so that it does not hit a term that you "
@@ -94,7 +94,7 @@ absl::Status Failover(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan)
   return absl::OkStatus();
 }
 
-absl::Status OfLeader(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status OfLeader(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
   AddAsk(plan, ask.verb, leader->name,
          ask.verb == AdminVerb::kPause ? "no automatic failover from here on" : "automatic failover again");
@@ -102,7 +102,7 @@ absl::Status OfLeader(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan)
 }
 
 // The members named, all of them when none is; each must be there and heard of.
-absl::StatusOr<std::vector<const Member*>> Chosen(const Ask& ask, const ClusterNow& cluster,
+absl::StatusOr<std::vector<const Member*>> Chosen(const PlanRequest& ask, const ClusterNow& cluster,
                                                   bool all_by_default) {
   std::vector<const Member*> out;
   for (const std::string& name : ask.members) {
@@ -120,7 +120,7 @@ absl::StatusOr<std::vector<const Member*>> Chosen(const Ask& ask, const ClusterN
   return out;
 }
 
-absl::Status OfMembers(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status OfMembers(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
   MAINSTAY_ASSIGN_OR_RETURN(const auto chosen, Chosen(ask, cluster, ask.verb == AdminVerb::kReload));
   for (const Member* m : chosen) {
     if (ask.verb == AdminVerb::kReinit && m == cluster.leader)
@@ -149,7 +149,7 @@ void RestartOne(const ClusterNow& cluster, const std::string& name, bool leads, 
 }
 
 // Replicas first, the primary last: as a replica, after a switchover.
-absl::Status Restart(const Ask& ask, const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status Restart(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
   MAINSTAY_ASSIGN_OR_RETURN(auto chosen, Chosen(ask, cluster, true));
   if (ask.pending_only) {
     chosen.erase(
@@ -205,7 +205,7 @@ absl::Status Backup(const ClusterNow& cluster, v1::Plan* plan) {
   return absl::OkStatus();
 }
 
-absl::Status Restore(const Ask& ask, const ClusterNow& cluster, int64_t unix_ms, v1::Plan* plan) {
+absl::Status Restore(const PlanRequest& ask, const ClusterNow& cluster, int64_t unix_ms, v1::Plan* plan) {
   if (ask.restore_ms <= 0 || ask.restore_ms > unix_ms)
     return absl::InvalidArgumentError(ask.restore_ms <= 0
                                           ? "until: is missing; name the time to which the data go back"
@@ -224,7 +224,7 @@ absl::Status Restore(const Ask& ask, const ClusterNow& cluster, int64_t unix_ms,
   return absl::OkStatus();
 }
 
-absl::Status AddSteps(const Ask& ask, const ClusterNow& cluster, int64_t unix_ms, v1::Plan* plan) {
+absl::Status AddSteps(const PlanRequest& ask, const ClusterNow& cluster, int64_t unix_ms, v1::Plan* plan) {
   switch (ask.verb) {
     case AdminVerb::kSwitchover:
       return Switchover(ask, cluster, plan);
@@ -256,7 +256,7 @@ absl::Status AddSteps(const Ask& ask, const ClusterNow& cluster, int64_t unix_ms
 
 }  // namespace
 
-absl::StatusOr<v1::Plan> MakePlan(const Ask& ask, const ClusterNow& cluster, int64_t unix_ms) {
+absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterNow& cluster, int64_t unix_ms) {
   MAINSTAY_RETURN_IF_ERROR(CheckMeta(ask.meta));
   MAINSTAY_RETURN_IF_ERROR(CheckExpected(ask.meta, cluster));
   v1::Plan plan;

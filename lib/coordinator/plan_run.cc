@@ -35,7 +35,7 @@ Duration PatienceOf(v1::StepKind kind) {
 }
 
 // Another term than the one in which the plan was made has begun, and its leader accepts writes.
-bool LedAnew(const v1::Plan& plan, const ClusterNow& cluster) {
+bool HasNewLeader(const v1::Plan& plan, const ClusterNow& cluster) {
   return cluster.leader != nullptr && cluster.epoch > plan.epoch() && AcceptsWrites(*cluster.leader) &&
          cluster.leader->name != plan.leader();
 }
@@ -207,7 +207,7 @@ Next PlanRun::Asking(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
     return {Next::Kind::kEnded, {}};
   }
   // Whoever began it may have been told the answer and died, or whoever was asked hangs.
-  if (verb == AdminVerb::kSwitchover && LedAnew(plan_, cluster)) {
+  if (verb == AdminVerb::kSwitchover && HasNewLeader(plan_, cluster)) {
     Finish(step, v1::STEP_STATE_DONE, absl::StrCat(cluster.leader->name, " leads already"));
     return {};
   }
@@ -311,7 +311,7 @@ Next PlanRun::Waiting(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
   std::string reached = step->message();
   switch (step->kind()) {
     case v1::STEP_KIND_WAIT_LEADER:
-      if (LedAnew(plan_, cluster) ||
+      if (HasNewLeader(plan_, cluster) ||
           (plan_.verb() == MethodOf(AdminVerb::kFailover) && cluster.leader != nullptr &&
            cluster.epoch > plan_.epoch() && AcceptsWrites(*cluster.leader))) {
         reached = absl::StrCat(cluster.leader->name, " is primary now, epoch ", cluster.epoch);

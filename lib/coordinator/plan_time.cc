@@ -63,7 +63,7 @@ bool TimeHasCome(v1::Plan* plan, const ClusterNow& cluster, int64_t unix_ms) {
     return End(
         plan, v1::STEP_STATE_SKIPPED,
         absl::StrCat(leader, " is the leader now, but the switchover was scheduled from ", plan->leader()));
-  Ask ask;
+  PlanRequest ask;
   if (!ParseMethod(plan->verb(), &ask.verb))
     return End(plan, v1::STEP_STATE_FAILED, absl::StrCat(plan->verb(), " is not known to this release"));
   ask.meta.set_id(plan->id());

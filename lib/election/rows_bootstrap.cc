@@ -72,7 +72,7 @@ bool AllGone(const Context& c) {
   });
 }
 
-void ActBeginAnew(Context& c) {
+void ActBootstrapAgain(Context& c) {
   State& s = c.s;
   s.attempt = Attempt{};
   s.attempt.epoch = s.memory.max_epoch + 1;

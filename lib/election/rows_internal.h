@@ -148,7 +148,7 @@ void ActUnfence(Context& c);
 bool BootstrapDue(const Context& c);
 void ActBootstrapRecord(Context& c);
 bool AllGone(const Context& c);
-void ActBeginAnew(Context& c);
+void ActBootstrapAgain(Context& c);
 bool NobodyToLead(const Context& c);
 void ActNobodyToLead(Context& c);
 

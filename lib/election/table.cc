@@ -248,7 +248,8 @@ const Row kRows[] = {
     // Engines whose data live in the process, without persistence.
     {"replica.begin-anew", In(Phase::kReplica),
      "the data were in memory only, and every recorded member reports that it has none",
-     "All members have lost their data: create a new cluster.", "acquiring", false, AllGone, ActBeginAnew},
+     "All members have lost their data: create a new cluster.", "acquiring", false, AllGone,
+     ActBootstrapAgain},
     {"replica.nobody", In(Phase::kReplica),
      "the lock is free, and neither this member nor any reachable one has data",
      "There is no safe candidate: wait for a member that has data.", "", false, NobodyToLead,

@@ -82,7 +82,7 @@ std::string RealAddress(const Acceptor& acceptor, const Endpoint& endpoint, cons
 
 }  // namespace
 
-absl::StatusOr<Listening> Listen(asio::io_context& loop, const std::string& address) {
+absl::StatusOr<Listener> Listen(asio::io_context& loop, const std::string& address) {
   absl::StatusOr<Endpoint> endpoint = Resolve(address);
   if (!endpoint.ok()) return endpoint.status();
   const auto fail = [&](const char* what, const error_code& e) {
@@ -108,7 +108,7 @@ absl::StatusOr<Listening> Listen(asio::io_context& loop, const std::string& addr
   acceptor.listen(kBacklog, e);
   if (e) return fail("listen", e);
   std::string real = RealAddress(acceptor, *endpoint, address);
-  return Listening{std::move(acceptor), std::move(real), endpoint->unix_path};
+  return Listener{std::move(acceptor), std::move(real), endpoint->unix_path};
 }
 
 std::string PeerOf(const Generic::socket& socket) {

@@ -17,12 +17,12 @@ namespace mainstay::http {
 using Generic = boost::asio::generic::stream_protocol;
 using Acceptor = boost::asio::basic_socket_acceptor<Generic>;
 
-struct Listening {
+struct Listener {
   Acceptor acceptor;
   std::string address;    // with the real port
   std::string unix_path;  // to be unlinked at the end; "" : none
 };
-absl::StatusOr<Listening> Listen(boost::asio::io_context& loop, const std::string& address);
+absl::StatusOr<Listener> Listen(boost::asio::io_context& loop, const std::string& address);
 
 // "192.0.2.1:40000", "[2001:db8::1]:40000", "unix:"
 std::string PeerOf(const Generic::socket& socket);

@@ -13,7 +13,7 @@ using boost::system::error_code;
 
 class ServerImpl : public Server {
  public:
-  ServerImpl(asio::io_context& loop, std::shared_ptr<Shared> shared, Listening listening)
+  ServerImpl(asio::io_context& loop, std::shared_ptr<Shared> shared, Listener listening)
       : loop_(loop),
         shared_(std::move(shared)),
         acceptor_(std::move(listening.acceptor)),
@@ -114,7 +114,7 @@ bool IsSafe(Method method) {
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(asio::io_context& loop, Options options,
                                                       Handler handler) {
-  absl::StatusOr<Listening> listening = Listen(loop, options.address);
+  absl::StatusOr<Listener> listening = Listen(loop, options.address);
   if (!listening.ok()) return listening.status();
   auto shared = std::make_shared<Shared>();
   const double handshakes = options.max_handshakes_per_second;

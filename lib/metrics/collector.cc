@@ -142,7 +142,7 @@ class PageWriter {
     if (left > 0) dropped_.emplace_back(std::string(f.name), left);
   }
 
-  Dropped Finish() {
+  DroppedSamples Finish() {
     Flush();
     return std::move(dropped_);
   }
@@ -154,7 +154,7 @@ class PageWriter {
   Writer& w_;
   absl::string_view run_;
   uint32_t total_ = 0;
-  Dropped dropped_;
+  DroppedSamples dropped_;
 };
 
 void WriteCollectors(const Snapshot& snapshot, absl::string_view prefix, MonoTime now, Writer& w) {
@@ -305,8 +305,8 @@ std::vector<FamilyBlock::View> FamilyBlock::views() const {
   return out;
 }
 
-Dropped WriteSnapshot(const Snapshot& snapshot, const char* prefix, bool late, MonoTime now,
-                      const Bounds& bounds, Writer& w) {
+DroppedSamples WriteSnapshot(const Snapshot& snapshot, const char* prefix, bool late, MonoTime now,
+                             const Bounds& bounds, Writer& w) {
   size_t bytes = snapshot.text == nullptr ? 0 : snapshot.text->size();
   for (const FamiliesPtr& group : snapshot.families) bytes += group == nullptr ? 0 : group->bytes();
   w.Reserve(bytes + kOwnBytes + kCollectorBytes * snapshot.collectors.size());
@@ -318,7 +318,7 @@ Dropped WriteSnapshot(const Snapshot& snapshot, const char* prefix, bool late, M
   for (const Merger::One& one : merger.all()) {
     if (one.first) page.Write(merger, one);
   }
-  Dropped dropped = page.Finish();
+  DroppedSamples dropped = page.Finish();
   if (snapshot.text != nullptr) w.Raw(*snapshot.text);
   WriteCollectors(snapshot, prefix, now, w);
   return dropped;

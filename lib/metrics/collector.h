@@ -150,12 +150,12 @@ struct Bounds {
 };
 
 // Samples that were not shown because of the bounds, by family.
-using Dropped = std::vector<std::pair<std::string, uint64_t>>;
+using DroppedSamples = std::vector<std::pair<std::string, uint64_t>>;
 
 // Writes the families of a snapshot: <prefix>_up, what was collected, how each collector fared and how old
 // its values are. `late`: the collection did not end in time, these are older values.
-Dropped WriteSnapshot(const Snapshot& snapshot, const char* prefix, bool late, MonoTime now,
-                      const Bounds& bounds, Writer& w);
+DroppedSamples WriteSnapshot(const Snapshot& snapshot, const char* prefix, bool late, MonoTime now,
+                             const Bounds& bounds, Writer& w);
 
 }  // namespace mainstay::metrics
 

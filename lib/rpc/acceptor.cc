@@ -214,7 +214,7 @@ bool Acceptor::HasRoom(const Source& from, MonoTime now) {
   if (a != allowances_.end() && a->second.Left(now) <= 0) return false;
   const auto room = [&] {
     const auto same =
-        std::count_if(given_.begin(), given_.end(), [&](const Given& g) { return g.from == from; });
+        std::count_if(given_.begin(), given_.end(), [&](const AcceptedSocket& g) { return g.from == from; });
     return given_.size() < options_.most && static_cast<size_t>(same) < options_.most_from_one;
   };
   if (room()) return true;
@@ -225,13 +225,13 @@ bool Acceptor::HasRoom(const Source& from, MonoTime now) {
 }
 
 void Acceptor::Forget() {
-  std::erase_if(given_, [](const Given& g) { return Inode(g.fd) != g.inode; });
+  std::erase_if(given_, [](const AcceptedSocket& g) { return Inode(g.fd) != g.inode; });
 }
 
 bool Acceptor::Weigh(MonoTime now) {
   Forget();
   std::map<Source, int64_t> sent;
-  for (Given& g : given_) {
+  for (AcceptedSocket& g : given_) {
     const UniqueFd fd = Again(g.fd, g.inode);
     const int64_t received = fd.valid() ? Received(fd.get()) : 0;
     sent[g.from] += std::max<int64_t>(received - g.received, 0);
@@ -251,7 +251,7 @@ bool Acceptor::Weigh(MonoTime now) {
 }
 
 void Acceptor::Cut(const Source& from) {
-  for (const Given& g : given_) {
+  for (const AcceptedSocket& g : given_) {
     if (g.from != from) continue;
     if (const UniqueFd fd = Again(g.fd, g.inode); fd.valid()) shutdown(fd.get(), SHUT_RDWR);
   }

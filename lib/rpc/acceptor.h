@@ -64,7 +64,7 @@ class Acceptor {
 
  private:
   using Source = std::array<unsigned char, 16>;
-  struct Given {
+  struct AcceptedSocket {
     int fd = -1;
     ino_t inode = 0;
     Source from{};
@@ -92,7 +92,7 @@ class Acceptor {
   std::atomic<bool> ending_ = false;
   Give give_;
   std::thread thread_;
-  std::vector<Given> given_;             // thread only
+  std::vector<AcceptedSocket> given_;    // thread only
   MonoTime looked_;                      // when those that are gone were last forgotten
   std::map<Source, Bucket> allowances_;  // thread only; bytes; nothing: all of it
   std::atomic<uint64_t> refused_ = 0;

@@ -37,7 +37,7 @@ grpc::ServerUnaryReactor* EndNow(const absl::Status& status) {
 }
 
 std::string Actor(const grpc::CallbackServerContext& context, const std::string& cluster,
-                  TokenJudge* tokens) {
+                  TokenAuthorizer* tokens) {
   const auto auth = context.auth_context();
   if (auth == nullptr || !auth->IsPeerAuthenticated()) {
     const auto header = context.client_metadata().find("authorization");

@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
-#include "lib/rpc/token_judge.h"
+#include "lib/rpc/token_authorizer.h"
 
 namespace mainstay::rpc {
 
@@ -18,7 +18,7 @@ absl::StatusOr<MonoTime> CallDeadline(grpc::CallbackServerContext* context);
 // Who calls: the name in its certificate or of its token, "local" without TLS. `cluster`: of this server, ""
 // : a coordinator's.
 std::string Actor(const grpc::CallbackServerContext& context, const std::string& cluster,
-                  TokenJudge* tokens = nullptr);
+                  TokenAuthorizer* tokens = nullptr);
 // A call that is answered already.
 grpc::ServerUnaryReactor* EndNow(const absl::Status& status);
 

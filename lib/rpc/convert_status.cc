@@ -103,7 +103,7 @@ void ToProto(const LossView& in, v1::Loss* out) {
 
 void ToProto(const DurabilityView& in, v1::DurabilityStatus* out) {
   out->set_configured(rpc::ToProto(in.configured));
-  out->set_wished(rpc::ToProto(in.wished));
+  out->set_wished(rpc::ToProto(in.requested));
   out->set_in_force(rpc::ToProto(in.in_force));
   out->set_sync_count(in.sync_count);
   for (const auto& v : in.voters) out->add_voters(v);

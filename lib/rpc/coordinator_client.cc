@@ -60,7 +60,7 @@ struct CoordinatorClient::Impl {
   template <typename Request>
   absl::Status Begin(std::unique_ptr<grpc::ClientReader<v1::Progress>> (Stub::*method)(grpc::ClientContext*,
                                                                                        const Request&),
-                     Request request, const v1::ClusterRef& cluster, const coordinator::Ask& ask,
+                     Request request, const v1::ClusterRef& cluster, const coordinator::PlanRequest& ask,
                      Duration timeout, const Each& each) {
     *request.mutable_meta() = ask.meta;
     *request.mutable_cluster() = cluster;
@@ -131,7 +131,7 @@ absl::Status CoordinatorClient::WatchClusters(const v1::WatchClustersRequest& re
   return impl_->Read(&Stub::WatchClusters, request, timeout, each);
 }
 
-absl::Status CoordinatorClient::Change(const v1::ClusterRef& cluster, const coordinator::Ask& ask,
+absl::Status CoordinatorClient::Change(const v1::ClusterRef& cluster, const coordinator::PlanRequest& ask,
                                        Duration timeout, const Each& each) {
   const auto begin = [&](auto method, auto request) {
     return impl_->Begin(method, std::move(request), cluster, ask, timeout, each);

@@ -39,7 +39,7 @@ class CoordinatorClient {
   // Each event to `each` until that returns false, the stream
   // ends or `timeout`. OK when it ended in good order.
   using Each = std::function<bool(const v1::Progress&)>;
-  absl::Status Change(const v1::ClusterRef& cluster, const coordinator::Ask& ask, Duration timeout,
+  absl::Status Change(const v1::ClusterRef& cluster, const coordinator::PlanRequest& ask, Duration timeout,
                       const Each& each);
   absl::Status FollowPlan(const v1::FollowPlanRequest& request, Duration timeout, const Each& each);
   absl::Status WatchClusters(const v1::WatchClustersRequest& request, Duration timeout,

@@ -46,7 +46,7 @@ class CoordinatorPort {
                    Done<v1::CoordinatorWhyReply> done) = 0;
   virtual void ListPlans(v1::ListPlansRequest request, Done<v1::ListPlansReply> done) = 0;
   // A plan as it is now.
-  virtual void Plan(v1::FollowPlanRequest request, Done<coordinator::PlanSeen> done) = 0;
+  virtual void Plan(v1::FollowPlanRequest request, Done<coordinator::PlanStatus> done) = 0;
   // What `cursor` was not told yet, at most `limit` events. One call at a time per cursor.
   virtual void Events(std::shared_ptr<coordinator::Cursor> cursor, size_t limit,
                       Done<std::vector<v1::ClusterEvent>> done) = 0;
@@ -59,7 +59,8 @@ class CoordinatorPort {
 
   // ---- changing ----
   // Begins a plan, or finds the one of the same id; it goes on whoever follows it.
-  virtual void Change(v1::ClusterRef cluster, coordinator::Ask ask, Done<coordinator::PlanSeen> done) = 0;
+  virtual void Change(v1::ClusterRef cluster, coordinator::PlanRequest ask,
+                      Done<coordinator::PlanStatus> done) = 0;
   virtual void Cancel(v1::CancelPlanRequest request, std::string actor, Done<v1::CancelPlanReply> done) = 0;
   virtual void EditConfig(v1::EditConfigRequest request, std::string actor, MonoTime deadline,
                           Done<v1::EditConfigReply> done) = 0;

@@ -12,8 +12,8 @@
 namespace mainstay::rpc {
 namespace {
 
-using coordinator::Ask;
-using coordinator::PlanSeen;
+using coordinator::PlanRequest;
+using coordinator::PlanStatus;
 
 constexpr Duration kPlanPause = std::chrono::milliseconds(100);
 constexpr Duration kShortestPause = std::chrono::milliseconds(100);
@@ -29,8 +29,8 @@ struct SentProgress {
   v1::Plan plan;
 };
 
-PlanFeed::Portion NextPortion(SentProgress* told, PlanSeen seen) {
-  PlanFeed::Portion out;
+PlanFeed::Batch NextPortion(SentProgress* told, PlanStatus seen) {
+  PlanFeed::Batch out;
   out.messages = coordinator::Events(told->begun ? &told->plan : nullptr, seen);
   out.last =
       seen.dry_run || coordinator::HasEnded(seen.plan.state()) || coordinator::WaitsForItsTime(seen.plan);
@@ -118,9 +118,9 @@ grpc::ServerWriteReactor<v1::ClusterEvent>* CoordinatorService::WatchClusters(
   const auto ask = [port = port_, cursor](ClusterFeed::Done done) {
     port->Events(cursor, kEventsAtATime, [done = std::move(done)](auto events) {
       if (!events.ok()) return done(events.status());
-      ClusterFeed::Portion portion;
-      portion.messages = *std::move(events);
-      done(std::move(portion));
+      ClusterFeed::Batch batch;
+      batch.messages = *std::move(events);
+      done(std::move(batch));
     });
   };
   return ClusterFeed::Start(ask, request->has_interval() ? std::max(asked, kShortestPause) : kUsualPause,
@@ -134,9 +134,9 @@ CoordinatorService::Progress* CoordinatorService::FollowPlan(Context* context,
   if (!TakeStream()) return RefuseStream<v1::Progress>(ToGrpc(TooManyStreams()));
   const auto ask = [port = port_, request = *request,
                     told = std::make_shared<SentProgress>()](PlanFeed::Done done) {
-    port->Plan(request, [told, done = std::move(done)](absl::StatusOr<PlanSeen> seen) {
+    port->Plan(request, [told, done = std::move(done)](absl::StatusOr<PlanStatus> seen) {
       done(seen.ok() ? NextPortion(told.get(), *std::move(seen))
-                     : absl::StatusOr<PlanFeed::Portion>(seen.status()));
+                     : absl::StatusOr<PlanFeed::Batch>(seen.status()));
     });
   };
   return PlanFeed::Start(ask, kPlanPause, streams_);
@@ -145,7 +145,7 @@ CoordinatorService::Progress* CoordinatorService::FollowPlan(Context* context,
 // ---- changing ----
 
 CoordinatorService::Progress* CoordinatorService::Change(Context* context, const v1::ClusterRef& cluster,
-                                                         Ask ask) {
+                                                         PlanRequest ask) {
   if (const auto deadline = CallDeadline(context); !deadline.ok())
     return RefuseStream<v1::Progress>(ToGrpc(deadline.status()));
   if (!TakeStream()) return RefuseStream<v1::Progress>(ToGrpc(TooManyStreams()));
@@ -153,9 +153,9 @@ CoordinatorService::Progress* CoordinatorService::Change(Context* context, const
   // The first answer is the plan as it began; from then on it is followed.
   const auto next = [port = port_, cluster, ask = std::move(ask),
                      told = std::make_shared<SentProgress>()](PlanFeed::Done done) {
-    auto take = [told, done = std::move(done)](absl::StatusOr<PlanSeen> seen) {
+    auto take = [told, done = std::move(done)](absl::StatusOr<PlanStatus> seen) {
       done(seen.ok() ? NextPortion(told.get(), *std::move(seen))
-                     : absl::StatusOr<PlanFeed::Portion>(seen.status()));
+                     : absl::StatusOr<PlanFeed::Batch>(seen.status()));
     };
     if (!told->begun) return port->Change(cluster, ask, std::move(take));
     v1::FollowPlanRequest follow;
@@ -167,14 +167,15 @@ CoordinatorService::Progress* CoordinatorService::Change(Context* context, const
 }
 
 template <typename Request>
-CoordinatorService::Progress* CoordinatorService::Change(Context* context, const Request& request, Ask ask) {
+CoordinatorService::Progress* CoordinatorService::Change(Context* context, const Request& request,
+                                                         PlanRequest ask) {
   ask.meta = request.meta();
   return Change(context, request.cluster(), std::move(ask));
 }
 
 CoordinatorService::Progress* CoordinatorService::Switchover(
     Context* context, const v1::CoordinatorSwitchoverRequest* request) {
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kSwitchover;
   if (request->has_at()) {
     // 0 would mean now.
@@ -187,7 +188,7 @@ CoordinatorService::Progress* CoordinatorService::Switchover(
 
 CoordinatorService::Progress* CoordinatorService::Failover(Context* context,
                                                            const v1::CoordinatorFailoverRequest* request) {
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kFailover;
   ask.target = request->target();
   ask.accept_loss = request->accept_loss();
@@ -196,21 +197,21 @@ CoordinatorService::Progress* CoordinatorService::Failover(Context* context,
 
 CoordinatorService::Progress* CoordinatorService::Pause(Context* context,
                                                         const v1::CoordinatorPauseRequest* request) {
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kPause;
   return Change(context, *request, std::move(ask));
 }
 
 CoordinatorService::Progress* CoordinatorService::Resume(Context* context,
                                                          const v1::CoordinatorResumeRequest* request) {
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kResume;
   return Change(context, *request, std::move(ask));
 }
 
 CoordinatorService::Progress* CoordinatorService::Restart(Context* context,
                                                           const v1::CoordinatorRestartRequest* request) {
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kRestart;
   ask.members = Names(request->members());
   ask.pending_only = request->pending_only();
@@ -220,7 +221,7 @@ CoordinatorService::Progress* CoordinatorService::Restart(Context* context,
 
 CoordinatorService::Progress* CoordinatorService::Reload(Context* context,
                                                          const v1::CoordinatorReloadRequest* request) {
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kReload;
   ask.members = Names(request->members());
   return Change(context, *request, std::move(ask));
@@ -228,7 +229,7 @@ CoordinatorService::Progress* CoordinatorService::Reload(Context* context,
 
 CoordinatorService::Progress* CoordinatorService::Reinitialize(Context* context,
                                                                const v1::ReinitializeRequest* request) {
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kReinit;
   if (!request->member().empty()) ask.members = {request->member()};
   ask.accept_loss = request->accept_loss();
@@ -237,7 +238,7 @@ CoordinatorService::Progress* CoordinatorService::Reinitialize(Context* context,
 
 CoordinatorService::Progress* CoordinatorService::Fence(Context* context,
                                                         const v1::CoordinatorFenceRequest* request) {
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kFence;
   ask.members = Names(request->members());
   return Change(context, *request, std::move(ask));
@@ -245,7 +246,7 @@ CoordinatorService::Progress* CoordinatorService::Fence(Context* context,
 
 CoordinatorService::Progress* CoordinatorService::Unfence(Context* context,
                                                           const v1::CoordinatorUnfenceRequest* request) {
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kUnfence;
   ask.members = Names(request->members());
   return Change(context, *request, std::move(ask));
@@ -261,7 +262,7 @@ grpc::ServerWriteReactor<v1::LogLine>* CoordinatorService::Logs(Context*, const 
   const auto ask = [port = port_, cursor](LogFeed::Done done) {
     port->Logs(cursor, [cursor, done = std::move(done)](auto lines) {
       if (!lines.ok()) return done(lines.status());
-      done(LogFeed::Portion{.messages = *std::move(lines), .last = !cursor->request.follow()});
+      done(LogFeed::Batch{.messages = *std::move(lines), .last = !cursor->request.follow()});
     });
   };
   return LogFeed::Start(ask, kUsualPause, streams_);
@@ -288,7 +289,7 @@ CoordinatorService::Progress* CoordinatorService::Backup(Context* context, const
   if (!request->member().empty())
     return RefuseStream<v1::Progress>(ToGrpc(absl::UnimplementedError(
         "member: the primary's agent chooses from which member a backup is made; leave it out")));
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kBackup;
   return Change(context, *request, std::move(ask));
 }
@@ -303,7 +304,7 @@ CoordinatorService::Reactor* CoordinatorService::ListBackups(Context* context,
 
 CoordinatorService::Progress* CoordinatorService::Restore(Context* context,
                                                           const v1::RestoreRequest* request) {
-  Ask ask;
+  PlanRequest ask;
   ask.verb = AdminVerb::kPrepareRestore;
   ask.restore_ms = google::protobuf::util::TimeUtil::TimestampToMilliseconds(request->until());
   ask.backup = request->backup_id();

@@ -9,7 +9,7 @@
 #include <memory>
 
 #include "lib/rpc/coordinator_port.h"
-#include "lib/rpc/token_judge.h"
+#include "lib/rpc/token_authorizer.h"
 #include "mainstay/v1/coordinator.grpc.pb.h"
 
 namespace mainstay::rpc {
@@ -18,7 +18,7 @@ inline constexpr int kMaxStreams = 256;
 
 class CoordinatorService : public v1::Coordinator::CallbackService {
  public:
-  CoordinatorService(CoordinatorPort* port, TokenJudge* tokens) : port_(port), tokens_(tokens) {}
+  CoordinatorService(CoordinatorPort* port, TokenAuthorizer* tokens) : port_(port), tokens_(tokens) {}
 
   using Context = grpc::CallbackServerContext;
   using Reactor = grpc::ServerUnaryReactor;
@@ -55,12 +55,12 @@ class CoordinatorService : public v1::Coordinator::CallbackService {
   template <typename Reply, typename Call>
   Reactor* Answer(Context* context, Reply* reply, Call call);
   template <typename Request>
-  Progress* Change(Context* context, const Request& request, coordinator::Ask ask);
-  Progress* Change(Context* context, const v1::ClusterRef& cluster, coordinator::Ask ask);
+  Progress* Change(Context* context, const Request& request, coordinator::PlanRequest ask);
+  Progress* Change(Context* context, const v1::ClusterRef& cluster, coordinator::PlanRequest ask);
   bool TakeStream();
 
   CoordinatorPort* const port_;
-  TokenJudge* const tokens_;  // null: none
+  TokenAuthorizer* const tokens_;  // null: none
   const std::shared_ptr<std::atomic<int>> streams_ = std::make_shared<std::atomic<int>>(0);
 };
 

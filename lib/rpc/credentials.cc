@@ -27,7 +27,7 @@ constexpr uint32_t kCallsOfBusy = 256;  // members make one or two a second
 
 // What the credentials' callbacks work on; goes when gRPC drops the credentials themselves.
 struct ServerState {
-  Door door;
+  ServerAuth auth;
   std::atomic<uint64_t> generation{0};  // that gRPC has
   std::atomic<uint32_t> calls{0};
 };
@@ -35,7 +35,7 @@ struct ServerState {
 grpc_ssl_certificate_config_reload_status Fetch(void* user_data,
                                                 grpc_ssl_server_certificate_config** config) {
   auto* state = static_cast<ServerState*>(user_data);
-  const auto material = state->door.files->Current();
+  const auto material = state->auth.files->Current();
   if (state->generation.exchange(material->generation) == material->generation)
     return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_UNCHANGED;
   const grpc_ssl_pem_key_cert_pair pair{material->key.c_str(), material->cert.c_str()};
@@ -60,12 +60,12 @@ std::string Header(const grpc_metadata* md, size_t count, const char* key) {
 }
 
 // Somebody without a certificate: the judge's word, whenever it comes.
-void AskJudge(const Door& door, std::string token, const std::string& method,
-              grpc_process_auth_metadata_done_cb done, void* call) {
+void AuthorizeToken(const ServerAuth& auth, std::string token, const std::string& method,
+                    grpc_process_auth_metadata_done_cb done, void* call) {
   // `door` may be gone when the answer comes.
-  door.tokens->Judge(
+  auth.tokens->Authorize(
       std::move(token), method,
-      [refused = door.refused, method, done, call](const absl::Status& may, const std::string& name) {
+      [refused = auth.refused, method, done, call](const absl::Status& may, const std::string& name) {
         const std::string why(may.message());
         if (refused && (absl::IsPermissionDenied(may) || absl::IsUnauthenticated(may)))
           refused({Role::kNone, name, ""}, method, why);
@@ -78,19 +78,19 @@ void AskJudge(const Door& door, std::string token, const std::string& method,
 void CheckCall(void* user_data, grpc_auth_context* context, const grpc_metadata* md, size_t num_md,
                grpc_process_auth_metadata_done_cb done, void* call) {
   auto* state = static_cast<ServerState*>(user_data);
-  const Door& door = state->door;
-  if (++state->calls % kCallsOfBusy == 0 && door.busy) door.busy();
+  const ServerAuth& auth = state->auth;
+  if (++state->calls % kCallsOfBusy == 0 && auth.busy) auth.busy();
   CertificateNames names;
   names.uris = Values(context, GRPC_PEER_URI_PROPERTY_NAME);
   names.dns = Values(context, GRPC_PEER_DNS_PROPERTY_NAME);
   if (auto cn = Values(context, GRPC_X509_CN_PROPERTY_NAME); !cn.empty())
     names.common_name = std::move(cn[0]);
-  const Caller who = Identify(names, door.cluster, door.member_name);
+  const Caller who = Identify(names, auth.cluster, auth.member_name);
   const std::string method = Header(md, num_md, ":path");
   if (MayCall(who.role, method)) return done(call, nullptr, 0, nullptr, 0, GRPC_STATUS_OK, nullptr);
-  if (door.tokens != nullptr && who.role == Role::kNone && IsListed(method)) {
+  if (auth.tokens != nullptr && who.role == Role::kNone && IsListed(method)) {
     std::string token = TokenOf(Header(md, num_md, "authorization"));
-    if (!token.empty()) return AskJudge(door, std::move(token), method, done, call);
+    if (!token.empty()) return AuthorizeToken(auth, std::move(token), method, done, call);
   }
   const bool unknown = who.role != Role::kNone && !IsListed(method);
   const std::string why =
@@ -98,7 +98,7 @@ void CheckCall(void* user_data, grpc_auth_context* context, const grpc_metadata*
       : unknown               ? "this server has no such method"
                 : absl::StrCat("the role ", ToString(who.role), " may not do that; it requires the role ",
                                ToString(LeastRole(method)));
-  if (door.refused) door.refused(who, method, why);
+  if (auth.refused) auth.refused(who, method, why);
   done(call, nullptr, 0, nullptr, 0, unknown ? GRPC_STATUS_UNIMPLEMENTED : GRPC_STATUS_PERMISSION_DENIED,
        why.c_str());
 }
@@ -108,11 +108,11 @@ void DestroyState(void* state) { delete static_cast<ServerState*>(state); }
 // gRPC's C++ has no way to the fetcher of its C interface.
 class ReloadingTls : public grpc::ServerCredentials {
  public:
-  explicit ReloadingTls(Door door) {
-    auto* state = new ServerState{.door = std::move(door)};
+  explicit ReloadingTls(ServerAuth auth) {
+    auto* state = new ServerState{.auth = std::move(auth)};
     credentials_ = grpc_ssl_server_credentials_create_with_options(
         grpc_ssl_server_credentials_create_options_using_config_fetcher(
-            state->door.tokens == nullptr ? GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY
+            state->auth.tokens == nullptr ? GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY
                                           : GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY,
             Fetch, state));
     grpc_server_credentials_set_auth_metadata_processor(credentials_, {CheckCall, DestroyState, state});
@@ -140,8 +140,8 @@ void NoLogOfGrpc(gpr_log_func_args* /*args*/) {}
 
 }  // namespace
 
-std::shared_ptr<grpc::ServerCredentials> ServerTls(Door door) {
-  return std::make_shared<ReloadingTls>(std::move(door));
+std::shared_ptr<grpc::ServerCredentials> ServerTls(ServerAuth auth) {
+  return std::make_shared<ReloadingTls>(std::move(auth));
 }
 
 std::shared_ptr<grpc::ChannelCredentials> ClientTls(const TlsMaterial& material) {

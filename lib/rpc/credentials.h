@@ -18,12 +18,12 @@
 
 #include "lib/rpc/rights.h"
 #include "lib/rpc/tls_files.h"
-#include "lib/rpc/token_judge.h"
+#include "lib/rpc/token_authorizer.h"
 
 namespace mainstay::rpc {
 
 // Who a server takes for whom.
-struct Door {
+struct ServerAuth {
   std::shared_ptr<TlsFiles> files;  // kept as long as any handshake may ask
   std::string cluster;              // "" : a coordinator's (rights.h, Identify)
   std::string member_name;          // DNS name of members; "" : none
@@ -32,9 +32,9 @@ struct Door {
   std::function<void()> busy;  // after each few hundred calls; any thread, must be quick. May be empty
   // Not null: callers without a certificate are asked for a
   // token ("authorization: Bearer ..."). Outlives the server.
-  TokenJudge* tokens = nullptr;
+  TokenAuthorizer* tokens = nullptr;
 };
-std::shared_ptr<grpc::ServerCredentials> ServerTls(Door door);
+std::shared_ptr<grpc::ServerCredentials> ServerTls(ServerAuth auth);
 std::shared_ptr<grpc::ChannelCredentials> ClientTls(const TlsMaterial& material);
 
 // gRPC's own messages: through Log, at most one in ten seconds (a port scanner makes one with each try). The

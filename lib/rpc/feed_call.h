@@ -25,11 +25,11 @@ template <typename Message>
 class FeedCall : public grpc::ServerWriteReactor<Message>,
                  public std::enable_shared_from_this<FeedCall<Message>> {
  public:
-  struct Portion {
+  struct Batch {
     std::vector<Message> messages;
     bool last = false;
   };
-  using Done = std::function<void(absl::StatusOr<Portion>)>;
+  using Done = std::function<void(absl::StatusOr<Batch>)>;
   // Asked for the next portion: at once, then `pause` after the one before was sent. Calls `done` once, on
   // any thread. An error ends the stream.
   using Ask = std::function<void(Done done)>;
@@ -63,17 +63,17 @@ class FeedCall : public grpc::ServerWriteReactor<Message>,
       : ask_(std::move(ask)), pause_(pause), streams_(std::move(streams)) {}
 
   void AskNext() {
-    ask_([weak = this->weak_from_this()](absl::StatusOr<Portion> portion) {
-      if (auto self = weak.lock()) self->Take(std::move(portion));
+    ask_([weak = this->weak_from_this()](absl::StatusOr<Batch> batch) {
+      if (auto self = weak.lock()) self->Take(std::move(batch));
     });
   }
 
-  void Take(absl::StatusOr<Portion> portion) {
+  void Take(absl::StatusOr<Batch> batch) {
     std::lock_guard lock(mu_);
     if (ended_) return;
-    if (!portion.ok()) return EndLocked(ToGrpc(portion.status()));
-    last_ = portion->last;
-    for (Message& m : portion->messages) waiting_.push_back(std::move(m));
+    if (!batch.ok()) return EndLocked(ToGrpc(batch.status()));
+    last_ = batch->last;
+    for (Message& m : batch->messages) waiting_.push_back(std::move(m));
     SendLocked();
   }
 

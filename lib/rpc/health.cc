@@ -33,7 +33,7 @@ struct Health::State : std::enable_shared_from_this<State> {
       } else {
         Log(LogLevel::kInfo, "agent", "the loop turns again");
       }
-      for (const auto& [name, serving] : wished) service->SetServingStatus(name, serving && !stalled);
+      for (const auto& [name, serving] : requested) service->SetServingStatus(name, serving && !stalled);
     }
   }
 
@@ -62,7 +62,7 @@ struct Health::State : std::enable_shared_from_this<State> {
   std::mutex mu;
   bool ended = false;
   bool stalled = false;
-  std::map<std::string, bool> wished;
+  std::map<std::string, bool> requested;
   std::unique_ptr<grpc::Alarm> alarm;
 };
 
@@ -85,7 +85,7 @@ Health::~Health() {
 void Health::Set(const std::string& name, bool serving) {
   std::lock_guard lock(state_->mu);
   state_->LookLocked();  // usually called by the loop: it turns again
-  const auto [it, fresh] = state_->wished.emplace(name, serving);
+  const auto [it, fresh] = state_->requested.emplace(name, serving);
   if (!fresh && std::exchange(it->second, serving) == serving) return;
   state_->service->SetServingStatus(name, serving && !state_->stalled);
 }

@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "lib/base/strings.h"
-#include "lib/rpc/token_judge.h"
+#include "lib/rpc/token_authorizer.h"
 
 namespace mainstay::rpc {
 namespace {

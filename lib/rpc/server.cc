@@ -110,19 +110,19 @@ class Refusals {
   LogLimiter limiter_{std::chrono::seconds(1)};
 };
 
-Door MakeDoor(const Server::Options& options) {
-  Door door{.files = options.tls};
-  if (options.tls == nullptr) return door;
+ServerAuth MakeAuth(const Server::Options& options) {
+  ServerAuth auth{.files = options.tls};
+  if (options.tls == nullptr) return auth;
   if (options.coordinator == nullptr) {
-    door.cluster = options.cluster;
-    door.member_name = options.tls->options().peer_name;
+    auth.cluster = options.cluster;
+    auth.member_name = options.tls->options().peer_name;
   }
-  door.tokens = options.tokens;
-  door.refused = [refusals = std::make_shared<Refusals>(options.audit)](
+  auth.tokens = options.tokens;
+  auth.refused = [refusals = std::make_shared<Refusals>(options.audit)](
                      const Caller& who, const std::string& method, const std::string& why) {
     refusals->Tell(who, method, why);
   };
-  return door;
+  return auth;
 }
 
 class ServerImpl : public Server {
@@ -133,7 +133,7 @@ class ServerImpl : public Server {
                                              : v1::Agent::service_full_name()),
         address_(options.address),
         admin_(options.admin_address),
-        door_(MakeDoor(options)),
+        auth_(MakeAuth(options)),
         max_age_(options.max_connection_age),
         turned_at_(TurnedAt(options)),
         stalled_after_(options.stalled_after) {}
@@ -201,16 +201,16 @@ class ServerImpl : public Server {
       return absl::Status(acceptor.status().code(),
                           absl::StrCat("gRPC server: ", acceptor.status().message()));
     acceptor_ = *std::move(acceptor);
-    Door door = door_;
-    door.busy = acceptor_->Bell();
-    if (door_.files != nullptr) {
+    ServerAuth auth = auth_;
+    auth.busy = acceptor_->Bell();
+    if (auth_.files != nullptr) {
       builder->AddChannelArgument(GRPC_ARG_MAX_CONNECTION_AGE_MS,
                                   static_cast<int>(max_age_ / std::chrono::milliseconds(1)));
       builder->AddChannelArgument(GRPC_ARG_MAX_CONNECTION_AGE_GRACE_MS, kMaxConnectionGraceMs);
     }
     taker_ = builder->experimental().AddExternalConnectionAcceptor(
         grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
-        door_.files != nullptr ? ServerTls(door) : grpc::InsecureServerCredentials());
+        auth_.files != nullptr ? ServerTls(auth) : grpc::InsecureServerCredentials());
     return absl::OkStatus();
   }
 
@@ -218,7 +218,7 @@ class ServerImpl : public Server {
   const std::string name_;
   std::string address_;
   const std::string admin_;
-  const Door door_;
+  const ServerAuth auth_;
   const Duration max_age_;
   const std::function<MonoTime()> turned_at_;
   const Duration stalled_after_;

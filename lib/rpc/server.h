@@ -36,13 +36,13 @@ struct CallRecord {
 };
 
 class CoordinatorPort;
-class TokenJudge;
+class TokenAuthorizer;
 
 class Server {
  public:
   struct Options {
-    TokenJudge* tokens = nullptr;   // with TLS: takes tokens instead of certificates; outlives the server
-    std::string address;            // "127.0.0.1:7400" (port 0: any) or "unix:/path" (mode 0600)
+    TokenAuthorizer* tokens = nullptr;  // with TLS: takes tokens instead of certificates; outlives the server
+    std::string address;                // "127.0.0.1:7400" (port 0: any) or "unix:/path" (mode 0600)
     std::shared_ptr<TlsFiles> tls;  // for `address` unless it is a unix socket; null: plaintext, local only
     std::string admin_address;      // "unix:/path" (mode 0600), plaintext; "" : none
     // With TLS: after about this long a connection is made anew, so that a certificate that

@@ -179,7 +179,7 @@ inline bool IsOverdue(const DumpView& d, int64_t unix_ms) {
 
 struct DurabilityView {
   election::Durability configured = election::Durability::kGuarded;  // of this member
-  election::Durability wished =
+  election::Durability requested =
       election::Durability::kGuarded;  // that, or what an administrator asked for since
   election::Durability in_force = election::Durability::kGuarded;
   int32_t sync_count = 1;

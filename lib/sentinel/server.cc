@@ -21,7 +21,7 @@ constexpr auto kSweep = std::chrono::seconds(1);
 
 class ServerImpl : public Server {
  public:
-  ServerImpl(asio::io_context& loop, std::shared_ptr<Shared> shared, http::Listening listening)
+  ServerImpl(asio::io_context& loop, std::shared_ptr<Shared> shared, http::Listener listening)
       : loop_(loop),
         shared_(std::move(shared)),
         acceptor_(std::move(listening.acceptor)),
@@ -140,7 +140,7 @@ class ServerImpl : public Server {
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(asio::io_context& loop, Options options) {
   if (options.identity.names.empty() || options.identity.id.size() != 40)
     return absl::InvalidArgumentError("sentinel: a name of the cluster and an id of 40 digits are needed");
-  absl::StatusOr<http::Listening> listening = http::Listen(loop, options.address);
+  absl::StatusOr<http::Listener> listening = http::Listen(loop, options.address);
   if (!listening.ok()) return listening.status();
   auto shared = std::make_shared<Shared>(std::move(options));
   return std::unique_ptr<Server>(new ServerImpl(loop, std::move(shared), *std::move(listening)));

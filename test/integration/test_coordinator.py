@@ -145,7 +145,7 @@ class OneMember(CoordinatorCase):
         self.c.ask("restart", "-y")
 
 
-class Papers(CoordinatorCase):
+class ConfigAndLogs(CoordinatorCase):
     """Logs, configuration and plans that wait."""
 
     def test_logs(self):

@@ -32,7 +32,7 @@ struct World {
     view.lock.record_changed_at = now - seconds(1);
     view.durability.voters = {"b", "c"};
     view.durability.freeze = 2;
-    view.durability.wished = view.durability.in_force = Durability::kGuarded;
+    view.durability.requested = view.durability.in_force = Durability::kGuarded;
     view.shim_connected = true;
     view.database.state = DbState::kRunning;
     view.database.version = "15.20";

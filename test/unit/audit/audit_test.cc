@@ -38,8 +38,8 @@ Event Everything(const std::string& text) {
   e.actor = {text, text, text, text, text};
   e.request = Request{text, text, {}};
   for (int i = 0; i < 40; ++i) e.request->params.emplace_back(text, text);
-  e.before = Standing{text, 7, 3, 0x5000060};
-  e.after = Standing{text, 8, 4, 0x5000100};
+  e.before = RoleState{text, 7, 3, 0x5000060};
+  e.after = RoleState{text, 8, 4, 0x5000100};
   e.lease = LeaseFacts{text, text, text, 11873};
   e.took = std::chrono::milliseconds(812);
   e.error = Problem{text, text};

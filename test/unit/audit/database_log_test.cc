@@ -274,7 +274,7 @@ TEST(DatabaseLogFormat, SchemaClassesAndSecrets) {
   for (const char* taken : {"log", "stream", "time", "logtag", "_p", "kubernetes"})
     EXPECT_FALSE(j.contains(taken)) << taken;
   EXPECT_THAT(Format(lines[1], kWho, 8, 0), Not(HasSubstr("geheim")));
-  const Json d = *ParseJson(Format(Dropped{12, 3456, "rate-limit", "12 lines"}, kWho, 9, 0), 1 << 16);
+  const Json d = *ParseJson(Format(DroppedLines{12, 3456, "rate-limit", "12 lines"}, kWho, 9, 0), 1 << 16);
   EXPECT_EQ(d["class"], "dropped");
   EXPECT_EQ(d["dropped"]["lines"], 12);
   EXPECT_EQ(d["dropped"]["reason"], "rate-limit");

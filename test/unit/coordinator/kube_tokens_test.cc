@@ -47,7 +47,8 @@ class KubeTokensTest : public ::testing::Test {
   }
   static absl::Status Ask(KubeTokens* tokens, const std::string& token, const std::string& method) {
     std::promise<absl::Status> done;
-    tokens->Judge(token, method, [&](const absl::Status& may, const std::string&) { done.set_value(may); });
+    tokens->Authorize(token, method,
+                      [&](const absl::Status& may, const std::string&) { done.set_value(may); });
     return done.get_future().get();
   }
   std::atomic<int> asked_{0};
@@ -109,7 +110,7 @@ TEST_F(KubeTokensTest, AFloodIsRefusedAndEverybodyIsAnswered) {
     KubeTokens tokens(options);
     std::atomic<int> refused{0};
     for (int i = 0; i < 100; ++i) {
-      tokens.Judge("flood" + std::to_string(i), kList, [&](const absl::Status& may, const std::string&) {
+      tokens.Authorize("flood" + std::to_string(i), kList, [&](const absl::Status& may, const std::string&) {
         refused += absl::IsResourceExhausted(may) ? 1 : 0;
         ++answers;
       });

@@ -38,8 +38,8 @@ class BackupPlans : public ::testing::Test {
     });
   }
   ClusterNow Cluster() { return fleet_.Now(kPg, now_); }
-  static Ask An(AdminVerb verb) {
-    Ask ask;
+  static PlanRequest An(AdminVerb verb) {
+    PlanRequest ask;
     ask.verb = verb;
     ask.meta.set_id("0123456789");
     ask.restore_ms = verb == AdminVerb::kPrepareRestore ? kNow - 1000 : 0;
@@ -65,7 +65,7 @@ class BackupPlans : public ::testing::Test {
     now_ += std::chrono::milliseconds(1);
     return next.kind;
   }
-  absl::Status Refused(const Ask& ask) { return MakePlan(ask, Cluster(), kNow).status(); }
+  absl::Status Refused(const PlanRequest& ask) { return MakePlan(ask, Cluster(), kNow).status(); }
 
   Fleet fleet_;
   MonoTime now_ = At(1000);
@@ -195,7 +195,7 @@ TEST_F(BackupPlans, CancellingEndsTheJobAndNoHandover) {
 }
 
 TEST_F(BackupPlans, WhatIsRefusedSaysWhatToDo) {
-  Ask ask = An(AdminVerb::kPrepareRestore);
+  PlanRequest ask = An(AdminVerb::kPrepareRestore);
   ask.restore_ms = 0;
   EXPECT_THAT(std::string(Refused(ask).message()), HasSubstr("name the time"));
   ask.restore_ms = kNow + 60000;

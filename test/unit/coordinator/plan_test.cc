@@ -14,8 +14,8 @@ using election::AdminStatus;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-Ask An(AdminVerb verb, std::vector<std::string> members = {}) {
-  Ask ask;
+PlanRequest An(AdminVerb verb, std::vector<std::string> members = {}) {
+  PlanRequest ask;
   ask.verb = verb;
   ask.meta.set_id("0123456789");
   ask.members = std::move(members);
@@ -28,12 +28,12 @@ class Plans : public ::testing::Test {
   void SetUp() override { TellAll(&fleet_, "pg", "a", 5, now_); }
 
   ClusterNow Cluster() { return fleet_.Now(kPg, now_); }
-  v1::Plan Make(const Ask& ask) {
+  v1::Plan Make(const PlanRequest& ask) {
     auto plan = MakePlan(ask, Cluster(), 1);
     EXPECT_TRUE(plan.ok()) << plan.status();
     return plan.ok() ? *plan : v1::Plan();
   }
-  absl::Status Refused(const Ask& ask) { return MakePlan(ask, Cluster(), 1).status(); }
+  absl::Status Refused(const PlanRequest& ask) { return MakePlan(ask, Cluster(), 1).status(); }
 
   // All that is asked until the plan ends or `rounds` looks
   // were in vain; each question is answered by `answer`.
@@ -71,7 +71,7 @@ class Plans : public ::testing::Test {
 };
 
 TEST_F(Plans, ASwitchoverIsAskedOfTheLeaderAndWaitsForTheNextOne) {
-  Ask ask = An(AdminVerb::kSwitchover);
+  PlanRequest ask = An(AdminVerb::kSwitchover);
   ask.target = "c";
   PlanRun run(Make(ask));
   EXPECT_THAT(Drive(&run, obey_), ElementsAre("Switchover a"));
@@ -271,12 +271,12 @@ TEST_F(Plans, ARestartEndsWhenTheRolesChangedUnderIt) {
 
 TEST_F(Plans, MembersByNameInPlaceAndPendingOnly) {
   EXPECT_EQ(Make(An(AdminVerb::kRestart, {"c"})).steps_size(), 4);
-  Ask ask = An(AdminVerb::kRestart, {"a"});
+  PlanRequest ask = An(AdminVerb::kRestart, {"a"});
   ask.in_place = true;
   const v1::Plan plan = Make(ask);
   ASSERT_EQ(plan.steps_size(), 4);
   EXPECT_EQ(plan.steps(1).verb(), "Restart");
-  Ask pending = An(AdminVerb::kRestart);
+  PlanRequest pending = An(AdminVerb::kRestart);
   pending.pending_only = true;
   EXPECT_EQ(Make(pending).steps_size(), 1);
   Tell(&fleet_, Healthy("pg", "b", "a", 5), now_,
@@ -285,7 +285,7 @@ TEST_F(Plans, MembersByNameInPlaceAndPendingOnly) {
 }
 
 TEST_F(Plans, WhatIsRefusedSaysWhatToDo) {
-  Ask ask = An(AdminVerb::kSwitchover);
+  PlanRequest ask = An(AdminVerb::kSwitchover);
   ask.meta.set_expected_epoch(4);
   EXPECT_THAT(std::string(Refused(ask).message()), HasSubstr("expected epoch 4 of pg, but it is 5"));
   ask = An(AdminVerb::kSwitchover);
@@ -315,7 +315,7 @@ TEST_F(Plans, WhatIsRefusedSaysWhatToDo) {
 
 TEST_F(Plans, AFailoverNeedsNoLeader) {
   fleet_.Failed(AddressOf("pg", "a"), "gone");
-  Ask ask = An(AdminVerb::kFailover);
+  PlanRequest ask = An(AdminVerb::kFailover);
   ask.meta.set_expected_epoch(5);
   PlanRun run(Make(ask));
   EXPECT_THAT(Drive(&run,
@@ -375,7 +375,7 @@ class PlansAtATime : public Plans {
  protected:
   static constexpr int64_t kNow = 1000000;
   v1::Plan Planned(const std::string& target) {
-    Ask ask = An(AdminVerb::kSwitchover);
+    PlanRequest ask = An(AdminVerb::kSwitchover);
     ask.target = target;
     ask.at_unix_ms = kNow + 60000;
     auto plan = MakePlan(ask, Cluster(), kNow);

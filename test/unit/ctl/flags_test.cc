@@ -17,9 +17,9 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-Parsed Read(const std::vector<std::string>& words) {
+CommandLine Read(const std::vector<std::string>& words) {
   CLI::App root;
-  Parsed parsed;
+  CommandLine parsed;
   BuildGrammar(&root, &parsed);
   std::vector<std::string> all = RepeatListOptions(root, words);
   std::reverse(all.begin(), all.end());
@@ -32,7 +32,7 @@ Parsed Read(const std::vector<std::string>& words) {
 }
 
 TEST(Flags, AMemberMayFollowAnAddress) {
-  Parsed p = Read({"restart", "--coordinator", "unix:/c", "a", "--yes"});
+  CommandLine p = Read({"restart", "--coordinator", "unix:/c", "a", "--yes"});
   EXPECT_THAT(p.common.coordinators, ElementsAre("unix:/c"));
   EXPECT_EQ(p.command.target, "a");
   p = Read({"fence", "--address", "db1:7400", "b", "--yes"});

@@ -46,7 +46,7 @@ TEST(Collector, PartsOfAFamilyAreOneFamily) {
   s.up = true;
   s.families = {OneFamily("t", 1, "a"), OneFamily("u", 1, "a"), OneFamily("t", 1, "b"), nullptr};
   Writer w;
-  const Dropped dropped = WriteSnapshot(s, "db", false, BootClock().Now(), {}, w);
+  const DroppedSamples dropped = WriteSnapshot(s, "db", false, BootClock().Now(), {}, w);
   EXPECT_TRUE(dropped.empty());
   EXPECT_THAT(w.Finish(),
               HasSubstr("# HELP db_up 1 if the database answered this scrape; else its values are older or "
@@ -101,8 +101,9 @@ TEST(Collector, WhatIsCutIsCounted) {
   Snapshot s;
   s.families = {OneFamily("t", 5, "a"), OneFamily("t", 5, "b"), OneFamily("u", 5, "a")};
   Writer w;
-  const Dropped dropped = WriteSnapshot(s, "db", false, BootClock().Now(), {.family = 7, .total = 9}, w);
-  EXPECT_EQ(dropped, (Dropped{{"t", 3}, {"u", 3}}));
+  const DroppedSamples dropped =
+      WriteSnapshot(s, "db", false, BootClock().Now(), {.family = 7, .total = 9}, w);
+  EXPECT_EQ(dropped, (DroppedSamples{{"t", 3}, {"u", 3}}));
   const std::string page = w.Finish();
   EXPECT_THAT(page, HasSubstr("t{b=\"1\"} 1\n# HELP u"));
   EXPECT_THAT(page, HasSubstr("u{a=\"1\"} 1\n# HELP db_scrape_collector_success"));

@@ -39,7 +39,7 @@ class OneCluster : public rpc::CoordinatorPort {
   void ListPlans(v1::ListPlansRequest, Done<v1::ListPlansReply> done) override {
     done(absl::UnavailableError("this replica (c2) only reads: c1 makes changes; ask that one"));
   }
-  void Plan(v1::FollowPlanRequest, Done<coordinator::PlanSeen> done) override {
+  void Plan(v1::FollowPlanRequest, Done<coordinator::PlanStatus> done) override {
     done(absl::NotFoundError(""));
   }
   void Events(std::shared_ptr<coordinator::Cursor> cursor, size_t limit,
@@ -54,10 +54,11 @@ class OneCluster : public rpc::CoordinatorPort {
     reply.set_where("file:///backups");
     done(reply);
   }
-  void Change(v1::ClusterRef cluster, coordinator::Ask ask, Done<coordinator::PlanSeen> done) override {
+  void Change(v1::ClusterRef cluster, coordinator::PlanRequest ask,
+              Done<coordinator::PlanStatus> done) override {
     changed = cluster.name();
     asked = std::move(ask);
-    coordinator::PlanSeen seen;
+    coordinator::PlanStatus seen;
     seen.plan.set_id(asked.meta.id());
     done(seen);
   }
@@ -75,7 +76,7 @@ class OneCluster : public rpc::CoordinatorPort {
 
   coordinator::Fleet fleet;
   std::string changed;
-  coordinator::Ask asked;
+  coordinator::PlanRequest asked;
 };
 
 class PageTest : public ::testing::Test {
@@ -90,13 +91,14 @@ class PageTest : public ::testing::Test {
     request.origin = origin;
     request.body = body;
     http::Response out;
-    const Judge judge = [this](const http::Request& r, const std::string& called, const Verdict& done) {
+    const Authorizer authorize = [this](const http::Request& r, const std::string& called,
+                                        const Verdict& done) {
       judged = called;
       if (!rpc::IsListed(called)) return done(absl::InternalError(called + " is no row of rights.h"));
       if (!rpc::MayCall(role, called)) return done(absl::PermissionDeniedError("not for you"));
-      MakeJudge(nullptr)(r, called, done);
+      MakeAuthorizer(nullptr)(r, called, done);
     };
-    const Page page({.port = &port, .name = "c1", .version = "1.2", .judge = judge});
+    const Page page({.port = &port, .name = "c1", .version = "1.2", .authorize = authorize});
     page.Answer(request, [&out](http::Response response) { out = std::move(response); });
     return out;
   }
@@ -210,19 +212,19 @@ TEST_F(PageTest, RefusesWhatAnotherSiteCouldSend) {
 // By TLS somebody is known by a certificate or a token, never by where he is.
 TEST(PageAccess, ByTls) {
   absl::StatusOr<std::string> name;
-  const auto ask = [&name](rpc::TokenJudge* tokens, bool tls, const std::string& authorization) {
+  const auto ask = [&name](rpc::TokenAuthorizer* tokens, bool tls, const std::string& authorization) {
     http::Request request;
     request.peer = tls ? "192.0.2.1:40000" : "192.0.2.1:1";
     request.host = "localhost";
     request.tls = tls;
     request.authorization = authorization;
-    MakeJudge(tokens)(request, "/mainstay.v1.Coordinator/Pause",
-                      [&name](absl::StatusOr<std::string> n) { name = std::move(n); });
+    MakeAuthorizer(tokens)(request, "/mainstay.v1.Coordinator/Pause",
+                           [&name](absl::StatusOr<std::string> n) { name = std::move(n); });
     return name.status().code();
   };
-  class Ann : public rpc::TokenJudge {
+  class Ann : public rpc::TokenAuthorizer {
    public:
-    void Judge(std::string token, std::string, Done done) override {
+    void Authorize(std::string token, std::string, Done done) override {
       done(token == "secret" ? absl::OkStatus() : absl::UnauthenticatedError("nobody's"), "ann");
     }
     std::string NameOf(const std::string&) override { return "ann"; }

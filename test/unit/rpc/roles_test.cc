@@ -33,7 +33,7 @@ class FakeCoordinator : public CoordinatorPort {
   void History(v1::HistoryRequest, Done<v1::HistoryReply> done) override { done(No()); }
   void Why(v1::CoordinatorWhyRequest, MonoTime, Done<v1::CoordinatorWhyReply> done) override { done(No()); }
   void ListPlans(v1::ListPlansRequest, Done<v1::ListPlansReply> done) override { done(No()); }
-  void Plan(v1::FollowPlanRequest, Done<coordinator::PlanSeen> done) override { done(No()); }
+  void Plan(v1::FollowPlanRequest, Done<coordinator::PlanStatus> done) override { done(No()); }
   void Events(std::shared_ptr<coordinator::Cursor>, size_t,
               Done<std::vector<v1::ClusterEvent>> done) override {
     done(No());
@@ -44,7 +44,9 @@ class FakeCoordinator : public CoordinatorPort {
     done(No());
   }
   void ListBackups(v1::ListBackupsRequest, MonoTime, Done<v1::ListBackupsReply> done) override { done(No()); }
-  void Change(v1::ClusterRef, coordinator::Ask, Done<coordinator::PlanSeen> done) override { done(No()); }
+  void Change(v1::ClusterRef, coordinator::PlanRequest, Done<coordinator::PlanStatus> done) override {
+    done(No());
+  }
   void Cancel(v1::CancelPlanRequest, std::string, Done<v1::CancelPlanReply> done) override { done(No()); }
 
  private:

@@ -19,8 +19,8 @@ TEST(Dangers, AVolumeThatFillsUp) {
   EXPECT_THAT(with(5), IsEmpty());
   EXPECT_THAT(with(4), ElementsAre(HasSubstr("The volume of /v/data is nearly full: 4 of 100 MB are free")));
   EXPECT_THAT(Dangers("/v/data", {}, {}, kNow), IsEmpty()) << "not known";
-  EXPECT_GT(VolumeRoom("/").total, 0u);
-  EXPECT_EQ(VolumeRoom("/no/such/folder"), Room{});
+  EXPECT_GT(VolumeSpace("/").total, 0u);
+  EXPECT_EQ(VolumeSpace("/no/such/folder"), DiskSpace{});
 }
 
 TEST(Dangers, ACertificateThatEnds) {

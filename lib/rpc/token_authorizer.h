@@ -5,8 +5,8 @@
 // ends. Errors: OK is "may"; kUnauthenticated (the token is nobody's), kPermissionDenied (of somebody who may
 // not), kUnavailable and kResourceExhausted (nobody can tell now): the caller's answer as it is. A token is
 // never in a message.
-#ifndef MAINSTAY_LIB_RPC_TOKEN_JUDGE_H_
-#define MAINSTAY_LIB_RPC_TOKEN_JUDGE_H_
+#ifndef MAINSTAY_LIB_RPC_TOKEN_AUTHORIZER_H_
+#define MAINSTAY_LIB_RPC_TOKEN_AUTHORIZER_H_
 
 #include <functional>
 #include <string>
@@ -16,12 +16,12 @@
 
 namespace mainstay::rpc {
 
-class TokenJudge {
+class TokenAuthorizer {
  public:
-  virtual ~TokenJudge() = default;
+  virtual ~TokenAuthorizer() = default;
   using Done = std::function<void(const absl::Status& may, const std::string& name)>;
   // May whoever has `token` call `method` ("/mainstay.v1.Coordinator/Switchover", a row of rights.h)?
-  virtual void Judge(std::string token, std::string method, Done done) = 0;
+  virtual void Authorize(std::string token, std::string method, Done done) = 0;
   // Who that is, of somebody who was judged lately; "" otherwise.
   virtual std::string NameOf(const std::string& token) = 0;
 };
@@ -31,4 +31,4 @@ std::string TokenOf(absl::string_view authorization);
 
 }  // namespace mainstay::rpc
 
-#endif  // MAINSTAY_LIB_RPC_TOKEN_JUDGE_H_
+#endif  // MAINSTAY_LIB_RPC_TOKEN_AUTHORIZER_H_
