@@ -34,7 +34,7 @@ The container. Dict: root, databasePort, mounts (list of what the engine needs b
     - {name: mainstay-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
     - {name: mainstay-run, mountPath: /run/mainstay}
     - {name: mainstay-admin, mountPath: /run/mainstay-admin}
-    {{- with include "mainstay.faces.mounts" .root }}
+    {{- with include "mainstay.endpoints.mounts" .root }}
     {{- . | trim | nindent 4 }}
     {{- end }}
     {{- with .mounts }}
@@ -135,7 +135,7 @@ The agent's configuration as YAML, the parts that all engines share. Dict: root,
   emptyDir: {medium: Memory, sizeLimit: 1Mi}
 - name: mainstay-admin
   emptyDir: {medium: Memory, sizeLimit: 1Mi}
-{{- with include "mainstay.faces.volumes" . }}
+{{- with include "mainstay.endpoints.volumes" . }}
 {{ trim . }}
 {{- end }}
 {{- end -}}

@@ -14,7 +14,7 @@ data:
   # Read by the agents, and read again when it changes.
   mainstay.yaml: |
     {{- include "mainstay.agent.config" . | nindent 4 }}
-  {{- with include "mainstay.faces.files" .root }}
+  {{- with include "mainstay.endpoints.files" .root }}
   {{- . | trim | nindent 2 }}
   {{- end }}
   {{- range $name, $text := .files }}

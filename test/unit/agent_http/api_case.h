@@ -21,7 +21,7 @@
 
 namespace mainstay::agent {
 
-class FacesTest : public ::testing::Test {
+class ApiServersTest : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_EQ(pipe(audit_), 0);

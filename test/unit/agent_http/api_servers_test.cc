@@ -18,7 +18,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-TEST_F(FacesTest, LivenessDependsOnNothingButLoopAndShim) {
+TEST_F(ApiServersTest, LivenessDependsOnNothingButLoopAndShim) {
   port_.Publish([](StatusView& v) {
     v.lock.health = rpc::LockHealth::kUnreachable;
     v.database.state = election::DbState::kDead;
@@ -35,7 +35,7 @@ TEST_F(FacesTest, LivenessDependsOnNothingButLoopAndShim) {
               HasSubstr("[-]loop failed: reason withheld\n[+]shim ok\nlivez check failed"));
 }
 
-TEST_F(FacesTest, ReadinessFollowsRoleAndDatabase) {
+TEST_F(ApiServersTest, ReadinessFollowsRoleAndDatabase) {
   EXPECT_EQ(Body(Get("/readyz")), "ok\n");
   port_.Publish([](StatusView& v) { v.database.streaming_from.clear(); });
   // As the API server: the lines are told when something failed, the reasons never.
@@ -58,13 +58,13 @@ TEST_F(FacesTest, ReadinessFollowsRoleAndDatabase) {
   EXPECT_THAT(Get("/readyz"), StartsWith("HTTP/1.1 503"));
 }
 
-TEST_F(FacesTest, StartupWaitsForLockAndProbe) {
+TEST_F(ApiServersTest, StartupWaitsForLockAndProbe) {
   EXPECT_THAT(Get("/startupz"), StartsWith("HTTP/1.1 200"));
   port_.Publish([](StatusView& v) { v.database.probed_at = MonoTime(); });
   EXPECT_THAT(Get("/startupz"), StartsWith("HTTP/1.1 503"));
 }
 
-TEST_F(FacesTest, MetricsAreWellFormed) {
+TEST_F(ApiServersTest, MetricsAreWellFormed) {
   instruments_.probe_seconds.Observe(std::chrono::milliseconds(10));
   for (const bool open : {false, true}) {
     const std::string answer = Get("/metrics", open ? "Accept: application/openmetrics-text\r\n" : "");
@@ -94,7 +94,7 @@ TEST_F(FacesTest, MetricsAreWellFormed) {
   EXPECT_THAT(text, HasSubstr("process_resident_memory_bytes "));
 }
 
-TEST_F(FacesTest, StatusAndDecisionsAreJson) {
+TEST_F(ApiServersTest, StatusAndDecisionsAreJson) {
   port_.Publish([](StatusView& v) { v.decisions = {{"r", "S.", "f", 3, 1}}; });
   const auto status = ParseJson(Body(Get("/status")), 1 << 20);
   ASSERT_TRUE(status.ok()) << status.status();
@@ -124,7 +124,7 @@ TEST(Endpoints, ThePageIsWhatTheCodeSays) {
       << "run MAINSTAY_WRITE_DOCS=1 unit_agent_http --gtest_filter=Endpoints.*";
 }
 
-TEST_F(FacesTest, AdminCallsAreAuditedBeforeAndAfter) {
+TEST_F(ApiServersTest, AdminCallsAreAuditedBeforeAndAfter) {
   rpc::AdminClient client(api_servers_->grpc_address());
   port_.on_submit = [](const AdminCommand&, auto done) { done({election::AdminStatus::kRefused, "no\n"}); };
   AdminCommand c;
@@ -154,7 +154,7 @@ TEST_F(FacesTest, AdminCallsAreAuditedBeforeAndAfter) {
   EXPECT_EQ(lines[2]["error"]["code"], "INVALID");
 }
 
-TEST_F(FacesTest, ATakenPortIsAnErrorAndNoCrash) {
+TEST_F(ApiServersTest, ATakenPortIsAnErrorAndNoCrash) {
   OnLoop([this] {
     Config second = config_;
     second.listen_http = api_servers_->http_address();

@@ -14,7 +14,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-class ChangesTest : public FacesTest {
+class ChangesTest : public ApiServersTest {
  protected:
   void SetUp() override {
     std::ofstream(file_) << "pw\n";
@@ -22,11 +22,11 @@ class ChangesTest : public FacesTest {
     config_.http.password_file = file_;
     std::filesystem::create_directory(state_dir_);
     config_.state_dir = state_dir_;
-    FacesTest::SetUp();
+    ApiServersTest::SetUp();
     Leads("a");
   }
   void TearDown() override {
-    FacesTest::TearDown();
+    ApiServersTest::TearDown();
     unlink(file_.c_str());
     std::filesystem::remove_all(state_dir_);
   }
@@ -56,7 +56,7 @@ class ChangesTest : public FacesTest {
     for (const auto& c : port_.commands()) out.push_back(std::string(rpc::ToString(c.verb)) + ":" + c.target);
     return out;
   }
-  const std::string file_ = "/tmp/mainstay-faces-test-" + std::to_string(getpid());
+  const std::string file_ = "/tmp/mainstay-changes-test-" + std::to_string(getpid());
   const std::string state_dir_ = file_ + ".d";
 };
 

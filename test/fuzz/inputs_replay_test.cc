@@ -1,7 +1,7 @@
-// Seeds of the faces' fuzzers and mutations of them, with any compiler.
+// Seeds of the fuzzers of inputs_fuzz.h and mutations of them, with any compiler.
 #include <gtest/gtest.h>
 
-#include "test/fuzz/faces_fuzz.h"
+#include "test/fuzz/inputs_fuzz.h"
 #include "test/fuzz/replay.h"
 
 namespace mainstay {
@@ -34,26 +34,26 @@ const std::vector<std::string> kWords = {"\n",
                                          "|\n",
                                          "#"};
 
-TEST(FacesFuzz, TheYamlSeedIsGood) {
+TEST(InputsFuzz, TheYamlSeedIsGood) {
   for (const std::string& seed : Corpus("yaml"))
     EXPECT_EQ(agent::LoadConfigText(seed, "seed", {}, nullptr).Problems(), "");
 }
 
-TEST(FacesFuzz, Yaml) {
+TEST(InputsFuzz, Yaml) {
   const std::vector<std::string> corpus = Corpus("yaml");
   ASSERT_FALSE(corpus.empty()) << "run from the top of the repository";
   std::mt19937 rng(1);
   for (int i = 0; i < 1000; ++i) FuzzYaml(Mutate(corpus[rng() % corpus.size()], kWords, rng));
 }
 
-TEST(FacesFuzz, Targets) {
+TEST(InputsFuzz, Targets) {
   const std::vector<std::string> corpus = Corpus("target");
   ASSERT_FALSE(corpus.empty());
   std::mt19937 rng(2);
   for (int i = 0; i < 20000; ++i) FuzzTarget(Mutate(corpus[rng() % corpus.size()], kWords, rng));
 }
 
-TEST(FacesFuzz, Queries) {
+TEST(InputsFuzz, Queries) {
   const std::vector<std::string> corpus = Corpus("queries");
   ASSERT_FALSE(corpus.empty());
   for (const std::string& seed : corpus) FuzzQueries(seed);
@@ -61,7 +61,7 @@ TEST(FacesFuzz, Queries) {
   for (int i = 0; i < 1000; ++i) FuzzQueries(Mutate(corpus[rng() % corpus.size()], kWords, rng));
 }
 
-TEST(FacesFuzz, Messages) {
+TEST(InputsFuzz, Messages) {
   const std::vector<std::string> corpus = Corpus("convert");
   ASSERT_FALSE(corpus.empty());
   for (const std::string& seed : corpus) FuzzConvert(seed);
@@ -69,7 +69,7 @@ TEST(FacesFuzz, Messages) {
   for (int i = 0; i < 40000; ++i) FuzzConvert(Mutate(corpus[rng() % corpus.size()], kWords, rng));
 }
 
-TEST(FacesFuzz, Identities) {
+TEST(InputsFuzz, Identities) {
   const std::vector<std::string> corpus = Corpus("identity");
   ASSERT_FALSE(corpus.empty());
   for (const std::string& seed : corpus) FuzzIdentity(seed);

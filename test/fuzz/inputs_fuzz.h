@@ -1,7 +1,7 @@
 // What strangers and people hand to the agent: YAML configurations, HTTP targets, peers' messages, names in
 // certificates. Also used by the replay test.
-#ifndef MAINSTAY_TEST_FUZZ_FACES_FUZZ_H_
-#define MAINSTAY_TEST_FUZZ_FACES_FUZZ_H_
+#ifndef MAINSTAY_TEST_FUZZ_INPUTS_FUZZ_H_
+#define MAINSTAY_TEST_FUZZ_INPUTS_FUZZ_H_
 
 #include <cstdio>
 #include <cstdlib>
@@ -21,8 +21,8 @@
 
 namespace mainstay {
 
-inline void FacesFuzzFail(const char* what, const std::string& input) {
-  fprintf(stderr, "faces fuzz: %s: %s\n", what, input.c_str());
+inline void InputsFuzzFail(const char* what, const std::string& input) {
+  fprintf(stderr, "inputs fuzz: %s: %s\n", what, input.c_str());
   abort();
 }
 
@@ -30,31 +30,31 @@ inline void FacesFuzzFail(const char* what, const std::string& input) {
 inline void FuzzYaml(const std::string& text) {
   const agent::LoadedConfig c = agent::LoadConfigText(text, "fuzz", {}, nullptr);
   for (const auto& p : c.problems) {
-    if (p.ToString().size() > 8192) FacesFuzzFail("a problem of more than 8 KiB", text);
+    if (p.ToString().size() > 8192) InputsFuzzFail("a problem of more than 8 KiB", text);
   }
   if (!c.ok()) return;
   const agent::LoadedConfig again =
       agent::LoadConfigText(agent::PrintConfig(c.config, &c.origin), "again", {}, nullptr);
   if (!again.ok() || !agent::Compare(c.config, again.config).empty())
-    FacesFuzzFail("printed, it reads back differently", text);
+    InputsFuzzFail("printed, it reads back differently", text);
 }
 
 // A file of own queries: no exception, no name that spoils an answer; and the two headers of a scrape.
 inline void FuzzQueries(const std::string& text) {
   const agent::LoadedQueries q = agent::LoadQueriesText(text, "fuzz", "x_");
   if (q.problems.size() > 21 || (!q.ok() && !q.queries.empty()))
-    FacesFuzzFail("queries with problems are used", text);
+    InputsFuzzFail("queries with problems are used", text);
   for (const auto& problem : q.problems) {
-    if (problem.size() > 1024) FacesFuzzFail("a problem of more than 1 KiB", text);
+    if (problem.size() > 1024) InputsFuzzFail("a problem of more than 1 KiB", text);
   }
   for (const auto& query : q.queries) {
     if (query.sql.empty() || query.sql.size() > engine::postgres::kMaxQueryBytes)
-      FacesFuzzFail("no statement", text);
+      InputsFuzzFail("no statement", text);
     for (const auto& column : query.columns) {
       const bool label = column.use == engine::postgres::QueryUse::kLabel;
       if (column.use == engine::postgres::QueryUse::kDiscard) continue;
       if (!(label ? engine::postgres::IsLabelName(column.name) : engine::postgres::IsMetricName(column.name)))
-        FacesFuzzFail("a name that is none", text);
+        InputsFuzzFail("a name that is none", text);
     }
     (void)engine::postgres::Includes(query.versions, 150004);
   }
@@ -63,7 +63,7 @@ inline void FuzzQueries(const std::string& text) {
   const MonoTime now = MonoTime::FromNanos(1'000'000'000);
   const MonoTime deadline = metrics::ScrapeDeadline(text, now, std::chrono::milliseconds(850));
   if (deadline < now || deadline > now + std::chrono::milliseconds(850))
-    FacesFuzzFail("a deadline out of bounds", text);
+    InputsFuzzFail("a deadline out of bounds", text);
 }
 
 inline void FuzzTarget(const std::string& text) {
@@ -71,9 +71,9 @@ inline void FuzzTarget(const std::string& text) {
   const auto request = http::ParseTarget(text);
   if (!request) return;
   if (request->path.empty() || request->path[0] != '/' || request->query.size() > 32)
-    FacesFuzzFail("a bad request got through", text);
+    InputsFuzzFail("a bad request got through", text);
   for (char c : request->path) {
-    if (static_cast<unsigned char>(c) < 0x20) FacesFuzzFail("a control character got through", text);
+    if (static_cast<unsigned char>(c) < 0x20) InputsFuzzFail("a control character got through", text);
   }
 }
 
@@ -85,14 +85,14 @@ void FuzzMessage(const std::string& bytes, Back back) {
   if (!plain.ok()) {
     if (plain.status().code() != absl::StatusCode::kInvalidArgument ||
         plain.status().message().size() > 2048) {
-      FacesFuzzFail("a strange error", plain.status().ToString());
+      InputsFuzzFail("a strange error", plain.status().ToString());
     }
     return;
   }
   Message out;
   back(*plain, &out);
   const auto again = rpc::FromProto(out);
-  if (!again.ok()) FacesFuzzFail("what was taken in cannot be sent on", in.DebugString());
+  if (!again.ok()) InputsFuzzFail("what was taken in cannot be sent on", in.DebugString());
 }
 
 inline void FuzzConvert(const std::string& bytes) {
@@ -117,21 +117,21 @@ inline void FuzzIdentity(const std::string& text) {
   }
   bool all_clusters = false, here = false;
   for (const rpc::Identity& i : rpc::Identities(names)) {
-    if (i.role == rpc::Role::kNone || i.cluster.empty()) FacesFuzzFail("an identity of nothing", text);
+    if (i.role == rpc::Role::kNone || i.cluster.empty()) InputsFuzzFail("an identity of nothing", text);
     if (!names.uris.empty() && !(rpc::ParseIdentity(rpc::ToUri(i)) == i) && names.dns.empty())
-      FacesFuzzFail("written again, it is another identity", text);
+      InputsFuzzFail("written again, it is another identity", text);
     all_clusters |= i.cluster == "*";
     here |= i.cluster == "*" || i.cluster == "pg";
   }
   if ((rpc::Identify(names, "pg", "").role != rpc::Role::kNone) != here)
-    FacesFuzzFail("a role that no name gives", text);
+    InputsFuzzFail("a role that no name gives", text);
   const rpc::Caller at_coordinator = rpc::Identify(names, "", "");
   if ((at_coordinator.role != rpc::Role::kNone) != all_clusters)
-    FacesFuzzFail("a role at the coordinator that no name gives", text);
+    InputsFuzzFail("a role at the coordinator that no name gives", text);
   if (at_coordinator.problem.empty() != all_clusters || at_coordinator.name.size() > 128)
-    FacesFuzzFail("nobody, and no word why", text);
+    InputsFuzzFail("nobody, and no word why", text);
 }
 
 }  // namespace mainstay
 
-#endif  // MAINSTAY_TEST_FUZZ_FACES_FUZZ_H_
+#endif  // MAINSTAY_TEST_FUZZ_INPUTS_FUZZ_H_

@@ -36,7 +36,7 @@ What is seen from outside: the sections http, metrics and audit of the agent's c
 {{- end -}}
 
 {{/* More entries of the ConfigMap with the agent's configuration. */}}
-{{- define "mainstay.faces.files" -}}
+{{- define "mainstay.endpoints.files" -}}
 {{- with .Values.mainstay.metrics.queries }}
 queries.yaml: |
   {{- toYaml . | nindent 2 }}
@@ -44,7 +44,7 @@ queries.yaml: |
 {{- end -}}
 
 {{/* Mounts of the agent's container. */}}
-{{- define "mainstay.faces.mounts" -}}
+{{- define "mainstay.endpoints.mounts" -}}
 {{- if .Values.mainstay.http.user }}
 - {name: mainstay-http, mountPath: /etc/mainstay/http, readOnly: true}
 {{- end }}
@@ -53,7 +53,7 @@ queries.yaml: |
 {{- end }}
 {{- end -}}
 
-{{- define "mainstay.faces.volumes" -}}
+{{- define "mainstay.endpoints.volumes" -}}
 {{- $m := .Values.mainstay.metrics -}}
 {{- if .Values.mainstay.http.user }}
 - name: mainstay-http
