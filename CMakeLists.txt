@@ -45,9 +45,10 @@ if(MAINSTAY_AGENT)
   add_subdirectory(lib/backup)
   add_subdirectory(lib/sentinel)
   add_subdirectory(proto)
+  add_subdirectory(lib/rpc/port)
+  add_subdirectory(lib/coordinator)
+  add_subdirectory(lib/certs)
   add_subdirectory(lib/rpc)
-  add_subdirectory(lib/coordinator)  # stands on rpc_port; rpc stands on it
-  add_subdirectory(lib/certs)        # the same
   add_subdirectory(agent)
 endif()
 if(MAINSTAY_TESTS)

@@ -24,7 +24,7 @@
 #include "lib/base/json.h"
 #include "lib/base/time.h"
 #include "lib/kube/object.h"
-#include "lib/rpc/token_authorizer.h"
+#include "lib/rpc/port/token_authorizer.h"
 
 namespace mainstay::agent {
 

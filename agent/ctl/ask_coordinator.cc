@@ -12,7 +12,7 @@
 #include "agent/ctl/coordinator_verbs.h"
 #include "agent/ctl/table.h"
 #include "lib/base/result.h"
-#include "lib/rpc/address.h"
+#include "lib/rpc/port/address.h"
 
 namespace mainstay::ctl {
 namespace {

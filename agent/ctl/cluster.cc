@@ -10,9 +10,9 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "agent/ctl/table.h"
-#include "lib/rpc/address.h"
 #include "lib/rpc/admin_client.h"
 #include "lib/rpc/json.h"
+#include "lib/rpc/port/address.h"
 
 namespace mainstay::ctl {
 namespace {

@@ -15,7 +15,7 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/rpc/address.h"
+#include "lib/rpc/port/address.h"
 
 namespace mainstay::ctl {
 namespace {

@@ -13,7 +13,7 @@
 #include "agent/ctl/config_verbs.h"
 #include "agent/ctl/ctl.h"
 #include "agent/ctl/plan_verbs.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace CLI {
 class App;

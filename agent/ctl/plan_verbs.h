@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "agent/ctl/ctl.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::ctl {
 

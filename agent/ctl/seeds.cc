@@ -11,8 +11,8 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/certs/authority.h"
-#include "lib/rpc/address.h"
-#include "lib/rpc/rights.h"
+#include "lib/rpc/port/address.h"
+#include "lib/rpc/port/rights.h"
 
 namespace mainstay::ctl {
 namespace {

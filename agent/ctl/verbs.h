@@ -5,7 +5,7 @@
 #include <string>
 
 #include "agent/ctl/ctl.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::ctl {
 

@@ -1,7 +1,7 @@
 // Authentication of HTTP requests that change something.
 //
 // In this order: an address outside http.allow gets 403. Over a unix socket (its file mode protects it)
-// everything may be done, with a client certificate what its role may over gRPC (lib/rpc/rights.h). Then
+// everything may be done, with a client certificate what its role may over gRPC (lib/rpc/port/rights.h). Then
 // http.user and its password, compared in constant time (401 when missing or wrong), is an administrator;
 // with http.tls only by TLS or from this machine (403). Nothing configured: 403.
 //
@@ -17,7 +17,7 @@
 #include "agent/config/allow_list.h"
 #include "agent/config/config.h"
 #include "lib/http/server.h"
-#include "lib/rpc/rights.h"
+#include "lib/rpc/port/rights.h"
 
 namespace mainstay::agent {
 

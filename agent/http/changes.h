@@ -21,7 +21,7 @@
 #include "lib/base/log.h"
 #include "lib/http/server.h"
 #include "lib/rpc/admin_forward.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 #include "lib/rpc/server.h"
 
 namespace mainstay::agent {

@@ -9,7 +9,7 @@
 #include "lib/base/time.h"
 #include "lib/http/server.h"
 #include "lib/metrics/metrics.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

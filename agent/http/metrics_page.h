@@ -23,7 +23,7 @@
 #include "lib/metrics/agent_instruments.h"
 #include "lib/metrics/metrics.h"
 #include "lib/metrics/scraper.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {

@@ -8,12 +8,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/http/server.h"
-#include "lib/rpc/token_authorizer.h"
+#include "lib/rpc/port/token_authorizer.h"
 
 namespace mainstay::page {
 
 // May whoever sent `request` call `method`, a row of
-// lib/rpc/rights.h? `done` comes once: his name, or why not.
+// lib/rpc/port/rights.h? `done` comes once: his name, or why not.
 using Verdict = std::function<void(absl::StatusOr<std::string> name)>;
 using Authorizer = std::function<void(const http::Request& request, const std::string& method, Verdict done)>;
 

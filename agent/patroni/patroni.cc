@@ -9,7 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "lib/rpc/address.h"
+#include "lib/rpc/port/address.h"
 
 namespace mainstay::agent::patroni {
 namespace {

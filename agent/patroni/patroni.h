@@ -17,7 +17,7 @@
 #include "lib/base/json.h"
 #include "lib/http/server.h"
 #include "lib/metrics/metrics.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent::patroni {
 

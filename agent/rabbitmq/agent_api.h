@@ -10,7 +10,7 @@
 
 #include "agent/sidecar/loop.h"
 #include "agent/sidecar/view.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

@@ -20,7 +20,7 @@
 #include "agent/sidecar/worker.h"
 #include "lib/audit/audit.h"
 #include "lib/metrics/metrics.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

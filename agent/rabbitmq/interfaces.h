@@ -18,7 +18,7 @@
 #include "lib/rabbitmq/control/conf.h"
 #include "lib/rabbitmq/control/control.h"
 #include "lib/rabbitmq/metrics/probe_state.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

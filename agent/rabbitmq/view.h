@@ -7,7 +7,7 @@
 
 #include "agent/config/config.h"
 #include "agent/rabbitmq/interfaces.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

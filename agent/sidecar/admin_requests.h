@@ -16,7 +16,7 @@
 #include "agent/sidecar/loop.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

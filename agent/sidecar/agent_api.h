@@ -11,7 +11,7 @@
 
 #include "agent/sidecar/driver.h"
 #include "agent/sidecar/loop.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

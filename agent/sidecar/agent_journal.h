@@ -11,7 +11,7 @@
 
 #include "agent/sidecar/interfaces.h"
 #include "lib/audit/audit.h"
-#include "lib/rpc/status_view.h"
+#include "lib/rpc/port/status_view.h"
 
 namespace mainstay::agent {
 

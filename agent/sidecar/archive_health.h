@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "agent/config/config.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "agent/sidecar/archive_health.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

@@ -13,7 +13,7 @@
 #include <memory>
 
 #include "agent/config/config.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

@@ -17,7 +17,7 @@
 #include "lib/base/time.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

@@ -19,7 +19,7 @@
 #include "lib/election/event.h"
 #include "lib/election/state.h"
 #include "lib/metrics/agent_instruments.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

@@ -18,7 +18,7 @@
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
 #include "agent/sidecar/loop.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 #include "lib/sentinel/server.h"
 #include "lib/sentinel/view.h"
 

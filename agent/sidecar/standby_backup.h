@@ -10,7 +10,7 @@
 #include <string>
 
 #include "agent/sidecar/helper_process.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::rpc {

@@ -14,7 +14,7 @@
 
 #include "lib/election/state.h"
 #include "lib/engine/engine.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

@@ -15,7 +15,7 @@
 #include "agent/sidecar/journal.h"
 #include "lib/election/state.h"
 #include "lib/engine/engine.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

@@ -17,7 +17,7 @@
 #include "absl/status/status.h"
 #include "agent/config/config.h"
 #include "lib/backup/wal_archiver.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

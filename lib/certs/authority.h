@@ -1,5 +1,5 @@
 // An authority of one's own, for people without cert-manager: makes keys and certificates with the names by
-// which Mainstay knows members, coordinators and people (lib/rpc/rights.h). OpenSSL's library; no process.
+// which Mainstay knows members, coordinators and people (lib/rpc/port/rights.h). OpenSSL's library; no process.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(Authority ca, Authority::Make("pg", 3650, now));
 //   MAINSTAY_ASSIGN_OR_RETURN(std::string key, NewKey());
@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "lib/rpc/rights.h"
+#include "lib/rpc/port/rights.h"
 
 namespace mainstay::certs {
 

@@ -23,7 +23,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/coordinator/fleet.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 #include "mainstay/v1/cluster.pb.h"
 
 namespace mainstay::coordinator {

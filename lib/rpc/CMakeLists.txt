@@ -1,8 +1,7 @@
 # Three targets, so that the agent's configuration and its tests need no gRPC (7 s of compiling a file):
-#   rpc_port   Port and StatusView, addresses: plain data
+#   rpc_port   Port and StatusView, addresses: plain data, in port/
 #   rpc_wire   proto <-> plain data, JSON
 #   rpc        the gRPC server and clients; the only place besides agent/ctl that includes .grpc.pb.h
-mainstay_library(NAME rpc_port SOURCES address.cc admin_command.cc port.cc rights.cc DEPS mainstay::base mainstay::election)
 mainstay_library(NAME rpc_wire SOURCES convert.cc convert_status.cc json.cc DEPS mainstay::rpc_port mainstay::proto)
 if(NOT MAINSTAY_RPC)
   return()

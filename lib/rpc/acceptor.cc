@@ -20,7 +20,7 @@
 #include "absl/strings/strip.h"
 #include "lib/base/result.h"
 #include "lib/base/thread.h"
-#include "lib/rpc/address.h"
+#include "lib/rpc/port/address.h"
 
 namespace mainstay::rpc {
 namespace {

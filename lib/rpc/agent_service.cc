@@ -8,7 +8,7 @@
 #include "lib/base/wall_clock.h"
 #include "lib/rpc/call_parts.h"
 #include "lib/rpc/convert.h"
-#include "lib/rpc/rights.h"
+#include "lib/rpc/port/rights.h"
 #include "lib/rpc/status.h"
 #include "lib/rpc/unary_call.h"
 #include "lib/rpc/watch_call.h"

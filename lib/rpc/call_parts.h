@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
-#include "lib/rpc/token_authorizer.h"
+#include "lib/rpc/port/token_authorizer.h"
 
 namespace mainstay::rpc {
 

@@ -9,7 +9,7 @@
 #include <memory>
 
 #include "lib/rpc/coordinator_port.h"
-#include "lib/rpc/token_authorizer.h"
+#include "lib/rpc/port/token_authorizer.h"
 #include "mainstay/v1/coordinator.grpc.pb.h"
 
 namespace mainstay::rpc {

@@ -16,9 +16,9 @@
 #include <memory>
 #include <string>
 
-#include "lib/rpc/rights.h"
+#include "lib/rpc/port/rights.h"
+#include "lib/rpc/port/token_authorizer.h"
 #include "lib/rpc/tls_files.h"
-#include "lib/rpc/token_authorizer.h"
 
 namespace mainstay::rpc {
 

@@ -17,7 +17,7 @@
 
 #include "absl/status/status.h"
 #include "lib/base/time.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::rpc {
 

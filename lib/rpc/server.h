@@ -15,8 +15,8 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/random.h"
-#include "lib/rpc/address.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/address.h"
+#include "lib/rpc/port/port.h"
 #include "lib/rpc/tls_files.h"
 #include "mainstay/v1/agent.pb.h"
 

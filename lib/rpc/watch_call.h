@@ -10,7 +10,7 @@
 #include <memory>
 #include <mutex>
 
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 #include "mainstay/v1/agent.pb.h"
 
 namespace mainstay::rpc {

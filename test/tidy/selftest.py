@@ -43,6 +43,7 @@ BREAKS = [  # (rule, file that must be named, {file: text})
     ("arrow", "lib/base/clock.cc", {"lib/base/clock.cc": '#include "test/fakes/clock.h"\n'}),
     ("arrow", "lib/new/new.cc", {"lib/new/new.cc": "int x;\n"}),
     ("arrow", "test/tidy/arrows.txt", {"test/tidy/arrows.txt": ARROWS.replace("base lib/base : +absl", "base lib/base : lease +absl")}),
+    ("arrow", "test/tidy/arrows.txt", {"test/tidy/arrows.txt": ARROWS + "base_more lib/base : lease\n"}),
     ("arrow", "lib/base/CMakeLists.txt", {"links.txt": LINKS.replace("absl::strings", "absl::strings;mainstay::lease")}),
     ("arrow", "lib/base/CMakeLists.txt", {"links.txt": LINKS.replace("absl::strings", "mainstay_lease")}),
     ("arrow", "lib/election/CMakeLists.txt", {"links.txt": LINKS.replace("election|mainstay::base", "election|mainstay::base;gRPC::grpc++")}),

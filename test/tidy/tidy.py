@@ -14,6 +14,7 @@ Exceptions stand in test/tidy/allow.txt, each with its reason.
 usage: tidy.py [--root DIR] [--build DIR]   (--build adds the rules that need a configured, built tree)
 """
 import argparse
+import graphlib
 import os
 import re
 import subprocess
@@ -128,6 +129,10 @@ class Libraries:
                 if used not in self.path:
                     tree.fail("arrow", "test/tidy/arrows.txt", 0, f"{library} may not use {used}: it is not above it in the table")
             self.path[library] = path
+        try:
+            graphlib.TopologicalSorter({p: self.directory_uses(p)[0] - {p} for p in self.path.values()}).prepare()
+        except graphlib.CycleError as error:
+            tree.fail("arrow", "test/tidy/arrows.txt", 0, f"directories use each other: {' <- '.join(error.args[1])}")
 
     def directory(self, file):
         """The library directory a file belongs to: the deepest one that is a prefix."""

@@ -5,7 +5,7 @@
 
 #include "agent/page/files.h"
 #include "agent/page/wire.h"
-#include "lib/rpc/rights.h"
+#include "lib/rpc/port/rights.h"
 #include "test/unit/coordinator/a_fleet.h"
 
 namespace mainstay::page {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 #include "lib/rpc/server.h"
 
 namespace mainstay::rpc {

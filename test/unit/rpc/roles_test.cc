@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/rpc/coordinator_port.h"
-#include "lib/rpc/rights.h"
+#include "lib/rpc/port/rights.h"
 #include "lib/rpc/server.h"
 #include "test/unit/rpc/fake_port.h"
 #include "test/unit/rpc/pki.h"

@@ -1,6 +1,6 @@
 // What an agent tells of itself and its cluster, as plain data. A StatusView is immutable once published.
-#ifndef MAINSTAY_LIB_RPC_STATUS_VIEW_H_
-#define MAINSTAY_LIB_RPC_STATUS_VIEW_H_
+#ifndef MAINSTAY_LIB_RPC_PORT_STATUS_VIEW_H_
+#define MAINSTAY_LIB_RPC_PORT_STATUS_VIEW_H_
 
 #include <cstdint>
 #include <memory>
@@ -248,4 +248,4 @@ struct StatusView {
 
 }  // namespace mainstay::rpc
 
-#endif  // MAINSTAY_LIB_RPC_STATUS_VIEW_H_
+#endif  // MAINSTAY_LIB_RPC_PORT_STATUS_VIEW_H_

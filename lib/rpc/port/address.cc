@@ -1,4 +1,4 @@
-#include "lib/rpc/address.h"
+#include "lib/rpc/port/address.h"
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"

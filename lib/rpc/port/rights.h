@@ -14,15 +14,15 @@
 // by them alone.
 //
 // Errors: data. Units: none.
-#ifndef MAINSTAY_LIB_RPC_RIGHTS_H_
-#define MAINSTAY_LIB_RPC_RIGHTS_H_
+#ifndef MAINSTAY_LIB_RPC_PORT_RIGHTS_H_
+#define MAINSTAY_LIB_RPC_PORT_RIGHTS_H_
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::rpc {
 
@@ -81,4 +81,4 @@ Caller Identify(const CertificateNames& names, const std::string& cluster, const
 
 }  // namespace mainstay::rpc
 
-#endif  // MAINSTAY_LIB_RPC_RIGHTS_H_
+#endif  // MAINSTAY_LIB_RPC_PORT_RIGHTS_H_

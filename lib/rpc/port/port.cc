@@ -1,4 +1,4 @@
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::rpc {
 

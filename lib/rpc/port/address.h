@@ -1,6 +1,6 @@
 // Addresses as people write them: "host:port", "[::1]:port", "unix:/path".
-#ifndef MAINSTAY_LIB_RPC_ADDRESS_H_
-#define MAINSTAY_LIB_RPC_ADDRESS_H_
+#ifndef MAINSTAY_LIB_RPC_PORT_ADDRESS_H_
+#define MAINSTAY_LIB_RPC_PORT_ADDRESS_H_
 
 #include <string>
 
@@ -23,4 +23,4 @@ std::string ListenFor(const std::string& advertised, const std::string& listen);
 
 }  // namespace mainstay::rpc
 
-#endif  // MAINSTAY_LIB_RPC_ADDRESS_H_
+#endif  // MAINSTAY_LIB_RPC_PORT_ADDRESS_H_

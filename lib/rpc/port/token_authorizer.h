@@ -5,8 +5,8 @@
 // ends. Errors: OK is "may"; kUnauthenticated (the token is nobody's), kPermissionDenied (of somebody who may
 // not), kUnavailable and kResourceExhausted (nobody can tell now): the caller's answer as it is. A token is
 // never in a message.
-#ifndef MAINSTAY_LIB_RPC_TOKEN_AUTHORIZER_H_
-#define MAINSTAY_LIB_RPC_TOKEN_AUTHORIZER_H_
+#ifndef MAINSTAY_LIB_RPC_PORT_TOKEN_AUTHORIZER_H_
+#define MAINSTAY_LIB_RPC_PORT_TOKEN_AUTHORIZER_H_
 
 #include <functional>
 #include <string>
@@ -31,4 +31,4 @@ std::string TokenOf(absl::string_view authorization);
 
 }  // namespace mainstay::rpc
 
-#endif  // MAINSTAY_LIB_RPC_TOKEN_AUTHORIZER_H_
+#endif  // MAINSTAY_LIB_RPC_PORT_TOKEN_AUTHORIZER_H_

@@ -4,8 +4,8 @@
 //
 // Thread rules: every method of Port may be called from any thread and returns at once. Answers may come on
 // any thread, each exactly once.
-#ifndef MAINSTAY_LIB_RPC_PORT_H_
-#define MAINSTAY_LIB_RPC_PORT_H_
+#ifndef MAINSTAY_LIB_RPC_PORT_PORT_H_
+#define MAINSTAY_LIB_RPC_PORT_PORT_H_
 
 #include <cstdint>
 #include <functional>
@@ -17,8 +17,8 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/election/event.h"
-#include "lib/rpc/admin_command.h"
-#include "lib/rpc/status_view.h"
+#include "lib/rpc/port/admin_command.h"
+#include "lib/rpc/port/status_view.h"
 
 namespace mainstay::rpc {
 
@@ -52,4 +52,4 @@ class Port {
 
 }  // namespace mainstay::rpc
 
-#endif  // MAINSTAY_LIB_RPC_PORT_H_
+#endif  // MAINSTAY_LIB_RPC_PORT_PORT_H_

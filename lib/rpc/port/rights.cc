@@ -1,4 +1,4 @@
-#include "lib/rpc/rights.h"
+#include "lib/rpc/port/rights.h"
 
 #include <algorithm>
 
@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "lib/base/strings.h"
-#include "lib/rpc/token_authorizer.h"
+#include "lib/rpc/port/token_authorizer.h"
 
 namespace mainstay::rpc {
 namespace {

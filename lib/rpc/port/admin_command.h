@@ -1,6 +1,6 @@
 // Administrators' requests to an agent and its answers, as plain data.
-#ifndef MAINSTAY_LIB_RPC_ADMIN_COMMAND_H_
-#define MAINSTAY_LIB_RPC_ADMIN_COMMAND_H_
+#ifndef MAINSTAY_LIB_RPC_PORT_ADMIN_COMMAND_H_
+#define MAINSTAY_LIB_RPC_PORT_ADMIN_COMMAND_H_
 
 #include <cstdint>
 #include <string>
@@ -86,4 +86,4 @@ struct BackupAnswer {
 
 }  // namespace mainstay::rpc
 
-#endif  // MAINSTAY_LIB_RPC_ADMIN_COMMAND_H_
+#endif  // MAINSTAY_LIB_RPC_PORT_ADMIN_COMMAND_H_

@@ -1,4 +1,4 @@
-#include "lib/rpc/admin_command.h"
+#include "lib/rpc/port/admin_command.h"
 
 namespace mainstay::rpc {
 
