@@ -29,6 +29,7 @@
 #include "agent/sidecar/loop.h"
 #include "agent/sidecar/losses.h"
 #include "agent/sidecar/peer_hub.h"
+#include "agent/sidecar/pending_replies.h"
 #include "agent/sidecar/pod_end.h"
 #include "agent/sidecar/store_runner.h"
 #include "agent/sidecar/timelines.h"
