@@ -1,5 +1,4 @@
-// Reads a file of own queries for /metrics (docs/METRICS.md), in the format that CloudNativePG and
-// postgres_exporter share:
+// Reads a file of own queries for /metrics (docs/METRICS.md), in the format that CloudNativePG and postgres_exporter share:
 //
 //   pg_orders:
 //     query: "SELECT status, count(*) AS n FROM public.orders GROUP BY 1"

@@ -1,5 +1,4 @@
-// Notices that a file of the configuration was replaced, without a signal: Kubernetes swaps a symlink and
-// tells nobody.
+// Notices that a file of the configuration was replaced, without a signal: Kubernetes swaps a symlink and tells nobody.
 //
 //   ConfigWatch watch(WatchedFiles(source, config));
 //   ... every 10 s: if (watch.Look()) reload; then watch.Watch(WatchedFiles(source, new_config));

@@ -1,5 +1,4 @@
-// YAML and single texts into mainstay.v1.AgentConfig by reflection. yaml-cpp throws: nothing leaves this
-// file.
+// YAML and single texts into mainstay.v1.AgentConfig by reflection. yaml-cpp throws: nothing leaves this file.
 #include <yaml-cpp/yaml.h>
 
 #include <set>

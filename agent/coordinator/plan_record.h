@@ -1,5 +1,4 @@
-// The record of a cluster's plans beside its lock (lock_document.h, whose errors and thread rules hold here,
-// too).
+// The record of a cluster's plans beside its lock (lock_document.h, whose errors and thread rules hold here, too).
 #ifndef MAINSTAY_AGENT_COORDINATOR_PLAN_RECORD_H_
 #define MAINSTAY_AGENT_COORDINATOR_PLAN_RECORD_H_
 

@@ -1,5 +1,4 @@
-// Flags of the roles that read a configuration: --config, --set path=value and short names for the common
-// settings.
+// Flags of the roles that read a configuration: --config, --set path=value and short names for the common settings.
 #ifndef MAINSTAY_AGENT_CTL_AGENT_FLAGS_H_
 #define MAINSTAY_AGENT_CTL_AGENT_FLAGS_H_
 

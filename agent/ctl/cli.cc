@@ -172,8 +172,7 @@ int ChangeCluster(CommandLine p, const Program& program) {
     *program.err << "mainstay: --at " << wrong << "\n";
     return kExitUsage;
   }
-  // Definitions go to an agent also where $MAINSTAY_COORDINATOR is set; one that is named here says that it
-  // has none.
+  // Definitions go to an agent also where $MAINSTAY_COORDINATOR is set; one that is named here says that it has none.
   const bool restore = !p.restored_file.empty();
   if (restore ? !p.common.coordinators.empty() : !Coordinators(p.common, program).empty())
     return RunCoordinatorVerb(p.command, p.change, p.common, program);
@@ -185,8 +184,7 @@ int ChangeCluster(CommandLine p, const Program& program) {
                  : RunAdminVerb(p.command, p.common, program);
 }
 
-// The verbs that ask no agent and no coordinator: they work whatever the contexts are like. Nothing: another
-// verb.
+// The verbs that ask no agent and no coordinator: they work whatever the contexts are like. Nothing: another verb.
 std::optional<int> RunAlone(const CommandLine& p, const Program& program) {
   if (p.verb == "agent") return RunAgent(p.agent, program);
   if (p.verb == "coordinator") return RunCoordinator(p.agent, program);

@@ -1,5 +1,4 @@
-// What -o asks for: a table for people (text, wide) or data for programs (json, yaml). Thread rules: pure
-// functions.
+// What -o asks for: a table for people (text, wide) or data for programs (json, yaml).
 #ifndef MAINSTAY_AGENT_CTL_DATA_H_
 #define MAINSTAY_AGENT_CTL_DATA_H_
 

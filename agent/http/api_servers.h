@@ -1,5 +1,4 @@
-// The API servers of an agent, HTTP and gRPC, over one Port. The sidecar makes a Port, calls Start, and is
-// done.
+// The API servers of an agent, HTTP and gRPC, over one Port. The sidecar makes a Port, calls Start, and is done.
 //
 //   absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> tls = OpenTls(config);  // null: none is configured
 //   auto servers = ApiServers::Start(loop, config, &port, &instruments, &audit_log, *tls);

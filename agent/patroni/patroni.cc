@@ -1,4 +1,4 @@
-// Judgements and status codes.
+// Patroni's health checks and their status codes.
 #include "agent/patroni/patroni.h"
 
 #include <algorithm>

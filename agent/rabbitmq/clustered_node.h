@@ -1,6 +1,5 @@
 // The care for a node that is a member of a cluster: lib/rabbitmq/cluster's Maintainer on this agent's shim,
-// stores and peers. It founds, joins, repairs and restarts; losing the lock, the memory or the leader stops
-// no broker.
+// stores and peers. It founds, joins, repairs and restarts; losing the lock, the memory or the leader stops no broker.
 //
 // Thread rules: made, called and destroyed on the loop; Facts by any thread.
 #ifndef MAINSTAY_AGENT_RABBITMQ_CLUSTERED_NODE_H_
@@ -55,7 +54,7 @@ class ClusteredNode : public Maintenance {
 
  private:
   rabbitmq::cluster::MaintainerOptions MakeOptions();
-  // What a verb asks of this member's own broker: wished,
+  // What a verb asks of this member's own broker: requested,
   // with the sentence for the person; null: not such a verb.
   const char* OfThisMember(const rpc::AdminCommand& command);
   void AskLeader(rabbitmq::cluster::Request request, std::function<void(rpc::AdminAnswer)> done);

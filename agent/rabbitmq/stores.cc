@@ -1,5 +1,4 @@
-// The lock and the memory of RabbitMQ's maintenance, where the configuration has the lock of the other
-// engines.
+// The lock and the memory of RabbitMQ's maintenance, where the configuration has the lock of the other engines.
 #include "absl/strings/str_cat.h"
 #include "agent/rabbitmq/clustered_node.h"
 #include "agent/sidecar/assemble.h"

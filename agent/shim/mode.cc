@@ -1,5 +1,4 @@
-// Making sure that the shim can kill everything: its own PID namespace, or the nearest to it that this
-// machine permits.
+// Making sure that the shim can kill everything: its own PID namespace, or the nearest to it that this machine permits.
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>

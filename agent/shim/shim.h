@@ -1,5 +1,4 @@
-// mainstay-shim's one object: the loop, its clients, the database, the running tool. One thread, no
-// allocation.
+// mainstay-shim's one object: the loop, its clients, the database, the running tool. One thread, no allocation.
 //
 // Each turn of the loop serves the deadline first, by looking at the clock and not at which event woke it,
 // and gives every client a bounded number of frames: nothing that a client does can hold up the kill

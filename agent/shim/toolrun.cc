@@ -1,5 +1,4 @@
-// Running one tool of the image at a time and streaming its output to the client that asked, as fast as that
-// client reads.
+// Running one tool of the image at a time and streaming its output to the client that asked, as fast as that client reads.
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/epoll.h>

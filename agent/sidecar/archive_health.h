@@ -1,8 +1,6 @@
 // What `mainstay status` warns of where WAL is archived, and which changes of it are worth a line in the logs.
 //
 //   for (const ArchiveNews& n : watch.Look(view, unix_ms)) journal.Archive(n, epoch);
-//
-// Thread rules: pure functions and values.
 #ifndef MAINSTAY_AGENT_SIDECAR_ARCHIVE_HEALTH_H_
 #define MAINSTAY_AGENT_SIDECAR_ARCHIVE_HEALTH_H_
 

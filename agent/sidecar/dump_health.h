@@ -1,6 +1,4 @@
 // Logical dumps by schedule: which member makes them, and what people are told of them.
-//
-// Thread rules: pure functions and values.
 #ifndef MAINSTAY_AGENT_SIDECAR_DUMP_HEALTH_H_
 #define MAINSTAY_AGENT_SIDECAR_DUMP_HEALTH_H_
 

@@ -1,5 +1,4 @@
-// What the jobs of the engine's worker are: their names, deadlines, effects on the database, and their
-// execution.
+// What the jobs of the engine's worker are: their names, deadlines, effects on the database, and their execution.
 #include <string>
 #include <utility>
 

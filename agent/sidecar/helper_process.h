@@ -1,5 +1,4 @@
-// A process of this agent's own program that does what takes memory or time. Both go with it, and it goes with the
-// agent.
+// A process of this agent's own program that does what takes memory or time. Both go with it, and it goes with the agent.
 //
 //   HelperProcess helper;
 //   MAINSTAY_RETURN_IF_ERROR(helper.Start({"mainstay", "backup", "--worker", ...}));

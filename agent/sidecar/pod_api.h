@@ -1,5 +1,4 @@
-// PodApi over the Kubernetes API: patches of the role label and of one annotation, Events of
-// events.k8s.io/v1.
+// PodApi over the Kubernetes API: patches of the role label and of one annotation, Events of events.k8s.io/v1.
 //
 // Rights (Role): pods get, patch by resourceNames of the members; events (events.k8s.io) create.
 // Thread rules: as PodApi; the client must outlive it.

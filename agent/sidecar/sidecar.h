@@ -1,5 +1,4 @@
-// The sidecar: one database's agent, put together from its parts (docs/THREADS.md) and run until it is told
-// to stop.
+// The sidecar: one database's agent, put together from its parts (docs/THREADS.md) and run until it is told to stop.
 //
 //   return RunSidecar({.config = loaded.config, .source = source, .environment = environ});
 //

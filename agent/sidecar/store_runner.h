@@ -1,5 +1,4 @@
-// Requests to the lock, run on the store's worker: each is answered exactly once, at the latest at its
-// deadline.
+// Requests to the lock, run on the store's worker: each is answered exactly once, at the latest at its deadline.
 //
 //   StoreRunner runner(&loop, &worker, &store, {.timeout = 2s}, [&](election::StoreDone d) { driver.Handle(d); });
 //   runner.Update(action.id, action.record, action.if_version);

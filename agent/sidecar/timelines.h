@@ -1,7 +1,6 @@
 // Which promotion began which timeline of the database: the record numbers terms (epochs), the database
 // numbers its timelines, and only somebody who sees both at the same time knows which belong together. For
-// people (Patroni's /history); kept in memory, so an agent knows of the changes since it started and of the
-// one before.
+// people (Patroni's /history); kept in memory, so an agent knows of the changes since it started and of the one before.
 //
 // Thread rules: the loop's.
 #ifndef MAINSTAY_AGENT_SIDECAR_TIMELINES_H_

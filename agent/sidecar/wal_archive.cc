@@ -142,8 +142,7 @@ void WalArchive::Shared::Turn() {
   }
 }
 
-// Asks each leader once, and again for each copy of the slot that the server makes: from then on it keeps WAL
-// itself.
+// Asks each leader once, and again for each copy of the slot that the server makes: from then on it keeps WAL itself.
 void WalArchive::Shared::KeepWalOfLeader(const rpc::StatusView& view) {
   if (BootClock().Now() < keep_look_again) return;
   keep_look_again = BootClock().Now() + kKeepLookEvery;

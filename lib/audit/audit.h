@@ -1,6 +1,5 @@
 // The audit log: who did what to this database, one JSON object a line (schema mainstay.audit/v1,
-// docs/AUDIT.md), one write(2) a line, at most 8 KiB, UTF-8, nothing from outside unescaped, secrets taken
-// out.
+// docs/AUDIT.md), one write(2) a line, at most 8 KiB, UTF-8, nothing from outside unescaped, secrets taken out.
 //
 //   audit::Log log(STDOUT_FILENO, {.engine = "postgresql", .cluster = "pg", .member = "pg-0", .boot = nonce});
 //   Event e{.stage = Stage::kStarted, .action = "role.promote", .msg = "..."};

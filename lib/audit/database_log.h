@@ -1,5 +1,4 @@
-// A line of the database's own log, as it is told on the agent's standard output: schema mainstay.log/v1
-// (docs/AUDIT.md).
+// A line of the database's own log, as it is told on the agent's standard output: schema mainstay.log/v1 (docs/AUDIT.md).
 //
 //   bytes of the database --LogParser--> DatabaseLine --Format--> one JSON object
 //

@@ -1,5 +1,4 @@
-// The audit line itself. Keys come in a fixed order and keep their types for ever: a collector maps each
-// once.
+// The audit line itself. Keys come in a fixed order and keep their types for ever: a collector maps each once.
 #include <algorithm>
 #include <string>
 #include <vector>

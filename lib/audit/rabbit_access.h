@@ -1,5 +1,4 @@
-// A line of the HTTP access log of RabbitMQ's management (management.http_log_dir) as a line of the
-// database's log:
+// A line of the HTTP access log of RabbitMQ's management (management.http_log_dir) as a line of the database's log:
 //
 //   10.0.0.7 - bob [18/Dec/2026:21:15:02 +0000] "PUT /api/users/eve HTTP/1.1" 201 0 "" "curl/7.88"
 //

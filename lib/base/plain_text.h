@@ -1,5 +1,4 @@
-// Text files that people save, as every reader here wants them: UTF-8 without a byte order mark, lines that
-// end with
+// Text files that people save, as every reader here wants them: UTF-8 without a byte order mark, lines that end with
 // "\n". Editors and spreadsheets on Windows also write UTF-16, a mark in front, and other line ends.
 //
 // Errors: InvalidArgument that names the line and the remedy.

@@ -1,5 +1,4 @@
-// Events into facts: nothing here decides who leads; it records what was seen, as exactly as the rules need
-// it.
+// Events into facts: nothing here decides who leads; it records what was seen, as exactly as the rules need it.
 #include <algorithm>
 
 #include "lib/election/core_internal.h"

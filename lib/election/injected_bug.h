@@ -11,17 +11,17 @@ namespace mainstay::election {
 
 enum class Bug : uint8_t {
   kNone,
-  kRespTime,           // permission counted from the answer (client-go D3)
+  kRespTime,           // permission counted from the answer (client-go)
   kReadGrant,          // reading a record that names me extends the permission
-  kCreateNow,          // a missing record is created and acted on at once (client-go D4)
+  kCreateNow,          // a missing record is created and acted on at once (client-go)
   kFastPath,           // an expired holder renews without reading
-  kReleaseBeforeStop,  // the lock is released before the database stopped (D6)
-  kReleaseBlind,       // an expired holder writes its release against a version it just read (D1)
+  kReleaseBeforeStop,  // the lock is released before the database stopped
+  kReleaseBlind,       // an expired holder writes its release against a version it just read
   kReleasePost,        // a release may create the record
   kWaitCreate,         // waits L of absence, then creates and acts
   kOwnName,            // trusts a record naming it after a lapse, whatever its version
   kNoCas,              // world: the store ignores the version
-  kDupId,              // world: one identity for two incarnations (D5)
+  kDupId,              // world: one identity for two incarnations
   kTooShort,           // candidates wait less than H + K
   kNoShim,             // world: nobody kills at the deadline
   kDropBeforeRecord,   // the database stops waiting before the record says so
@@ -30,7 +30,7 @@ enum class Bug : uint8_t {
   kIgnoreRecord,       // a candidate ignores the sync set of the record
   kNoSup,              // a frozen or promoted member streams before it read a newer holder
   kSupLost,            // world: that memory is lost when the agent restarts
-  kKeepLead,           // a holder goes on although it read a record that another one released (D2: or holds)
+  kKeepLead,           // a holder goes on although it read a record that another one released (or holds)
   kGrowGucFirst,       // the database names a new standby before the record
   kReloadLag,          // world: SetSync answers before walsenders reread
   kFewer,              // freezes one voter fewer than needed
@@ -39,7 +39,7 @@ enum class Bug : uint8_t {
   kSoleFirst,          // acknowledges alone before the record says "no voters"
   kReread,             // a freeze outlives the version it was judged against
   kLineage,            // positions of other lineages count
-  kKeepActing,         // D2: keeps acting after reading a foreign holder, until its permission ends
+  kKeepActing,         // keeps acting after reading a foreign holder, until its permission ends
   kNoPause,            // no pause between openings that fail everywhere
   // What the engines of real servers believed too early (world):
   kReplayedIsAll,    // after a start, how far the log was replayed counts as its end

@@ -25,7 +25,7 @@ using Epoch = int64_t;
 using Name = std::string;
 
 // How many copies an acknowledged write has. The mode in
-// the record is the one in force, not the one wished for.
+// the record is the one in force, not the one requested.
 enum class Durability : uint8_t {
   kAsync,    // the primary acknowledges alone; a failover may lose the last moments
   kGuarded,  // standbys acknowledge; when none is left, writes go on after the record says so

@@ -39,7 +39,7 @@ struct Settings {
   Duration retry = std::chrono::milliseconds(250);       // base of back-offs
   double rho = 1e-3;                                     // bound on the clocks' rate error
 
-  Durability durability = Durability::kGuarded;  // wished
+  Durability durability = Durability::kGuarded;  // requested
   int32_t sync_count = 1;                        // k: standbys that acknowledge each write
   Takeover takeover = Takeover::kQuorum;
   bool failsafe = true;

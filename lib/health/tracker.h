@@ -18,7 +18,7 @@ namespace mainstay::health {
 
 struct Thresholds {
   Duration hung_after = std::chrono::seconds(5);
-  Duration interval = std::chrono::milliseconds(500);  // wished distance of probes
+  Duration interval = std::chrono::milliseconds(500);  // between probes
   int hung_probes = 2;                                 // at least this many failed in a row, too
   int saturated_after = 2;                             // slow ones in a row until it is called saturated
   int recover_after = 2;                               // good ones in a row until it is called ok again

@@ -89,8 +89,7 @@ std::string MetaText(const Json& object, const char* field);
 // metadata.annotations[key], data[key], ...: the string at object[a][b] ("" when not there).
 std::string TextAt(const Json& object, const char* outer, const char* middle, const std::string& key);
 
-// metav1.MicroTime: exactly six digits of fraction ("2026-11-24T06:18:21.123456Z"), or the API server answers
-// 400.
+// metav1.MicroTime: exactly six digits of fraction ("2026-11-24T06:18:21.123456Z"), or the API server answers 400.
 std::string FormatMicroTime(int64_t unix_us);
 
 }  // namespace mainstay::kube

@@ -1,7 +1,6 @@
 // What a FileStore knows of its file without reading or parsing it again. Only for lib/lease/file_store.cc.
 //
-// - By inode, time of writing and size (a rename changes none of them): for WaitChange, which need neither
-// wake
+// - By inode, time of writing and size (a rename changes none of them): for WaitChange, which need neither wake
 //   nor read for what this store wrote itself; never for a decision.
 // - By the text: whoever renews reads his own renewal again, and parsing it costs as much as writing it.
 //

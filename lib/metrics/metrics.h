@@ -1,5 +1,4 @@
-// Writes Prometheus' text format and OpenMetrics: one line after the other, without a copy of the values in
-// between.
+// Writes Prometheus' text format and OpenMetrics: one line after the other, without a copy of the values in between.
 //
 //   Writer w;
 //   w.Family("mainstay_role", Type::kGauge, "Role of this member; 1 for the current one.");

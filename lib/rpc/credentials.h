@@ -1,5 +1,4 @@
-// TLS at both ends of our connections, with certificates that change under way. Only for lib/rpc: includes
-// gRPC.
+// TLS at both ends of our connections, with certificates that change under way. Only for lib/rpc: includes gRPC.
 //
 // The server takes TLS 1.3 only. It asks TlsFiles at each handshake, without thread or timer; connections
 // that exist go on. A client without a certificate of tls.ca is refused in the handshake. Before each call

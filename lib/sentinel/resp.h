@@ -9,8 +9,7 @@
 //   }
 //
 // Bounds: a request has at most kMaxWords words and kMaxRequestBytes bytes, whatever it announces; nothing is
-// reserved before it came. Errors: InvalidArgument with the text that a Redis
-// says
+// reserved before it came. Errors: InvalidArgument with the text that a Redis says
 // ("Protocol error: ...").
 #ifndef MAINSTAY_LIB_SENTINEL_RESP_H_
 #define MAINSTAY_LIB_SENTINEL_RESP_H_

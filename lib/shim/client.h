@@ -1,5 +1,4 @@
-// How the agent talks to mainstay-shim, the process that starts, kills and fences the database
-// (docs/SHIM.md).
+// How the agent talks to mainstay-shim, the process that starts, kills and fences the database (docs/SHIM.md).
 //
 // Client     blocking calls, each with its own deadline: for the engine's worker.
 // FenceLink  non-blocking: for the agent's event loop, which extends the deadline and gets the shim's events.

@@ -1,5 +1,4 @@
-// One connection to the shim's socket; non-blocking. Internal to lib/shim: Client and FenceLink are what
-// others use.
+// One connection to the shim's socket; non-blocking. Internal to lib/shim: Client and FenceLink are what others use.
 #ifndef MAINSTAY_LIB_SHIM_CONNECTION_H_
 #define MAINSTAY_LIB_SHIM_CONNECTION_H_
 

@@ -1,5 +1,4 @@
-// The frames between mainstay-shim and its clients (the agent): what is sent over the unix SOCK_SEQPACKET
-// socket.
+// The frames between mainstay-shim and its clients (the agent): what is sent over the unix SOCK_SEQPACKET socket.
 //
 // One packet is one frame: a Header and at most kMaxPayload bytes. All numbers are in the machine's own byte
 // order (both ends share a kernel); times are CLOCK_BOOTTIME nanoseconds. A request carries a sequence number

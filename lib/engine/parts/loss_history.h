@@ -1,7 +1,7 @@
 // What a member lost since its agent started: the newest losses and the sum of all.
 //
-//   book.Add(loss);          // numbers it
-//   book.Fill(&details);
+//   history.Add(loss);          // numbers it
+//   history.Fill(&details);
 //
 // Thread rules: any thread.
 #ifndef MAINSTAY_LIB_ENGINE_PARTS_LOSS_HISTORY_H_

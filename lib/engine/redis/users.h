@@ -1,5 +1,4 @@
-// Users of a Redis server: lines `user NAME RULE...` as in an ACL file, those of the clients and Mainstay's
-// own.
+// Users of a Redis server: lines `user NAME RULE...` as in an ACL file, those of the clients and Mainstay's own.
 //
 // A file is never refused as a whole: what is wrong costs the one user whom the line is about. No message
 // holds a password.

@@ -1,5 +1,4 @@
-// Who logs in, as files say it at that moment: secrets are rotated while the agent runs, and are nowhere
-// else.
+// Who logs in, as files say it at that moment: secrets are rotated while the agent runs, and are nowhere else.
 //
 // Errors: as ReadMountedFile and ReadPasswordFile (mode 0600); InvalidArgument for an
 // empty or unusable line.

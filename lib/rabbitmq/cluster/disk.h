@@ -1,6 +1,5 @@
 // A member's disk: the data directory of its broker, and the note that the agent keeps beside it, on the same
-// volume: an id of the disk, how its data began, which cluster they were seen in, what this agent is in the
-// middle of.
+// volume: an id of the disk, how its data began, which cluster they were seen in, what this agent is in the middle of.
 //
 // Without a note there is a new disk. Data without a note were there before Mainstay: they count.
 //

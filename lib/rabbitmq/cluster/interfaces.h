@@ -1,5 +1,4 @@
-// What the maintenance of a member needs from outside: the process of its broker, and the other members'
-// agents.
+// What the maintenance of a member needs from outside: the process of its broker, and the other members' agents.
 //
 // Thread rules: called from the Maintainer's thread alone; each call returns within a few seconds. Errors:
 // kUnavailable, kDeadlineExceeded: not known; it is tried again.

@@ -187,7 +187,7 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
   note.restart_kind = asked.value_or(RestartKind::kRestart);
   note.accept_loss = asked && accept_loss;
   note.request_run = facts->start;
-  if (!disk_.Write(note).ok()) {  // in the next turn, unless somebody wished otherwise since
+  if (!disk_.Write(note).ok()) {  // in the next turn, unless somebody asked otherwise since
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!requested_ && !cancelled_) requested_ = asked, cancelled_ = cancelled;
     return;
@@ -326,7 +326,7 @@ absl::Status Maintainer::SetMembers(std::vector<MaintainerOptions::Peer> members
   return absl::OkStatus();
 }
 
-// Whoever wished sees it at once, and until the broker is another process; not only from the next look on.
+// Whoever asked sees it at once, and until the broker is another process; not only from the next look on.
 void Maintainer::ShowRequestLocked() {
   const bool noted = !status_.facts.request_id.empty() && !cancelled_;
   status_.requested = requested_ ? kRestartKindWords[static_cast<size_t>(*requested_)]

@@ -1,5 +1,4 @@
-// Rolling restarts: the restart token lets one member go down at a time. Healing and rebalancing after a
-// return.
+// Rolling restarts: the restart token lets one member go down at a time. Healing and rebalancing after a return.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

@@ -1,5 +1,4 @@
-// rabbitmq.conf and the list of plugins, as Mainstay writes them before each start, and what of it users may
-// set.
+// rabbitmq.conf and the list of plugins, as Mainstay writes them before each start, and what of it users may set.
 //
 // Where a broker listens, how it logs and whom it joins at its first start is Mainstay's; the rest is the
 // users', with defaults where RabbitMQ's own are known to hurt (docs/RABBITMQ.md).

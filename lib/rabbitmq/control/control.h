@@ -1,5 +1,4 @@
-// RabbitMQ asked and steered by Erlang's distribution: what rabbitmqctl does, without starting an Erlang for
-// it.
+// RabbitMQ asked and steered by Erlang's distribution: what rabbitmqctl does, without starting an Erlang for it.
 //
 // Each function answers within kCallDeadline (3 s) in all, however many calls it makes, or says that it does
 // not know: kDeadlineExceeded or kUnknown. What changes something may then have been done, or still be under

@@ -1,5 +1,4 @@
-// What RabbitMQ answers to the calls of control.h, as plain values. Without I/O: for unit tests and the
-// fuzzer.
+// What RabbitMQ answers to the calls of control.h, as plain values. Without I/O: for unit tests and the fuzzer.
 //
 // Strict where a wrong reading could be taken for "all is well": a term of another shape than known is
 // kDataLoss with the term in it, never an empty list.

@@ -1,6 +1,5 @@
 // What differs between the versions of RabbitMQ that Mainstay knows, in one table: which call answers what,
-// what there is at all, what metrics are called. The version is asked of the node (rabbit_misc:version/0),
-// never guessed.
+// what there is at all, what metrics are called. The version is asked of the node (rabbit_misc:version/0), never guessed.
 //
 // Thread rules: pure functions; the table is constant. Errors: kInvalidArgument (no version),
 // kFailedPrecondition (older than what is known, with the versions that are).

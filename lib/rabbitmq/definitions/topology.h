@@ -1,6 +1,5 @@
 // What a cluster shall have: users, vhosts, permissions, policies, exchanges, queues and bindings of a file
-// (YAML or JSON), with the fields of RabbitMQ's messaging topology operator; those of an export are taken as
-// well.
+// (YAML or JSON), with the fields of RabbitMQ's messaging topology operator; those of an export are taken as well.
 //
 //   vhosts: [{name: shop, defaultQueueType: quorum}]
 //   users: [{name: shop, passwordFile: /run/secrets/shop/password}]

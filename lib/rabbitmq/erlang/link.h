@@ -1,5 +1,4 @@
-// One authenticated connection to an Erlang node, as a hidden node of our own: libei's handshake over a
-// Stream.
+// One authenticated connection to an Erlang node, as a hidden node of our own: libei's handshake over a Stream.
 //
 // Hidden: the node's peers are not told of us, and it counts us nowhere. Other than libei's own connections
 // this one has a deadline for the whole handshake, takes the peer's address as given (no look-up), checks

@@ -162,8 +162,7 @@ struct ArchiveView {
   DrillView drill;
 };
 
-// Logical dumps by schedule (docs/BACKUP.md#logical-dumps), as the primary's agent and that which makes them know
-// them.
+// Logical dumps by schedule (docs/BACKUP.md#logical-dumps), as the primary's agent and that which makes them know them.
 struct DumpView {
   int64_t since_ms = 0;   // this agent looks since then (Unix)
   int64_t newest_ms = 0;  // when the newest complete one was begun; 0: there is none
