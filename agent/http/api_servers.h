@@ -1,5 +1,4 @@
-// The API servers of an agent, HTTP and gRPC, over one Port. The sidecar makes a Port, calls Start, and is
-// done.
+// The API servers of an agent, HTTP and gRPC, over one Port. The sidecar makes a Port, calls Start, and is done.
 //
 //   absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> tls = OpenTls(config);  // null: none is configured
 //   auto servers = ApiServers::Start(loop, config, &port, &instruments, &audit_log, *tls);
@@ -24,7 +23,7 @@
 #include "lib/metrics/agent_instruments.h"
 #include "lib/metrics/metrics.h"
 #include "lib/metrics/scraper.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {

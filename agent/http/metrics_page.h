@@ -23,7 +23,7 @@
 #include "lib/metrics/agent_instruments.h"
 #include "lib/metrics/metrics.h"
 #include "lib/metrics/scraper.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {
@@ -53,14 +53,14 @@ class MetricsPage {
   static void WriteDropped(const metrics::CounterBy& counts, metrics::Writer& w);
 
  private:
-  struct Waiting;
-  class Ledger;
+  struct PendingScrape;
+  class DropCounter;
 
   void WriteOwn(const rpc::StatusView& view, MonoTime now, const http::Counters& http,
                 metrics::Writer& w) const;
 
   const Sources sources_;
-  const std::shared_ptr<Ledger> ledger_;
+  const std::shared_ptr<DropCounter> drops_;
 };
 
 }  // namespace mainstay::agent

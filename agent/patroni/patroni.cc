@@ -1,4 +1,4 @@
-// Judgements and status codes.
+// Patroni's health checks and their status codes.
 #include "agent/patroni/patroni.h"
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "lib/rpc/address.h"
+#include "lib/rpc/port/address.h"
 
 namespace mainstay::agent::patroni {
 namespace {

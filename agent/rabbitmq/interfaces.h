@@ -18,14 +18,14 @@
 #include "lib/rabbitmq/control/conf.h"
 #include "lib/rabbitmq/control/control.h"
 #include "lib/rabbitmq/metrics/probe_state.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 
 // What is known of this node at one moment; immutable once it was published.
 struct NodeView {
   rabbitmq::Facts facts;
-  rabbitmq::NodeHealth judgement;
+  rabbitmq::NodeHealth health;
   bool shim_connected = false;
   bool running = false;              // its process, as the shim says
   bool blank = false;                // there is no data

@@ -1,6 +1,4 @@
 // Logical dumps by schedule: which member makes them, and what people are told of them.
-//
-// Thread rules: pure functions and values.
 #ifndef MAINSTAY_AGENT_SIDECAR_DUMP_HEALTH_H_
 #define MAINSTAY_AGENT_SIDECAR_DUMP_HEALTH_H_
 
@@ -9,7 +7,7 @@
 #include <vector>
 
 #include "agent/sidecar/archive_health.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

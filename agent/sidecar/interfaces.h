@@ -1,5 +1,4 @@
-// The seams of the sidecar: what the driver needs of the world, so that tests can bring their own
-// (test/unit/sidecar).
+// The seams of the sidecar: what the driver needs of the world, so that tests can bring their own (test/unit/sidecar).
 //
 // Thread rules: every method is called on the loop's thread
 // and returns at once; answers come on the loop's thread.
@@ -17,7 +16,7 @@
 #include "lib/base/time.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"
-#include "lib/rpc/port.h"
+#include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
 

@@ -1,6 +1,5 @@
 // The audit log: who did what to this database, one JSON object a line (schema mainstay.audit/v1,
-// docs/AUDIT.md), one write(2) a line, at most 8 KiB, UTF-8, nothing from outside unescaped, secrets taken
-// out.
+// docs/AUDIT.md), one write(2) a line, at most 8 KiB, UTF-8, nothing from outside unescaped, secrets taken out.
 //
 //   audit::Log log(STDOUT_FILENO, {.engine = "postgresql", .cluster = "pg", .member = "pg-0", .boot = nonce});
 //   Event e{.stage = Stage::kStarted, .action = "role.promote", .msg = "..."};
@@ -42,7 +41,7 @@ struct Actor {
   std::string agent;  // program, as it says
 };
 // Role and position before or after, as far as known.
-struct Standing {
+struct RoleState {
   std::string role;
   election::Epoch epoch = 0;
   uint32_t timeline = 0;
@@ -87,8 +86,8 @@ struct Event {
   std::string msg;     // a sentence
   Actor actor;
   std::optional<Request> request;
-  std::optional<Standing> before;
-  std::optional<Standing> after;
+  std::optional<RoleState> before;
+  std::optional<RoleState> after;
   std::optional<LeaseFacts> lease;
   std::optional<Duration> took;
   std::optional<Problem> error;

@@ -25,7 +25,7 @@ using Epoch = int64_t;
 using Name = std::string;
 
 // How many copies an acknowledged write has. The mode in
-// the record is the one in force, not the one wished for.
+// the record is the one in force, not the one requested.
 enum class Durability : uint8_t {
   kAsync,    // the primary acknowledges alone; a failover may lose the last moments
   kGuarded,  // standbys acknowledge; when none is left, writes go on after the record says so
@@ -154,14 +154,15 @@ StateText EncodeState(const Record& record);
 // `state` is of `record`, or of one that differs in its renewal alone.
 Document Encode(const Record& record, const StateText& state, int64_t unix_ms, int64_t acquire_unix_ms);
 
-struct Decoded {
+struct DecodeResult {
   std::optional<Record> record;  // absent: unreadable
   int64_t acquire_unix_ms = 0;
   std::string problem;  // why it is unreadable, or what was edited by hand ("" = sound): names the field, the
                         // value, the remedy
 };
+using Decoded [[deprecated("DecodeResult")]] = DecodeResult;
 // Never fails hard: damage is an answer. A record whose check does not fit has `problem` set and no `record`.
-Decoded Decode(const Document& document);
+DecodeResult Decode(const Document& document);
 
 const char* ToString(Durability d);
 std::optional<Durability> ParseDurability(const std::string& text);

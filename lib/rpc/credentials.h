@@ -1,5 +1,4 @@
-// TLS at both ends of our connections, with certificates that change under way. Only for lib/rpc: includes
-// gRPC.
+// TLS at both ends of our connections, with certificates that change under way. Only for lib/rpc: includes gRPC.
 //
 // The server takes TLS 1.3 only. It asks TlsFiles at each handshake, without thread or timer; connections
 // that exist go on. A client without a certificate of tls.ca is refused in the handshake. Before each call
@@ -16,14 +15,14 @@
 #include <memory>
 #include <string>
 
-#include "lib/rpc/rights.h"
+#include "lib/rpc/port/rights.h"
+#include "lib/rpc/port/token_authorizer.h"
 #include "lib/rpc/tls_files.h"
-#include "lib/rpc/token_judge.h"
 
 namespace mainstay::rpc {
 
 // Who a server takes for whom.
-struct Door {
+struct ServerAuth {
   std::shared_ptr<TlsFiles> files;  // kept as long as any handshake may ask
   std::string cluster;              // "" : a coordinator's (rights.h, Identify)
   std::string member_name;          // DNS name of members; "" : none
@@ -32,9 +31,9 @@ struct Door {
   std::function<void()> busy;  // after each few hundred calls; any thread, must be quick. May be empty
   // Not null: callers without a certificate are asked for a
   // token ("authorization: Bearer ..."). Outlives the server.
-  TokenJudge* tokens = nullptr;
+  TokenAuthorizer* tokens = nullptr;
 };
-std::shared_ptr<grpc::ServerCredentials> ServerTls(Door door);
+std::shared_ptr<grpc::ServerCredentials> ServerTls(ServerAuth auth);
 std::shared_ptr<grpc::ChannelCredentials> ClientTls(const TlsMaterial& material);
 
 // gRPC's own messages: through Log, at most one in ten seconds (a port scanner makes one with each try). The

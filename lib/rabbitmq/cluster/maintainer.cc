@@ -104,7 +104,7 @@ void Maintainer::Take(const lease::StoreAnswer& answer) {
   absl::StatusOr<ClusterPlan> memory = DecodeClusterPlan(answer.document.state);
   if (memory.ok()) {
     highest_epoch_ = std::max(highest_epoch_, memory->epoch);
-    if (memory->founding) seen_founding_ = memory->founding->nonce;
+    if (memory->bootstrap) seen_bootstrap_ = memory->bootstrap->nonce;
     cell_.memory = *std::move(memory);
   } else {
     cell_.problem = std::string(memory.status().message());
@@ -137,8 +137,8 @@ absl::Status Maintainer::WriteClusterPlan(const ClusterPlan& next) {
 
 // ---- the member's part ----
 
-Own Maintainer::MakeOwn(const MemberFacts& facts) const {
-  Own own;
+MemberInput Maintainer::MakeOwn(const MemberFacts& facts) const {
+  MemberInput own;
   own.facts = facts;
   own.memory_known = cell_.known;
   // What was read before and cannot be read now is no order.
@@ -187,7 +187,7 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
   note.restart_kind = asked.value_or(RestartKind::kRestart);
   note.accept_loss = asked && accept_loss;
   note.request_run = facts->start;
-  if (!disk_.Write(note).ok()) {  // in the next turn, unless somebody wished otherwise since
+  if (!disk_.Write(note).ok()) {  // in the next turn, unless somebody asked otherwise since
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!requested_ && !cancelled_) requested_ = asked, cancelled_ = cancelled;
     return;
@@ -201,14 +201,14 @@ absl::Status Maintainer::TurnOwn(MemberFacts* facts) {
   MAINSTAY_ASSIGN_OR_RETURN(*facts, observer_.Look());
   TakeRequests(facts);
   facts->declined = declined_;
-  facts->seen_founding = seen_founding_;
+  facts->seen_bootstrap = seen_bootstrap_;
   // Over, or taken back: the next one is another.
   if (cell_.known && !(cell_.memory && cell_.memory->force_boot)) marked_ = forced_ = queues_alone_ = false;
   Act act = Decide(MakeOwn(*facts));
   if (act.kind != Act::Kind::kNothing) {
     // Nothing is done on an old reading.
     ReadClusterPlan();
-    facts->seen_founding = seen_founding_;
+    facts->seen_bootstrap = seen_bootstrap_;
     act = Decide(MakeOwn(*facts));
   }
   Publish(*facts, act);
@@ -326,7 +326,7 @@ absl::Status Maintainer::SetMembers(std::vector<MaintainerOptions::Peer> members
   return absl::OkStatus();
 }
 
-// Whoever wished sees it at once, and until the broker is another process; not only from the next look on.
+// Whoever asked sees it at once, and until the broker is another process; not only from the next look on.
 void Maintainer::ShowRequestLocked() {
   const bool noted = !status_.facts.request_id.empty() && !cancelled_;
   status_.requested = requested_ ? kRestartKindWords[static_cast<size_t>(*requested_)]

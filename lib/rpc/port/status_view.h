@@ -1,6 +1,6 @@
 // What an agent tells of itself and its cluster, as plain data. A StatusView is immutable once published.
-#ifndef MAINSTAY_LIB_RPC_STATUS_VIEW_H_
-#define MAINSTAY_LIB_RPC_STATUS_VIEW_H_
+#ifndef MAINSTAY_LIB_RPC_PORT_STATUS_VIEW_H_
+#define MAINSTAY_LIB_RPC_PORT_STATUS_VIEW_H_
 
 #include <cstdint>
 #include <memory>
@@ -162,8 +162,7 @@ struct ArchiveView {
   DrillView drill;
 };
 
-// Logical dumps by schedule (docs/BACKUP.md#logical-dumps), as the primary's agent and that which makes them know
-// them.
+// Logical dumps by schedule (docs/BACKUP.md#logical-dumps), as the primary's agent and that which makes them know them.
 struct DumpView {
   int64_t since_ms = 0;   // this agent looks since then (Unix)
   int64_t newest_ms = 0;  // when the newest complete one was begun; 0: there is none
@@ -179,7 +178,7 @@ inline bool IsOverdue(const DumpView& d, int64_t unix_ms) {
 
 struct DurabilityView {
   election::Durability configured = election::Durability::kGuarded;  // of this member
-  election::Durability wished =
+  election::Durability requested =
       election::Durability::kGuarded;  // that, or what an administrator asked for since
   election::Durability in_force = election::Durability::kGuarded;
   int32_t sync_count = 1;
@@ -248,4 +247,4 @@ struct StatusView {
 
 }  // namespace mainstay::rpc
 
-#endif  // MAINSTAY_LIB_RPC_STATUS_VIEW_H_
+#endif  // MAINSTAY_LIB_RPC_PORT_STATUS_VIEW_H_
