@@ -124,6 +124,8 @@ def door(path, parent):
 
 
 def main():
+    if "--mainstay-check" in sys.argv:  # only parses: a door here would take the running server's socket
+        os.execv(SERVER, ["redis-server", *sys.argv[1:]])
     conf = sys.argv[1]
     path = unix_socket(conf)
     parent = os.getpid()
