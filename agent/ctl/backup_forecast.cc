@@ -11,8 +11,8 @@
 namespace mainstay::ctl {
 namespace {
 
-constexpr uint64_t kAssumedRate = 100
-                                  << 20;  // of a first backup: what a small cloud volume reads in a second
+// For a first backup: what a small cloud volume reads in a second.
+constexpr uint64_t kAssumedRate = 100 << 20;
 
 // How long `bytes` take, when `then_bytes` took `then_ms`.
 std::string TimeFor(uint64_t bytes, uint64_t then_bytes, int64_t then_ms) {
