@@ -59,6 +59,16 @@ class Redis(RedisCase):
                 new = self.c.wait_primary(BOUND, other_than=old)
                 self.assertEqual(new.ask("GET", "by-sentinel"), "again")
 
+    def test_replicas_cannot_fall_back_to_sync(self):
+        """One whose PSYNC meets a busy script tries SYNC next: that link has a wrong offset and confirms no write."""
+        p = self.c.wait_ready(BOUND)
+        status = p.status()
+        with open(self.c.password_file, encoding="utf-8") as f:
+            session = Resp(p.pg_port, f"mainstay-repl-{status['database']['system_id']}-{status['epoch']}", f.readline().strip())
+        self.addCleanup(session.close)
+        session.send("SYNC")
+        self.assertRegex(session.file.readline(), b"^-NOPERM")
+
     def test_password_changes_under_a_writer(self):
         """Two passwords for a while: nobody has to stop. Then only the new one opens a session."""
         c, new = self.c, PASSWORD + "2"

@@ -81,6 +81,16 @@ class SecondChannel(RedisCase):
         self.finish(load)
         self.assertGreater(self.asked_for_copies(primary), asked)
 
+    def test_switched_on_during_a_term(self):
+        for value in ("no", "yes"):
+            self.switch_over(self.c.wait_ready(BOUND))
+            self.c.wait_ready(BOUND)
+            for m in self.c.members:
+                m.parameters["dual-channel-replication-enabled"] = value
+                m.write_config()
+                m.ctl("reload", m.name)
+        self.test_a_member_is_copied_over_it()
+
     @staticmethod
     def asked_for_copies(primary):
         """The second channel's command that the server took; PSYNC is the first one's."""

@@ -139,6 +139,8 @@ class RedisEngine : public Engine {
   absl::Status EnsureStarted(MonoTime deadline);
   absl::Status Detach(MonoTime deadline);                                      // a replica of nobody
   absl::Status KeepReplicationUser(election::Epoch epoch, MonoTime deadline);  // 0: none at all
+  absl::StatusOr<std::string> SyncRule(MonoTime deadline);
+  absl::Status UpdateSyncRule(MonoTime deadline);
   absl::Status Disarm(MonoTime deadline);
   absl::Status StopProcess(MonoTime deadline);
   absl::Status Fence(MonoTime deadline);

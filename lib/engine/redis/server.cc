@@ -189,7 +189,28 @@ absl::Status RedisEngine::KeepReplicationUser(election::Epoch epoch, MonoTime de
   MAINSTAY_ASSIGN_OR_RETURN(const std::string password, LoadPassword(options_.replication_password_file));
   Command set = {"ACL", "SETUSER", keep, "reset"};
   for (std::string& rule : ReplicationRules(password)) set.push_back(std::move(rule));
+  MAINSTAY_ASSIGN_OR_RETURN(std::string sync, SyncRule(deadline));
+  set.push_back(std::move(sync));
   return Ask(set, deadline).status();
+}
+
+// A replica whose PSYNC is answered with BUSY falls back to SYNC (syncWithMaster in replication.c). That link
+// counts its offset from -1 and never confirms a write; when SYNC is refused, the replica retries PSYNC.
+// Only Valkey's dual-channel replication needs the command.
+absl::StatusOr<std::string> RedisEngine::SyncRule(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Reply dual,
+                            Ask({"CONFIG", "GET", "dual-channel-replication-enabled"}, deadline));
+  return dual.items.size() == 2 && dual.items[1].text == "yes" ? "+sync" : "-sync";
+}
+
+// The setting can change during a term.
+absl::Status RedisEngine::UpdateSyncRule(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string sync, SyncRule(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Reply users, Ask({"ACL", "USERS"}, deadline));
+  for (const Reply& user : users.items)
+    if (absl::StartsWith(user.text, kReplicationPrefix))
+      MAINSTAY_RETURN_IF_ERROR(Ask({"ACL", "SETUSER", user.text, sync}, deadline).status());
+  return absl::OkStatus();
 }
 
 // The deadline that was to end this server's writing is over once it cannot write. Under the epoch of its own

@@ -264,6 +264,7 @@ absl::Status RedisEngine::ReviewSettings(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(TrySettings(deadline));
   MAINSTAY_RETURN_IF_ERROR(ApplySettings(deadline));
   MAINSTAY_RETURN_IF_ERROR(ApplyUsers(deadline));
+  MAINSTAY_RETURN_IF_ERROR(UpdateSyncRule(deadline));
   reviewed_ = true;
   for (const std::string& problem : Problems()) Log(LogLevel::kError, "redis", problem);
   return absl::OkStatus();

@@ -275,13 +275,8 @@ AclRules PeerRules(const std::string& password) {
           "+role"};
 }
 
-// SYNC is what Valkey's replicas ask for the copy over a
-// connection of its own (dual-channel-replication-enabled).
 AclRules ReplicationRules(const std::string& password) {
-  return {"on",        absl::StrCat(">", password),
-          "resetkeys", "resetchannels",
-          "-@all",     "+psync",
-          "+sync",     "+replconf",
+  return {"on",   absl::StrCat(">", password), "resetkeys", "resetchannels", "-@all", "+psync", "+replconf",
           "+ping"};
 }
 
