@@ -46,7 +46,7 @@ std::vector<backup::BackupInfo> EarlierBackups(const Archive& archive) {
 }
 
 // False: there is none.
-bool TellLastBackups(const std::vector<backup::BackupInfo>& all, const Program& program) {
+bool PrintLastBackups(const std::vector<backup::BackupInfo>& all, const Program& program) {
   const auto full =
       std::find_if(all.rbegin(), all.rend(), [](const backup::BackupInfo& b) { return b.builds_on.empty(); });
   if (full == all.rend()) return false;
@@ -63,7 +63,7 @@ void ForecastBackup(const Archive& archive, uint64_t bytes, uint64_t max_rate, c
   *program.out << "Backing up " << archive.cluster << " to " << archive.store->Describe()
                << "; the database stays online.\n"
                << std::flush;
-  if (TellLastBackups(EarlierBackups(archive), program) || bytes == 0) return;
+  if (PrintLastBackups(EarlierBackups(archive), program) || bytes == 0) return;
   const uint64_t rate = max_rate == 0 ? kAssumedRate : std::min(max_rate, kAssumedRate);
   *program.out << Bytes(bytes) << " to copy: about " << TimeFor(bytes, rate, 1000) << ", assuming "
                << Bytes(rate) << " a second.\n"
@@ -73,7 +73,7 @@ void ForecastBackup(const Archive& archive, uint64_t bytes, uint64_t max_rate, c
 void ForecastBackup(const backup::Listing& listing, const Program& program) {
   const std::vector<backup::ArchiveEntry>& archives = listing.catalog.archives;
   for (auto archive = archives.rbegin(); archive != archives.rend(); ++archive)
-    if (TellLastBackups(archive->backups, program)) return;
+    if (PrintLastBackups(archive->backups, program)) return;
 }
 
 void ForecastVerify(const backup::RestorePlan& plan, const Program& program) {

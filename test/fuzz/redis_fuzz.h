@@ -140,7 +140,7 @@ inline void FuzzMarks(const std::string& text) {
                        return at < part.size() ? part.copy(to, size, static_cast<size_t>(at)) : size_t{0};
                      }});
   }
-  const std::optional<FoundMark> mark = FindMark(files);
+  const std::optional<LocatedMark> mark = FindMark(files);
   if (!mark.has_value()) return;
   if (mark->epoch <= 0 || mark->offset < 0 || mark->since > text.size() || mark->end > text.size())
     FuzzFailed("redis", "a mark beyond its file", text);

@@ -96,7 +96,7 @@ void RedisEngine::ForgetDamaged() {
 
 // Files with which the server would not start are of no use beside a primary that has the data.
 absl::Status RedisEngine::ReplaceDamaged(const Target& target, MonoTime deadline) {
-  const std::string problem = LookAtFiles().choice.problem;
+  const std::string problem = InspectFiles().choice.problem;
   const bool foreign = data_.cluster_id != target.cluster_id && !data_.unopened;
   if (problem.empty() || data_.cluster_id.empty() || foreign) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(AwaitLeader(target, deadline));
@@ -110,7 +110,7 @@ absl::Status RedisEngine::StartForCopy(const Target& target, MonoTime deadline) 
   const absl::Status started = EnsureStarted(deadline);
   if (!absl::IsInternal(started) || data_.cluster_id != target.cluster_id) return started;
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-  if (state.running() || !EndedByItself(state) || LookAtFiles().choice.file == SavedFile::kNone)
+  if (state.running() || !EndedByItself(state) || InspectFiles().choice.file == SavedFile::kNone)
     return started;
   if (const absl::Status leads = AwaitLeader(target, deadline); !leads.ok()) return started;
   MAINSTAY_RETURN_IF_ERROR(PutDamagedAside());

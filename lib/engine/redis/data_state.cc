@@ -187,7 +187,7 @@ void NoteCopy(const ReplicationFacts& r, const AofMark& newest, DataState* data)
   data->copy = {seq, 0};
 }
 
-Reach ReachOfAof(const DataState& data, const std::optional<FoundMark>& mark, int64_t grown,
+Reach ReachOfAof(const DataState& data, const std::optional<LocatedMark>& mark, int64_t grown,
                  int64_t since_copy) {
   // A mark of an earlier term than the noted one: of a primary that writes none (an agent of 0.1.0's), or
   // the end of the file was lost, and with it what the note is about.
@@ -234,7 +234,7 @@ FileChoice ChooseFile(const DataState& data, const AofFiles& aof, const Reach& r
 
 // ---- a process ----
 
-Verdict JudgeData(const DataState& data, const Info& info, int64_t grown) {
+Verdict AssessData(const DataState& data, const Info& info, int64_t grown) {
   Verdict v;
   const ReplicationFacts r = info.replication.value_or(ReplicationFacts{});
   const int64_t keys = info.keys.value_or(0);
@@ -244,7 +244,7 @@ Verdict JudgeData(const DataState& data, const Info& info, int64_t grown) {
   if (data.cluster_id.empty() || data.reinit) {
     v.empty = true;
   } else if (data.unopened) {
-    // Founded here: nothing was acknowledged in it yet. Data of before the cluster are more than none.
+    // Bootstrapped here: nothing was acknowledged in it yet. Data of before the cluster are more than none.
     if (data.prior) v.position = std::max<uint64_t>(v.position, 2);
   } else if (same) {
     v.empty = LostToResync(data, r, keys);

@@ -2,7 +2,7 @@
 // process. A data set of Redis lives in its process: the file tells which process holds the data that the
 // election knows, and what an earlier one left.
 //
-//   const Verdict v = JudgeData(data, info);       // empty, older than they were, or as they were, and how far
+//   const Verdict v = AssessData(data, info);       // empty, older than they were, or as they were, and how far
 //   const FileChoice c = ChooseFile(data, ...);  // which file the next process is to load
 //
 // What is in memory and what is on disk are noted apart: a replica that was copied as a whole has the new
@@ -53,7 +53,7 @@ enum class SavedFile : uint8_t { kNone, kRdb, kAof };  // kNone: nothing, or not
 struct DataState {
   std::string cluster_id;            // "" : this member holds no data of a cluster
   std::string nonce;                 // identity of this copy
-  bool unopened = false;             // founded here, never opened for writes
+  bool unopened = false;             // bootstrapped here, never opened for writes
   bool prior = false;                // `unopened`, with data that were here before any cluster
   bool cleared = false;              // whatever was here before the first copy is out of its way
   bool reinit = false;               // an administrator asked for a new copy: counts as empty
@@ -93,7 +93,7 @@ bool AddHistory(DataState* data, const std::string& replid);
 
 // How far the files reach at least. `mark`: the last one in the append-only file; `grown`: what was appended
 // to it since `data.aof`; `since_copy`: since `data.copy`.
-Reach ReachOfAof(const DataState& data, const std::optional<FoundMark>& mark, int64_t grown,
+Reach ReachOfAof(const DataState& data, const std::optional<LocatedMark>& mark, int64_t grown,
                  int64_t since_copy = -1);
 // Sets data->copy of a replica. `newest`: of the files now; data->aof_age tells whether it is the copy's.
 void NoteCopy(const ReplicationFacts& replication, const AofMark& newest, DataState* data);
@@ -121,7 +121,7 @@ struct Verdict {
 // Of a process that does not load and whose INFO has all sections. Positions
 // are replication offsets plus one, because a primary that never had a replica
 // stands at offset 0. `grown`: of the append-only file since data.aof.
-Verdict JudgeData(const DataState& data, const Info& info, int64_t grown = 0);
+Verdict AssessData(const DataState& data, const Info& info, int64_t grown = 0);
 
 inline uint64_t ToPosition(int64_t offset) { return offset < 0 ? 1 : static_cast<uint64_t>(offset) + 1; }
 

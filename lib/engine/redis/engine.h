@@ -97,7 +97,7 @@ class RedisEngine : public Engine {
     Reach reach;  // of the chosen file, at least
     AofFiles aof;
   };
-  DiskContent LookAtFiles();
+  DiskContent InspectFiles();
   absl::Status CheckWriter();
   // For a start. Without the clients' users they are told to the running server.
   absl::Status PrepareFiles(const DiskContent& saved, bool with_users);
@@ -162,7 +162,7 @@ class RedisEngine : public Engine {
   absl::Status AwaitLeader(const Target& target, MonoTime deadline);
   absl::StatusOr<Info> AskMember(const HostPort& address, MonoTime deadline);
   void CountLost(const Target& target, const Info& own, bool had_data, MonoTime deadline);
-  void TellLost(Loss loss, const Target& target, const Info& own, const Info& theirs);
+  void ReportLoss(Loss loss, const Target& target, const Info& own, const Info& theirs);
   void DialReplicas(const ReplicationFacts& facts, MonoTime deadline);
   absl::Status AwaitReplicas(uint64_t offset, MonoTime deadline);
 
@@ -180,8 +180,8 @@ class RedisEngine : public Engine {
   absl::StatusOr<std::vector<Reply>> ProbeReplies(const shim::State& state, MonoTime deadline,
                                                   election::DbReport* report);
   void ProbeRunning(const shim::State& state, MonoTime deadline, election::DbReport* report);
-  void JudgeWaiting(const char* why, election::DbReport* report);
-  void JudgeSilence(const absl::Status& status, const shim::State& state, election::DbReport* report);
+  void ReportBlockedClients(const char* why, election::DbReport* report);
+  void ReportNoAnswer(const absl::Status& status, const shim::State& state, election::DbReport* report);
   void ReadPrimary(const Info& info, const Reply& written, election::DbReport* report, Details* details);
   void ReadReplica(const Info& info, const Reply& user, election::DbReport* report);
   void Keep(const DataState& next);
@@ -192,8 +192,8 @@ class RedisEngine : public Engine {
   AofAge AgeOfFiles(const Info& info);
   void NoteFiles(const Info& info, DataState* next);  // how far they reach now
   void Identify(election::DbReport* report) const;
-  Verdict JudgeSaved(const Info& info) const;  // with what was appended to the file since it was noted
-  Verdict Judge(const Info& info) const;
+  Verdict AssessSaved(const Info& info) const;  // with what was appended to the file since it was noted
+  Verdict Assess(const Info& info) const;
 
   // settings.cc: what the configuration asks for, without what the server refuses
   struct Users {
@@ -248,7 +248,7 @@ class RedisEngine : public Engine {
   election::DbReport last_;                                     // of the last probe that was answered
   uint64_t floor_seen_ = 0;                                     // a position, and when it was seen
   std::optional<AofMark> aof_seen_;  // nothing: the append-only file did not have it
-  std::optional<FoundMark> mark_;    // the last one in the append-only file of a server that is down,
+  std::optional<LocatedMark> mark_;  // the last one in the append-only file of a server that is down,
   int64_t mark_looked_for_ = -1;     // and the file's time then
   int64_t changes_at_mark_ = -1;     // since the last save, as of the last mark that was written here
   std::optional<std::pair<int64_t, Reach>> before_save_;  // time of the last save, what there was since

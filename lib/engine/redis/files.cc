@@ -65,7 +65,7 @@ absl::Status RedisEngine::SaveDataState(const DataState& data) {
 
 // Redis loads nothing but the append-only file when appendonly is on, and nothing but dump.rdb when it is
 // off: right after it was switched on, or off, it would start with old data or none.
-RedisEngine::DiskContent RedisEngine::LookAtFiles() {
+RedisEngine::DiskContent RedisEngine::InspectFiles() {
   const Settings settings = ActiveSettings();
   const std::string& dir = options_.data_dir;
   DiskContent out;
@@ -84,7 +84,7 @@ RedisEngine::DiskContent RedisEngine::LookAtFiles() {
 
 // After a start that failed: has another version saved what was to be loaded?
 absl::Status RedisEngine::CheckWriter() {
-  const DiskContent saved = LookAtFiles();
+  const DiskContent saved = InspectFiles();
   const SavedBy by =
       ReadSavedBy(saved.choice.file == SavedFile::kRdb ? options_.data_dir + "/dump.rdb" : saved.aof.base);
   if (CanRead(server_version_, by)) return absl::OkStatus();

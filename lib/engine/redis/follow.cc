@@ -85,7 +85,7 @@ absl::Status RedisEngine::Attach(const Target& target, MonoTime deadline) {
 }
 
 // The primary has it in its list before its copy begins: it gathers replicas for repl-diskless-sync-delay, or
-// another save runs there. Who comes anew would wait anew.
+// another save runs there. Reconnecting would restart the wait.
 bool RedisEngine::WaitsAt(const Target& target, MonoTime deadline) {
   const std::optional<HostPort> self = ParseHostPort(options_.db_address);
   const absl::StatusOr<Info> theirs = AskMember(target.address, deadline);
@@ -132,7 +132,7 @@ absl::Status RedisEngine::AwaitSync(const Target& target, bool had_data, MonoTim
   }
 }
 
-// The agent was started anew since this member led: what it saw of that is gone, but not that it was so.
+// The agent was restarted since this member led: what it saw of that is gone, but not that it was so.
 void RedisEngine::NoteLastTerm() {
   if (!lost_writes_.empty() || handed_over_ || data_.handed_over || data_.following != 0 ||
       data_.epoch == 0 || data_.unopened || data_.replids.empty())
@@ -145,7 +145,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
                                  const std::string& cluster_id, MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
-  // An agent that was started anew did not see it lead.
+  // An agent that was restarted did not see it lead.
   if (options_.known_address && data_.epoch != 0 && data_.following == 0 && !data_.unopened)
     former_primary_.Leads();
   if (leader.name == options_.member) return absl::InvalidArgumentError("a member cannot follow itself");
@@ -168,7 +168,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
     MAINSTAY_ASSIGN_OR_RETURN(info, Facts(deadline));  // what was written until then counts
   }
   NoteLastTerm();
-  const bool had_data = !JudgeData(data_, info).empty && !data_.unopened;
+  const bool had_data = !AssessData(data_, info).empty && !data_.unopened;
   if (had_data && data_.cluster_id != cluster_id)
     return absl::FailedPreconditionError(
         absl::StrCat("the data of ", options_.data_dir, " belong to cluster ", data_.cluster_id,
@@ -187,7 +187,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
   next.following = epoch;
   next.unopened = false;
   MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
-  // (A copy that is under way would begin anew.)
+  // (A copy that is under way would start over.)
   if (AttachedTo(target, info, deadline) &&
       (info.replication->link_up || info.replication->syncing || WaitsAt(target, deadline)))
     return AwaitSync(target, had_data, deadline);

@@ -83,9 +83,9 @@ void RedisEngine::CountLost(const Target& target, const Info& own, bool had_data
       lost_writes_.Ended(end->unix_ms);
     }
     std::optional<Loss> loss;
-    if (!end.has_value() || !BeganWith(leader, end->offset)) loss = lost_writes_.Judge(end, leader);
+    if (!end.has_value() || !BeganWith(leader, end->offset)) loss = lost_writes_.Assess(end, leader);
     lost_writes_.Clear();
-    if (loss.has_value()) TellLost(*std::move(loss), target, own, *theirs);
+    if (loss.has_value()) ReportLoss(*std::move(loss), target, own, *theirs);
     return;
   }
   if (mine.replid == leader.replid || BeganWith(leader, mine.offset)) return;
@@ -99,10 +99,10 @@ void RedisEngine::CountLost(const Target& target, const Info& own, bool had_data
   loss.epoch = data_.term;
   if (mine.replid == leader.replid2)
     loss.bytes = static_cast<uint64_t>(mine.offset - (leader.second_offset - 1));
-  TellLost(std::move(loss), target, own, *theirs);
+  ReportLoss(std::move(loss), target, own, *theirs);
 }
 
-void RedisEngine::TellLost(Loss loss, const Target& target, const Info& own, const Info& theirs) {
+void RedisEngine::ReportLoss(Loss loss, const Target& target, const Info& own, const Info& theirs) {
   loss.found_ms = UnixMillis();
   loss.leader = target.name;
   if (!loss.at_least) loss.keys_here = own.keys;  // (another process has what was saved)

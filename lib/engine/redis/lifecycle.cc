@@ -110,7 +110,7 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
   // Where it is fenced by an administrator, the process itself shall be gone.
   if (info.ok() && info->replication.has_value()) {
     DataState next = data_;
-    next.floor = std::max(next.floor, JudgeSaved(*info).position);
+    next.floor = std::max(next.floor, AssessSaved(*info).position);
     next.floor_ms = UnixMillis();
     if (info->server.has_value() && info->server->run_id == data_.run_id) NoteFiles(*info, &next);
     if (absl::Status saved = SaveDataState(next); !saved.ok())

@@ -37,8 +37,8 @@ const LostWrites::Entry* LostWrites::LastKept(int64_t fork) const {
   return out;
 }
 
-std::optional<Loss> LostWrites::Judge(const std::optional<Moment>& end,
-                                      const ReplicationFacts& leader) const {
+std::optional<Loss> LostWrites::Assess(const std::optional<Moment>& end,
+                                       const ReplicationFacts& leader) const {
   if (epoch_ == 0 || leader.replid == replid_) return std::nullopt;
   Loss loss;
   loss.epoch = epoch_;

@@ -3,7 +3,7 @@
 //
 //   lost.Saw(7, replid, run_id, {now_ms, offset, changes});   // each probe of an open primary
 //   lost.Ended(now_ms);                                       // the first probe that found it closed or dead
-//   std::optional<Loss> loss = lost.Judge(end, leader);       // when it joins the leader that came after
+//   std::optional<Loss> loss = lost.Assess(end, leader);       // when it joins the leader that came after
 //
 // Times are Unix milliseconds, of this machine alone, for people.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_LOST_WRITES_H_
@@ -40,7 +40,7 @@ class LostWrites {
 
   // `end` is what the process of this term tells of itself by now; none: that process is gone. Nothing: the
   // leader has all that was written.
-  std::optional<Loss> Judge(const std::optional<Moment>& end, const ReplicationFacts& leader) const;
+  std::optional<Loss> Assess(const std::optional<Moment>& end, const ReplicationFacts& leader) const;
 
  private:
   struct Entry {

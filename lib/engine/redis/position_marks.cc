@@ -136,10 +136,10 @@ CommandCount Count(const Commands& file, uint64_t from, bool open) {
 }
 
 // What begins at `at` with BeginOfMark().
-std::optional<FoundMark> ReadMark(const Commands& file, uint64_t at) {
+std::optional<LocatedMark> ReadMark(const Commands& file, uint64_t at) {
   Reader in(file, at + BeginOfMark().size());
   std::string value;
-  FoundMark out;
+  LocatedMark out;
   if (Argument(file, &in, &value) != ScanResult::kYes) return std::nullopt;
   const std::vector<absl::string_view> words = absl::StrSplit(value, ' ');
   if (words.size() != 2 || !absl::SimpleAtoi(words[0], &out.epoch) ||
@@ -154,7 +154,7 @@ std::optional<FoundMark> ReadMark(const Commands& file, uint64_t at) {
   return out;
 }
 
-std::optional<FoundMark> FindIn(const Commands& file, uint64_t* budget) {
+std::optional<LocatedMark> FindIn(const Commands& file, uint64_t* budget) {
   const std::string begin = BeginOfMark();
   uint64_t end = file.size;
   while (end > 0 && *budget > 0) {
@@ -178,9 +178,9 @@ std::vector<std::string> MarkPosition(int64_t epoch) {
   return {"EVAL", kScript, "1", kProbeKey, absl::StrCat(epoch)};
 }
 
-std::optional<FoundMark> FindMark(const std::vector<Commands>& files) {
+std::optional<LocatedMark> FindMark(const std::vector<Commands>& files) {
   uint64_t budget = kFurthestBack;
-  std::optional<FoundMark> out;
+  std::optional<LocatedMark> out;
   size_t i = files.size();
   while (i > 0 && !out.has_value() && budget > 0) out = FindIn(files[--i], &budget);
   if (!out.has_value()) return std::nullopt;
@@ -193,7 +193,7 @@ std::optional<FoundMark> FindMark(const std::vector<Commands>& files) {
   return out;
 }
 
-std::optional<FoundMark> FindMark(const std::vector<std::string>& paths) {
+std::optional<LocatedMark> FindMark(const std::vector<std::string>& paths) {
   std::vector<Commands> files;
   for (const std::string& path : paths) {
     const auto fd = std::make_shared<UniqueFd>(open(path.c_str(), O_RDONLY | O_CLOEXEC));

@@ -28,12 +28,12 @@ namespace mainstay::engine::redis {
 // The command that writes one. Its answer is the offset, or an error: then there is none.
 std::vector<std::string> MarkPosition(int64_t epoch);
 
-struct FoundMark {
+struct LocatedMark {
   int64_t epoch = 0;   // under which it was written
   int64_t offset = 0;  // the primary's then
-  uint64_t since = 0;  // bytes of the writes behind it, without SELECT: each file chooses its databases anew
+  uint64_t since = 0;  // bytes of the writes behind it, without SELECT: each file chooses its databases again
   uint64_t end = 0;    // of the last whole command or transaction: what is behind it is never loaded
-  friend bool operator==(const FoundMark&, const FoundMark&) = default;
+  friend bool operator==(const LocatedMark&, const LocatedMark&) = default;
 };
 
 // Up to `size` bytes from `at` on; fewer: the file ends there, or cannot be read.
@@ -43,8 +43,8 @@ struct Commands {
   ReadAt read;
 };
 // The last mark of files that continue each other, oldest first. Nothing: none in the last 256 MiB.
-std::optional<FoundMark> FindMark(const std::vector<Commands>& files);
-std::optional<FoundMark> FindMark(const std::vector<std::string>& paths);
+std::optional<LocatedMark> FindMark(const std::vector<Commands>& files);
+std::optional<LocatedMark> FindMark(const std::vector<std::string>& paths);
 
 }  // namespace mainstay::engine::redis
 

@@ -51,7 +51,7 @@ void RedisEngine::ProbeStopped(const shim::State& state, DbReport* report) {
   }
   if (!report->empty) {
     report->rolled_back = !data_.unopened;
-    report->offset = LookAtFiles().reach.position;
+    report->offset = InspectFiles().reach.position;
   }
   control_.Close();
   probe_.Close();
@@ -59,13 +59,13 @@ void RedisEngine::ProbeStopped(const shim::State& state, DbReport* report) {
   lost_writes_.Ended(UnixMillis());
 }
 
-Verdict RedisEngine::JudgeSaved(const Info& info) const {
+Verdict RedisEngine::AssessSaved(const Info& info) const {
   const bool same = info.server.has_value() && info.server->run_id == data_.run_id;
-  return JudgeData(data_, info, same ? 0 : GrownSince(data_.aof, options_.data_dir));
+  return AssessData(data_, info, same ? 0 : GrownSince(data_.aof, options_.data_dir));
 }
 
-Verdict RedisEngine::Judge(const Info& info) const {
-  Verdict v = JudgeSaved(info);
+Verdict RedisEngine::Assess(const Info& info) const {
+  Verdict v = AssessSaved(info);
   if (info.server.has_value() && !frozen_run_.empty() && info.server->run_id == frozen_run_)
     v.rolled_back = false;  // judged as it is
   // How far the files reach that a copy was to replace only a freeze can tell.
@@ -74,7 +74,7 @@ Verdict RedisEngine::Judge(const Info& info) const {
   return v;
 }
 
-void RedisEngine::JudgeSilence(const absl::Status& status, const shim::State& state, DbReport* report) {
+void RedisEngine::ReportNoAnswer(const absl::Status& status, const shim::State& state, DbReport* report) {
   const bool accepted = accepted_starts_ == state.starts;
   report->state = accepted ? DbState::kRunning : DbState::kStarting;
   report->verdict =
@@ -147,7 +147,7 @@ void RedisEngine::ReadReplica(const Info& info, const Reply& user, DbReport* rep
 }
 
 // Its data are the best there are, and it will write again by itself.
-void RedisEngine::JudgeWaiting(const char* why, DbReport* report) {
+void RedisEngine::ReportBlockedClients(const char* why, DbReport* report) {
   report->verdict = election::Verdict::kSaturated;
   static LogLimiter limiter(seconds(30));
   if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
@@ -192,12 +192,12 @@ absl::StatusOr<std::vector<Reply>> RedisEngine::ProbeReplies(const shim::State& 
   const absl::StatusOr<std::vector<Reply>> replies = AskProbe(deadline, &late);
   silent_ = !replies.ok();
   if (silent_) {
-    JudgeSilence(replies.status(), state, report);
+    ReportNoAnswer(replies.status(), state, report);
     const bool hung = report->verdict == election::Verdict::kHung;
     if (hung && late) {
-      JudgeWaiting(kBusy, report);
+      ReportBlockedClients(kBusy, report);
     } else if (hung && other.owed() > 0 && other.Receive(BootClock().Now()).ok()) {
-      JudgeWaiting(kPaused, report);
+      ReportBlockedClients(kPaused, report);
     }
   }
   return replies;
@@ -212,7 +212,7 @@ void RedisEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbRe
   const absl::StatusOr<Info> info = told.is_error() ? ToStatus(told) : ParseInfo(told.text);
   if (!info.ok() || !info->replication.has_value()) {
     // It answers, but not this: a script or function runs (BUSY).
-    JudgeSilence(info.status(), state, report);
+    ReportNoAnswer(info.status(), state, report);
     report->verdict = election::Verdict::kSaturated;
     return;
   }
@@ -238,7 +238,7 @@ void RedisEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbRe
   }
   details.former_primary = options_.behind_services && former_primary_.active();
   Identify(report);
-  const Verdict verdict = Judge(*info);
+  const Verdict verdict = Assess(*info);
   report->empty = verdict.empty;
   report->rolled_back = verdict.rolled_back;
   report->term = report->writable ? 0 : verdict.term;

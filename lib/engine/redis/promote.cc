@@ -26,7 +26,7 @@ absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   if (!data_.cluster_id.empty() && !copying) {
     // Unless all of it is gone: the process that runs has nothing.
     const absl::StatusOr<Info> info = state.running() ? Facts(deadline) : absl::UnavailableError("");
-    if (!info.ok() || !JudgeData(data_, *info).empty)
+    if (!info.ok() || !AssessData(data_, *info).empty)
       return absl::FailedPreconditionError(
           absl::StrCat(options_.data_dir, " holds data already: refusing to create a new cluster there"));
   }
@@ -82,7 +82,7 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
   // The promise is durable before the answer.
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Ready(deadline));
-  const Verdict verdict = JudgeSaved(info);
+  const Verdict verdict = AssessSaved(info);
   if (verdict.empty) return LogEnd{};  // the promise stands, but there is nothing that could be used
   frozen_run_ = info.server.has_value() ? info.server->run_id : "";
   return LogEnd{verdict.position, 0, false, verdict.term};
@@ -146,7 +146,7 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
     MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(op.epoch, deadline));
     return Opened(op.epoch, deadline);
   }
-  const Verdict verdict = JudgeData(data_, info);
+  const Verdict verdict = AssessData(data_, info);
   if (verdict.empty)
     return absl::FailedPreconditionError(
         "this server came back without the cluster's data: promoting it would wipe the other members' "
@@ -170,7 +170,7 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
   return Opened(op.epoch, deadline);
 }
 
-// Only a cluster that was founded here and never opened is opened from a stop: all other data died with their
+// Only a cluster that was bootstrapped here and never opened is opened from a stop: all other data died with their
 // process, and what was saved of them must be compared with the other members' first.
 absl::StatusOr<LogEnd> RedisEngine::Reopen(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();

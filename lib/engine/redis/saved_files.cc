@@ -36,7 +36,7 @@ struct Stat {
   uint64_t size = 0;
   int64_t changed_ns = 0;
 };
-std::optional<Stat> Look(const std::string& path) {
+std::optional<Stat> StatFile(const std::string& path) {
   struct stat st {};
   if (stat(path.c_str(), &st) != 0) return std::nullopt;
   return Stat{static_cast<uint64_t>(st.st_size),
@@ -86,7 +86,7 @@ std::map<int64_t, uint64_t> Increments(const std::string& data_dir) {
         !absl::SimpleAtoi(name.substr(name.rfind('.') + 1), &seq) || seq <= 0)
       continue;
     const std::string path = absl::StrCat(dir, "/", file);
-    if (const auto st = Look(path); st.has_value()) out[seq] = st->size - ZerosAtEnd(path, st->size);
+    if (const auto st = StatFile(path); st.has_value()) out[seq] = st->size - ZerosAtEnd(path, st->size);
   }
   return out;
 }
@@ -177,7 +177,7 @@ void CheckListed(const std::string& dir, absl::string_view line, AofFiles* out) 
   if (type == "b" && plain) out->base = absl::StrCat(dir, "/", file);
   if (type == "i") out->appended.push_back(plain ? absl::StrCat(dir, "/", file) : "");
   if (file[0] == '"') return;
-  const auto st = Look(absl::StrCat(dir, "/", file));
+  const auto st = StatFile(absl::StrCat(dir, "/", file));
   if (!st.has_value()) return Damage(out, absl::StrCat(file, " is missing"));
   // (A base of commands, aof-use-rdb-preamble no, begins without a byte.)
   if (type == "b" && st->size == 0 && absl::EndsWith(file, ".rdb"))
@@ -208,14 +208,15 @@ AofFiles ReadAofFiles(const std::string& data_dir, const std::string& name) {
   if (!has(manifest)) {
     // Redis 6's, which Redis 7 takes over.
     const std::string path = absl::StrCat(data_dir, "/", out.name);
-    if (const auto st = Look(path); st.has_value() && st->size > 0) {
+    if (const auto st = StatFile(path); st.has_value() && st->size > 0) {
       out.appended = {path};
       out.changed_ns = st->changed_ns;
       if (ZerosAtEnd(path, st->size) < st->size) out.state = FileState::kWhole;
     }
     return out;
   }
-  if (const auto st = Look(absl::StrCat(dir, "/", manifest)); st.has_value()) out.changed_ns = st->changed_ns;
+  if (const auto st = StatFile(absl::StrCat(dir, "/", manifest)); st.has_value())
+    out.changed_ns = st->changed_ns;
   const auto text = ReadFile(absl::StrCat(dir, "/", manifest), kMaxManifest);
   out.state = FileState::kWhole;
   const std::string listed = text.ok() ? *text : "";
@@ -223,14 +224,14 @@ AofFiles ReadAofFiles(const std::string& data_dir, const std::string& name) {
   for (const absl::string_view line : absl::StrSplit(listed, '\n', absl::SkipEmpty()))
     if (line[0] != '#') CheckListed(dir, line, &out);
   if (text.ok() && listed.empty()) Damage(&out, absl::StrCat(manifest, " is empty"));
-  const auto next = Look(absl::StrCat(dir, "/temp-", out.name, ".incr"));
+  const auto next = StatFile(absl::StrCat(dir, "/temp-", out.name, ".incr"));
   out.outdated = next.has_value() && next->changed_ns >= out.changed_ns;
   return out;
 }
 
 absl::Status CutZeros(const AofFiles& files) {
   const std::string last = files.appended.empty() ? "" : files.appended.back();
-  const auto st = last.empty() ? std::nullopt : Look(last);
+  const auto st = last.empty() ? std::nullopt : StatFile(last);
   const uint64_t zeros = st.has_value() ? ZerosAtEnd(last, st->size) : 0;
   if (zeros == 0) return absl::OkStatus();
   // Logged first: after the cut nothing tells an agent that was killed in between that there were any.
@@ -270,7 +271,7 @@ RdbFile ReadRdbFile(const std::string& data_dir) {
   constexpr char kEndMark = '\xff';
   RdbFile out;
   const std::string path = data_dir + "/dump.rdb";
-  const auto st = Look(path);
+  const auto st = StatFile(path);
   if (!st.has_value()) return out;
   out.changed_ns = st->changed_ns;
   out.state = FileState::kWhole;

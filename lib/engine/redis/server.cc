@@ -88,7 +88,7 @@ absl::StatusOr<Info> RedisEngine::Ready(MonoTime deadline) {
 // Its parser judged the parameters. A library or a certificate that is missing, or a user whose rules another
 // version took, still ends it before it answers: it starts without them then, and status names them.
 absl::Status RedisEngine::Start(MonoTime deadline) {
-  guard_.Judge();  // it may be another version
+  guard_.MarkUnchecked();  // it may be another version
   absl::Status started;
   for (int tries = 0; tries < kStarts; ++tries) {
     MAINSTAY_RETURN_IF_ERROR(TrySettings(deadline));
@@ -100,7 +100,7 @@ absl::Status RedisEngine::Start(MonoTime deadline) {
     const std::string words = options_.last_error ? options_.last_error() : "";
     if (!words.empty())
       started = absl::InternalError(
-          absl::StrCat(options_.program, " ended while it started: ", guard_.Told(words)));
+          absl::StrCat(options_.program, " ended while it started: ", guard_.Redact(words)));
     if (tries > 0 && !guard_.StartFailed(words.empty() ? "its log says why" : words)) break;
   }
   MAINSTAY_RETURN_IF_ERROR(started);
@@ -110,7 +110,7 @@ absl::Status RedisEngine::Start(MonoTime deadline) {
 }
 
 absl::Status RedisEngine::StartOnce(bool with_users, MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(PrepareFiles(LookAtFiles(), with_users));
+  MAINSTAY_RETURN_IF_ERROR(PrepareFiles(InspectFiles(), with_users));
   answered_ = reviewed_ = false;
   control_.Close();
   probe_.Close();

@@ -53,7 +53,7 @@ bool NeedsRestart(const absl::Status& refused) {
 absl::Status RedisEngine::TrySettings(MonoTime deadline) {
   const std::string path = TrialPath(options_);
   absl::Status status = absl::OkStatus();
-  for (int round = 0; round < kRounds && !guard_.judged() && status.ok(); ++round) {
+  for (int round = 0; round < kRounds && !guard_.checked() && status.ok(); ++round) {
     const Settings settings = guard_.Active();
     const std::set<std::string> unknown = guard_.Unknown();
     MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, BuildConf({&options_, &settings, "", "", &unknown}));
@@ -74,7 +74,7 @@ absl::Status RedisEngine::TrySettings(MonoTime deadline) {
       if (old_aof &&
           guard_.Refuse("appendonly", "Mainstay supports append-only files only from Redis 7.0 on"))
         continue;
-      guard_.Judged();
+      guard_.MarkChecked();
       break;
     }
     const std::string& line = lines[static_cast<size_t>(trial->line) - 1];
@@ -133,7 +133,7 @@ absl::Status RedisEngine::ApplySettings(MonoTime deadline) {
         in_force_->insert_or_assign(name, value);
       } else if (RedisCode(set).empty()) {
         return set;
-      } else if (!NeedsRestart(set) || !guard_.judged()) {
+      } else if (!NeedsRestart(set) || !guard_.checked()) {
         again = guard_.Refuse(name, set.message()) || again;
       }
     }
@@ -210,7 +210,7 @@ AclUsers RedisEngine::ProvenUsers() const {
   return ClientUsers(out, true);
 }
 
-// Users that went are deleted (which ends their sessions), the others are made anew from their rules:
+// Users that went are deleted (which ends their sessions), the others are recreated from their rules:
 // sessions of users that stay go on.
 absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
   if (running_.major == 0) MAINSTAY_RETURN_IF_ERROR(Facts(deadline, "server").status());

@@ -118,7 +118,7 @@ void SettingsGuard::Take() {
   active_ = configured_;
   problems_.clear();
   before_failure_.reset();
-  judged_ = false;
+  checked_ = false;
 }
 
 Settings SettingsGuard::Active() const {
@@ -146,14 +146,14 @@ std::vector<std::string> SettingsGuard::Harmful() const {
   return harmful_;
 }
 
-bool SettingsGuard::judged() const {
+bool SettingsGuard::checked() const {
   const std::lock_guard<std::mutex> guard(mutex_);
-  return judged_;
+  return checked_;
 }
 
-void SettingsGuard::Judge() {
+void SettingsGuard::MarkUnchecked() {
   const std::lock_guard<std::mutex> guard(mutex_);
-  judged_ = false;
+  checked_ = false;
   unknown_.clear();
   KeepDatabases();
 }
@@ -180,9 +180,9 @@ void SettingsGuard::KeepDatabases() {
               &*accepted_, &active_.parameters));
 }
 
-void SettingsGuard::Judged() {
+void SettingsGuard::MarkChecked() {
   const std::lock_guard<std::mutex> guard(mutex_);
-  judged_ = true;
+  checked_ = true;
 }
 
 const std::string* SettingsGuard::Former(const std::string& name) const {
@@ -208,12 +208,12 @@ bool SettingsGuard::Refuse(const std::string& name, absl::string_view words) {
   return RefuseLocked(name, words);
 }
 
-std::string SettingsGuard::Told(absl::string_view words) const {
+std::string SettingsGuard::Redact(absl::string_view words) const {
   const std::lock_guard<std::mutex> guard(mutex_);
-  return ToldLocked(words);
+  return RedactLocked(words);
 }
 
-std::string SettingsGuard::ToldLocked(absl::string_view words) const {
+std::string SettingsGuard::RedactLocked(absl::string_view words) const {
   const std::string told = WithoutSecrets(words, configured_.parameters);
   return accepted_.has_value() ? WithoutSecrets(told, *accepted_) : told;
 }
@@ -244,7 +244,7 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
   std::vector<std::string> of_former;
   active_ = Plain(std::move(former), &of_former);
   problems_.push_back(
-      absl::StrCat("Redis does not start (", ToldLocked(words),
+      absl::StrCat("Redis does not start (", RedactLocked(words),
                    ") with one of these redis.parameters: ", Cut(absl::StrJoin(unproven, ", "), 400), ". ",
                    before.empty() ? "Defaults are" : "The last working settings are",
                    " in force until they are corrected"));

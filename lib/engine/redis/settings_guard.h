@@ -2,7 +2,7 @@
 // refuses. A typing error then costs a warning, never a member that does not start.
 //
 //   SettingsGuard guard(path, settings);
-//   ... before a start: until guard.Judged() ask the server's own parser (ReadTrial), guard.Refuse what it refuses
+//   ... before a start: until guard.checked() ask the server's own parser (ReadTrial), guard.Refuse what it refuses
 //   ... the running server refuses one: guard.Refuse(name, its words)
 //   ... it ended while it started: guard.StartFailed(its words); true: others are active now, try again
 //   ... it runs: guard.Ran(those that it has): kept on disk for every later start
@@ -55,15 +55,15 @@ class SettingsGuard {
 
   std::vector<std::string> Harmful() const;  // the same of what the server takes, but does harm here
 
-  bool judged() const;  // the server's parser takes the active ones
-  void Judge();         // perhaps another server's parser
-  void Judged();
+  bool checked() const;  // the server's parser takes the active ones
+  void MarkUnchecked();  // perhaps another server's parser
+  void MarkChecked();
   // False: `name` is neither a parameter of the configuration nor a preset.
   bool Refuse(const std::string& name, absl::string_view words);
   // False: the parameters are not what kept it from starting, as far as can be known.
   bool StartFailed(absl::string_view words);
   // Its words for people: without the secrets among the parameters.
-  std::string Told(absl::string_view words) const;
+  std::string Redact(absl::string_view words) const;
   absl::Status Ran(const Parameters& in_force);
 
  private:
@@ -73,7 +73,7 @@ class SettingsGuard {
   const std::string* Former(const std::string& name) const;  // its accepted value; null: none
   void KeepDatabases();
   bool RefuseLocked(const std::string& name, absl::string_view words);
-  std::string ToldLocked(absl::string_view words) const;
+  std::string RedactLocked(absl::string_view words) const;
 
   const std::string path_;
   mutable std::mutex mutex_;
@@ -81,7 +81,7 @@ class SettingsGuard {
   Settings active_;
   std::optional<Parameters> accepted_;
   std::set<std::string> unknown_;
-  bool judged_ = false;
+  bool checked_ = false;
   std::vector<std::string> problems_;
   std::vector<std::string> harmful_;  // in `configured_`
   // Before a start without all that no server ran with; kept until it is known whether that was to blame.

@@ -24,7 +24,7 @@ std::string Mark(int64_t epoch, int64_t offset) {
 const std::string kWrite = Text({"SET", "x", "1"});
 const std::string kSelect = Text({"SELECT", "3"});
 
-std::optional<FoundMark> Find(const std::vector<std::string>& texts) {
+std::optional<LocatedMark> Find(const std::vector<std::string>& texts) {
   std::vector<Commands> files;
   for (const std::string& text : texts) {
     files.push_back({text.size(), [&text](uint64_t at, char* to, size_t size) {
@@ -41,7 +41,7 @@ TEST(PositionMarks, WhatFollowsTheLastOneCounts) {
   const std::string text = kSelect + kWrite + Mark(3, 100) + kWrite + Mark(4, 900) + kWrite + kWrite;
   const auto found = Find({text});
   ASSERT_TRUE(found.has_value());
-  EXPECT_EQ(*found, (FoundMark{4, 900, 2 * kWrite.size(), text.size()}));
+  EXPECT_EQ(*found, (LocatedMark{4, 900, 2 * kWrite.size(), text.size()}));
   EXPECT_FALSE(Find({kWrite + kWrite}).has_value());
   EXPECT_FALSE(Find({}).has_value());
   EXPECT_FALSE(Find({""}).has_value());
@@ -62,7 +62,7 @@ TEST(PositionMarks, WhatWouldNotBeLoadedDoesNotCount) {
         std::string(5000, '\0'), Text({"MULTI"}) + kWrite, Mark(4, 200).substr(0, 100)}) {
     const auto found = Find({whole + rest});
     ASSERT_TRUE(found.has_value()) << rest;
-    EXPECT_EQ(*found, (FoundMark{3, 100, kWrite.size(), whole.size()})) << rest;
+    EXPECT_EQ(*found, (LocatedMark{3, 100, kWrite.size(), whole.size()})) << rest;
   }
   const std::string transaction = Text({"multi"}) + kWrite + Text({"exec"});
   EXPECT_EQ(Find({whole + transaction})->since, kWrite.size() + transaction.size());
@@ -91,7 +91,7 @@ TEST(PositionMarks, IsFoundBehindLongValuesAndAcrossParts) {
 TEST(ReachOfAof, AMarkGoesBeforeANote) {
   DataState data;
   data.aof_reach = {4, 1000};
-  const FoundMark mark{4, 900, 50, 0};
+  const LocatedMark mark{4, 900, 50, 0};
   EXPECT_EQ(ReachOfAof(data, std::nullopt, 30), (Reach{4, 1030}));
   EXPECT_EQ(ReachOfAof(data, mark, 30), (Reach{4, 951})) << "notes of two members cannot be compared";
   // A primary that writes no marks, followed since.

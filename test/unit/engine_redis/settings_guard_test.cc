@@ -111,25 +111,25 @@ TEST_F(RedisSettings, AScriptIsToldLongBeforeTheServerCountsAsHung) {
 
 TEST_F(RedisSettings, ThereAreNeverFewerDatabases) {
   SettingsGuard fresh(Path(), With({{"databases", "4"}}));
-  fresh.Judge();
+  fresh.MarkUnchecked();
   EXPECT_EQ(fresh.Active().parameters.at("databases"), "4") << "nothing was written yet";
   ASSERT_TRUE(fresh.Ran({}).ok());  // with 16
-  fresh.Judge();
+  fresh.MarkUnchecked();
   EXPECT_EQ(fresh.Active().parameters.count("databases"), 0u);
   EXPECT_EQ(fresh.Problems(),
             (std::vector<std::string>{
                 "redis.parameters.databases = '4' is refused by Mainstay (with fewer databases keys would "
                 "end up in the wrong one; it can only be raised). It is left out until it is corrected"}));
   SettingsGuard more(Path(), With({{"databases", "32"}}));
-  more.Judge();
+  more.MarkUnchecked();
   ASSERT_TRUE(more.Ran(more.Active().parameters).ok());
   more.Configure(With({}));
   more.Take();
-  more.Judge();
+  more.MarkUnchecked();
   EXPECT_EQ(more.Active().parameters.at("databases"), "32") << "not set any more";
   more.Configure(With({{"databases", "20"}}));
   more.Take();
-  more.Judge();
+  more.MarkUnchecked();
   EXPECT_EQ(more.Active().parameters.at("databases"), "32");
   EXPECT_EQ(more.Problems().size(), 1u);
 }

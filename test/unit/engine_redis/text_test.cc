@@ -89,8 +89,8 @@ TEST(DataState, ReadsWhatAnEarlierVersionWrote) {
       R"("aof_seq":2,"aof_size":40,"floor_ms":5,"keys":true,"epoch":3,"leader":"","leader_address":"","following":0,)"
       R"("reign":3,"reign_from":10})");
   ASSERT_TRUE(read.ok()) << read.status();
-  EXPECT_EQ(JudgeData(*read, Server("run2", "random", 0, 5), 7).position, 707u);
-  EXPECT_EQ(JudgeData(*read, Server("run2", "random", 0, 5), 7).term, 3);
+  EXPECT_EQ(AssessData(*read, Server("run2", "random", 0, 5), 7).position, 707u);
+  EXPECT_EQ(AssessData(*read, Server("run2", "random", 0, 5), 7).term, 3);
   EXPECT_EQ(DecodeDataState(EncodeDataState(*read))->aof_reach, read->aof_reach);
 }
 
@@ -114,86 +114,86 @@ TEST(DataState, KeepsABoundedHistory) {
   EXPECT_TRUE(DecodeDataState(EncodeDataState(data)).ok());
 }
 
-TEST(JudgeData, TheSameProcessHasWhatItHad) {
-  const Verdict v = JudgeData(Known(), Server("run1", "new", 1000, 5));
+TEST(AssessData, TheSameProcessHasWhatItHad) {
+  const Verdict v = AssessData(Known(), Server("run1", "new", 1000, 5));
   EXPECT_FALSE(v.empty);
   EXPECT_FALSE(v.rolled_back);
   EXPECT_EQ(v.position, 1001u);
 }
 
-TEST(JudgeData, AnRdbFileTellsWhereItIs) {
-  const Verdict v = JudgeData(Known(), Server("run2", "old", 600, 5));
+TEST(AssessData, AnRdbFileTellsWhereItIs) {
+  const Verdict v = AssessData(Known(), Server("run2", "old", 600, 5));
   EXPECT_FALSE(v.empty);
   EXPECT_TRUE(v.rolled_back);
   EXPECT_EQ(v.position, 601u);
 }
 
-TEST(JudgeData, FromBeforeTheLastTerm) {
+TEST(AssessData, FromBeforeTheLastTerm) {
   DataState data = Known();
   data.term_from = 650;
-  EXPECT_EQ(JudgeData(data, Server("run2", "old", 600, 5)).term, 1);
-  EXPECT_EQ(JudgeData(data, Server("run2", "old", 650, 5)).term, 3) << "and of no later one";
-  EXPECT_EQ(JudgeData(data, Server("run1", "old", 600, 5)).term, 3) << "the same process";
+  EXPECT_EQ(AssessData(data, Server("run2", "old", 600, 5)).term, 1);
+  EXPECT_EQ(AssessData(data, Server("run2", "old", 650, 5)).term, 3) << "and of no later one";
+  EXPECT_EQ(AssessData(data, Server("run1", "old", 600, 5)).term, 3) << "the same process";
 }
 
 // A copy of the primary is of its term, also before the position at which this member noted the term.
-TEST(JudgeData, AnRdbFileTellsOfWhichTermItIs) {
+TEST(AssessData, AnRdbFileTellsOfWhichTermItIs) {
   DataState data = Known();
   data.terms = {2, 3};
   data.term_from = 650;
-  EXPECT_EQ(JudgeData(data, Server("run2", "old", 1000, 5)).term, 2);
-  EXPECT_EQ(JudgeData(data, Server("run2", "new", 600, 5)).term, 3);
+  EXPECT_EQ(AssessData(data, Server("run2", "old", 1000, 5)).term, 2);
+  EXPECT_EQ(AssessData(data, Server("run2", "new", 600, 5)).term, 3);
 }
 
-TEST(JudgeData, AnRdbFileThatDoesNotTellReachesWhatWasNotedOfIt) {
+TEST(AssessData, AnRdbFileThatDoesNotTellReachesWhatWasNotedOfIt) {
   DataState data = Known();
   data.loaded = SavedFile::kRdb;
   data.rdb_reach = {2, 90};
-  const Verdict v = JudgeData(data, Server("run2", "random", 0, 5), 31);
+  const Verdict v = AssessData(data, Server("run2", "random", 0, 5), 31);
   EXPECT_TRUE(v.rolled_back);
   EXPECT_EQ(v.term, 2);
   EXPECT_EQ(v.position, 90u);
 }
 
-TEST(JudgeData, AnAppendOnlyFileReachesWhatWasNotedOfIt) {
-  const Verdict v = JudgeData(Known(), Server("run2", "random", 0, 5));
+TEST(AssessData, AnAppendOnlyFileReachesWhatWasNotedOfIt) {
+  const Verdict v = AssessData(Known(), Server("run2", "random", 0, 5));
   EXPECT_FALSE(v.empty);
   EXPECT_TRUE(v.rolled_back);
   EXPECT_EQ(v.position, 700u);
 }
 
-TEST(JudgeData, AnAppendOnlyFileReachesWhatWasAppendedToIt) {
-  EXPECT_EQ(JudgeData(Known(), Server("run2", "random", 0, 5), 31).position, 731u);
-  EXPECT_EQ(JudgeData(Known(), Server("run2", "random", 0, 5), -31).position, 669u) << "its end was lost";
-  EXPECT_EQ(JudgeData(Known(), Server("run2", "random", 0, 5), INT64_MIN).position, 1u) << "another file";
-  EXPECT_EQ(JudgeData(Known(), Server("run2", "old", 600, 5), 31).position, 601u) << "a file that tells";
-  EXPECT_EQ(JudgeData(Known(), Server("run2", "random", 0, 0), 31).position, 0u) << "nothing came back";
+TEST(AssessData, AnAppendOnlyFileReachesWhatWasAppendedToIt) {
+  EXPECT_EQ(AssessData(Known(), Server("run2", "random", 0, 5), 31).position, 731u);
+  EXPECT_EQ(AssessData(Known(), Server("run2", "random", 0, 5), -31).position, 669u) << "its end was lost";
+  EXPECT_EQ(AssessData(Known(), Server("run2", "random", 0, 5), INT64_MIN).position, 1u) << "another file";
+  EXPECT_EQ(AssessData(Known(), Server("run2", "old", 600, 5), 31).position, 601u) << "a file that tells";
+  EXPECT_EQ(AssessData(Known(), Server("run2", "random", 0, 0), 31).position, 0u) << "nothing came back";
 }
 
-TEST(JudgeData, NothingCameBack) {
-  const Verdict v = JudgeData(Known(), Server("run2", "random", 0, 0));
+TEST(AssessData, NothingCameBack) {
+  const Verdict v = AssessData(Known(), Server("run2", "random", 0, 0));
   EXPECT_TRUE(v.empty);
   EXPECT_EQ(v.position, 0u);
   // Nothing had been there either: nothing is missing.
   DataState none = Known();
   none.keys = false;
-  EXPECT_FALSE(JudgeData(none, Server("run2", "random", 0, 0)).empty);
-  EXPECT_TRUE(JudgeData(none, Server("run2", "random", 0, 0)).rolled_back);
+  EXPECT_FALSE(AssessData(none, Server("run2", "random", 0, 0)).empty);
+  EXPECT_TRUE(AssessData(none, Server("run2", "random", 0, 0)).rolled_back);
 }
 
-TEST(JudgeData, AFullResyncThatDidNotEndLeavesNothing) {
+TEST(AssessData, AFullResyncThatDidNotEndLeavesNothing) {
   Info info = Server("run1", "new", 1000, 0);
   info.replication->applied_offset = 1;
-  EXPECT_TRUE(JudgeData(Known(), info).empty);
+  EXPECT_TRUE(AssessData(Known(), info).empty);
   info.replication->applied_offset = 1000;  // FLUSHALL by a client
-  EXPECT_FALSE(JudgeData(Known(), info).empty);
+  EXPECT_FALSE(AssessData(Known(), info).empty);
 }
 
-TEST(JudgeData, WithoutAClusterOrToBeCopiedAnew) {
-  EXPECT_TRUE(JudgeData(DataState{}, Server("run1", "x", 5, 5)).empty);
+TEST(AssessData, WithoutAClusterOrToBeCopiedAnew) {
+  EXPECT_TRUE(AssessData(DataState{}, Server("run1", "x", 5, 5)).empty);
   DataState again = Known();
   again.reinit = true;
-  EXPECT_TRUE(JudgeData(again, Server("run1", "new", 1000, 5)).empty);
+  EXPECT_TRUE(AssessData(again, Server("run1", "new", 1000, 5)).empty);
 }
 
 // ---- redis.conf ----
