@@ -11,7 +11,7 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr int kGoneLooks = 3;
+constexpr int kPollsUntilGone = 3;
 
 }  // namespace
 
@@ -38,13 +38,13 @@ void ConfigWatch::Watch(const std::vector<std::string>& files) {
   files_ = std::move(next);
 }
 
-bool ConfigWatch::Look() {
+bool ConfigWatch::Poll() {
   bool changed = false;
   for (auto& [file, known] : files_) {
     const Mark now = Now(file);
     const Mark before = std::exchange(known.seen, now);
     known.gone = now.inode == 0 ? known.gone + 1 : 0;
-    if (now == known.told || (known.gone > 0 && known.gone < kGoneLooks)) continue;
+    if (now == known.told || (known.gone > 0 && known.gone < kPollsUntilGone)) continue;
     if (known.gone == 0 && now.SameFile(known.told) && !(now == before)) continue;  // still being written
     known.told = now;
     changed = true;

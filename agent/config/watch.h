@@ -1,7 +1,7 @@
 // Notices that a file of the configuration was replaced, without a signal: Kubernetes swaps a symlink and tells nobody.
 //
 //   ConfigWatch watch(WatchedFiles(source, config));
-//   ... every 10 s: if (watch.Look()) reload; then watch.Watch(WatchedFiles(source, new_config));
+//   ... every 10 s: if (watch.Poll()) reload; then watch.Watch(WatchedFiles(source, new_config));
 //
 // A file that was replaced (rename, swapped symlink) is told at the next look; one
 // that is written in place is told when two looks in a row saw it the same, so that
@@ -23,7 +23,7 @@
 
 namespace mainstay::agent {
 
-inline constexpr Duration kConfigLookEvery = std::chrono::seconds(10);
+inline constexpr Duration kConfigPollInterval = std::chrono::seconds(10);
 
 class ConfigWatch {
  public:
@@ -31,7 +31,7 @@ class ConfigWatch {
   // Other files from now on; as they are now they are known.
   void Watch(const std::vector<std::string>& files);
   // Has one of them changed since it was last told, or first watched?
-  bool Look();
+  bool Poll();
 
  private:
   struct Mark {

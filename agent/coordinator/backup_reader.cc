@@ -47,7 +47,7 @@ absl::Status AddBackups(const std::string& catalog, v1::ListBackupsReply* out) {
   std::stable_sort(all.begin(), all.end(),
                    [](const auto* a, const auto* b) { return a->ended_ms > b->ended_ms; });
   for (const backup::BackupInfo* b : all) {
-    if (out->backups_size() == kMaxBackupsTold) break;
+    if (out->backups_size() == kMaxBackupsListed) break;
     v1::BackupInfo* to = out->add_backups();
     to->set_id(b->id);
     *to->mutable_time() = google::protobuf::util::TimeUtil::MillisecondsToTimestamp(b->ended_ms);

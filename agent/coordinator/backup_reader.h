@@ -36,8 +36,8 @@ class BackupReader {
   rpc::AdminForward* const forward_;
 };
 
-// The newest of `catalog`, JSON of `mainstay backup list` by zstd; at most kMaxBackupsTold.
-inline constexpr int kMaxBackupsTold = 1000;
+// The newest of `catalog`, JSON of `mainstay backup list` by zstd; at most kMaxBackupsListed.
+inline constexpr int kMaxBackupsListed = 1000;
 absl::Status AddBackups(const std::string& catalog, v1::ListBackupsReply* out);
 
 }  // namespace mainstay::agent

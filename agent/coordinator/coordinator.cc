@@ -46,7 +46,7 @@ constexpr double kKubeRate = 50;              // calls a second: a record for ea
 constexpr int kBrowsers = 128;                // connections to the page
 constexpr size_t kPendingBytes = 16 << 20;    // of its answers that are being written
 constexpr Duration kAct = milliseconds(500);  // from the permission to a question that has left
-constexpr Duration kLookAtLock = milliseconds(200);
+constexpr Duration kLockPollInterval = milliseconds(200);
 constexpr double kReviews = 50;  // questions to Kubernetes a second: who has that token?
 constexpr Duration kReview = seconds(3);
 constexpr Duration kTurn = seconds(1);  // the loop turns at least so often: health looks at it
@@ -78,7 +78,7 @@ class Coordinator {
   absl::Status BuildTls();
   void FindListed();
   absl::Status MayChange() const;
-  void LookAtLock();
+  void PollLock();
   void Turn();
   void Heard(const std::string& address, std::shared_ptr<const v1::Status> status);
   void Failed(const std::string& address, const absl::Status& why);
@@ -208,7 +208,7 @@ absl::Status Coordinator::Build() {
   finder_ = std::make_unique<Finder>(
       &loop_,
       [this](const std::string& address) {
-        fleet_.Found(address, "");
+        fleet_.AddAgent(address, "");
         watch_->Watch(address);
       },
       [this](const std::string& address) {
@@ -221,7 +221,7 @@ absl::Status Coordinator::Build() {
         PodFinder::Options{.namespaces = settings_.namespaces, .selector = settings_.selector},
         [this](const PodAgent& agent) {
           agent_tls_->SetCluster(agent.address, agent.cluster);
-          fleet_.Found(agent.address, agent.ns);
+          fleet_.AddAgent(agent.address, agent.ns);
           watch_->Watch(agent.address);
         },
         [this](const PodAgent& agent) {
@@ -285,7 +285,7 @@ int Coordinator::Run() {
   if (elector_ != nullptr) elector_->Start();
   FindListed();
   if (pods_ != nullptr) pods_->Start();
-  LookAtLock();
+  PollLock();
   Turn();
   server_->SetServing(true);
   io_.run();
@@ -293,10 +293,10 @@ int Coordinator::Run() {
 }
 
 // Whether this replica makes changes is looked at before each of them, too; here its term begins and ends.
-void Coordinator::LookAtLock() {
+void Coordinator::PollLock() {
   planner_->Lead(MayChange().ok());
   backups_->Lead(MayChange().ok());
-  if (elector_ != nullptr) loop_.At(loop_.Now() + kLookAtLock, [this] { LookAtLock(); });
+  if (elector_ != nullptr) loop_.At(loop_.Now() + kLockPollInterval, [this] { PollLock(); });
 }
 
 void Coordinator::Turn() {

@@ -15,7 +15,7 @@ using coordinator::PlanStatus;
 
 namespace {
 
-constexpr int kMaxPlansTold = 1000;
+constexpr int kMaxPlansListed = 1000;
 constexpr Duration kAskMember = std::chrono::seconds(5);
 constexpr Duration kReserve = std::chrono::milliseconds(100);  // of a caller's deadline, for the way back
 
@@ -272,8 +272,8 @@ void CoordinatorApi::ListPlans(v1::ListPlansRequest request, Done<v1::ListPlansR
                        return std::pair(a.created().seconds(), a.created().nanos()) >
                               std::pair(b.created().seconds(), b.created().nanos());
                      });
-    if (out.plans_size() > kMaxPlansTold)
-      out.mutable_plans()->DeleteSubrange(kMaxPlansTold, out.plans_size() - kMaxPlansTold);
+    if (out.plans_size() > kMaxPlansListed)
+      out.mutable_plans()->DeleteSubrange(kMaxPlansListed, out.plans_size() - kMaxPlansListed);
     return out;
   });
 }

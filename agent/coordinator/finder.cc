@@ -12,7 +12,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr Duration kLookEvery = std::chrono::seconds(1);
+constexpr Duration kDiscoveryInterval = std::chrono::seconds(1);
 constexpr int kDepth = 1;  // folders below the directory
 
 }  // namespace
@@ -36,17 +36,17 @@ absl::StatusOr<std::vector<std::string>> ListSockets(const std::string& director
   return out;
 }
 
-Finder::Finder(Loop* loop, Tell found, Tell lost)
+Finder::Finder(Loop* loop, Callback found, Callback lost)
     : loop_(loop), found_(std::move(found)), lost_(std::move(lost)) {}
 
 void Finder::Configure(std::vector<std::string> agents, std::string directory) {
   agents_ = std::move(agents);
   if (std::exchange(directory_, std::move(directory)) != directory_) sockets_.clear();
   Settle();
-  Look();
+  Poll();
 }
 
-void Finder::Look() {
+void Finder::Poll() {
   loop_->Cancel(std::exchange(timer_, 0));
   if (directory_.empty()) return;
   // A listing that hangs keeps the place: no second one is begun.
@@ -56,9 +56,9 @@ void Finder::Look() {
       if (!alive.expired() && directory == directory_) Took(sockets);
     });
   });
-  timer_ = loop_->At(loop_->Now() + kLookEvery, [this] {
+  timer_ = loop_->At(loop_->Now() + kDiscoveryInterval, [this] {
     timer_ = 0;
-    Look();
+    Poll();
   });
 }
 

@@ -23,19 +23,19 @@ inline constexpr size_t kMaxAgents = 20000;
 
 class Finder {
  public:
-  using Tell = std::function<void(const std::string& address)>;
-  Finder(Loop* loop, Tell found, Tell lost);
+  using Callback = std::function<void(const std::string& address)>;
+  Finder(Loop* loop, Callback found, Callback lost);
   // From here on: these and the sockets of `directory` ("" : none).
   void Configure(std::vector<std::string> agents, std::string directory);
   bool Stop(Duration patience);
 
  private:
-  void Look();
+  void Poll();
   void Took(const absl::StatusOr<std::vector<std::string>>& sockets);
   void Settle();
 
   Loop* const loop_;
-  const Tell found_, lost_;
+  const Callback found_, lost_;
   std::vector<std::string> agents_;
   std::string directory_;
   std::vector<std::string> sockets_;

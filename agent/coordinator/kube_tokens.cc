@@ -48,7 +48,7 @@ class Once {
   rpc::TokenAuthorizer::Done done_;
 };
 
-absl::Status CannotTell(const kube::Error& error) {
+absl::Status AuthUnavailable(const kube::Error& error) {
   return absl::UnavailableError(absl::StrCat("Kubernetes could not authenticate you: ", error.message));
 }
 
@@ -143,7 +143,7 @@ absl::StatusOr<KubeTokens::TokenUser> KubeTokens::Review(const std::string& toke
   const kube::Result result =
       options_.create({"authentication.k8s.io", "v1", "", "tokenreviews", "", ""},
                       ReviewOf("authentication.k8s.io", "TokenReview", std::move(spec)));
-  if (!result.ok()) return CannotTell(result.error);
+  if (!result.ok()) return AuthUnavailable(result.error);
   const Json* status = StatusOf(result);
   TokenUser out;
   out.until = BootClock().Now() + options_.keep_refusal;
@@ -179,7 +179,7 @@ absl::Status KubeTokens::MayDo(const TokenUser& person, const std::string& verb)
   const kube::Result result =
       options_.create({"authorization.k8s.io", "v1", "", "subjectaccessreviews", "", ""},
                       ReviewOf("authorization.k8s.io", "SubjectAccessReview", std::move(spec)));
-  if (!result.ok()) return CannotTell(result.error);
+  if (!result.ok()) return AuthUnavailable(result.error);
   const Json* status = StatusOf(result);
   if (IsTrue(status, "allowed") && !IsTrue(status, "denied")) return absl::OkStatus();
   return absl::PermissionDeniedError(

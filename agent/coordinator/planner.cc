@@ -26,8 +26,8 @@ constexpr Duration kStorePatience = std::chrono::seconds(5);  // one access to a
 constexpr Duration kStorePause = std::chrono::milliseconds(500);
 constexpr Duration kReadPause = std::chrono::seconds(5);  // before a record that cannot be read is read again
 constexpr Duration kRecordPatience = std::chrono::seconds(60);  // then a plan that cannot be recorded ends
-constexpr int kLooksForLeader = 8;                              // before there is none
-constexpr Duration kLeaderLook = std::chrono::milliseconds(250);
+constexpr int kMaxLeaderPolls = 8;                              // before there is none
+constexpr Duration kLeaderPollInterval = std::chrono::milliseconds(250);
 constexpr Duration kCall = std::chrono::seconds(55);     // one question; less than kAskPatience
 constexpr Duration kSwapCall = std::chrono::minutes(6);  // the same of kSwapPatience
 
@@ -244,8 +244,8 @@ void Planner::Begin(const ClusterKey& key, const PlanRequest& ask, const Done<Pl
   const coordinator::ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
   absl::StatusOr<v1::Plan> plan = coordinator::MakePlan(ask, now, UnixMillis());
   // The news of a renewed lease may be a moment behind the end of the former one.
-  if (absl::IsFailedPrecondition(plan.status()) && now.leader == nullptr && looks < kLooksForLeader) {
-    parts_.loop->At(parts_.loop->Now() + kLeaderLook, [this, key, ask, done, looks] {
+  if (absl::IsFailedPrecondition(plan.status()) && now.leader == nullptr && looks < kMaxLeaderPolls) {
+    parts_.loop->At(parts_.loop->Now() + kLeaderPollInterval, [this, key, ask, done, looks] {
       const absl::Status may = MayChange();
       may.ok() ? Begin(key, ask, done, looks + 1) : done(may);
     });
@@ -348,7 +348,7 @@ void Planner::Heard(const ClusterKey& key) {
 void Planner::Drive(const ClusterKey& key) {
   const std::shared_ptr<ActivePlan> running = RunningOf(key);
   if (running == nullptr || running->busy || !MayChange().ok()) return;
-  Next next = running->run.Look(parts_.fleet->Now(key, parts_.loop->Now()), parts_.loop->Now());
+  Next next = running->run.Advance(parts_.fleet->Now(key, parts_.loop->Now()), parts_.loop->Now());
   if (next.kind == Next::Kind::kEnded) return End(key);
   if (next.kind == Next::Kind::kWait) return;
   TryRecord(key, [this, key, question = std::move(next.question)] { Send(key, question); });
@@ -376,7 +376,7 @@ void Planner::Send(const ClusterKey& key, const Question& question) {
 
 void Planner::Keep(ClusterPlans* plans, const v1::Plan& ended) {
   plans->ended.insert(plans->ended.begin(), ended);
-  if (plans->ended.size() > coordinator::kMaxKeptPlans) plans->ended.pop_back();
+  if (plans->ended.size() > coordinator::kMaxEndedPlans) plans->ended.pop_back();
 }
 
 void Planner::End(const ClusterKey& key) {

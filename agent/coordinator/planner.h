@@ -6,7 +6,7 @@
 // with its coordinator.
 //
 // Thread rules: the loop; answers come on it. Bounds: a plan per cluster that runs and one that waits for its
-// time, kMaxKeptPlans that ended.
+// time, kMaxEndedPlans that ended.
 #ifndef MAINSTAY_AGENT_COORDINATOR_PLANNER_H_
 #define MAINSTAY_AGENT_COORDINATOR_PLANNER_H_
 
@@ -108,7 +108,7 @@ class Planner {
   void End(const coordinator::ClusterKey& key);
   void BeginPlanned(const coordinator::ClusterKey& key, v1::Plan plan,
                     const Done<coordinator::PlanStatus>& done);
-  void LookAtPlanned(const coordinator::ClusterKey& key);
+  void CheckScheduled(const coordinator::ClusterKey& key);
   absl::StatusOr<v1::Plan> CancelPlanned(const coordinator::ClusterKey& key, const std::string& by);
   void Keep(ClusterPlans* plans, const v1::Plan& ended);
   MonoTime NextTick() const;

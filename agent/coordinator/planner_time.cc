@@ -55,7 +55,7 @@ void Planner::Tick() {
     }
   }
   for (const ClusterKey& key : running) Drive(key);
-  for (const ClusterKey& key : planned) LookAtPlanned(key);
+  for (const ClusterKey& key : planned) CheckScheduled(key);
   Arm();
 }
 
@@ -100,7 +100,7 @@ absl::StatusOr<v1::Plan> Planner::CancelPlanned(const ClusterKey& key, const std
   return run.plan();
 }
 
-void Planner::LookAtPlanned(const ClusterKey& key) {
+void Planner::CheckScheduled(const ClusterKey& key) {
   ClusterPlans& plans = clusters_[key];
   if (!MayChange().ok() || !plans.planned || plans.running != nullptr) return;
   if (!coordinator::TimeHasCome(&*plans.planned, parts_.fleet->Now(key, parts_.loop->Now()), UnixMillis()))

@@ -174,7 +174,7 @@ class PodFinder::Watcher {
         case kube::Watch::Outcome::kEvent:
           if (std::string v = kube::MetaText(item.event.object, "resourceVersion"); !v.empty())
             *version = std::move(v);
-          Tell(item.event);
+          ForwardEvent(item.event);
           break;
         case kube::Watch::Outcome::kTimeout:
         case kube::Watch::Outcome::kInterrupted:
@@ -191,7 +191,7 @@ class PodFinder::Watcher {
     return false;
   }
 
-  void Tell(const kube::WatchEvent& event) {
+  void ForwardEvent(const kube::WatchEvent& event) {
     if (event.type == kube::WatchEvent::Type::kBookmark || event.type == kube::WatchEvent::Type::kError)
       return;
     const bool gone = event.type == kube::WatchEvent::Type::kDeleted;
@@ -213,7 +213,7 @@ class PodFinder::Watcher {
   ThreadWorker worker_{"pods", 1};
 };
 
-PodFinder::PodFinder(Loop* loop, kube::Client* client, Options options, Tell found, Tell lost)
+PodFinder::PodFinder(Loop* loop, kube::Client* client, Options options, Callback found, Callback lost)
     : loop_(loop),
       client_(client),
       options_(std::move(options)),

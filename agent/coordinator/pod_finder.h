@@ -49,8 +49,8 @@ class PodFinder {
     std::vector<std::string> namespaces;
     std::string selector = kClusterLabel;
   };
-  using Tell = std::function<void(const PodAgent&)>;
-  PodFinder(Loop* loop, kube::Client* client, Options options, Tell found, Tell lost);
+  using Callback = std::function<void(const PodAgent&)>;
+  PodFinder(Loop* loop, kube::Client* client, Options options, Callback found, Callback lost);
   ~PodFinder();
   void Start();
   // False: a thread did not end in time and was left behind.
@@ -66,7 +66,7 @@ class PodFinder {
   Loop* const loop_;
   kube::Client* const client_;
   const Options options_;
-  const Tell found_, lost_;
+  const Callback found_, lost_;
   std::map<std::string, Pods> known_;  // by namespace
   std::vector<std::shared_ptr<Watcher>> watchers_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -68,8 +68,8 @@ std::string WhyNot(const std::string& member, const absl::StatusOr<v1::SettingsR
 
 }  // namespace
 
-absl::StatusOr<SharedSettings::ClusterSnapshot> SharedSettings::Look(const v1::ClusterRef& cluster,
-                                                                     MonoTime deadline) const {
+absl::StatusOr<SharedSettings::ClusterSnapshot> SharedSettings::TakeSnapshot(const v1::ClusterRef& cluster,
+                                                                             MonoTime deadline) const {
   ClusterSnapshot snapshot;
   MAINSTAY_ASSIGN_OR_RETURN(snapshot.key, parts_.fleet->Resolve(cluster));
   const ClusterNow now = parts_.fleet->Now(snapshot.key, parts_.loop->Now());
@@ -128,7 +128,7 @@ absl::StatusOr<v1::GetConfigReply> SharedSettings::GetNow(const ClusterSnapshot&
 
 void SharedSettings::Get(const v1::GetConfigRequest& request, MonoTime deadline,
                          const Done<v1::GetConfigReply>& done) {
-  const absl::StatusOr<ClusterSnapshot> snapshot = Look(request.cluster(), deadline);
+  const absl::StatusOr<ClusterSnapshot> snapshot = TakeSnapshot(request.cluster(), deadline);
   if (!snapshot.ok()) return done(snapshot.status());
   const auto asked = std::find_if(snapshot->up.begin(), snapshot->up.end(), [&](const Target& a) {
     return request.member().empty() || a.member == request.member();
@@ -156,7 +156,7 @@ void SharedSettings::Edit(const v1::EditConfigRequest& request, const std::strin
         absl::InvalidArgumentError(absl::StrCat("yaml: is longer than ", kMaxShared, " bytes; shorten it")));
   if (absl::Status status = parts_.planner->MayChange(); !status.ok()) return done(status);
   if (auto key = parts_.fleet->ResolveForChange(request.cluster()); !key.ok()) return done(key.status());
-  const absl::StatusOr<ClusterSnapshot> snapshot = Look(request.cluster(), deadline);
+  const absl::StatusOr<ClusterSnapshot> snapshot = TakeSnapshot(request.cluster(), deadline);
   if (!snapshot.ok()) return done(snapshot.status());
   const absl::Status expected =
       coordinator::CheckExpected(request.meta(), parts_.fleet->Now(snapshot->key, parts_.loop->Now()));
@@ -207,7 +207,7 @@ absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const ClusterSnapsho
          {"change", out.diff()}});
   }
   for (std::string& refused : ReloadAll(snapshot, request, actor)) out.add_refused(std::move(refused));
-  TellEffect(snapshot, request.yaml(), &out);
+  DescribeEffect(snapshot, request.yaml(), &out);
   return out;
 }
 
@@ -239,8 +239,8 @@ std::vector<std::string> SharedSettings::ReloadAll(const ClusterSnapshot& snapsh
   return refused;
 }
 
-void SharedSettings::TellEffect(const ClusterSnapshot& snapshot, const std::string& yaml,
-                                v1::EditConfigReply* out) const {
+void SharedSettings::DescribeEffect(const ClusterSnapshot& snapshot, const std::string& yaml,
+                                    v1::EditConfigReply* out) const {
   const Replies now = AskAll(snapshot.up, {}, snapshot.deadline);
   for (size_t i = 0; i < now.size(); ++i) {
     const bool there = now[i].ok() && now[i]->shared() == yaml;

@@ -54,7 +54,7 @@ class SharedSettings {
   };
   using Replies = std::vector<absl::StatusOr<v1::SettingsReply>>;
 
-  absl::StatusOr<ClusterSnapshot> Look(const v1::ClusterRef& cluster, MonoTime deadline) const;
+  absl::StatusOr<ClusterSnapshot> TakeSnapshot(const v1::ClusterRef& cluster, MonoTime deadline) const;
   Replies AskAll(const std::vector<Target>& members, const v1::SettingsRequest& request,
                  MonoTime deadline) const;
   absl::StatusOr<v1::GetConfigReply> GetNow(const ClusterSnapshot& snapshot, const Target& member) const;
@@ -63,7 +63,8 @@ class SharedSettings {
                                               const std::string& actor) const;
   std::vector<std::string> ReloadAll(const ClusterSnapshot& snapshot, const v1::EditConfigRequest& request,
                                      const std::string& actor) const;
-  void TellEffect(const ClusterSnapshot& snapshot, const std::string& yaml, v1::EditConfigReply* out) const;
+  void DescribeEffect(const ClusterSnapshot& snapshot, const std::string& yaml,
+                      v1::EditConfigReply* out) const;
 
   const Parts parts_;
 };

@@ -81,10 +81,11 @@ struct Entry {
   bool due(int64_t now) const { return now > seen.until - (seen.until - seen.from) / 3; }
 };
 
-Entry Look(const std::string& name, const std::string& path) {
+Entry Inspect(const std::string& name, const std::string& path) {
   Entry out{.name = name};
   const auto text = ReadFile(path, kMaxPem);
-  const auto seen = text.ok() ? certs::Look(*text) : absl::StatusOr<certs::CertificateFacts>(text.status());
+  const auto seen =
+      text.ok() ? certs::Inspect(*text) : absl::StatusOr<certs::CertificateFacts>(text.status());
   if (seen.ok()) {
     out.seen = *seen;
   } else {
@@ -96,7 +97,7 @@ Entry Look(const std::string& name, const std::string& path) {
 // The authority first, then the others by name.
 absl::StatusOr<std::vector<Entry>> List(const std::string& dir) {
   if (!Exists(dir + "/ca.crt")) return Open(dir).status();  // says what to do
-  std::vector<Entry> out = {Look("ca", dir + "/ca.crt")};
+  std::vector<Entry> out = {Inspect("ca", dir + "/ca.crt")};
   std::error_code error;
   std::vector<std::string> names;
   for (fs::directory_iterator it(dir, error); !error && it != fs::directory_iterator(); it.increment(error)) {
@@ -104,7 +105,8 @@ absl::StatusOr<std::vector<Entry>> List(const std::string& dir) {
   }
   if (error) return absl::UnavailableError(absl::StrCat("listing ", dir, ": ", error.message()));
   std::sort(names.begin(), names.end());
-  for (const std::string& name : names) out.push_back(Look(name, absl::StrCat(dir, "/", name, "/tls.crt")));
+  for (const std::string& name : names)
+    out.push_back(Inspect(name, absl::StrCat(dir, "/", name, "/tls.crt")));
   return out;
 }
 
@@ -215,7 +217,7 @@ int CertsIssue(const CertsFlags& flags, const Program& program) {
   if (status.ok() && flags.keep_key) status = Put(folder + "/keep-key", "");
   if (status.ok()) status = PutLeaf(folder, *authority, *key, *cert);
   if (!status.ok()) return Fail("issue", status, program);
-  const auto seen = certs::Look(*cert);
+  const auto seen = certs::Inspect(*cert);
   *program.out << rpc::ToUri(who) << ": " << folder << "/{ca.crt,tls.crt,tls.key}, valid until "
                << (seen.ok() ? Day(seen->until) : "?") << "\n";
   if (role == rpc::Role::kAgent || role == rpc::Role::kCoordinator) {
@@ -251,7 +253,7 @@ int CertsRenew(const CertsFlags& flags, const Program& program) {
                                                    : RenewLeaf(flags, *authority, entry);
     if (!status.ok()) return Fail("renew", status, program);
     const std::string path = absl::StrCat(flags.dir, entry.name == "ca" ? "" : "/" + entry.name);
-    const Entry now = Look(entry.name, path + (entry.name == "ca" ? "/ca.crt" : "/tls.crt"));
+    const Entry now = Inspect(entry.name, path + (entry.name == "ca" ? "/ca.crt" : "/tls.crt"));
     *program.out << entry.name << ": valid until " << Day(now.seen.until) << "; copy " << path
                  << (entry.name == "ca" ? "/ca.crt to everybody" : " again") << "\n";
     ++renewed;

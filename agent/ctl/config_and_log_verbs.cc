@@ -29,7 +29,7 @@ namespace {
 constexpr Duration kFollowPause = std::chrono::seconds(1);
 constexpr size_t kMaxLine = 64 * 1024;
 
-int Tell(const Program& program, const char* verb, int code, const std::string& text) {
+int PrintFailure(const Program& program, const char* verb, int code, const std::string& text) {
   *program.err << "mainstay " << verb << ": " << text << "\n";
   return code;
 }
@@ -74,14 +74,14 @@ class AgentLogs {
   int Go() {
     const MonoTime end = BootClock().Now() + common_.timeout;
     const Seeds seeds = FindSeeds(common_, program_);
-    if (!seeds.problem.empty()) return Tell(program_, "logs", kExitUsage, seeds.problem);
+    if (!seeds.problem.empty()) return PrintFailure(program_, "logs", kExitUsage, seeds.problem);
     const Cluster cluster =
         Discover(seeds.addresses, false, std::min<Duration>(kPatience, common_.timeout), seeds.tls);
     if (const int code = CheckAnswers("logs", cluster, seeds, common_, program_); code != kExitOk)
       return code;
     if (!member_.empty() && cluster.members.count(member_) == 0)
-      return Tell(program_, "logs", kExitUsage,
-                  absl::StrCat(Printable(member_), " is not a member; `mainstay status` lists them"));
+      return PrintFailure(program_, "logs", kExitUsage,
+                          absl::StrCat(Printable(member_), " is not a member; `mainstay status` lists them"));
     for (;;) {
       std::vector<v1::LogLine> lines;
       for (const auto& [name, known] : cluster.members) {
@@ -180,7 +180,7 @@ absl::StatusOr<std::string> Wanted(const EditFlags& flags, const std::string& no
   return agent::EditSharedSettings(now, set, flags.unset);
 }
 
-int TellEdited(const v1::EditConfigReply& reply, const Common& common, const Program& program) {
+int PrintEditResult(const v1::EditConfigReply& reply, const Common& common, const Program& program) {
   const auto join = [](const auto& list) {
     std::string out;
     for (const std::string& s : list) absl::StrAppend(&out, out.empty() ? "" : ", ", Printable(s));
@@ -263,7 +263,7 @@ int ShowConfig(const std::string& member, const Common& common, const Program& p
     return kExitOk;
   }
   const Seeds seeds = FindSeeds(common, program);
-  if (!seeds.problem.empty()) return Tell(program, "config show", kExitUsage, seeds.problem);
+  if (!seeds.problem.empty()) return PrintFailure(program, "config show", kExitUsage, seeds.problem);
   const Cluster cluster =
       Discover(seeds.addresses, false, std::min<Duration>(kPatience, common.timeout), seeds.tls);
   if (const int code = CheckAnswers("config show", cluster, seeds, common, program); code != kExitOk)
@@ -273,12 +273,13 @@ int ShowConfig(const std::string& member, const Common& common, const Program& p
                                                      : cluster.leader;
   const auto it = cluster.members.find(whose);
   if (it == cluster.members.end())
-    return Tell(program, "config show", kExitUsage,
-                absl::StrCat(Printable(whose), " is not a member; `mainstay status` lists them"));
+    return PrintFailure(program, "config show", kExitUsage,
+                        absl::StrCat(Printable(whose), " is not a member; `mainstay status` lists them"));
   const auto reply = rpc::AdminClient(it->second.address, seeds.tls).GetSettings(kPatience);
   if (!reply.ok())
-    return Tell(program, "config show", kExitUnreachable,
-                absl::StrCat(Printable(whose), ": ", Printable(std::string(reply.status().message()))));
+    return PrintFailure(
+        program, "config show", kExitUnreachable,
+        absl::StrCat(Printable(whose), ": ", Printable(std::string(reply.status().message()))));
   v1::GetConfigReply shown;
   shown.set_member(reply->member());
   shown.set_yaml(reply->yaml());
@@ -290,13 +291,15 @@ int ShowConfig(const std::string& member, const Common& common, const Program& p
 
 int EditConfig(const EditFlags& flags, const Common& common, const Program& program) {
   if (Coordinators(common, program).empty())
-    return Tell(program, "config edit", kExitUsage,
-                "a coordinator is needed, since all members share the change; give --coordinator, or change "
-                "the members' files");
+    return PrintFailure(
+        program, "config edit", kExitUsage,
+        "a coordinator is needed, since all members share the change; give --coordinator, or change "
+        "the members' files");
   const auto now = AskConfig("", common, program);
   if (!now.ok()) return ExplainCoordinator("config edit", now.status(), common, program);
   const absl::StatusOr<std::string> wanted = Wanted(flags, now->shared());
-  if (!wanted.ok()) return Tell(program, "config edit", kExitUsage, std::string(wanted.status().message()));
+  if (!wanted.ok())
+    return PrintFailure(program, "config edit", kExitUsage, std::string(wanted.status().message()));
   v1::EditConfigRequest request;
   request.mutable_meta()->set_id(UuidV7());
   request.mutable_meta()->set_reason(common.reason);
@@ -313,14 +316,14 @@ int EditConfig(const EditFlags& flags, const Common& common, const Program& prog
   if (!reply.ok()) return ExplainCoordinator("config edit", reply.status(), common, program);
   if (!IsData(common))
     *program.out << (reply->diff().empty() ? "nothing changes at the leader\n" : reply->diff());
-  if (common.dry_run) return TellEdited(*reply, common, program);
+  if (common.dry_run) return PrintEditResult(*reply, common, program);
   if (!Confirmed(absl::StrCat("Change this for all members of ",
                               Printable(common.cluster.empty() ? "the cluster" : common.cluster), "?"),
                  "", common, program))
-    return Tell(program, "config edit", kExitRefused, "not confirmed; nothing was done");
+    return PrintFailure(program, "config edit", kExitRefused, "not confirmed; nothing was done");
   reply = ask(false);
   if (!reply.ok()) return ExplainCoordinator("config edit", reply.status(), common, program);
-  return TellEdited(*reply, common, program);
+  return PrintEditResult(*reply, common, program);
 }
 
 }  // namespace mainstay::ctl

@@ -136,7 +136,7 @@ class Change {
   }
 
   int Ended(const absl::Status& status) {
-    if (ended_ || (common_.no_wait && begun_)) return Judge();
+    if (ended_ || (common_.no_wait && begun_)) return ReportOutcome();
     if (begun_ && (absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status) || status.ok())) {
       const std::string why = Left() < std::chrono::seconds(1)
                                   ? absl::StrCat("not finished within ", FormatDuration(common_.timeout))
@@ -181,7 +181,7 @@ class Change {
 
   bool text() const { return !IsData(common_); }
 
-  int Judge() {
+  int ReportOutcome() {
     if (!ended_) Print("accepted as plan " + ask_.meta.id());
     if (!ended_ || preview_) return kExitOk;
     const bool good = end_.state() == v1::STEP_STATE_DONE || end_.state() == v1::STEP_STATE_SKIPPED ||

@@ -35,7 +35,7 @@ absl::string_view BeforeNumbers(absl::string_view what) {
 }
 
 // An agent reads its worker's output from a file (HelperProcess): written anew each time, it does not grow.
-void TellAgent(const std::string& what) {
+void ReportToAgent(const std::string& what) {
   const std::string line = what.empty() ? "" : what + "\n";
   (void)!pwrite(STDOUT_FILENO, line.data(), line.size(), 0);
   (void)!ftruncate(STDOUT_FILENO, static_cast<off_t>(line.size()));
@@ -69,7 +69,7 @@ Progress::~Progress() {
 void Progress::Doing(const std::string& what) {
   std::lock_guard lock(mu_);
   if (what == what_) return;
-  if (worker_) TellAgent(what);
+  if (worker_) ReportToAgent(what);
   if (what_.empty() || BeforeNumbers(what) != BeforeNumbers(what_)) {
     WipeLocked();
     since_ = BootClock().Now();
@@ -98,7 +98,7 @@ void Progress::Counting(const std::string& what, uint64_t bytes, uint64_t of) {
 void Progress::Clear() {
   std::lock_guard lock(mu_);
   WipeLocked();
-  if (worker_) TellAgent("");
+  if (worker_) ReportToAgent("");
   what_.clear();
 }
 

@@ -78,7 +78,7 @@ std::string Value(const std::string& flag, const Program& program, const char* v
 }
 
 // From flags and environment.
-rpc::TlsOptions ToldTls(const Common& common, const Program& program) {
+rpc::TlsOptions ExplicitTls(const Common& common, const Program& program) {
   rpc::TlsOptions tls;
   tls.calls_only = true;
   tls.ca = Value(common.tls_ca, program, "MAINSTAY_TLS_CA");
@@ -104,7 +104,7 @@ std::string NameFromCertificate(const std::string& path) {
 
 // Files and name, completed by the configuration at hand.
 rpc::TlsOptions FindTls(const Common& common, const Program& program) {
-  rpc::TlsOptions tls = ToldTls(common, program);
+  rpc::TlsOptions tls = ExplicitTls(common, program);
   tls.peer_name = Value(common.tls_name, program, "MAINSTAY_TLS_PEER_NAME");
   const bool told = !tls.ca.empty() || !tls.cert.empty() || !tls.key.empty();
   if (const std::string cluster = Getenv(program, "MAINSTAY_CLUSTER");
@@ -170,7 +170,7 @@ absl::StatusOr<std::string> CoordinatorToken(const Common& common, const Program
 }
 
 absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> CoordinatorTls(const Common& common, const Program& program) {
-  rpc::TlsOptions tls = ToldTls(common, program);
+  rpc::TlsOptions tls = ExplicitTls(common, program);
   tls.peer_name = common.tls_name.empty() ? "coordinator.mainstay" : common.tls_name;
   const bool token = !Value(common.token_file, program, "MAINSTAY_TOKEN_FILE").empty();
   if (token && !tls.ca.empty() && tls.cert.empty() && tls.key.empty())

@@ -188,7 +188,7 @@ class Run {
       std::this_thread::sleep_for(std::chrono::milliseconds(200));
     }
     progress_->Clear();
-    return reply.ok() ? Judge(*reply) : Explain(reply.status());
+    return reply.ok() ? ReportOutcome(*reply) : Explain(reply.status());
   }
 
   int Explain(const absl::Status& status) const {
@@ -220,7 +220,7 @@ class Run {
     return reply.left().empty() ? kExitOk : kExitFailed;
   }
 
-  int Judge(const v1::AdminReply& reply) {
+  int ReportOutcome(const v1::AdminReply& reply) {
     const std::string message = Printable(reply.message());
     switch (reply.status()) {
       case v1::ADMIN_STATUS_DONE:

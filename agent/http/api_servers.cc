@@ -106,10 +106,10 @@ class ApiServersImpl : public ApiServers {
     if (!grpc.ok()) return grpc.status();
     grpc_ = *std::move(grpc);
     grpc_->SetServing(true);
-    TellHealth();
+    PublishHealth();
     subscription_ = port_->Subscribe([this, &loop = loop_, alive = std::weak_ptr<bool>(alive_)] {
       boost::asio::post(loop, [this, alive] {
-        if (!alive.expired()) TellHealth();
+        if (!alive.expired()) PublishHealth();
       });
     });
     return absl::OkStatus();
@@ -120,7 +120,7 @@ class ApiServersImpl : public ApiServers {
   void SetServing(bool serving) override {
     serving_ = serving;
     grpc_->SetServing(serving);
-    TellHealth();
+    PublishHealth();
   }
   absl::Status Configure(const Config& config) override {
     audit_reads_->store(config.audit_reads);
@@ -146,7 +146,7 @@ class ApiServersImpl : public ApiServers {
   }
 
   // The gRPC health service: what the HTTP probes say, told when it changes (its Watch depends on that).
-  void TellHealth() {
+  void PublishHealth() {
     const auto view = port_->Snapshot();
     const patroni::Facts f = FactsOf(*view, BootClock().Now());
     grpc_->SetHealth("readiness", serving_ && AllOk(ReadyChecks(*view, serving_)));

@@ -29,7 +29,7 @@ void Deny(const rpc::CallRecord& call, audit::Event* e) {
   e->error = audit::Problem{"DENIED", call.refused};
 }
 
-void TellEnd(const rpc::CallRecord& call, audit::Event* e) {
+void FillOutcome(const rpc::CallRecord& call, audit::Event* e) {
   const auto status = call.answer.status;
   const bool bad = !call.refused.empty() || status == election::AdminStatus::kRefused ||
                    status == election::AdminStatus::kFailed;
@@ -84,7 +84,7 @@ audit::Event ToEvent(const rpc::CallRecord& call) {
     e.stage = audit::Stage::kStarted;
     e.msg = absl::StrCat("an administrator asked for ", e.action);
   } else {
-    TellEnd(call, &e);
+    FillOutcome(call, &e);
   }
   return e;
 }

@@ -171,11 +171,11 @@ void Page::Read(const http::Request& request, const std::string& what, http::Rep
   options_.authorize(
       request, MethodNamed(method->second),
       [this, request, what, reply = std::move(reply)](const absl::StatusOr<std::string>& name) {
-        name.ok() ? Tell(request, what, reply) : reply(ErrorAnswer(name.status()));
+        name.ok() ? AnswerRead(request, what, reply) : reply(ErrorAnswer(name.status()));
       });
 }
 
-void Page::Tell(const http::Request& request, const std::string& what, http::Reply reply) const {
+void Page::AnswerRead(const http::Request& request, const std::string& what, http::Reply reply) const {
   if (what == "events") return Events(request, reply);
   if (what == "clusters") {
     v1::ListClustersRequest list;

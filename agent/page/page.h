@@ -34,7 +34,7 @@ class Page {
 
  private:
   void Read(const http::Request& request, const std::string& what, http::Reply reply) const;
-  void Tell(const http::Request& request, const std::string& what, http::Reply reply) const;
+  void AnswerRead(const http::Request& request, const std::string& what, http::Reply reply) const;
   void Change(const http::Request& request, http::Reply reply) const;
   void Cancel(const http::Request& request, http::Reply reply) const;
   void Events(const http::Request& request, const http::Reply& reply) const;

@@ -90,7 +90,7 @@ class RabbitAgent {
   int Finish();
 
   void StartFailed(int times, const std::string& why);
-  void LookForDangers();
+  void CheckForDangers();
 
   const SidecarOptions options_;
   Config config_;
@@ -235,7 +235,7 @@ int RabbitAgent::Run() {
   KeepMemorySmall(&loop_);
   if (refused_.empty()) KeepConfigInForce(options_.source, config_, options_.environment);
   KeepWatch(&loop_, &config_watch_, [this] { Reload(); });
-  LookForDangers();
+  CheckForDangers();
   io_.run();
   return Finish();
 }
@@ -288,18 +288,18 @@ void RabbitAgent::StartFailed(int times, const std::string& why) {
     volume_worker_.Run([config = config_, sentence] { PostPodEvent(config, "OperationFailed", sentence); });
 }
 
-void RabbitAgent::LookForDangers() {
+void RabbitAgent::CheckForDangers() {
   const auto file = config_.rabbitmq.parameters.find("ssl_options.certfile");
   const std::string certificate = file == config_.rabbitmq.parameters.end() ? "" : file->second;
-  agent::LookForDangers(&loop_, &volume_worker_,
-                        {config_.rabbitmq.data_dir, tls_,
-                         // Where the agent sees the broker's file, too.
-                         [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }},
-                        [this](std::vector<std::string> dangers, const DiskSpace& room) {
-                          room_ = room;
-                          dangers_ = std::move(dangers);
-                        });
-  loop_.At(loop_.Now() + kDangersLookEvery, [this] { LookForDangers(); });
+  agent::CheckForDangers(&loop_, &volume_worker_,
+                         {config_.rabbitmq.data_dir, tls_,
+                          // Where the agent sees the broker's file, too.
+                          [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }},
+                         [this](std::vector<std::string> dangers, const DiskSpace& room) {
+                           room_ = room;
+                           dangers_ = std::move(dangers);
+                         });
+  loop_.At(loop_.Now() + kDangerCheckInterval, [this] { CheckForDangers(); });
 }
 
 // ---- people ----

@@ -8,9 +8,9 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr int64_t kFailingToldMs = 30'000;  // an outage that is worth a line of its own
-constexpr int64_t kSlowMs = 5 * 60'000;     // behind without an error
-constexpr int64_t kGapToldMs = 24 * 3600'000;
+constexpr int64_t kReportFailingAfterMs = 30'000;  // an outage that is worth a line of its own
+constexpr int64_t kSlowMs = 5 * 60'000;            // behind without an error
+constexpr int64_t kReportGapForMs = 24 * 3600'000;
 
 std::string MegaBytes(uint64_t bytes) { return absl::StrCat((bytes + (1 << 20) - 1) >> 20, " MB"); }
 
@@ -82,13 +82,13 @@ std::vector<std::string> ArchiveRisks(const rpc::ArchiveView& a, int64_t unix_ms
   if (a.backup.empty() && a.gap.empty() && !a.id.empty())
     out.push_back(absl::StrCat("nothing can be restored yet: there is no base backup in ", a.where,
                                a.backing_up ? "; one is being made" : "; `mainstay backup` makes one"));
-  if (!a.gap.empty() && !a.backup.empty() && unix_ms - a.gap_to_ms < kGapToldMs)
+  if (!a.gap.empty() && !a.backup.empty() && unix_ms - a.gap_to_ms < kReportGapForMs)
     out.push_back(
         absl::StrCat("the archive has a gap: what was written ", Gap(a), " cannot be restored: ", a.gap));
   return out;
 }
 
-std::vector<ArchiveNews> ArchiveWatch::Look(const rpc::ArchiveView* now, int64_t unix_ms) {
+std::vector<ArchiveNews> ArchiveWatch::Observe(const rpc::ArchiveView* now, int64_t unix_ms) {
   std::vector<ArchiveNews> out;
   if (now == nullptr) {
     *this = ArchiveWatch();
@@ -106,13 +106,13 @@ std::vector<ArchiveNews> ArchiveWatch::Look(const rpc::ArchiveView* now, int64_t
     backup_ = now->backup;
     drill_ = now->drill;
   }
-  const bool failing = !now->problem.empty() && unix_ms - now->failing_ms >= kFailingToldMs;
-  if (failing && !told_failing_) {
+  const bool failing = !now->problem.empty() && unix_ms - now->failing_ms >= kReportFailingAfterMs;
+  if (failing && !reported_failing_) {
     out.push_back({"archive.store", false, ArchiveWarnings(*now, unix_ms).front()});
-    told_failing_ = true;
-  } else if (told_failing_ && now->problem.empty()) {
+    reported_failing_ = true;
+  } else if (reported_failing_ && now->problem.empty()) {
     out.push_back({"archive.store", true, "WAL is archived again"});
-    told_failing_ = false;
+    reported_failing_ = false;
   }
   if (now->backup_problem != backup_problem_ && !now->backup_problem.empty())
     out.push_back({"backup.make", false, absl::StrCat("A base backup failed: ", now->backup_problem)});

@@ -1,6 +1,6 @@
 // What `mainstay status` warns of where WAL is archived, and which changes of it are worth a line in the logs.
 //
-//   for (const ArchiveNews& n : watch.Look(view, unix_ms)) journal.Archive(n, epoch);
+//   for (const ArchiveNews& n : watch.Observe(view, unix_ms)) journal.Archive(n, epoch);
 #ifndef MAINSTAY_AGENT_SIDECAR_ARCHIVE_HEALTH_H_
 #define MAINSTAY_AGENT_SIDECAR_ARCHIVE_HEALTH_H_
 
@@ -27,12 +27,12 @@ struct ArchiveNews {
 class ArchiveWatch {
  public:
   // Null: this member does not archive.
-  std::vector<ArchiveNews> Look(const rpc::ArchiveView* now, int64_t unix_ms);
+  std::vector<ArchiveNews> Observe(const rpc::ArchiveView* now, int64_t unix_ms);
 
  private:
   std::string archive_, backup_, backup_problem_;
   rpc::DrillView drill_;
-  bool told_failing_ = false;
+  bool reported_failing_ = false;
 };
 
 }  // namespace mainstay::agent

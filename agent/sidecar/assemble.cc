@@ -45,7 +45,7 @@ engine::postgres::Settings PostgresSettings(const Config& config) {
 
 // One at a time: the engine has one worker.
 template <typename DataWork>
-std::function<void(const DataWork&)> TellAudit(audit::Log* log) {
+std::function<void(const DataWork&)> DataWorkAuditor(audit::Log* log) {
   if (log == nullptr) return nullptr;
   return [log, id = std::string()](const DataWork& work) mutable {
     audit::Event event;
@@ -115,9 +115,9 @@ engine::postgres::Options PostgresOptions(const Config& config, audit::Log* log,
       return backup::InheritSlot(data_dir, &leader, deadline);
     };
   }
-  FoundFromArchive(config, &o);
+  BootstrapFromArchive(config, &o);
   if (config.database_log.enabled) o.log_prefix = audit::kPgPrefix;
-  o.told = TellAudit<engine::postgres::DataWork>(log);
+  o.told = DataWorkAuditor<engine::postgres::DataWork>(log);
   o.behind_services = config.lock != LockKind::kFile;
   o.known_address = Incarnation::RanBefore(config.shim_socket);
   o.refused_writes = std::move(refused);
@@ -142,7 +142,7 @@ engine::redis::Settings RedisSettings(const Config& config) {
 }
 
 // Sessions of the agent itself are among them.
-std::function<void(int64_t, int64_t)> TellCut(audit::Log* log) {
+std::function<void(int64_t, int64_t)> DisconnectAuditor(audit::Log* log) {
   if (log == nullptr) return nullptr;
   return [log](int64_t normal, int64_t subscribers) {
     audit::Event event;
@@ -169,8 +169,8 @@ engine::redis::Options RedisOptions(const Config& config, audit::Log* log,
   o.port = r.port;
   o.bind = r.bind;
   o.replication_password_file = r.replication_password_file;
-  o.told = TellAudit<engine::redis::DataWork>(log);
-  o.cut = TellCut(log);
+  o.told = DataWorkAuditor<engine::redis::DataWork>(log);
+  o.cut = DisconnectAuditor(log);
   o.own_kills = std::move(own_kills);
   o.last_error = [last_error = std::move(last_error)] { return last_error->Get(); };
   o.behind_services = config.lock != LockKind::kFile;

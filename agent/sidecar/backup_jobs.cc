@@ -22,7 +22,7 @@ using election::AdminStatus;
 using rpc::AdminAnswer;
 using rpc::AdminVerb;
 
-constexpr Duration kLookEvery = std::chrono::milliseconds(200);  // while there is something to do
+constexpr Duration kJobPollInterval = std::chrono::milliseconds(200);  // while there is something to do
 constexpr Duration kIdle = std::chrono::hours(1);
 constexpr Duration kBeginPatience = std::chrono::minutes(2);  // for the archive, before a backup of it
 
@@ -54,11 +54,11 @@ struct BackupJobs::Shared : BackgroundThread {
   Job& Add(const std::string& id);   // the same
   void Finish(Job* job, bool ok, const std::string& message);
   void Advance(Job* job, HelperProcess* process);  // starts it, or notes its progress or its end
-  void LookAtBackup(Job* job);
-  void LookAtOrdered(Job* job);
-  void LookAtRestore(Job* job);
-  void LookAtJobs();
-  void LookAtReads();
+  void PollBackup(Job* job);
+  void PollOrdered(Job* job);
+  void PollRestore(Job* job);
+  void PollJobs();
+  void PollReads();
   bool Busy() const;
   void CleanUp();
   std::vector<std::string> Beside() const;
@@ -85,7 +85,7 @@ BackupJobs::Shared::Job* BackupJobs::Shared::Find(const std::string& id) {
 
 // (Four at most are under way: a restore, a backup, an ordered one and the one that it replaces.)
 BackupJobs::Shared::Job& BackupJobs::Shared::Add(const std::string& id) {
-  if (jobs.size() >= kMaxKept)
+  if (jobs.size() >= kMaxListedJobs)
     jobs.erase(std::find_if(jobs.begin(), jobs.end(), [](const Job& job) { return job.view.ended; }));
   Job& job = jobs.emplace_back();
   job.view.id = id;
@@ -181,7 +181,7 @@ void BackupJobs::Shared::Advance(Job* job, HelperProcess* process) {
   if (const std::string doing = process->Doing(); !doing.empty()) job->view.message = doing;
 }
 
-void BackupJobs::Shared::LookAtOrdered(Job* job) {
+void BackupJobs::Shared::PollOrdered(Job* job) {
   if (job->cancel || parts.look()->epoch != job->ordered_in) {  // the next primary orders its own
     copier.Kill();
     return Finish(job, false, job->cancel ? "it was cancelled" : "the primary changed meanwhile");
@@ -189,8 +189,8 @@ void BackupJobs::Shared::LookAtOrdered(Job* job) {
   Advance(job, &copier);
 }
 
-void BackupJobs::Shared::LookAtBackup(Job* job) {
-  if (job->ordered_in != 0) return LookAtOrdered(job);
+void BackupJobs::Shared::PollBackup(Job* job) {
+  if (job->ordered_in != 0) return PollOrdered(job);
   const BackupRun run = parts.schedule->run();
   if (run.ended != job->before) return Finish(job, run.ok, WithoutVerb(run.said));
   if (job->cancel) {
@@ -210,7 +210,7 @@ void BackupJobs::Shared::LookAtBackup(Job* job) {
   Finish(job, false, absl::StrCat("no backup was begun, ", why));
 }
 
-void BackupJobs::Shared::LookAtRestore(Job* job) {
+void BackupJobs::Shared::PollRestore(Job* job) {
   if (job->cancel || parts.look()->role != election::Role::kPrimary) {
     restorer.Kill();
     if (job->arguments.empty()) CleanUp();
@@ -263,7 +263,7 @@ std::vector<std::string> BackupJobs::Shared::ReadArguments(const rpc::BackupQues
   return out;
 }
 
-void BackupJobs::Shared::LookAtReads() {
+void BackupJobs::Shared::PollReads() {
   if (reading) {
     const bool late = BootClock().Now() >= reading->deadline;
     if (late) reader.Kill();
@@ -294,7 +294,7 @@ void BackupJobs::Shared::LookAtReads() {
 // ---- the thread ----
 
 // Looked at without the lock, for which the loop may wait: starting and killing a process takes time.
-void BackupJobs::Shared::LookAtJobs() {
+void BackupJobs::Shared::PollJobs() {
   std::vector<Job> open;
   {
     const std::lock_guard<std::mutex> lock(mutex);
@@ -302,7 +302,7 @@ void BackupJobs::Shared::LookAtJobs() {
                  [](const Job& job) { return !job.view.ended; });
   }
   for (Job& job : open) {
-    job.view.restores ? LookAtRestore(&job) : LookAtBackup(&job);
+    job.view.restores ? PollRestore(&job) : PollBackup(&job);
     const std::lock_guard<std::mutex> lock(mutex);
     Job* kept = Find(job.view.id);
     kept->view = std::move(job.view);
@@ -317,9 +317,9 @@ bool BackupJobs::Shared::Busy() const {
 }
 
 void BackupJobs::Shared::Run() {
-  while (Pause(Busy() ? kLookEvery : kIdle)) {
-    LookAtReads();
-    LookAtJobs();
+  while (Pause(Busy() ? kJobPollInterval : kIdle)) {
+    PollReads();
+    PollJobs();
     if (const auto end = cleaner.Ended(); end && !end->ok)
       Log(mainstay::LogLevel::kWarn, "backup", "cannot remove the files left by a restore",
           {{"error", end->said}});

@@ -27,7 +27,7 @@ namespace mainstay::agent {
 class BackupJobs : public BackupPort {
  public:
   static constexpr size_t kMaxReads = 8;
-  static constexpr size_t kMaxKept = 5;  // jobs that are told of
+  static constexpr size_t kMaxListedJobs = 5;  // jobs that are told of
   struct Parts {
     std::function<std::shared_ptr<const rpc::StatusView>()> look;  // any thread, answers at once
     std::function<backup::ArchiveStatus()> archive;                // the same

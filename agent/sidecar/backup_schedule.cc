@@ -26,8 +26,8 @@ namespace mainstay::agent {
 namespace {
 
 constexpr Duration kTurnEvery = std::chrono::seconds(1);
-constexpr Duration kStorageLookAgain = std::chrono::seconds(30);  // when it did not answer
-constexpr Duration kStorageLookEvery = std::chrono::minutes(5);
+constexpr Duration kStorageRetryDelay = std::chrono::seconds(30);  // when it did not answer
+constexpr Duration kStoragePollInterval = std::chrono::minutes(5);
 constexpr Duration kStandbyPatience = std::chrono::minutes(2);  // before the primary itself is read
 constexpr Duration kAvoid = std::chrono::hours(24);             // a member that could not be read
 
@@ -58,7 +58,7 @@ BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::strin
 }
 
 struct BackupSchedule::Shared : BackgroundThread {
-  Shared(Config c, std::shared_ptr<rpc::TlsFiles> tls, Look l, Archive a)
+  Shared(Config c, std::shared_ptr<rpc::TlsFiles> tls, StatusSource l, Archive a)
       : config(std::move(c)), look(std::move(l)), archive(std::move(a)), standby(std::move(tls)) {}
 
   void Run() override;
@@ -74,7 +74,7 @@ struct BackupSchedule::Shared : BackgroundThread {
   void Kill(const std::string& why);
   void Ended(bool ok, const std::string& said);
   // Learns which backups there are, and when the next one is due.
-  absl::Status LookAtStorage(const std::string& archive_id);
+  absl::Status PollStorage(const std::string& archive_id);
   void SourceEnded(const HelperProcess::End& end, BackupStatus* next);
   void Say(const BackupStatus& next) {
     const std::lock_guard<std::mutex> lock(mutex);
@@ -82,12 +82,12 @@ struct BackupSchedule::Shared : BackgroundThread {
   }
 
   const Config config;
-  const Look look;
+  const StatusSource look;
   const Archive archive;
   // Of the thread.
   std::string known_archive;  // that is written to
   MonoTime due, due_since = MonoTime::Never();
-  MonoTime look_again;
+  MonoTime next_check;
   bool look_at_all = false;
   int failed = 0;                               // in a row: the reason may be one of incremental backups
   BackupSource source;                          // that is read, or was last
@@ -104,7 +104,7 @@ struct BackupSchedule::Shared : BackgroundThread {
   std::atomic<bool> requested = false, cancelled = false;
 };
 
-absl::Status BackupSchedule::Shared::LookAtStorage(const std::string& archive_id) {
+absl::Status BackupSchedule::Shared::PollStorage(const std::string& archive_id) {
   if (store == nullptr) {
     MAINSTAY_ASSIGN_OR_RETURN(
         auto opened,
@@ -200,7 +200,7 @@ void BackupSchedule::Shared::End(const HelperProcess::End& end, const std::strin
   if (end.ok) {
     again.Reset();
     due = BootClock().Now() + config.backup.interval;
-    look_again = MonoTime();
+    next_check = MonoTime();
     look_at_all = true;  // older ones were deleted
     next.problem.clear();
     Log(mainstay::LogLevel::kInfo, "backup", "a base backup is complete", {{"said", end.said}});
@@ -254,12 +254,11 @@ void BackupSchedule::Shared::Turn() {
   if (now.archive != known_archive) {
     Kill("a new archive began meanwhile");  // what it waits for will never be archived
     known_archive = now.archive;
-    look_again = MonoTime();
+    next_check = MonoTime();
   }
-  if (BootClock().Now() >= look_again) {
-    const bool read =
-        LookAtStorage(now.archive).ok();  // the archiver tells of a storage that does not answer
-    look_again = BootClock().Now() + (read ? kStorageLookEvery : kStorageLookAgain);
+  if (BootClock().Now() >= next_check) {
+    const bool read = PollStorage(now.archive).ok();  // the archiver tells of a storage that does not answer
+    next_check = BootClock().Now() + (read ? kStoragePollInterval : kStorageRetryDelay);
   }
   if (status.running || now.archive != status.archive.info.id) return;
   if (requested) return Begin(now.archive);
@@ -279,7 +278,7 @@ void BackupSchedule::Shared::Run() {
   Kill("the agent ends");
 }
 
-BackupSchedule::BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, Look look,
+BackupSchedule::BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, StatusSource look,
                                Archive archive)
     : shared_(std::make_shared<Shared>(config, std::move(tls), std::move(look), std::move(archive))) {}
 BackupSchedule::~BackupSchedule() { Stop(std::chrono::seconds(1)); }

@@ -48,9 +48,10 @@ struct BackupRun {
 class BackupSchedule {
  public:
   // Both are asked on this one's thread and answer at once.
-  using Look = std::function<std::shared_ptr<const rpc::StatusView>()>;
+  using StatusSource = std::function<std::shared_ptr<const rpc::StatusView>()>;
   using Archive = std::function<backup::ArchiveStatus()>;
-  BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, Look look, Archive archive);
+  BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, StatusSource look,
+                 Archive archive);
   ~BackupSchedule();
   BackupSchedule(const BackupSchedule&) = delete;
   BackupSchedule& operator=(const BackupSchedule&) = delete;

@@ -7,8 +7,8 @@
 
 namespace mainstay::agent {
 
-void LookForDangers(Loop* loop, Worker* worker, DangerSources sources,
-                    std::function<void(std::vector<std::string>, const DiskSpace&)> found) {
+void CheckForDangers(Loop* loop, Worker* worker, DangerSources sources,
+                     std::function<void(std::vector<std::string>, const DiskSpace&)> found) {
   CertificateDates dates;
   if (sources.tls != nullptr) {
     const auto material = sources.tls->Current();

@@ -14,7 +14,7 @@
 
 namespace mainstay::agent {
 
-inline constexpr Duration kDangersLookEvery = std::chrono::seconds(30);
+inline constexpr Duration kDangerCheckInterval = std::chrono::seconds(30);
 
 struct DangerSources {
   std::string data_dir;
@@ -24,8 +24,8 @@ struct DangerSources {
 
 // One look, on `worker`, because a volume may hang: no answer then, and what was found last stays. `found` is
 // called on the loop's thread.
-void LookForDangers(Loop* loop, Worker* worker, DangerSources sources,
-                    std::function<void(std::vector<std::string> dangers, const DiskSpace& room)> found);
+void CheckForDangers(Loop* loop, Worker* worker, DangerSources sources,
+                     std::function<void(std::vector<std::string> dangers, const DiskSpace& room)> found);
 
 }  // namespace mainstay::agent
 

@@ -19,9 +19,9 @@ Duration StoreTimeout(const election::Settings& settings) {
   return std::max<Duration>(milliseconds(500), settings.renew);
 }
 
-constexpr Duration kTellFailureAfter = std::chrono::seconds(30);
+constexpr Duration kFailureReportDelay = std::chrono::seconds(30);
 // A failure that goes on is told again, perhaps with another reason.
-constexpr Duration kTellFailureEvery = std::chrono::minutes(10);
+constexpr Duration kFailureReportInterval = std::chrono::minutes(10);
 
 }  // namespace
 
@@ -66,7 +66,7 @@ Driver::Driver(DriverOptions options, DriverParts parts, election::PersistentSta
           }),
       pod_end_(parts.loop, parts.publisher,
                {.unwell = [this] { return Unwell(); },
-                .waits = [this](const std::vector<election::Name>& whom) { TellPodWaits(whom); },
+                .waits = [this](const std::vector<election::Name>& whom) { ReportPodWaits(whom); },
                 .go = [this] { EndPod(); }}),
       freezes_(parts.loop),
       promises_(parts.loop),
@@ -118,9 +118,9 @@ void Driver::NoteOutcome(const election::EngineDone& done) {
     // Standbys fail to follow until the primary is open, in every failover and longer while a cluster is founded.
     // What goes on is told, and now and then again.
     const MonoTime now = parts_.loop->Now();
-    if (before == 0) tell_failure_at_ = now + kTellFailureAfter;
-    if (now < tell_failure_at_) return;
-    tell_failure_at_ = now + kTellFailureEvery;
+    if (before == 0) report_failure_at_ = now + kFailureReportDelay;
+    if (now < report_failure_at_) return;
+    report_failure_at_ = now + kFailureReportInterval;
     const std::string sentence = Sentence(extras_.failure);
     journal_.Note(operation + "_failed", sentence, state_.view == nullptr ? 0 : state_.view->epoch);
     parts_.publisher->Warn("OperationFailed", sentence);
@@ -171,7 +171,7 @@ void Driver::Take(const Event& event) {
     parts_.instruments->phase_seconds.Observe(election::ToString(phase), now - phase_since);
   journal_.History(history, state_);
   peers_.Learn(state_);
-  losses_.Look(state_, now, UnixMillis());
+  losses_.Observe(state_, now, UnixMillis());
   if (state_.view != nullptr && state_.view->members != members_) {
     members_ = state_.view->members;
     parts_.engine->Members(members_);
@@ -283,12 +283,12 @@ void Driver::SetConfigured(const std::map<election::Name, std::string>& configur
 
 // ---- the view ----
 
-void Driver::LookAtArchive() {
+void Driver::CheckArchive() {
   extras_.archive = archive_();
-  std::vector<ArchiveNews> all = archive_watch_.Look(extras_.archive.get(), extras_.unix_ms);
+  std::vector<ArchiveNews> all = archive_watch_.Observe(extras_.archive.get(), extras_.unix_ms);
   if (dumps_) {
     extras_.dumps = dumps_();
-    for (ArchiveNews& news : dump_watch_.Look(extras_.dumps.get())) all.push_back(std::move(news));
+    for (ArchiveNews& news : dump_watch_.Observe(extras_.dumps.get())) all.push_back(std::move(news));
   }
   for (const ArchiveNews& news : all) {
     journal_.Archive(news, EpochNow());
@@ -297,7 +297,7 @@ void Driver::LookAtArchive() {
 }
 
 // (The archive's own lines tell of base backups.)
-void Driver::LookAtBackupJobs() {
+void Driver::CheckBackupJobs() {
   std::vector<rpc::BackupJobView> now = backups_->Jobs();
   for (const rpc::BackupJobView& job : now) {
     const auto same = [&job](const rpc::BackupJobView& former) {
@@ -319,19 +319,19 @@ void Driver::PublishView() {
     parts_.publisher->Publish(news_);
   }
   extras_.unseen_role = parts_.publisher->Problem();
-  timelines_.Look(state_, details.former_timelines, viewed_at_);
+  timelines_.Observe(state_, details.former_timelines, viewed_at_);
   extras_.former_timelines = timelines_.former();
   losses_.Rejoined(state_, details);
   const bool sync = state_.view != nullptr && state_.view->durability != election::Durability::kAsync;
   for (const rpc::LossView& loss : losses_.TakeNew()) journal_.Lost(loss, sync);
   extras_.losses = losses_.view();
   extras_.unix_ms = UnixMillis();
-  if (archive_) LookAtArchive();
-  if (backups_ != nullptr) LookAtBackupJobs();
+  if (archive_) CheckArchive();
+  if (backups_ != nullptr) CheckBackupJobs();
   rpc::StatusView view = BuildView(state_, journal_, details, extras_, viewed_at_);
   store_.dates().Fill(&view.history);  // of this member's own term, as the core has it
   board_.Put(std::move(view));
-  LookAtDueRestart(details, viewed_at_);
+  CheckDueRestart(details, viewed_at_);
 }
 
 }  // namespace mainstay::agent

@@ -138,11 +138,11 @@ class Driver : public FenceSink {
   void NoteOutcome(const election::EngineDone& done);
   void SetWake(MonoTime wake);
   void PublishView();
-  void LookAtArchive();
-  void LookAtBackupJobs();
-  void LookAtDueRestart(const engine::Details& details, MonoTime now);
+  void CheckArchive();
+  void CheckBackupJobs();
+  void CheckDueRestart(const engine::Details& details, MonoTime now);
   void OnPodEnding(const ShimFacts& facts, bool other_shim);
-  void TellPodWaits(const std::vector<election::Name>& whom);
+  void ReportPodWaits(const std::vector<election::Name>& whom);
   void EndPod();
   std::vector<election::Name> Unwell() const;  // other members that do not take part
   void ShutDownWhenHandedOver();
@@ -183,12 +183,12 @@ class Driver : public FenceSink {
   std::vector<election::Member> members_;  // as the engine was told them
   bool leaving_ = false;                   // the agent ends
   bool pod_ending_ = false;                // the database's container was told to end
-  bool pod_end_told_ = false;              // nothing leads here any more
+  bool pod_end_reported_ = false;          // nothing leads here any more
   bool shut_down_ = false;                 // and the database was told to stop
   std::string why_;                        // the last decision's sentence
   RoleNews news_;                          // as published last
   std::string view_key_;
-  MonoTime tell_failure_at_;
+  MonoTime report_failure_at_;
   MonoTime viewed_at_;
 };
 

@@ -20,12 +20,12 @@ void Driver::OnPodEnding(const ShimFacts& facts, bool other_shim) {
     pod_end_.Begin(facts.stop_at.is_past() ? MonoTime() : facts.stop_at - handover);
   } else if (pod_ending_ && !facts.ending && other_shim) {
     pod_end_.Withdraw();
-    pod_ending_ = pod_end_told_ = shut_down_ = false;
+    pod_ending_ = pod_end_reported_ = shut_down_ = false;
     if (!leaving_) Handle(election::ShutdownAsked{true});
   }
 }
 
-void Driver::TellPodWaits(const std::vector<election::Name>& whom) {
+void Driver::ReportPodWaits(const std::vector<election::Name>& whom) {
   journal_.Life("pod.end", audit::Stage::kStarted,
                 "the database's container is terminating: it waits for " + absl::StrJoin(whom, ", ") +
                     " to be well first");
@@ -56,7 +56,7 @@ std::vector<election::Name> Driver::Unwell() const {
 // handover has stopped it already, and a shim that went with it has none; both are the end as well.
 void Driver::ShutDownWhenHandedOver() {
   if (!pod_ending_ || !HandedOver()) return;
-  if (!std::exchange(pod_end_told_, true))
+  if (!std::exchange(pod_end_reported_, true))
     journal_.Life("pod.end", audit::Stage::kCompleted,
                   "this member is not the primary now: stopping the database");
   if (shut_down_ || !extras_.shim.connected || state_.db.state == election::DbState::kStopped) return;

@@ -9,7 +9,7 @@ namespace mainstay::agent {
 
 using election::Phase;
 
-void Driver::LookAtDueRestart(const engine::Details& details, MonoTime now) {
+void Driver::CheckDueRestart(const engine::Details& details, MonoTime now) {
   if (!running_) return;
   DueRestart::Facts facts;
   const bool setting = !details.restart_due.empty();
@@ -24,7 +24,7 @@ void Driver::LookAtDueRestart(const engine::Details& details, MonoTime now) {
     for (const election::Member& m : state_.view->members)
       facts.turn += !state_.lead && m.name != state_.view->holder_name && m.name < state_.set->self.name;
   }
-  if (!due_restart_.Look(facts, now)) return;
+  if (!due_restart_.ShouldRestart(facts, now)) return;
   election::Decision why;
   why.row = "restart_due";
   why.sentence =

@@ -15,7 +15,7 @@ constexpr Duration kAgain = minutes(10);
 
 }  // namespace
 
-bool DueRestart::Look(const Facts& facts, MonoTime now) {
+bool DueRestart::ShouldRestart(const Facts& facts, MonoTime now) {
   if (facts.due.empty() || !facts.possible || (!facts.others_well && !facts.replay_waits)) {
     since_ = MonoTime();
     return false;

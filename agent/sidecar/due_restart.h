@@ -23,7 +23,7 @@ class DueRestart {
     int turn = 0;  // 0, 1, ...: before which of the other standbys
   };
   // True: restart it now. The same reason again waits longer each time: the restart did not help.
-  bool Look(const Facts& facts, MonoTime now);
+  bool ShouldRestart(const Facts& facts, MonoTime now);
 
  private:
   MonoTime since_;    // all this has been so; past: it is not

@@ -21,7 +21,7 @@ std::vector<std::string> DumpWarnings(const rpc::DumpView& d, int64_t unix_ms);
 class DumpWatch {
  public:
   // Null: this member has nothing to do with dumps.
-  std::vector<ArchiveNews> Look(const rpc::DumpView* now);
+  std::vector<ArchiveNews> Observe(const rpc::DumpView* now);
 
  private:
   std::string problem_;

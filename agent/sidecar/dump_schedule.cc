@@ -22,13 +22,13 @@ namespace mainstay::agent {
 namespace {
 
 constexpr Duration kDumpTurnEvery = std::chrono::seconds(2);
-constexpr Duration kDumpsLookEvery = std::chrono::minutes(5);
-constexpr Duration kDumpsLookAgain = std::chrono::seconds(30);  // when the storage did not answer
+constexpr Duration kDumpsPollInterval = std::chrono::minutes(5);
+constexpr Duration kDumpsRetryDelay = std::chrono::seconds(30);  // when the storage did not answer
 
 }  // namespace
 
 struct DumpSchedule::Shared : BackgroundThread {
-  Shared(Config c, Look l) : config(std::move(c)), look(std::move(l)) {}
+  Shared(Config c, StatusSource l) : config(std::move(c)), look(std::move(l)) {}
 
   void Run() override {
     while (Pause(kDumpTurnEvery)) Turn();
@@ -40,7 +40,7 @@ struct DumpSchedule::Shared : BackgroundThread {
   }
   void Turn();
   void End(const HelperProcess::End& end);
-  absl::Status LookAtStorage();
+  absl::Status PollStorage();
   std::vector<std::string> Arguments() const;
   void Say(std::shared_ptr<const rpc::DumpView> next) {
     const std::lock_guard<std::mutex> lock(mutex);
@@ -48,10 +48,10 @@ struct DumpSchedule::Shared : BackgroundThread {
   }
 
   const Config config;
-  const Look look;
+  const StatusSource look;
   // Of the thread.
   rpc::DumpView known;
-  MonoTime look_again, not_before;
+  MonoTime next_check, not_before;
   bool read = false;  // the storage has told what there is
   HelperProcess worker;
   net::Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
@@ -61,7 +61,7 @@ struct DumpSchedule::Shared : BackgroundThread {
   std::shared_ptr<const rpc::DumpView> view;
 };
 
-absl::Status DumpSchedule::Shared::LookAtStorage() {
+absl::Status DumpSchedule::Shared::PollStorage() {
   if (store == nullptr) {
     MAINSTAY_ASSIGN_OR_RETURN(
         auto opened,
@@ -105,7 +105,7 @@ std::vector<std::string> DumpSchedule::Shared::Arguments() const {
 }
 
 void DumpSchedule::Shared::End(const HelperProcess::End& end) {
-  look_again = MonoTime();
+  next_check = MonoTime();
   if (end.ok) {
     again.Reset();
     known.problem.clear();
@@ -132,9 +132,9 @@ void DumpSchedule::Shared::Turn() {
   if (known.since_ms == 0) known.since_ms = UnixMillis();
   known.interval = config.backup.dump_interval;
   if (const auto end = worker.Ended()) End(*end);
-  if (BootClock().Now() >= look_again) {
+  if (BootClock().Now() >= next_check) {
     // A storage that does not answer is told of by the archiver.
-    look_again = BootClock().Now() + (LookAtStorage().ok() ? kDumpsLookEvery : kDumpsLookAgain);
+    next_check = BootClock().Now() + (PollStorage().ok() ? kDumpsPollInterval : kDumpsRetryDelay);
   }
   Say(std::make_shared<rpc::DumpView>(known));
   const Duration age = std::chrono::milliseconds(UnixMillis() - known.newest_ms);
@@ -143,7 +143,7 @@ void DumpSchedule::Shared::Turn() {
   if (!started.ok()) End({false, std::string(started.message())});
 }
 
-DumpSchedule::DumpSchedule(const Config& config, Look look)
+DumpSchedule::DumpSchedule(const Config& config, StatusSource look)
     : shared_(std::make_shared<Shared>(config, std::move(look))) {}
 DumpSchedule::~DumpSchedule() { Stop(std::chrono::seconds(1)); }
 

@@ -19,8 +19,9 @@ namespace mainstay::agent {
 
 class DumpSchedule {
  public:
-  using Look = std::function<std::shared_ptr<const rpc::StatusView>()>;  // any thread, answers at once
-  DumpSchedule(const Config& config, Look look);
+  using StatusSource =
+      std::function<std::shared_ptr<const rpc::StatusView>()>;  // any thread, answers at once
+  DumpSchedule(const Config& config, StatusSource look);
   ~DumpSchedule();
   DumpSchedule(const DumpSchedule&) = delete;
   DumpSchedule& operator=(const DumpSchedule&) = delete;

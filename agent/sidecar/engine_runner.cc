@@ -268,10 +268,10 @@ void EngineRunner::FinishedProbe(const Job& job, DbReport report) {
   if (sink_.probed) sink_.probed(now - job.began);
   // The shim tells of ends, not of starts.
   if (report.state == DbState::kRunning || report.state == DbState::kStarting) gone_ = false;
-  Judge(std::move(report), now);
+  EvaluateProbe(std::move(report), now);
 }
 
-void EngineRunner::Judge(DbReport report, MonoTime ended) {
+void EngineRunner::EvaluateProbe(DbReport report, MonoTime ended) {
   report.verdict = tracker_.Add({report.at, ended, report.state, report.verdict});
   // Engines tell of traffic while there is a stream; that it broke does not unmake what was seen of it.
   // Suspicion wants both lock and stream silent for S.
@@ -354,7 +354,7 @@ void EngineRunner::TickProbe() {
   report.at = now;
   report.verdict = election::Verdict::kUnknown;
   if (gone_ && !(current_.has_value() && MayStart(*current_))) report.state = DbState::kStopped;
-  Judge(std::move(report), now);
+  EvaluateProbe(std::move(report), now);
 }
 
 // ---- the shim's word ----
@@ -370,7 +370,7 @@ void EngineRunner::OnExit(const DatabaseExit& exit) {
     report.writable = false;
     report.standbys.clear();
     report.streaming_from.clear();
-    Judge(std::move(report), loop_->Now());
+    EvaluateProbe(std::move(report), loop_->Now());
   }
   ProbeNow();
 }

@@ -127,7 +127,7 @@ class EngineRunner {
   void BoundWait(const election::EngineRequest& op);
   void ProbeIn(Duration wait);
   void TickProbe();
-  void Judge(election::DbReport report, MonoTime ended);
+  void EvaluateProbe(election::DbReport report, MonoTime ended);
   static bool ExpectsExit(const Job& job);
   static bool MayStart(const Job& job);
   void AnswerOp(const election::EngineRequest& op, bool ok, std::string detail);

@@ -44,7 +44,7 @@ void FenceKeeper::Turn() {
   if (sink_ == nullptr) return;
   // The link may close its descriptor: Asio must have let go of it before.
   if (descriptor_.is_open()) descriptor_.release();
-  for (const shim::FenceEvent& event : link_.OnReadable()) Told(event);
+  for (const shim::FenceEvent& event : link_.OnReadable()) OnFenceEvent(event);
   Watch();
 }
 
@@ -64,7 +64,7 @@ void FenceKeeper::Watch() {
                          });
 }
 
-void FenceKeeper::Told(const shim::FenceEvent& event) {
+void FenceKeeper::OnFenceEvent(const shim::FenceEvent& event) {
   if (sink_ == nullptr) return;
   if (const auto* connected = std::get_if<shim::Connected>(&event)) {
     const shim::State& state = connected->state;

@@ -40,7 +40,7 @@ class FenceKeeper : public FencePort {
   void NeedKiller();
   void Turn();   // reads what is there, reconnects
   void Watch();  // for the next event
-  void Told(const shim::FenceEvent& event);
+  void OnFenceEvent(const shim::FenceEvent& event);
 
   Loop* const loop_;
   const std::string socket_;

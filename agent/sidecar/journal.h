@@ -70,7 +70,7 @@ class Journal : public AgentJournal {
   election::Epoch last_op_epoch_ = 0;
   std::string last_op_detail_;
   election::Epoch role_epoch_ = 0;
-  bool told_renew_failed_ = false;
+  bool reported_renew_failed_ = false;
   Pair lock_pair_, engine_pair_;
 };
 

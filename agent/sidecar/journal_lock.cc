@@ -73,9 +73,9 @@ void Journal::LockDone(const election::State& before, const election::StoreDone&
   if (before.store.purpose == election::Purpose::kRenew) {
     instruments_->renew_seconds.Observe(took);
     if (!ok) instruments_->renew_failures.Add({ToString(done.outcome)});
-    if (ok && !told_renew_failed_) return;
-    if (ok == !told_renew_failed_) return;  // told already
-    told_renew_failed_ = !ok;
+    if (ok && !reported_renew_failed_) return;
+    if (ok == !reported_renew_failed_) return;  // told already
+    reported_renew_failed_ = !ok;
     audit::Event event = Event(ok ? Stage::kCompleted : Stage::kFailed, "lease.renew",
                                ok ? "The lock is renewed again" : "The lock could not be renewed");
     if (!ok) event.error = audit::Problem{ToString(done.outcome), done.problem};

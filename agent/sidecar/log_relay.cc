@@ -17,7 +17,7 @@ using std::chrono::seconds;
 constexpr Duration kQuiet = milliseconds(50);        // nothing more for this long: the last line is whole
 constexpr Duration kFirstPause = milliseconds(200);  // between attempts to connect; doubles up to
 constexpr Duration kLastPause = seconds(10);
-constexpr Duration kTellAfter = seconds(1);  // at most one line about missing lines a second
+constexpr Duration kMissingReportInterval = seconds(1);  // at most one line about missing lines a second
 
 }  // namespace
 
@@ -31,7 +31,7 @@ struct LogRelay::Shared : OutputThread {
   void Take(const shim::LogBytes& chunk);
   void Line(const audit::DatabaseLine& line);
   void Missing(uint64_t lines, uint64_t bytes, bool overflow);
-  void TellMissing();
+  void ReportMissing();
 
   shim::LogLink link;
   const NewParser new_parser;
@@ -74,7 +74,7 @@ bool LogRelay::Shared::Serve() {
     MonoTime until = MonoTime::Never();
     if (parser->pending()) until = now + kQuiet;
     if (limited.lines + overflowed.bytes + overflowed.lines > 0)
-      until = std::min(until, std::max(now, told_at + kTellAfter));
+      until = std::min(until, std::max(now, told_at + kMissingReportInterval));
     absl::StatusOr<shim::LogBytes> chunk = link.Next(until);
     if (stopping) return any;
     if (chunk.ok()) {
@@ -82,7 +82,7 @@ bool LogRelay::Shared::Serve() {
       Take(*chunk);
     } else if (absl::IsDeadlineExceeded(chunk.status())) {
       parser->Flush(sink);
-      TellMissing();
+      ReportMissing();
     } else {
       parser->Flush(sink);
       return any;
@@ -113,14 +113,14 @@ void LogRelay::Shared::Line(const audit::DatabaseLine& line) {
     out->CountMissing(1, 0);
     return;
   }
-  TellMissing();
+  ReportMissing();
   Put([&line](const audit::Identity& who, uint64_t seq, int64_t unix_us) {
     return audit::Format(line, who, seq, unix_us);
   });
 }
 
 // One line for each reason, at most one a second.
-void LogRelay::Shared::TellMissing() {
+void LogRelay::Shared::ReportMissing() {
   const auto tell = [this](audit::DroppedLines* what, const char* reason, const char* why) {
     if (what->lines + what->bytes == 0) return;
     what->reason = reason;
@@ -133,7 +133,7 @@ void LogRelay::Shared::TellMissing() {
     }
   };
   const MonoTime time = BootClock().Now();
-  if (time - told_at < kTellAfter) return;
+  if (time - told_at < kMissingReportInterval) return;
   if (limited.lines + overflowed.lines + overflowed.bytes == 0) return;
   told_at = time;
   tell(&overflowed, "overflow", "they came faster than they were read");

@@ -16,7 +16,7 @@ void Losses::Add(rpc::LossView loss) {
 
 std::vector<rpc::LossView> Losses::TakeNew() { return std::exchange(new_, {}); }
 
-void Losses::Look(const election::State& state, MonoTime now, int64_t unix_ms) {
+void Losses::Observe(const election::State& state, MonoTime now, int64_t unix_ms) {
   if (state.view == nullptr || state.view->holder_name.empty()) return;
   const election::Record& r = *state.view;
   if (r.holder_name == state.set->self.name) return;
@@ -42,8 +42,8 @@ void Losses::Look(const election::State& state, MonoTime now, int64_t unix_ms) {
 
 void Losses::Rejoined(const election::State& state, const engine::Details& details) {
   for (const engine::Loss& l : details.losses) {
-    if (l.number <= rejoins_told_) continue;
-    rejoins_told_ = l.number;
+    if (l.number <= rejoins_reported_) continue;
+    rejoins_reported_ = l.number;
     rpc::LossView out;
     out.found = "rejoin";
     out.unix_ms = l.found_ms;

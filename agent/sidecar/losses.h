@@ -2,7 +2,7 @@
 // process lived on), and, when it was opened after a primary that did not hand over, what it lacks of what it
 // last heard of that.
 //
-//   losses.Look(state, details, now);         // with every step: whom it streams from, what others report
+//   losses.Observe(state, details, now);         // with every step: whom it streams from, what others report
 //   losses.Opened(state, done, now);          // a promotion ended well
 //   for (const rpc::LossView& l : losses.TakeNew()) journal.Lost(l);
 //
@@ -21,7 +21,7 @@ namespace mainstay::agent {
 class Losses {
  public:
   // Cheap; with every step. `unix_ms` is now.
-  void Look(const election::State& state, MonoTime now, int64_t unix_ms);
+  void Observe(const election::State& state, MonoTime now, int64_t unix_ms);
   void Rejoined(const election::State& state, const engine::Details& details);
   void Opened(const election::State& state, const election::EngineDone& done, int64_t unix_ms);
 
@@ -41,7 +41,7 @@ class Losses {
     int64_t heard_ms = 0;             // when its stream was last heard here
   };
   Term term_;
-  uint64_t rejoins_told_ = 0;
+  uint64_t rejoins_reported_ = 0;
   rpc::LossesView view_;
   std::vector<rpc::LossView> new_;
 };

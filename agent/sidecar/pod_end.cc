@@ -5,14 +5,14 @@
 
 namespace mainstay::agent {
 
-constexpr Duration kLookEvery = std::chrono::milliseconds(500);
+constexpr Duration kPodEndPollInterval = std::chrono::milliseconds(500);
 
 void PodEnd::Begin(MonoTime latest) {
   Withdraw();
   latest_ = latest;
   waiting_ = true;
   said_ = false;
-  Look();
+  Poll();
 }
 
 void PodEnd::Withdraw() {
@@ -21,7 +21,7 @@ void PodEnd::Withdraw() {
   loop_->Cancel(std::exchange(timer_, 0));
 }
 
-void PodEnd::Look() {
+void PodEnd::Poll() {
   if (!waiting_) return;
   const std::vector<election::Name> unwell = told_.unwell();
   if (unwell.empty() || loop_->Now() >= latest_) {
@@ -31,7 +31,7 @@ void PodEnd::Look() {
   }
   // No answer in time: as if none of them were leaving.
   const uint64_t round = ++round_;
-  timer_ = loop_->At(std::min(latest_, loop_->Now() + std::chrono::seconds(3)), [this] { Look(); });
+  timer_ = loop_->At(std::min(latest_, loop_->Now() + std::chrono::seconds(3)), [this] { Poll(); });
   const std::weak_ptr<PodEnd*> self = self_;
   Loop* const loop = loop_;
   publisher_->AskLeaving(unwell, [self, loop, round](std::vector<election::Name> leaving) {
@@ -54,7 +54,7 @@ void PodEnd::Asked(uint64_t round, const std::vector<election::Name>& leaving) {
     return;
   }
   if (!std::exchange(said_, true)) told_.waits(whom);
-  timer_ = loop_->At(std::min(latest_, loop_->Now() + kLookEvery), [this] { Look(); });
+  timer_ = loop_->At(std::min(latest_, loop_->Now() + kPodEndPollInterval), [this] { Poll(); });
 }
 
 }  // namespace mainstay::agent

@@ -37,7 +37,7 @@ class PodEnd {
   void Withdraw();
 
  private:
-  void Look();
+  void Poll();
   void Asked(uint64_t round, const std::vector<election::Name>& leaving);
 
   Loop* const loop_;

@@ -38,8 +38,8 @@ void LogWarnings(const LoadedConfig& loaded) {
 }
 
 void KeepWatch(Loop* loop, ConfigWatch* files, std::function<void()> changed) {
-  loop->At(loop->Now() + kConfigLookEvery, [loop, files, changed = std::move(changed)] {
-    if (files->Look()) changed();
+  loop->At(loop->Now() + kConfigPollInterval, [loop, files, changed = std::move(changed)] {
+    if (files->Poll()) changed();
     KeepWatch(loop, files, changed);
   });
 }

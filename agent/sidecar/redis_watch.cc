@@ -118,7 +118,7 @@ struct RedisWatch::Shared : OutputThread {
   absl::Status ReadSlow(const Counters& counters, const redis::Reply& newest, MonoTime deadline);
   absl::Status ReadDenied(const Counters& counters, const redis::Reply& newest, MonoTime deadline);
   absl::Status ReadLatency(const Counters& counters, const redis::Reply& latest, MonoTime deadline);
-  void Tell(const redis::RingTurn& turn, const char* ring);
+  void ReportEntries(const redis::RingTurn& turn, const char* ring);
   void Missing(uint64_t lines, const char* reason, std::string msg);
 
   const RedisWatchOptions options;
@@ -172,7 +172,7 @@ absl::Status RedisWatch::Shared::Turn(MonoTime deadline) {
   const int64_t own = options.own_kills == nullptr ? 0 : options.own_kills->load();
   redis::RingTurn turn;
   kills.Read(counters.run_id, counters.kills, own, &turn);
-  Tell(turn, "");
+  ReportEntries(turn, "");
   MAINSTAY_RETURN_IF_ERROR(ReadSlow(counters, replies[4], deadline));
   MAINSTAY_RETURN_IF_ERROR(ReadDenied(counters, replies[5], deadline));
   return ReadLatency(counters, replies[6], deadline);
@@ -191,7 +191,7 @@ absl::Status RedisWatch::Shared::ReadSlow(const Counters& counters, const redis:
                               Ask({{"SLOWLOG", "GET", absl::StrCat(redis::kRingSteps[i])}}, deadline));
     all = enough(i, replies[0]);
   }
-  Tell(turn, "slow log");
+  ReportEntries(turn, "slow log");
   return absl::OkStatus();
 }
 
@@ -212,7 +212,7 @@ absl::Status RedisWatch::Shared::ReadDenied(const Counters& counters, const redi
     if (now.run_id.empty()) break;
     all = enough(i, now, replies[2]);
   }
-  Tell(turn, "ACL log");
+  ReportEntries(turn, "ACL log");
   return absl::OkStatus();
 }
 
@@ -225,11 +225,11 @@ absl::Status RedisWatch::Shared::ReadLatency(const Counters& counters, const red
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<redis::Reply> replies, Ask(commands, deadline));
   redis::RingTurn turn;
   for (size_t i = 0; i < events.size(); ++i) latency.Read(events[i], counters.now_ms, replies[i], &turn);
-  Tell(turn, "latency monitor");
+  ReportEntries(turn, "latency monitor");
   return absl::OkStatus();
 }
 
-void RedisWatch::Shared::Tell(const redis::RingTurn& turn, const char* ring) {
+void RedisWatch::Shared::ReportEntries(const redis::RingTurn& turn, const char* ring) {
   if (turn.missing > 0)
     Missing(turn.missing, "ring-overflow",
             absl::StrCat(turn.missing, " entries of the ", ring,

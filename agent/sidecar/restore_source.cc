@@ -38,7 +38,7 @@ absl::StatusOr<std::string> FreeWalFolder(const Config& config) {
   }
   if (folder.empty()) return folder;
   const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
-  if (data.Founding() && engine::postgres::LinkedWal(data.path()) == folder)  // and that was interrupted
+  if (data.Bootstrapping() && engine::postgres::LinkedWal(data.path()) == folder)  // and that was interrupted
     MAINSTAY_RETURN_IF_ERROR(engine::postgres::RemoveWal(folder, BootClock().Now() + kPlanPatience));
   if (!engine::postgres::DataDir(folder, config.name).HasFiles()) return folder;
   return absl::FailedPreconditionError(
@@ -97,7 +97,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
 
 }  // namespace
 
-void FoundFromArchive(const Config& config, engine::postgres::Options* options) {
+void BootstrapFromArchive(const Config& config, engine::postgres::Options* options) {
   if (config.restore.cluster.empty()) return;
   options->restore = [config](const std::string& dir, int major,
                               const std::function<void(std::string)>& say) {

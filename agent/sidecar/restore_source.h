@@ -10,7 +10,7 @@
 namespace mainstay::agent {
 
 // Sets Options::restore and Options::restored, or leaves them empty.
-void FoundFromArchive(const Config& config, engine::postgres::Options* options);
+void BootstrapFromArchive(const Config& config, engine::postgres::Options* options);
 
 }  // namespace mainstay::agent
 

@@ -88,7 +88,7 @@ struct LabelPublisher::Shared {
   bool said = true;                     // it is so, as far as we know
   MonoTime undo_at = MonoTime::Never();  // an opening that came to nothing
   std::deque<Pending> events;
-  MonoTime look_again = MonoTime::Never();
+  MonoTime next_check = MonoTime::Never();
   MonoTime say_again = MonoTime::Never();
   bool touch = false;                                        // FetchFiles was called
   std::vector<std::string> maybe_leaving;                    // AskLeaving's question
@@ -107,9 +107,9 @@ struct LabelPublisher::Shared {
       undo_at = MonoTime::Never();
     }
     if (role != election::Role::kPrimary) return;
-    if (now >= look_again) {
+    if (now >= next_check) {
       off = others;
-      look_again = MonoTime::Never();
+      next_check = MonoTime::Never();
     }
     if (now >= say_again) {
       said = false;
@@ -191,7 +191,7 @@ struct LabelPublisher::Shared {
       const MonoTime now = BootClock().Now();
       Periodic(now);
       if (Idle()) {
-        const MonoTime next = std::min({undo_at, look_again, say_again, now + std::chrono::minutes(1)});
+        const MonoTime next = std::min({undo_at, next_check, say_again, now + std::chrono::minutes(1)});
         wake.wait_for(lock, next - now, [this] { return stopping || !Idle(); });
         continue;
       }
@@ -256,10 +256,10 @@ void LabelPublisher::Publish(const RoleNews& news) {
   s.others = Without(s.options.self, news.others);
   s.off.clear();  // of a term that did not come about
   s.problem.clear();
-  s.look_again = s.say_again = MonoTime::Never();
+  s.next_check = s.say_again = MonoTime::Never();
   if (news.role == election::Role::kPrimary) {
     s.off = s.others;
-    s.look_again = now + s.options.second_look;
+    s.next_check = now + s.options.second_look;
     s.say_again = now + s.options.say_again;
   }
   if (!same && s.options.events) {

@@ -16,7 +16,7 @@ namespace {
 
 constexpr size_t kMaxPasswordFile = 4096;
 // What is certain now may not be a moment later, though nothing is published: looked at again.
-constexpr Duration kLookAgain = std::chrono::milliseconds(500);
+constexpr Duration kRepublishInterval = std::chrono::milliseconds(500);
 
 std::optional<sentinel::Address> ToAddress(const std::string& host_port) {
   std::optional<engine::redis::HostPort> at = engine::redis::ParseHostPort(host_port);
@@ -115,7 +115,7 @@ void SentinelPort::Publish() {
 
 void SentinelPort::PublishPeriodically() {
   Publish();
-  timer_ = loop_->At(loop_->Now() + kLookAgain, [this] { PublishPeriodically(); });
+  timer_ = loop_->At(loop_->Now() + kRepublishInterval, [this] { PublishPeriodically(); });
 }
 
 }  // namespace mainstay::agent

@@ -66,7 +66,7 @@ class Sidecar {
   void BeginIncarnation();
   absl::Status BuildLock();
   void BuildBackups();
-  void LookForDangers();
+  void CheckForDangers();
   void OnSignal(int signal);
   void AwaitHandover(MonoTime until);
   void End(int code);
@@ -238,20 +238,20 @@ int Sidecar::Run() {
   api_servers_->SetServing(true);
   KeepMemorySmall(&loop_);
   KeepWatch(&loop_, &config_watch_, [this] { ReloadAs("file", "the file"); });
-  LookForDangers();
+  CheckForDangers();
   io_.run();
   return Finish();
 }
 
-void Sidecar::LookForDangers() {
+void Sidecar::CheckForDangers() {
   const std::string dir =
       config_.engine == EngineKind::kRedis ? config_.redis.data_dir : config_.postgresql.data_dir;
-  agent::LookForDangers(&loop_, volume_worker_.get(),
-                        {dir, tls_, [this] { return engine_.engine->LastDetails().server_certificate; }},
-                        [this](std::vector<std::string> dangers, const DiskSpace& room) {
-                          driver_->SetDangers(std::move(dangers), room);
-                        });
-  loop_.At(loop_.Now() + kDangersLookEvery, [this] { LookForDangers(); });
+  agent::CheckForDangers(&loop_, volume_worker_.get(),
+                         {dir, tls_, [this] { return engine_.engine->LastDetails().server_certificate; }},
+                         [this](std::vector<std::string> dangers, const DiskSpace& room) {
+                           driver_->SetDangers(std::move(dangers), room);
+                         });
+  loop_.At(loop_.Now() + kDangerCheckInterval, [this] { CheckForDangers(); });
 }
 
 // ---- signals ----
@@ -355,7 +355,7 @@ void Sidecar::AwaitFiles() {
   labels_->FetchFiles();
   for (const Duration after : {seconds(1), seconds(3)}) {
     loop_.At(loop_.Now() + after, [this] {
-      if (config_watch_.Look()) ReloadAs("file", "the file");
+      if (config_watch_.Poll()) ReloadAs("file", "the file");
     });
   }
 }

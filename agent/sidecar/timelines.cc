@@ -14,7 +14,7 @@ Timelines::Pair Timelines::Seen(const election::State& s) {
   return {s.db.timeline, s.view->base};
 }
 
-void Timelines::Look(const election::State& state, const engine::FormerTimelines& former, MonoTime now) {
+void Timelines::Observe(const election::State& state, const engine::FormerTimelines& former, MonoTime now) {
   const Pair seen = Seen(state);
   bool learned = false;
   if (seen != candidate_) {

@@ -23,7 +23,7 @@ class Timelines {
   static constexpr Duration kSettled = std::chrono::seconds(5);
 
   // Cheap; with every view.
-  void Look(const election::State& state, const engine::FormerTimelines& former, MonoTime now);
+  void Observe(const election::State& state, const engine::FormerTimelines& former, MonoTime now);
   // Null: none is known. The same pointer until something changed.
   const rpc::FormerTimelines& former() const { return former_; }
 

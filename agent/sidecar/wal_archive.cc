@@ -22,8 +22,8 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr Duration kLeadLookEvery = std::chrono::seconds(1);  // whether this member leads
-constexpr Duration kKeepLookEvery = std::chrono::seconds(5);
+constexpr Duration kLeaderCheckInterval = std::chrono::seconds(1);  // whether this member leads
+constexpr Duration kKeepWalInterval = std::chrono::seconds(5);
 constexpr Duration kKeepPatience = std::chrono::seconds(30);  // with one request of the leader
 
 // A write that one upload just missed must be stored within `lag`, so the next upload has to end by then.
@@ -36,7 +36,7 @@ backup::WalArchiver::Options ArchiverOptions(const Config& config) {
   return {.cluster = config.cluster,
           .wal_dir = data + "/pg_wal",
           .spool_dir = DirName(data),
-          .kept_dir = backup::KeptWalDir(data),
+          .kept_dir = backup::UnarchivedWalDir(data),
           .recipients = backup::ParseRecipients(config.backup.recipients).value()};  // checked with the rest
 }
 
@@ -77,7 +77,7 @@ std::optional<SlotCopy> FindSlotCopy(const std::string& data_dir) {
 }  // namespace
 
 struct WalArchive::Shared : BackgroundThread {
-  Shared(const Config& config, Look l)
+  Shared(const Config& config, StatusSource l)
       : lag(config.backup.lag),
         options{.url = config.backup.url,
                 .credentials_dir = config.backup.credentials,
@@ -101,18 +101,18 @@ struct WalArchive::Shared : BackgroundThread {
   const store::StoreOptions options;
   const backup::WalArchiver::Options archiver_options;
   const PostgresqlConfig postgresql;
-  const Look look;
+  const StatusSource look;
   backup::PostgresPrimary primary;
   // Of the thread, on a standby.
   bool was_standby = false;
-  MonoTime keep_look_again;
-  struct Kept {
+  MonoTime next_keep_check;
+  struct RetainedWal {
     std::string slot;
     ino_t folder = 0;
     election::Epoch epoch = 0;
     uint64_t until = 0;  // all WAL before is there, or archived
   };
-  std::optional<Kept> kept;
+  std::optional<RetainedWal> kept;
 
   std::mutex mutex;  // guards what follows
   std::unique_ptr<store::ObjectStore> store;
@@ -149,14 +149,14 @@ void WalArchive::Shared::Turn() {
 
 // Asks each leader once, and again for each copy of the slot that the server makes: from then on it keeps WAL itself.
 void WalArchive::Shared::KeepWalOfLeader(const rpc::StatusView& view) {
-  if (BootClock().Now() < keep_look_again) return;
-  keep_look_again = BootClock().Now() + kKeepLookEvery;
+  if (BootClock().Now() < next_keep_check) return;
+  next_keep_check = BootClock().Now() + kKeepWalInterval;
   const std::optional<SlotCopy> copy = FindSlotCopy(postgresql.data_dir);
   if (!copy) return;
   const std::string& dir = archiver_options.kept_dir;
   if (kept && kept->slot == copy->slot.name && kept->folder == copy->folder && kept->epoch == view.epoch) {
     // It has moved further, so all before is archived.
-    if (copy->slot.restart > kept->until) backup::ForgetKeptWal(dir);
+    if (copy->slot.restart > kept->until) backup::RemoveUnarchivedWal(dir);
     return;
   }
   const std::optional<backup::ServerLogin> login = LeaderLogin(postgresql, view);
@@ -171,7 +171,7 @@ void WalArchive::Shared::KeepWalOfLeader(const rpc::StatusView& view) {
     const std::lock_guard<std::mutex> lock(mutex);
     leader.reset();
   }
-  if (until.ok()) kept = Kept{copy->slot.name, copy->folder, view.epoch, *until};
+  if (until.ok()) kept = RetainedWal{copy->slot.name, copy->folder, view.epoch, *until};
   static LogLimiter limiter(std::chrono::minutes(10));
   if (uint64_t held = 0;
       absl::IsResourceExhausted(until.status()) && limiter.Allow(BootClock().Now(), &held)) {
@@ -184,12 +184,12 @@ void WalArchive::Shared::KeepWalOfLeader(const rpc::StatusView& view) {
 
 void WalArchive::Shared::Run() {
   MonoTime next;
-  const Duration look_every = std::min(lag, kLeadLookEvery);
-  for (Duration pause = look_every; Pause(pause);) {
+  const Duration poll_interval = std::min(lag, kLeaderCheckInterval);
+  for (Duration pause = poll_interval; Pause(pause);) {
     const auto view = look();
     if (!view->database.writable) {
       next = MonoTime();
-      pause = look_every;
+      pause = poll_interval;
       // pg_rewind may be at work, and fails over files that come and go.
       if (view->database.streaming_from.empty()) continue;
       was_standby = true;
@@ -200,11 +200,11 @@ void WalArchive::Shared::Run() {
       Turn();
       next = began + UploadInterval(lag, BootClock().Now() - began);
     }
-    pause = std::clamp(next - BootClock().Now(), Duration::zero(), look_every);
+    pause = std::clamp(next - BootClock().Now(), Duration::zero(), poll_interval);
   }
 }
 
-WalArchive::WalArchive(const Config& config, Look look)
+WalArchive::WalArchive(const Config& config, StatusSource look)
     : shared_(std::make_shared<Shared>(config, std::move(look))) {}
 WalArchive::~WalArchive() { Stop(std::chrono::seconds(1)); }
 

@@ -23,8 +23,9 @@ namespace mainstay::agent {
 
 class WalArchive {
  public:
-  using Look = std::function<std::shared_ptr<const rpc::StatusView>()>;  // any thread, answers at once
-  WalArchive(const Config& config, Look look);
+  using StatusSource =
+      std::function<std::shared_ptr<const rpc::StatusView>()>;  // any thread, answers at once
+  WalArchive(const Config& config, StatusSource look);
   ~WalArchive();
   WalArchive(const WalArchive&) = delete;
   WalArchive& operator=(const WalArchive&) = delete;

@@ -23,7 +23,7 @@ int64_t UnixMicros() {
 
 class Log::Impl {
  public:
-  Impl(int fd, Identity who) : who_(std::move(who)), out_(fd, [this] { TellDropped(); }) {}
+  Impl(int fd, Identity who) : who_(std::move(who)), out_(fd, [this] { ReportDropped(); }) {}
 
   std::string Write(const Event& event) {
     std::lock_guard lock(mu_);
@@ -58,7 +58,7 @@ class Log::Impl {
     unreported_ += failed;
     dropped_.fetch_add(failed);
     written_.fetch_sub(failed);
-    TellDroppedLocked();
+    ReportDroppedLocked();
     const int64_t now = UnixMicros();
     std::string line = Format(event, who_, ++seq_, now, id);
     tail_.Add(line, now);
@@ -71,11 +71,11 @@ class Log::Impl {
   }
 
   // When the reader reads again, or before the next line, once that does not push it out.
-  void TellDropped() {
+  void ReportDropped() {
     std::lock_guard lock(mu_);
-    TellDroppedLocked();
+    ReportDroppedLocked();
   }
-  void TellDroppedLocked() {
+  void ReportDroppedLocked() {
     if (unreported_ == 0 || !out_.HasRoom(2 * kMaxLineBytes)) return;
     if (out_.Write(DroppedLine()) == Output::Put::kRefused) {  // the disk is still full
       --seq_;

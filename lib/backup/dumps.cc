@@ -75,7 +75,7 @@ absl::Status DeleteDump(store::ObjectStore* store, const std::string& folder) {
 }
 
 absl::Status FetchStream(store::ObjectStore* store, const std::string& folder, const BackupStream& stream,
-                         const Sink& write, BackupProgress* progress, const TellProgress& tell) {
+                         const Sink& write, BackupProgress* progress, const ProgressCallback& tell) {
   const uint64_t before = progress->bytes;
   Decompressor plain([&](absl::string_view piece) {
     progress->bytes += piece.size();
@@ -228,7 +228,7 @@ absl::Status ExpireDumps(store::ObjectStore* store, const std::string& cluster, 
 }
 
 absl::Status FetchDump(store::ObjectStore* store, const std::string& cluster, const DumpInfo& dump,
-                       const std::string& dir, const TellProgress& tell) {
+                       const std::string& dir, const ProgressCallback& tell) {
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir, 0700));
   BackupProgress progress;
   for (const DumpInfo::File& file : dump.files) {

@@ -63,7 +63,7 @@ absl::Status ExpireDumps(store::ObjectStore* store, const std::string& cluster, 
 
 // Writes its files, decompressed, into `dir`, which is made. Nothing that is there is overwritten.
 absl::Status FetchDump(store::ObjectStore* store, const std::string& cluster, const DumpInfo& dump,
-                       const std::string& dir, const TellProgress& tell);
+                       const std::string& dir, const ProgressCallback& tell);
 
 }  // namespace mainstay::backup
 

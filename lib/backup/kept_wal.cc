@@ -73,7 +73,7 @@ absl::Status CopySegment(Primary* leader, const std::string& file, uint64_t star
   return SyncDir(DirName(to));
 }
 
-// The segments from `from` to `to` that the leader has; `kept`: its KeptWal. The newest first: no hole is left in
+// The segments from `from` to `to` that the leader has; `kept`: its ListUnarchivedWal. The newest first: no hole is left in
 // pg_wal, and the oldest may be archived meanwhile.
 absl::Status CopyWal(Primary* leader, const PrimaryFacts& facts, const std::vector<std::string>& kept,
                      uint64_t from, uint64_t to, const std::string& dir, const Deadline& deadline) {
@@ -95,8 +95,9 @@ absl::Status CopyWal(Primary* leader, const PrimaryFacts& facts, const std::vect
   for (const auto& [at, file] : missing) {
     const std::string path = absl::StrCat(dir, "/", file);
     const bool there = std::find(kept.begin(), kept.end(), file) != kept.end();
-    const absl::Status copied = CopySegment(leader, there ? absl::StrCat(kKeptWalFolder, "/", file) : file,
-                                            at, facts.segment, path, deadline);
+    const absl::Status copied =
+        CopySegment(leader, there ? absl::StrCat(kUnarchivedWalFolder, "/", file) : file, at, facts.segment,
+                    path, deadline);
     if (!copied.ok()) unlink((path + kUnfinished).c_str());
     if (absl::IsNotFound(copied)) continue;  // archived: a slot may be behind the storage
     MAINSTAY_RETURN_IF_ERROR(copied);
@@ -116,43 +117,43 @@ uint64_t ReplayStart(const std::string& data_dir) {
 
 }  // namespace
 
-std::string KeptWalDir(const std::string& data_dir) {
-  return absl::StrCat(data_dir, "/pg_wal/", kKeptWalFolder);
+std::string UnarchivedWalDir(const std::string& data_dir) {
+  return absl::StrCat(data_dir, "/pg_wal/", kUnarchivedWalFolder);
 }
 
 absl::Status InheritSlot(const std::string& data_dir, Primary* leader, MonoTime deadline) {
   const uint64_t start = ReplayStart(data_dir);
   if (start == 0) return absl::OkStatus();
-  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryFacts facts, leader->Look(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryFacts facts, leader->Probe(deadline));
   const auto slot = std::max_element(facts.slots.begin(), facts.slots.end(),
                                      [](const Slot& a, const Slot& b) { return a.name < b.name; });
   if (slot == facts.slots.end() || slot->lost) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string file, leader->ReadSlot(slot->name, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> kept, leader->KeptWal(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> kept, leader->ListUnarchivedWal(deadline));
   const uint64_t from = slot->restart - slot->restart % facts.segment;
   const Deadline of_all = [deadline] { return deadline; };
   MAINSTAY_RETURN_IF_ERROR(
       CopyWal(leader, facts, kept, from, start - start % facts.segment, data_dir + "/pg_wal", of_all));
-  MAINSTAY_RETURN_IF_ERROR(
-      CopyWal(leader, facts, kept, Oldest(kept, from, facts.segment), from, KeptWalDir(data_dir), of_all));
+  MAINSTAY_RETURN_IF_ERROR(CopyWal(leader, facts, kept, Oldest(kept, from, facts.segment), from,
+                                   UnarchivedWalDir(data_dir), of_all));
   return engine::postgres::PlaceSlotFile(data_dir, slot->name, file);
 }
 
 absl::StatusOr<uint64_t> KeepWal(const std::string& dir, const Slot& own, Primary* leader,
                                  Duration patience) {
-  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryFacts facts, leader->Look(BootClock().Now() + patience));
+  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryFacts facts, leader->Probe(BootClock().Now() + patience));
   const auto slot =
       std::find_if(facts.slots.begin(), facts.slots.end(), [&](const Slot& s) { return s.name == own.name; });
   if (!facts.writable || slot == facts.slots.end())
     return absl::UnavailableError("the leader has no such place in an archive");
   // A leader that was a clone itself has WAL from before its slot in the same way.
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> kept,
-                            leader->KeptWal(BootClock().Now() + patience));
+                            leader->ListUnarchivedWal(BootClock().Now() + patience));
   const uint64_t from = Oldest(kept, slot->restart - slot->restart % facts.segment, facts.segment);
   // The copy follows the leader's slot, which may be ahead of the archive in the same way.
   const uint64_t keeps = std::max(own.restart, slot->restart), to = keeps - keeps % facts.segment;
   if (slot->lost || from >= to) {
-    ForgetKeptWal(dir);
+    RemoveUnarchivedWal(dir);
     return keeps;
   }
   MAINSTAY_RETURN_IF_ERROR(
@@ -160,7 +161,7 @@ absl::StatusOr<uint64_t> KeepWal(const std::string& dir, const Slot& own, Primar
   return keeps;
 }
 
-void ForgetKeptWal(const std::string& dir) {
+void RemoveUnarchivedWal(const std::string& dir) {
   const std::unique_ptr<DIR, int (*)(DIR*)> d(opendir(dir.c_str()), &closedir);
   if (d == nullptr) return;
   while (const dirent* entry = readdir(d.get())) {

@@ -3,7 +3,7 @@
 // standby's slot lies in pg_wal/unarchived: the server passes that folder over, and a base backup does not have it.
 //
 //   before the first start: InheritSlot(data_dir, &leader, deadline)
-//   on a standby: KeepWal(KeptWalDir(data_dir), own_slot, &leader, patience)
+//   on a standby: KeepWal(UnarchivedWalDir(data_dir), own_slot, &leader, patience)
 //   on a primary: WalArchiver reads the folder (Options::kept_dir) and removes it once all of it is stored
 //
 // Errors: of the leader and the file system; ResourceExhausted: no room. What is complete stays, so another call
@@ -18,8 +18,8 @@
 
 namespace mainstay::backup {
 
-inline constexpr char kKeptWalFolder[] = "unarchived";  // in pg_wal
-std::string KeptWalDir(const std::string& data_dir);
+inline constexpr char kUnarchivedWalFolder[] = "unarchived";  // in pg_wal
+std::string UnarchivedWalDir(const std::string& data_dir);
 
 // For data that pg_basebackup or pg_rewind has just made: the leader's slot, and the WAL from there to where replay
 // begins. Only as a file can a slot be that far back. After an error there is no slot, and KeepWal does the work.
@@ -30,7 +30,7 @@ absl::Status InheritSlot(const std::string& data_dir, Primary* leader, MonoTime 
 absl::StatusOr<uint64_t> KeepWal(const std::string& dir, const Slot& own, Primary* leader, Duration patience);
 
 // Removes the files and the folder.
-void ForgetKeptWal(const std::string& dir);
+void RemoveUnarchivedWal(const std::string& dir);
 
 }  // namespace mainstay::backup
 

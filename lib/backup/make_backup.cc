@@ -17,7 +17,7 @@
 namespace mainstay::backup {
 namespace {
 
-constexpr Duration kLookEvery = std::chrono::seconds(1);
+constexpr Duration kBackupPollInterval = std::chrono::seconds(1);
 constexpr int kAttempts = 3;
 
 constexpr char kBuild[] =
@@ -89,9 +89,9 @@ absl::StatusOr<ArchiveInfo> MakeBackup::FindArchive() {
       absl::StatusOr<ArchiveInfo> info = ReadArchiveInfo(store_, options_.cluster, newest, until);
       if (!absl::IsNotFound(info.status())) return info;
     }
-    const absl::Status slept = canceller_.Sleep(kLookEvery, until);
+    const absl::Status slept = canceller_.Sleep(kBackupPollInterval, until);
     if (absl::IsCancelled(slept)) return slept;
-    if (!slept.ok() || BootClock().Now() + kLookEvery >= until) {
+    if (!slept.ok() || BootClock().Now() + kBackupPollInterval >= until) {
       return absl::FailedPreconditionError(
           "nothing archives the WAL of this cluster, and without it a base backup cannot be restored; set "
           "backup.url in the "
@@ -115,7 +115,7 @@ absl::Status MakeBackup::CheckArchive(const ArchiveInfo& archive) {
 
 // A backup of a busy database needs thousands of segments: each look goes on where the last one ended.
 absl::Status MakeBackup::AwaitWal(const ArchiveInfo& archive, const BackupInfo& backup,
-                                  const TellProgress& tell) {
+                                  const ProgressCallback& tell) {
   const MonoTime until = BootClock().Now() + options_.wal_patience;
   BackupProgress progress{absl::StrCat("waiting for the WAL up to ", engine::postgres::FormatLsn(backup.end)),
                           backup.bytes(), backup.stored_bytes()};
@@ -135,9 +135,9 @@ absl::Status MakeBackup::AwaitWal(const ArchiveInfo& archive, const BackupInfo& 
     have = std::max(have, chain.end - chain.end % archive.segment);
     MAINSTAY_RETURN_IF_ERROR(CheckArchive(archive));
     tell(progress);
-    const absl::Status slept = canceller_.Sleep(kLookEvery, until);
+    const absl::Status slept = canceller_.Sleep(kBackupPollInterval, until);
     if (absl::IsCancelled(slept)) return slept;
-    if (!slept.ok() || BootClock().Now() + kLookEvery >= until) {
+    if (!slept.ok() || BootClock().Now() + kBackupPollInterval >= until) {
       return absl::FailedPreconditionError(
           absl::StrCat("the WAL of this backup was not archived in time: there is some up to ",
                        engine::postgres::FormatLsn(chain.end), ", and ",
@@ -146,7 +146,7 @@ absl::Status MakeBackup::AwaitWal(const ArchiveInfo& archive, const BackupInfo& 
   }
 }
 
-absl::StatusOr<BackupInfo> MakeBackup::Run(const TellProgress& tell) {
+absl::StatusOr<BackupInfo> MakeBackup::Run(const ProgressCallback& tell) {
   for (int attempt = 1;; ++attempt) {
     absl::StatusOr<BackupInfo> made = Try(tell);
     if (!absl::IsAborted(made.status()) || attempt == kAttempts) return made;
@@ -181,7 +181,7 @@ absl::StatusOr<BackupInfo> MakeBackup::Begin(const ArchiveInfo& archive) {
   return info;
 }
 
-absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, const TellProgress& tell,
+absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, const ProgressCallback& tell,
                                  bool* begun) {
   const std::string folder = info->Folder(archive);
   const uint64_t expected = info->former == nullptr ? DataBytes() : 0;
@@ -189,7 +189,7 @@ absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, c
     now.of = expected;
     tell(now);
   });
-  const TellProgress quiet = [](const BackupProgress&) {};
+  const ProgressCallback quiet = [](const BackupProgress&) {};
   PartWriter manifest_writer(store_, folder, PartName, options_.parts, quiet);
   PartWriter list(store_, folder, PartName, {}, quiet);
   const bool others_follow = engine::postgres::HasIncrementalBackups(info->server_version / 10000);
@@ -247,12 +247,12 @@ absl::Status MakeBackup::Complete(const ArchiveInfo& archive, const BackupInfo& 
 }
 
 absl::Status MakeBackup::Finish(const ArchiveInfo& archive, const BackupInfo& info,
-                                const TellProgress& tell) {
+                                const ProgressCallback& tell) {
   MAINSTAY_RETURN_IF_ERROR(AwaitWal(archive, info, tell));
   return Complete(archive, info);
 }
 
-absl::StatusOr<BackupInfo> MakeBackup::Try(const TellProgress& tell) {
+absl::StatusOr<BackupInfo> MakeBackup::Try(const ProgressCallback& tell) {
   MAINSTAY_ASSIGN_OR_RETURN(const ArchiveInfo archive, FindArchive());
   MAINSTAY_ASSIGN_OR_RETURN(BackupInfo info, Begin(archive));
   const std::string folder = absl::StrCat(archive.Folder(), "base/", info.id, "/");

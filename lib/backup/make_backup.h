@@ -36,7 +36,7 @@ class MakeBackup {
   };
   MakeBackup(Options options, store::ObjectStore* store) : options_(std::move(options)), store_(store) {}
 
-  absl::StatusOr<BackupInfo> Run(const TellProgress& tell);
+  absl::StatusOr<BackupInfo> Run(const ProgressCallback& tell);
   void Cancel();
   // The size of all databases; 0: the server does not tell it in time.
   uint64_t DataBytes();
@@ -44,16 +44,17 @@ class MakeBackup {
   const std::string& why_full() const { return why_full_; }
 
  private:
-  absl::StatusOr<BackupInfo> Try(const TellProgress& tell);
+  absl::StatusOr<BackupInfo> Try(const ProgressCallback& tell);
   absl::StatusOr<ArchiveInfo> FindArchive();
   absl::StatusOr<BackupInfo> Begin(const ArchiveInfo& archive);
   // Reads the server. `begun`: something was received.
-  absl::Status Receive(const ArchiveInfo& archive, BackupInfo* info, const TellProgress& tell, bool* begun);
+  absl::Status Receive(const ArchiveInfo& archive, BackupInfo* info, const ProgressCallback& tell,
+                       bool* begun);
   absl::Status Complete(const ArchiveInfo& archive, const BackupInfo& info);
   // Aborted: WAL is archived somewhere else now, so what this waits for never comes.
   absl::Status CheckArchive(const ArchiveInfo& archive);
-  absl::Status AwaitWal(const ArchiveInfo& archive, const BackupInfo& backup, const TellProgress& tell);
-  absl::Status Finish(const ArchiveInfo& archive, const BackupInfo& info, const TellProgress& tell);
+  absl::Status AwaitWal(const ArchiveInfo& archive, const BackupInfo& backup, const ProgressCallback& tell);
+  absl::Status Finish(const ArchiveInfo& archive, const BackupInfo& info, const ProgressCallback& tell);
 
   const Options options_;
   store::ObjectStore* const store_;

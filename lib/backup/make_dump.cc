@@ -125,7 +125,7 @@ absl::Status MakeDump::Dump(shim::Tool tool, const std::string& database, PartWr
   return Explain(result, globals ? "pg_dumpall" : absl::StrCat("pg_dump of the database ", database));
 }
 
-absl::StatusOr<DumpInfo> MakeDump::Run(const TellProgress& tell) {
+absl::StatusOr<DumpInfo> MakeDump::Run(const ProgressCallback& tell) {
   DumpInfo info;
   MAINSTAY_RETURN_IF_ERROR(CheckRole(&info));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows databases, server_.Sql(kDatabases, {}, BootClock().Now() + kQuestion));

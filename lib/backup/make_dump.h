@@ -32,7 +32,7 @@ class MakeDump {
   MakeDump(Options options, store::ObjectStore* store)
       : options_(std::move(options)), store_(store), server_(options_.server), shim_(options_.shim_socket) {}
 
-  absl::StatusOr<DumpInfo> Run(const TellProgress& tell);
+  absl::StatusOr<DumpInfo> Run(const ProgressCallback& tell);
   void Cancel();
 
  private:

@@ -28,7 +28,7 @@ struct BackupProgress {
   uint64_t bytes = 0, stored_bytes = 0;
   uint64_t of = 0;  // about how many bytes there will be; 0: unknown
 };
-using TellProgress = std::function<void(const BackupProgress&)>;
+using ProgressCallback = std::function<void(const BackupProgress&)>;
 
 inline constexpr Duration kPartPatience = std::chrono::minutes(10);  // with one of them
 
@@ -41,7 +41,8 @@ class PartWriter {
     std::vector<AgeRecipient> recipients;  // none: not encrypted
     uint32_t max_parts = kMaxParts;        // of a stream; after a tenth of them they are larger
   };
-  PartWriter(store::ObjectStore* store, std::string folder, Namer name_of, Options options, TellProgress tell)
+  PartWriter(store::ObjectStore* store, std::string folder, Namer name_of, Options options,
+             ProgressCallback tell)
       : store_(store),
         folder_(std::move(folder)),
         name_of_(name_of),
@@ -63,7 +64,7 @@ class PartWriter {
   const std::string folder_;
   const Namer name_of_;
   const Options options_;
-  const TellProgress tell_;
+  const ProgressCallback tell_;
   std::vector<BackupStream> streams_;
   std::unique_ptr<Compressor> compressor_;
   std::optional<Encryptor> sealed_;  // of the part that is being filled

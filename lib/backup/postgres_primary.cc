@@ -17,7 +17,7 @@ using engine::postgres::FormatLsn;
 using engine::postgres::Rows;
 
 // The clock is read before the position. Functions of a primary fail on a standby, so they stand behind CASE.
-constexpr char kLook[] =
+constexpr char kProbeSql[] =
     "SELECT pg_catalog.pg_is_in_recovery(),"
     " (extract(epoch FROM pg_catalog.clock_timestamp()) * 1000)::bigint,"
     " CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_current_wal_flush_lsn() END,"
@@ -86,8 +86,8 @@ absl::StatusOr<std::vector<Slot>> PostgresPrimary::Slots(MonoTime deadline) {
   return out;
 }
 
-absl::StatusOr<PrimaryFacts> PostgresPrimary::Look(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(kLook, {}, deadline));
+absl::StatusOr<PrimaryFacts> PostgresPrimary::Probe(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql(kProbeSql, {}, deadline));
   PrimaryFacts facts;
   facts.writable = !rows.truth(0, 0);
   if (!facts.writable) return facts;
@@ -126,9 +126,9 @@ absl::StatusOr<std::string> PostgresPrimary::ReadSlot(const std::string& name, M
   return absl::HexStringToBytes(rows.view(0, 0));
 }
 
-absl::StatusOr<std::vector<std::string>> PostgresPrimary::KeptWal(MonoTime deadline) {
+absl::StatusOr<std::vector<std::string>> PostgresPrimary::ListUnarchivedWal(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Sql("SELECT pg_catalog.pg_ls_dir($1, true, false)",
-                                                 {absl::StrCat("pg_wal/", kKeptWalFolder)}, deadline));
+                                                 {absl::StrCat("pg_wal/", kUnarchivedWalFolder)}, deadline));
   std::vector<std::string> out;
   for (int i = 0; i < rows.size(); ++i) out.push_back(rows.text(i, 0));
   return out;

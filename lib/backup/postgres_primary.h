@@ -31,12 +31,12 @@ class PostgresPrimary : public Primary {
   explicit PostgresPrimary(engine::postgres::Connection* borrowed)
       : session_(&canceller_), borrowed_(borrowed) {}
 
-  absl::StatusOr<PrimaryFacts> Look(MonoTime deadline) override;
+  absl::StatusOr<PrimaryFacts> Probe(MonoTime deadline) override;
   absl::StatusOr<Slot> CreateSlot(const std::string& name, MonoTime deadline) override;
   absl::Status DropSlot(const std::string& name, MonoTime deadline) override;
   absl::Status AdvanceSlot(const std::string& name, uint64_t to, MonoTime deadline) override;
   absl::StatusOr<std::string> ReadSlot(const std::string& name, MonoTime deadline) override;
-  absl::StatusOr<std::vector<std::string>> KeptWal(MonoTime deadline) override;
+  absl::StatusOr<std::vector<std::string>> ListUnarchivedWal(MonoTime deadline) override;
   absl::StatusOr<std::string> ReadWal(const std::string& file, uint64_t from, uint64_t bytes,
                                       MonoTime deadline) override;
   void Cancel() { canceller_.Cancel(); }

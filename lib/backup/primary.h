@@ -36,7 +36,7 @@ struct PrimaryFacts {
 class Primary {
  public:
   virtual ~Primary() = default;
-  virtual absl::StatusOr<PrimaryFacts> Look(MonoTime deadline) = 0;
+  virtual absl::StatusOr<PrimaryFacts> Probe(MonoTime deadline) = 0;
   virtual absl::StatusOr<Slot> CreateSlot(const std::string& name, MonoTime deadline) = 0;
   virtual absl::Status DropSlot(const std::string& name, MonoTime deadline) = 0;
   // WAL before `to` is no longer needed.
@@ -44,7 +44,7 @@ class Primary {
   // pg_replslot/NAME/state, as of the last checkpoint.
   virtual absl::StatusOr<std::string> ReadSlot(const std::string& name, MonoTime deadline) = 0;
   // The names of the files in pg_wal/unarchived (kept_wal.h).
-  virtual absl::StatusOr<std::vector<std::string>> KeptWal(MonoTime deadline) = 0;
+  virtual absl::StatusOr<std::vector<std::string>> ListUnarchivedWal(MonoTime deadline) = 0;
   // At most `bytes` of a file below pg_wal; fewer at its end, "" when it is not there.
   virtual absl::StatusOr<std::string> ReadWal(const std::string& file, uint64_t from, uint64_t bytes,
                                               MonoTime deadline) = 0;

@@ -62,7 +62,7 @@ absl::Status WalArchiver::Run() {
 }
 
 absl::StatusOr<bool> WalArchiver::Turn() {
-  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryFacts facts, primary_->Look(Until()));
+  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryFacts facts, primary_->Probe(Until()));
   if (!facts.writable) {
     slot_.clear();
     kept_ = true;
@@ -72,7 +72,7 @@ absl::StatusOr<bool> WalArchiver::Turn() {
   }
   system_id_ = facts.system_id;
   MAINSTAY_RETURN_IF_ERROR(Settle(facts, Until()));
-  if (BootClock().Now() >= look_at_info_) MAINSTAY_RETURN_IF_ERROR(CheckInfo(Until()));
+  if (BootClock().Now() >= next_info_check_) MAINSTAY_RETURN_IF_ERROR(CheckInfo(Until()));
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     status_.flushed = facts.flushed;
@@ -83,7 +83,7 @@ absl::StatusOr<bool> WalArchiver::Turn() {
   }
   if (next_ + tail_ < facts.flushed) MAINSTAY_RETURN_IF_ERROR(StoreTail(facts, Until()));
   CleanTails(Until());
-  if (kept_ && !options_.kept_dir.empty()) ForgetKeptWal(options_.kept_dir);
+  if (kept_ && !options_.kept_dir.empty()) RemoveUnarchivedWal(options_.kept_dir);
   kept_ = false;
   const std::lock_guard<std::mutex> lock(mutex_);
   status_.complete_ms = facts.unix_ms;

@@ -89,7 +89,7 @@ class WalArchiver {
   absl::Status CheckInfo(MonoTime deadline);
   // archive.json is not on the storage.
   absl::Status Gone(MonoTime deadline);
-  absl::Status LookTwice(const absl::Status& bad, MonoTime deadline);
+  absl::Status Recheck(const absl::Status& bad, MonoTime deadline);
   // What was written to a volume is there, and not below the place where it was mounted.
   absl::Status CheckPlace(const std::string& object, MonoTime deadline);
   absl::StatusOr<std::string> FindFormer(const std::string& id, MonoTime deadline);
@@ -120,7 +120,7 @@ class WalArchiver {
   Duration patience_;
   std::string slot_;      // "" : not settled
   uint64_t slot_at_ = 0;  // what the server keeps for it begins there
-  MonoTime look_at_info_;
+  MonoTime next_info_check_;
   MonoTime away_since_ = MonoTime::Never();
   std::string system_id_;
   ArchiveInfo info_;

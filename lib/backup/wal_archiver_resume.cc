@@ -146,7 +146,7 @@ absl::Status WalArchiver::ReadInfo(const PrimaryFacts& facts, const Slot& slot, 
     return absl::OkStatus();
   }
   slot_ = slot.name;
-  absl::Status problem = LookTwice(info.status(), deadline);
+  absl::Status problem = Recheck(info.status(), deadline);
   if (problem.ok()) problem = absl::UnavailableError(absl::StrCat(store_->Describe(), " comes back"));
   if (absl::IsNotFound(problem)) problem = Gone(deadline);
   if (IsDamage(problem) && slot_ == slot.name) problem = GiveUp(std::string(problem.message()), deadline);
@@ -156,7 +156,7 @@ absl::Status WalArchiver::ReadInfo(const PrimaryFacts& facts, const Slot& slot, 
 
 // A proxy in front of a storage that is away says "not found", or sends a page of its own: the archive is whole. Only
 // of a storage that lists its objects it is believed that one is gone or damaged.
-absl::Status WalArchiver::LookTwice(const absl::Status& bad, MonoTime deadline) {
+absl::Status WalArchiver::Recheck(const absl::Status& bad, MonoTime deadline) {
   if (store_->MayComeBack() || !(absl::IsNotFound(bad) || IsDamage(bad))) return bad;
   const auto listed = ListArchives(store_, options_.cluster, deadline);
   if (!listed.ok())
@@ -188,12 +188,12 @@ absl::Status WalArchiver::Gone(MonoTime deadline) {
 // read.
 absl::Status WalArchiver::CheckInfo(MonoTime deadline) {
   const absl::Status there =
-      LookTwice(ReadArchiveInfo(store_, options_.cluster, info_.id, deadline).status(), deadline);
+      Recheck(ReadArchiveInfo(store_, options_.cluster, info_.id, deadline).status(), deadline);
   if (absl::IsNotFound(there)) return Gone(deadline);
   if (IsDamage(there)) return GiveUp(std::string(there.message()), deadline);
   MAINSTAY_RETURN_IF_ERROR(there);
   away_since_ = MonoTime::Never();
-  look_at_info_ = BootClock().Now() + (store_->MayComeBack() ? Duration::zero() : options_.info_every);
+  next_info_check_ = BootClock().Now() + (store_->MayComeBack() ? Duration::zero() : options_.info_every);
   return absl::OkStatus();
 }
 
@@ -232,7 +232,7 @@ absl::StatusOr<std::optional<uint64_t>> WalArchiver::FirstStored(uint64_t from, 
 absl::Status WalArchiver::Open(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline) {
   slot_.clear();
   MAINSTAY_RETURN_IF_ERROR(ReadInfo(facts, slot, deadline));
-  look_at_info_ = BootClock().Now() + (store_->MayComeBack() ? Duration::zero() : options_.info_every);
+  next_info_check_ = BootClock().Now() + (store_->MayComeBack() ? Duration::zero() : options_.info_every);
   next_ = std::max(info_.begin, slot.restart - slot.restart % info_.segment);
   absl::StatusOr<engine::postgres::Lineage> lineage =
       StoreHistories(store_, info_, options_.wal_dir, facts.timeline, deadline);

@@ -270,7 +270,7 @@ rpc::CertificateNames ReadNames(const std::string& cert) {
   return own.ok() ? NamesOf(own->get()).said : rpc::CertificateNames();
 }
 
-absl::StatusOr<CertificateFacts> Look(const std::string& cert) {
+absl::StatusOr<CertificateFacts> Inspect(const std::string& cert) {
   MAINSTAY_ASSIGN_OR_RETURN(const Certificate own, ReadCertificate(cert));
   Names names = NamesOf(own.get());
   CertificateFacts out;

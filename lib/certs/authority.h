@@ -64,7 +64,7 @@ class Authority {
 
 absl::StatusOr<std::string> NewKey();
 // Of the first certificate of the text.
-absl::StatusOr<CertificateFacts> Look(const std::string& cert);
+absl::StatusOr<CertificateFacts> Inspect(const std::string& cert);
 // The same names as rights.h wants them; none when there is no certificate.
 rpc::CertificateNames ReadNames(const std::string& cert);
 

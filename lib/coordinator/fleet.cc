@@ -102,7 +102,7 @@ void Fleet::Place(const ClusterKey& name) {
   }
 }
 
-void Fleet::Found(const std::string& address, const std::string& ns) {
+void Fleet::AddAgent(const std::string& address, const std::string& ns) {
   const auto [it, fresh] = agents_.try_emplace(address);
   if (!fresh) return;
   it->second.address = address;
@@ -140,7 +140,7 @@ void Fleet::Heard(const std::string& address, std::shared_ptr<const v1::Status> 
   const ClusterKey name{agent.ns, agent.status->cluster()};
   const bool renamed = before != nullptr && before->cluster() != name.name;
   if (renamed) Unname({agent.ns, before->cluster()}, address);
-  if (before != nullptr && !renamed && up && !TellsOtherCluster(*before, *agent.status))
+  if (before != nullptr && !renamed && up && !ClusterIdentityChanged(*before, *agent.status))
     return Touch(agent.key);
   named_[name].insert(address);
   Place(name);

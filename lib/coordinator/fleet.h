@@ -1,7 +1,7 @@
 // The clusters that a coordinator knows of: what was found, what each agent told last, and how old that is.
 // Nothing in it is truth of its own; an empty one is right again as soon as every agent was heard once.
 //
-//   fleet.Found("unix:/run/a.sock", "");            // by a finder
+//   fleet.AddAgent("unix:/run/a.sock", "");            // by a finder
 //   fleet.Heard("unix:/run/a.sock", status, now);   // by the agent's stream
 //   fleet.List(request, now)
 //
@@ -72,7 +72,7 @@ struct ClusterNow {
 class Fleet {
  public:
   // ---- what happens ----
-  void Found(const std::string& address, const std::string& ns);
+  void AddAgent(const std::string& address, const std::string& ns);
   void Lost(const std::string& address);  // no longer found
   void Heard(const std::string& address, std::shared_ptr<const v1::Status> status, MonoTime now);
   void Failed(const std::string& address, const std::string& problem);

@@ -60,7 +60,7 @@ std::string SyncTrouble(const ClusterNow& cluster) {
   return "";
 }
 
-void Judge(const ClusterNow& cluster, v1::ClusterSummary* out) {
+void AssessHealth(const ClusterNow& cluster, v1::ClusterSummary* out) {
   const bool heard =
       std::any_of(cluster.members.begin(), cluster.members.end(), [](const Member& m) { return m.up(); });
   if (!heard) {
@@ -173,7 +173,7 @@ v1::ClusterSummary Summarize(const ClusterNow& cluster, const std::string& plan_
   out.mutable_cluster()->set_namespace_(cluster.key.ns);
   out.mutable_cluster()->set_name(cluster.key.name);
   out.set_engine(cluster.engine);
-  Judge(cluster, &out);
+  AssessHealth(cluster, &out);
   out.set_leader(cluster.leader_name());
   out.set_epoch(cluster.epoch);
   out.set_members(static_cast<int32_t>(cluster.members.size()));

@@ -6,7 +6,7 @@
 //   MAINSTAY_ASSIGN_OR_RETURN(v1::Plan plan, MakePlan(ask, fleet.Now(key, now), wall));
 //   PlanRun run(plan);
 //   for (;;) {
-//     Next next = run.Look(fleet.Now(key, now), now);
+//     Next next = run.Advance(fleet.Now(key, now), now);
 //     ... kAsk: record run.plan(), ask the agent, run.Answered(...)
 //   }
 //
@@ -105,7 +105,7 @@ class PlanRun {
   explicit PlanRun(v1::Plan plan) : plan_(std::move(plan)) {}
   const v1::Plan& plan() const { return plan_; }
 
-  Next Look(const ClusterNow& cluster, MonoTime now);
+  Next Advance(const ClusterNow& cluster, MonoTime now);
   // The answer to the last question; an error: it could not be asked, or nothing is known of what it did.
   void Answered(const absl::StatusOr<rpc::AdminAnswer>& answer, MonoTime now);
   // Ends it now.
@@ -152,7 +152,7 @@ std::vector<v1::Progress> Events(const v1::Plan* before, const PlanStatus& now);
 
 // ---- the record: one document beside the cluster's lock ----
 
-inline constexpr size_t kMaxKeptPlans = 8;  // ended ones, the newest
+inline constexpr size_t kMaxEndedPlans = 8;  // ended ones, the newest
 inline constexpr size_t kMaxPlansBytes = 128 * 1024;
 
 // At most one that runs and one that waits for its time, then the newest of those that have, newest first.

@@ -136,7 +136,7 @@ bool PlanRun::Cancel(const std::string& by) {
   return true;
 }
 
-Next PlanRun::Look(const ClusterNow& cluster, MonoTime now) {
+Next PlanRun::Advance(const ClusterNow& cluster, MonoTime now) {
   if (HasEnded(plan_.state())) return {Next::Kind::kEnded, {}};
   for (;;) {
     v1::Step* step = Current();

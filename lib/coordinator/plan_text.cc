@@ -43,7 +43,7 @@ std::string EncodePlans(const std::vector<v1::Plan>& plans) {
   std::stable_partition(kept.begin(), kept.end(), [](const v1::Plan* p) { return !HasEnded(p->state()); });
   v1::ListPlansReply out;  // a list of plans is what it is
   for (const v1::Plan* plan : kept) {
-    if (static_cast<size_t>(out.plans_size()) < kMaxKeptPlans) *out.add_plans() = *plan;
+    if (static_cast<size_t>(out.plans_size()) < kMaxEndedPlans) *out.add_plans() = *plan;
   }
   std::string text;
   google::protobuf::util::JsonPrintOptions options;
@@ -71,7 +71,7 @@ absl::StatusOr<std::vector<v1::Plan>> DecodePlans(const std::string& text) {
   }
   if (running > 1) return Wrong("more than one runs");
   if (planned > 1) return Wrong("more than one is scheduled");
-  if (out.size() > kMaxKeptPlans) return Wrong(absl::StrCat("more than ", kMaxKeptPlans));
+  if (out.size() > kMaxEndedPlans) return Wrong(absl::StrCat("more than ", kMaxEndedPlans));
   return out;
 }
 

@@ -88,7 +88,7 @@ std::vector<std::vector<const Agent*>> SplitByCluster(const std::vector<const Ag
   return out;
 }
 
-bool TellsOtherCluster(const v1::Status& before, const v1::Status& now) {
+bool ClusterIdentityChanged(const v1::Status& before, const v1::Status& now) {
   const auto newest = [](const v1::Status& s) {
     return s.history_size() == 0 ? 0 : s.history(s.history_size() - 1).epoch();
   };

@@ -20,7 +20,7 @@ bool AreOfTwoClusters(const Agent& a, const Agent& b);
 std::vector<std::vector<const Agent*>> SplitByCluster(const std::vector<const Agent*>& agents);
 
 // False: nothing that is compared above differs between two statuses of one agent.
-bool TellsOtherCluster(const v1::Status& before, const v1::Status& now);
+bool ClusterIdentityChanged(const v1::Status& before, const v1::Status& now);
 
 }  // namespace mainstay::coordinator
 

@@ -112,7 +112,7 @@ bool Contains(const std::vector<Name>& names, const Name& name) {
 
 // A fence that was acted on must survive a restart of the agent: it is made durable first. A disk that does
 // not take it must not keep the database running.
-bool FenceKept(const State& s) { return s.saved.fenced || s.engine_failures > 0; }
+bool FencePersisted(const State& s) { return s.saved.fenced || s.engine_failures > 0; }
 
 // A switchover handed the lock over to this member: the others wait for it, it waits for nobody.
 bool Chosen(const State& s) {

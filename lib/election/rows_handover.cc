@@ -6,7 +6,7 @@
 
 namespace mainstay::election {
 
-static bool GoAsked(const State& s) { return s.shutdown || (s.memory.fenced && FenceKept(s)); }
+static bool GoAsked(const State& s) { return s.shutdown || (s.memory.fenced && FencePersisted(s)); }
 
 // The member itself said lately that it streams this term's log, and that it sees the lock renewed: what it
 // does not know of itself yet, or what an agent that hangs does not say, would make it refuse the lock that

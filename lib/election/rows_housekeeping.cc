@@ -7,7 +7,7 @@ namespace mainstay::election {
 
 bool ReadDue(const Context& c) { return c.s.must_read && StoreIdle(c.s) && c.now >= c.s.next_read; }
 
-bool LookDue(const Context& c) {
+bool RereadDue(const Context& c) {
   const State& s = c.s;
   const bool stale = Present(s) && c.now >= std::max(s.seen_at, s.read_at) + LeaseWait(s) * 2;
   return (s.lock == LockView::kDamaged || stale) && StoreIdle(s) && c.now >= s.next_read;

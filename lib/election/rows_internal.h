@@ -171,7 +171,7 @@ bool ProbationOver(const Context& c);
 
 // rows_housekeeping.cc
 bool ReadDue(const Context& c);
-bool LookDue(const Context& c);
+bool RereadDue(const Context& c);
 bool SaveDue(const Context& c);
 void ActSave(Context& c);
 

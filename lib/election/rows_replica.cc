@@ -159,7 +159,7 @@ void ActFence(Context& c) {
 bool FencedRuns(const Context& c) {
   const State& s = c.s;
   const bool down = s.db.state == DbState::kStopped || s.db.state == DbState::kDead;
-  return c.set().database && !down && EngineIdle(s) && c.now >= s.engine_retry && FenceKept(s);
+  return c.set().database && !down && EngineIdle(s) && c.now >= s.engine_retry && FencePersisted(s);
 }
 
 void ActFencedStop(Context& c) {

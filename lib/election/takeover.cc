@@ -110,10 +110,10 @@ bool UnopenedMine(const State& s) {
   if (m.rolled_back && !s.db.unopened) return false;  // not the data that won it any more
   // It froze for that epoch or a later one, and could only have followed a record newer than this since.
   if (m.promised >= r.epoch && m.detached && m.lineage > 0) return true;
-  const bool founded = s.db.unopened || (m.lineage == 0 && m.held == 0 && !s.set->volatile_data);
+  const bool bootstrapped = s.db.unopened || (m.lineage == 0 && m.held == 0 && !s.set->volatile_data);
   // (Data of before the cluster were not here when a record without a name was made.)
   const bool unnamed = r.cluster_id.empty() && s.db.prior_history.empty();
-  return founded && (unnamed || r.cluster_id == s.db.system_id);
+  return bootstrapped && (unnamed || r.cluster_id == s.db.system_id);
 }
 
 bool NeverOpened(const State& s) { return s.memory.lineage == 0 || s.db.unopened; }

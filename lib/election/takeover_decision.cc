@@ -64,7 +64,7 @@ std::vector<FreezeAnswered> Answers(const State& s) {
   return all;
 }
 
-std::string Told(const std::vector<FreezeAnswered>& answers) {
+std::string DescribeAnswers(const std::vector<FreezeAnswered>& answers) {
   std::string out;
   for (const FreezeAnswered& a : answers) {
     if (!out.empty()) out += ", ";
@@ -120,7 +120,7 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
     if (!NoFailover(s, a->from) && (a->position.lineage != 0 || a->position.offset != 0)) able.push_back(a);
   }
   if (able.empty())
-    return {TakeoverDecision::kBlocked, "", "no eligible member has the data: " + Told(answers)};
+    return {TakeoverDecision::kBlocked, "", "no eligible member has the data: " + DescribeAnswers(answers)};
   const FreezeAnswered* best = Foremost(s, able, ranked);
   // (Offsets of different lineages cannot be compared: then the newest lineage must be had, and its end.)
   const bool stands = SyncMode(s) || !by_lineage;
@@ -128,13 +128,13 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
                              : best->position.offset < longest;
   if (behind)
     return {TakeoverDecision::kBlocked, "",
-            "the longest log is on a member that must not lead: " + Told(answers)};
+            "the longest log is on a member that must not lead: " + DescribeAnswers(answers)};
   if (InjectedBug(Bug::kNotBest)) return {TakeoverDecision::kTake, s.set->self.name, "any"};
-  if (best->from == s.set->self.name) return {TakeoverDecision::kTake, best->from, Told(answers)};
+  if (best->from == s.set->self.name) return {TakeoverDecision::kTake, best->from, DescribeAnswers(answers)};
   if (WaitedEnough(s, *best, ranked, counted))
     return {TakeoverDecision::kTake, s.set->self.name,
-            best->from + " had priority but did not take over; " + Told(answers)};
-  return {TakeoverDecision::kYield, best->from, Told(answers)};
+            best->from + " had priority but did not take over; " + DescribeAnswers(answers)};
+  return {TakeoverDecision::kYield, best->from, DescribeAnswers(answers)};
 }
 
 // Without a sync set nothing tells who has the newest writes. A member that is there, but has to replay its
@@ -149,8 +149,8 @@ const FreezeAnswered* Awaited(const State& s, const std::vector<FreezeAnswered>&
 }
 TakeoverDecision WaitFor(const FreezeAnswered& member, const std::vector<FreezeAnswered>& all) {
   return {TakeoverDecision::kBlocked, "",
-          "waiting for " + member.from + ", which may be ahead: it is still replaying its log (" + Told(all) +
-              ")"};
+          "waiting for " + member.from + ", which may be ahead: it is still replaying its log (" +
+              DescribeAnswers(all) + ")"};
 }
 
 // Nobody has data of a cluster, and several members have some of an earlier time. Of one history the longest
@@ -169,7 +169,8 @@ TakeoverDecision DecidePrior(const State& s, const std::vector<FreezeAnswered>& 
   }
   if (!several) return Best(s, all, true, counted);
   if (forced && !s.db.prior_history.empty())
-    return {TakeoverDecision::kTake, s.set->self.name, "an administrator chose its data; " + Told(all)};
+    return {TakeoverDecision::kTake, s.set->self.name,
+            "an administrator chose its data; " + DescribeAnswers(all)};
   std::string names;
   for (const Name& n : have) names += (names.empty() ? "" : ", ") + n;
   const bool former = s.lock == LockView::kPresent && !s.view->cluster_id.empty();
@@ -205,7 +206,7 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
   if (!missing.empty() && needs_all && !forced)
     return {TakeoverDecision::kBlocked, "",
             "the record is lost, so all known members must answer to rule out data loss; missing: " +
-                missing + " (" + Told(all) + ")"};
+                missing + " (" + DescribeAnswers(all) + ")"};
   if (const auto* member = Awaited(s, all, true, now); member != nullptr) return WaitFor(*member, all);
   return DecidePrior(s, all, counted, forced);
 }
@@ -220,9 +221,10 @@ TakeoverDecision DecideSole(const State& s, const std::vector<FreezeAnswered>& a
     return {TakeoverDecision::kWait, "", "waiting for " + holder};
   if (its != all.end() && its->frozen && holder != s.set->self.name && !NoFailover(s, holder) &&
       OnLineage(s, its->position))
-    return {TakeoverDecision::kYield, holder, Told(all)};
+    return {TakeoverDecision::kYield, holder, DescribeAnswers(all)};
   return {TakeoverDecision::kBlocked, "",
-          "the record names no voters: only " + holder + " has every acknowledged write (" + Told(all) + ")"};
+          "the record names no voters: only " + holder + " has every acknowledged write (" +
+              DescribeAnswers(all) + ")"};
 }
 
 TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& all, bool over) {
@@ -243,7 +245,7 @@ TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& a
   if (!enough) {
     return {TakeoverDecision::kBlocked, "",
             "an acknowledged write could be missing: " + std::to_string(counted.size()) + " of the " +
-                std::to_string(r.freeze) + " voters needed are frozen (" + Told(all) + ")"};
+                std::to_string(r.freeze) + " voters needed are frozen (" + DescribeAnswers(all) + ")"};
   }
   return Best(s, all, false, counted);
 }
@@ -317,7 +319,7 @@ TakeoverDecision DecideAsync(const State& s, const std::vector<FreezeAnswered>& 
     if (const Name ahead = MayBeAhead(s, all); !ahead.empty())
       return {TakeoverDecision::kBlocked, "",
               "this member has only what was saved before its database exited; waiting for " + ahead +
-                  ", which may be ahead (" + Told(all) + ")"};
+                  ", which may be ahead (" + DescribeAnswers(all) + ")"};
   }
   return decision;
 }
@@ -342,10 +344,11 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
       return {TakeoverDecision::kBlocked, "", "the primary answers: " + a.refusal};
     if (a.position.lineage > s.view->epoch)  // an old record was put back over that of its term
       return {TakeoverDecision::kBlocked, "",
-              a.from + " leads under a later epoch than the record's: " + Told(all)};
+              a.from + " leads under a later epoch than the record's: " + DescribeAnswers(all)};
   }
   if (SelfComplete(s))
-    return {TakeoverDecision::kTake, s.set->self.name, "has every write of this term (" + Told(all) + ")"};
+    return {TakeoverDecision::kTake, s.set->self.name,
+            "has every write of this term (" + DescribeAnswers(all) + ")"};
   if (s.attempt.cause == Cause::kForced && s.forced_loss) return DecideAsync(s, all, over, true, now);
   return SyncMode(s) ? DecideSync(s, all, over) : DecideAsync(s, all, over, false, now);
 }

@@ -44,7 +44,7 @@ int StatusOf(const beast::error_code& e) {
 struct RequestReader::Impl {
   beast::http::request_parser<beast::http::string_body> parser;
   std::optional<Request> request;
-  bool judged = false;      // the header was looked at
+  bool validated = false;   // the header was looked at
   bool wants_more = false;  // "Expect: 100-continue", not told yet
 };
 
@@ -61,8 +61,8 @@ RequestReader::Progress RequestReader::Bad(int status, std::string problem) {
 }
 
 // The header is there: what can be refused is refused before a byte of the body is taken.
-RequestReader::Progress RequestReader::Judge() {
-  impl_->judged = true;
+RequestReader::Progress RequestReader::Validate() {
+  impl_->validated = true;
   const auto& message = impl_->parser.get();
   version_ = message.version();
   keep_alive_ = message.keep_alive();
@@ -106,7 +106,8 @@ RequestReader::Progress RequestReader::Feed(std::string* bytes) {
     bytes->erase(0, used);
     if (e == beast::http::error::need_more) e = {};
     if (e) return Bad(StatusOf(e), e.message());
-    if (impl_->parser.is_header_done() && !impl_->judged && Judge() == Progress::kBad) return Progress::kBad;
+    if (impl_->parser.is_header_done() && !impl_->validated && Validate() == Progress::kBad)
+      return Progress::kBad;
     if (impl_->parser.is_done()) return Progress::kDone;
     if (used == 0) break;
   }

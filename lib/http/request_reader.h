@@ -49,7 +49,7 @@ class RequestReader {
  private:
   struct Impl;
   Progress Bad(int status, std::string problem);
-  Progress Judge();
+  Progress Validate();
 
   const Limits limits_;
   std::unique_ptr<Impl> impl_;  // null between requests: an idle connection costs nothing

@@ -319,7 +319,7 @@ StoreAnswer FileStore::Update(const Document& document, const std::string& if_ve
   return Run(&DoUpdate, document, if_version, deadline);
 }
 
-FileStore::Comparison FileStore::LookNow(const std::string& seen, bool first) {
+FileStore::Comparison FileStore::CompareStored(const std::string& seen, bool first) {
   struct stat st {};
   if (stat(absl::StrCat(dir_, "/", kFile).c_str(), &st) == 0) {
     // What we write ourselves meanwhile is no news: a holder would read its own renewals for nothing.
@@ -369,7 +369,8 @@ bool FileStore::WaitWith(const UniqueFd& notify, const std::string& seen, MonoTi
           notify.get(), dir_.c_str(),
           IN_MOVED_TO | IN_CLOSE_WRITE | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR);
     }
-    const Comparison look = LookNow(seen, first || watch < 0);  // after the watch: no change falls between
+    const Comparison look =
+        CompareStored(seen, first || watch < 0);  // after the watch: no change falls between
     if (look == Comparison::kChanged) return true;
     if (BootClock().Now() >= deadline) return false;
     // Without a watch (limit reached, directory missing) we look every 100 ms.

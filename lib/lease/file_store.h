@@ -65,7 +65,7 @@ class FileStore : public Store {
                   const Document& document, const std::string& if_version, MonoTime deadline);
   enum class Comparison : uint8_t { kSame, kChanged, kUnknown };
   // Whether what is there is `seen`; not `first`: kChanged also for what would have to be read to know.
-  Comparison LookNow(const std::string& seen, bool first);
+  Comparison CompareStored(const std::string& seen, bool first);
   // The inotify of the last WaitChange, or a new one. Making and unmaking one is dear in the kernel.
   UniqueFd TakeNotify();
   bool WaitWith(const UniqueFd& notify, const std::string& seen, MonoTime deadline);

@@ -139,8 +139,8 @@ std::set<std::string> StateTexts::Listed() {
   return listed_;
 }
 
-void StateTexts::Judge(const std::set<std::string>& listed, const std::string& lease_version,
-                       const std::string& key) {
+void StateTexts::MarkDead(const std::set<std::string>& listed, const std::string& lease_version,
+                          const std::string& key) {
   const std::string tag = StateTag(lease_version);
   const std::lock_guard<std::mutex> lock(mutex_);
   current_ = key;
@@ -190,7 +190,7 @@ StoreAnswer LeaseStore::Read(MonoTime deadline) {
     VersionedObject held;
     StoreAnswer answer = lock_.Get(deadline, &held);
     if (answer.outcome != StoreOutcome::kOk) return answer;
-    texts_.Judge(listed, held.version, GetRef(*held.object).key);
+    texts_.MarkDead(listed, held.version, GetRef(*held.object).key);
     bool key_is_gone = false;
     last = Compose(held, deadline, &key_is_gone);
     // Replaced and removed between the two looks: then the
@@ -228,7 +228,7 @@ StoreAnswer LeaseStore::Create(const Document& document, MonoTime deadline) {
   const std::set<std::string> listed = texts_.Listed();
   VersionedObject held;
   StoreAnswer answer = lock_.Post(lease, deadline, &held);
-  if (answer.outcome == StoreOutcome::kOk) texts_.Judge(listed, held.version, ref.key);
+  if (answer.outcome == StoreOutcome::kOk) texts_.MarkDead(listed, held.version, ref.key);
   return answer;
 }
 
@@ -251,7 +251,7 @@ StoreAnswer LeaseStore::Update(const Document& document, const std::string& if_v
       },
       deadline, &held);
   if (answer.outcome != StoreOutcome::kOk) return answer;
-  texts_.Judge(listed, held.version, ref.key);
+  texts_.MarkDead(listed, held.version, ref.key);
   Verify(ref, std::min(deadline, BootClock().Now() + kVerifyPatience));
   return answer;
 }

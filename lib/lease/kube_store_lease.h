@@ -45,7 +45,8 @@ class StateTexts {
   std::set<std::string> Listed();
   // The Lease, asked for after `listed` was taken, has this version and names `key`: all others of `listed`
   // that are not for this version are dead.
-  void Judge(const std::set<std::string>& listed, const std::string& lease_version, const std::string& key);
+  void MarkDead(const std::set<std::string>& listed, const std::string& lease_version,
+                const std::string& key);
 
  private:
   void See(const Json& config_map);

@@ -27,7 +27,7 @@ namespace {
 
 constexpr int kBacklog = 256;
 constexpr int kAtOnce = 256;  // then others, and the end, are looked at
-constexpr Duration kLookEvery = std::chrono::milliseconds(10);
+constexpr Duration kAcceptorPollInterval = std::chrono::milliseconds(10);
 constexpr Duration kBreath = std::chrono::milliseconds(10);
 constexpr Duration kWeighCalm = std::chrono::seconds(10), kWeighBusy = std::chrono::milliseconds(100);
 constexpr int64_t kMuch = 64 << 10;  // within one look
@@ -218,7 +218,7 @@ bool Acceptor::HasRoom(const Source& from, MonoTime now) {
     return given_.size() < options_.most && static_cast<size_t>(same) < options_.most_from_one;
   };
   if (room()) return true;
-  if (now - looked_ < kLookEvery) return false;
+  if (now - looked_ < kAcceptorPollInterval) return false;
   looked_ = now;
   Forget();
   return room();

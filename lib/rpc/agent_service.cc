@@ -105,7 +105,7 @@ AgentService::Reactor* AgentService::BrokerFacts(Context* context, const v1::Bro
 
 // ---- people: reading ----
 
-void AgentService::TellRead(const Context& context, const char* method) {
+void AgentService::AuditRead(const Context& context, const char* method) {
   if (!options_.audit_reads || !options_.audit_reads()) return;
   CallRecord record;
   record.started = false;
@@ -119,7 +119,7 @@ void AgentService::TellRead(const Context& context, const char* method) {
 AgentService::Reactor* AgentService::GetStatus(Context* context, const v1::StatusRequest* request,
                                                v1::Status* reply) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
-  TellRead(*context, "GetStatus");
+  AuditRead(*context, "GetStatus");
   ToProto(*options_.port->Snapshot(), BootClock().Now(), UnixMillis(), request->decisions(), reply);
   if (options_.tls != nullptr) reply->set_peer_tls_name(options_.tls->options().peer_name);
   return EndNow(absl::OkStatus());
@@ -128,7 +128,7 @@ AgentService::Reactor* AgentService::GetStatus(Context* context, const v1::Statu
 AgentService::Reactor* AgentService::Why(Context* context, const v1::WhyRequest* request,
                                          v1::WhyReply* reply) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
-  TellRead(*context, "Why");
+  AuditRead(*context, "Why");
   const auto view = options_.port->Snapshot();
   reply->set_member(view->member);
   const size_t all = view->decisions.size();
@@ -140,7 +140,7 @@ AgentService::Reactor* AgentService::Why(Context* context, const v1::WhyRequest*
 AgentService::Reactor* AgentService::ListMembers(Context* context, const v1::ListMembersRequest*,
                                                  v1::ListMembersReply* reply) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
-  TellRead(*context, "ListMembers");
+  AuditRead(*context, "ListMembers");
   const auto view = options_.port->Snapshot();
   reply->set_cluster(view->cluster);
   reply->set_leader(view->leader);
@@ -150,7 +150,7 @@ AgentService::Reactor* AgentService::ListMembers(Context* context, const v1::Lis
 }
 
 grpc::ServerWriteReactor<v1::Status>* AgentService::Watch(Context* context, const v1::WatchRequest* request) {
-  TellRead(*context, "Watch");
+  AuditRead(*context, "Watch");
   const Duration asked(google::protobuf::util::TimeUtil::DurationToNanoseconds(request->interval()));
   if (watchers_->fetch_add(1) >= kMaxWatchers) {
     watchers_->fetch_sub(1);
@@ -165,7 +165,7 @@ AgentService::Reactor* AgentService::Read(
     Context* context, const char* method, const Request* request, Reply* reply,
     const std::function<absl::StatusOr<Reply>(const Request&)>& answer) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
-  TellRead(*context, method);
+  AuditRead(*context, method);
   if (!answer) return EndNow(absl::UnimplementedError(absl::StrCat("this agent has no ", method)));
   absl::StatusOr<Reply> out = answer(*request);
   if (!out.ok()) return EndNow(out.status());
@@ -187,7 +187,7 @@ AgentService::Reactor* AgentService::ReadBackups(Context* context, const v1::Rea
                                                  v1::ReadBackupsReply* reply) {
   const auto deadline = CallDeadline(context);
   if (!deadline.ok()) return EndNow(deadline.status());
-  TellRead(*context, "ReadBackups");
+  AuditRead(*context, "ReadBackups");
   BackupQuestion question;
   question.restore_ms = google::protobuf::util::TimeUtil::TimestampToMilliseconds(request->restore_to());
   question.backup = request->backup();

@@ -65,7 +65,7 @@ class AgentService : public v1::Agent::CallbackService {
   template <typename Request>
   Reactor* AdminOfMember(Context* context, const Request* request, v1::AdminReply* reply, AdminVerb verb,
                          AdminCommand command = {});
-  void TellRead(const Context& context, const char* method);
+  void AuditRead(const Context& context, const char* method);
   void Submit(const AdminCommand& command, const std::string& method);
 
   // What the loop's late answers need: they may come when the service is gone.

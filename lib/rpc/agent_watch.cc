@@ -52,7 +52,7 @@ class AgentWatch::Impl : public std::enable_shared_from_this<AgentWatch::Impl> {
     std::shared_ptr<const v1::Status> status;
   };
 
-  void Told(uint64_t run, const std::string& address, v1::Status status);
+  void OnStatus(uint64_t run, const std::string& address, v1::Status status);
   std::optional<News> NewsOf(uint64_t run);
   void TakeNews();
   // So many agents tell more rarely, so that what comes in a second is bounded.
@@ -117,7 +117,7 @@ class AgentWatch::Impl::Stream : public grpc::ClientReadReactor<v1::Status> {
 
   void OnReadDone(bool ok) override {
     if (!ok) return;
-    owner_->Told(run_, address_, std::exchange(status_, v1::Status()));
+    owner_->OnStatus(run_, address_, std::exchange(status_, v1::Status()));
     StartRead(&status_);
   }
   void OnDone(const grpc::Status& status) override {
@@ -219,7 +219,7 @@ void AgentWatch::Impl::Took(const std::string& address, uint64_t run,
 }
 
 // On a thread of gRPC.
-void AgentWatch::Impl::Told(uint64_t run, const std::string& address, v1::Status status) {
+void AgentWatch::Impl::OnStatus(uint64_t run, const std::string& address, v1::Status status) {
   auto next = std::make_shared<const v1::Status>(std::move(status));
   {
     std::lock_guard lock(news_mu_);

@@ -13,7 +13,7 @@
 namespace mainstay::rpc {
 namespace {
 
-constexpr Duration kLookAgain = std::chrono::seconds(1);  // whether a stall is over
+constexpr Duration kStallCheckInterval = std::chrono::seconds(1);  // whether a stall is over
 
 }  // namespace
 
@@ -21,7 +21,7 @@ struct Health::State : std::enable_shared_from_this<State> {
   State(grpc::HealthCheckServiceInterface* to, std::function<MonoTime()> of, Duration after)
       : service(to), turned_at(std::move(of)), stalled_after(after) {}
 
-  void LookLocked() {
+  void CheckStallLocked() {
     const MonoTime now = BootClock().Now();
     // An agent that waited for its volume did not turn until now: it has its time from here.
     const MonoTime turned = std::max(turned_at(), made_at);
@@ -40,7 +40,7 @@ struct Health::State : std::enable_shared_from_this<State> {
   void Arm() {
     const MonoTime now = BootClock().Now();
     const MonoTime due = std::max(turned_at(), made_at) + stalled_after;
-    const Duration wait = stalled ? kLookAgain : std::clamp(due - now, Duration(), stalled_after);
+    const Duration wait = stalled ? kStallCheckInterval : std::clamp(due - now, Duration(), stalled_after);
     // A new one each time: this one may be the one that rings.
     alarm = std::make_unique<grpc::Alarm>();
     alarm->Set(DeadlineIn(wait + std::chrono::milliseconds(1)), [weak = weak_from_this()](bool ok) {
@@ -51,7 +51,7 @@ struct Health::State : std::enable_shared_from_this<State> {
   void Ring() {
     std::lock_guard lock(mu);
     if (ended) return;
-    LookLocked();
+    CheckStallLocked();
     Arm();
   }
 
@@ -84,7 +84,7 @@ Health::~Health() {
 
 void Health::Set(const std::string& name, bool serving) {
   std::lock_guard lock(state_->mu);
-  state_->LookLocked();  // usually called by the loop: it turns again
+  state_->CheckStallLocked();  // usually called by the loop: it turns again
   const auto [it, fresh] = state_->requested.emplace(name, serving);
   if (!fresh && std::exchange(it->second, serving) == serving) return;
   state_->service->SetServingStatus(name, serving && !state_->stalled);

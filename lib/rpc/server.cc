@@ -88,7 +88,7 @@ std::function<MonoTime()> TurnedAt(const Server::Options& options) {
 class Refusals {
  public:
   explicit Refusals(std::function<void(const CallRecord&)> audit) : audit_(std::move(audit)) {}
-  void Tell(const Caller& who, const std::string& method, const std::string& why) {
+  void Report(const Caller& who, const std::string& method, const std::string& why) {
     uint64_t held = 0;
     if (!limiter_.Allow(BootClock().Now(), &held)) return;
     const std::string more = held == 0 ? "" : absl::StrCat("; ", held, " more since the last line");
@@ -120,7 +120,7 @@ ServerAuth MakeAuth(const Server::Options& options) {
   auth.tokens = options.tokens;
   auth.refused = [refusals = std::make_shared<Refusals>(options.audit)](
                      const Caller& who, const std::string& method, const std::string& why) {
-    refusals->Tell(who, method, why);
+    refusals->Report(who, method, why);
   };
   return auth;
 }

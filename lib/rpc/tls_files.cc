@@ -11,7 +11,7 @@ namespace mainstay::rpc {
 namespace {
 
 constexpr size_t kMaxFileBytes = 256 * 1024;
-constexpr Duration kLookSoon = std::chrono::seconds(1);
+constexpr Duration kRecheckDelay = std::chrono::seconds(1);
 
 int64_t Nanos(const struct timespec& t) { return t.tv_sec * 1000000000 + t.tv_nsec; }
 
@@ -19,16 +19,16 @@ int64_t Nanos(const struct timespec& t) { return t.tv_sec * 1000000000 + t.tv_ns
 
 absl::StatusOr<std::shared_ptr<TlsFiles>> TlsFiles::Open(TlsOptions options) {
   std::shared_ptr<TlsFiles> files(new TlsFiles(std::move(options)));
-  files->seen_ = files->Look();
+  files->seen_ = files->StatFiles();
   absl::StatusOr<TlsMaterial> read = files->Read();
   if (!read.ok()) return read.status();
   if (!read->warning.empty()) Log(LogLevel::kError, "tls", read->warning, {{"certificate", read->subject}});
   files->current_ = std::make_shared<const TlsMaterial>(*std::move(read));
-  files->next_look_ = BootClock().Now() + files->options_.look_every;
+  files->next_check_ = BootClock().Now() + files->options_.poll_interval;
   return files;
 }
 
-TlsFiles::Marks TlsFiles::Look() const {
+TlsFiles::Marks TlsFiles::StatFiles() const {
   const auto mark = [](const std::string& path) {
     struct stat st = {};
     if (stat(path.c_str(), &st) != 0) return Mark{};
@@ -55,13 +55,13 @@ absl::StatusOr<TlsMaterial> TlsFiles::Read() const {
 std::shared_ptr<const TlsMaterial> TlsFiles::Current() {
   std::lock_guard lock(mu_);
   const MonoTime now = BootClock().Now();
-  if (now < next_look_) return current_;
-  next_look_ = now + options_.look_every;
-  const Marks before = Look();
+  if (now < next_check_) return current_;
+  next_check_ = now + options_.poll_interval;
+  const Marks before = StatFiles();
   if (before == seen_) return current_;
   absl::StatusOr<TlsMaterial> read = Read();
-  if (!(Look() == before)) {  // somebody is writing
-    next_look_ = now + std::min(kLookSoon, options_.look_every);
+  if (!(StatFiles() == before)) {  // somebody is writing
+    next_check_ = now + std::min(kRecheckDelay, options_.poll_interval);
     return current_;
   }
   seen_ = before;  // judged once, whatever comes out

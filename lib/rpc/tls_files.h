@@ -32,7 +32,7 @@ struct TlsOptions {
   std::string peer_name;    // DNS name in the certificate of whoever is dialled, and of our own unless...
   bool calls_only = false;  // ...it is a person's: good for calling, and says a role (rights.h); or there is
                             // none, when `cert` is empty: a token does
-  Duration look_every = std::chrono::seconds(10);
+  Duration poll_interval = std::chrono::seconds(10);
 };
 
 struct TlsMaterial {
@@ -82,14 +82,14 @@ class TlsFiles {
   };
 
   explicit TlsFiles(TlsOptions options) : options_(std::move(options)) {}
-  Marks Look() const;
+  Marks StatFiles() const;
   absl::StatusOr<TlsMaterial> Read() const;
 
   const TlsOptions options_;
   mutable std::mutex mu_;
   std::shared_ptr<const TlsMaterial> current_;
   Marks seen_;
-  MonoTime next_look_;
+  MonoTime next_check_;
   std::string problem_;
 };
 

@@ -83,7 +83,7 @@ class Answers {
   void Replica(const ReplicaView& replica, ReplyWriter* out) const;
   void Peer(const PeerView& peer, ReplyWriter* out) const;
   void Quorum(ReplyWriter* out) const;
-  void Tell(const ReplicaView& now, std::vector<Message>* out) const;
+  void Announce(const ReplicaView& now, std::vector<Message>* out) const;
   int Usable() const;
   bool KnowsName(const std::string& name) const;
   bool needs_login() const { return identity_.passwords != nullptr; }
@@ -93,7 +93,7 @@ class Answers {
   View view_;
   // The latest that there was: what is told of a primary that is down, and what a switch comes from.
   std::optional<Address> last_primary_;
-  bool told_down_ = false;
+  bool reported_down_ = false;
 };
 
 // Equal, in a time that does not depend on where they differ.

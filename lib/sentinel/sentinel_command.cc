@@ -165,7 +165,7 @@ void Answers::Sentinel(const Call& call) const {
 }
 
 // A replica that is new, lost or back since the view that is in force.
-void Answers::Tell(const ReplicaView& now, std::vector<Message>* out) const {
+void Answers::Announce(const ReplicaView& now, std::vector<Message>* out) const {
   if (!last_primary_.has_value()) return;
   const auto was = std::find_if(view_.replicas.begin(), view_.replicas.end(),
                                 [&](const ReplicaView& r) { return r.address == now.address; });
@@ -193,10 +193,10 @@ std::vector<Message> Answers::Update(View view) {
     for (const std::string& name : identity_.names)
       told(channel, absl::StrCat("master ", name, " ", a.host, " ", a.port, more));
   };
-  if (before.has_value() && !view.primary.has_value() && !told_down_) {
+  if (before.has_value() && !view.primary.has_value() && !reported_down_) {
     primary("+sdown", *before, "");
     primary("+odown", *before, absl::StrCat(" #quorum ", Usable(), "/", view.voters / 2 + 1).c_str());
-    told_down_ = true;
+    reported_down_ = true;
   }
   if (view.primary.has_value()) {
     if (before.has_value() && !(*before == *view.primary)) {
@@ -204,14 +204,14 @@ std::vector<Message> Answers::Update(View view) {
         told("+switch-master", absl::StrCat(name, " ", before->host, " ", before->port, " ",
                                             view.primary->host, " ", view.primary->port));
       }
-    } else if (told_down_) {
+    } else if (reported_down_) {
       primary("-sdown", *view.primary, "");
       primary("-odown", *view.primary, "");
     }
-    told_down_ = false;
+    reported_down_ = false;
     last_primary_ = view.primary;
   }
-  for (const ReplicaView& now : view.replicas) Tell(now, &out);
+  for (const ReplicaView& now : view.replicas) Announce(now, &out);
   view_ = std::move(view);
   return out;
 }

@@ -12,8 +12,8 @@ namespace {
 
 constexpr Duration kReconnectPause = std::chrono::milliseconds(200);
 // A process that is being killed closes its socket some milliseconds after its connections.
-constexpr Duration kLookPause = std::chrono::milliseconds(20);
-constexpr int kLooks = 10;
+constexpr Duration kPollPause = std::chrono::milliseconds(20);
+constexpr int kMaxPolls = 10;
 constexpr int kFramesPerCall = 64;
 
 // What a sequence number was used for is in its low two
@@ -35,7 +35,7 @@ class FenceLink::Impl {
     if (now < next_try) return absl::UnavailableError("shim: waiting before the next attempt to connect");
     const bool look = lost_mode.has_value() && looks > 0;
     if (look) looks--;
-    next_try = now + (look ? kLookPause : kReconnectPause);
+    next_try = now + (look ? kPollPause : kReconnectPause);
     MAINSTAY_RETURN_IF_ERROR(connection.Open(path));
     const wire::Hello hello{wire::kProtocol, 0};
     MAINSTAY_RETURN_IF_ERROR(connection.Send(wire::Verb::kHello, Next(kHelloSeq), &hello, sizeof hello));
@@ -50,7 +50,7 @@ class FenceLink::Impl {
       out->push_back(Disconnected{std::string(why.message())});
       next_try = MonoTime();  // at once: whether anybody still listens there tells much
       lost_mode = mode;
-      looks = kLooks;
+      looks = kMaxPolls;
     }
     told = false;
   }

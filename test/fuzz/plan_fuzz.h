@@ -20,7 +20,7 @@ inline void FuzzPlans(const uint8_t* data, size_t size) {
     PlanRun run(plan);
     ClusterNow nobody;
     nobody.key = {plan.cluster().namespace_(), plan.cluster().name()};
-    run.Look(nobody, MonoTime::FromNanos(1));
+    run.Advance(nobody, MonoTime::FromNanos(1));
     run.Fail("enough");
     if (!HasEnded(run.plan().state())) std::abort();
     (void)Events(&plan, {.plan = run.plan()});

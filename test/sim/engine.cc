@@ -155,7 +155,7 @@ void World::DoFreeze(int m) {
   d.rolled_back = false;  // judged as it is
   election::EngineDone done;
   done.ok = true;
-  done.offset = ToldEnd(m);
+  done.offset = ReportedEnd(m);
   done.to_replay = d.log.end - d.replayed;
   done.timeline = static_cast<uint32_t>(logs_.Number(d.log));
   done.term = Term(m);

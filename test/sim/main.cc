@@ -97,14 +97,14 @@ int FindMistake(const std::string& name) {
   return -1;
 }
 
-void Tell(const Plan& plan, const Outcome& o) {
+void PrintOutcome(const Plan& plan, const Outcome& o) {
   std::printf("VIOLATION %s at %.3f s, seed %lld, profile %s: %s\n%s", o.violation.invariant.c_str(),
               static_cast<double>(o.violation.at) / 1e9, static_cast<long long>(plan.seed),
               plan.profile.c_str(), o.violation.detail.c_str(), o.states.c_str());
 }
 
-void TellSmall(const Options& o, const Plan& plan, const Outcome& outcome) {
-  Tell(plan, outcome);
+void PrintShrunk(const Options& o, const Plan& plan, const Outcome& outcome) {
+  PrintOutcome(plan, outcome);
   if (o.shrink <= 0) return;
   const Plan small = Shrink(plan, outcome.violation.invariant, o.shrink);
   const std::string file = o.out.empty() ? "sim-" + std::to_string(plan.seed) + ".replay" : o.out;
@@ -113,7 +113,7 @@ void TellSmall(const Options& o, const Plan& plan, const Outcome& outcome) {
               small.faults.size(), static_cast<long long>(plan.members),
               static_cast<long long>(small.members), static_cast<double>(plan.faults_ms) / 1e3,
               static_cast<double>(small.faults_ms) / 1e3, file.c_str());
-  Tell(small, RunPlan(small));
+  PrintOutcome(small, RunPlan(small));
 }
 
 int Replay(const Options& o) {
@@ -132,7 +132,7 @@ int Replay(const Options& o) {
                 static_cast<unsigned long long>(outcome.stats.hash));
     return 0;
   }
-  Tell(plan, outcome);
+  PrintOutcome(plan, outcome);
   return 1;
 }
 
@@ -168,7 +168,7 @@ int Batch(const Options& o, int64_t job) {
     t.Add(outcome);
     if (outcome.violation.invariant.empty()) continue;
     found++;
-    TellSmall(o, plan, outcome);
+    PrintShrunk(o, plan, outcome);
     if (!o.keep) break;
   }
   t.wall = Now() - start;

@@ -47,7 +47,7 @@ void World::BeginReplay(int m) {
 }
 
 // Where the log ends, as the engine tells it.
-uint64_t World::ToldEnd(int m) {
+uint64_t World::ReportedEnd(int m) {
   const Database& d = nodes_[m].db;
   if (d.told != 0) return d.told;
   return d.recovering && plan_.InjectedBug() == Bug::kReplayedIsAll ? d.replayed : d.log.end;

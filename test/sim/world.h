@@ -272,7 +272,7 @@ class World {
   void BeginReplay(int m);
   uint64_t ToReplay(int m);
   int64_t ReplayTime(uint64_t units) const;
-  uint64_t ToldEnd(int m);
+  uint64_t ReportedEnd(int m);
   bool HasLogFrom(int p, uint64_t end) const;
   OlderData KeepOlder(int m) const;
   bool OlderDataAreBack(int m);

@@ -7,7 +7,7 @@
 //
 //   FormerPrimary former_primary_;
 //   if (report.writable) former_primary_.Leads();
-//   else if (former_primary_.active()) former_primary_.Looked(CutSessions(), streams, now);
+//   else if (former_primary_.active()) former_primary_.RecordProbe(CutSessions(), streams, now);
 //
 // Thread rules: the engine's worker; active() from any.
 #ifndef MAINSTAY_LIB_ENGINE_PARTS_FORMER_PRIMARY_H_
@@ -34,7 +34,7 @@ class FormerPrimary {
   }
   // As a replica: so many sessions had come and were cut. Time counts while it streams: without a primary to
   // follow it is of no use to readers either.
-  void Looked(int64_t cut, bool streams, MonoTime now) {
+  void RecordProbe(int64_t cut, bool streams, MonoTime now) {
     if (!streams) {
       streams_since_ = quiet_since_ = MonoTime();
       return;

@@ -9,7 +9,7 @@ void LossHistory::Add(Loss loss) {
   loss.number = ++count_;
   bytes_ += loss.bytes.value_or(0);
   newest_.push_back(std::move(loss));
-  if (newest_.size() > kKept) newest_.erase(newest_.begin());
+  if (newest_.size() > kMaxEntries) newest_.erase(newest_.begin());
 }
 
 void LossHistory::Fill(Details* out) const {

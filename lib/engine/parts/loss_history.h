@@ -17,7 +17,7 @@ namespace mainstay::engine {
 
 class LossHistory {
  public:
-  static constexpr size_t kKept = 8;
+  static constexpr size_t kMaxEntries = 8;
 
   void Add(Loss loss);
   void Fill(Details* out) const;

@@ -32,13 +32,13 @@ struct AccountStatement {
 
 // CREATE ROLE, or ALTER ROLE with what differs, or nothing. `facts`: null when there is no such role.
 // `new_verifier`: "" when the password is right or not ours.
-absl::StatusOr<std::optional<AccountStatement>> PlanRole(const UserSpec& wish, const RoleFacts* facts,
+absl::StatusOr<std::optional<AccountStatement>> PlanRole(const UserSpec& spec, const RoleFacts* facts,
                                                          const std::string& new_verifier);
 // GRANTs that are missing.
-std::vector<AccountStatement> PlanGrants(const UserSpec& wish, const RoleFacts* facts);
+std::vector<AccountStatement> PlanGrants(const UserSpec& spec, const RoleFacts* facts);
 // CREATE DATABASE, or ALTER DATABASE ... OWNER TO, or nothing. `owner`: null when there is no such database.
-std::optional<AccountStatement> PlanDatabase(const DatabaseSpec& wish, const std::string* owner);
-std::vector<AccountStatement> PlanExtensions(const DatabaseSpec& wish, const std::set<std::string>& have);
+std::optional<AccountStatement> PlanDatabase(const DatabaseSpec& spec, const std::string* owner);
+std::vector<AccountStatement> PlanExtensions(const DatabaseSpec& spec, const std::set<std::string>& have);
 
 // {"a","b"}: an array of names as a parameter.
 std::string NameArray(const std::vector<std::string>& names);

@@ -41,7 +41,7 @@ void PostgresEngine::SendClientsAway(bool streams, MonoTime deadline) {
     return;
   }
   const int64_t cut = rows->number(0, 0);
-  if (former) former_primary_.Looked(cut, streams, BootClock().Now());
+  if (former) former_primary_.RecordProbe(cut, streams, BootClock().Now());
   if (cut > 0)
     Log(LogLevel::kInfo, "postgres", "closed sessions that need the primary, which is now another member",
         {{"sessions", cut}});

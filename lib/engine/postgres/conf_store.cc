@@ -18,7 +18,7 @@ namespace mainstay::engine::postgres {
 namespace {
 
 constexpr size_t kMaxConf = 4 << 20;
-constexpr Duration kLookAtSummaries = std::chrono::seconds(15);
+constexpr Duration kSummaryCheckInterval = std::chrono::seconds(15);
 constexpr Duration kSummarizeAgain = std::chrono::hours(6);
 
 // Position 0: it has not begun.
@@ -167,7 +167,7 @@ void ConfStore::KeepSummaries(const election::DbReport& report, MonoTime deadlin
       report.verdict != election::Verdict::kOk || now < next_summaries_ ||
       !HasIncrementalBackups(binaries_.ConfMajor()))
     return;
-  next_summaries_ = now + kLookAtSummaries;
+  next_summaries_ = now + kSummaryCheckInterval;
   if (summarize_) {
     const absl::StatusOr<uint64_t> behind = Unsummarized(deadline);
     if (!behind.ok() || *behind <= guard_.Active().slot_wal_cap_bytes) return;
@@ -183,7 +183,7 @@ void ConfStore::KeepSummaries(const election::DbReport& report, MonoTime deadlin
   if (set.ok()) set = Reload(deadline);
   if (set.ok()) return;
   summarize_ = !summarize_;
-  next_summaries_ = now + kLookAtSummaries;
+  next_summaries_ = now + kSummaryCheckInterval;
   Log(LogLevel::kWarn, "postgres", "summarize_wal could not be set; it is tried again", {{"error", set}});
 }
 

@@ -30,7 +30,7 @@ namespace {
 
 constexpr char kNonceFile[] = "/mainstay.nonce";
 constexpr char kUnopenedFile[] = "/mainstay.unopened";
-constexpr char kFoundingFile[] = "/mainstay.founding";
+constexpr char kBootstrapMarkerFile[] = "/mainstay.founding";
 constexpr int64_t kFirstOld = 1'700'000'000;  // before Mainstay; a date like 20261224 is less
 constexpr char kRecoverySignal[] = "/recovery.signal";
 constexpr char kOurRecovery[] = "Mainstay\n";  // the server reads only whether the file is there
@@ -116,7 +116,7 @@ bool WaitsForArchive(const std::string& status, int64_t unix_ms) {
 }
 
 std::string DataDir::In(absl::string_view file) const { return absl::StrCat(path_, "/", file); }
-bool DataDir::Founding() const { return Exists(path_ + kFoundingFile); }
+bool DataDir::Bootstrapping() const { return Exists(path_ + kBootstrapMarkerFile); }
 bool DataDir::Unopened() const { return Exists(path_ + kUnopenedFile) && !Empty(); }
 absl::Status DataDir::ForgetUnopened() const { return Remove(path_ + kUnopenedFile); }
 absl::Status DataDir::MarkUnopened(const std::string& dir) { return Touch(dir + kUnopenedFile); }
@@ -126,7 +126,7 @@ bool DataDir::HasFiles() const {
   return access(path_.c_str(), R_OK | X_OK) == 0 ? !FilesIn(path_).empty() : Exists(path_);
 }
 bool DataDir::Empty() const {
-  if (Founding() || Has(Marker::kReinit)) return true;
+  if (Bootstrapping() || Has(Marker::kReinit)) return true;
   return !Complete() && (!Nonce().empty() || Has(Marker::kRewinding) || !HasFiles());
 }
 

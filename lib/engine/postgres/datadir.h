@@ -55,7 +55,7 @@ class DataDir {
   // FailedPrecondition: restored by somebody, and the recovery to the time that was wanted is still to come.
   // Mainstay itself would replay all log that there is.
   absl::Status CheckRecovered() const;
-  bool Founding() const;
+  bool Bootstrapping() const;
   // Holds a cluster that this member founded and that was never opened for writes. The mark goes, durably,
   // before the first opening and before anything is streamed into these data.
   bool Unopened() const;

@@ -43,7 +43,7 @@ absl::Status Detacher::ConfirmReread(MonoTime deadline) {
                             control_.Sql("SELECT pg_catalog.pg_is_wal_replay_paused()", {}, deadline));
   if (paused.truth(0, 0))
     MAINSTAY_RETURN_IF_ERROR(control_.Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status());
-  if (!TellsReplayPause(control_.connection().server_version() / 10000)) {
+  if (!ReportsReplayPause(control_.connection().server_version() / 10000)) {
     // 13 looks up once a second while it is paused, and whenever it gets a signal.
     if (paused.truth(0, 0)) MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
     // It does not tell whether a pause took effect: several turns of the startup process's loop instead.

@@ -92,7 +92,7 @@ class PostgresEngine : public Engine {
   void DropSessions();  // and what was known of this start of the server
 
   // lifecycle.cc
-  bool LookAtDisks(MonoTime now);  // one is full
+  bool CheckDisksFull(MonoTime now);  // one is full
   absl::Status StartPrimary(election::Epoch epoch, MonoTime deadline);
 
   // closed_standby.cc: what takes no connections
@@ -131,23 +131,23 @@ class PostgresEngine : public Engine {
   absl::Status CheckRestored(MonoTime deadline);
   absl::Status PutRestored(MonoTime deadline);
 
-  // look_ahead.cc
-  absl::Status LookAtSlots(std::vector<std::string>* problems, MonoTime deadline);
-  absl::Status LookAtLibraries(std::vector<std::string>* problems, MonoTime deadline);
-  absl::Status LookAtLeftovers(std::vector<std::string>* problems, MonoTime deadline);
-  absl::Status LookAtOldPasswords(std::vector<std::string>* problems, MonoTime deadline);
-  absl::Status LookAtWalLevel(std::vector<std::string>* problems, MonoTime deadline);
-  absl::Status LookAtSubscriptions(std::vector<std::string>* problems, MonoTime deadline);
-  absl::Status LookAtTransactionAge(std::vector<std::string>* problems, MonoTime deadline);
+  // risk_checks.cc
+  absl::Status CheckSlots(std::vector<std::string>* problems, MonoTime deadline);
+  absl::Status CheckLibraries(std::vector<std::string>* problems, MonoTime deadline);
+  absl::Status CheckLeftovers(std::vector<std::string>* problems, MonoTime deadline);
+  absl::Status CheckOldPasswords(std::vector<std::string>* problems, MonoTime deadline);
+  absl::Status CheckWalLevel(std::vector<std::string>* problems, MonoTime deadline);
+  absl::Status CheckSubscriptions(std::vector<std::string>* problems, MonoTime deadline);
+  absl::Status CheckTransactionAge(std::vector<std::string>* problems, MonoTime deadline);
   absl::StatusOr<std::string> ReadNames(const char* sql, MonoTime deadline);
-  void LookAhead(MonoTime deadline);
+  void CheckRisks(MonoTime deadline);
 
   // probe.cc
   void ProbeStopped(const shim::State& state, election::DbReport* report);
   void ProbeRunning(const shim::State& state, MonoTime deadline, election::DbReport* report);
   absl::StatusOr<Rows> ProbeQuery(MonoTime deadline, bool* late);
-  void JudgeFailure(const absl::Status& status, uint32_t starts, MonoTime deadline,
-                    election::DbReport* report);
+  void ClassifyFailure(const absl::Status& status, uint32_t starts, MonoTime deadline,
+                       election::DbReport* report);
   void ReadStandby(const Rows& rows, election::DbReport* report, Details* details);
   void ReadPrimary(const Rows& rows, election::DbReport* report, Details* details);
   election::Verdict ProbeLogin(MonoTime deadline);
@@ -205,7 +205,7 @@ class PostgresEngine : public Engine {
   MonoTime next_history_;
   FormerTimelines former_;
 
-  MonoTime looked_ahead_;
+  MonoTime risks_checked_;
   std::vector<std::vector<std::string>> seen_ahead_;  // by each look
   MonoTime next_passwords_;
 };

@@ -74,7 +74,8 @@ class Follower {
   absl::Status CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
                             const std::string& why, MonoTime deadline);
   // Does `work` and tells of its begin and its end (Options::told).
-  absl::Status Told(const char* action, const Target& target, const std::function<absl::Status()>& work);
+  absl::Status RunAudited(const char* action, const Target& target,
+                          const std::function<absl::Status()>& work);
   absl::Status Clone(Connection* session, const Target& target, const LeaderFacts& facts, MonoTime deadline);
   absl::Status CanClone(MonoTime deadline);
 

@@ -15,7 +15,7 @@ using std::chrono::seconds;
 // ---- starting ----
 
 // For people, whatever the database says: one that could not write may have ended before it told anybody.
-bool PostgresEngine::LookAtDisks(MonoTime now) {
+bool PostgresEngine::CheckDisksFull(MonoTime now) {
   if (now < next_disks_) return disk_full_;
   next_disks_ = now + seconds(1);
   std::string full = postmaster_.FullDisks();

@@ -86,14 +86,14 @@ constexpr char kFunctions[] =
 }  // namespace
 
 struct OwnAccess::Own {
-  UserSpec wished;
+  UserSpec spec;
   std::string password;
 };
 
 // (`row` < 0: the role is not there.)
 absl::Status OwnAccess::KeepRole(const Run& run, const Verify& verify, const Own& own, const Rows& roles,
                                  int row) {
-  const std::string& name = own.wished.name;
+  const std::string& name = own.spec.name;
   std::optional<RoleFacts> facts;
   bool expires = false;
   if (row >= 0) {
@@ -120,12 +120,12 @@ absl::Status OwnAccess::KeepRole(const Run& run, const Verify& verify, const Own
     }
   }
   const RoleFacts* known = facts.has_value() ? &*facts : nullptr;
-  MAINSTAY_ASSIGN_OR_RETURN(std::optional<AccountStatement> change, PlanRole(own.wished, known, verifier));
+  MAINSTAY_ASSIGN_OR_RETURN(std::optional<AccountStatement> change, PlanRole(own.spec, known, verifier));
   if (expires && !change.has_value())
     change = AccountStatement{absl::StrCat("role ", name), "was changed",
                               absl::StrCat("ALTER ROLE ", QuoteIdentifier(name))};
   if (expires) absl::StrAppend(&change->sql, " VALID UNTIL 'infinity'");
-  std::vector<AccountStatement> all = PlanGrants(own.wished, known);
+  std::vector<AccountStatement> all = PlanGrants(own.spec, known);
   if (change.has_value()) all.insert(all.begin(), *std::move(change));
   for (const AccountStatement& statement : all) {
     MAINSTAY_RETURN_IF_ERROR(run(statement.sql.c_str(), {}).status());
@@ -174,12 +174,12 @@ absl::Status OwnAccess::Keep(const Run& run, const Verify& verify, MonoTime now)
                    passwords.superuser});
   }
   std::vector<std::string> names;
-  for (const Own& own : all) names.push_back(own.wished.name);
+  for (const Own& own : all) names.push_back(own.spec.name);
   MAINSTAY_ASSIGN_OR_RETURN(const Rows roles, run(kRoles, {NameArray(names)}));
   absl::Status first;
   for (const Own& own : all) {
     int row = roles.size() - 1;
-    while (row >= 0 && roles.text(row, 0) != own.wished.name) --row;
+    while (row >= 0 && roles.text(row, 0) != own.spec.name) --row;
     first.Update(KeepRole(run, verify, own, roles, row));
   }
   first.Update(KeepRights(run));

@@ -50,7 +50,7 @@ constexpr char kSelf[] =
 
 // The server says that its disk, its file system or its data fail: an answer, but the opposite of a proof
 // that it writes.
-bool TellsOfDamage(const std::string& state) {
+bool IndicatesDamage(const std::string& state) {
   return state == "53100" || absl::StartsWith(state, "58") || absl::StartsWith(state, "XX");
 }
 
@@ -150,8 +150,8 @@ Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
 }
 
 // No answer of the reserved session: is it starting, full, or hung?
-void PostgresEngine::JudgeFailure(const absl::Status& status, uint32_t starts, MonoTime deadline,
-                                  DbReport* report) {
+void PostgresEngine::ClassifyFailure(const absl::Status& status, uint32_t starts, MonoTime deadline,
+                                     DbReport* report) {
   const bool accepted = accepted_starts_ == starts;
   const std::string state = SqlState(status);
   report->state = accepted ? DbState::kRunning : DbState::kStarting;
@@ -165,7 +165,7 @@ void PostgresEngine::JudgeFailure(const absl::Status& status, uint32_t starts, M
     report->verdict = Verdict::kUnknown;
     return;
   }
-  if (state.empty() || TellsOfDamage(state)) return;
+  if (state.empty() || IndicatesDamage(state)) return;
   // Refused with a reason (no slot is free, no such database or no right to it, a wrong password): it lives,
   // and that is no reason to fail over. The superuser's session proves the rest.
   report->state = DbState::kRunning;
@@ -175,7 +175,7 @@ void PostgresEngine::JudgeFailure(const absl::Status& status, uint32_t starts, M
     Log(LogLevel::kError, "postgres", "the agent's role is refused by the database", {{"error", status}});
   const auto rows = control_.Sql(kSelf, {}, deadline);
   const std::string second = SqlState(rows.status());
-  if (rows.ok() || (!second.empty() && !TellsOfDamage(second))) report->verdict = Verdict::kSaturated;
+  if (rows.ok() || (!second.empty() && !IndicatesDamage(second))) report->verdict = Verdict::kSaturated;
   if (!rows.ok()) return;
   Details details;
   if (rows->truth(0, kIsStandby)) {
@@ -194,10 +194,10 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
     report->timeline = wal_.last_timeline();
     report->writable = conf_.role().primary && accepted_starts_ == state.starts;
     KeepStandbys(report);
-    JudgeFailure(rows.status(), state.starts, deadline, report);
+    ClassifyFailure(rows.status(), state.starts, deadline, report);
     if (report->verdict == Verdict::kSaturated) {
-      KeepAccounts(*report, deadline);            // its own role may need it
-      if (report->writable) LookAhead(deadline);  // one that takes no more transactions tells why
+      KeepAccounts(*report, deadline);             // its own role may need it
+      if (report->writable) CheckRisks(deadline);  // one that takes no more transactions tells why
     }
     return;
   }
@@ -221,7 +221,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   }
   details.former_primary = options_.behind_services && former_primary_.active();
   review_.ReadPending(&probe_, deadline, &details);
-  review_.LookAtMinimums(&probe_, rows->truth(0, kIsStandby), &details, deadline);
+  review_.CheckMinimums(&probe_, rows->truth(0, kIsStandby), &details, deadline);
   ReadTimelines(report->timeline, &details);
   wal_.Remember(std::max(report->offset, report->timeline == wal_.last_timeline() ? wal_.last_offset() : 0),
                 report->timeline);
@@ -233,14 +233,14 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   if (!report->streaming_from.empty()) follower_.Streaming(deadline);
   KeepAccounts(*report, deadline);
   conf_.KeepSummaries(*report, deadline);
-  LookAhead(deadline);
+  CheckRisks(deadline);
 }
 
 DbReport PostgresEngine::Probe(MonoTime deadline) {
   ClearCancel();
   DbReport report;
   report.at = BootClock().Now();
-  report.full = LookAtDisks(report.at);
+  report.full = CheckDisksFull(report.at);
   KeepPasswords(report.at);
   const auto state = shim_status_.Ask(&shim_, deadline);
   if (!state.ok()) return report;

@@ -12,7 +12,7 @@ namespace mainstay::engine::postgres {
 
 using std::chrono::milliseconds;
 
-constexpr uint64_t kWorthTelling = 16 << 20;
+constexpr uint64_t kMinBytesToReport = 16 << 20;
 
 // A query of a client may hold replay up for as long as max_standby_streaming_delay allows, or for ever.
 absl::Status PostgresEngine::EndConflict(MonoTime deadline) {
@@ -56,7 +56,7 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
       moved = now;
       *deadline = std::max(*deadline, now + patience);
       board_.NoteProgress();
-      if (end > at + kWorthTelling) board_.Say(absl::StrCat("replaying, ", (end - at) >> 20, " MB left"));
+      if (end > at + kMinBytesToReport) board_.Say(absl::StrCat("replaying, ", (end - at) >> 20, " MB left"));
     } else if (now - moved > milliseconds(100)) {
       MAINSTAY_RETURN_IF_ERROR(EndConflict(*deadline));
       moved = now;  // they need a moment

@@ -41,8 +41,8 @@ absl::Status Follower::Rewind(Connection* session, const Target& target, LeaderF
   for (int attempt = 1; attempt <= (full ? 20 : 3); ++attempt) {
     board_.Say(absl::StrCat("rewinding to ", target.member.name, ", attempt ", attempt));
     bool touched = false;
-    const absl::Status status =
-        Told("database.rewind", target, [&] { return rewinder_.RewindOnce(target, &touched, deadline); });
+    const absl::Status status = RunAudited("database.rewind", target,
+                                           [&] { return rewinder_.RewindOnce(target, &touched, deadline); });
     board_.Say("");
     if (status.ok()) {
       Log(LogLevel::kInfo, "postgres", "rewound", {{"leader", target.member.name}, {"attempt", attempt}});
@@ -86,8 +86,8 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Le
   return status;
 }
 
-absl::Status Follower::Told(const char* action, const Target& target,
-                            const std::function<absl::Status()>& work) {
+absl::Status Follower::RunAudited(const char* action, const Target& target,
+                                  const std::function<absl::Status()>& work) {
   DataWork news;
   news.action = action;
   news.detail = absl::StrCat("from ", target.member.name, " at ", target.member.db_address,
@@ -103,8 +103,8 @@ absl::Status Follower::Told(const char* action, const Target& target,
 
 absl::Status Follower::Clone(Connection* session, const Target& target, const LeaderFacts& facts,
                              MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(
-      Told("database.clone", target, [&] { return cloner_.CloneInto(session, target, facts, deadline); }));
+  MAINSTAY_RETURN_IF_ERROR(RunAudited("database.clone", target,
+                                      [&] { return cloner_.CloneInto(session, target, facts, deadline); }));
   fresh_failures_ = 0;
   return StartAttached(target, deadline);
 }

@@ -136,7 +136,7 @@ void SettingsGuard::Take() {
   active_ = configured_;
   problems_.clear();
   before_failure_.reset();
-  judged_ = Unchanged();
+  validated_ = Unchanged();
   ran_ = false;
 }
 
@@ -152,7 +152,7 @@ std::vector<std::string> SettingsGuard::Problems() const {
 
 bool SettingsGuard::judged() const {
   const std::lock_guard<std::mutex> guard(mutex_);
-  return judged_;
+  return validated_;
 }
 
 bool SettingsGuard::ran() const {
@@ -225,17 +225,17 @@ void SettingsGuard::RefuseHba(absl::string_view line, absl::string_view words) {
                           : "Until it is corrected nobody but the members can connect over the network"));
 }
 
-void SettingsGuard::Judged() {
+void SettingsGuard::MarkValidated() {
   const std::lock_guard<std::mutex> guard(mutex_);
-  judged_ = true;
+  validated_ = true;
 }
 
-std::string SettingsGuard::Told(absl::string_view words) const {
+std::string SettingsGuard::Summarize(absl::string_view words) const {
   const std::lock_guard<std::mutex> guard(mutex_);
-  return ToldLocked(words);
+  return SummarizeLocked(words);
 }
 
-std::string SettingsGuard::ToldLocked(absl::string_view words) const {
+std::string SettingsGuard::SummarizeLocked(absl::string_view words) const {
   const std::string sentence = WithoutSecrets(Sentence(words), configured_.parameters);
   return accepted_.has_value() ? WithoutSecrets(sentence, accepted_->parameters) : sentence;
 }
@@ -254,9 +254,9 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
   }
   problems_ = {absl::StrCat(
       "PostgreSQL does not start with the configured postgresql.parameters and postgresql.hba (",
-      ToldLocked(words), "). ", accepted_.has_value() ? "The last working settings are" : "Defaults are",
+      SummarizeLocked(words), "). ", accepted_.has_value() ? "The last working settings are" : "Defaults are",
       " in force until they are corrected")};
-  judged_ = true;
+  validated_ = true;
   return true;
 }
 
@@ -293,7 +293,7 @@ absl::Status SettingsGuard::Ran(const std::vector<std::string>& pending) {
     }
     const bool kept = accepted_ == now;
     accepted_ = now;
-    judged_ = Unchanged();
+    validated_ = Unchanged();
     if (kept) return absl::OkStatus();
   }
   OrderedJson json;

@@ -47,11 +47,11 @@ class SettingsGuard {
   bool Refuse(absl::string_view words, absl::string_view conf);
   void RefuseParameter(const std::string& name, absl::string_view words);
   void RefuseHba(absl::string_view line, absl::string_view words);
-  void Judged();
+  void MarkValidated();
   // False: the settings are not what kept it from starting, a server ran with them.
   bool StartFailed(absl::string_view words);
   // Its words as one sentence, for people: without the secrets among the parameters.
-  std::string Told(absl::string_view words) const;
+  std::string Summarize(absl::string_view words) const;
   // After such a start: the configured lines of pg_hba.conf again, so that the running server can tell
   // whether they were it.
   void TryHbaAgain();
@@ -69,7 +69,7 @@ class SettingsGuard {
   static std::optional<Accepted> Load(const std::string& path);
   bool Unchanged() const;  // the active ones are the accepted ones
   bool RefuseLocked(const std::string& name, absl::string_view words);
-  std::string ToldLocked(absl::string_view words) const;
+  std::string SummarizeLocked(absl::string_view words) const;
   void KeepFormerHba();
 
   const std::string path_;
@@ -78,7 +78,7 @@ class SettingsGuard {
   Settings configured_;
   Settings active_;
   std::optional<Accepted> accepted_;
-  bool judged_ = false;
+  bool validated_ = false;
   bool ran_ = false;
   enum class Start : uint8_t {
     kNone,

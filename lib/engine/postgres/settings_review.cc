@@ -83,12 +83,12 @@ absl::Status SettingsReview::TrySettings(shim::StartKind kind, MonoTime deadline
   absl::Status asked;
   if (!guard_.judged()) {
     asked = AskParser(StartQuestion(), deadline);
-    TellProblems();
+    ReportProblems();
   }
   held_ = held_up ? HeldUp(conf_.ServerSettings(dir_.path()), conf_.minimums()) : StandbyMinimums();
   restart_due_.clear();
   replay_waits_ = false;
-  looked_at_minimums_ = MonoTime();
+  minimums_checked_ = MonoTime();
   return asked;
 }
 
@@ -120,10 +120,10 @@ absl::Status SettingsReview::ReadMinimums(Connection* probe, bool standby, bool 
   return absl::OkStatus();
 }
 
-void SettingsReview::LookAtMinimums(Connection* probe, bool standby, Details* details, MonoTime deadline) {
+void SettingsReview::CheckMinimums(Connection* probe, bool standby, Details* details, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
-  if (now - looked_at_minimums_ >= (details->replay_paused ? seconds(2) : seconds(15))) {
-    looked_at_minimums_ = now;
+  if (now - minimums_checked_ >= (details->replay_paused ? seconds(2) : seconds(15))) {
+    minimums_checked_ = now;
     const absl::Status read = ReadMinimums(probe, standby, details->replay_paused, deadline);
     if (!read.ok() && !absl::IsCancelled(read))
       Log(LogLevel::kWarn, "postgres", "could not check whether this database needs another restart",
@@ -151,7 +151,7 @@ absl::Status SettingsReview::AskParser(const char* question, MonoTime deadline) 
     if (absl::IsCancelled(words.status())) return words.status();
     if (!words.ok()) break;  // the server itself will tell
     if (words->empty()) {
-      guard_.Judged();
+      guard_.MarkValidated();
       break;
     }
     const auto conf = ReadFile(dir_.In(kConfName), kMaxConf);
@@ -177,12 +177,13 @@ absl::Status SettingsReview::StartEnded(MonoTime deadline) {
   const auto conf = ReadFile(dir_.In(kConfName), kMaxConf);
   if (guard_.StartFailed(why.empty() ? "its log says why" : why) ||
       (library && guard_.Refuse(why, conf.value_or(""))))
-    TellProblems();
+    ReportProblems();
   if (why.empty()) return absl::InternalError("the database ended while it was starting: its log says why");
-  return absl::InternalError(absl::StrCat("the database ended while it was starting: ", guard_.Told(why)));
+  return absl::InternalError(
+      absl::StrCat("the database ended while it was starting: ", guard_.Summarize(why)));
 }
 
-void SettingsReview::TellProblems() const {
+void SettingsReview::ReportProblems() const {
   for (const std::string& problem : guard_.Problems()) Log(LogLevel::kError, "postgres", problem);
 }
 
@@ -245,7 +246,7 @@ absl::Status SettingsReview::Apply(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(reviewed);
   const std::vector<std::string> problems = guard_.Problems();
   if (problems.empty()) return absl::OkStatus();
-  TellProblems();
+  ReportProblems();
   return absl::InvalidArgumentError(absl::StrCat(absl::StrJoin(problems, "; "), ". All others are in force"));
 }
 
@@ -258,7 +259,7 @@ void SettingsReview::ReviewIfDue(const election::DbReport& report, MonoTime dead
     if (!reviewed.ok())
       Log(LogLevel::kWarn, "postgres", "the database could not be asked about its configuration",
           {{"error", reviewed}});
-    TellProblems();
+    ReportProblems();
   }
 }
 

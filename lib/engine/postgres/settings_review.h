@@ -42,14 +42,14 @@ class SettingsReview {
   // Which settings wait for a restart, asked over the probe's session.
   void ReadPending(Connection* probe, MonoTime deadline, Details* details);
   void ReadPendingSoon() { next_pending_ = MonoTime(); }
-  void LookAtMinimums(Connection* probe, bool standby, Details* details, MonoTime deadline);
+  void CheckMinimums(Connection* probe, bool standby, Details* details, MonoTime deadline);
 
  private:
   absl::StatusOr<std::string> ServerObjects(const char* question, MonoTime deadline);
   absl::Status ReadMinimums(Connection* probe, bool standby, bool replay_paused, MonoTime deadline);
   const char* StartQuestion();
   absl::Status AskParser(const char* question, MonoTime deadline);
-  void TellProblems() const;
+  void ReportProblems() const;
   absl::StatusOr<bool> ServerTakes(MonoTime deadline);
   absl::Status ReviewSettings(MonoTime deadline);
 
@@ -67,7 +67,7 @@ class SettingsReview {
   StandbyMinimums held_;      // what this start, as a standby, has instead of less
   std::string restart_due_;   // as Details has it
   bool replay_waits_ = false;
-  MonoTime looked_at_minimums_;
+  MonoTime minimums_checked_;
   MonoTime next_review_;  // of settings that no server has run with
   MonoTime next_pending_;
 };

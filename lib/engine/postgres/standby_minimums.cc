@@ -18,7 +18,7 @@ int64_t ValueOf(const StandbyMinimums& of, const std::string& name, int64_t othe
   return it == of.end() ? otherwise : it->second;
 }
 
-void Tell(std::string* out, const std::string& name, int64_t runs, int64_t wanted) {
+void AppendMismatch(std::string* out, const std::string& name, int64_t runs, int64_t wanted) {
   absl::StrAppend(out, out->empty() ? "" : ", ", name, " = ", wanted, " instead of ", runs);
 }
 
@@ -57,7 +57,7 @@ std::string StandbyRestartDue(const StandbyMinimums& running, const StandbyMinim
   for (const auto& [name, runs] : running) {
     const int64_t bound = ValueOf(least, name, 0);
     const int64_t wanted = std::max(ValueOf(configured, name, runs), bound);
-    if (runs < bound || runs > wanted) Tell(&out, name, runs, wanted);
+    if (runs < bound || runs > wanted) AppendMismatch(&out, name, runs, wanted);
   }
   return out;
 }
@@ -67,7 +67,7 @@ std::string PrimaryRestartDue(const StandbyMinimums& running, const StandbyMinim
   std::string out;
   for (const auto& [name, runs] : running) {
     const int64_t wanted = ValueOf(configured, name, runs);
-    if (held.count(name) > 0 && runs > wanted) Tell(&out, name, runs, wanted);
+    if (held.count(name) > 0 && runs > wanted) AppendMismatch(&out, name, runs, wanted);
   }
   return out;
 }

@@ -59,7 +59,7 @@ void StatusBoard::SetPasswordProblem(std::string problem) {
   password_problem_ = std::move(problem);
 }
 
-void StatusBoard::SetLookAhead(std::vector<std::string> problems, std::string server_certificate) {
+void StatusBoard::SetRisks(std::vector<std::string> problems, std::string server_certificate) {
   const std::lock_guard<std::mutex> guard(mutex_);
   ahead_ = std::move(problems);
   server_certificate_ = std::move(server_certificate);

@@ -26,7 +26,7 @@ class StatusBoard {
   void SetFullDisks(std::string problem);
   void SetAccountProblem(std::string problem);
   void SetPasswordProblem(std::string problem);
-  void SetLookAhead(std::vector<std::string> problems, std::string server_certificate);
+  void SetRisks(std::vector<std::string> problems, std::string server_certificate);
   void SetSlotNote(std::string note, MonoTime until);
   void SetFailoverDrops(const std::string& names, MonoTime until);
   void SetDetails(Details details);

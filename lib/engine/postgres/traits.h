@@ -9,7 +9,7 @@ inline constexpr int kOldestMajor = 13;  // that is supported
 inline constexpr int kNewestMajor = 18;  // whose data directory is known
 
 // pg_get_wal_replay_pause_state(): a pause is known to have taken effect (release notes of 14).
-constexpr bool TellsReplayPause(int major) { return major >= 14; }
+constexpr bool ReportsReplayPause(int major) { return major >= 14; }
 // recovery_init_sync_method = syncfs: one call after a crash instead of an fsync of each file (14).
 constexpr bool HasSyncfs(int major) { return major >= 14; }
 // postgres -C loads the libraries and sizes the shared memory for shared_memory_size, as a start does (15).

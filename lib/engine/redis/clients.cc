@@ -98,7 +98,7 @@ void RedisEngine::SendClientsAway(const Info& info, MonoTime deadline) {
   if (former_primary_.active()) {
     const absl::StatusOr<int64_t> cut = CutNewcomers(deadline);
     status = cut.status();
-    if (cut.ok()) former_primary_.Looked(*cut, info.replication->link_up, BootClock().Now());
+    if (cut.ok()) former_primary_.RecordProbe(*cut, info.replication->link_up, BootClock().Now());
   } else if (more) {
     status = CutWriters(deadline);
   }

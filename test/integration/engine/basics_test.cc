@@ -56,7 +56,7 @@ void ThereAndBack(Cluster* cluster) {
   Say("follow of a former primary or standby until it streams", follows);
 }
 
-TEST(Basics, FoundCloneFollowPromoteAndBack) {
+TEST(Basics, BootstrapCloneFollowPromoteAndBack) {
   Cluster c;
   Node &a = c[0], &b = c[1], &d = c[2];
   EXPECT_TRUE(a.Probe().empty);
@@ -110,7 +110,7 @@ TEST(Basics, FoundCloneFollowPromoteAndBack) {
   EXPECT_EQ(b.Sql("SELECT count(*) FROM t"), d.Sql("SELECT count(*) FROM t"));
 }
 
-TEST(Basics, AFoundedClusterThatWasNeverOpenedIsThrownAwayForTheRealOne) {
+TEST(Basics, ABootstrappedClusterThatWasNeverOpenedIsThrownAwayForTheRealOne) {
   Cluster c;
   Node &a = c[0], &b = c[1];
   ASSERT_OK(b.engine->Bootstrap(In(seconds(60))));

@@ -32,7 +32,7 @@ class Copies : public testing::Test {
   std::string fast_;
 };
 
-TEST_F(Copies, ATablespaceIsMadeAnewBesideThePresentOne) {
+TEST_F(Copies, ATablespaceIsRecreatedBesideThePresentOne) {
   Open();
   const std::string first = Folder(b_);
   EXPECT_EQ(first, absl::StrCat(fast_, "/mainstay-b-", c_.cluster_id, "-1"));

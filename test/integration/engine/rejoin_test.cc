@@ -86,7 +86,7 @@ TEST(Rejoin, TheArchivesSlotIsInheritedOnlyBeforeTheFirstStart) {
   EXPECT_EQ(asked, 1);
 }
 
-TEST(Rejoin, ReinitClonesAnewAndPrimariesRefuse) {
+TEST(Rejoin, ReinitClonesAgainAndPrimariesRefuse) {
   Cluster c;
   c.Open(1);
   Node &a = c[0], &b = c[1];

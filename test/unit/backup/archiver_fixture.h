@@ -67,12 +67,15 @@ class Flaky : public ObjectStore {
 
 class WalArchiverTest : public ::testing::Test {
  protected:
-  static std::string Kept(const FakePrimary& member) { return member.wal() + "/" + kKeptWalFolder; }
+  static std::string UnarchivedDir(const FakePrimary& member) {
+    return member.wal() + "/" + kUnarchivedWalFolder;
+  }
   std::unique_ptr<WalArchiver> Agent(FakePrimary* primary) {
-    return std::make_unique<WalArchiver>(
-        WalArchiver::Options{
-            .cluster = "pg", .wal_dir = primary->wal(), .spool_dir = dir_.path(), .kept_dir = Kept(*primary)},
-        primary, &store_);
+    return std::make_unique<WalArchiver>(WalArchiver::Options{.cluster = "pg",
+                                                              .wal_dir = primary->wal(),
+                                                              .spool_dir = dir_.path(),
+                                                              .kept_dir = UnarchivedDir(*primary)},
+                                         primary, &store_);
   }
   static void StepUntilGood(WalArchiver* archiver) {
     for (int i = 0; i < 1000; ++i)

@@ -70,7 +70,7 @@ class FakePrimary : public Primary {
   int64_t now_ms = 1766535300000;
 
   // ---- Primary ----
-  absl::StatusOr<PrimaryFacts> Look(MonoTime) override {
+  absl::StatusOr<PrimaryFacts> Probe(MonoTime) override {
     return PrimaryFacts{writable,     timeline_, log_.size(), log_.size(), ++now_ms,
                         kTestSegment, "7312",    150020,      slots};
   }
@@ -96,10 +96,10 @@ class FakePrimary : public Primary {
     std::string file(200, '\0');
     return file.replace(0, 4, "\xA1\x1C\x05\x01").replace(16, name.size(), name);
   }
-  absl::StatusOr<std::vector<std::string>> KeptWal(MonoTime) override {
+  absl::StatusOr<std::vector<std::string>> ListUnarchivedWal(MonoTime) override {
     std::vector<std::string> out;
     std::error_code none;
-    for (const auto& file : std::filesystem::directory_iterator(wal() + "/" + kKeptWalFolder, none))
+    for (const auto& file : std::filesystem::directory_iterator(wal() + "/" + kUnarchivedWalFolder, none))
       out.push_back(file.path().filename());
     return out;
   }

@@ -63,7 +63,7 @@ class EndlessPrimary : public FakePrimary {
       std::filesystem::remove(Path(made_ - 2 * kTestSegment));
     }
   }
-  absl::StatusOr<PrimaryFacts> Look(MonoTime) override {
+  absl::StatusOr<PrimaryFacts> Probe(MonoTime) override {
     return PrimaryFacts{true, 1, end_, end_, now_ms, kTestSegment, "7312", 150020, slots};
   }
   absl::Status AdvanceSlot(const std::string&, uint64_t to, MonoTime) override {

@@ -51,7 +51,7 @@ TEST_F(WalArchiverTest, FailoversToClones) {
     const Slot copy{leader->slots.at(0).name, leader->log().size(), false};
     const bool behind = next == &last;
     const Slot own{copy.name, behind ? first.slots.at(0).restart : copy.restart, false};
-    ASSERT_TRUE(KeepWal(Kept(*next), own, leader, 10s).ok());
+    ASSERT_TRUE(KeepWal(UnarchivedDir(*next), own, leader, 10s).ok());
     leader->Write(1'200'000);
     next->TakeOver(*leader, leader->log().size(), behind ? leader->slots : std::vector<Slot>{copy});
     next->RemoveOldWal();
@@ -64,12 +64,12 @@ TEST_F(WalArchiverTest, FailoversToClones) {
   WalChain chain;
   EXPECT_EQ(Stored(info, 1, &chain), last.log().substr(info.begin));
   EXPECT_EQ(chain.missing, "");
-  EXPECT_FALSE(std::filesystem::exists(Kept(last))) << "it would fill the disk";
+  EXPECT_FALSE(std::filesystem::exists(UnarchivedDir(last))) << "it would fill the disk";
 }
 
 TEST_F(WalArchiverTest, WhatIsArchivedIsNotKept) {
   FakePrimary leader, standby;
-  const std::string kept = Kept(standby);
+  const std::string kept = UnarchivedDir(standby);
   leader.Write(1'500'000);
   const auto archiver = Agent(&leader);
   ASSERT_EQ(archiver->Step(), absl::OkStatus());

@@ -38,7 +38,7 @@ TEST(Authority, MembersCertificatesAreTaken) {
   ASSERT_TRUE(taken.ok()) << taken.status();
   EXPECT_EQ(taken->warning, "");
   EXPECT_EQ(taken->expires, kNow + 365 * kDay);
-  const auto seen = Look(a.cert);
+  const auto seen = Inspect(a.cert);
   ASSERT_TRUE(seen.ok());
   EXPECT_EQ(seen->identity, (rpc::Identity{"pg", Role::kAgent, "a"}));
   EXPECT_THAT(seen->hosts,
@@ -96,7 +96,7 @@ TEST(Authority, NoCertificateOutlivesItsSigner) {
   const auto ca = Authority::Make("pg", 100, kNow);
   const auto key = NewKey();
   const auto cert = ca->Issue({.identity = {"pg", Role::kAgent, "a"}}, *key, kNow);
-  EXPECT_EQ(Look(*cert)->until, kNow + 100 * kDay);
+  EXPECT_EQ(Inspect(*cert)->until, kNow + 100 * kDay);
 }
 
 TEST(Authority, ProlongedItStillSpeaksForWhatItSigned) {

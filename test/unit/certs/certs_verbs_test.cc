@@ -93,7 +93,7 @@ TEST_F(Certs, RenewalKeepsNamesAndThePolicyOfTheKey) {
   EXPECT_EQ(r.code, 0) << r.err;
   EXPECT_NE(Read("/agent-a/tls.key"), key_a);
   EXPECT_EQ(Read("/agent-b/tls.key"), key_b);
-  const auto seen = certs::Look(Read("/agent-a/tls.crt"));
+  const auto seen = certs::Inspect(Read("/agent-a/tls.crt"));
   ASSERT_TRUE(seen.ok());
   EXPECT_THAT(seen->hosts, ::testing::Contains("10.0.0.7"));
   EXPECT_NEAR(static_cast<double>(seen->until - seen->from), 90 * 86400, 1000);

@@ -164,7 +164,7 @@ TEST(Config, NothingAfterTheFirstDocumentIsLost) {
       << "lines as in the file";
 }
 
-TEST(Config, ANameWithoutAValueIsNoWish) {
+TEST(Config, ANameWithoutAValueCountsAsUnset) {
   for (const char* text :
        {"{work_mem:64MB}", "{work_mem=64MB}", "{work_mem 64MB}", "{hz: 1, \"work_mem:64MB\"}"}) {
     const LoadedConfig c = Load(kGood, {.file = "", .flags = {{"postgresql.parameters", text}}});

@@ -114,9 +114,9 @@ TEST_F(Shared, WhatPeopleSeeHasNoSecrets) {
 
 TEST_F(Shared, AreWatchedBeforeTheyAreThere) {
   ConfigWatch watch(WatchedFiles({}, Load().config));
-  EXPECT_FALSE(watch.Look());
+  EXPECT_FALSE(watch.Poll());
   Write("log: {level: debug}");
-  EXPECT_TRUE(watch.Look());
+  EXPECT_TRUE(watch.Poll());
 }
 
 }  // namespace

@@ -30,54 +30,54 @@ class ConfigWatchTest : public ::testing::Test {
 
 TEST_F(ConfigWatchTest, NothingChanged) {
   ConfigWatch watch({file_});
-  for (int i = 0; i < 3; ++i) EXPECT_FALSE(watch.Look());
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(watch.Poll());
 }
 
 TEST_F(ConfigWatchTest, AReplacedFileIsToldAtOnceAndOnce) {
   ConfigWatch watch({file_});
   ASSERT_TRUE(AtomicWriteFile(file_, "a: 1\n").ok());  // the same content is a reason to look, too
-  EXPECT_TRUE(watch.Look());
-  EXPECT_FALSE(watch.Look());
+  EXPECT_TRUE(watch.Poll());
+  EXPECT_FALSE(watch.Poll());
 }
 
 TEST_F(ConfigWatchTest, OneWrittenInPlaceIsToldWhenItRests) {
   ConfigWatch watch({file_});
   std::ofstream(file_, std::ios::app) << "b: ";
-  EXPECT_FALSE(watch.Look());
+  EXPECT_FALSE(watch.Poll());
   std::ofstream(file_, std::ios::app) << "2\n";
-  EXPECT_FALSE(watch.Look());
-  EXPECT_TRUE(watch.Look());
-  EXPECT_FALSE(watch.Look());
+  EXPECT_FALSE(watch.Poll());
+  EXPECT_TRUE(watch.Poll());
+  EXPECT_FALSE(watch.Poll());
 }
 
 TEST_F(ConfigWatchTest, OneThatIsGoneIsNoChangeUntilItIsBack) {
   ConfigWatch watch({file_, dir_ + "/password"});
   unlink(file_.c_str());
-  EXPECT_FALSE(watch.Look());
-  EXPECT_FALSE(watch.Look());
+  EXPECT_FALSE(watch.Poll());
+  EXPECT_FALSE(watch.Poll());
   ASSERT_TRUE(AtomicWriteFile(file_, "a: 3\n").ok());
-  EXPECT_TRUE(watch.Look() || watch.Look());                   // the second, if it got the old one's inode
+  EXPECT_TRUE(watch.Poll() || watch.Poll());                   // the second, if it got the old one's inode
   ASSERT_TRUE(AtomicWriteFile(dir_ + "/password", "x").ok());  // was never there
-  EXPECT_TRUE(watch.Look());
-  EXPECT_FALSE(watch.Look());
+  EXPECT_TRUE(watch.Poll());
+  EXPECT_FALSE(watch.Poll());
 }
 
 TEST_F(ConfigWatchTest, OneThatStaysGoneIsToldOnce) {
   ConfigWatch watch({file_});
   unlink(file_.c_str());
-  EXPECT_FALSE(watch.Look());
-  EXPECT_FALSE(watch.Look());
-  EXPECT_TRUE(watch.Look());
-  EXPECT_FALSE(watch.Look());
+  EXPECT_FALSE(watch.Poll());
+  EXPECT_FALSE(watch.Poll());
+  EXPECT_TRUE(watch.Poll());
+  EXPECT_FALSE(watch.Poll());
   ASSERT_TRUE(AtomicWriteFile(file_, "a: 1\n").ok());
-  EXPECT_TRUE(watch.Look());
+  EXPECT_TRUE(watch.Poll());
 }
 
 TEST_F(ConfigWatchTest, OneThatBecameReadableIsToldWhenItRests) {
   ConfigWatch watch({file_});
   ASSERT_EQ(chmod(file_.c_str(), 0644), 0);
-  EXPECT_FALSE(watch.Look());
-  EXPECT_TRUE(watch.Look());
+  EXPECT_FALSE(watch.Poll());
+  EXPECT_TRUE(watch.Poll());
 }
 
 // kubelet: mainstay.yaml -> ..data/mainstay.yaml; ..data -> ..1 is renamed over by ..data -> ..2.
@@ -90,11 +90,11 @@ TEST_F(ConfigWatchTest, AMountedConfigMapSwapsASymlink) {
   ASSERT_EQ(symlink("..1", (dir_ + "/..data").c_str()), 0);
   ASSERT_EQ(symlink("..data/mainstay.yaml", file_.c_str()), 0);
   ConfigWatch watch({file_});
-  EXPECT_FALSE(watch.Look());
+  EXPECT_FALSE(watch.Poll());
   ASSERT_EQ(symlink("..2", (dir_ + "/..tmp").c_str()), 0);
   ASSERT_EQ(rename((dir_ + "/..tmp").c_str(), (dir_ + "/..data").c_str()), 0);
-  EXPECT_TRUE(watch.Look());
-  EXPECT_FALSE(watch.Look());
+  EXPECT_TRUE(watch.Poll());
+  EXPECT_FALSE(watch.Poll());
 }
 
 TEST_F(ConfigWatchTest, OtherFilesFromNowOn) {
@@ -102,11 +102,11 @@ TEST_F(ConfigWatchTest, OtherFilesFromNowOn) {
   ASSERT_TRUE(AtomicWriteFile(dir_ + "/password", "x").ok());
   ASSERT_TRUE(AtomicWriteFile(file_, "a: 4\n").ok());
   watch.Watch({file_, dir_ + "/password", ""});
-  EXPECT_TRUE(watch.Look());  // a change of a file that was watched is not lost
-  EXPECT_FALSE(watch.Look());
+  EXPECT_TRUE(watch.Poll());  // a change of a file that was watched is not lost
+  EXPECT_FALSE(watch.Poll());
   watch.Watch({dir_ + "/password"});
   ASSERT_TRUE(AtomicWriteFile(file_, "a: 5\n").ok());
-  EXPECT_FALSE(watch.Look());
+  EXPECT_FALSE(watch.Poll());
 }
 
 TEST_F(ConfigWatchTest, WhatAReloadReads) {

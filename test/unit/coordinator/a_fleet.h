@@ -47,16 +47,16 @@ inline v1::Status Healthy(const std::string& cluster, const std::string& member,
 }
 
 using Edit = std::function<void(v1::Status*)>;
-inline void Tell(Fleet* fleet, const v1::Status& status, MonoTime now, const Edit& edit = nullptr) {
+inline void ReportStatus(Fleet* fleet, const v1::Status& status, MonoTime now, const Edit& edit = nullptr) {
   auto s = std::make_shared<v1::Status>(status);
   if (edit) edit(s.get());
   const std::string address = AddressOf(status.cluster(), status.member());
-  fleet->Found(address, "");
+  fleet->AddAgent(address, "");
   fleet->Heard(address, s, now);
 }
-inline void TellAll(Fleet* fleet, const std::string& cluster, const std::string& leader, int64_t epoch,
-                    MonoTime now) {
-  for (const char* name : {"a", "b", "c"}) Tell(fleet, Healthy(cluster, name, leader, epoch), now);
+inline void ReportAll(Fleet* fleet, const std::string& cluster, const std::string& leader, int64_t epoch,
+                      MonoTime now) {
+  for (const char* name : {"a", "b", "c"}) ReportStatus(fleet, Healthy(cluster, name, leader, epoch), now);
 }
 
 }  // namespace mainstay::coordinator

@@ -29,7 +29,7 @@ TEST(BackupReader, TellsTheNewestFirst) {
   }
   v1::ListBackupsReply reply;
   ASSERT_TRUE(AddBackups(*backup::PackListing(listing), &reply).ok());
-  ASSERT_EQ(reply.backups_size(), kMaxBackupsTold);
+  ASSERT_EQ(reply.backups_size(), kMaxBackupsListed);
   EXPECT_EQ(reply.backups(0).id(), listing.catalog.archives[1].backups.back().id);
   EXPECT_EQ(reply.backups(0).bytes(), 1000u);
   EXPECT_EQ(reply.backups(600).id(), listing.catalog.archives[0].backups.back().id);

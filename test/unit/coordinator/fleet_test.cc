@@ -14,7 +14,7 @@ using ::testing::IsEmpty;
 
 TEST(Fleet, AHealthyCluster) {
   Fleet fleet;
-  TellAll(&fleet, "pg", "b", 5, At(0));
+  ReportAll(&fleet, "pg", "b", 5, At(0));
   const v1::ClusterSummary s = fleet.Summary(kPg, At(100));
   EXPECT_EQ(s.health(), v1::CLUSTER_HEALTH_OK) << s.problem();
   EXPECT_EQ(s.leader(), "b");
@@ -33,32 +33,32 @@ TEST(Fleet, AHealthyCluster) {
 
 TEST(Fleet, AMemberThatIsLostOrLags) {
   Fleet fleet;
-  TellAll(&fleet, "pg", "a", 5, At(0));
+  ReportAll(&fleet, "pg", "a", 5, At(0));
   fleet.Failed(AddressOf("pg", "c"), "connection refused");
   v1::ClusterSummary s = fleet.Summary(kPg, At(10));
   EXPECT_EQ(s.health(), v1::CLUSTER_HEALTH_DEGRADED);
   EXPECT_THAT(s.problem(), HasSubstr("c is unreachable"));
   EXPECT_EQ(s.members_up(), 2);
   EXPECT_EQ(fleet.Members(kPg, At(10))[2].problem(), "connection refused");
-  Tell(&fleet, Healthy("pg", "c", "a", 5), At(20),
-       [](v1::Status* st) { st->mutable_database()->clear_streaming_from(); });
+  ReportStatus(&fleet, Healthy("pg", "c", "a", 5), At(20),
+               [](v1::Status* st) { st->mutable_database()->clear_streaming_from(); });
   EXPECT_THAT(fleet.Summary(kPg, At(20)).problem(), HasSubstr("c is not streaming"));
-  Tell(&fleet, Healthy("pg", "c", "a", 5), At(30));
-  Tell(&fleet, Healthy("pg", "a", "a", 5), At(30),
-       [](v1::Status* st) { st->mutable_durability()->set_sync_k(0); });
+  ReportStatus(&fleet, Healthy("pg", "c", "a", 5), At(30));
+  ReportStatus(&fleet, Healthy("pg", "a", "a", 5), At(30),
+               [](v1::Status* st) { st->mutable_durability()->set_sync_k(0); });
   EXPECT_THAT(fleet.Summary(kPg, At(30)).problem(), HasSubstr("0 of 1 standbys"));
 }
 
 TEST(Fleet, NobodyLeadsOnceThePermissionRanOutOrTheLeaderIsNotHeard) {
   Fleet fleet;
-  TellAll(&fleet, "pg", "a", 5, At(0));
+  ReportAll(&fleet, "pg", "a", 5, At(0));
   EXPECT_EQ(fleet.Summary(kPg, At(6900)).leader(), "a");
   EXPECT_EQ(fleet.Summary(kPg, At(7100)).health(), v1::CLUSTER_HEALTH_NO_LEADER);
   fleet.Failed(AddressOf("pg", "a"), "gone");
   EXPECT_EQ(fleet.Summary(kPg, At(10)).health(), v1::CLUSTER_HEALTH_NO_LEADER);
   // An old leader that still says so does not count against a newer term.
-  Tell(&fleet, Healthy("pg", "a", "a", 5), At(100));
-  Tell(&fleet, Healthy("pg", "b", "b", 6), At(100));
+  ReportStatus(&fleet, Healthy("pg", "a", "a", 5), At(100));
+  ReportStatus(&fleet, Healthy("pg", "b", "b", 6), At(100));
   EXPECT_EQ(fleet.Summary(kPg, At(110)).leader(), "b");
   EXPECT_EQ(fleet.Summary(kPg, At(110)).epoch(), 6);
   for (const char* m : {"a", "b", "c"}) fleet.Failed(AddressOf("pg", m), "gone");
@@ -67,7 +67,7 @@ TEST(Fleet, NobodyLeadsOnceThePermissionRanOutOrTheLeaderIsNotHeard) {
 
 TEST(Fleet, MembersThatOnlyOthersKnow) {
   Fleet fleet;
-  Tell(&fleet, Healthy("pg", "a", "a", 5), At(0));
+  ReportStatus(&fleet, Healthy("pg", "a", "a", 5), At(0));
   const auto members = fleet.Members(kPg, At(0));
   ASSERT_EQ(members.size(), 3u);
   EXPECT_EQ(members[2].member(), "c");
@@ -78,8 +78,8 @@ TEST(Fleet, MembersThatOnlyOthersKnow) {
 
 TEST(Fleet, OneMemberByTwoAddresses) {
   Fleet fleet;
-  TellAll(&fleet, "pg", "a", 5, At(0));
-  fleet.Found("127.0.0.1:7400", "");
+  ReportAll(&fleet, "pg", "a", 5, At(0));
+  fleet.AddAgent("127.0.0.1:7400", "");
   fleet.Heard("127.0.0.1:7400", std::make_shared<v1::Status>(Healthy("pg", "a", "a", 5)), At(50));
   EXPECT_EQ(fleet.Summary(kPg, At(60)).members(), 3);
   fleet.Failed("127.0.0.1:7400", "gone");
@@ -92,13 +92,13 @@ TEST(Fleet, NamesAreResolvedOrExplained) {
   pg.set_name("pg");
   in_y.set_name("pg");
   in_y.set_namespace_("y");
-  TellAll(&fleet, "pg", "a", 5, At(0));
+  ReportAll(&fleet, "pg", "a", 5, At(0));
   EXPECT_EQ(fleet.Resolve(none)->name, "pg");
   v1::ClusterRef other;
   other.set_name("other");
   EXPECT_EQ(fleet.Resolve(other).status().code(), absl::StatusCode::kNotFound);
   EXPECT_EQ(*fleet.Resolve(pg), kPg);
-  fleet.Found("10.0.0.1:7400", "y");
+  fleet.AddAgent("10.0.0.1:7400", "y");
   fleet.Heard("10.0.0.1:7400", std::make_shared<v1::Status>(Healthy("pg", "a", "a", 1)), At(0));
   EXPECT_EQ(fleet.Resolve(pg).status().code(), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(fleet.Resolve(in_y)->ns, "y");
@@ -113,8 +113,8 @@ TEST(Fleet, WhoHasJustBegunSaysSo) {
   other.set_name("other");
   EXPECT_EQ(fleet.Resolve(none).status().code(), absl::StatusCode::kUnavailable);
   EXPECT_EQ(fleet.Resolve(other).status().code(), absl::StatusCode::kUnavailable);
-  TellAll(&fleet, "pg", "a", 5, At(0));
-  fleet.Found("10.0.0.1:7400", "y");  // may be of another cluster
+  ReportAll(&fleet, "pg", "a", 5, At(0));
+  fleet.AddAgent("10.0.0.1:7400", "y");  // may be of another cluster
   EXPECT_EQ(fleet.Resolve(none).status().code(), absl::StatusCode::kUnavailable);
   EXPECT_EQ(fleet.Resolve(other).status().code(), absl::StatusCode::kUnavailable);
   fleet.Failed("10.0.0.1:7400", "refused");
@@ -124,8 +124,8 @@ TEST(Fleet, WhoHasJustBegunSaysSo) {
 
 TEST(Fleet, PagesHoldAllOfThemOnce) {
   Fleet fleet;
-  for (int i = 0; i < 250; ++i) Tell(&fleet, Healthy(absl::StrCat("c", i), "a", "a", 1), At(0));
-  fleet.Found("unix:/run/x.sock", "");
+  for (int i = 0; i < 250; ++i) ReportStatus(&fleet, Healthy(absl::StrCat("c", i), "a", "a", 1), At(0));
+  fleet.AddAgent("unix:/run/x.sock", "");
   v1::ListClustersRequest request;
   std::set<std::string> names;
   int pages = 0;
@@ -146,7 +146,7 @@ TEST(Fleet, PagesHoldAllOfThemOnce) {
 
 // ---- watching ----
 
-std::vector<std::string> Told(Cursor* cursor, Fleet& fleet, MonoTime now) {
+std::vector<std::string> ReadEvents(Cursor* cursor, Fleet& fleet, MonoTime now) {
   std::vector<std::string> out;
   for (const auto& e : cursor->Next(fleet, now, 100))
     out.push_back(e.synced() ? "synced" : absl::StrCat(e.gone() ? "-" : "", e.summary().cluster().name()));
@@ -155,19 +155,19 @@ std::vector<std::string> Told(Cursor* cursor, Fleet& fleet, MonoTime now) {
 
 TEST(Cursor, TellsAllThenWhatChanges) {
   Fleet fleet;
-  TellAll(&fleet, "pg", "a", 5, At(0));
-  TellAll(&fleet, "x", "a", 5, At(0));
+  ReportAll(&fleet, "pg", "a", 5, At(0));
+  ReportAll(&fleet, "x", "a", 5, At(0));
   Cursor cursor{v1::WatchClustersRequest()};
-  EXPECT_THAT(Told(&cursor, fleet, At(0)), ::testing::ElementsAre("pg", "x", "synced"));
-  EXPECT_THAT(Told(&cursor, fleet, At(0)), IsEmpty());
-  TellAll(&fleet, "pg", "a", 5, At(1000));  // the same again, only younger
-  EXPECT_THAT(Told(&cursor, fleet, At(1000)), IsEmpty());
+  EXPECT_THAT(ReadEvents(&cursor, fleet, At(0)), ::testing::ElementsAre("pg", "x", "synced"));
+  EXPECT_THAT(ReadEvents(&cursor, fleet, At(0)), IsEmpty());
+  ReportAll(&fleet, "pg", "a", 5, At(1000));  // the same again, only younger
+  EXPECT_THAT(ReadEvents(&cursor, fleet, At(1000)), IsEmpty());
   fleet.Failed(AddressOf("x", "b"), "gone");
-  EXPECT_THAT(Told(&cursor, fleet, At(1000)), ::testing::ElementsAre("x"));
+  EXPECT_THAT(ReadEvents(&cursor, fleet, At(1000)), ::testing::ElementsAre("x"));
   fleet.SetPlan({"", "pg"}, "some-plan");
-  EXPECT_THAT(Told(&cursor, fleet, At(1000)), ::testing::ElementsAre("pg"));
+  EXPECT_THAT(ReadEvents(&cursor, fleet, At(1000)), ::testing::ElementsAre("pg"));
   for (const char* m : {"a", "b", "c"}) fleet.Lost(AddressOf("x", m));
-  EXPECT_THAT(Told(&cursor, fleet, At(1000)), ::testing::ElementsAre("-x"));
+  EXPECT_THAT(ReadEvents(&cursor, fleet, At(1000)), ::testing::ElementsAre("-x"));
 }
 
 TEST(Cursor, OfOneClusterAndOfAnEmptyFleet) {
@@ -176,10 +176,10 @@ TEST(Cursor, OfOneClusterAndOfAnEmptyFleet) {
   request.mutable_cluster()->set_name("pg");
   request.set_members(true);
   Cursor cursor(request);
-  EXPECT_THAT(Told(&cursor, fleet, At(0)), ::testing::ElementsAre("synced"));
-  TellAll(&fleet, "x", "a", 5, At(0));
-  EXPECT_THAT(Told(&cursor, fleet, At(0)), IsEmpty());
-  TellAll(&fleet, "pg", "a", 5, At(0));
+  EXPECT_THAT(ReadEvents(&cursor, fleet, At(0)), ::testing::ElementsAre("synced"));
+  ReportAll(&fleet, "x", "a", 5, At(0));
+  EXPECT_THAT(ReadEvents(&cursor, fleet, At(0)), IsEmpty());
+  ReportAll(&fleet, "pg", "a", 5, At(0));
   const auto events = cursor.Next(fleet, At(0), 100);
   ASSERT_EQ(events.size(), 1u);
   EXPECT_EQ(events[0].members_size(), 3);

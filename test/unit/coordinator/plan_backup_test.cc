@@ -21,13 +21,13 @@ constexpr char kUnchanged[] = "; the present data are as they were";
 class BackupPlans : public ::testing::Test {
  protected:
   void SetUp() override {
-    TellAll(&fleet_, "pg", "a", 5, now_);
+    ReportAll(&fleet_, "pg", "a", 5, now_);
     Leader();
   }
 
   // The leader's status, with what it tells of the job of `step`.
   void Leader(const std::string& message = "", bool ended = false, bool ok = false) {
-    Tell(&fleet_, Healthy("pg", "a", "a", epoch_), now_, [&](v1::Status* s) {
+    ReportStatus(&fleet_, Healthy("pg", "a", "a", epoch_), now_, [&](v1::Status* s) {
       s->mutable_archive()->set_id("x");
       if (message.empty()) return;
       v1::BackupJob* job = s->add_backup_jobs();
@@ -52,10 +52,10 @@ class BackupPlans : public ::testing::Test {
     return PlanRun(*plan);
   }
   // One look; what is asked is answered.
-  Next::Kind Look(PlanRun* run, const absl::StatusOr<rpc::AdminAnswer>& answer = rpc::AdminAnswer{
-                                    AdminStatus::kAccepted, "begun"}) {
+  Next::Kind Advance(PlanRun* run, const absl::StatusOr<rpc::AdminAnswer>& answer = rpc::AdminAnswer{
+                                       AdminStatus::kAccepted, "begun"}) {
     now_ += std::chrono::milliseconds(200);
-    Next next = run->Look(Cluster(), now_);
+    Next next = run->Advance(Cluster(), now_);
     if (next.kind == Next::Kind::kAsk) {
       asked_.push_back(absl::StrCat(rpc::ToString(next.question.command.verb), " ", next.question.member, " ",
                                     next.question.command.id));
@@ -77,17 +77,17 @@ class BackupPlans : public ::testing::Test {
 TEST_F(BackupPlans, ABackupIsFollowedToItsEnd) {
   PlanRun run = Run(AdminVerb::kBackup);
   EXPECT_FALSE(IsRecorded(run.plan()));  // the agent knows it by its id
-  Look(&run);
+  Advance(&run);
   EXPECT_THAT(asked_, ElementsAre("backup a 0123456789-2"));
   Leader("copying: 1.0 GiB");
-  Look(&run);
+  Advance(&run);
   EXPECT_EQ(run.plan().steps(2).message(), "copying: 1.0 GiB");
   now_ += minutes(60 * 30);  // it may take long
   Leader("copying: 900 GiB");
-  Look(&run);
+  Advance(&run);
   EXPECT_EQ(run.plan().state(), v1::STEP_STATE_RUNNING);
   Leader("x is complete", true, true);
-  Look(&run);
+  Advance(&run);
   EXPECT_EQ(run.plan().state(), v1::STEP_STATE_DONE);
   EXPECT_EQ(run.plan().message(), "x is complete");
   EXPECT_FALSE(run.EndJob(Cluster()).has_value());
@@ -96,18 +96,18 @@ TEST_F(BackupPlans, ABackupIsFollowedToItsEnd) {
 TEST_F(BackupPlans, ARestoreIsPreparedThenPutInPlace) {
   PlanRun run = Run(AdminVerb::kPrepareRestore);
   EXPECT_TRUE(IsRecorded(run.plan()));
-  Look(&run);
+  Advance(&run);
   EXPECT_EQ(last_.time_ms, kNow - 1000);
   Leader("reading: 1 GiB of 2 GiB");
-  Look(&run);
+  Advance(&run);
   EXPECT_EQ(asked_.size(), 1u);
   Leader("ready", true, true);
-  Look(&run, rpc::AdminAnswer{AdminStatus::kDone, "a leads with the restored data"});
+  Advance(&run, rpc::AdminAnswer{AdminStatus::kDone, "a leads with the restored data"});
   EXPECT_THAT(asked_, ElementsAre("prepare-restore a 0123456789-2", "restore a 0123456789-4"));
   EXPECT_EQ(last_.job, "0123456789-2");  // no data that somebody else prepared
   epoch_ = 6;
   Leader();
-  Look(&run);
+  Advance(&run);
   EXPECT_EQ(run.plan().state(), v1::STEP_STATE_DONE) << run.plan().message();
   EXPECT_THAT(run.plan().message(), HasSubstr("a accepts writes with the data of 2026-12-23"));
 }
@@ -115,7 +115,7 @@ TEST_F(BackupPlans, ARestoreIsPreparedThenPutInPlace) {
 // Whoever goes on asks again under the same ids, at whatever point the former one was killed.
 TEST_F(BackupPlans, AnotherCoordinatorGoesOnWithARestore) {
   PlanRun first = Run(AdminVerb::kPrepareRestore);
-  Look(&first);
+  Advance(&first);
   Leader("ready", true, true);
   const auto recorded = [](const PlanRun& run) {
     const auto plans = DecodePlans(EncodePlans({run.plan()}));
@@ -124,73 +124,73 @@ TEST_F(BackupPlans, AnotherCoordinatorGoesOnWithARestore) {
   };
   PlanRun while_preparing = recorded(first);
   for (int i = 0; i < 3; ++i) {
-    Look(&while_preparing, rpc::AdminAnswer{AdminStatus::kDone, ""});
+    Advance(&while_preparing, rpc::AdminAnswer{AdminStatus::kDone, ""});
     Leader("ready", true, true);
   }
   EXPECT_EQ(while_preparing.plan().state(), v1::STEP_STATE_DONE) << while_preparing.plan().message();
   // The question that puts the data in place was recorded, and its answer never heard.
   now_ += std::chrono::milliseconds(200);
-  const Next swap = first.Look(Cluster(), now_);
+  const Next swap = first.Advance(Cluster(), now_);
   ASSERT_EQ(swap.kind, Next::Kind::kAsk);
   PlanRun while_swapping = recorded(first);
   asked_.clear();
   now_ += minutes(3);  // the server is slow to stop
-  Look(&while_swapping, absl::DeadlineExceededError("slow"));
+  Advance(&while_swapping, absl::DeadlineExceededError("slow"));
   now_ += minutes(3);
-  Look(&while_swapping, rpc::AdminAnswer{AdminStatus::kDone, "the restored data are in place"});
+  Advance(&while_swapping, rpc::AdminAnswer{AdminStatus::kDone, "the restored data are in place"});
   EXPECT_THAT(asked_, ElementsAre("restore a 0123456789-4", "restore a 0123456789-4"));
   Leader();
-  Look(&while_swapping);
+  Advance(&while_swapping);
   EXPECT_EQ(while_swapping.plan().state(), v1::STEP_STATE_DONE) << while_swapping.plan().message();
 }
 
 TEST_F(BackupPlans, FailuresSayThatNothingChanged) {
   PlanRun failed = Run(AdminVerb::kPrepareRestore);
-  Look(&failed);
+  Advance(&failed);
   Leader("no room", true, false);
-  Look(&failed);
+  Advance(&failed);
   EXPECT_EQ(failed.plan().message(), absl::StrCat("no room", kUnchanged));
   EXPECT_FALSE(failed.EndJob(Cluster()).has_value());  // it has ended
   PlanRun restarted = Run(AdminVerb::kPrepareRestore);
-  Look(&restarted);
+  Advance(&restarted);
   for (int i = 0; i < 3; ++i) {
     Leader();  // another process, which knows nothing of it
-    Look(&restarted);
+    Advance(&restarted);
     now_ += seconds(9);
   }
   EXPECT_EQ(restarted.plan().state(), v1::STEP_STATE_FAILED);
   EXPECT_THAT(restarted.plan().message(),
               HasSubstr(absl::StrCat("was restarted, which ended it", kUnchanged)));
   PlanRun gone = Run(AdminVerb::kBackup);
-  Look(&gone);
+  Advance(&gone);
   fleet_.Failed(AddressOf("pg", "a"), "no route");
-  Look(&gone);
+  Advance(&gone);
   now_ += minutes(9);
-  Look(&gone);
+  Advance(&gone);
   EXPECT_EQ(gone.plan().state(), v1::STEP_STATE_RUNNING);
   now_ += minutes(2);
-  Look(&gone);
+  Advance(&gone);
   EXPECT_THAT(gone.plan().message(), HasSubstr("a is unreachable after 10m"));
 }
 
 TEST_F(BackupPlans, CancellingEndsTheJobAndNoHandover) {
   PlanRun run = Run(AdminVerb::kPrepareRestore);
-  Look(&run);
+  Advance(&run);
   Leader("reading");
-  Look(&run);
+  Advance(&run);
   EXPECT_TRUE(run.Cancel("ann"));
   const auto end = run.EndJob(Cluster());
   ASSERT_TRUE(end.has_value());
   EXPECT_EQ(end->command.verb, AdminVerb::kEndBackupJob);
   EXPECT_EQ(end->command.job, "0123456789-2");
   PlanRun backup = Run(AdminVerb::kBackup);
-  Look(&backup);
+  Advance(&backup);
   EXPECT_TRUE(backup.Cancel("ann"));
   PlanRun late = Run(AdminVerb::kPrepareRestore);
-  Look(&late);
+  Advance(&late);
   Leader("ready", true, true);
   now_ += std::chrono::milliseconds(200);
-  EXPECT_EQ(late.Look(Cluster(), now_).kind, Next::Kind::kAsk);
+  EXPECT_EQ(late.Advance(Cluster(), now_).kind, Next::Kind::kAsk);
   EXPECT_FALSE(late.Cancel("ann"));  // the database stops for it
 }
 
@@ -200,13 +200,14 @@ TEST_F(BackupPlans, WhatIsRefusedSaysWhatToDo) {
   EXPECT_THAT(std::string(Refused(ask).message()), HasSubstr("name the time"));
   ask.restore_ms = kNow + 60000;
   EXPECT_EQ(Refused(ask).code(), absl::StatusCode::kInvalidArgument);
-  TellAll(&fleet_, "pg", "a", 5, now_);  // without an archive
+  ReportAll(&fleet_, "pg", "a", 5, now_);  // without an archive
   EXPECT_THAT(std::string(Refused(An(AdminVerb::kBackup)).message()),
               HasSubstr("pg has no backups: its primary, a, archives nothing; set backup.url"));
   fleet_.Failed(AddressOf("pg", "a"), "gone");
   EXPECT_THAT(std::string(Refused(An(AdminVerb::kPrepareRestore)).message()), HasSubstr("leads pg"));
   for (const char* name : {"a", "b", "c"})
-    Tell(&fleet_, Healthy("pg", name, "a", 5), now_, [](v1::Status* s) { s->set_engine("rabbitmq"); });
+    ReportStatus(&fleet_, Healthy("pg", name, "a", 5), now_,
+                 [](v1::Status* s) { s->set_engine("rabbitmq"); });
   EXPECT_THAT(std::string(Refused(An(AdminVerb::kBackup)).message()), HasSubstr("mainstay broker backup"));
 }
 

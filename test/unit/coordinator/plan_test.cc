@@ -25,7 +25,7 @@ PlanRequest An(AdminVerb verb, std::vector<std::string> members = {}) {
 
 class Plans : public ::testing::Test {
  protected:
-  void SetUp() override { TellAll(&fleet_, "pg", "a", 5, now_); }
+  void SetUp() override { ReportAll(&fleet_, "pg", "a", 5, now_); }
 
   ClusterNow Cluster() { return fleet_.Now(kPg, now_); }
   v1::Plan Make(const PlanRequest& ask) {
@@ -42,7 +42,7 @@ class Plans : public ::testing::Test {
     std::vector<std::string> asked;
     for (int i = 0; i < rounds; ++i) {
       now_ += std::chrono::milliseconds(200);
-      const Next next = run->Look(Cluster(), now_);
+      const Next next = run->Advance(Cluster(), now_);
       if (next.kind == Next::Kind::kEnded) break;
       if (next.kind != Next::Kind::kAsk) continue;
       asked.push_back(absl::StrCat(MethodOf(next.question.command.verb), " ", next.question.member));
@@ -58,7 +58,7 @@ class Plans : public ::testing::Test {
       leader_ = q.command.target.empty() ? "b" : q.command.target;
       ++epoch_;
     }
-    TellAll(&fleet_, "pg", leader_, epoch_, later);
+    ReportAll(&fleet_, "pg", leader_, epoch_, later);
     return rpc::AdminAnswer{AdminStatus::kDone, ""};
   }
   Answer obey_ = [this](const Question& q) { return Obey(q); };
@@ -89,7 +89,7 @@ TEST_F(Plans, ASwitchoverThatIsRefusedOrRolledBack) {
   EXPECT_EQ(refused.plan().message(), "refused by a: nobody is in sync");
   PlanRun back(Make(An(AdminVerb::kSwitchover)));
   Drive(&back, [this](const Question&) {
-    TellAll(&fleet_, "pg", "a", 5, now_ + std::chrono::milliseconds(1));
+    ReportAll(&fleet_, "pg", "a", 5, now_ + std::chrono::milliseconds(1));
     return rpc::AdminAnswer{AdminStatus::kAccepted, ""};
   });
   EXPECT_EQ(back.plan().state(), v1::STEP_STATE_ROLLED_BACK) << back.plan().message();
@@ -118,19 +118,20 @@ TEST_F(Plans, ARestartWaitsForTheMemberAndForTheSyncSet) {
   EXPECT_THAT(Drive(
                   &run,
                   [this](const Question& q) {
-                    Tell(&fleet_, Healthy("pg", q.member, "a", 5), now_ + std::chrono::milliseconds(1),
-                         [](v1::Status* s) { s->mutable_database()->set_state(v1::DB_STATE_STARTING); });
+                    ReportStatus(
+                        &fleet_, Healthy("pg", q.member, "a", 5), now_ + std::chrono::milliseconds(1),
+                        [](v1::Status* s) { s->mutable_database()->set_state(v1::DB_STATE_STARTING); });
                     return rpc::AdminAnswer{AdminStatus::kDone, ""};
                   },
                   20),
               ElementsAre("Restart b"));
-  Tell(&fleet_, Healthy("pg", "a", "a", 5), now_,
-       [](v1::Status* s) { s->mutable_durability()->set_sync_k(0); });
-  Tell(&fleet_, Healthy("pg", "b", "a", 5), now_);
+  ReportStatus(&fleet_, Healthy("pg", "a", "a", 5), now_,
+               [](v1::Status* s) { s->mutable_durability()->set_sync_k(0); });
+  ReportStatus(&fleet_, Healthy("pg", "b", "a", 5), now_);
   EXPECT_THAT(Drive(&run, obey_, 20), ElementsAre());
   EXPECT_EQ(run.plan().steps(3).kind(), v1::STEP_KIND_WAIT_SYNC);
   EXPECT_EQ(run.plan().steps(3).state(), v1::STEP_STATE_RUNNING);
-  Tell(&fleet_, Healthy("pg", "a", "a", 5), now_);
+  ReportStatus(&fleet_, Healthy("pg", "a", "a", 5), now_);
   EXPECT_THAT(Drive(&run, obey_, 200), ElementsAre("Restart c", "Switchover a", "Restart a"));
 }
 
@@ -151,16 +152,16 @@ TEST(OneMember, IsHealthyAndRestarted) {
     for (const v1::Durability in_force : {v1::DURABILITY_GUARDED, v1::DURABILITY_ASYNC}) {
       Fleet fleet;
       const v1::Status status = Alone(engine, in_force);
-      Tell(&fleet, status, At(0));
+      ReportStatus(&fleet, status, At(0));
       EXPECT_EQ(fleet.Summary(key, At(10)).health(), v1::CLUSTER_HEALTH_OK)
           << engine << ": " << fleet.Summary(key, At(10)).problem();
       const auto plan = MakePlan(An(AdminVerb::kRestart), fleet.Now(key, At(10)), 1);
       ASSERT_TRUE(plan.ok()) << engine << ": " << plan.status();
       PlanRun run(*plan);
-      ASSERT_EQ(run.Look(fleet.Now(key, At(10)), At(10)).kind, Next::Kind::kAsk) << engine;
+      ASSERT_EQ(run.Advance(fleet.Now(key, At(10)), At(10)).kind, Next::Kind::kAsk) << engine;
       run.Answered(rpc::AdminAnswer{AdminStatus::kDone, ""}, At(20));
-      Tell(&fleet, status, At(30));
-      EXPECT_EQ(run.Look(fleet.Now(key, At(40)), At(40)).kind, Next::Kind::kEnded) << engine;
+      ReportStatus(&fleet, status, At(30));
+      EXPECT_EQ(run.Advance(fleet.Now(key, At(40)), At(40)).kind, Next::Kind::kEnded) << engine;
       EXPECT_EQ(run.plan().state(), v1::STEP_STATE_DONE) << engine << ": " << run.plan().message();
     }
   }
@@ -170,10 +171,10 @@ TEST(OneMember, IsHealthyAndRestarted) {
 TEST(SyncGoal, IsWhatTheOthersCanDo) {
   const auto goal = [](const Edit& leader, const Edit& b) {
     Fleet fleet;
-    TellAll(&fleet, "pg", "a", 5, At(0));
+    ReportAll(&fleet, "pg", "a", 5, At(0));
     fleet.Failed(AddressOf("pg", "c"), "refused");
-    Tell(&fleet, Healthy("pg", "a", "a", 5), At(1), leader);
-    Tell(&fleet, Healthy("pg", "b", "a", 5), At(1), b);
+    ReportStatus(&fleet, Healthy("pg", "a", "a", 5), At(1), leader);
+    ReportStatus(&fleet, Healthy("pg", "b", "a", 5), At(1), b);
     return SyncGoal(fleet.Now(kPg, At(10)));
   };
   const auto two = [](v1::Status* s) { s->mutable_durability()->set_sync_count(2); };
@@ -189,13 +190,14 @@ TEST(SyncGoal, IsWhatTheOthersCanDo) {
 TEST_F(Plans, ABrokersRestartIsOverWhenItHadItsTurn) {
   const auto tell = [this](const std::string& name, const std::string& leader, const std::string& wish,
                            bool ready) {
-    Tell(&fleet_, Healthy("pg", name, leader, 5), now_ + std::chrono::milliseconds(1), [&](v1::Status* s) {
-      s->set_engine("rabbitmq");
-      s->set_role(v1::ROLE_UNSPECIFIED);
-      s->mutable_database()->clear_streaming_from();
-      s->mutable_broker()->set_wish(wish);
-      s->mutable_broker()->set_ready(ready);
-    });
+    ReportStatus(&fleet_, Healthy("pg", name, leader, 5), now_ + std::chrono::milliseconds(1),
+                 [&](v1::Status* s) {
+                   s->set_engine("rabbitmq");
+                   s->set_role(v1::ROLE_UNSPECIFIED);
+                   s->mutable_database()->clear_streaming_from();
+                   s->mutable_broker()->set_wish(wish);
+                   s->mutable_broker()->set_ready(ready);
+                 });
   };
   for (const char* name : {"a", "b", "c"}) tell(name, "a", "", true);
   PlanRun run(Make(An(AdminVerb::kRestart)));
@@ -225,21 +227,21 @@ TEST_F(Plans, ARestartThatIsKilledAnywhereIsFinishedByAnother) {
     epoch_ = 5;
     now_ = At(0);
     ids_.clear();
-    TellAll(&fleet_, "pg", "a", 5, now_);
+    ReportAll(&fleet_, "pg", "a", 5, now_);
     auto run = std::make_unique<PlanRun>(Make(An(AdminVerb::kRestart)));
     std::set<std::string> done;  // by id: an agent does a thing once
     int questions = 0;
     while (!HasEnded(run->plan().state())) {
       now_ += std::chrono::milliseconds(200);
       ASSERT_LT(now_, At(600000)) << killed;
-      const Next next = run->Look(Cluster(), now_);
+      const Next next = run->Advance(Cluster(), now_);
       if (next.kind != Next::Kind::kAsk) continue;
       const auto recorded = DecodePlans(EncodePlans({run->plan()}));
       ASSERT_TRUE(recorded.ok()) << recorded.status();
       const auto answer = done.insert(next.question.command.id).second
                               ? Obey(next.question)
                               : absl::StatusOr<rpc::AdminAnswer>(rpc::AdminAnswer{AdminStatus::kDone, ""});
-      TellAll(&fleet_, "pg", leader_, epoch_, now_ + std::chrono::milliseconds(2));
+      ReportAll(&fleet_, "pg", leader_, epoch_, now_ + std::chrono::milliseconds(2));
       if (++questions == killed) {
         run = std::make_unique<PlanRun>(recorded->front());  // it never learned the answer
       } else {
@@ -279,8 +281,8 @@ TEST_F(Plans, MembersByNameInPlaceAndPendingOnly) {
   PlanRequest pending = An(AdminVerb::kRestart);
   pending.pending_only = true;
   EXPECT_EQ(Make(pending).steps_size(), 1);
-  Tell(&fleet_, Healthy("pg", "b", "a", 5), now_,
-       [](v1::Status* s) { s->mutable_database()->add_pending_restart("max_connections"); });
+  ReportStatus(&fleet_, Healthy("pg", "b", "a", 5), now_,
+               [](v1::Status* s) { s->mutable_database()->add_pending_restart("max_connections"); });
   EXPECT_EQ(Make(pending).steps(1).member(), "b");
 }
 
@@ -320,7 +322,7 @@ TEST_F(Plans, AFailoverNeedsNoLeader) {
   PlanRun run(Make(ask));
   EXPECT_THAT(Drive(&run,
                     [this](const Question&) {
-                      Tell(&fleet_, Healthy("pg", "b", "b", 6), now_);
+                      ReportStatus(&fleet_, Healthy("pg", "b", "b", 6), now_);
                       return rpc::AdminAnswer{AdminStatus::kAccepted, ""};
                     }),
               ElementsAre("Failover b"));
@@ -343,12 +345,12 @@ TEST_F(Plans, AMemberThatNeverComesBackEndsThePlan) {
 
 TEST_F(Plans, CancellingEndsARestartAndNoHandover) {
   PlanRun run(Make(An(AdminVerb::kRestart)));
-  run.Look(Cluster(), now_);
+  run.Advance(Cluster(), now_);
   EXPECT_TRUE(run.Cancel("local"));
   EXPECT_EQ(run.plan().state(), v1::STEP_STATE_CANCELLED);
   EXPECT_FALSE(run.Cancel("local"));
   PlanRun handover(Make(An(AdminVerb::kSwitchover)));
-  handover.Look(Cluster(), now_);
+  handover.Advance(Cluster(), now_);
   EXPECT_FALSE(handover.Cancel("local"));
 }
 
@@ -384,13 +386,13 @@ class PlansAtATime : public Plans {
   }
 };
 
-TEST_F(PlansAtATime, ASwitchoverWaitsAndIsMadeAnewOutOfTheClusterOfThen) {
+TEST_F(PlansAtATime, ASwitchoverWaitsAndIsPlannedAgainWhenItIsDue) {
   v1::Plan plan = Planned("c");
   EXPECT_TRUE(WaitsForItsTime(plan));
   EXPECT_EQ(Events(nullptr, {.plan = plan}).back().end().state(), v1::STEP_STATE_WAITING);
   EXPECT_FALSE(TimeHasCome(&plan, Cluster(), kNow + 59999));
   epoch_ = 6;
-  TellAll(&fleet_, "pg", "b", epoch_, now_);  // a failover in between: c shall lead all the same
+  ReportAll(&fleet_, "pg", "b", epoch_, now_);  // a failover in between: c shall lead all the same
   EXPECT_TRUE(TimeHasCome(&plan, Cluster(), kNow + 60000));
   EXPECT_FALSE(WaitsForItsTime(plan));
   EXPECT_EQ(plan.leader(), "b");
@@ -401,12 +403,12 @@ TEST_F(PlansAtATime, ASwitchoverWaitsAndIsMadeAnewOutOfTheClusterOfThen) {
 
 TEST_F(PlansAtATime, WhatIsNoLongerWantedOrTooLateIsNotDone) {
   v1::Plan plan = Planned("");
-  TellAll(&fleet_, "pg", "b", 6, now_);
+  ReportAll(&fleet_, "pg", "b", 6, now_);
   EXPECT_TRUE(TimeHasCome(&plan, Cluster(), kNow + 60000));
   EXPECT_EQ(plan.state(), v1::STEP_STATE_SKIPPED);
   EXPECT_THAT(plan.message(), HasSubstr("b is the leader now"));
   plan = Planned("c");
-  TellAll(&fleet_, "pg", "c", 7, now_);
+  ReportAll(&fleet_, "pg", "c", 7, now_);
   EXPECT_TRUE(TimeHasCome(&plan, Cluster(), kNow + 60000));
   EXPECT_EQ(plan.message(), "c leads already");
   plan = Planned("a");

@@ -38,7 +38,7 @@ TEST(PlanText, KeepsTheNewestAndTheOneThatRuns) {
   plans.push_back(APlan("running-1", v1::STEP_STATE_WAITING));
   const auto back = DecodePlans(EncodePlans(plans));
   ASSERT_TRUE(back.ok()) << back.status();
-  EXPECT_EQ(back->size(), kMaxKeptPlans);
+  EXPECT_EQ(back->size(), kMaxEndedPlans);
   EXPECT_EQ(back->front().id(), "running-1");
   EXPECT_EQ(back->at(1).id(), "ended-100");
 }

@@ -13,8 +13,8 @@ using ::testing::HasSubstr;
 constexpr char kStaging[] = "10.0.1.", kProduction[] = "10.0.2.";
 
 // `began`: when the first term began, in seconds; 0: its agents have not read their lock yet.
-void TellCluster(Fleet* fleet, const std::string& network, int64_t began, const std::string& data,
-                 const Edit& edit = nullptr) {
+void ReportCluster(Fleet* fleet, const std::string& network, int64_t began, const std::string& data,
+                   const Edit& edit = nullptr) {
   int host = 0;
   for (const char* name : {"a", "b", "c"}) {
     auto s = std::make_shared<v1::Status>(Healthy("demo", name, "a", 5));
@@ -29,7 +29,7 @@ void TellCluster(Fleet* fleet, const std::string& network, int64_t began, const 
     }
     if (edit) edit(s.get());
     const std::string address = absl::StrCat(network, ++host, ":7400");
-    fleet->Found(address, "");
+    fleet->AddAgent(address, "");
     fleet->Heard(address, s, At(0));
   }
 }
@@ -65,9 +65,9 @@ void ExpectTwo(const Fleet& fleet) {
 
 TEST(SameName, BothAreShownAndNeitherIsChanged) {
   Fleet fleet;
-  TellCluster(&fleet, kStaging, 1000, "7001");
+  ReportCluster(&fleet, kStaging, 1000, "7001");
   EXPECT_TRUE(fleet.ResolveForChange(Ref("", "demo")).ok());
-  TellCluster(&fleet, kProduction, 9000, "7002");
+  ReportCluster(&fleet, kProduction, 9000, "7002");
   ExpectTwo(fleet);
   for (int host = 1; host <= 3; ++host) fleet.Lost(absl::StrCat(kStaging, host, ":7400"));
   EXPECT_EQ(*fleet.ResolveForChange(Ref("", "demo")), (ClusterKey{"", "demo"}));
@@ -76,15 +76,15 @@ TEST(SameName, BothAreShownAndNeitherIsChanged) {
 
 TEST(SameName, ACopyOfTheOthersDataIsAnotherCluster) {  // staging, restored from production's backup
   Fleet fleet;
-  TellCluster(&fleet, kStaging, 1000, "7001");
-  TellCluster(&fleet, kProduction, 9000, "7001");
+  ReportCluster(&fleet, kStaging, 1000, "7001");
+  ReportCluster(&fleet, kProduction, 9000, "7001");
   ExpectTwo(fleet);
 }
 
 TEST(SameName, WithoutTermsOrData) {  // RabbitMQ; not founded yet
   Fleet fleet;
-  TellCluster(&fleet, kStaging, 0, "");
-  TellCluster(&fleet, kProduction, 0, "");
+  ReportCluster(&fleet, kStaging, 0, "");
+  ReportCluster(&fleet, kProduction, 0, "");
   ExpectTwo(fleet);
 }
 
@@ -96,16 +96,16 @@ TEST(SameName, MembersOfOtherNames) {
   };
   for (const int64_t began : {0, 9000}) {
     Fleet fleet;
-    TellCluster(&fleet, kStaging, began == 0 ? 0 : 1000, "7001");
-    TellCluster(&fleet, kProduction, began, "7002", rename);
+    ReportCluster(&fleet, kStaging, began == 0 ? 0 : 1000, "7001");
+    ReportCluster(&fleet, kProduction, began, "7002", rename);
     EXPECT_EQ(fleet.Keys().size(), 2u) << began;
   }
 }
 
 TEST(SameName, OneThatIsDownCountsToo) {
   Fleet fleet;
-  TellCluster(&fleet, kStaging, 1000, "7001");
-  TellCluster(&fleet, kProduction, 9000, "7002");
+  ReportCluster(&fleet, kStaging, 1000, "7001");
+  ReportCluster(&fleet, kProduction, 9000, "7002");
   for (int host = 1; host <= 3; ++host) fleet.Failed(absl::StrCat(kStaging, host, ":7400"), "refused");
   EXPECT_EQ(fleet.Summary({"A", "demo"}, At(10)).health(), v1::CLUSTER_HEALTH_UNKNOWN);
   EXPECT_EQ(fleet.Summary({"B", "demo"}, At(10)).members_up(), 3);
@@ -139,7 +139,7 @@ TEST(SameName, OneClusterStaysOne) {
   for (const auto& [what, edit] : cases) {
     for (const char* who : {"a", "b", "c"}) {
       Fleet fleet;
-      TellCluster(&fleet, kStaging, 1000, "7001", [&, &edit = edit](v1::Status* s) {
+      ReportCluster(&fleet, kStaging, 1000, "7001", [&, &edit = edit](v1::Status* s) {
         if (s->member() == who) edit(s);
       });
       EXPECT_EQ(fleet.Keys(), std::vector<ClusterKey>({{"", "demo"}})) << who << ": " << what;
@@ -148,17 +148,17 @@ TEST(SameName, OneClusterStaysOne) {
   }
 }
 
-TEST(SameName, AMemberThatMovedAndOneThatWasFoundedAnew) {
+TEST(SameName, AMemberThatMovedAndOneThatWasBootstrappedAgain) {
   Fleet fleet;
-  TellCluster(&fleet, kStaging, 1000, "7001");
+  ReportCluster(&fleet, kStaging, 1000, "7001");
   // b runs elsewhere now; its former address is still taken for up.
   auto b = std::make_shared<v1::Status>(*fleet.Now({"", "demo"}, At(10)).Find("b")->status());
   b->set_identity("b_new");
-  fleet.Found("10.0.9.9:7400", "");
+  fleet.AddAgent("10.0.9.9:7400", "");
   fleet.Heard("10.0.9.9:7400", b, At(20));
   EXPECT_EQ(fleet.Keys().size(), 1u);
   // All data and the lock were thrown away: until each agent was heard again there may be two.
-  TellCluster(&fleet, kStaging, 5000, "7005");
+  ReportCluster(&fleet, kStaging, 5000, "7005");
   fleet.Lost("10.0.9.9:7400");
   EXPECT_EQ(fleet.Keys(), std::vector<ClusterKey>({{"", "demo"}}));
 }
@@ -170,7 +170,7 @@ TEST(SameName, OneNamespaceOfKubernetesHasOne) {
     auto s = std::make_shared<v1::Status>(Healthy("demo", "a", "a", 5));
     s->set_identity(identity);
     const std::string address = absl::StrCat("10.0.0.", ++host, ":7400");
-    fleet.Found(address, "db");
+    fleet.AddAgent(address, "db");
     fleet.Heard(address, s, At(host));
   }
   EXPECT_EQ(fleet.Keys(), std::vector<ClusterKey>({{"db", "demo"}}));
@@ -178,8 +178,8 @@ TEST(SameName, OneNamespaceOfKubernetesHasOne) {
 
 TEST(SameName, BeforeEachAgentWasTriedNoneIsChanged) {
   Fleet fleet;
-  fleet.Found("10.0.2.1:7400", "");
-  TellCluster(&fleet, kStaging, 1000, "7001");
+  fleet.AddAgent("10.0.2.1:7400", "");
+  ReportCluster(&fleet, kStaging, 1000, "7001");
   EXPECT_EQ(fleet.ResolveForChange(Ref("", "demo")).status().code(), absl::StatusCode::kUnavailable);
   fleet.Failed("10.0.2.1:7400", "refused");
   EXPECT_TRUE(fleet.ResolveForChange(Ref("", "demo")).ok());

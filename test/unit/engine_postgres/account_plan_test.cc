@@ -10,8 +10,8 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-std::string Role(const UserSpec& wish, const RoleFacts* facts, const std::string& verifier = "") {
-  const auto plan = PlanRole(wish, facts, verifier);
+std::string Role(const UserSpec& spec, const RoleFacts* facts, const std::string& verifier = "") {
+  const auto plan = PlanRole(spec, facts, verifier);
   EXPECT_TRUE(plan.ok()) << plan.status();
   return plan.ok() && plan->has_value() ? (*plan)->sql : "";
 }
@@ -22,7 +22,7 @@ std::vector<std::string> Sql(const std::vector<AccountStatement>& statements) {
 }
 RoleFacts Usual() { return {.login = true, .inherit = true}; }
 
-TEST(AccountPlan, AMissingRoleIsMadeWithAllThatIsWished) {
+TEST(AccountPlan, AMissingRoleIsMadeWithAllThatIsConfigured) {
   EXPECT_EQ(Role({.name = "app"}, nullptr),
             "CREATE ROLE \"app\" LOGIN NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION INHERIT CONNECTION "
             "LIMIT -1");
@@ -55,9 +55,9 @@ TEST(AccountPlan, OnlyWhatDiffersIsChanged) {
 TEST(AccountPlan, GrantsThatAreMissing) {
   RoleFacts facts = Usual();
   facts.member_of = {"pg_monitor", "other"};
-  const UserSpec wish{.name = "app", .member_of = {"pg_monitor", "te\"am"}};
-  EXPECT_THAT(Sql(PlanGrants(wish, &facts)), ElementsAre("GRANT \"te\"\"am\" TO \"app\""));  // `other` stays
-  EXPECT_EQ(PlanGrants(wish, nullptr).size(), 2u);
+  const UserSpec spec{.name = "app", .member_of = {"pg_monitor", "te\"am"}};
+  EXPECT_THAT(Sql(PlanGrants(spec, &facts)), ElementsAre("GRANT \"te\"\"am\" TO \"app\""));  // `other` stays
+  EXPECT_EQ(PlanGrants(spec, nullptr).size(), 2u);
 }
 
 TEST(AccountPlan, Databases) {
@@ -73,10 +73,10 @@ TEST(AccountPlan, Databases) {
 }
 
 TEST(AccountPlan, Extensions) {
-  const DatabaseSpec wish{.name = "app", .extensions = {"pg_trgm", "uuid-ossp"}};
-  EXPECT_THAT(Sql(PlanExtensions(wish, {"pg_trgm"})),
+  const DatabaseSpec spec{.name = "app", .extensions = {"pg_trgm", "uuid-ossp"}};
+  EXPECT_THAT(Sql(PlanExtensions(spec, {"pg_trgm"})),
               ElementsAre("CREATE EXTENSION IF NOT EXISTS \"uuid-ossp\""));
-  EXPECT_THAT(PlanExtensions(wish, {"pg_trgm", "uuid-ossp"}), IsEmpty());
+  EXPECT_THAT(PlanExtensions(spec, {"pg_trgm", "uuid-ossp"}), IsEmpty());
 }
 
 TEST(AccountPlan, NamesAsAnArray) {

@@ -94,7 +94,7 @@ TEST_F(DataDirTest, FilesOfSomebodyElse) {
   EXPECT_NE(refusal.find("chown -R"), std::string::npos);
 }
 
-TEST_F(DataDirTest, OursThatLostFilesIsClonedAnew) {
+TEST_F(DataDirTest, OursThatLostFilesIsClonedAgain) {
   PutCluster();
   ASSERT_TRUE(Dir().DrawNonce(Path()).ok());
   fs::remove(Path() + "/PG_VERSION");

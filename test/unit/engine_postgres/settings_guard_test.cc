@@ -111,7 +111,7 @@ TEST_F(SettingsGuardTest, ARunningServerTellsThatALineOfHbaWasToBlame) {
   ASSERT_TRUE(guard.Ran().ok());
   guard.Configure(With({{"work_mem", "9MB"}}, {"local all trust"}));
   guard.Take();
-  guard.Judged();
+  guard.MarkValidated();
   ASSERT_TRUE(guard.StartFailed("its log says why"));
   EXPECT_EQ(guard.Active().parameters.at("work_mem"), "8MB");
   guard.TryHbaAgain();

@@ -64,7 +64,7 @@ TEST(SlotPlanTest, FollowsTheLeaderAndLeavesUsersSlotsAlone) {
   EXPECT_EQ(steps.advance, moved) << "not ahead of what is replayed, never back";
 }
 
-TEST(SlotPlanTest, OneWhoseLogIsGoneIsMadeAnew) {
+TEST(SlotPlanTest, OneWhoseLogIsGoneIsRecreated) {
   const SlotSteps steps = PlanSlots({{"ms_a", 500}}, {{"ms_a", 0, false, true}}, {}, 600);
   EXPECT_EQ(steps.drop, std::vector<std::string>{"ms_a"});
   EXPECT_EQ(steps.create, std::vector<std::string>{"ms_a"});

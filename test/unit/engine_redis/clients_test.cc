@@ -37,14 +37,14 @@ TEST(FormerPrimary, IsOneUntilNobodyComesForAWhile) {
   MonoTime now = BootClock().Now();
   EXPECT_FALSE(former.active()) << "never led";
   former.Leads();
-  former.Looked(0, false, now);
-  former.Looked(0, false, now += seconds(100));
+  former.RecordProbe(0, false, now);
+  former.RecordProbe(0, false, now += seconds(100));
   EXPECT_TRUE(former.active()) << "without a primary to follow no time counts";
-  former.Looked(0, true, now += seconds(1));
-  former.Looked(2, true, now += seconds(2));
-  former.Looked(0, true, now += seconds(2));
+  former.RecordProbe(0, true, now += seconds(1));
+  former.RecordProbe(2, true, now += seconds(2));
+  former.RecordProbe(0, true, now += seconds(2));
   EXPECT_TRUE(former.active()) << "somebody came two seconds ago";
-  former.Looked(0, true, now += seconds(1));
+  former.RecordProbe(0, true, now += seconds(1));
   EXPECT_FALSE(former.active());
 }
 
@@ -53,7 +53,8 @@ TEST(FormerPrimary, SomebodyWhoAlwaysComesBackDoesNotKeepReadersAwayForEver) {
   former.Leads();
   const MonoTime begun = BootClock().Now();
   MonoTime now = begun;
-  while (former.active() && now - begun < seconds(1000)) former.Looked(1, true, now += milliseconds(500));
+  while (former.active() && now - begun < seconds(1000))
+    former.RecordProbe(1, true, now += milliseconds(500));
   EXPECT_GE(now - begun, FormerPrimary::kMost);
   EXPECT_LT(now - begun, FormerPrimary::kMost + seconds(2));
 }

@@ -315,7 +315,7 @@ TEST(ErlangClient, AConnectionThatEndedBeforeTheCallIsNot) {
   EXPECT_TRUE(absl::IsUnavailable(client.Call("a", "b", {}).status()));
 }
 
-TEST(ErlangSession, ConnectsAnewWhenTheNodeWasRestarted) {
+TEST(ErlangSession, ReconnectsWhenTheNodeWasRestarted) {
   FakeNode node(kName, "SECRET", [](int fd) {
     const Asked a = ReadCall(fd);
     if (!a.what.empty()) WriteBytes(fd, Answer(a.from, Term::Atom("ok")));

@@ -20,7 +20,7 @@ absl::Status NotAsked() { return absl::UnimplementedError("the page does not ask
 
 class OneCluster : public rpc::CoordinatorPort {
  public:
-  OneCluster() { coordinator::TellAll(&fleet, "pg", "b", 5, coordinator::At(0)); }
+  OneCluster() { coordinator::ReportAll(&fleet, "pg", "b", 5, coordinator::At(0)); }
   MonoTime LoopTurnedAt() const override { return coordinator::At(1); }
   void List(v1::ListClustersRequest request, Done<v1::ListClustersReply> done) override {
     done(fleet.List(request, coordinator::At(1)));

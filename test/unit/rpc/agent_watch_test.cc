@@ -206,7 +206,7 @@ TEST_F(Watching, OneThatSaysNothingIsGivenUp) {
   close(fd);
 }
 
-TEST_F(Watching, AStreamOfAgeIsOpenedAnewWithoutAWord) {
+TEST_F(Watching, AnOldStreamIsReopenedSilently) {
   FakePort port("a");
   const auto server = Serve(&port);
   Begin({.stream_age = milliseconds(200)});

@@ -41,7 +41,7 @@ class TlsFilesTest : public ::testing::Test {
             .cert = dir_ + "/cert",
             .key = dir_ + "/key",
             .peer_name = kPeerName,
-            .look_every = Duration(0)};
+            .poll_interval = Duration(0)};
   }
   std::shared_ptr<TlsFiles> Open() const {
     auto files = TlsFiles::Open(Options());
@@ -176,7 +176,7 @@ TEST_F(TlsFilesTest, KubernetesSwapsASymlink) {
 
 TEST_F(TlsFilesTest, FilesAreLookedAtNowAndThenOnly) {
   TlsOptions options = Options();
-  options.look_every = std::chrono::hours(1);
+  options.poll_interval = std::chrono::hours(1);
   const auto files = TlsFiles::Open(options);
   ASSERT_TRUE(files.ok());
   Write(ca_.pem(), ca_.Issue({.name = "next"}));

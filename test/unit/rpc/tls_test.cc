@@ -51,12 +51,13 @@ class Home {
     EXPECT_TRUE(AtomicWriteFile(dir_ + "/cert", leaf.cert).ok());
     EXPECT_TRUE(AtomicWriteFile(dir_ + "/key", leaf.key).ok());
   }
-  std::shared_ptr<TlsFiles> Files(Duration look_every = Duration(0), const std::string& name = kName) const {
+  std::shared_ptr<TlsFiles> Files(Duration poll_interval = Duration(0),
+                                  const std::string& name = kName) const {
     auto files = TlsFiles::Open({.ca = dir_ + "/ca",
                                  .cert = dir_ + "/cert",
                                  .key = dir_ + "/key",
                                  .peer_name = name,
-                                 .look_every = look_every});
+                                 .poll_interval = poll_interval});
     EXPECT_TRUE(files.ok()) << files.status();
     return files.ok() ? *files : nullptr;
   }
@@ -303,7 +304,7 @@ TEST_F(TlsTest, NoCallFailsWhileEverythingIsReplaced) {
   EXPECT_EQ(Raw(b.address(), other_.pem(), other_.Issue({})).error_code(), grpc::StatusCode::OK);
 }
 
-TEST_F(TlsTest, ChannelsAreMadeAnewWithoutAFailedCall) {
+TEST_F(TlsTest, ChannelsAreRecreatedWithoutAFailedCall) {
   Agent b(server_.Files());
   PeerClient::Options options = With(client_.Files());
   options.renew_channel = milliseconds(20);

@@ -99,7 +99,7 @@ TEST(ArchiveWatch, EachChangeOnce) {
   std::vector<std::string> told;
   const auto look = [&](const rpc::ArchiveView& a, int64_t now) {
     told.clear();
-    for (const ArchiveNews& n : watch.Look(&a, now))
+    for (const ArchiveNews& n : watch.Observe(&a, now))
       told.push_back(std::string(n.action) + (n.ok ? "" : " failed"));
     return told;
   };
@@ -127,7 +127,7 @@ TEST(ArchiveWatch, EachChangeOnce) {
   a.gap = "WAL is missing";
   a.backup.clear();
   EXPECT_THAT(look(a, kNowMs + 94'000), ElementsAre("archive.begin failed"));
-  EXPECT_THAT(watch.Look(nullptr, kNowMs), IsEmpty());
+  EXPECT_THAT(watch.Observe(nullptr, kNowMs), IsEmpty());
   EXPECT_THAT(look(a, kNowMs + 95'000), ElementsAre("archive.begin failed", "backup.make failed"))
       << "leads again";
 }

@@ -31,7 +31,7 @@ TEST(Cluster, AnEndingPodHandsOverAndARestartedContainerComesBack) {
   ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();
   c.Load(seconds(1));
   const Name first = c.Primary();
-  c.node(first).fence->TellEnding();
+  c.node(first).fence->NotifyEnding();
   const auto took = c.WaitPrimary(seconds(3), first);
   ASSERT_TRUE(took.has_value()) << c.Dump();
   EXPECT_LE(*took, milliseconds(500));
@@ -43,7 +43,7 @@ TEST(Cluster, AnEndingPodHandsOverAndARestartedContainerComesBack) {
   Name replica;
   for (const Name& n : c.names())
     if (n != first && n != second) replica = n;
-  c.node(replica).fence->TellEnding();
+  c.node(replica).fence->NotifyEnding();
   ASSERT_TRUE(c.loop().RunUntilTrue(seconds(2), [&] { return !c.world().Running(replica); })) << c.Dump();
   EXPECT_EQ(c.node(replica).fence->shutdowns(), 1);
   EXPECT_EQ(c.Audited(replica, ended), 1);
@@ -66,7 +66,7 @@ TEST(Cluster, AnEndingPodWaitsUntilTheOthersAreWell) {
     if (n != c.Primary()) replicas.push_back(n);
   c.StopAgent(replicas[0]);
   c.loop().RunFor(seconds(10));
-  c.node(replicas[1]).fence->TellEnding(c.loop().Now() + seconds(72));
+  c.node(replicas[1]).fence->NotifyEnding(c.loop().Now() + seconds(72));
   c.loop().RunFor(seconds(30));
   EXPECT_TRUE(c.world().Running(replicas[1])) << c.Dump();
   EXPECT_EQ(c.Audited(replicas[1], {R"("action":"pod.end")", "it waits for " + replicas[0]}), 1);
@@ -78,7 +78,7 @@ TEST(Cluster, AnEndingPodWaitsUntilTheOthersAreWell) {
   c.loop().RunFor(seconds(10));
   const Name primary = c.Primary();
   const MonoTime stop_at = c.loop().Now() + seconds(72);
-  c.node(primary).fence->TellEnding(stop_at);
+  c.node(primary).fence->NotifyEnding(stop_at);
   c.loop().RunFor(seconds(40));
   EXPECT_EQ(c.Primary(), primary) << c.Dump();
   EXPECT_TRUE(c.WaitPrimary(seconds(40), primary).has_value()) << c.Dump();
@@ -90,7 +90,7 @@ TEST(Cluster, AnEndingPodIsToldToHaveEndedWithNothingLeftToStop) {
   SimCluster c({.members = 1, .audit = true});
   c.StartAll();
   ASSERT_TRUE(c.WaitConverged(1, seconds(60))) << c.Dump();
-  c.node("a").fence->TellEnding();
+  c.node("a").fence->NotifyEnding();
   ASSERT_TRUE(c.loop().RunUntilTrue(seconds(5), [&] { return c.driver("a").HandedOver(); })) << c.Dump();
   EXPECT_FALSE(c.world().Running("a"));
   EXPECT_EQ(c.Audited("a", {R"("action":"pod.end")", R"("stage":"completed")"}), 1);
@@ -103,7 +103,7 @@ TEST(Cluster, AnEndingPodIsToldToHaveEndedWithoutItsShim) {
   c.StartAll();
   ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();
   const Name first = c.Primary();
-  c.node(first).fence->TellEnding();
+  c.node(first).fence->NotifyEnding();
   c.world().Kill(first);
   c.node(first).fence->Connect(false);
   ASSERT_TRUE(c.WaitPrimary(seconds(15), first).has_value()) << c.Dump();

@@ -11,7 +11,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-constexpr int64_t kLookedMs = 1767225600000;
+constexpr int64_t kCheckedMs = 1767225600000;
 constexpr int64_t kDumpHourMs = 3600'000;
 
 rpc::StatusView Seen(const std::string& by) {
@@ -53,30 +53,30 @@ TEST(DumpHealth, OneStandbyMakesThem) {
 TEST(DumpHealth, Warnings) {
   rpc::DumpView d;
   d.interval = std::chrono::hours(24);
-  d.since_ms = kLookedMs - 47 * kDumpHourMs;
-  EXPECT_THAT(DumpWarnings(d, kLookedMs), IsEmpty());
-  EXPECT_THAT(DumpWarnings(d, kLookedMs + 2 * kDumpHourMs),
+  d.since_ms = kCheckedMs - 47 * kDumpHourMs;
+  EXPECT_THAT(DumpWarnings(d, kCheckedMs), IsEmpty());
+  EXPECT_THAT(DumpWarnings(d, kCheckedMs + 2 * kDumpHourMs),
               ElementsAre(HasSubstr("There is no logical dump,")));
-  d.newest_ms = kLookedMs - 49 * kDumpHourMs;
+  d.newest_ms = kCheckedMs - 49 * kDumpHourMs;
   d.problem = "exit code 1";
-  EXPECT_THAT(DumpWarnings(d, kLookedMs),
+  EXPECT_THAT(DumpWarnings(d, kCheckedMs),
               ElementsAre(HasSubstr("failed: exit code 1"), HasSubstr("is from 2025-12-29T23:00:00Z")));
 }
 
 TEST(DumpHealth, FailuresAndTheirEndAreNews) {
   DumpWatch watch;
   rpc::DumpView d;
-  EXPECT_TRUE(watch.Look(&d).empty());
+  EXPECT_TRUE(watch.Observe(&d).empty());
   d.problem = "exit code 1";
-  ASSERT_EQ(watch.Look(&d).size(), 1u);
-  EXPECT_TRUE(watch.Look(&d).empty()) << "once";
+  ASSERT_EQ(watch.Observe(&d).size(), 1u);
+  EXPECT_TRUE(watch.Observe(&d).empty()) << "once";
   d.problem.clear();
-  const auto news = watch.Look(&d);
+  const auto news = watch.Observe(&d);
   ASSERT_EQ(news.size(), 1u);
   EXPECT_TRUE(news[0].ok);
   d.problem = "again";
-  EXPECT_EQ(watch.Look(&d).size(), 1u);
-  EXPECT_TRUE(watch.Look(nullptr).empty()) << "another member makes them now";
+  EXPECT_EQ(watch.Observe(&d).size(), 1u);
+  EXPECT_TRUE(watch.Observe(nullptr).empty()) << "another member makes them now";
 }
 
 }  // namespace

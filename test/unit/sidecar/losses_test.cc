@@ -27,9 +27,9 @@ class LossesTest : public ::testing::Test {
     state_.db.streaming_epoch = 6;
     state_.db.stream_at = now_ - milliseconds(300);
   }
-  void Look() {
+  void Observe() {
     state_.view = std::make_shared<const election::Record>(record_);
-    losses_.Look(state_, now_, 1'000'000);
+    losses_.Observe(state_, now_, 1'000'000);
   }
   void Open(uint64_t offset) {
     election::EngineDone done;
@@ -45,7 +45,7 @@ class LossesTest : public ::testing::Test {
 };
 
 TEST_F(LossesTest, TheSuccessorTellsWhatItLastHeard) {
-  Look();
+  Observe();
   Open(4200);
   const auto told = losses_.TakeNew();
   ASSERT_EQ(told.size(), 1u);
@@ -65,7 +65,7 @@ TEST_F(LossesTest, TheSuccessorTellsWhatItLastHeard) {
 }
 
 TEST_F(LossesTest, WithEverythingThatWasReportedTheSizeIsNotKnown) {
-  Look();
+  Observe();
   Open(5000);
   const auto told = losses_.TakeNew();
   ASSERT_EQ(told.size(), 1u);
@@ -75,17 +75,17 @@ TEST_F(LossesTest, WithEverythingThatWasReportedTheSizeIsNotKnown) {
 
 TEST_F(LossesTest, NothingAfterAHandover) {
   record_.release.released = record_.release.complete = true;
-  Look();
+  Observe();
   Open(5000);
   EXPECT_TRUE(losses_.TakeNew().empty());
 }
 
 TEST_F(LossesTest, NothingWhereStandbysAcknowledge) {
   record_.durability = election::Durability::kGuarded;
-  Look();
+  Observe();
   Open(4200);
   EXPECT_TRUE(losses_.TakeNew().empty());
-  Look();
+  Observe();
   state_.forced_loss = true;
   Open(4200);
   EXPECT_EQ(losses_.TakeNew().size(), 1u);
@@ -93,7 +93,7 @@ TEST_F(LossesTest, NothingWhereStandbysAcknowledge) {
 
 TEST_F(LossesTest, APositionOfAnotherTermIsNotCompared) {
   state_.peers[0].report.record_epoch = 5;
-  Look();
+  Observe();
   Open(4200);
   const auto told = losses_.TakeNew();
   ASSERT_EQ(told.size(), 1u);

@@ -71,7 +71,7 @@ class SimFence : public FencePort {
     sink_->OnShimEnded();
   }
   // The container's end: SIGTERM to the shim, which stops the database by itself at `stop_at`.
-  void TellEnding(MonoTime stop_at = MonoTime()) {
+  void NotifyEnding(MonoTime stop_at = MonoTime()) {
     ending_ = true;
     sink_->OnShim({connected_, world_->Running(name_), true, until_, stop_at}, false);
   }

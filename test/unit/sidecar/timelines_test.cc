@@ -20,9 +20,9 @@ class TimelinesTest : public ::testing::Test {
     state_.db.streaming_from = "b";
     state_.db.streaming_epoch = epoch;
   }
-  void Look(Duration later) {
+  void Observe(Duration later) {
     now_ += later;
-    timelines_.Look(state_, former_, now_);
+    timelines_.Observe(state_, former_, now_);
   }
   void Former(std::vector<engine::FormerTimeline> former) {
     former_ = std::make_shared<const std::vector<engine::FormerTimeline>>(std::move(former));
@@ -44,43 +44,43 @@ class TimelinesTest : public ::testing::Test {
 };
 
 TEST_F(TimelinesTest, AreNamedByThePromotionThatThisAgentSaw) {
-  Look(seconds(1));
+  Observe(seconds(1));
   EXPECT_EQ(Known(), "nothing");
   Former({{1, 100, "r"}, {2, 200, "r"}});
   Streams(3, 7, 9);  // reopened in place since: the base is older than the term
-  Look(seconds(1));
+  Observe(seconds(1));
   EXPECT_EQ(Known(), "1@100>? 2@200>?");
-  Look(Timelines::kSettled);
+  Observe(Timelines::kSettled);
   EXPECT_EQ(Known(), "1@100>? 2@200>7");
   const auto same = timelines_.former();
-  Look(seconds(100));
+  Observe(seconds(100));
   EXPECT_EQ(timelines_.former(), same) << "made anew without a change";
   // The next failover: what was seen stays known.
   Former({{1, 100, "r"}, {2, 200, "r"}, {3, 300, "r"}});
   Streams(4, 10, 10);
-  Look(seconds(1));
-  Look(Timelines::kSettled);
+  Observe(seconds(1));
+  Observe(Timelines::kSettled);
   EXPECT_EQ(Known(), "1@100>? 2@200>7 3@300>10");
 }
 
 TEST_F(TimelinesTest, ThePairOfAMomentIsNotBelieved) {
   Former({{1, 100, "r"}});
   Streams(2, 7, 7);
-  Look(seconds(1));
+  Observe(seconds(1));
   Streams(2, 3, 7);  // the record of a moment ago
-  Look(Timelines::kSettled);
+  Observe(Timelines::kSettled);
   EXPECT_EQ(Known(), "1@100>?");
   Streams(2, 7, 7);
-  Look(seconds(1));
+  Observe(seconds(1));
   EXPECT_EQ(Known(), "1@100>?");
-  Look(Timelines::kSettled);
+  Observe(Timelines::kSettled);
   EXPECT_EQ(Known(), "1@100>7");
   // Streaming from somebody else than the record's holder, or under another epoch, tells nothing.
   Former({{1, 100, "r"}, {2, 200, "r"}});
   Streams(3, 9, 9);
   state_.db.streaming_epoch = 7;
-  Look(seconds(1));
-  Look(Timelines::kSettled);
+  Observe(seconds(1));
+  Observe(Timelines::kSettled);
   EXPECT_EQ(Known(), "1@100>7 2@200>?");
 }
 
@@ -89,13 +89,13 @@ TEST_F(TimelinesTest, APrimaryKnowsItsOwnOnceItIsOpen) {
   Streams(2, 7, 7);
   state_.db.streaming_from.clear();
   state_.lead = true;
-  Look(seconds(1));
-  Look(Timelines::kSettled);
+  Observe(seconds(1));
+  Observe(Timelines::kSettled);
   EXPECT_EQ(Known(), "1@100>?");
   state_.open_epoch = 7;
   state_.db.writable = true;
-  Look(seconds(1));
-  Look(Timelines::kSettled);
+  Observe(seconds(1));
+  Observe(Timelines::kSettled);
   EXPECT_EQ(Known(), "1@100>7");
 }
 

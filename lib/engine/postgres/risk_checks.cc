@@ -70,7 +70,7 @@ constexpr char kCertificate[] =
 
 }  // namespace
 
-absl::Status PostgresEngine::LookAtSlots(std::vector<std::string>* problems, MonoTime deadline) {
+absl::Status PostgresEngine::CheckSlots(std::vector<std::string>* problems, MonoTime deadline) {
   const uint64_t cap = guard_.Active().slot_wal_cap_bytes;
   if (!conf_.role().primary) return absl::OkStatus();  // a standby has copies, which are made anew
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kSlots, {}, deadline));
@@ -87,7 +87,7 @@ absl::Status PostgresEngine::LookAtSlots(std::vector<std::string>* problems, Mon
 }
 
 // Also one that was removed from the machine since the server loaded it.
-absl::Status PostgresEngine::LookAtLibraries(std::vector<std::string>* problems, MonoTime deadline) {
+absl::Status PostgresEngine::CheckLibraries(std::vector<std::string>* problems, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kLibraries, {}, deadline));
   std::string value = rows.text(0, 0);
   for (const auto& [name, configured] : guard_.Active().parameters)
@@ -103,7 +103,7 @@ absl::Status PostgresEngine::LookAtLibraries(std::vector<std::string>* problems,
   return absl::OkStatus();
 }
 
-absl::Status PostgresEngine::LookAtLeftovers(std::vector<std::string>* problems, MonoTime deadline) {
+absl::Status PostgresEngine::CheckLeftovers(std::vector<std::string>* problems, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kFromFiles, {}, deadline));
   for (int i = 0; i < rows.size(); ++i) {
     const std::string name = rows.text(i, 0);
@@ -115,7 +115,7 @@ absl::Status PostgresEngine::LookAtLeftovers(std::vector<std::string>* problems,
 }
 
 // Of 13 and older, moved with pg_dumpall. A configuration with other ways in over the network knows what it does.
-absl::Status PostgresEngine::LookAtOldPasswords(std::vector<std::string>* problems, MonoTime deadline) {
+absl::Status PostgresEngine::CheckOldPasswords(std::vector<std::string>* problems, MonoTime deadline) {
   if (!conf_.role().primary) return absl::OkStatus();
   for (const std::string& line : guard_.Active().hba) {
     if (absl::StartsWith(line, "host") && !absl::StrContains(line, "scram-sha-256") &&
@@ -141,7 +141,7 @@ absl::StatusOr<std::string> PostgresEngine::ReadNames(const char* sql, MonoTime 
 }
 
 // As guides for logical consumers say. It holds on this member alone.
-absl::Status PostgresEngine::LookAtWalLevel(std::vector<std::string>* problems, MonoTime deadline) {
+absl::Status PostgresEngine::CheckWalLevel(std::vector<std::string>* problems, MonoTime deadline) {
   if (!conf_.role().primary) return absl::OkStatus();
   for (const auto& [name, value] : guard_.Active().parameters)
     if (absl::EqualsIgnoreCase(name, "wal_level")) return absl::OkStatus();
@@ -154,7 +154,7 @@ absl::Status PostgresEngine::LookAtWalLevel(std::vector<std::string>* problems, 
 }
 
 // A subscription confirms what it has written here, unless it is told to wait for the standbys like everybody.
-absl::Status PostgresEngine::LookAtSubscriptions(std::vector<std::string>* problems, MonoTime deadline) {
+absl::Status PostgresEngine::CheckSubscriptions(std::vector<std::string>* problems, MonoTime deadline) {
   if (!conf_.role().primary || conf_.role().names.k == 0) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string remedies, ReadNames(kSubscriptions, deadline));
   if (!remedies.empty())
@@ -165,7 +165,7 @@ absl::Status PostgresEngine::LookAtSubscriptions(std::vector<std::string>* probl
   return absl::OkStatus();
 }
 
-absl::Status PostgresEngine::LookAtTransactionAge(std::vector<std::string>* problems, MonoTime deadline) {
+absl::Status PostgresEngine::CheckTransactionAge(std::vector<std::string>* problems, MonoTime deadline) {
   if (!conf_.role().primary) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string oldest, ReadNames(kOldest, deadline));
   if (!oldest.empty())
@@ -176,20 +176,19 @@ absl::Status PostgresEngine::LookAtTransactionAge(std::vector<std::string>* prob
   return absl::OkStatus();
 }
 
-void PostgresEngine::LookAhead(MonoTime deadline) {
+void PostgresEngine::CheckRisks(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
-  if (now - looked_ahead_ < kEvery) return;
-  looked_ahead_ = now;
+  if (now - risks_checked_ < kEvery) return;
+  risks_checked_ = now;
   using Self = PostgresEngine;
-  constexpr absl::Status (Self::*kLooks[])(std::vector<std::string>*, MonoTime) = {
-      &Self::LookAtTransactionAge, &Self::LookAtSlots,    &Self::LookAtLibraries,
-      &Self::LookAtLeftovers,      &Self::LookAtWalLevel, &Self::LookAtSubscriptions,
-      &Self::LookAtOldPasswords};
-  seen_ahead_.resize(std::size(kLooks));
+  constexpr absl::Status (Self::*kChecks[])(std::vector<std::string>*, MonoTime) = {
+      &Self::CheckTransactionAge, &Self::CheckSlots,         &Self::CheckLibraries,   &Self::CheckLeftovers,
+      &Self::CheckWalLevel,       &Self::CheckSubscriptions, &Self::CheckOldPasswords};
+  seen_ahead_.resize(std::size(kChecks));
   std::vector<std::string> found;
-  for (size_t i = 0; i < std::size(kLooks); ++i) {
+  for (size_t i = 0; i < std::size(kChecks); ++i) {
     std::vector<std::string> seen;
-    const absl::Status status = (this->*kLooks[i])(&seen, deadline);
+    const absl::Status status = (this->*kChecks[i])(&seen, deadline);
     if (absl::IsCancelled(status)) return;
     // What one look cannot tell now is as it was; the others tell theirs.
     if (status.ok()) {
@@ -209,7 +208,7 @@ void PostgresEngine::LookAhead(MonoTime deadline) {
     found.push_back(absl::StrCat(
         "the primary refuses this member's password (", slots_.copies().refused(),
         "): it cannot follow again after a restart. Give all members the same postgresql.password_file"));
-  board_.SetLookAhead(std::move(found), certificate.ok() ? certificate->text(0, 0) : "");
+  board_.SetRisks(std::move(found), certificate.ok() ? certificate->text(0, 0) : "");
 }
 
 }  // namespace mainstay::engine::postgres
