@@ -170,7 +170,7 @@ function(mainstay_test)
     endif()
   endif()
   set_tests_properties(${T_NAME} PROPERTIES TIMEOUT ${T_TIMEOUT})
-  if(MAINSTAY_SANITIZE AND T_LABELS MATCHES "(^|;)(sim|sim_mistakes|clusters|integration|long)(;|$)")
+  if(MAINSTAY_SANITIZE AND T_LABELS MATCHES "(^|;)(sim|sim_bugs|clusters|integration|long)(;|$)")
     set_target_properties(${T_NAME} PROPERTIES EXCLUDE_FROM_ALL ON)  # `./dev test` does not run it there: nor build it
   endif()
   if("threads" IN_LIST T_LABELS)

@@ -1,7 +1,6 @@
-// Mistakes that other elections made or that the models can switch on (docs/SIMULATION.md): the simulation is
-// tested by switching each on and finding a violation. In the product
-// InjectedBug() is a constant false and the compiler removes every trace; only the target
-// mainstay_election_mistakes is built with MAINSTAY_MISTAKES.
+// Bugs that can be injected into the core or the models, some known from other elections (docs/SIMULATION.md).
+// The simulation is tested by switching each on and finding a violation. In the product InjectedBug() is a
+// constant false; only the target mainstay_election_bugs is built with MAINSTAY_INJECTED_BUGS.
 #ifndef MAINSTAY_LIB_ELECTION_INJECTED_BUG_H_
 #define MAINSTAY_LIB_ELECTION_INJECTED_BUG_H_
 
@@ -51,7 +50,7 @@ enum class Bug : uint8_t {
   kCount,
 };
 
-#ifdef MAINSTAY_MISTAKES
+#ifdef MAINSTAY_INJECTED_BUGS
 extern thread_local Bug g_injected_bug;
 inline bool InjectedBug(Bug m) { return g_injected_bug == m; }
 #else

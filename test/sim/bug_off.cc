@@ -1,4 +1,4 @@
-// Linked into programs that run the product's core: there are no mistakes to switch on.
+// Linked into programs that run the product's core: there are no bugs to switch on.
 #include "test/sim/runner.h"
 
 namespace mainstay::sim {

@@ -1,4 +1,4 @@
-// Linked into programs that run the core built with MAINSTAY_MISTAKES.
+// Linked into programs that run the core built with MAINSTAY_INJECTED_BUGS.
 #include "test/sim/runner.h"
 
 namespace mainstay::sim {

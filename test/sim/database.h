@@ -79,7 +79,7 @@ struct Database {
   bool recovering = false;  // the log that was here at the start is not replayed yet
   OlderData older;
   int64_t copied_at = 0;  // when the copy is on the disk
-  uint64_t told = 0;      // (a mistake) the older data are here, and it tells the copy's end
+  uint64_t told = 0;      // (an injected bug) the older data are here, and it tells the copy's end
   bool running = false, writable = false, dead = false, paused = false;
   int64_t paused_at = 0;
   uint32_t gen = 0;   // of the running processes

@@ -22,7 +22,7 @@ constexpr char kHelp[] =
     "  --members N     2..7 members instead of what the profile draws\n"
     "  --profile NAME  what happens: see --profiles (swarm)\n"
     "  --jobs N        processes, each with every N-th seed (1)\n"
-    "  --mistake NAME  switch a mistake of the core on (mainstay-sim-mistakes only)\n"
+    "  --bug NAME      inject a bug into the core (mainstay-sim-bugs only)\n"
     "  --shrink S      seconds to make a failing run small (20)\n"
     "  --keep-going    do not stop at the first violation\n"
     "  --out FILE      where to write the replay of a failing run (sim-<seed>.replay)\n"
@@ -34,7 +34,7 @@ struct Options {
   uint64_t seed = 1, runs = 100, steps = UINT64_MAX;
   double hours = 0, shrink = 20;
   int64_t members = 0, jobs = 1;
-  std::string profile = "swarm", replay, out, mistake;
+  std::string profile = "swarm", replay, out, bug;
   bool trace = false, json = false, keep = false;
 };
 
@@ -73,8 +73,8 @@ bool Parse(int argc, char** argv, Options* o, std::string* problem) {
         o->shrink = strtod(v, nullptr);
       else if (a == "--profile")
         o->profile = v;
-      else if (a == "--mistake")
-        o->mistake = v;
+      else if (a == "--bug" || a == "--mistake")  // its former name
+        o->bug = v;
       else if (a == "--replay")
         o->replay = v;
       else if (a == "--out")
@@ -91,7 +91,7 @@ bool Parse(int argc, char** argv, Options* o, std::string* problem) {
   return true;
 }
 
-int FindMistake(const std::string& name) {
+int FindBug(const std::string& name) {
   for (int i = 0; i < static_cast<int>(election::Bug::kCount); i++)
     if (name == BugName(static_cast<election::Bug>(i))) return i;
   return -1;
@@ -124,7 +124,7 @@ int Replay(const Options& o) {
   Plan plan;
   std::string problem;
   if (!PlanFromText(text.str(), &plan, &problem)) return Usage(o.replay + ": " + problem);
-  if (!InjectBug(plan.InjectedBug())) return Usage(o.replay + " needs mainstay-sim-mistakes");
+  if (!InjectBug(plan.InjectedBug())) return Usage(o.replay + " needs mainstay-sim-bugs");
   const Outcome outcome = RunPlan(plan, stdout);
   if (outcome.violation.invariant.empty()) {
     std::printf("no violation; converged %.2f s after the last fault; hash %016llx\n",
@@ -157,13 +157,13 @@ int Batch(const Options& o, int64_t job) {
   Totals t;
   uint64_t found = 0;
   const double start = Now();
-  const int mistake = o.mistake.empty() ? 0 : FindMistake(o.mistake);
+  const int bug = o.bug.empty() ? 0 : FindBug(o.bug);
   for (uint64_t i = static_cast<uint64_t>(job); i < o.runs && t.steps < o.steps;
        i += static_cast<uint64_t>(o.jobs)) {
     if (o.hours > 0 && Now() - start > o.hours * 3600) break;
     Plan plan = MakePlan(o.seed + i, o.profile);
     if (o.members != 0) plan.members = plan.initial = o.members;
-    plan.mistake = mistake;
+    plan.bug = bug;
     const Outcome outcome = RunPlan(plan, o.trace ? stdout : nullptr, o.steps - t.steps);
     t.Add(outcome);
     if (outcome.violation.invariant.empty()) continue;
@@ -187,10 +187,10 @@ int Main(int argc, char** argv) {
   }
   if (!Parse(argc, argv, &o, &problem)) return Usage(problem);
   if (!o.replay.empty()) return Replay(o);
-  if (!o.mistake.empty()) {
-    const int m = FindMistake(o.mistake);
-    if (m < 0) return Usage("there is no mistake " + o.mistake);
-    if (!InjectBug(static_cast<election::Bug>(m))) return Usage("mistakes need mainstay-sim-mistakes");
+  if (!o.bug.empty()) {
+    const int m = FindBug(o.bug);
+    if (m < 0) return Usage("there is no bug " + o.bug);
+    if (!InjectBug(static_cast<election::Bug>(m))) return Usage("--bug needs mainstay-sim-bugs");
   }
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   std::vector<pid_t> children;

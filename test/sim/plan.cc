@@ -39,6 +39,7 @@ bool ReadFault(std::istringstream& in, Plan* plan) {
 }
 
 bool ReadField(const std::string& name, int64_t value, Plan* plan) {
+  if (name == "mistake") return ReadField("bug", value, plan);  // in older replay files
 #define X(n, d)      \
   if (name == #n) {  \
     plan->n = value; \
@@ -140,7 +141,7 @@ const char* BugName(election::Bug m) {
       "FullIsSaved",
   };
   static_assert(sizeof(kNames) / sizeof(kNames[0]) == static_cast<size_t>(election::Bug::kCount),
-                "a mistake has no name here");
+                "a bug has no name here");
   return kNames[static_cast<int>(m)];
 }
 

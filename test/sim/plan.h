@@ -27,7 +27,7 @@ inline constexpr int kMaxNodes = 7;
               X(store_slow_pm, 0) X(watch_us, 5000) X(watch_loss_pm, 0) X(wal_us, 400) X(wal_slow_pm, 0)     \
                   X(write_us, 100000) X(engine_fail_pm, 0) X(settle_us, 20000) X(kill_us, 8000)              \
                       X(start_ms, 200) X(promote_us, 35000) X(rewind_ms, 1500) X(clone_ms, 4000)             \
-                          X(wal_timeout_ms, 5000) X(no_failover, 0) X(priority, 0) X(live, 1) X(mistake, 0)  \
+                          X(wal_timeout_ms, 5000) X(no_failover, 0) X(priority, 0) X(live, 1) X(bug, 0)      \
                           X(volatile_data, 0) X(gone, 0) X(replay_ups, 0) X(checkpoint, 1) X(sees_end, 0) X(keep_log, 0)    \
                               X(copy_ms, 0)
 
@@ -90,7 +90,7 @@ struct Plan {
   MAINSTAY_SIM_FIELDS(X)
 #undef X
   std::vector<Fault> faults;
-  election::Bug InjectedBug() const { return static_cast<election::Bug>(mistake); }
+  election::Bug InjectedBug() const { return static_cast<election::Bug>(bug); }
 };
 
 Plan MakePlan(uint64_t seed, const std::string& profile);

@@ -1,6 +1,6 @@
 // Profiles: which clusters are drawn and what happens to them. `swarm` draws its own set of faults for each
 // run (a run that has everything hides what a run with three things shows); the others aim at one subject or
-// at one mistake.
+// at one injected bug.
 #include <algorithm>
 
 #include "test/sim/plan.h"
@@ -100,7 +100,7 @@ void AddGeneral(std::vector<Profile>& p) {
       {K::wal_slow, 6}, {K::switchover, 6}, {K::agent_crash, 4}, {K::crash_mid_step, 4}}});
 }
 
-// Aimed at mistakes (mistakes_test.cc says which).
+// Aimed at injected bugs (injected_bugs_test.cc says which).
 void AddAimed(std::vector<Profile>& p) {
   p.push_back({.name = "lease2", .members_lo = 2, .members_hi = 3, .durability = 1, .takeover = 2, .per_minute = 20, .fast_pm = 1000, .weights = {
       {K::cut_store, 12}, {K::isolate, 12}, {K::store_mute, 8}, {K::agent_pause, 10}, {K::store_slow, 8}, {K::pause_mid_step, 6}}});

@@ -11,7 +11,7 @@
 
 namespace mainstay::sim {
 
-// Switches a mistake of the core on or off in this thread;
+// Switches an injected bug of the core on or off in this thread;
 // false when this program was built with the product's core.
 bool InjectBug(election::Bug m);
 

@@ -1,5 +1,5 @@
-// The simulation is tested too: with any mistake of peers or of the models switched on, it must find a
-// violation within ten seconds of one core; and the very run that found it must be clean without the mistake.
+// The simulation is tested too: with any injected bug switched on, it must find a
+// violation within ten seconds of one core; and the very run that found it must be clean without the bug.
 #include <gtest/gtest.h>
 #include <time.h>
 
@@ -20,7 +20,7 @@ double CpuSeconds() {
 }
 
 struct Case {
-  Bug mistake;
+  Bug bug;
   const char* profile;
   bool live = false;  // what it breaks is that the cluster comes back
 };
@@ -65,39 +65,38 @@ const Case kCases[] = {
     {Bug::kFullIsSaved, "full3"},
 };
 
-TEST(Mistakes, EachIsFound) {
-  const char* only = std::getenv("MISTAKE");
-  std::printf("%-18s %-10s %6s %8s  %s\n", "mistake", "profile", "seed", "cpu s", "found");
+TEST(InjectedBugs, EachIsFound) {
+  const char* only = std::getenv("INJECTED_BUG");
+  std::printf("%-18s %-10s %6s %8s  %s\n", "bug", "profile", "seed", "cpu s", "found");
   for (const Case& c : kCases) {
-    if (only != nullptr && std::string(only) != BugName(c.mistake)) continue;
+    if (only != nullptr && std::string(only) != BugName(c.bug)) continue;
     const double start = CpuSeconds();
     bool found = false;
     for (uint64_t seed = 1; !found && CpuSeconds() - start < 10; seed++) {
       Plan plan = MakePlan(seed, c.profile);
       plan.live = c.live;
-      plan.mistake = static_cast<int64_t>(c.mistake);
+      plan.bug = static_cast<int64_t>(c.bug);
       const Outcome o = RunPlan(plan);
       if (o.violation.invariant.empty()) continue;
       found = true;
-      std::printf("%-18s %-10s %6llu %8.2f  %s: %s\n", BugName(c.mistake), c.profile,
+      std::printf("%-18s %-10s %6llu %8.2f  %s: %s\n", BugName(c.bug), c.profile,
                   static_cast<unsigned long long>(seed), CpuSeconds() - start, o.violation.invariant.c_str(),
                   o.violation.detail.c_str());
-      plan.mistake = 0;
+      plan.bug = 0;
       EXPECT_EQ(RunPlan(plan).violation.invariant, "")
-          << "not the mistake " << BugName(c.mistake) << " was found, but something else: seed " << seed
-          << " of " << c.profile;
+          << "not the bug " << BugName(c.bug) << " was found, but something else: seed " << seed << " of "
+          << c.profile;
     }
     if (!found)
-      std::printf("%-18s %-10s %6s %8.2f  NOT FOUND\n", BugName(c.mistake), c.profile, "-",
-                  CpuSeconds() - start);
-    EXPECT_TRUE(found) << BugName(c.mistake);
+      std::printf("%-18s %-10s %6s %8.2f  NOT FOUND\n", BugName(c.bug), c.profile, "-", CpuSeconds() - start);
+    EXPECT_TRUE(found) << BugName(c.bug);
   }
 }
 
-TEST(Mistakes, AllAreTried) {
+TEST(InjectedBugs, AllAreTried) {
   for (int m = 1; m < static_cast<int>(Bug::kCount); m++)
     EXPECT_TRUE(std::any_of(std::begin(kCases), std::end(kCases), [&](const Case& c) {
-      return static_cast<int>(c.mistake) == m;
+      return static_cast<int>(c.bug) == m;
     })) << BugName(static_cast<Bug>(m));
 }
 
