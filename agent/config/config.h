@@ -187,7 +187,7 @@ struct BackupConfig {
   Duration full_interval{};  // between two base backups that are full; 0: all are
 };
 
-// With which data a cluster is founded.
+// The data that a new cluster starts with.
 struct RestoreConfig {
   std::string cluster;               // "" : none
   int64_t time_ms = 0;               // 0: the newest state

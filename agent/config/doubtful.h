@@ -9,7 +9,7 @@
 
 namespace mainstay::agent {
 
-// A sentence each, with the remedy. Only what can hardly be a wish: they stay in `mainstay status`.
+// A sentence each, with the remedy. Only for values that are hardly intended: they stay in `mainstay status`.
 std::vector<std::string> DoubtfulValues(const Config& config);
 
 }  // namespace mainstay::agent

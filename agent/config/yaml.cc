@@ -162,7 +162,7 @@ class Reader {
     }
     if (!odd.empty()) {
       Problem(where, path, text, odd,
-              odd == "is not UTF-8" ? "save the file as UTF-8" : "type that character anew");
+              odd == "is not UTF-8" ? "save the file as UTF-8" : "retype that character");
     }
     return odd.empty();
   }

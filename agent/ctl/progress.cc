@@ -34,7 +34,7 @@ absl::string_view BeforeNumbers(absl::string_view what) {
   return what.substr(0, what.find_first_of("0123456789"));
 }
 
-// An agent reads its worker's output from a file (HelperProcess): written anew each time, it does not grow.
+// An agent reads its worker's output from a file (HelperProcess): rewritten each time, it does not grow.
 void ReportToAgent(const std::string& what) {
   const std::string line = what.empty() ? "" : what + "\n";
   (void)!pwrite(STDOUT_FILENO, line.data(), line.size(), 0);

@@ -1,5 +1,5 @@
 // `mainstay restore --to DIR`. While it works there is a file DIR.restoring, which it has locked: by that the same
-// command knows what an interrupted one left, and begins anew. Anything else in DIR is refused.
+// command knows what an interrupted one left, and starts over. Anything else in DIR is refused.
 #ifndef MAINSTAY_AGENT_CTL_RESTORE_TO_H_
 #define MAINSTAY_AGENT_CTL_RESTORE_TO_H_
 

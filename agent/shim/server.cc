@@ -51,7 +51,7 @@ void Shim::Listen() {
   address.sun_family = AF_UNIX;
   strncpy(address.sun_path, options_->socket, sizeof address.sun_path - 1);
   auto* generic = reinterpret_cast<sockaddr*>(&address);
-  // One that is started anew at once (by a supervisor) meets the remains of the one before it: killed, its
+  // A shim that a supervisor restarts at once meets the remains of the one before it: killed, its
   // inner process still listens for some milliseconds.
   for (int tries = 0; Served(*generic, sizeof address); ++tries) {
     if (tries == 100) Die("--socket: another shim serves it: ", options_->socket);

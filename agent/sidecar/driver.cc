@@ -115,7 +115,7 @@ void Driver::NoteOutcome(const election::EngineDone& done) {
   if (!done.ok) {
     const int before = extras_.failure.operation == operation ? extras_.failure.times : 0;
     extras_.failure = {operation, done.detail, before + 1};
-    // Standbys fail to follow until the primary is open, in every failover and longer while a cluster is founded.
+    // Standbys fail to follow until the primary is open, in every failover and longer during bootstrap.
     // What goes on is told, and now and then again.
     const MonoTime now = parts_.loop->Now();
     if (before == 0) report_failure_at_ = now + kFailureReportDelay;
@@ -271,7 +271,7 @@ void Driver::OnShimEnded() {
   OnExit(exit);
 }
 
-// The settings are ours to give, as at the start; whom they name matters while a cluster is founded.
+// The driver owns the core's settings, as at startup; the members they name matter during bootstrap.
 void Driver::SetConfigured(const std::map<election::Name, std::string>& configured) {
   auto settings = std::make_shared<election::Settings>(*state_.set);
   settings->expected.clear();

@@ -34,7 +34,7 @@ void Incarnation::Connected(uint64_t shim_nonce) {
   if (shim_nonce == 0 || shim_nonce == known_) return;
   const absl::Status status = AtomicWriteFile(file_, Hex(shim_nonce) + " " + id_ + "\n");
   if (!status.ok()) {
-    // Then a restarted agent is another holder: it waits for the lease and opens the database anew.
+    // Then a restarted agent is another holder: it waits for the lease and reopens the database.
     Log(LogLevel::kWarn, "agent", "the incarnation could not be saved", {{"error", status}});
     return;
   }

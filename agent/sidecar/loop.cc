@@ -55,7 +55,7 @@ void AsioLoop::Cancel(TimerId id) {
   const MonoTime when = found->second;
   timers_.erase(Key(when, id));
   when_.erase(found);
-  // Nearly every call is answered before its time-out: setting the timerfd anew costs a hundredth of the turn
+  // Nearly every call is answered before its time-out: rearming the timerfd costs a hundredth of the turn
   // of the loop that it would ring for.
   if (!firing_ && when == armed_) Rearm();
 }

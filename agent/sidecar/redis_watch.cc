@@ -140,7 +140,7 @@ void RedisWatch::Shared::Run() {
     const absl::Status status = Turn(BootClock().Now() + options.patience);
     // A server that is not there, loads or hangs is the probe's business.
     if (status.ok() || absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status) ||
-        absl::IsNotFound(status))  // (no password yet: nothing was founded)
+        absl::IsNotFound(status))  // (no password yet: not bootstrapped)
       continue;
     if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
       Log(LogLevel::kWarn, "log", "the slow log and the ACL log cannot be read", {{"error", status}});

@@ -80,7 +80,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
         {{"missing", plan.wal.missing}});
   }
   backup::Restore restore(plan, dir, store.get(), Beside(config));
-  RemoveAll(restore.WalDir());  // of a founding that was interrupted
+  RemoveAll(restore.WalDir());  // left by an interrupted bootstrap
   RemoveAll(restore.TablespaceDir());
   const MonoTime begun = BootClock().Now();
   MAINSTAY_RETURN_IF_ERROR(restore.Fetch([&](const backup::RestoreProgress& now) {

@@ -1,4 +1,4 @@
-// What a cluster is founded with where restore.cluster is set: data from an archive instead of initdb.
+// Bootstrap when restore.cluster is set: data from an archive instead of initdb.
 //
 // Runs on the engine's worker. Errors: what cannot be restored, and what can (lib/backup/catalog.h).
 #ifndef MAINSTAY_AGENT_SIDECAR_RESTORE_SOURCE_H_

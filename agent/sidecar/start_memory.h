@@ -1,5 +1,5 @@
 // What only the start needed is given back: pages of code and of constants that were read while the agent
-// read its configuration, founded or joined (they stay in the page cache and come back when they are used),
+// read its configuration, bootstrapped or joined (they stay in the page cache and come back when they are used),
 // and the allocator's free pages. The kernel counts all of them as resident for as long as the process lives.
 //
 //   KeepMemorySmall(&loop);  // looks every ten seconds and gives back where GiveBackPace says so

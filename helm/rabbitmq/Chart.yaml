@@ -1,6 +1,6 @@
 apiVersion: v2
 name: rabbitmq
-description: RabbitMQ with Mainstay beside each broker - founds one cluster and never a second, repairs lost disks, restarts one member at a time; on the upstream image
+description: RabbitMQ with Mainstay beside each broker - bootstraps one cluster and never a second, repairs lost disks, restarts one member at a time; on the upstream image
 type: application
 version: 0.1.0
 appVersion: "0.1.0"

@@ -6,7 +6,7 @@
 //   MAINSTAY_RETURN_IF_ERROR(restore.Run(tell));
 //
 // Nothing of the running server is touched: when Run fails or is interrupted, all is as before, and the next
-// one begins anew. The log is replayed by the server's own program, without a postmaster, through the shim.
+// one starts over. The log is replayed by the server's own program, without a postmaster, through the shim.
 //
 // Errors: FailedPrecondition (another cluster's archive, another major version, another restore); ResourceExhausted (no room
 // beside the present data); of the storage, of files, of the server's program. Thread rules: one thread.

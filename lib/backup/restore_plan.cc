@@ -18,7 +18,7 @@ constexpr int64_t kAliveMs =
 constexpr int64_t kClocksMs = 10 * 60'000;  // what the clocks of two members may differ by
 
 // For each archive the one that it goes on after, or kNone. Nobody has two that go on: of two copies of a cluster the
-// later one begins anew.
+// later one starts a new chain.
 std::vector<size_t> Formers(const std::vector<ArchiveEntry>& all) {
   std::vector<size_t> out(all.size(), kNone);
   std::vector<bool> taken(all.size());

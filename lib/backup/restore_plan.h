@@ -3,7 +3,7 @@
 //   MAINSTAY_ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(store, catalog, target_ms, deadline));
 //
 // Several clusters may have written below one name: two namespaces with the same release name, or an empty cluster
-// that was founded where restore.cluster was forgotten. Their archives are told apart by the system identifier,
+// that was bootstrapped where restore.cluster was forgotten. Their archives are told apart by the system identifier,
 // and copies of one cluster by their times: an archive goes on after another one that had ended when it began.
 //
 // Errors: of the storage; NotFound, OutOfRange and DataLoss say what is missing and what can be had instead;

@@ -10,7 +10,7 @@
 namespace mainstay {
 
 std::optional<size_t> ResidentBytes() {
-  // Kept open: to open it anew was 4 % of a scrape.
+  // Kept open: reopening it was 4 % of a scrape.
   static const UniqueFd statm(open("/proc/self/statm", O_RDONLY | O_CLOEXEC));
   char text[128] = {};
   unsigned long long pages = 0;  // the second of "4191 1207 ..."

@@ -79,7 +79,7 @@ inline constexpr int64_t kLatestMs = int64_t{10} * 60 * 1000;  // after its time
 absl::Status CheckTime(int64_t at_unix_ms, int64_t unix_ms);
 bool WaitsForItsTime(const v1::Plan& plan);
 // Looks at a plan that waits for its time. False: it waits on (its step may say for what). True: it is to be
-// run from here on, made anew out of the cluster as it is now, or it has ended.
+// run from here on, planned again for the cluster as it is now, or it has ended.
 bool TimeHasCome(v1::Plan* plan, const ClusterNow& cluster, int64_t unix_ms);
 
 // A question to an agent.

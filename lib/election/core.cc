@@ -101,7 +101,7 @@ PeerReport Describe(const State& s, MonoTime now) {
   const bool first = !s.db.prior_history.empty() && Present(s) && s.view->cluster_id.empty();
   const bool stray = Worthless(s) && Present(s) && s.view->cluster_id != s.db.system_id && !first;
   p.system_id = stray ? "" : s.db.system_id;
-  // (Who has such data is waited for: its server may load them for long. Nobody founds a cluster meanwhile.)
+  // (The others wait for a member with such data, which may load slowly. Nobody bootstraps meanwhile.)
   p.empty = s.db_known && (s.db.empty || (stray && s.db.prior_history.empty())) && s.set->database;
   p.position = OwnPosition(s);
   p.to_replay = s.db.to_replay;

@@ -50,7 +50,7 @@ const Peer* FindPeer(const State& s, const Name& name);
 bool PeerFresh(const State& s, const Peer& p, MonoTime now);
 bool OnLineage(const State& s, const Position& p);  // rule S6: on the recorded term's own log
 bool Worthless(const State& s);       // the own data hold nothing that anybody was ever told is safe
-Epoch LostEpoch(const State& s);      // for a record made anew, when nobody may know the last epoch
+Epoch LostEpoch(const State& s);      // for a recreated record, when nobody may know the last epoch
 bool FencePersisted(const State& s);  // durable, so that it may be acted on
 bool Chosen(const State& s);          // the lock was handed over to this member
 MonoTime StreamAt(const State& s);
@@ -111,7 +111,7 @@ std::string SyncKey(const Name& self, Epoch epoch, const SyncNames& sync, const 
 const TakeoverDecision& DecideTakeover(const Context& c);
 bool UnopenedMine(
     const State& s);  // these are the data that the recorded term, this member's, was to begin with
-bool NeverOpened(const State& s);   // the own data are of no term: none, or a cluster that was founded only
+bool NeverOpened(const State& s);   // the local data belong to no term: empty, or only bootstrapped
 bool SelfComplete(const State& s);  // nobody can have an acknowledged write that this member has not
 bool MayLead(const State& s, MonoTime now);
 // The cause for which this member may try now; nothing when there is none.

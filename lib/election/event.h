@@ -75,7 +75,7 @@ struct DbReport {
   bool writable = false;  // accepts writes (is a primary)
   Verdict verdict = Verdict::kUnknown;
   bool empty = false;  // the data directory holds no cluster
-  // The cluster here was founded by this member and has never been opened for writes: nothing was
+  // The cluster here was bootstrapped by this member and has never been opened for writes: nothing was
   // acknowledged in it, so it may be thrown away when the record is of another cluster.
   bool unopened = false;
   // The data are what an earlier process of the database had saved, or there is no

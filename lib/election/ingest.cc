@@ -35,7 +35,7 @@ void SeeDamaged(Context& c, const std::string& version, std::string problem) {
 }
 
 // The record is of another cluster than this member's. What the data say themselves goes before the memory:
-// an agent that died just after it had copied the data of a cluster begun anew remembers the former one.
+// an agent that died just after it had copied the data of a reinitialized cluster remembers the former one.
 bool OtherCluster(const State& s, const Record& r) {
   if (s.memory.cluster_id.empty() || r.cluster_id.empty() || r.cluster_id == s.memory.cluster_id)
     return false;

@@ -100,7 +100,7 @@ OrderedJson StateJson(const Record& r) {
 // ---- the check ----
 
 // Three sums, so that a reader can say which part was edited. The state's sum is taken over its JSON with
-// sorted keys and without spaces, so that a tool that only formats it anew does no harm, and it covers fields
+// sorted keys and without spaces, so that a tool that only reformats it does no harm, and it covers fields
 // that this version does not know. Holder and renewal are summed on top of it, so that parts of two different
 // writes do not fit together.
 struct Check {

@@ -55,11 +55,11 @@ void ActBootstrapRecord(Context& c) {
 
 // Data that lived in processes, and every member of the record says itself
 // that it has none any more: nobody can come back with them, so nothing is
-// lost by beginning anew. One member that cannot be asked is enough to wait.
+// lost by reinitializing. One member that cannot be asked is enough to wait.
 bool AllGone(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || !c.set().volatile_data || !Present(s)) return false;
-  // (Without a name: somebody began anew, and did not get so far. Who never heard of a cluster founds one.)
+  // (No cluster id: a reinitialization was interrupted. A member that never knew a cluster bootstraps one.)
   if (s.view->cluster_id.empty() && s.memory.cluster_id.empty()) return false;
   if (!s.db_known || !s.db.empty || !EngineIdle(s) || !StoreIdle(s) || s.must_read || s.shutdown)
     return false;

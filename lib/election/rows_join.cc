@@ -66,7 +66,7 @@ void ActResume(Context& c) {
   const bool running = s.db.state == DbState::kRunning && s.db.writable && s.fence_until > c.now &&
                        s.view->epoch == s.memory.held;
   Record r = NextRecord(c);
-  // A term that goes on keeps its epoch; one that lapsed begins anew, over the same data.
+  // A term that goes on keeps its epoch; one that lapsed gets a new epoch, with the same data.
   if (!running && s.view->epoch != s.tried_epoch) r.epoch = std::max(s.view->epoch, s.memory.max_epoch) + 1;
   s.reopen = s.memory.lineage >= s.view->base;
   c.facts = running ? "the database still runs under the fence" : "epoch " + std::to_string(r.epoch);

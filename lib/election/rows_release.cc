@@ -56,7 +56,7 @@ void ActRelease(Context& c) {
   r.release.released = true;
   r.release.from = c.set().self.name;
   r.release.complete = s.stopped_complete;
-  // A cluster that was founded and never opened is not this cluster yet: others may found theirs.
+  // A cluster that was bootstrapped and never opened is not this cluster yet: others may bootstrap theirs.
   if (s.db.unopened && r.cluster_id == s.db.system_id) r.cluster_id.clear();
   r.release.final = s.stopped_complete ? s.stopped_at : Position{};
   if (s.in_vain) r.failed_openings.push_back(c.set().self.name);

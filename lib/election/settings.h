@@ -20,7 +20,7 @@ struct Settings {
   std::string identity;  // "<name>_<uid>_<nonce>": unique for each run of the agent
   Member self;           // name, addresses, tags
   std::vector<Name>
-      expected;  // members that the configuration names (other than self): asked before founding a cluster
+      expected;  // members that the configuration names (other than self): asked before bootstrap
 
   // Timing. H/(1-rho) + K <= L/(1+rho), else CheckTiming refuses (docs/ARCHITECTURE.md).
   Duration lease =

@@ -102,7 +102,7 @@ std::optional<Cause> PresentCause(const State& s, MonoTime now, MonoTime* since)
 
 // The record names this member, and nothing was streamed here since the freeze that won it: these are the
 // data the term was to begin with (it died between its compare-and-swap and the opening). Or this is the
-// founder, come back before its new cluster was ever opened.
+// member that bootstrapped, back before its new cluster was ever opened.
 bool UnopenedMine(const State& s) {
   const Record& r = *s.view;
   const PersistentState& m = s.memory;

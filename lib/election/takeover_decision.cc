@@ -333,7 +333,7 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
             "the local database is not frozen yet"};
   }
   const std::vector<FreezeAnswered> all = Answers(s);
-  // A record without a cluster's name was made by a founder
+  // A record without a cluster's name was made by a bootstrapping member
   // that opened nothing: it tells nothing of who has what.
   const bool nameless = s.lock == LockView::kPresent && s.view->cluster_id.empty() && !UnopenedMine(s);
   if (s.attempt.cause == Cause::kLost || s.lock != LockView::kPresent || nameless)

@@ -3,7 +3,7 @@
 //
 //   auto answer = http::Get({.address = "127.0.0.1", .port = 15692, .target = "/metrics"}, deadline);
 //
-// - Connects anew each time, waits with poll(2) and never past the deadline, whatever the other end does.
+// - Reconnects each time, waits with poll(2) and never past the deadline, whatever the other end does.
 // - Names are not resolved, redirections not followed.
 // - A body of more than max_body bytes is cut there and the connection closed: Answer::cut.
 //

@@ -37,7 +37,7 @@ class RequestReader {
   Progress Feed(std::string* bytes);
   // True once when the client waits for "100 Continue" before it sends the body.
   bool TakeContinue();
-  Request Take();  // after kDone; the reader begins anew
+  Request Take();  // after kDone; the reader starts over
   // Of the request that was taken or is bad, as far as it was read:
   unsigned version() const { return version_; }  // 10 or 11
   bool keep_alive() const { return keep_alive_; }

@@ -117,7 +117,7 @@ absl::Status Credentials::RefreshContext(bool force) {
   if (context_ != nullptr && (!stale_ || now < rebuild_at_)) return absl::OkStatus();
   absl::StatusOr<std::shared_ptr<SSL_CTX>> made = net::MakeClientContext(ca_.text, cert_.text, key_.text);
   if (made.ok()) {
-    if (context_ != nullptr) Log(LogLevel::kInfo, "kube", "certificates were read anew");
+    if (context_ != nullptr) Log(LogLevel::kInfo, "kube", "certificates were reloaded");
     context_ = *std::move(made);
     stale_ = false;
     return absl::OkStatus();

@@ -1,4 +1,4 @@
-// Who we are and whom we trust, read anew as it changes: the token, the authorities, the client certificate.
+// Credentials, reloaded when they change: the token, the authorities, the client certificate.
 //
 // Files are looked at before each call (one stat) and read again when they changed or after kReread; a token
 // that was refused (401) or a server's certificate that was not trusted makes them read at once. A file that

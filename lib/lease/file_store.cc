@@ -363,7 +363,7 @@ bool FileStore::WaitChange(const std::string& seen, MonoTime deadline) {
 bool FileStore::WaitWith(const UniqueFd& notify, const std::string& seen, MonoTime deadline) {
   int watch = -1;
   for (bool first = true;; first = false) {
-    // Added again each time (cheap when it is there already): the directory may have been made anew.
+    // Added again each time (cheap when it is there already): the directory may have been recreated.
     if (notify.valid()) {
       watch = inotify_add_watch(
           notify.get(), dir_.c_str(),

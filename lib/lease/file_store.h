@@ -8,7 +8,7 @@
 //
 // How: a change holds flock(2) on the directory itself (nothing to delete under a holder's feet; the kernel
 // frees it when a process dies), reads, compares, writes the new file, fsync, rename, fsync of the directory.
-// Everything is done relative to the locked directory, so a directory that was moved away and made anew
+// Everything is done relative to the locked directory, so a directory that was moved away and recreated
 // cannot mix up two generations. A version is 128 random bits per write, so it does not repeat after a
 // deletion. A file that was edited by hand gets another version (from its inode, time and content), so its
 // holder meets a conflict instead of writing over the edit. Read takes no lock and never waits for writers.

@@ -40,7 +40,7 @@
 // VERSION: "<uid>/<resourceVersion>"; the uid makes it unique also after a deletion. Every write carries a
 // fresh annotation mainstay.io/write, since the API server gives equal content no new version.
 // COST: a renewal is one PUT and no GET. Whoever waits watches (one connection, nothing polled); a watch is
-// opened anew when the server ends it. Annotations, labels and keys of others on the object stay as they were
+// reopened when the server ends it. Annotations, labels and keys of others on the object stay as they were
 // last seen at that version.
 // RIGHTS (Role, resourceNames: [name] but for create): configmaps get, create, update, watch; Lease kind:
 // leases get, create, update, watch; configmaps get, create, patch. Never delete.

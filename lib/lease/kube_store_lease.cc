@@ -256,7 +256,7 @@ StoreAnswer LeaseStore::Update(const Document& document, const std::string& if_v
   return answer;
 }
 
-// A text that somebody deleted or edited is written anew with the next update. Beside the renewal: a failure
+// A text that somebody deleted or edited is rewritten with the next update. Beside the renewal: a failure
 // here is nothing.
 void LeaseStore::Verify(const StateRef& ref, MonoTime deadline) {
   {
@@ -269,7 +269,7 @@ void LeaseStore::Verify(const StateRef& ref, MonoTime deadline) {
   std::string text;
   const StoreAnswer got = texts_.Get(ref.key, true, deadline, &text);
   const bool gone = got.outcome == StoreOutcome::kNotFound;
-  if (texts_.HasFormerLabels()) return texts_.Forget(ref.key);  // so that it is written anew, without them
+  if (texts_.HasFormerLabels()) return texts_.Forget(ref.key);  // so that it is rewritten, without them
   if (!gone && (got.outcome != StoreOutcome::kOk || !known || *known == text)) return;
   Log(LogLevel::kWarn, "store", "the state beside the lock was edited or deleted; it is written again",
       {{"lease", lock_.resource().name}, {"key", ref.key}});

@@ -1,5 +1,5 @@
 // What a database tells of itself, as data that knows no engine: families that are text already, so that a
-// scrape copies bytes, values that could not be learned anew cost nothing, and both formats share them.
+// scrape copies bytes, values that could not be refreshed cost nothing, and both formats share them.
 // PostgreSQL, Redis and RabbitMQ add a Collector and nothing else.
 //
 //   LabelText row;  row.Add("datname", "app");

@@ -42,8 +42,7 @@ class AgentWatch {
     Duration first_pause = std::chrono::milliseconds(250);
     Duration max_pause = std::chrono::seconds(10);
     Duration first_status = std::chrono::seconds(5);  // an agent that says nothing for so long is given up
-    Duration stream_age =
-        std::chrono::minutes(30);  // then it is opened anew, so that certificates count again
+    Duration stream_age = std::chrono::minutes(30);   // then it is reopened, so that certificates count again
     size_t max_opening = 64;
   };
   explicit AgentWatch(Options options);

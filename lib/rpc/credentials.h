@@ -4,7 +4,7 @@
 // that exist go on. A client without a certificate of tls.ca is refused in the handshake. Before each call
 // the table of rights.h is asked what the role in the certificate may: PERMISSION_DENIED, or UNIMPLEMENTED
 // for a method without a row (health and reflection have theirs). The client checks chain and name of the
-// server in the handshake; its channels are made anew when TlsMaterial::generation rose.
+// server in the handshake; its channels are recreated when TlsMaterial::generation rose.
 #ifndef MAINSTAY_LIB_RPC_CREDENTIALS_H_
 #define MAINSTAY_LIB_RPC_CREDENTIALS_H_
 

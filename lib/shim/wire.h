@@ -98,7 +98,7 @@ inline const char* ToString(Code c) {
     case Code::kNotAllowed:
       return "the tool, its option or its path is not on the allow-list";
     case Code::kStale:
-      return "the database was started anew since";
+      return "the database has restarted since";
     case Code::kExec:
       return "the program could not be started";
     case Code::kTerminating:

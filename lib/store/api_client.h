@@ -23,7 +23,7 @@ class ApiClient {
  public:
   explicit ApiClient(std::unique_ptr<StorageApi> api);
 
-  // Makes the request anew for each try, so that a GET can go on where it stopped.
+  // Rebuilds the request for each try, so that a GET can go on where it stopped.
   using Make = std::function<ApiRequest()>;
   using Expected = std::function<bool(const net::HttpAnswer&)>;
   // An answer of 2xx, or one that is `expected`; everything else is an error.

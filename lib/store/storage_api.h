@@ -56,7 +56,7 @@ class StorageApi {
 
   // Adds the credentials, and returns what tells them from others, never to be shown.
   virtual absl::StatusOr<std::string> Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) = 0;
-  // The storage refused the last ones: those that are kept in memory are fetched anew.
+  // The storage refused the last ones: those that are kept in memory are fetched again.
   virtual void Refused() {}
   virtual void Interrupt() {}
   // What to do about a refusal; "": nothing is known about it.

@@ -80,7 +80,7 @@ TEST_P(StoreConformance, VersionsNeverRepeatAlsoAfterADeletion) {
     env_->DeleteObject();
     EXPECT_EQ(store_->Update(Doc("x"), version, In(5s)).outcome, StoreOutcome::kNotFound);
     if (round > 0) continue;
-    // The object was made anew by somebody else: the old version must not fit.
+    // The object was recreated by somebody else: the old version must not fit.
     MustCreate("x");
     EXPECT_EQ(store_->Update(Doc("x"), version, In(5s)).outcome, StoreOutcome::kConflict);
     env_->DeleteObject();

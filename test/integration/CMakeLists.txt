@@ -30,7 +30,7 @@ mainstay_cluster_test(rabbit_probe 600 integration)
 mainstay_cluster_test(rabbit_agent 900 integration)
 # What was declared, rotations, backups, feature flags: the same, and a second node that a backup makes.
 mainstay_cluster_test(rabbit_definitions 600 integration)
-# Founding, repairs, restarts of three real nodes without a person (test/integration/rabbit/maintainer_tool.cc).
+# Bootstrap, repairs, restarts of three real nodes without a person (test/integration/rabbit/maintainer_tool.cc).
 mainstay_cluster_test(rabbit_maintenance 1500 clusters)
 # The same by three agents with their shims.
 mainstay_cluster_test(rabbit_agents 1500 clusters)

@@ -1,6 +1,6 @@
 // A scenario: one behaviour of a whole cluster in a text file that can be read
 // aloud to an operator, with the trace of the decisions that it leads to.
-// `scenarios --rewrite` writes the traces anew; they are reviewed as diffs.
+// `scenarios --rewrite` regenerates the traces; they are reviewed as diffs.
 //
 //   # The primary's machine dies: its standbys freeze it out and take over without waiting for the lease.
 //   rules Q1 Q3 S7

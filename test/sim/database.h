@@ -61,7 +61,7 @@ struct OlderData {
 
 struct Database {
   bool exists = false;
-  bool unopened = false;     // founded, never opened
+  bool unopened = false;     // bootstrapped, never opened
   bool rolled_back = false;  // data in the process: what is here was saved by an earlier one
   bool lost_end = false;     // and it was not with any primary since
   Epoch term = 0;            // the last one that was followed or led,

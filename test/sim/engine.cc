@@ -189,7 +189,7 @@ void World::DoPromote(int m) {
   if (d.paused) return EngineNext(m, 50 * kMs);
   if (e.stage == 3) return AwaitOpening(m);
   if (d.writable) return EngineFail(m, "it is a primary already");
-  if (d.rolled_back) return EngineFail(m, "started anew since it was judged");
+  if (d.rolled_back) return EngineFail(m, "restarted since it was checked");
   // The engine asks the shim right before pg_promote: a deadline that is armed now stays until it kills.
   if (!EngineArmed(m)) {
     if (now_ + 20 * kMs < e.deadline) return EngineNext(m, 20 * kMs);  // a renewal may arm it
@@ -211,7 +211,7 @@ bool World::Opens(int m) {
   return opening && d.running && !d.paused && d.opening != 0 && ToReplay(m) != 0;
 }
 
-// One opening, as long as replay moves on: one that was given up and begun anew would never end.
+// One opening, as long as replay moves on: one that was given up and restarted would never end.
 void World::AwaitOpening(int m) {
   EngineRun& e = nodes_[m].engine;
   const Database& d = nodes_[m].db;

@@ -1,4 +1,4 @@
-// Data directories: founded, brought to where they can follow a primary, copied.
+// Data directories: bootstrapped, brought to where they can follow a primary, copied.
 #include <algorithm>
 
 #include "test/sim/world.h"
@@ -8,7 +8,7 @@ namespace mainstay::sim {
 using election::Bug;
 using election::EngineOp;
 
-// A new data directory: founded, or cloned at `log`.
+// A new data directory: bootstrapped, or cloned at `log`.
 void World::NewData(int m, uint32_t system, Log log) {
   Database& d = nodes_[m].db;
   const uint32_t gen = d.gen, tries = d.conn_try;

@@ -61,7 +61,7 @@ bool World::Accepts(int p, int s) {
   if (!HasLogFrom(p, d.log.end)) {
     if (plan_.InjectedBug() == Bug::kLogIsThere) return false;  // it asks again and again
     Trace(s, "DB ends: %s no longer has the log that it needs", nodes_[p].name.c_str());
-    KillDb(s, false);  // the engine ends it, so that it is told to follow anew
+    KillDb(s, false);  // the engine ends it, so that it is told to follow again
     return false;
   }
   if (!same) {

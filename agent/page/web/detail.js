@@ -1,4 +1,4 @@
-// One cluster, told anew every second; and the map of all when none is chosen.
+// One cluster, refreshed every second; and the map of all when none is chosen.
 import {h, say, mark, keyed, span, plain, HEALTH, nameOf} from './dom.js';
 import {get, stream} from './net.js';
 import {clusters, worstFirst} from './list.js';

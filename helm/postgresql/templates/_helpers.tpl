@@ -1,6 +1,6 @@
 {{- define "mainstay.has.postgresql" -}}yes{{- end -}}
 {{- define "postgresql.dataMount" -}}/var/lib/postgresql/data{{- end -}}
-{{/* A subdirectory of its volume: it is swapped by rename when a member is cloned anew. */}}
+{{/* A subdirectory of its volume: it is swapped by rename when a member is cloned again. */}}
 {{- define "postgresql.dataDir" -}}{{ include "postgresql.dataMount" . }}/pgdata{{- end -}}
 {{/* "yes" when the image may have no name for the user: initdb wants one. Where the agent's image has one, it must be the same. */}}
 {{- define "postgresql.mayBeNameless" -}}{{ if ne (int64 .Values.uid) 999 }}yes{{ end }}{{- end -}}

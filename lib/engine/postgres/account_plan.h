@@ -1,4 +1,4 @@
-// From what the configuration wishes and what the database has to the statements that lead from one to the
+// From what the configuration specifies and what the database has to the statements that lead from one to the
 // other. Every name is quoted; passwords come as SCRAM verifiers. Nothing is ever dropped or revoked.
 //
 // Errors: InvalidArgument for a verifier that cannot be quoted.

@@ -60,7 +60,7 @@ void AccountKeeper::Configure(std::vector<UserSpec> users, std::vector<DatabaseS
   Stop();
 }
 
-// The next primary, or the next Step, begins anew.
+// The next primary, or the next Step, starts over.
 void AccountKeeper::Stop() {
   session_.Close();
   jobs_.clear();

@@ -40,7 +40,7 @@ class AccountKeeper {
   void Step(MonoTime until);
   void Stop();
 
-  bool settled() const { return phase_ == Phase::kSettled; }  // all is as wished
+  bool settled() const { return phase_ == Phase::kSettled; }  // everything matches the configuration
   const std::string& problem() const { return problem_; }     // of the last run, for people; "" : none
 
  private:

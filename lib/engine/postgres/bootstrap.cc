@@ -1,5 +1,5 @@
 // Creating a cluster: initdb beside, swap, roles in an isolated server, clean stop. Interrupted anywhere, it
-// counts as empty and begins anew: `mainstay.founding` in the data directory is removed last.
+// counts as empty and starts over: `mainstay.founding` in the data directory is removed last.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -47,7 +47,7 @@ absl::Status PostgresEngine::RunInitdb(MonoTime deadline) {
         AtomicWriteFile(FirstPasswordPath(options_), passwords.superuser + "\n", {.mode = 0600}));
     request.args.push_back("--pwfile=" + FirstPasswordPath(options_));
   }
-  board_.Say("founding: initdb");
+  board_.Say("bootstrap: initdb");
   const absl::StatusOr<shim::ToolResult> done = shim_.RunTool(request, nullptr, deadline);
   MAINSTAY_RETURN_IF_ERROR(Remove(FirstPasswordPath(options_)));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result, done);
@@ -100,7 +100,7 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   }
   MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-  if (state.running()) MAINSTAY_RETURN_IF_ERROR(Kill(deadline));  // of an interrupted founding
+  if (state.running()) MAINSTAY_RETURN_IF_ERROR(Kill(deadline));  // of an interrupted bootstrap
   MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
   MAINSTAY_RETURN_IF_ERROR(EnsurePasswords(options_));
   std::string recovery;
@@ -108,7 +108,7 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
     MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(dir_.New(), deadline));
     MAINSTAY_ASSIGN_OR_RETURN(
         recovery, options_.restore(dir_.New(), binaries_.checked_major(),
-                                   [this](const std::string& doing) { board_.Say("founding: " + doing); }));
+                                   [this](const std::string& doing) { board_.Say("bootstrap: " + doing); }));
   } else {
     MAINSTAY_RETURN_IF_ERROR(RunInitdb(deadline));
   }
@@ -119,7 +119,7 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir_.New()).status());
   MAINSTAY_RETURN_IF_ERROR(shim_.SwapDataDir(dir_.New(), deadline).status());
   if (!recovery.empty()) MAINSTAY_RETURN_IF_ERROR(RecoverFirst(recovery, deadline));
-  board_.Say(recovery.empty() ? "founding: roles" : "founding: replaying WAL");
+  board_.Say(recovery.empty() ? "bootstrap: roles" : "bootstrap: replaying WAL");
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts,
                             postmaster_.StartAs(shim::StartKind::kIsolated, 0, deadline));
   absl::Status status = postmaster_.WaitAccepting(postmaster_.IsolatedSocketDir(), starts, deadline);

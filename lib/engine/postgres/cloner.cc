@@ -187,7 +187,7 @@ absl::Status Cloner::CloneInto(Connection* session, const Target& target, const 
 }
 
 // A clone turned out to be impossible. Data that an
-// administrator asked to be made anew are as good as before.
+// administrator asked to reinitialize stay usable.
 absl::Status Cloner::KeepPresent(const absl::Status& why) {
   board_.SetProblem(std::string(why.message()));
   const bool impossible = absl::IsResourceExhausted(why) || absl::IsFailedPrecondition(why);

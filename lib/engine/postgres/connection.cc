@@ -256,7 +256,7 @@ absl::Status Connection::SendPrepared(const char* name, const char* sql,
     since_ = BootClock().Now();
     absl::Status status = Await(deadline).status();
     if (!status.ok()) {
-      Close();  // half prepared: begin anew with the next session
+      Close();  // half prepared: start over with the next session
       return status;
     }
     prepared_.push_back(name);

@@ -46,7 +46,7 @@ class DataDir {
   std::string LockPath() const { return path_ + ".mainstay.lock"; }
   std::string In(absl::string_view file) const;
 
-  // Holds no cluster: nothing there, half founded, to be cloned anew, or a copy of ours that lost files.
+  // Holds no cluster: nothing there, half bootstrapped, to be cloned again, or a copy of ours that lost files.
   bool Empty() const;
   bool HasFiles() const;  // of whomever; true also where nobody can look
   // FailedPrecondition: somebody's files are here that are no complete data, or that cannot be read. Nothing is
@@ -56,7 +56,7 @@ class DataDir {
   // Mainstay itself would replay all log that there is.
   absl::Status CheckRecovered() const;
   bool Bootstrapping() const;
-  // Holds a cluster that this member founded and that was never opened for writes. The mark goes, durably,
+  // Holds a cluster that this member bootstrapped and that was never opened for writes. The mark goes, durably,
   // before the first opening and before anything is streamed into these data.
   bool Unopened() const;
   absl::Status ForgetUnopened() const;

@@ -167,7 +167,7 @@ absl::Status PostgresEngine::Follow(const election::Member& leader, election::Ep
                                     const std::string& cluster_id, MonoTime deadline) {
   BeginOperation();
   conf_.LoadRole();
-  // An agent that was started anew did not see it lead.
+  // An agent that was restarted did not see it lead.
   if (conf_.role().primary && options_.known_address) former_primary_.Leads();
   return follower_.Follow(leader, epoch, cluster_id, deadline);
 }

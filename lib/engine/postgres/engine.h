@@ -183,7 +183,7 @@ class PostgresEngine : public Engine {
 
   Connection probe_;         // agent's role: the reserved one
   bool self_asked_ = false;  // what it has not answered yet is the probe's own question
-  Connection login_;         // agent's role: opened anew by probes
+  Connection login_;         // agent's role: reopened by probes
   Connection background_;    // a CHECKPOINT that nobody waits for
   AccountKeeper accounts_;
 

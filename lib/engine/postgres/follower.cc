@@ -210,7 +210,7 @@ absl::Status Follower::Follow(const election::Member& leader, election::Epoch ep
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session, leader_.Connect(leader, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(LeaderFacts facts, leader_.Ask(session.get(), target, deadline));
   MAINSTAY_RETURN_IF_ERROR(Foreign(facts.system_id));
-  // Founded here and never opened, while another member founded the real cluster: nothing is in it.
+  // Bootstrapped here and never opened, while another member bootstrapped the real cluster: nothing is in it.
   const bool stray = dir_.Unopened() && dir_.SystemId().value_or("") != facts.system_id;
   if (dir_.Empty() || dir_.Has(Marker::kRewinding) || stray) {
     MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));

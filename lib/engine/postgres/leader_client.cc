@@ -128,7 +128,7 @@ absl::Status LeaderClient::AwaitCheckpoint(Connection* session, const Target& ta
   return absl::OkStatus();
 }
 
-// The slot before the first byte: WAL that this member needs stays. One that was capped (lost) is made anew.
+// The slot before the first byte: WAL that this member needs stays. One that was capped (lost) is recreated.
 absl::Status LeaderClient::EnsureSlot(Connection* session, MonoTime deadline) {
   const std::string slot = SlotName(options_.member);
   MAINSTAY_ASSIGN_OR_RETURN(

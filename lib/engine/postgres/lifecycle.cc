@@ -77,7 +77,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
     role.sync = BarrierValue(names);
     role.primary = true;
     MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
-    // Where nobody else could lead meanwhile, its recovery takes as long as it takes: a second one would begin anew.
+    // Where nobody else could lead meanwhile, its recovery takes as long as it takes: a second one would start over.
     const MonoTime alone = BootClock().Now() + guard_.Active().clone_timeout;
     MAINSTAY_RETURN_IF_ERROR(StartPrimary(op.epoch, op.peers.empty() ? std::max(deadline, alone) : deadline));
     deadline = std::max(deadline, BootClock().Now() + seconds(10));

@@ -43,7 +43,7 @@ enum class CollectorScope : uint8_t {
 };
 enum class CollectorPace : uint8_t {
   kScrape,  // with each scrape
-  kChange,  // when the configuration was read anew, the role changed, or another session was begun
+  kChange,  // when the configuration was reloaded, the role changed, or another session was begun
   kSlow,    // walks the disk or much memory: at most once in metrics.slow_interval
 };
 

@@ -77,7 +77,7 @@ struct Options {
   uint16_t port = 5432;
   std::string listen_addresses = "127.0.0.1";
   std::string password_file;    // pgpass format, 0600; the same content on all
-                                // members; made by the founder when missing
+                                // members; made at bootstrap when missing
   std::string password_source;  // what password_file is a copy of, such as a Secret's file, whose modes libpq
                                 // refuses; "" : of nothing
   std::string superuser = "postgres";
@@ -97,7 +97,7 @@ struct Options {
   bool behind_services = false;
   // An agent ran in this pod before, so clients may know its address from when it led.
   bool known_address = false;
-  // Takes the place of initdb when a cluster is founded: makes a data directory whose server recovers with the
+  // Takes the place of initdb when a cluster is bootstrapped: makes a data directory whose server recovers with the
   // returned settings and opens; empty: initdb. `major`: of the server.
   std::function<absl::StatusOr<std::string>(const std::string& dir, int major,
                                             const std::function<void(std::string)>& say)>

@@ -39,7 +39,7 @@ class OwnAccess {
   OwnAccess(const Options* options, bool by_password) : options_(options), by_password_(by_password) {}
 
   bool Due(MonoTime now) const { return now >= next_; }
-  void Soon() { next_ = MonoTime(); }  // another database, or it was opened anew
+  void Soon() { next_ = MonoTime(); }  // another database, or it was reopened
   // Compares and mends. An error is that of the first
   // statement that failed; the others are tried all the same.
   absl::Status Keep(const Run& run, const Verify& verify, MonoTime now);

@@ -98,7 +98,7 @@ absl::Status EnsurePasswords(const Options& o) {
   }
   const std::string mine = absl::StrCat(o.password_file, ".", RandomHex(4), ".new");
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(mine, text, {.mode = 0600}));
-  // link(2) does not replace: of two founders at the same moment one wins.
+  // link(2) does not replace: of two bootstrapping members at the same moment one wins.
   const int rc = link(mine.c_str(), o.password_file.c_str());
   const int error = errno;
   unlink(mine.c_str());

@@ -1,5 +1,5 @@
 // The passwords of Mainstay's roles: a file in pgpass format (mode 0600) with the same content on all
-// members, from a Secret volume, a shared directory, or made by the founder when it is missing. Values are
+// members, from a Secret volume, a shared directory, or made at bootstrap when it is missing. Values are
 // never logged and never in an argument.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_PASSWORDS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_PASSWORDS_H_
@@ -21,7 +21,7 @@ struct Passwords {
 
 // NotFound: no such file. FailedPrecondition: readable by others, or a role is missing in it.
 absl::StatusOr<Passwords> LoadPasswords(const Options& options);
-// Loads, or makes the file with new ones. Two founders at once: one file wins, both read it.
+// Loads, or makes the file with new ones. Two bootstrapping members at once: one file wins, both read it.
 absl::Status EnsurePasswords(const Options& options);
 // Copies options.password_source when it has other passwords now. True: it did.
 absl::StatusOr<bool> RefreshPasswords(const Options& options);

@@ -156,7 +156,7 @@ absl::Status Postmaster::WithDisks(absl::Status status) const {
 }
 
 // A standby that only has much to replay loses little by being taken for one: a restart goes on where its last
-// restartpoint was. Crash recovery has none and would begin anew, so it is left alone until its end.
+// restartpoint was. Crash recovery has none and would start over, so it is left alone until its end.
 MonoTime Postmaster::ClosedFrom(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   return now + std::min<Duration>(seconds(5), std::max<Duration>((deadline - now) / 2, Duration(0)));

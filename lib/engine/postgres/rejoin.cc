@@ -63,9 +63,9 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Le
                                     const std::string& why, MonoTime deadline) {
   const auto later = [&](const std::string& until) {
     board_.SetProblem(
-        absl::StrCat("cannot follow ", target.member.name, " (", why, "); cloned anew ", until));
-    return absl::UnavailableError(
-        absl::StrCat("these data cannot follow ", target.member.name, ": ", why, "; cloned anew ", until));
+        absl::StrCat("cannot follow ", target.member.name, " (", why, "); will clone again ", until));
+    return absl::UnavailableError(absl::StrCat("these data cannot follow ", target.member.name, ": ", why,
+                                               "; will clone again ", until));
   };
   const auto left = std::chrono::duration_cast<std::chrono::seconds>(next_clone_ - BootClock().Now());
   if (left.count() > 0)
@@ -76,7 +76,7 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Le
       const Rows turn,
       session->Query("SELECT pg_catalog.pg_try_advisory_lock(1835101555, 1668050798)", {}, deadline));
   if (!turn.truth(0, 0)) return later("once another member's clone is complete");
-  Log(LogLevel::kWarn, "postgres", "these data cannot follow the leader: cloning anew",
+  Log(LogLevel::kWarn, "postgres", "these data cannot follow the leader: cloning again",
       {{"why", why}, {"leader", target.member.name}});
   target.why = why;
   absl::Status status = Clone(session, target, facts, deadline);

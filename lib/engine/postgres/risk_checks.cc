@@ -72,7 +72,7 @@ constexpr char kCertificate[] =
 
 absl::Status PostgresEngine::CheckSlots(std::vector<std::string>* problems, MonoTime deadline) {
   const uint64_t cap = guard_.Active().slot_wal_cap_bytes;
-  if (!conf_.role().primary) return absl::OkStatus();  // a standby has copies, which are made anew
+  if (!conf_.role().primary) return absl::OkStatus();  // a standby has copies, which are recreated
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kSlots, {}, deadline));
   for (int i = 0; i < rows.size(); ++i) {
     SlotFacts slot;

@@ -150,7 +150,7 @@ absl::Status ReplicationSlots::DropStale(MonoTime deadline) {
   Log(LogLevel::kWarn, "postgres",
       "logical replication slots of the time as primary are dropped: consumers go on where the new primary "
       "has a "
-      "copy, and begin anew elsewhere",
+      "copy, and start over on another primary",
       {{"slots", names}});
   if (!CopiesLogicalSlots(binaries_.ConfMajor()))
     return absl::OkStatus();  // copies of the new primary's follow

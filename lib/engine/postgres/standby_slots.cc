@@ -184,7 +184,7 @@ absl::Status StandbySlots::Open(const std::string& data_dir, const std::string& 
       MAINSTAY_RETURN_IF_ERROR(RemoveSlotFile(data_dir, name));
     } else if (!copy.safe) {
       Log(LogLevel::kWarn, "postgres",
-          "a logical replication slot is dropped: rows that it needs may be gone; its consumer begins anew",
+          "a logical replication slot is dropped: rows that it needs may be gone; its consumer starts over",
           {{"slot", name}});
       MAINSTAY_RETURN_IF_ERROR(sql_(kDrop, {name}, deadline).status());
     }

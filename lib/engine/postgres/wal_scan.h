@@ -25,7 +25,7 @@ class WalScan {
   WalScan(uint64_t segment, uint64_t from, int64_t target_ms)
       : segment_(segment), from_(from), target_ms_(target_ms) {}
 
-  // The log from `position` on. Bytes that were there already are passed over; after a gap it begins anew.
+  // The log from `position` on. Bytes that were there already are passed over; after a gap it starts over.
   void Write(uint64_t position, absl::string_view bytes);
   // The log ends there.
   void Finish();

@@ -142,7 +142,7 @@ TEST(Access, ADatabaseThatTakesNoConnections) {
   }
 }
 
-// Making it anew may take longer than a probe: a primary that answers meanwhile is not hung.
+// Recreating it may take longer than a probe: a primary that answers meanwhile is not hung.
 TEST(Access, ADroppedDatabaseIsNoReasonToFailOver) {
   Cluster c;
   c.Open(0);

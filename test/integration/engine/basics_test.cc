@@ -1,4 +1,4 @@
-// Found, reopen, clone, follow, freeze, promote, stop: the way of a cluster without faults; with the figures
+// Bootstrap, reopen, clone, follow, freeze, promote, stop: the way of a cluster without faults; with the figures
 // of each step.
 #include "test/integration/engine/cluster.h"
 

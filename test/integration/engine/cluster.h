@@ -86,7 +86,7 @@ class Node {
   pid_t shim_pid = 0;
 };
 
-// Three nodes a, b, c; a is founded and open under epoch 1, as many as asked follow it.
+// Three nodes a, b, c; a is bootstrapped and open under epoch 1, as many as asked follow it.
 class Cluster {
  public:
   Cluster();

@@ -1,4 +1,4 @@
-// A member's data made anew, with tablespaces outside of the data directory.
+// Reinitializing a member, with tablespaces outside of the data directory.
 #include "test/integration/engine/cluster.h"
 
 #include <filesystem>

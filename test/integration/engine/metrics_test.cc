@@ -67,7 +67,7 @@ TEST(Metrics, EveryCollectorIsUnderstoodByThisServer) {
   std::cout << "FIGURE server " << a.Sql("SHOW server_version") << ": " << series.size() << " series of "
             << told.size() << " collectors\n";
   metrics.Configure(
-      settings);  // the configuration was read again and says the same: parameters are not asked anew
+      settings);  // the configuration was read again and says the same: parameters are not queried again
   const auto again = metrics.Collect(In(seconds(20)));
   const auto& before = snapshot->families;
   EXPECT_TRUE(std::any_of(again->families.begin(), again->families.end(), [&](const auto& group) {

@@ -97,7 +97,7 @@ TEST(Rejoin, ReinitClonesAgainAndPrimariesRefuse) {
   EXPECT_TRUE(b.Probe().empty);
   EXPECT_TRUE(std::filesystem::exists(b.options.data_dir + "/PG_VERSION"))
       << "the old data are kept until a clone is complete";
-  EXPECT_FALSE(b.engine->Bootstrap(In(seconds(10))).ok()) << "founded over data that shall be cloned";
+  EXPECT_FALSE(b.engine->Bootstrap(In(seconds(10))).ok()) << "bootstrapped over data that are to be cloned";
   c.FollowAndStream(b, a, 1);
   EXPECT_NE(b.Probe().data_nonce, nonce);
 }

@@ -62,13 +62,13 @@ TEST_F(RestorePlanTest, TwoClusters) {
   EXPECT_THAT(Ids(HistoryOf(All(), production.id, quiet)), ElementsAre(production.id));
 }
 
-// Somebody forgot restore.cluster, and so founded an empty cluster before the right one.
+// Somebody forgot restore.cluster, and so bootstrapped an empty cluster before the right one.
 TEST_F(RestorePlanTest, AnEmptyClusterBeside) {
   const ArchiveInfo lost = Cluster("01:00:00", "08:00:00", "7001");
   const ArchiveInfo empty = Cluster("08:30:00", "08:40:00", "7002");
   EXPECT_TRUE(absl::IsFailedPrecondition(Plan("").status()));
   EXPECT_EQ(Plan("07:59:50")->archive.id, lost.id);
-  // Founded with the data of the lost one: the same system identifier, and its archive goes on after that one.
+  // Bootstrapped with the data of the lost one: the same system identifier, and its archive goes on after that one.
   const ArchiveInfo again = Cluster("09:00:00", "15:00:00", "7001");
   EXPECT_EQ(PlanOf("pg/" + again.id, "")->archive.id, again.id);
   EXPECT_EQ(PlanOf("pg/" + again.id, "07:00:00")->archive.id, lost.id);
@@ -76,7 +76,7 @@ TEST_F(RestorePlanTest, AnEmptyClusterBeside) {
   EXPECT_THAT(Ids(Living(All(), At("15:00:10"))), ElementsAre(lost.id, again.id)) << "what a drill restores";
 }
 
-// Staging is a copy of production, founded from its archive, and writes to the same place: only the times tell.
+// Staging is a copy of production, bootstrapped from its archive, and writes to the same place: only the times tell.
 TEST_F(RestorePlanTest, ACopyThatIsAlive) {
   const ArchiveInfo before = Cluster("01:00:00", "03:00:00", "7001");
   const ArchiveInfo production = Cluster("03:00:10", "12:00:00", "7001");
@@ -89,7 +89,7 @@ TEST_F(RestorePlanTest, ACopyThatIsAlive) {
   EXPECT_THAT(Ids(Living(All(), At("12:00:10"))), ElementsAre(before.id, production.id, staging.id));
 }
 
-// The copy was founded just now, and its first backup is followed by an expiry.
+// The copy was bootstrapped just now, and its first backup is followed by an expiry.
 TEST_F(RestorePlanTest, ACopyOfThisMinute) {
   const ArchiveInfo production = Cluster("01:00:00", "12:00:00", "7001");
   const ArchiveInfo staging = Cluster("11:58:00", "12:00:05", "7001");

@@ -103,7 +103,7 @@ TEST_F(Typed, WhatNobodyTypedIsNamed) {
   EXPECT_THAT(
       Load(With("name: a", "name: a\xC2\xA0")).Problems(),
       HasSubstr(
-          "mainstay.yaml:2: name = \"a\xC2\xA0\" has a no-break space (U+00A0); type that character anew"));
+          "mainstay.yaml:2: name = \"a\xC2\xA0\" has a no-break space (U+00A0); retype that character"));
   EXPECT_THAT(
       Load(With("maxmemory: 2gb", "maxmemory: “2gb”")).Problems(),
       HasSubstr("mainstay.yaml:13: redis.parameters.maxmemory = \"“2gb”\" begins with a typographic quote"));

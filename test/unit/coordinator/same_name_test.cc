@@ -81,7 +81,7 @@ TEST(SameName, ACopyOfTheOthersDataIsAnotherCluster) {  // staging, restored fro
   ExpectTwo(fleet);
 }
 
-TEST(SameName, WithoutTermsOrData) {  // RabbitMQ; not founded yet
+TEST(SameName, WithoutTermsOrData) {  // RabbitMQ; not bootstrapped yet
   Fleet fleet;
   ReportCluster(&fleet, kStaging, 0, "");
   ReportCluster(&fleet, kProduction, 0, "");

@@ -50,7 +50,7 @@ TEST(Follow, AgainWhenNothingComesFromALivingPrimary) {
   EXPECT_EQ(Decided(r), "");
   r = Second(std::move(r.state), kNow + seconds(31), false);
   EXPECT_THAT(Decided(r), HasSubstr("replica.follow-again: a at "));
-  // Each time later, so that what takes long is not begun anew for ever.
+  // Each time later, so that what takes long is not restarted for ever.
   EngineDone done;
   done.id = r.state.engine.id;
   done.op = EngineOp::kFollow;

@@ -111,13 +111,13 @@ TEST(PriorData, AFormerClustersLockChoosesNothing) {
       HasSubstr("candidate.blocked: no member has data of the cluster that the lock names, and b, c have"));
 }
 
-// Its server may load for longer than a lease: the others must not begin anew meanwhile.
+// Its server may load for longer than a lease: the others must not reinitialize meanwhile.
 TEST(PriorData, WhoHasSomeIsNotEmptyBesideAFormerClustersLock) {
   State s = Former(First("x", 700));
   EXPECT_FALSE(Describe(s, kNow).empty);
   EXPECT_EQ(Describe(s, kNow).system_id, "") << "they are not the cluster's";
   s.db.prior_history.clear();
-  EXPECT_TRUE(Describe(s, kNow).empty) << "a cluster that was founded, and never opened";
+  EXPECT_TRUE(Describe(s, kNow).empty) << "a cluster that was bootstrapped, and never opened";
 }
 
 TEST(PriorData, ThatOfAClusterGoesFirst) {

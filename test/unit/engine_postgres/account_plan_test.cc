@@ -1,4 +1,4 @@
-// Which statements lead from what a database has to what the configuration wishes.
+// Which statements lead from what a database has to what the configuration specifies.
 #include "lib/engine/postgres/account_plan.h"
 
 #include <gmock/gmock.h>

@@ -59,7 +59,7 @@ TEST_F(DataDirTest, ACluster) {
   EXPECT_FALSE(Dir().Empty());
   EXPECT_TRUE(Dir().CheckData().ok());
   Put("mainstay.founding");
-  EXPECT_TRUE(Dir().Empty()) << "half founded";
+  EXPECT_TRUE(Dir().Empty()) << "half bootstrapped";
 }
 
 TEST_F(DataDirTest, SomebodysFilesAreNoEmptyDirectory) {

@@ -90,7 +90,7 @@ TEST_F(KubeStore, ALabelOfAnEarlierVersionGoesWithTheNextWrite) {
   Script({labelled("somebody-else", ""), Answer(200, ObjectAt(8))});
   ASSERT_EQ(Update("u/7").outcome, StoreOutcome::kOk);
   EXPECT_THAT(requests_[1], has_label) << "not ours";
-  // The Lease, and the ConfigMap that has the state: seen with the label it is written anew without it.
+  // The Lease, and the ConfigMap that has the state: seen with the label it is rewritten without it.
   const std::string state(20000, 's');
   const std::string key =
       R"("mainstay.io/state-key":"state-0-1","mainstay.io/state-bytes":"20000","mainstay.io/state-tail":"")";
@@ -111,7 +111,7 @@ TEST_F(KubeStore, AnUnknownVersionIsLookedUpFirst) {
   Script({Answer(200, ObjectAt(7))});
   EXPECT_EQ(Update("u/6").outcome, StoreOutcome::kConflict) << "and nothing was put";
   Script({Answer(200, ObjectAt(7, "another"))});
-  EXPECT_EQ(Update("u/7").outcome, StoreOutcome::kConflict) << "the object was made anew";
+  EXPECT_EQ(Update("u/7").outcome, StoreOutcome::kConflict) << "the object was recreated";
 }
 
 TEST_F(KubeStore, OutcomesOfARefusedUpdate) {

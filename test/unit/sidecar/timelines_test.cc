@@ -54,7 +54,7 @@ TEST_F(TimelinesTest, AreNamedByThePromotionThatThisAgentSaw) {
   EXPECT_EQ(Known(), "1@100>? 2@200>7");
   const auto same = timelines_.former();
   Observe(seconds(100));
-  EXPECT_EQ(timelines_.former(), same) << "made anew without a change";
+  EXPECT_EQ(timelines_.former(), same) << "recreated without a change";
   // The next failover: what was seen stays known.
   Former({{1, 100, "r"}, {2, 200, "r"}, {3, 300, "r"}});
   Streams(4, 10, 10);

@@ -1,5 +1,5 @@
 // released.binpb is the wire of the last release. Until the first one nobody
-// depends on it: what must be mended is mended, and the file is made anew
+// depends on it: what must be mended is mended, and the file is recreated
 // with the change. After that only at a release, after this test passed:
 //   protoc -I proto -o test/unit/wire/released.binpb mainstay/v1/{types,agent,cluster,coordinator}.proto
 #include "compat.h"

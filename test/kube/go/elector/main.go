@@ -3,7 +3,7 @@
 //
 //	elector -kubeconfig F -kind lease|configmap -namespace NS -lock NAME -name ME -acts FILE [-lease 4s -deadline 2.5s -retry 500ms]
 //
-// SIGTERM: gives the lock up (ReleaseOnCancel) and ends. The ConfigMap lock is written anew after the one that client-go had until
+// SIGTERM: gives the lock up (ReleaseOnCancel) and ends. The ConfigMap lock is reimplemented after the one that client-go had until
 // Kubernetes 1.23 (tools/leaderelection/resourcelock/configmaplock.go): the same requests and the same bytes.
 package main
 
