@@ -116,8 +116,8 @@ AdminAnswer BackupJobs::Shared::Begin(const rpc::AdminCommand& command) {
   job.view.message = "it begins";
   if (restores) {
     job.arguments = RestoreArguments(command);
-    return {AdminStatus::kAccepted, absl::StrCat("the data of ", FormatUtcMillis(command.time_ms),
-                                                 " are being made beside the present ones")};
+    return {AdminStatus::kAccepted, absl::StrCat("the data as of ", FormatUtcMillis(command.time_ms),
+                                                 " are being restored into a separate directory")};
   }
   const BackupRun run = parts.schedule->run();
   job.before = run.ended;

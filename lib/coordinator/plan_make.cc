@@ -68,7 +68,7 @@ absl::Status Switchover(const PlanRequest& ask, const ClusterNow& cluster, v1::P
     return absl::FailedPreconditionError(absl::StrCat(leader->name, " has no replica to hand over to"));
   const std::string to = ask.target.empty() ? "the best replica" : ask.target;
   AddAsk(plan, AdminVerb::kSwitchover, leader->name, absl::StrCat(leader->name, " hands over to ", to));
-  Add(plan, v1::STEP_KIND_WAIT_LEADER, ask.target, absl::StrCat(to, " leads and accepts writes"));
+  Add(plan, v1::STEP_KIND_WAIT_LEADER, ask.target, absl::StrCat(to, " is primary and accepts writes"));
   return absl::OkStatus();
 }
 
@@ -90,14 +90,14 @@ absl::Status Failover(const PlanRequest& ask, const ClusterNow& cluster, v1::Pla
   AddAsk(plan, AdminVerb::kFailover, asked->name,
          absl::StrCat("failover to ", to, ask.accept_loss ? ", acknowledged writes may be lost" : ""));
   if (cluster.engine != "rabbitmq")
-    Add(plan, v1::STEP_KIND_WAIT_LEADER, ask.target, absl::StrCat(to, " leads and accepts writes"));
+    Add(plan, v1::STEP_KIND_WAIT_LEADER, ask.target, absl::StrCat(to, " is primary and accepts writes"));
   return absl::OkStatus();
 }
 
 absl::Status OfLeader(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
   AddAsk(plan, ask.verb, leader->name,
-         ask.verb == AdminVerb::kPause ? "no automatic failover from here on" : "automatic failover again");
+         ask.verb == AdminVerb::kPause ? "automatic failover is paused" : "automatic failover is resumed");
   return absl::OkStatus();
 }
 
@@ -126,25 +126,26 @@ absl::Status OfMembers(const PlanRequest& ask, const ClusterNow& cluster, v1::Pl
     if (ask.verb == AdminVerb::kReinit && m == cluster.leader)
       return absl::FailedPreconditionError(
           absl::StrCat(m->name, " is the primary, which the others clone from; name a replica"));
-    const char* what = ask.verb == AdminVerb::kReload    ? " reads its configuration again"
+    const char* what = ask.verb == AdminVerb::kReload    ? " reloads its configuration"
                        : ask.verb == AdminVerb::kFence   ? " is stopped until unfenced"
-                       : ask.verb == AdminVerb::kUnfence ? " may run again"
+                       : ask.verb == AdminVerb::kUnfence ? " is unfenced and may start again"
                                                          : " deletes its data and clones again";
     AddAsk(plan, ask.verb, m->name, absl::StrCat(m->name, what));
     if (ask.verb == AdminVerb::kReinit)
-      Add(plan, v1::STEP_KIND_WAIT_MEMBER, m->name, absl::StrCat(m->name, " has data and serves again"));
+      Add(plan, v1::STEP_KIND_WAIT_MEMBER, m->name,
+          absl::StrCat(m->name, " is reinitialized and back in service"));
   }
   return absl::OkStatus();
 }
 
 void RestartOne(const ClusterNow& cluster, const std::string& name, bool leads, v1::Plan* plan) {
-  AddAsk(plan, AdminVerb::kRestart, name, absl::StrCat("the database of ", name, " is restarted"));
+  AddAsk(plan, AdminVerb::kRestart, name, absl::StrCat(name, " restarts its database"));
   if (cluster.engine == "rabbitmq") {  // which restarts it when nothing else is down and no queue needs it
-    Add(plan, v1::STEP_KIND_WAIT_MEMBER, name, absl::StrCat(name, " has restarted and serves again"));
+    Add(plan, v1::STEP_KIND_WAIT_MEMBER, name, absl::StrCat(name, " has restarted and is back in service"));
     return;
   }
   Add(plan, v1::STEP_KIND_WAIT_MEMBER, name,
-      absl::StrCat(name, leads ? " runs and accepts writes again" : " runs and streams again"));
+      absl::StrCat(name, leads ? " is up and accepts writes again" : " is up and streaming again"));
   Add(plan, v1::STEP_KIND_WAIT_SYNC, "", "the requested number of standbys acknowledge writes");
 }
 
@@ -176,8 +177,9 @@ absl::Status Restart(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan
   }
   AddAsk(plan, AdminVerb::kSwitchover, leader->name,
          absl::StrCat(leader->name, " hands over to the best replica"));
-  Add(plan, v1::STEP_KIND_WAIT_LEADER, "", "another member leads and accepts writes");
-  Add(plan, v1::STEP_KIND_WAIT_MEMBER, leader->name, absl::StrCat(leader->name, " runs and streams again"));
+  Add(plan, v1::STEP_KIND_WAIT_LEADER, "", "another member is primary and accepts writes");
+  Add(plan, v1::STEP_KIND_WAIT_MEMBER, leader->name,
+      absl::StrCat(leader->name, " is up and streaming again"));
   RestartOne(cluster, leader->name, false, plan);
   return absl::OkStatus();
 }
@@ -200,27 +202,28 @@ absl::StatusOr<const Member*> ArchiverOf(const ClusterNow& cluster) {
 absl::Status Backup(const ClusterNow& cluster, v1::Plan* plan) {
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, ArchiverOf(cluster));
   AddAsk(plan, AdminVerb::kBackup, leader->name,
-         absl::StrCat(leader->name, " begins a base backup, of the replica that is furthest"));
-  Add(plan, v1::STEP_KIND_WAIT_JOB, leader->name, "it is complete, and can be restored");
+         absl::StrCat(leader->name, " starts a base backup from the most up-to-date replica"));
+  Add(plan, v1::STEP_KIND_WAIT_JOB, leader->name, "the backup is complete and can be restored");
   return absl::OkStatus();
 }
 
 absl::Status Restore(const PlanRequest& ask, const ClusterNow& cluster, int64_t unix_ms, v1::Plan* plan) {
   if (ask.restore_ms <= 0 || ask.restore_ms > unix_ms)
     return absl::InvalidArgumentError(ask.restore_ms <= 0
-                                          ? "until: is missing; name the time to which the data go back"
-                                          : "until: is ahead; name a time that is over");
+                                          ? "until: is missing; give the time to restore to"
+                                          : "until: is in the future; give a time in the past");
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, ArchiverOf(cluster));
-  const std::string data = absl::StrCat("the data of ", FormatUtcMillis(ask.restore_ms));
+  const std::string data = absl::StrCat("the data as of ", FormatUtcMillis(ask.restore_ms));
   *plan->mutable_restore_to() = google::protobuf::util::TimeUtil::MillisecondsToTimestamp(ask.restore_ms);
   plan->set_backup(ask.backup);
-  AddAsk(plan, AdminVerb::kPrepareRestore, leader->name,
-         absl::StrCat(leader->name, " makes ", data, " beside the present ones; clients go on"));
+  AddAsk(
+      plan, AdminVerb::kPrepareRestore, leader->name,
+      absl::StrCat(leader->name, " restores ", data, " into a separate directory; clients stay connected"));
   Add(plan, v1::STEP_KIND_WAIT_JOB, leader->name, absl::StrCat(data, " are ready"));
   AddAsk(plan, AdminVerb::kRestoreData, leader->name,
-         absl::StrCat("the database of ", leader->name, " stops, and starts with them"));
+         absl::StrCat(leader->name, " restarts its database with the restored data"));
   Add(plan, v1::STEP_KIND_WAIT_MEMBER, leader->name,
-      absl::StrCat(leader->name, " accepts writes with ", data, "; the other members copy them"));
+      absl::StrCat(leader->name, " accepts writes with ", data, "; the other members clone from it"));
   return absl::OkStatus();
 }
 

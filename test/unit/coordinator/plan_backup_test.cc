@@ -109,7 +109,7 @@ TEST_F(BackupPlans, ARestoreIsPreparedThenPutInPlace) {
   Leader();
   Advance(&run);
   EXPECT_EQ(run.plan().state(), v1::STEP_STATE_DONE) << run.plan().message();
-  EXPECT_THAT(run.plan().message(), HasSubstr("a accepts writes with the data of 2026-12-23"));
+  EXPECT_THAT(run.plan().message(), HasSubstr("a accepts writes with the data as of 2026-12-23"));
 }
 
 // Whoever goes on asks again under the same ids, at whatever point the former one was killed.
@@ -197,7 +197,7 @@ TEST_F(BackupPlans, CancellingEndsTheJobAndNoHandover) {
 TEST_F(BackupPlans, WhatIsRefusedSaysWhatToDo) {
   PlanRequest ask = An(AdminVerb::kPrepareRestore);
   ask.restore_ms = 0;
-  EXPECT_THAT(std::string(Refused(ask).message()), HasSubstr("name the time"));
+  EXPECT_THAT(std::string(Refused(ask).message()), HasSubstr("give the time"));
   ask.restore_ms = kNow + 60000;
   EXPECT_EQ(Refused(ask).code(), absl::StatusCode::kInvalidArgument);
   ReportAll(&fleet_, "pg", "a", 5, now_);  // without an archive
