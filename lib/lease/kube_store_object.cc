@@ -180,7 +180,7 @@ void LockObject::OpenWatch(MonoTime deadline) {
   // "0": what is there now comes first, out of the server's cache, then every change. It may be old, but a
   // watch is a hint only; asked for consistently (no version) it would cost a quorum read.
   options.resource_version = "0";
-  // It is always restarted, so bookmarks are good for nothing; with them Kubernetes 1.34 makes a "watch
+  // It never resumes, so bookmarks are useless; with them Kubernetes 1.34 makes a "watch
   // list" of it, which it refuses on an etcd before 3.4.25.
   options.bookmarks = false;
   // Not all watches of a cluster end together.

@@ -148,9 +148,8 @@ absl::Status ReplicationSlots::DropStale(MonoTime deadline) {
   if (gone.empty()) return absl::OkStatus();
   const std::string names = absl::StrJoin(gone, ", ");
   Log(LogLevel::kWarn, "postgres",
-      "logical replication slots of the time as primary are dropped: consumers go on where the new primary "
-      "has a "
-      "copy, and start over on another primary",
+      "dropping the logical replication slots from when this member was primary: consumers continue if the "
+      "new primary has a copy, and otherwise start over",
       {{"slots", names}});
   if (!CopiesLogicalSlots(binaries_.ConfMajor()))
     return absl::OkStatus();  // copies of the new primary's follow
