@@ -37,7 +37,7 @@ class RequestReader {
   Progress Feed(std::string* bytes);
   // True once when the client waits for "100 Continue" before it sends the body.
   bool TakeContinue();
-  Request Take();  // after kDone; the reader begins anew
+  Request Take();  // after kDone; the reader starts over
   // Of the request that was taken or is bad, as far as it was read:
   unsigned version() const { return version_; }  // 10 or 11
   bool keep_alive() const { return keep_alive_; }
@@ -49,7 +49,7 @@ class RequestReader {
  private:
   struct Impl;
   Progress Bad(int status, std::string problem);
-  Progress Judge();
+  Progress Validate();
 
   const Limits limits_;
   std::unique_ptr<Impl> impl_;  // null between requests: an idle connection costs nothing

@@ -8,7 +8,7 @@
 //
 // How: a change holds flock(2) on the directory itself (nothing to delete under a holder's feet; the kernel
 // frees it when a process dies), reads, compares, writes the new file, fsync, rename, fsync of the directory.
-// Everything is done relative to the locked directory, so a directory that was moved away and made anew
+// Everything is done relative to the locked directory, so a directory that was moved away and recreated
 // cannot mix up two generations. A version is 128 random bits per write, so it does not repeat after a
 // deletion. A file that was edited by hand gets another version (from its inode, time and content), so its
 // holder meets a conflict instead of writing over the edit. Read takes no lock and never waits for writers.
@@ -65,7 +65,7 @@ class FileStore : public Store {
                   const Document& document, const std::string& if_version, MonoTime deadline);
   enum class Comparison : uint8_t { kSame, kChanged, kUnknown };
   // Whether what is there is `seen`; not `first`: kChanged also for what would have to be read to know.
-  Comparison LookNow(const std::string& seen, bool first);
+  Comparison CompareStored(const std::string& seen, bool first);
   // The inotify of the last WaitChange, or a new one. Making and unmaking one is dear in the kernel.
   UniqueFd TakeNotify();
   bool WaitWith(const UniqueFd& notify, const std::string& seen, MonoTime deadline);

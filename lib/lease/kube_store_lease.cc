@@ -139,8 +139,8 @@ std::set<std::string> StateTexts::Listed() {
   return listed_;
 }
 
-void StateTexts::Judge(const std::set<std::string>& listed, const std::string& lease_version,
-                       const std::string& key) {
+void StateTexts::MarkDead(const std::set<std::string>& listed, const std::string& lease_version,
+                          const std::string& key) {
   const std::string tag = StateTag(lease_version);
   const std::lock_guard<std::mutex> lock(mutex_);
   current_ = key;
@@ -190,7 +190,7 @@ StoreAnswer LeaseStore::Read(MonoTime deadline) {
     VersionedObject held;
     StoreAnswer answer = lock_.Get(deadline, &held);
     if (answer.outcome != StoreOutcome::kOk) return answer;
-    texts_.Judge(listed, held.version, GetRef(*held.object).key);
+    texts_.MarkDead(listed, held.version, GetRef(*held.object).key);
     bool key_is_gone = false;
     last = Compose(held, deadline, &key_is_gone);
     // Replaced and removed between the two looks: then the
@@ -228,7 +228,7 @@ StoreAnswer LeaseStore::Create(const Document& document, MonoTime deadline) {
   const std::set<std::string> listed = texts_.Listed();
   VersionedObject held;
   StoreAnswer answer = lock_.Post(lease, deadline, &held);
-  if (answer.outcome == StoreOutcome::kOk) texts_.Judge(listed, held.version, ref.key);
+  if (answer.outcome == StoreOutcome::kOk) texts_.MarkDead(listed, held.version, ref.key);
   return answer;
 }
 
@@ -251,12 +251,12 @@ StoreAnswer LeaseStore::Update(const Document& document, const std::string& if_v
       },
       deadline, &held);
   if (answer.outcome != StoreOutcome::kOk) return answer;
-  texts_.Judge(listed, held.version, ref.key);
+  texts_.MarkDead(listed, held.version, ref.key);
   Verify(ref, std::min(deadline, BootClock().Now() + kVerifyPatience));
   return answer;
 }
 
-// A text that somebody deleted or edited is written anew with the next update. Beside the renewal: a failure
+// A text that somebody deleted or edited is rewritten with the next update. Beside the renewal: a failure
 // here is nothing.
 void LeaseStore::Verify(const StateRef& ref, MonoTime deadline) {
   {
@@ -269,7 +269,7 @@ void LeaseStore::Verify(const StateRef& ref, MonoTime deadline) {
   std::string text;
   const StoreAnswer got = texts_.Get(ref.key, true, deadline, &text);
   const bool gone = got.outcome == StoreOutcome::kNotFound;
-  if (texts_.HasFormerLabels()) return texts_.Forget(ref.key);  // so that it is written anew, without them
+  if (texts_.HasFormerLabels()) return texts_.Forget(ref.key);  // so that it is rewritten, without them
   if (!gone && (got.outcome != StoreOutcome::kOk || !known || *known == text)) return;
   Log(LogLevel::kWarn, "store", "the state beside the lock was edited or deleted; it is written again",
       {{"lease", lock_.resource().name}, {"key", ref.key}});

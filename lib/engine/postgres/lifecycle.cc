@@ -15,7 +15,7 @@ using std::chrono::seconds;
 // ---- starting ----
 
 // For people, whatever the database says: one that could not write may have ended before it told anybody.
-bool PostgresEngine::LookAtDisks(MonoTime now) {
+bool PostgresEngine::CheckDisksFull(MonoTime now) {
   if (now < next_disks_) return disk_full_;
   next_disks_ = now + seconds(1);
   std::string full = postmaster_.FullDisks();
@@ -77,7 +77,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
     role.sync = BarrierValue(names);
     role.primary = true;
     MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
-    // Where nobody else could lead meanwhile, its recovery takes as long as it takes: a second one would begin anew.
+    // Where nobody else could lead meanwhile, its recovery takes as long as it takes: a second one would start over.
     const MonoTime alone = BootClock().Now() + guard_.Active().clone_timeout;
     MAINSTAY_RETURN_IF_ERROR(StartPrimary(op.epoch, op.peers.empty() ? std::max(deadline, alone) : deadline));
     deadline = std::max(deadline, BootClock().Now() + seconds(10));

@@ -41,8 +41,8 @@ absl::Status Follower::Rewind(Connection* session, const Target& target, LeaderF
   for (int attempt = 1; attempt <= (full ? 20 : 3); ++attempt) {
     board_.Say(absl::StrCat("rewinding to ", target.member.name, ", attempt ", attempt));
     bool touched = false;
-    const absl::Status status =
-        Told("database.rewind", target, [&] { return rewinder_.RewindOnce(target, &touched, deadline); });
+    const absl::Status status = RunAudited("database.rewind", target,
+                                           [&] { return rewinder_.RewindOnce(target, &touched, deadline); });
     board_.Say("");
     if (status.ok()) {
       Log(LogLevel::kInfo, "postgres", "rewound", {{"leader", target.member.name}, {"attempt", attempt}});
@@ -63,9 +63,9 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Le
                                     const std::string& why, MonoTime deadline) {
   const auto later = [&](const std::string& until) {
     board_.SetProblem(
-        absl::StrCat("cannot follow ", target.member.name, " (", why, "); cloned anew ", until));
-    return absl::UnavailableError(
-        absl::StrCat("these data cannot follow ", target.member.name, ": ", why, "; cloned anew ", until));
+        absl::StrCat("cannot follow ", target.member.name, " (", why, "); will clone again ", until));
+    return absl::UnavailableError(absl::StrCat("these data cannot follow ", target.member.name, ": ", why,
+                                               "; will clone again ", until));
   };
   const auto left = std::chrono::duration_cast<std::chrono::seconds>(next_clone_ - BootClock().Now());
   if (left.count() > 0)
@@ -76,7 +76,7 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Le
       const Rows turn,
       session->Query("SELECT pg_catalog.pg_try_advisory_lock(1835101555, 1668050798)", {}, deadline));
   if (!turn.truth(0, 0)) return later("once another member's clone is complete");
-  Log(LogLevel::kWarn, "postgres", "these data cannot follow the leader: cloning anew",
+  Log(LogLevel::kWarn, "postgres", "these data cannot follow the leader: cloning again",
       {{"why", why}, {"leader", target.member.name}});
   target.why = why;
   absl::Status status = Clone(session, target, facts, deadline);
@@ -86,8 +86,8 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Le
   return status;
 }
 
-absl::Status Follower::Told(const char* action, const Target& target,
-                            const std::function<absl::Status()>& work) {
+absl::Status Follower::RunAudited(const char* action, const Target& target,
+                                  const std::function<absl::Status()>& work) {
   DataWork news;
   news.action = action;
   news.detail = absl::StrCat("from ", target.member.name, " at ", target.member.db_address,
@@ -103,8 +103,8 @@ absl::Status Follower::Told(const char* action, const Target& target,
 
 absl::Status Follower::Clone(Connection* session, const Target& target, const LeaderFacts& facts,
                              MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(
-      Told("database.clone", target, [&] { return cloner_.CloneInto(session, target, facts, deadline); }));
+  MAINSTAY_RETURN_IF_ERROR(RunAudited("database.clone", target,
+                                      [&] { return cloner_.CloneInto(session, target, facts, deadline); }));
   fresh_failures_ = 0;
   return StartAttached(target, deadline);
 }

@@ -1,4 +1,4 @@
-// A member's data made anew, with tablespaces outside of the data directory.
+// Reinitializing a member, with tablespaces outside of the data directory.
 #include "test/integration/engine/cluster.h"
 
 #include <filesystem>
@@ -32,7 +32,7 @@ class Copies : public testing::Test {
   std::string fast_;
 };
 
-TEST_F(Copies, ATablespaceIsMadeAnewBesideThePresentOne) {
+TEST_F(Copies, ATablespaceIsRecreatedBesideThePresentOne) {
   Open();
   const std::string first = Folder(b_);
   EXPECT_EQ(first, absl::StrCat(fast_, "/mainstay-b-", c_.cluster_id, "-1"));

@@ -59,7 +59,7 @@ TEST_F(DataDirTest, ACluster) {
   EXPECT_FALSE(Dir().Empty());
   EXPECT_TRUE(Dir().CheckData().ok());
   Put("mainstay.founding");
-  EXPECT_TRUE(Dir().Empty()) << "half founded";
+  EXPECT_TRUE(Dir().Empty()) << "half bootstrapped";
 }
 
 TEST_F(DataDirTest, SomebodysFilesAreNoEmptyDirectory) {
@@ -94,7 +94,7 @@ TEST_F(DataDirTest, FilesOfSomebodyElse) {
   EXPECT_NE(refusal.find("chown -R"), std::string::npos);
 }
 
-TEST_F(DataDirTest, OursThatLostFilesIsClonedAnew) {
+TEST_F(DataDirTest, OursThatLostFilesIsClonedAgain) {
   PutCluster();
   ASSERT_TRUE(Dir().DrawNonce(Path()).ok());
   fs::remove(Path() + "/PG_VERSION");
