@@ -9,8 +9,8 @@ namespace {
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-constexpr Duration kQuiet = seconds(10);  // longer than a rolling update pauses between two members
-constexpr Duration kTurn = seconds(3);    // a standby is back within that
+constexpr Duration kSettleTime = seconds(10);  // longer than a rolling update pauses between two members
+constexpr Duration kTurn = seconds(3);         // a standby is back within that
 constexpr Duration kAgain = minutes(10);
 
 }  // namespace
@@ -21,7 +21,7 @@ bool DueRestart::ShouldRestart(const Facts& facts, MonoTime now) {
     return false;
   }
   if (since_.is_past()) since_ = now;
-  const Duration quiet = facts.replay_waits ? Duration(0) : kQuiet;
+  const Duration quiet = facts.replay_waits ? Duration(0) : kSettleTime;
   if (now - since_ < quiet + facts.turn * kTurn) return false;
   if (facts.due == last_ && now < not_before_) return false;
   repeated_ = facts.due == last_ ? repeated_ + 1 : 0;

@@ -18,7 +18,6 @@ namespace {
 
 constexpr char kRecoveryConf[] = "mainstay.recovery.conf";
 constexpr char kIncludeRecovery[] = "include 'mainstay.recovery.conf'\n";
-constexpr size_t kMaxConfBytes = 4 << 20;
 
 }  // namespace
 

@@ -16,6 +16,8 @@
 
 namespace mainstay::engine::postgres {
 
+inline constexpr size_t kMaxConfBytes = 4 << 20;  // of one configuration file
+
 // What the database is told of its role; everything of mainstay.conf that is not from the configuration. Kept
 // in the file itself (a comment), so that it is known after a restart of the agent.
 struct RoleState {

@@ -17,7 +17,6 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-constexpr size_t kMaxConf = 4 << 20;
 constexpr Duration kSummaryCheckInterval = std::chrono::seconds(15);
 constexpr Duration kSummarizeAgain = std::chrono::hours(6);
 
@@ -30,13 +29,13 @@ constexpr char kUnsummarized[] =
 
 // Writes only what differs: a file system without changes needs no fsync.
 absl::Status WriteIfChanged(const std::string& path, const std::string& text) {
-  const auto have = ReadFile(path, kMaxConf);
+  const auto have = ReadFile(path, kMaxConfBytes);
   if (have.ok() && *have == text) return absl::OkStatus();
   return AtomicWriteFile(path, text, {.mode = 0600});
 }
 
 absl::StatusOr<std::string> ReadOrEmpty(const std::string& path) {
-  auto text = ReadFile(path, kMaxConf);
+  auto text = ReadFile(path, kMaxConfBytes);
   if (absl::IsNotFound(text.status())) return std::string();
   return text;
 }
@@ -63,7 +62,7 @@ ConfStore::ConfStore(const Instance& instance, const SettingsGuard& guard, Contr
 
 void ConfStore::LoadRole() {
   if (role_known_) return;
-  const auto text = ReadFile(dir_.In(kConfName), kMaxConf);
+  const auto text = ReadFile(dir_.In(kConfName), kMaxConfBytes);
   const auto role = text.ok() ? ParseRole(*text) : absl::StatusOr<RoleState>(text.status());
   if (role.ok()) {
     role_ = *role;

@@ -18,7 +18,6 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-constexpr size_t kMaxConf = 4 << 20;
 constexpr int kMaxDepth = 10;  // as the server's
 
 // Presets that fit most servers. The others have a setting of their own (postgresql.slot_wal_cap), or Mainstay
@@ -65,7 +64,7 @@ std::string PathFrom(const std::string& folder, const std::string& path) {
 }
 
 void Read(const std::string& path, int depth, std::map<std::string, std::string>* out) {
-  const auto text = ReadFile(path, kMaxConf);
+  const auto text = ReadFile(path, kMaxConfBytes);
   if (!text.ok() || depth > kMaxDepth) return;
   for (const absl::string_view line : absl::StrSplit(*text, '\n')) {
     auto [name, value] = ParseLine(line);

@@ -20,7 +20,6 @@ using std::chrono::seconds;
 
 namespace {
 
-constexpr size_t kMaxConf = 4 << 20;
 constexpr int kRounds = 8;  // unknown names are told first, then wrong values, then what does not go together
 
 // A parameter that only needs a restart is listed with an error as well.
@@ -154,7 +153,7 @@ absl::Status SettingsReview::AskParser(const char* question, MonoTime deadline) 
       guard_.MarkValidated();
       break;
     }
-    const auto conf = ReadFile(dir_.In(kConfName), kMaxConf);
+    const auto conf = ReadFile(dir_.In(kConfName), kMaxConfBytes);
     if (!guard_.Refuse(*words, conf.value_or("")) && !guard_.StartFailed(*words)) break;
     MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), role));
   }
@@ -174,7 +173,7 @@ absl::Status SettingsReview::StartEnded(MonoTime deadline) {
   // files, certificates above all, come back: their settings stay.)
   const bool library =
       absl::StrContains(why, "could not access file") || absl::StrContains(why, "could not load library");
-  const auto conf = ReadFile(dir_.In(kConfName), kMaxConf);
+  const auto conf = ReadFile(dir_.In(kConfName), kMaxConfBytes);
   if (guard_.StartFailed(why.empty() ? "its log says why" : why) ||
       (library && guard_.Refuse(why, conf.value_or(""))))
     ReportProblems();
@@ -203,7 +202,7 @@ absl::StatusOr<bool> SettingsReview::ServerTakes(MonoTime deadline) {
     }
   }
   if (hba.size() > 0) {
-    const auto text = ReadFile(dir_.In("pg_hba.conf"), kMaxConf);
+    const auto text = ReadFile(dir_.In("pg_hba.conf"), kMaxConfBytes);
     const std::vector<std::string> lines = absl::StrSplit(text.value_or(""), '\n');
     for (int i = 0; i < hba.size(); ++i) {
       const auto number = static_cast<size_t>(std::max<int64_t>(hba.number(i, 0), 1));
