@@ -175,7 +175,7 @@ absl::Status Cloner::CloneInto(Connection* session, const Target& target, const 
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
   MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.New()));
-  MAINSTAY_RETURN_IF_ERROR(Touch(dir_.New() + "/mainstay.fresh"));
+  MAINSTAY_RETURN_IF_ERROR(Touch(dir_.New() + kFreshFile));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string old, shim_.SwapDataDir(dir_.New(), deadline));
   NoteOwnFolders(old, *plan);
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kRewinding, false));

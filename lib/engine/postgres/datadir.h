@@ -31,6 +31,8 @@ namespace mainstay::engine::postgres {
 inline constexpr char kRestoredFile[] = "/mainstay.restored";
 // The request for which they were made. It stays when they take their place, and tells a repetition of it.
 inline constexpr char kPreparedByFile[] = "/mainstay.prepared-by";
+// Cloned or rewound: the data need the primary's stream to become consistent.
+inline constexpr char kFreshFile[] = "/mainstay.fresh";
 
 enum class Marker : uint8_t { kRewinding, kReinit };
 

@@ -13,13 +13,6 @@ namespace mainstay::engine::postgres {
 
 using std::chrono::seconds;
 
-namespace {
-
-constexpr char kFreshFile[] =
-    "mainstay.fresh";  // cloned or rewound: needs the leader's stream to become consistent
-
-}  // namespace
-
 Follower::Follower(const Instance& instance, const SettingsGuard& guard, ControlSession& control,
                    ConfStore& conf, WalPosition& wal, LeaderClient& leader, ReplicationSlots& slots,
                    Postmaster& postmaster, Detacher& detacher)
@@ -74,7 +67,7 @@ absl::Status Follower::StartAttached(const Target& target, MonoTime deadline) {
   board_.Say("");
   if (status.ok()) {
     fresh_failures_ = 0;
-    return Remove(dir_.In(kFreshFile));
+    return Remove(dir_.path() + kFreshFile);
   }
   if (!absl::IsDeadlineExceeded(status)) {
     fresh_failures_++;
@@ -127,14 +120,14 @@ absl::Status Follower::FollowRunning(Connection* session, const Target& target, 
       CountLost(target.member.name, at.timeline, at.offset, ancestry.beyond);
     return Rejoin(session, target, facts, ancestry, deadline);
   }
-  MAINSTAY_RETURN_IF_ERROR(Remove(dir_.In(kFreshFile)));
+  MAINSTAY_RETURN_IF_ERROR(Remove(dir_.path() + kFreshFile));
   MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
   return Attach(target, deadline);
 }
 
 absl::Status Follower::FollowStopped(Connection* session, const Target& target, const LeaderFacts& facts,
                                      MonoTime deadline) {
-  if (Exists(dir_.In(kFreshFile))) {
+  if (Exists(dir_.path() + kFreshFile)) {
     if (fresh_failures_ >= 2 || comparer_.StreamIsGone(session, facts, deadline))
       return Clone(session, target, facts, deadline);
     MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));

@@ -82,7 +82,7 @@ absl::Status Rewinder::RewindOnce(const Target& target, bool* touched, MonoTime 
         absl::StrCat(target.member.name, " no longer has the log from the last common checkpoint on"));
   // It copied the leader's files over ours: identity and
   // role are rewritten before the data count as usable.
-  MAINSTAY_RETURN_IF_ERROR(Touch(dir_.In("mainstay.fresh")));
+  MAINSTAY_RETURN_IF_ERROR(Touch(dir_.path() + kFreshFile));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), StandbyRole(target.epoch)));
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir_.path()).status());
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
