@@ -1,5 +1,5 @@
-// The checks of /livez, /readyz and /startupz, and the agent's gauges, as pure functions of a view. Used by
-// api_servers.cc and its tests.
+// The checks of /livez, /readyz and /startupz, as pure functions of a view.
+// The checks by role (/primary, /replica) are HealthCode in agent/patroni/patroni.h.
 #ifndef MAINSTAY_AGENT_HTTP_HEALTH_CHECKS_H_
 #define MAINSTAY_AGENT_HTTP_HEALTH_CHECKS_H_
 
@@ -8,7 +8,6 @@
 
 #include "lib/base/time.h"
 #include "lib/http/server.h"
-#include "lib/metrics/metrics.h"
 #include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
@@ -34,10 +33,6 @@ bool AllOk(const std::vector<Check>& checks);
 // at one alone. Codes: 200, 503, and 404 for a check that there is not.
 http::Response ProbeAnswer(const http::Request& request, const std::string& page, const std::string& check,
                            const std::vector<Check>& checks);
-
-// mainstay_* metrics that are read off the view.
-void WriteViewMetrics(const rpc::StatusView& view, MonoTime now, metrics::Writer& w);
-std::string LandingPage(const rpc::StatusView& view);
 
 }  // namespace mainstay::agent
 

@@ -7,7 +7,7 @@
 #include <mutex>
 #include <utility>
 
-#include "agent/http/health_checks.h"
+#include "agent/http/view_metrics.h"
 #include "lib/base/memory.h"
 
 namespace mainstay::agent {

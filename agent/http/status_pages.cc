@@ -12,6 +12,19 @@
 #include "lib/rpc/json.h"
 
 namespace mainstay::agent {
+namespace {
+
+std::string LandingPage(const rpc::StatusView& view) {
+  // Names are [a-z0-9-], checked by the configuration: nothing to escape.
+  return absl::StrCat(
+      "<!doctype html><title>Mainstay ", view.member, "</title><h1>Mainstay: ", view.cluster, "/",
+      view.member,
+      "</h1><ul><li><a href=\"/metrics\">/metrics</a><li><a href=\"/status\">/status</a>"
+      "<li><a href=\"/decisions\">/decisions</a><li><a href=\"/livez?verbose\">/livez</a>"
+      "<li><a href=\"/readyz?verbose\">/readyz</a><li><a href=\"/startupz?verbose\">/startupz</a></ul>\n");
+}
+
+}  // namespace
 
 http::Response Landing(const rpc::StatusView& view) {
   return {.status = 200, .content_type = "text/html; charset=utf-8", .body = LandingPage(view)};

@@ -28,12 +28,6 @@ bool PostgresEngine::CheckDisksFull(MonoTime now) {
   return disk_full_;
 }
 
-absl::StatusOr<LogEnd> PostgresEngine::Promote(const election::EngineRequest& op, MonoTime deadline) {
-  absl::StatusOr<LogEnd> end = PromoteStandby(op, deadline);
-  if (!end.ok()) return postmaster_.WithDisks(end.status());
-  return end;
-}
-
 absl::Status PostgresEngine::StartPrimary(election::Epoch epoch, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(standing_.AwaitArmed(&shim_, canceller_, epoch, milliseconds(20), deadline));
   // Not before it is certain that it will be opened: a lock that is lost now leaves data that nobody needs.

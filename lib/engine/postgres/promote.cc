@@ -102,4 +102,11 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   return FinishOpening(op, before.timeline, deadline);
 }
 
+// After a failure the election stops the server and releases the lock: ActOpenFailed in lib/election/rows_open.cc.
+absl::StatusOr<LogEnd> PostgresEngine::Promote(const election::EngineRequest& op, MonoTime deadline) {
+  absl::StatusOr<LogEnd> end = PromoteStandby(op, deadline);
+  if (!end.ok()) return postmaster_.WithDisks(end.status());
+  return end;
+}
+
 }  // namespace mainstay::engine::postgres

@@ -1,0 +1,197 @@
+#include "agent/http/view_metrics.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "lib/base/wall_clock.h"
+
+namespace mainstay::agent {
+namespace {
+
+using election::DbState;
+using election::Role;
+using metrics::Type;
+
+double Seconds(Duration d) { return std::chrono::duration<double>(d).count(); }
+
+void Gauge(metrics::Writer& w, absl::string_view name, absl::string_view help, double value) {
+  w.Family(name, Type::kGauge, help);
+  w.Sample(value);
+}
+
+// One series per value, 1 for the current one.
+template <typename T, size_t N>
+void States(metrics::Writer& w, absl::string_view name, absl::string_view help, const std::string& label,
+            const std::pair<T, const char*> (&values)[N], T current) {
+  w.Family(name, Type::kGauge, help);
+  for (const auto& [value, text] : values) w.Sample({{label, text}}, value == current ? 1 : 0);
+}
+
+constexpr std::pair<Role, const char*> kRoles[] = {{Role::kUnknown, "unknown"},
+                                                   {Role::kReplica, "replica"},
+                                                   {Role::kPrimary, "primary"},
+                                                   {Role::kFenced, "fenced"}};
+constexpr std::pair<DbState, const char*> kDbStates[] = {{DbState::kUnknown, "unknown"},
+                                                         {DbState::kStopped, "stopped"},
+                                                         {DbState::kStarting, "starting"},
+                                                         {DbState::kRunning, "running"},
+                                                         {DbState::kDead, "dead"}};
+constexpr std::pair<election::Durability, const char*> kDurabilities[] = {
+    {election::Durability::kAsync, "async"},
+    {election::Durability::kGuarded, "guarded"},
+    {election::Durability::kStrict, "strict"}};
+
+void WriteLock(const rpc::StatusView& v, MonoTime now, metrics::Writer& w) {
+  w.Family("mainstay_lease_held", Type::kGauge, "1 while this member holds the lock and may write.");
+  const bool held = !v.lock.permitted_until.is_past() && v.lock.permitted_until > now;
+  w.Sample({{"lock", v.lock.where}}, held ? 1 : 0);
+  Gauge(w, "mainstay_lease_epoch", "Newest epoch that this member knows.", static_cast<double>(v.epoch));
+  Gauge(w, "mainstay_lease_seconds_until_deadline", "Time this member may still write; 0: no lease.",
+        held ? Seconds(v.lock.permitted_until - now) : 0);
+  Gauge(w, "mainstay_lease_healthy", "1 if the lock answered the last request.",
+        v.lock.health == rpc::LockHealth::kOk ? 1 : 0);
+  if (!v.lock.record_changed_at.is_past()) {
+    Gauge(w, "mainstay_lease_record_age_seconds", "Time since this member saw the lock change.",
+          Seconds(now - v.lock.record_changed_at));
+  }
+}
+
+void WriteMembers(const rpc::StatusView& v, MonoTime now, metrics::Writer& w) {
+  w.Family("mainstay_member_age_seconds", Type::kGauge, "Age of a member's last report.");
+  for (const auto& m : v.members) {
+    if (!m.heard_at.is_past())
+      w.Sample({{"member", m.name}}, Seconds(std::max(Duration::zero(), now - m.heard_at)));
+  }
+  w.Family("mainstay_member_lag_bytes", Type::kGauge, "How far a member's log is behind the primary's.");
+  for (const auto& m : v.members) {
+    if (m.lag_bytes) w.Sample({{"member", m.name}}, static_cast<double>(*m.lag_bytes));
+  }
+  w.Family("mainstay_member_voter", Type::kGauge, "1 while this member is in the recorded sync set.");
+  for (const auto& m : v.members) w.Sample({{"member", m.name}}, m.voter ? 1 : 0);
+  w.Family("mainstay_member_sync", Type::kGauge, "1 if the primary waits for this member's acknowledgement.");
+  for (const auto& m : v.members) w.Sample({{"member", m.name}}, m.sync ? 1 : 0);
+}
+
+// Newest last; what is not known has no sample.
+void WriteLosses(const rpc::LossesView& losses, metrics::Writer& w) {
+  w.Family("mainstay_losses_total", Type::kCounter,
+           "Failovers that may have lost acknowledged writes, reported by the new primary (takeover) and by "
+           "the member that discarded them (rejoin).");
+  w.Sample({{"found", "takeover"}}, static_cast<double>(losses.takeovers));
+  w.Sample({{"found", "rejoin"}}, static_cast<double>(losses.rejoins));
+  w.Family("mainstay_losses_of_unknown_size_total", Type::kCounter, "Losses of unknown size.");
+  w.Sample(static_cast<double>(losses.bytes_unknown));
+  const rpc::LossView* last = losses.newest.empty() ? nullptr : &losses.newest.back();
+  w.Family("mainstay_last_loss_timestamp_seconds", Type::kGauge, "When the last loss was found.");
+  if (last != nullptr) w.Sample(static_cast<double>(last->unix_ms) / 1000);
+  w.Family("mainstay_last_loss_bytes", Type::kGauge, "Minimum size of the last loss.");
+  if (last != nullptr && last->bytes) w.Sample(static_cast<double>(*last->bytes));
+  w.Family("mainstay_last_loss_window_seconds", Type::kGauge, "Maximum time span of the lost writes.");
+  if (last != nullptr && last->since_ms != 0 && last->until_ms != 0)
+    w.Sample(static_cast<double>(std::max<int64_t>(0, last->until_ms - last->since_ms)) / 1000);
+  w.Family("mainstay_last_loss_changes", Type::kGauge, "Keys changed by the lost writes, at most.");
+  if (last != nullptr && last->changes) w.Sample(static_cast<double>(*last->changes));
+}
+
+void WriteFailing(const rpc::StatusView& v, metrics::Writer& w) {
+  w.Family("mainstay_failing_operation", Type::kGauge,
+           "Consecutive failures of the last failed database operation; absent once it succeeds.");
+  if (v.failing_times > 0) w.Sample({{"operation", v.failing}}, v.failing_times);
+}
+
+double FromMillis(int64_t ms) { return static_cast<double>(ms) / 1000; }
+
+// Of the primary alone, where WAL is archived.
+void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w) {
+  w.Family("mainstay_archive_lag_seconds", Type::kGauge,
+           "Age of the newest write known to be archived: what losing all members would cost.");
+  if (a.complete_ms != 0) w.Sample(FromMillis(std::max<int64_t>(0, unix_ms - a.complete_ms)));
+  Gauge(w, "mainstay_archive_lag_bytes", "WAL that is not archived yet.",
+        static_cast<double>(a.flushed - std::min(a.flushed, a.stored)));
+  Gauge(w, "mainstay_archive_failing", "1 while WAL cannot be archived.", a.problem.empty() ? 0 : 1);
+  w.Family("mainstay_archive_oldest_restorable_timestamp_seconds", Type::kGauge, "Earliest restorable time.");
+  if (a.since_ms != 0) w.Sample(FromMillis(a.since_ms));
+  w.Family("mainstay_archive_newest_restorable_timestamp_seconds", Type::kGauge, "Latest restorable time.");
+  if (a.since_ms != 0 && a.complete_ms != 0) w.Sample(FromMillis(a.complete_ms));
+  Gauge(w, "mainstay_archive_gap", "1 while a period between two archives cannot be restored.",
+        a.gap.empty() ? 0 : 1);
+  w.Family("mainstay_backup_last_success_timestamp_seconds", Type::kGauge,
+           "When the newest base backup finished.");
+  if (a.backup_ms != 0) w.Sample(FromMillis(a.backup_ms));
+  w.Family("mainstay_backup_last_duration_seconds", Type::kGauge, "Duration of the newest base backup.");
+  if (a.backup_ms != 0) w.Sample(FromMillis(a.backup_took_ms));
+  w.Family("mainstay_backup_last_stored_bytes", Type::kGauge, "Stored size of the newest base backup.");
+  if (a.backup_ms != 0) w.Sample(static_cast<double>(a.backup_stored_bytes));
+  const int64_t interval_ms =
+      std::chrono::duration_cast<std::chrono::milliseconds>(a.backup_interval).count();
+  Gauge(w, "mainstay_backup_overdue", "1 if the newest base backup is older than twice backup.interval.",
+        interval_ms != 0 && a.backup_ms != 0 && unix_ms - a.backup_ms > 2 * interval_ms ? 1 : 0);
+  Gauge(w, "mainstay_backup_failing", "1 if the last scheduled base backup failed.",
+        a.backup_problem.empty() ? 0 : 1);
+  w.Family("mainstay_restore_proven_timestamp_seconds", Type::kGauge, "When a restore drill last passed.");
+  if (a.drill.proven_ms != 0) w.Sample(FromMillis(a.drill.proven_ms));
+  w.Family("mainstay_restore_proven_seconds", Type::kGauge, "Restore time of the last passed drill.");
+  if (a.drill.proven_ms != 0) w.Sample(FromMillis(a.drill.took_ms));
+  Gauge(w, "mainstay_restore_drill_failing", "1 if the last restore drill found a problem.",
+        a.drill.failed_ms != 0 ? 1 : 0);
+  Gauge(w, "mainstay_restore_drill_overdue", "1 if no restore drill passed within twice its --every.",
+        rpc::IsOverdue(a.drill, unix_ms) ? 1 : 0);
+}
+
+void WriteDumps(const rpc::DumpView& d, int64_t unix_ms, metrics::Writer& w) {
+  w.Family("mainstay_dump_last_success_timestamp_seconds", Type::kGauge,
+           "When the newest logical dump began; on the primary and the dumping standby.");
+  if (d.newest_ms != 0) w.Sample(FromMillis(d.newest_ms));
+  Gauge(w, "mainstay_dump_overdue", "1 if the newest logical dump is older than twice backup.dumps.interval.",
+        rpc::IsOverdue(d, unix_ms) ? 1 : 0);
+  Gauge(w, "mainstay_dump_failing", "1 if the last scheduled logical dump failed here.",
+        d.problem.empty() ? 0 : 1);
+}
+
+// Where there is no primary: neither role nor position nor durability.
+void WriteBrokerViewMetrics(const rpc::StatusView& v, metrics::Writer& w) {
+  Gauge(w, "mainstay_up", "1 while the database runs.", v.database.state == DbState::kRunning ? 1 : 0);
+  Gauge(w, "mainstay_shim_connected", "1 while the shim answers.", v.shim_connected ? 1 : 0);
+  Gauge(w, "mainstay_warnings", "Warnings in `mainstay status`.", static_cast<double>(v.warnings.size()));
+  WriteFailing(v, w);
+}
+
+}  // namespace
+
+void WriteViewMetrics(const rpc::StatusView& v, MonoTime now, metrics::Writer& w) {
+  w.Family("mainstay_build_info", Type::kGauge, "Agent and database versions; always 1.");
+  w.Sample({{"version", v.agent_version}, {"engine", v.engine}, {"engine_version", v.database.version}}, 1);
+  if (v.broker != nullptr) return WriteBrokerViewMetrics(v, w);
+  States(w, "mainstay_role", "Role of this member; 1 for the current one.", "role", kRoles, v.role);
+  States(w, "mainstay_database_state", "State of this member's database; 1 for the current one.", "state",
+         kDbStates, v.database.state);
+  Gauge(w, "mainstay_up", "1 while the database runs.", v.database.state == DbState::kRunning ? 1 : 0);
+  Gauge(w, "mainstay_database_timeline", "Timeline of this member's database.", v.database.timeline);
+  Gauge(w, "mainstay_database_position_bytes", "End of this member's log.",
+        static_cast<double>(v.database.offset));
+  w.Family("mainstay_lost_log_bytes_total", Type::kCounter,
+           "Unreplicated log that this member discarded when rejoining after a failover. It holds "
+           "acknowledged writes only with durability async, or after a failover that accepted loss.");
+  w.Sample(static_cast<double>(v.database.lost_bytes));
+  WriteLosses(v.losses, w);
+  WriteLock(v, now, w);
+  States(w, "mainstay_durability", "Durability in force; 1 for the current one.", "mode", kDurabilities,
+         v.durability.in_force);
+  Gauge(w, "mainstay_durability_degraded", "1 while the durability in force is not the requested one.",
+        v.durability.in_force == v.durability.requested ? 0 : 1);
+  Gauge(w, "mainstay_sync_standbys", "Standbys that can acknowledge writes.",
+        static_cast<double>(v.durability.sync.names.size()));
+  Gauge(w, "mainstay_paused", "1 while automatic failover is paused.", v.paused ? 1 : 0);
+  Gauge(w, "mainstay_fenced", "1 while this member is fenced by an administrator.", v.fenced ? 1 : 0);
+  Gauge(w, "mainstay_shim_connected", "1 while the shim answers.", v.shim_connected ? 1 : 0);
+  Gauge(w, "mainstay_pending_restart", "Parameters waiting for a database restart.",
+        static_cast<double>(v.database.pending_restart.size()));
+  Gauge(w, "mainstay_warnings", "Warnings in `mainstay status`.", static_cast<double>(v.warnings.size()));
+  WriteFailing(v, w);
+  WriteMembers(v, now, w);
+  if (v.archive != nullptr) WriteArchive(*v.archive, UnixMillis(), w);
+  if (v.dumps != nullptr) WriteDumps(*v.dumps, UnixMillis(), w);
+}
+
+}  // namespace mainstay::agent

@@ -1,0 +1,15 @@
+// The mainstay_* metrics that are read off the status view.
+#ifndef MAINSTAY_AGENT_HTTP_VIEW_METRICS_H_
+#define MAINSTAY_AGENT_HTTP_VIEW_METRICS_H_
+
+#include "lib/base/time.h"
+#include "lib/metrics/metrics.h"
+#include "lib/rpc/port/status_view.h"
+
+namespace mainstay::agent {
+
+void WriteViewMetrics(const rpc::StatusView& view, MonoTime now, metrics::Writer& w);
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_HTTP_VIEW_METRICS_H_
