@@ -13,6 +13,7 @@ std::string At(const google::protobuf::Timestamp& t) { return FormatUtcSeconds(t
 
 std::string Range(const v1::Archive& a, int64_t now) {
   if (!a.has_restorable_from()) {
+    if (a.gap().has_from()) return "earlier times can be restored";
     return a.id().empty() ? "not known yet what can be restored"
                           : "nothing can be restored yet, there is no base backup";
   }
@@ -28,7 +29,10 @@ std::string Range(const v1::Archive& a, int64_t now) {
 std::string Gap(const v1::ArchiveGap& gap) {
   return absl::StrCat("; not what was written ",
                       gap.has_from() ? absl::StrCat("from ", At(gap.from())) : "before that archive began",
-                      gap.has_to() ? absl::StrCat(" to ", At(gap.to())) : "");
+                      gap.has_to()     ? absl::StrCat(" to ", At(gap.to()))
+                      : gap.has_from() ? " on"
+                                       : "",
+                      gap.has_from() ? " (`mainstay backup list` shows the times before)" : "");
 }
 
 std::string Proven(const v1::RestoreDrill& drill) {

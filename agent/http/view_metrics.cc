@@ -106,11 +106,13 @@ double FromMillis(int64_t ms) { return static_cast<double>(ms) / 1000; }
 void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w) {
   w.Family("mainstay_archive_lag_seconds", Type::kGauge,
            "Age of the newest write known to be archived: what losing all members would cost.");
-  if (a.complete_ms != 0) w.Sample(FromMillis(std::max<int64_t>(0, unix_ms - a.complete_ms)));
+  if (const int64_t since = rpc::BehindSince(a); since != 0)
+    w.Sample(FromMillis(std::max<int64_t>(0, unix_ms - since)));
   Gauge(w, "mainstay_archive_lag_bytes", "WAL that is not archived yet.",
         static_cast<double>(a.flushed - std::min(a.flushed, a.stored)));
   Gauge(w, "mainstay_archive_failing", "1 while WAL cannot be archived.", a.problem.empty() ? 0 : 1);
-  w.Family("mainstay_archive_oldest_restorable_timestamp_seconds", Type::kGauge, "Earliest restorable time.");
+  w.Family("mainstay_archive_oldest_restorable_timestamp_seconds", Type::kGauge,
+           "Any second since then can be restored.");
   if (a.since_ms != 0) w.Sample(FromMillis(a.since_ms));
   w.Family("mainstay_archive_newest_restorable_timestamp_seconds", Type::kGauge, "Latest restorable time.");
   if (a.since_ms != 0 && a.complete_ms != 0) w.Sample(FromMillis(a.complete_ms));
@@ -123,10 +125,8 @@ void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w
   if (a.backup_ms != 0) w.Sample(FromMillis(a.backup_took_ms));
   w.Family("mainstay_backup_last_stored_bytes", Type::kGauge, "Stored size of the newest base backup.");
   if (a.backup_ms != 0) w.Sample(static_cast<double>(a.backup_stored_bytes));
-  const int64_t interval_ms =
-      std::chrono::duration_cast<std::chrono::milliseconds>(a.backup_interval).count();
-  Gauge(w, "mainstay_backup_overdue", "1 if the newest base backup is older than twice backup.interval.",
-        interval_ms != 0 && a.backup_ms != 0 && unix_ms - a.backup_ms > 2 * interval_ms ? 1 : 0);
+  Gauge(w, "mainstay_backup_overdue", "1 if no base backup finished within twice backup.interval.",
+        rpc::IsBackupOverdue(a, unix_ms) ? 1 : 0);
   Gauge(w, "mainstay_backup_failing", "1 if the last scheduled base backup failed.",
         a.backup_problem.empty() ? 0 : 1);
   w.Family("mainstay_restore_proven_timestamp_seconds", Type::kGauge, "When a restore drill last passed.");
@@ -135,7 +135,7 @@ void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w
   if (a.drill.proven_ms != 0) w.Sample(FromMillis(a.drill.took_ms));
   Gauge(w, "mainstay_restore_drill_failing", "1 if the last restore drill found a problem.",
         a.drill.failed_ms != 0 ? 1 : 0);
-  Gauge(w, "mainstay_restore_drill_overdue", "1 if no restore drill passed within twice its --every.",
+  Gauge(w, "mainstay_restore_drill_overdue", "1 if the last passed drill is older than twice its --every.",
         rpc::IsOverdue(a.drill, unix_ms) ? 1 : 0);
 }
 

@@ -31,11 +31,10 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
     out.push_back(absl::StrCat(
         "WAL is not archived", a.failing_ms == 0 ? "" : " since " + FormatUtcSeconds(a.failing_ms), ", ",
         MegaBytes(behind), " wait: ", a.problem, ". The agent keeps retrying; the database stays online."));
-  } else if (a.complete_ms != 0 && unix_ms - a.complete_ms > kSlowMs) {
-    out.push_back(
-        absl::StrCat("The archive is ", (unix_ms - a.complete_ms) / 60'000, " minutes and ",
-                     MegaBytes(behind), " behind: ", a.where,
-                     " takes WAL more slowly than it is written. Look at the storage and the network."));
+  } else if (const int64_t since = rpc::BehindSince(a); since != 0 && unix_ms - since > kSlowMs) {
+    out.push_back(absl::StrCat(
+        "The archive is ", (unix_ms - since) / 60'000, " minutes and ", MegaBytes(behind), " behind: ",
+        a.where, " takes WAL more slowly than it is written. Look at the storage and the network."));
   }
   if (a.cap != 0 && behind > a.cap / 2) {
     out.push_back(absl::StrCat(
@@ -56,17 +55,17 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
     out.push_back(absl::StrCat("Another cluster writes to the same place in ", a.where, ": ", a.other_cluster,
                                ". Give one of them another backup.url; if it is gone, delete its folder."));
   }
-  const int64_t interval_ms =
-      std::chrono::duration_cast<std::chrono::milliseconds>(a.backup_interval).count();
-  if (interval_ms != 0 && a.backup_ms != 0 && unix_ms - a.backup_ms > 2 * interval_ms) {
-    out.push_back(absl::StrCat("The newest base backup is from ", FormatUtcSeconds(a.backup_ms),
-                               ", older than twice backup.interval. `mainstay backup` makes one now and says "
-                               "what is wrong."));
+  if (rpc::IsBackupOverdue(a, unix_ms)) {
+    out.push_back(absl::StrCat(
+        a.backup_ms != 0 ? "The newest base backup is from " : "The archive has no base backup and is from ",
+        FormatUtcSeconds(a.backup_ms != 0 ? a.backup_ms : a.created_ms),
+        ", older than twice backup.interval. `mainstay backup` makes one now and says "
+        "what is wrong."));
   }
   if (a.drill.failed_ms != 0) {
     out.push_back(absl::StrCat(
         "The restore drill of ", FormatUtcSeconds(a.drill.failed_ms), " found a problem: ", a.drill.problem,
-        ". `mainstay backup verify` reads the backup again; `mainstay backup` makes another."));
+        ". `mainstay backup verify` reads the backup again; `mainstay backup --full` makes another."));
   } else if (rpc::IsOverdue(a.drill, unix_ms)) {
     out.push_back(absl::StrCat("No restore drill has ended since ", FormatUtcSeconds(a.drill.proven_ms),
                                ": look at the job that runs `mainstay backup drill`."));

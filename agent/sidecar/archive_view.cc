@@ -29,6 +29,7 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   out->stored = archive.stored;
   out->flushed = archive.flushed;
   out->complete_ms = archive.complete_ms;
+  out->started_ms = archive.started_ms;
   out->problem = archive.problem;
   out->failing_ms = archive.failing_ms;
   out->cap = config.postgresql.slot_wal_cap_bytes;
@@ -41,6 +42,7 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   const backup::ArchiveSummary& known = backups.archive;
   if (known.info.id != archive.archive) return out;  // the backups are of another one, or not read yet
   out->id = archive.archive;
+  out->created_ms = known.info.created_ms;
   out->drill = MakeDrillView(backups.drills);
   if (known.former_kept) {
     out->gap = known.info.reason;

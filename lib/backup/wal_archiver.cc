@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -25,11 +26,17 @@ using store::Content;
 
 constexpr int kSegmentsATurn = 16;
 constexpr Duration kMostPatience = std::chrono::minutes(10);
+constexpr uint64_t kSpoolMargin = 1 << 20;
+constexpr uint64_t kMaxSpoolNeed = 64 << 20;  // with this much room, the disk is a better bet than memory
 
-// A file without a name; in memory when the disk is full, as then WAL has to leave more than ever.
-UniqueFd OpenSpool(const std::string& dir) {
+// A file without a name; in memory when the disk has no room for `bytes`, as then WAL has to leave more than ever.
+UniqueFd OpenSpool(const std::string& dir, uint64_t bytes) {
   UniqueFd fd(open(dir.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
-  if (fd.valid() && posix_fallocate(fd.get(), 0, 1 << 20) == 0 && ftruncate(fd.get(), 0) == 0) return fd;
+  struct statvfs disk {};
+  const bool room = fd.valid() && fstatvfs(fd.get(), &disk) == 0 &&
+                    disk.f_bavail * disk.f_frsize >= std::min(bytes, kMaxSpoolNeed) + kSpoolMargin;
+  // A quota shows only when blocks are taken.
+  if (room && posix_fallocate(fd.get(), 0, kSpoolMargin) == 0 && ftruncate(fd.get(), 0) == 0) return fd;
   return UniqueFd(memfd_create("mainstay-wal", MFD_CLOEXEC));
 }
 
@@ -40,10 +47,23 @@ ArchiveStatus WalArchiver::status() const {
   return status_;
 }
 
+void WalArchiver::WasStandby() {
+  was_standby_ = true;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  status_.complete_ms = status_.started_ms = 0;  // of an earlier term
+}
+
 absl::Status WalArchiver::Step() {
-  const int64_t began_ms = UnixMillis();
-  const absl::Status status = Run();
-  if (absl::IsDeadlineExceeded(status)) patience_ = std::min(patience_ * 2, kMostPatience);
+  for (;;) {
+    const int64_t began_ms = UnixMillis();
+    const absl::StatusOr<bool> all = Turn();
+    if (absl::IsDeadlineExceeded(all.status())) patience_ = std::min(patience_ * 2, kMostPatience);
+    Publish(all.status(), began_ms);  // after each turn: with a slow storage the step never ends
+    if (!all.ok() || *all) return all.status();
+  }
+}
+
+void WalArchiver::Publish(const absl::Status& status, int64_t began_ms) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (status.ok()) status_.failing_ms = 0;
   if (!status.ok() && status_.failing_ms == 0) status_.failing_ms = began_ms;
@@ -51,14 +71,7 @@ absl::Status WalArchiver::Step() {
   status_.archive = info_.id;
   status_.stored = next_ + tail_;
   status_.problem = std::string(status.message());
-  return status;
-}
-
-absl::Status WalArchiver::Run() {
-  for (;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const bool all, Turn());
-    if (all) return absl::OkStatus();
-  }
+  if (status_.started_ms == 0) status_.started_ms = began_ms;
 }
 
 absl::StatusOr<bool> WalArchiver::Turn() {
@@ -113,7 +126,7 @@ absl::StatusOr<UniqueFd> WalArchiver::OpenSegment(uint64_t start) const {
 
 absl::StatusOr<UniqueFd> WalArchiver::Compress(int segment_fd, uint64_t start, uint64_t from, uint64_t to,
                                                uint64_t* size) const {
-  UniqueFd spool = OpenSpool(options_.spool_dir);
+  UniqueFd spool = OpenSpool(options_.spool_dir, to - from);
   *size = 0;
   std::optional<AgeMark> mark;
   if (!options_.recipients.empty() && to - from == info_.segment) {
@@ -179,8 +192,9 @@ absl::Status WalArchiver::StoreSegment(MonoTime deadline) {
     return FinishSegment(deadline);
   }
   if (!segment.ok()) return segment.status();
-  MAINSTAY_ASSIGN_OR_RETURN(segment, WithoutPadding(*std::move(segment), next_, info_.segment,
-                                                    [&] { return OpenSpool(options_.spool_dir); }));
+  MAINSTAY_ASSIGN_OR_RETURN(segment, WithoutPadding(*std::move(segment), next_, info_.segment, [&] {
+                              return OpenSpool(options_.spool_dir, info_.segment);
+                            }));
   uint64_t size = 0;
   MAINSTAY_ASSIGN_OR_RETURN(const UniqueFd spool, Compress(segment->get(), next_, 0, info_.segment, &size));
   const std::string object = info_.Folder() + Encrypted(SegmentObject(file));

@@ -38,6 +38,7 @@ struct ArchiveStatus {
   uint64_t stored = 0;      // all WAL up to here is stored
   uint64_t flushed = 0;     // and there was so much at the last look
   int64_t complete_ms = 0;  // what was acknowledged until this time (Unix) is stored; 0: none yet
+  int64_t started_ms = 0;   // when this member began to archive (Unix)
   uint64_t begun = 0;       // archives that began since the agent started
   std::string problem;      // of the last step; "" : it went well
   int64_t failing_ms = 0;   // since when no step has gone well (Unix); 0: the last one did
@@ -64,7 +65,7 @@ class WalArchiver {
   // Stores everything that the server has flushed until now. Nothing on a standby.
   absl::Status Step();
   // The server has streamed from another member: its next timeline begins by a failover, not by a restore.
-  void WasStandby() { was_standby_ = true; }
+  void WasStandby();
   ArchiveStatus status() const;
 
  private:
@@ -74,7 +75,7 @@ class WalArchiver {
     std::string object;
   };
 
-  absl::Status Run();
+  void Publish(const absl::Status& status, int64_t began_ms);
   absl::StatusOr<bool> Turn();  // all is stored
   MonoTime Until() const { return BootClock().Now() + patience_; }
   // Knows the archive and where to go on.

@@ -121,13 +121,11 @@ struct DatabaseView {
   MonoTime probed_at;
 };
 
-// PostgreSQL's archive on the storage (docs/BACKUP.md), as the primary's agent knows it. Times: Unix, 0: not
-// known or none.
 // What the last restore drill found.
 struct DrillView {
   int64_t proven_ms = 0;  // when the last one ended that found no problem; 0: there was none
-  int64_t target_ms = 0,
-          took_ms = 0;    // the second that it restored (0: the newest state), and how long that took
+  int64_t target_ms = 0;  // the second that it restored; 0: the newest state
+  int64_t took_ms = 0;
   int64_t failed_ms = 0;  // when a later one ended that did; 0: there was none
   std::string problem;    // that it found
   int64_t again_ms = 0;   // how often there should be one; 0: nobody knows
@@ -136,11 +134,15 @@ inline bool IsOverdue(const DrillView& d, int64_t unix_ms) {
   return d.again_ms != 0 && d.proven_ms != 0 && unix_ms - d.proven_ms > 2 * d.again_ms;
 }
 
+// PostgreSQL's archive on the storage (docs/BACKUP.md), as the primary's agent knows it. Times: Unix, 0: not
+// known or none.
 struct ArchiveView {
   std::string where;  // the storage, without credentials
   std::string id;
   uint64_t stored = 0, flushed = 0;  // the log up to here is stored; and there is so much
   int64_t complete_ms = 0;           // what was acknowledged until then is stored
+  int64_t created_ms = 0;            // of the archive
+  int64_t started_ms = 0;            // when this member began to archive
   int64_t since_ms = 0;              // from then on any second can be restored
   std::string problem;               // why WAL is not stored; "" : it is
   int64_t failing_ms = 0;            // since when
@@ -161,6 +163,13 @@ struct ArchiveView {
   int64_t gap_from_ms = 0, gap_to_ms = 0;  // what was written in between cannot be restored
   DrillView drill;
 };
+// An archiver that has not caught up yet is behind since its start, at least. 0: not known.
+inline int64_t BehindSince(const ArchiveView& a) { return a.complete_ms != 0 ? a.complete_ms : a.started_ms; }
+inline bool IsBackupOverdue(const ArchiveView& a, int64_t unix_ms) {
+  const int64_t last_ms = a.backup_ms != 0 ? a.backup_ms : a.created_ms;
+  return a.backup_interval != Duration::zero() && last_ms != 0 &&
+         std::chrono::milliseconds(unix_ms - last_ms) > 2 * a.backup_interval;
+}
 
 // Logical dumps by schedule (docs/BACKUP.md#logical-dumps), as the primary's agent and that which makes them know them.
 struct DumpView {

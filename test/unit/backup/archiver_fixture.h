@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
+
 #include "lib/backup/catalog.h"
 #include "lib/backup/kept_wal.h"
 #include "lib/backup/wal_archiver.h"
@@ -25,6 +27,7 @@ class Flaky : public ObjectStore {
   explicit Flaky(std::unique_ptr<ObjectStore> inner) : inner_(std::move(inner)) {}
   absl::Status PutNew(const std::string& name, const store::Content& content, MonoTime deadline) override {
     ++puts;
+    if (before_put) before_put();
     if (!refused.empty() && name.ends_with(refused)) return Away();
     if (Fails()) return Away();
     const absl::Status status = inner_->PutNew(name, content, deadline);
@@ -49,6 +52,7 @@ class Flaky : public ObjectStore {
   absl::StatusOr<bool> RefusesOverwrites(MonoTime) override { return true; }
   void Interrupt() override {}
   std::string Describe() const override { return inner_->Describe(); }
+  std::function<void()> before_put;
   int percent = 0;
   std::string refused;  // objects whose names end so cannot be written
   enum class Proxy : uint8_t {

@@ -1,6 +1,8 @@
 // The archiver on a volume that is not always mounted.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sched.h>
+#include <sys/mount.h>
 
 #include <filesystem>
 #include <functional>
@@ -147,6 +149,17 @@ TEST_F(MountTest, AnObjectThatWentBelowTheMountPoint) {
     EXPECT_TRUE(absl::IsUnavailable(archiver.Step()));
     ASSERT_EQ(archiver.Step(), absl::OkStatus());
   }
+  ExpectAll();
+}
+
+TEST_F(MountTest, WalLeavesADiskWithLessRoomThanASegment) {
+  if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", "none", MS_REC | MS_PRIVATE, nullptr) != 0)
+    GTEST_SKIP() << "needs the right to mount";
+  ASSERT_EQ(mount("spool", spool_.path().c_str(), "tmpfs", 0, "size=1m"), 0);
+  EXPECT_EQ(Step(), absl::OkStatus());
+  primary_.Write(3 * kTestSegment);
+  EXPECT_EQ(Step(), absl::OkStatus());
+  EXPECT_EQ(umount(spool_.path().c_str()), 0);
   ExpectAll();
 }
 

@@ -293,6 +293,19 @@ TEST_F(WalArchiverTest, NeverConfirmsWhatIsNotStored) {
   }
 }
 
+TEST_F(WalArchiverTest, ABacklogShowsBeforeItIsStored) {
+  FakePrimary primary;
+  ASSERT_EQ(Agent(&primary)->Step(), absl::OkStatus());
+  primary.Write(18 * kTestSegment);
+  const auto restarted = Agent(&primary);
+  ArchiveStatus meanwhile;
+  store_.before_put = [&] { meanwhile = restarted->status(); };
+  ASSERT_EQ(restarted->Step(), absl::OkStatus());
+  EXPECT_TRUE(meanwhile.active);
+  EXPECT_NE(meanwhile.started_ms, 0);
+  EXPECT_LT(meanwhile.stored, meanwhile.flushed);
+}
+
 // Agents that end at any moment, failovers, a storage that fails in a third of all calls.
 TEST_F(WalArchiverTest, AnythingAtAnyTime) {
   for (unsigned seed = 0; seed < 5; ++seed) {

@@ -52,6 +52,15 @@ TEST(ArchiveHealth, Warnings) {
   EXPECT_THAT(ArchiveWarnings(a, kNowMs), IsEmpty()) << "only people make backups";
 }
 
+TEST(ArchiveHealth, WhatHasNeverSucceededIsLateToo) {
+  rpc::ArchiveView a = Healthy();
+  a.complete_ms = a.backup_ms = 0;
+  a.created_ms = a.started_ms = kNowMs;
+  EXPECT_THAT(ArchiveWarnings(a, kNowMs + 1000), IsEmpty());
+  EXPECT_THAT(ArchiveWarnings(a, kNowMs + 49 * kHourMs),
+              ElementsAre(HasSubstr("more slowly than it is written"), HasSubstr("has no base backup")));
+}
+
 TEST(ArchiveHealth, WhatBackupsMet) {
   rpc::ArchiveView a = Healthy();
   a.bad_source = "b: checksum verification failure";
