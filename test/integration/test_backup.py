@@ -309,7 +309,7 @@ class Schedule(ClusterCase):
         self.assertLessEqual(len(dumps()), 2)
         self.c.primary().superuser("CREATE DATABASE \"it's\"")
         self.c.wait("a warning", lambda: "The last logical dump failed" in old.ctl("status").stdout.replace("\n            ", " "), 3 * BOUND, 2)
-        self.assertIn("mainstay_dump_failing 1", old.http("/metrics")[1])
+        self.assertIn("\nmainstay_dump_failing 1", old.http("/metrics")[1])
         self.c.primary().superuser("DROP DATABASE \"it's\"")
         self.c.wait("the end of it", lambda: "mainstay_dump_failing 0" in old.http("/metrics")[1], 4 * BOUND, 2)
 

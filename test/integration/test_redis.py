@@ -30,7 +30,7 @@ class Redis(RedisCase):
         """redis_exporter's names at the agent's own port."""
         p = self.c.primary()
         for m in self.c.members:
-            page = self.c.wait("metrics", lambda m=m: (lambda text: text if "redis_up 1" in text else None)(m.http("/metrics")[1]), BOUND)
+            page = self.c.wait("metrics", lambda m=m: (lambda text: text if "\nredis_up 1" in text else None)(m.http("/metrics")[1]), BOUND)
             role = "master" if m is p else "slave"
             self.assertRegex(page, rf'(?m)^redis_instance_info\{{[^}}]*role="{role}"[^}}]*\}} 1$')
             self.assertRegex(page, r"(?m)^redis_connected_clients [1-9]")

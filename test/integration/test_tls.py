@@ -77,7 +77,7 @@ class Tls(unittest.TestCase):
         wrong = c.authority.issue(c.secret[member.name].folder, "wrong", NAME)
         wrong["tls.key"] = c.authority.issue(c.secret[member.name].folder, "other", NAME)["tls.key"]
         c.secret[member.name].write(wrong)
-        c.wait("the metric tells", lambda: "mainstay_certificate_refused 1" in member.http("/metrics")[1], BOUND, 0.5)
+        c.wait("the metric tells", lambda: "\nmainstay_certificate_refused 1" in member.http("/metrics")[1], BOUND, 0.5)
         other = next(m for m in c.members if m is not member)  # the founder may be any of them, so not `primary`
         self.assertEqual(self.subject_with(other, member), member.name + "-next")
         self.assertRegex(member.http("/metrics")[1], r'mainstay_certificate_expiry_timestamp_seconds\{certificate="member"\} 1\.?\d+')
