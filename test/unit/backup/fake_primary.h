@@ -28,13 +28,14 @@ class FakePrimary : public Primary {
   // ---- what a test does ----
   std::string wal() const { return dir_.path(); }
   const std::string& log() const { return log_; }  // from position 0 on
-  void Write(size_t bytes) {
+  void Write(size_t bytes, unsigned symbols = 8) {
     for (size_t i = 0; i < bytes; ++i) {
       const size_t at = log_.size() % kTestSegment;
       if (at == 0) address_ = log_.size();
       // Where a page's header has its address, of a file's first page.
       const bool header = at >= 8 && at < 16;
-      log_ += header ? static_cast<char>(address_ >> 8 * (at - 8)) : static_cast<char>('a' + rng_() % 8);
+      log_ +=
+          header ? static_cast<char>(address_ >> 8 * (at - 8)) : static_cast<char>('a' + rng_() % symbols);
     }
     Flush();
   }

@@ -157,7 +157,7 @@ TEST_F(MountTest, WalLeavesADiskWithLessRoomThanASegment) {
     GTEST_SKIP() << "needs the right to mount";
   ASSERT_EQ(mount("spool", spool_.path().c_str(), "tmpfs", 0, "size=1m"), 0);
   EXPECT_EQ(Step(), absl::OkStatus());
-  primary_.Write(3 * kTestSegment);
+  primary_.Write(3 * kTestSegment, 256);  // does not compress
   EXPECT_EQ(Step(), absl::OkStatus());
   EXPECT_EQ(umount(spool_.path().c_str()), 0);
   ExpectAll();
