@@ -76,11 +76,16 @@ void Drill::Cancel() {
   store_->Interrupt();
 }
 
-absl::StatusOr<RestorePlan> Drill::Plan() {
-  const MonoTime deadline = Until(kListing);
+absl::StatusOr<Catalog> Drill::OwnCatalog(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(Catalog catalog,
                             ReadCatalogOf(store_, {options_.cluster, options_.archive}, deadline));
   if (options_.archive.empty()) catalog = Living(catalog, UnixMillis());
+  return catalog;
+}
+
+absl::StatusOr<RestorePlan> Drill::Plan() {
+  const MonoTime deadline = Until(kListing);
+  MAINSTAY_ASSIGN_OR_RETURN(const Catalog catalog, OwnCatalog(deadline));
   if (options_.target_ms) return PlanRestore(store_, catalog, *options_.target_ms, deadline);
   int64_t target_ms = 0;
   for (const ArchiveEntry& entry : catalog.archives) {
@@ -90,6 +95,16 @@ absl::StatusOr<RestorePlan> Drill::Plan() {
     target_ms = to - from > kSecondMs ? RandomSecond(from, to) : 0;
   }
   return PlanRestore(store_, catalog, target_ms, deadline);
+}
+
+// Plan chooses among the seconds that are there, so a restore alone misses a hole. One that a later backup has
+// healed fails one drill only: nobody can fill it.
+absl::Status Drill::CheckArchive() {
+  const MonoTime deadline = Until(kListing);
+  MAINSTAY_ASSIGN_OR_RETURN(const Catalog catalog, OwnCatalog(deadline));
+  DrillLog log;
+  MAINSTAY_RETURN_IF_ERROR(RefreshDrills(store_, options_.cluster, result_.system_id, deadline, &log));
+  return CheckNoRecentLoss(store_, catalog, log.last.started_ms, deadline);
 }
 
 // In a pod it starts at the same time as this.
@@ -245,7 +260,10 @@ absl::Status Drill::Try(const std::function<void(const std::string&)>& tell) {
   if (options_.dump) MAINSTAY_RETURN_IF_ERROR(Dump(tell));
   MAINSTAY_RETURN_IF_ERROR(shim_.Stop(Until(kStartPatience)).status());
   tell("checking all pages");
-  return CheckPages();
+  MAINSTAY_RETURN_IF_ERROR(CheckPages());
+  if (options_.target_ms.value_or(0) != 0) return absl::OkStatus();  // only that second was asked for
+  tell("checking that no WAL is missing");
+  return CheckArchive();
 }
 
 DrillResult Drill::Run(const std::function<void(const std::string&)>& tell) {
@@ -258,7 +276,9 @@ DrillResult Drill::Run(const std::function<void(const std::string&)>& tell) {
   result_.ended_ms = UnixMillis();
   if (!status.ok()) shim_.Kill(Until(kAnswerPatience)).IgnoreError();
   // A question that cannot be answered, such as a time in the future, says nothing of the backups.
-  if (absl::IsCancelled(status) || (result_.backup.empty() && !absl::IsDataLoss(status))) return result_;
+  // But nobody reads the output of a scheduled drill.
+  const bool record = !result_.backup.empty() || absl::IsDataLoss(status) || options_.again_ms != 0;
+  if (absl::IsCancelled(status) || !record) return result_;
   const absl::Status written = WriteDrill(store_, options_.cluster, result_, Until(kListing));
   if (!written.ok()) {
     absl::StrAppend(&result_.problem, result_.problem.empty() ? "" : "; ",

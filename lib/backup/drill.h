@@ -56,7 +56,9 @@ class Drill {
   void Cancel();
 
  private:
+  absl::StatusOr<Catalog> OwnCatalog(MonoTime deadline);
   absl::StatusOr<RestorePlan> Plan();
+  absl::Status CheckArchive();
   absl::Status Try(const std::function<void(const std::string&)>& tell);
   absl::Status AwaitShim();
   absl::Status CheckVersion(int wanted);  // a major one

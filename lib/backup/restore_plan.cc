@@ -13,8 +13,8 @@ namespace {
 
 constexpr size_t kNone = SIZE_MAX;
 constexpr int kMostReplaced = 100;
-constexpr int64_t kAliveMs =
-    2 * 3600 * 1000;                        // even an idle cluster writes every backup.lag: an hour at most
+// Even an idle cluster writes every backup.lag: an hour at most.
+constexpr int64_t kAliveMs = 2 * 3600 * 1000;
 constexpr int64_t kClocksMs = 10 * 60'000;  // what the clocks of two members may differ by
 
 // For each archive the one that it goes on after, or kNone. Nobody has two that go on: of two copies of a cluster the
@@ -215,6 +215,30 @@ absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog
                                             ranges.empty() ? "" : absl::StrCat(". With a time, ", ranges)));
   }
   return plan;
+}
+
+absl::Status CheckNoRecentLoss(store::ObjectStore* store, const Catalog& catalog, int64_t since_ms,
+                               MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const RestorePlan newest, PlanRestore(store, catalog, 0, deadline));
+  if (!newest.wal.missing.empty())
+    return absl::DataLossError(
+        absl::StrCat("the newest state cannot be restored: WAL is missing, ", newest.wal.missing));
+  // Each begins with the object's name, and names sort by time.
+  for (const std::string& damage : catalog.damaged) {
+    if (damage > newest.backup.Folder(newest.archive))
+      return absl::DataLossError(
+          absl::StrCat("an object after the backup ", newest.backup.id, " is damaged: ", damage));
+  }
+  for (const ArchiveEntry& archive : catalog.archives) {
+    if (archive.info.id != newest.archive.id) continue;
+    for (const Stretch& stretch : archive.stretches) {
+      if (stretch.missing.empty() || stretch.complete_ms < since_ms) continue;
+      return absl::DataLossError(absl::StrCat("the time from ", FormatUtcSeconds(stretch.complete_ms),
+                                              " to the next backup cannot be restored: WAL is missing, ",
+                                              stretch.missing));
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Needed(const absl::Status& status) {

@@ -55,6 +55,10 @@ struct RestorePlan {
 absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog& catalog, int64_t target_ms,
                                         MonoTime deadline);
 
+// DataLoss if the newest state cannot be restored, or WAL that was written since `since_ms` is missing.
+absl::Status CheckNoRecentLoss(store::ObjectStore* store, const Catalog& catalog, int64_t since_ms,
+                               MonoTime deadline);
+
 // What replaying it takes on a disk at most, and at least: where the wanted time is only the WAL itself tells.
 uint64_t WalBytes(const RestorePlan& plan);
 uint64_t LeastWalBytes(const RestorePlan& plan);

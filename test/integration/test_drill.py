@@ -134,6 +134,31 @@ class Found(Drills):
         self.assertEqual(len([name for name in set(storage.objects) - before if "/drills/" in name]), 1)
 
 
+class NotProven(Drills):
+    OPTIONS = {"n": 1, "profile": "fast", "overrides": {"backup/interval": "0s"}}
+
+    def test_1_a_scheduled_drill_without_a_backup(self):
+        self.assertIn("no complete base backup", self.drill("--every", "168h", check=False).stderr)
+        self.primary.agent.terminate(20)  # the next agent reads the results at once
+        self.primary.start_agent()
+        self.c.wait_ready(BOUND)
+        self.c.wait("the alert's metric", lambda: "\nmainstay_restore_drill_failing 1" in self.primary.http("/metrics")[1], BOUND)
+
+    def test_2_a_segment_after_the_backup_is_gone(self):
+        self.filled()
+        files = []
+        for _ in range(3):
+            self.primary.sql("UPDATE orders SET text = 'changed' WHERE id = 1")
+            files.append(self.primary.superuser("SELECT pg_walfile_name(pg_switch_wal())"))
+        self.c.await_archived()
+        objects = self.c.storage.storage.objects
+        for name in [n for n in list(objects) if files[1] in n]:
+            objects.pop(name, None)
+        self.assertIn(f"WAL is missing, {files[1]}", self.drill(check=False).stderr)
+        self.filled()
+        self.assertRegex(self.drill().stdout, "^proven: ")
+
+
 class Shapes(Drills):
     """Data as users have them. Each cluster is founded anew."""
 

@@ -206,6 +206,29 @@ TEST_F(CatalogTest, NoMoreWalThanNeeded) {
   EXPECT_EQ(Plan("03:10:00")->wal.segments.size(), 31u) << "10 to the end: only one backup follows";
 }
 
+TEST_F(CatalogTest, ALossThatARestoreOfAnEarlierSecondMisses) {
+  const auto loss = [&](const char* since) {
+    const Catalog catalog = *ReadCatalog(store_.get(), "pg", In(10s));
+    return std::string(CheckNoRecentLoss(store_.get(), catalog, At(since), In(10s)).message());
+  };
+  const ArchiveInfo a = Archive("01:00:00", 3);
+  Backup(a, "02:00:00", 3 * kTestSegment + 40, 3 * kTestSegment + 300);
+  Segments(a, 1, 3, 5);
+  Tail(a, File(1, 5), 0, 900, "03:00:00");
+  EXPECT_EQ(loss("01:00:00"), "");
+  Segments(a, 1, 6, 8);
+  EXPECT_THAT(loss("09:00:00"), HasSubstr(File(1, 5)));
+  Backup(a, "04:00:00", 7 * kTestSegment + 40, 7 * kTestSegment + 300);
+  EXPECT_THAT(loss("02:30:00"), HasSubstr(File(1, 5)));
+  EXPECT_EQ(loss("09:00:00"), "") << "healed, and reported before";
+  Put(a.Folder() + "base/" + DrawId(At("05:00:00")) + "/done.json", "{");
+  EXPECT_THAT(loss("09:00:00"), HasSubstr("done.json"));
+  Backup(a, "06:00:00", 7 * kTestSegment + 400, 7 * kTestSegment + 500);
+  EXPECT_EQ(loss("09:00:00"), "");
+  Backup(a, "07:00:00", 9 * kTestSegment + 40, 9 * kTestSegment + 300);
+  EXPECT_THAT(loss("09:00:00"), HasSubstr("WAL of the newest backup"));
+}
+
 TEST_F(CatalogTest, WhatIsKnownOfAnArchive) {
   const ArchiveInfo a = Archive("01:00:00", 3);
   Backup(a, "02:00:00", 3 * kTestSegment + 40, 3 * kTestSegment + 300);
