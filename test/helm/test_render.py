@@ -129,6 +129,22 @@ class Postgresql(Case):
         self.assertNotIn("credentials", config["backup"])
         self.assertEqual(config["restore"]["identity"], "/etc/mainstay/restore/identity")
 
+    def storage_pods(self, *values):
+        """The pods' templates, by the container that needs the storage."""
+        objects = self.helm.template("--set", "backup.drill.schedule=0 4 * * 0", *values)
+        return {"mainstay": find(objects, "StatefulSet")["spec"]["template"], "drill": find(objects, "CronJob")["spec"]["jobTemplate"]["spec"]["template"]}
+
+    def test_identity_webhooks_skip_the_database(self):
+        values = ("--set", "backup.url=s3://bucket/db?login=pod-identity")
+        for key, separator in (("eks.amazonaws.com/skip-containers", ","), ("azure.workload.identity/skip-containers", ";")):
+            self.assertNotIn(key, self.pod()["metadata"]["annotations"], "no restart for releases without backups")
+            for name, pod in self.storage_pods(*values).items():
+                skipped = pod["metadata"]["annotations"][key].split(separator)
+                self.assertEqual([c["name"] for c in containers(pod["spec"]) if c["name"] not in skipped], [name])
+            for own in ("mine", ""):
+                for pod in self.storage_pods(*values, "--set-json", "podAnnotations=" + json.dumps({key: own})).values():
+                    self.assertEqual(pod["metadata"]["annotations"][key], own)
+
     def test_alerts(self):
         """Prometheus accepts them; what they tell to run names this release."""
         self.assertNotIn("PrometheusRule", [o["kind"] for o in self.helm.template()])

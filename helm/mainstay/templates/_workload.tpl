@@ -54,7 +54,7 @@ metadata:
     {{- toYaml (merge (include "mainstay.selectorLabels" .root | fromYaml) (.root.Values.podLabels | default dict)) | nindent 4 }}
   # restart-config: only what no running member can take over; the rest is reloaded.
   annotations:
-    {{- toYaml (merge (dict "mainstay.io/restart-config" (sha256sum .restartConfig)) (.root.Values.podAnnotations | default dict) (dict "kubectl.kubernetes.io/default-container" .container)) | nindent 4 }}
+    {{- toYaml (merge (dict "mainstay.io/restart-config" (sha256sum .restartConfig)) (.podAnnotations | default dict) (.root.Values.podAnnotations | default dict) (dict "kubectl.kubernetes.io/default-container" .container)) | nindent 4 }}
 spec:
   {{- include "mainstay.podSpec" .root | nindent 2 }}
   {{- .pod | trim | nindent 2 }}
@@ -88,7 +88,7 @@ there has it as an annotation, so an upgrade that restarts nothing goes through)
 
 {{/*
 The StatefulSet. Dict: root, container (the database's, for kubectl exec), restartConfig (text), pod (text: initContainers, containers and
-volumes of the spec; without persistence with a volume `data` of its own).
+volumes of the spec; without persistence with a volume `data` of its own), podAnnotations (more of them; optional).
 */}}
 {{- define "mainstay.statefulSet" -}}
 {{- $root := .root -}}

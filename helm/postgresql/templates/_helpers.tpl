@@ -70,6 +70,20 @@
 {{- toJson (merge $backup (dict "lag" "10s" "interval" "24h" "fullInterval" "168h" "keep" "720h" "dumps" (dict "interval" "0s" "keep" 14) "drill" (dict "every" "168h" "timeout" 86400))) -}}
 {{- end -}}
 
+{{/*
+Annotations of pods that reach the storage. The identity webhooks of EKS and Azure put their token into every container that is not named here,
+each with its own separator. Containers that the user adds are not named; the same key in podAnnotations wins, also when it is empty. JSON.
+*/}}
+{{- define "postgresql.skipContainers" -}}
+{{- $out := dict -}}
+{{- if (include "postgresql.backup" . | fromJson).url -}}
+{{- range $key, $separator := dict "eks.amazonaws.com/skip-containers" "," "azure.workload.identity/skip-containers" ";" -}}
+{{- $_ := set $out $key (dig $key (join $separator (list "mainstay-shim" "prepare" "postgres")) ($.Values.podAnnotations | default dict)) -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $out -}}
+{{- end -}}
+
 {{/* The engine's part of the agent's configuration. */}}
 {{- define "postgresql.agentConfig" -}}
 {{- $p := .Values.postgresql -}}

@@ -26,6 +26,8 @@ spec:
         metadata:
           labels:
             {{- toYaml (merge (dict "app.kubernetes.io/name" .Chart.Name "app.kubernetes.io/instance" .Release.Name "app.kubernetes.io/component" "drill") (.Values.podLabels | default dict)) | nindent 12 }}
+          annotations:
+            {{- include "postgresql.skipContainers" . | fromJson | toYaml | nindent 12 }}
         spec:
           restartPolicy: Never
           # The storage's login without keys may trust this account.
