@@ -70,8 +70,10 @@ postgresql:
 
 backup:
   # -- Where WAL and base backups go: s3://BUCKET/PREFIX?region=REGION, azure://ACCOUNT/CONTAINER/PREFIX or gs://BUCKET/PREFIX, with more settings
-  # in docs/BACKUP.md, such as other endpoints. Empty: no backups.
+  # in docs/BACKUP.md, such as other endpoints; or file:///backups. Empty: no backups.
   url: ""
+  # -- For file:///backups: a ReadWriteMany claim that `uid` may write. Only the agent and the drill mount it, but no pod starts without it.
+  existingClaim: ""
   # -- Secret with the storage's credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or
   # GOOGLE_APPLICATION_CREDENTIALS. Only the agent sees it. Not needed where the URL has login=...
   existingSecret: ""

@@ -145,6 +145,19 @@ class Postgresql(Case):
                 for pod in self.storage_pods(*values, "--set-json", "podAnnotations=" + json.dumps({key: own})).values():
                     self.assertEqual(pod["metadata"]["annotations"][key], own)
 
+    def test_backups_on_a_shared_volume(self):
+        """The agent (archive, dumps, restores) and the drill write to it; the database does not see it."""
+        values = sets({"backup.url": "file:///backups", "backup.existingClaim": "123", "backup.dumps.interval": "24h", "restore.cluster": "orders"})
+        for name, pod in self.storage_pods(*values).items():
+            mounts = {c["name"]: m for c in containers(pod["spec"]) for m in c["volumeMounts"] if m["name"] == "backup-storage"}
+            self.assertEqual(mounts, {name: {"name": "backup-storage", "mountPath": "/backups"}})
+            self.assertEqual(by_name(pod["spec"]["volumes"], "backup-storage")["persistentVolumeClaim"], {"claimName": "123"})
+        self.assertNotIn("credentials", config_of(self.helm.template(*values))["backup"])
+        self.assertEqual(self.pod("--set", "backup.existingClaim=shared"), self.pod(), "no URL: no backups")
+        self.assertIn("backup.existingClaim: a ReadWriteMany claim", self.helm.refusal("--set", "backup.url=file:///backups"))
+        for url in ("file://backups", "file:///backups/db", "file:///var/lib/postgresql", "s3://bucket/db"):
+            self.assertIn("set backup.url=file:///backups", self.helm.refusal(*sets({"backup.url": url, "backup.existingClaim": "shared"})))
+
     def test_alerts(self):
         """Prometheus accepts them; what they tell to run names this release."""
         self.assertNotIn("PrometheusRule", [o["kind"] for o in self.helm.template()])

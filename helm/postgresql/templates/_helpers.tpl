@@ -70,6 +70,19 @@
 {{- toJson (merge $backup (dict "lag" "10s" "interval" "24h" "fullInterval" "168h" "keep" "720h" "dumps" (dict "interval" "0s" "keep" 14) "drill" (dict "every" "168h" "timeout" 86400))) -}}
 {{- end -}}
 
+{{/* Refuses a storage that the agent could not reach. Takes postgresql.backup, with a URL. */}}
+{{- define "postgresql.refuseStorage" -}}
+{{- if .existingClaim -}}
+{{- if ne (trimSuffix "/" .url) "file:///backups" -}}
+{{- fail "backup.existingClaim is mounted at /backups: set backup.url=file:///backups, or remove the claim from the values" -}}
+{{- end -}}
+{{- else if hasPrefix "file:" .url -}}
+{{- fail "a directory as storage needs backup.url=file:///backups and backup.existingClaim: a ReadWriteMany claim that all members mount there (docs/BACKUP.md)" -}}
+{{- else if not (or .existingSecret (contains "login=" .url)) -}}
+{{- fail "backup.url needs backup.existingSecret: a Secret with the storage's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (docs/BACKUP.md)" -}}
+{{- end -}}
+{{- end -}}
+
 {{/*
 Annotations of pods that reach the storage. The identity webhooks of EKS and Azure put their token into every container that is not named here,
 each with its own separator. Containers that the user adds are not named; the same key in podAnnotations wins, also when it is empty. JSON.

@@ -51,7 +51,10 @@ initContainers:
   {{- $mounts = append $mounts (dict "name" "users" "mountPath" "/etc/mainstay/users" "readOnly" true) }}
   {{- end }}
   {{- if $backup.url }}
-  {{- if and (not $backup.existingSecret) (not (contains "login=" $backup.url)) }}{{- fail "backup.url needs backup.existingSecret: a Secret with the storage's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (docs/BACKUP.md)" -}}{{- end }}
+  {{- include "postgresql.refuseStorage" $backup }}
+  {{- if $backup.existingClaim }}
+  {{- $mounts = append $mounts (dict "name" "backup-storage" "mountPath" "/backups") }}
+  {{- end }}
   {{- if $backup.existingSecret }}
   {{- $mounts = append $mounts (dict "name" "backup" "mountPath" "/etc/mainstay/backup" "readOnly" true) }}
   {{- end }}
@@ -111,6 +114,10 @@ volumes:
     emptyDir: {medium: Memory, sizeLimit: 1Mi}
   {{- if $withPassword }}
   {{- include "mainstay.usersVolume" (dict "root" . "users" $withPassword) | nindent 2 }}
+  {{- end }}
+  {{- if and $backup.url $backup.existingClaim }}
+  - name: backup-storage
+    persistentVolumeClaim: {claimName: {{ $backup.existingClaim | quote }}}
   {{- end }}
   {{- if and $backup.url $backup.existingSecret }}
   - name: backup

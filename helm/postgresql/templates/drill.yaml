@@ -120,6 +120,9 @@ spec:
                 {{- if $keys }}
                 - {name: backup, mountPath: /etc/mainstay/backup, readOnly: true}
                 {{- end }}
+                {{- if $b.existingClaim }}
+                - {name: backup-storage, mountPath: /backups}
+                {{- end }}
                 {{- if $b.tokenAudience }}
                 - {name: identity, mountPath: /etc/mainstay/identity, readOnly: true}
                 {{- end }}
@@ -143,6 +146,10 @@ spec:
             {{- with $keys }}
             - name: backup
               secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+            {{- end }}
+            {{- with $b.existingClaim }}
+            - name: backup-storage
+              persistentVolumeClaim: {claimName: {{ . | quote }}}
             {{- end }}
             {{- with $b.tokenAudience }}
             - name: identity
