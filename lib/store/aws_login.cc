@@ -78,6 +78,28 @@ class WebIdentityLogin : public RenewedLogin {
   const WebIdentity identity_;
 };
 
+class PodIdentityLogin : public RenewedLogin {
+ public:
+  explicit PodIdentityLogin(PodIdentity identity)
+      : RenewedLogin(identity.endpoint, identity.context), token_file_(std::move(identity.token_file)) {}
+  std::string Describe() const override { return "the role of this pod"; }
+
+ private:
+  absl::StatusOr<S3Keys> Fetch(MonoTime deadline, Duration* valid) override {
+    // Not when the storage is opened: a pod that EKS passed over must still run its database.
+    if (service().url().host.empty())
+      return absl::FailedPreconditionError(
+          "login=pod-identity needs AWS_CONTAINER_CREDENTIALS_FULL_URI: associate the service account with a "
+          "role in EKS and replace the pod, or set login-endpoint in the storage's URL");
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string token, ReadIdentityToken(token_file_));
+    TokenService::Question question;
+    question.headers = {{"Authorization", token}};
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string answer, service().Ask(question, deadline));
+    return ParseInstanceKeys(answer, ServiceTime(), valid);
+  }
+  const std::string token_file_;
+};
+
 class AwsInstanceLogin : public RenewedLogin {
  public:
   explicit AwsInstanceLogin(const net::Url& endpoint) : RenewedLogin(endpoint, nullptr) {}
@@ -122,7 +144,7 @@ absl::StatusOr<S3Keys> ParseStsKeys(absl::string_view xml, int64_t unix_ms, Dura
 
 absl::StatusOr<S3Keys> ParseInstanceKeys(absl::string_view text, int64_t unix_ms, Duration* valid) {
   MAINSTAY_ASSIGN_OR_RETURN(const Json json, ParseJson(text, kMaxKeys));
-  const JsonView view(&json, "the machine's keys");
+  const JsonView view(&json, "the role's keys");
   S3Keys keys;
   MAINSTAY_ASSIGN_OR_RETURN(keys.id, view.String("AccessKeyId", kMaxKeys));
   MAINSTAY_ASSIGN_OR_RETURN(keys.secret, view.String("SecretAccessKey", kMaxKeys));
@@ -136,6 +158,9 @@ std::unique_ptr<S3Login> MakeFileLogin(std::string dir) {
 }
 std::unique_ptr<S3Login> MakeWebIdentityLogin(WebIdentity identity) {
   return std::make_unique<WebIdentityLogin>(std::move(identity));
+}
+std::unique_ptr<S3Login> MakePodIdentityLogin(PodIdentity identity) {
+  return std::make_unique<PodIdentityLogin>(std::move(identity));
 }
 std::unique_ptr<S3Login> MakeInstanceLogin(const net::Url& endpoint) {
   return std::make_unique<AwsInstanceLogin>(endpoint);

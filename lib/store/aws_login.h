@@ -37,10 +37,19 @@ struct WebIdentity {
 };
 std::unique_ptr<S3Login> MakeWebIdentityLogin(WebIdentity identity);
 
+// EKS Pod Identity: an agent on the node exchanges the pod's token for keys.
+struct PodIdentity {
+  net::Url endpoint;  // with its path; without a host every login fails, and says why
+  std::shared_ptr<SSL_CTX> context;
+  std::string token_file;  // read for each login
+};
+std::unique_ptr<S3Login> MakePodIdentityLogin(PodIdentity identity);
+
 // IMDSv2.
 std::unique_ptr<S3Login> MakeInstanceLogin(const net::Url& endpoint);
 
-// Keys that end, as STS (XML) and the metadata service (JSON) answer. *valid: from `unix_ms` on.
+// Keys that end, as STS (XML) and the metadata service or EKS Pod Identity (JSON) answer.
+// *valid: from `unix_ms` on.
 absl::StatusOr<S3Keys> ParseStsKeys(absl::string_view xml, int64_t unix_ms, Duration* valid);
 absl::StatusOr<S3Keys> ParseInstanceKeys(absl::string_view json, int64_t unix_ms, Duration* valid);
 

@@ -27,6 +27,21 @@ absl::Status UnknownLogin(const std::string& login, const char* known) {
       absl::StrCat("login=", login, " of the storage's URL is unknown; there are: ", known));
 }
 
+// No default address: EKS names it in every pod that has a role.
+absl::StatusOr<std::unique_ptr<S3Login>> OpenPodIdentityLogin(const LoginOptions& options,
+                                                              UrlSettings* settings) {
+  PodIdentity identity;
+  const std::string endpoint =
+      settings->TakeOrVariable("login-endpoint", "AWS_CONTAINER_CREDENTIALS_FULL_URI");
+  if (!endpoint.empty()) {
+    MAINSTAY_ASSIGN_OR_RETURN(identity.endpoint, ParseEndpoint(endpoint, "login-endpoint"));
+  }
+  identity.context = options.context;
+  identity.token_file =
+      settings->TakeOrVariable("token-file", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", kTokenFile);
+  return MakePodIdentityLogin(std::move(identity));
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<S3Login>> OpenS3Login(const LoginOptions& options, const std::string& region,
@@ -42,15 +57,16 @@ absl::StatusOr<std::unique_ptr<S3Login>> OpenS3Login(const LoginOptions& options
     identity.token_file = settings->TakeOrVariable("token-file", "AWS_WEB_IDENTITY_TOKEN_FILE", kTokenFile);
     return MakeWebIdentityLogin(std::move(identity));
   }
+  if (login == "pod-identity") return OpenPodIdentityLogin(options, settings);
   if (login == "instance") {
     MAINSTAY_ASSIGN_OR_RETURN(const net::Url endpoint,
                               settings->TakeEndpoint("metadata-endpoint", kMetadataService));
     return MakeInstanceLogin(endpoint);
   }
-  if (login != "keys") return UnknownLogin(login, "keys, web-identity, instance");
+  if (login != "keys") return UnknownLogin(login, "keys, web-identity, pod-identity, instance");
   if (options.credentials_dir.empty())
     return NeedsFiles("s3://", "the files AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-                      "login=web-identity or login=instance");
+                      "login=web-identity, login=pod-identity or login=instance");
   return MakeFileLogin(options.credentials_dir);
 }
 

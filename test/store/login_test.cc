@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <thread>
 
 #include "absl/strings/match.h"
@@ -31,6 +32,8 @@ const std::vector<Login>& Logins() {
   static const std::vector<Login> all = {
       {"s3_web_identity", "s3", true,
        absl::StrCat("login=web-identity&role=", kRole, "&sts-endpoint=ENDPOINT&token-file=TOKEN")},
+      {"s3_pod_identity", "s3", true,
+       "login=pod-identity&login-endpoint=ENDPOINT/v1/credentials&token-file=TOKEN"},
       {"s3_instance", "s3", false, "login=instance&metadata-endpoint=ENDPOINT"},
       {"azure_workload", "azure", true,
        "login=workload-identity&tenant=tenant-1&client=client-1&login-endpoint=ENDPOINT&token-file=TOKEN"},
@@ -158,6 +161,52 @@ TEST_P(LoginTest, EndsWhenInterrupted) {
 
 INSTANTIATE_TEST_SUITE_P(Every, LoginTest, ::testing::ValuesIn(Logins()),
                          [](const auto& login) { return login.param.name; });
+
+// What EKS sets in a pod. Cleared first: the tests may run in such a pod themselves.
+class PodIdentityTest : public ::testing::Test {
+ protected:
+  static constexpr char kEndpoint[] = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+  static constexpr char kToken[] = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
+
+  void SetUp() override {
+    unsetenv(kEndpoint);
+    storage_->keys().Write("token", "token-of-the-pod");
+    setenv(kToken, (storage_->keys().path() + "/token").c_str(), 1);
+  }
+  void TearDown() override {
+    unsetenv(kEndpoint);
+    unsetenv(kToken);
+  }
+  absl::StatusOr<std::unique_ptr<ObjectStore>> Open(const std::string& more = "") const {
+    return OpenObjectStore({.url = absl::StrCat(storage_->Options().url, "&login=pod-identity", more)});
+  }
+  absl::Status Put(const std::string& more = "") const {
+    return Open(more).value()->PutNew("a", Content::OfText("a"), In(20s));
+  }
+
+  const std::unique_ptr<FakeStorage> storage_ = MakeFakeStorage("s3");
+};
+
+TEST_F(PodIdentityTest, ReadsTheEnvironment) {
+  setenv(kEndpoint, (storage_->endpoint() + "/v1/credentials").c_str(), 1);
+  EXPECT_EQ(Put(), absl::OkStatus());
+}
+
+TEST_F(PodIdentityTest, PrefersTheUrl) {
+  setenv(kEndpoint, (storage_->endpoint() + "/elsewhere").c_str(), 1);
+  EXPECT_EQ(Put("&login-endpoint=" + storage_->endpoint() + "/v1/credentials"), absl::OkStatus());
+}
+
+TEST_F(PodIdentityTest, OpensWithoutAnEndpointAndSaysWhatIsMissing) {
+  const absl::Status status = Put();
+  EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+  EXPECT_THAT(std::string(status.message()), HasSubstr(kEndpoint));
+}
+
+TEST_F(PodIdentityTest, RefusesWhatIsNoEndpoint) {
+  EXPECT_THAT(std::string(Open("&login-endpoint=file:///keys").status().message()),
+              HasSubstr("login-endpoint"));
+}
 
 // Nothing asks a metadata service unless the URL says so.
 TEST(Login, IsByKeysUnlessAskedFor) {

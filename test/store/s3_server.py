@@ -2,7 +2,8 @@
 """An S3 storage for tests: as strict as the good ones, and as bad as a test wants (fake_storage.py).
 
 It checks signature V4 with code of its own, the date (15 minutes), Content-MD5, SHA-256 and If-None-Match. Its keys are {"id": "secret"}.
-POST / is the Security Token Service (AssumeRoleWithWebIdentity), /latest/ a machine's metadata service (version 2).
+POST / is the Security Token Service (AssumeRoleWithWebIdentity), /latest/ a machine's metadata service (version 2),
+/v1/credentials the agent of EKS Pod Identity.
 """
 import base64
 import hashlib
@@ -38,6 +39,11 @@ class Handler(fake_storage.Handler):
         fields = "".join(f"<{name}>{value}</{name}>" for name, value in keys.items())
         self.result = (200, ('<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult>'
                              f"<Credentials>{fields}</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>").encode(), {})
+
+    def pod_identity(self) -> None:
+        if self.headers.get("Authorization") != self.storage.identity["token"]:
+            raise Refused(400, "InvalidTokenException", "The token is not valid")
+        self.result = (200, json.dumps({"AccountId": "123456789012", **self.new_keys()}).encode(), {})
 
     def metadata(self) -> None:
         folder = "/latest/meta-data/iam/security-credentials/"
@@ -105,6 +111,9 @@ class Handler(fake_storage.Handler):
 
     def act(self, body: bytes) -> None:
         path, _, query = self.path.partition("?")
+        if path == "/v1/credentials" and self.command == "GET":
+            self.pod_identity()
+            return
         if path.startswith("/latest/"):
             self.metadata()
             return
