@@ -161,7 +161,7 @@ class Postgresql(Case):
     def test_alerts(self):
         """Prometheus accepts them; what they tell to run names this release."""
         self.assertNotIn("PrometheusRule", [o["kind"] for o in self.helm.template()])
-        for backup, count in (((), 1), (("--set", "backup.url=s3://bucket/db", "--set", "backup.existingSecret=keys"), 6)):
+        for backup, count in (((), 1), (("--set", "backup.url=s3://bucket/db", "--set", "backup.existingSecret=keys"), 7)):
             rule = find(self.helm.template("--set", "alerts.enabled=true", "--set", "alerts.labels.release=prometheus", *backup), "PrometheusRule")
             self.assertEqual(rule["metadata"]["labels"]["release"], "prometheus")
             alerts = rule["spec"]["groups"][0]["rules"]

@@ -25,6 +25,14 @@ spec:
           annotations:
             summary: WAL does not reach the storage
             description: "Writes of this time would be lost with all members, and WAL fills the volumes up to slotWalCap. `{{ $ask }} status` shows the storage's error and the remedy."
+        {{- /* The server's own figures: they are right whatever the agent can learn from the storage. A cap of -1 is none. */}}
+        - alert: MainstayArchiveNearCap
+          expr: max(mainstay_slot_retained_bytes{ {{- $s -}}, slot_name=~"mainstay_archive_.+"}) > min(pg_settings_max_slot_wal_keep_size_bytes{ {{- $s -}} } > 0) / 2
+          for: 1m
+          labels: {severity: critical}
+          annotations:
+            summary: WAL that waits for the archive takes more than half of slotWalCap
+            description: "At the cap the server deletes it, and that time can never be restored. `{{ $ask }} status` shows the storage's error: repair it, or raise postgresql.slotWalCap."
         - alert: MainstayArchiveGap
           expr: max(mainstay_archive_gap{ {{- $s -}} }) == 1 unless time() - max(mainstay_archive_oldest_restorable_timestamp_seconds{ {{- $s -}} }) > 86400
           labels: {severity: warning}
