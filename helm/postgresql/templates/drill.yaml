@@ -26,6 +26,8 @@ spec:
         metadata:
           labels:
             {{- toYaml (merge (dict "app.kubernetes.io/name" .Chart.Name "app.kubernetes.io/instance" .Release.Name "app.kubernetes.io/component" "drill") (.Values.podLabels | default dict)) | nindent 12 }}
+          annotations:
+            {{- include "postgresql.skipContainers" . | fromJson | toYaml | nindent 12 }}
         spec:
           restartPolicy: Never
           # The storage's login without keys may trust this account.
@@ -118,6 +120,9 @@ spec:
                 {{- if $keys }}
                 - {name: backup, mountPath: /etc/mainstay/backup, readOnly: true}
                 {{- end }}
+                {{- if $b.existingClaim }}
+                - {name: backup-storage, mountPath: /backups}
+                {{- end }}
                 {{- if $b.tokenAudience }}
                 - {name: identity, mountPath: /etc/mainstay/identity, readOnly: true}
                 {{- end }}
@@ -141,6 +146,10 @@ spec:
             {{- with $keys }}
             - name: backup
               secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+            {{- end }}
+            {{- with $b.existingClaim }}
+            - name: backup-storage
+              persistentVolumeClaim: {claimName: {{ . | quote }}}
             {{- end }}
             {{- with $b.tokenAudience }}
             - name: identity
