@@ -6,7 +6,6 @@ import subprocess
 import sys
 
 from backup_server import Server, TlsMinio
-import conda
 import debs
 import storages
 from archive_case import as_user
@@ -18,11 +17,8 @@ KEYS = {"AWS_ACCESS_KEY_ID": "test-id", "AWS_SECRET_ACCESS_KEY": "test-secret-1"
 def install(folder: str) -> None:
     """MinIO, Debian's pgBackRest and PyPI's Barman, where they are not there yet; nothing is installed in the system."""
     os.makedirs(folder, exist_ok=True)
-    if storages.program("minio") is None:
-        problem = (conda.install(str(storages.PROGRAMS), storages.Minio.package) if conda.tool()
-                   else "put it into $PATH, or install micromamba (one program, no rights needed) to have it fetched from conda-forge")
-        if problem:
-            sys.exit(f"./dev bench --backup needs MinIO: {problem}")
+    if problem := TlsMinio.install():
+        sys.exit(f"./dev bench --backup needs MinIO: {problem}")
     if not os.path.exists(PgBackRest.program(folder)):
         problem = debs.unpack(os.path.join(folder, "pgbackrest"), "2", ["pgbackrest"], [debs.backports().replace("-backports", "")])
         if problem:

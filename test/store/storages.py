@@ -1,6 +1,6 @@
 """Real storages on loopback for tests: MinIO (strict) and Garage (overwrites whatever the condition says) with S3's API, and Azurite.
 
-Their programs are looked for in $PATH and in build/; `test_real_storages.py --install` puts them there from conda-forge and npm.
+Their programs are looked for in $PATH and in build/storages; install() puts them there from conda-forge and npm.
 """
 from __future__ import annotations
 
@@ -19,13 +19,16 @@ import sys
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PROGRAMS = ROOT / "build" / "storages"
-NPM_PROGRAMS = ROOT / "build" / "azurite"
+sys.path.insert(0, str(ROOT / "test" / "integration"))
+import conda  # noqa: E402  pylint: disable=wrong-import-position
+
+PROGRAMS = ROOT / "build" / "storages"  # a folder for each
+FETCH_SECONDS = 300
 BUCKET = "backups"
 
 
 def program(name: str) -> str | None:
-    return shutil.which(name, path=f"{PROGRAMS}/bin:{NPM_PROGRAMS}/node_modules/.bin:{os.environ.get('PATH', '')}")
+    return shutil.which(name, path=f"{PROGRAMS}/{name}/bin:{PROGRAMS}/{name}/node_modules/.bin:{os.environ.get('PATH', '')}")
 
 
 def free_port() -> int:
@@ -38,7 +41,7 @@ class Storage:
     """A server in `folder`, which keeps its log and keys, too. Ends with stop()."""
 
     program = ""
-    package = ""  # of conda-forge; "": npm has it
+    package = ""
     region = "us-east-1"
 
     def __init__(self, folder: pathlib.Path) -> None:
@@ -48,6 +51,24 @@ class Storage:
         self.keys.mkdir(parents=True)
         self.log = open(folder / "log", "ab")  # pylint: disable=consider-using-with
         self.process: subprocess.Popen[bytes] | None = None
+
+    @classmethod
+    def install(cls) -> str:
+        """Fetches its program unless that is there. Returns why it cannot be had, or nothing."""
+        if program(cls.program):
+            return ""
+        folder = PROGRAMS / cls.program
+        shutil.rmtree(folder, ignore_errors=True)
+        problem = cls.fetch(folder)
+        if problem:
+            shutil.rmtree(folder, ignore_errors=True)
+        return problem
+
+    @classmethod
+    def fetch(cls, folder: pathlib.Path) -> str:
+        if not conda.tool():
+            return f"put {cls.program} into $PATH, or install micromamba (one program, no rights needed) to have it fetched from conda-forge"
+        return conda.install(str(folder), cls.package, seconds=FETCH_SECONDS)
 
     def url(self, prefix: str = "") -> str:
         return f"s3://{BUCKET}/{prefix}?endpoint=http://127.0.0.1:{self.port}&region={self.region}"
@@ -137,7 +158,19 @@ class Garage(Storage):
 class Azurite(Storage):
     """Microsoft's emulator of Azure's storage services."""
     program = "azurite-blob"
+    package = "azurite@3.35.0"  # 3.37 wants Node.js 22
     account = "account"
+
+    @classmethod
+    def fetch(cls, folder: pathlib.Path) -> str:
+        if not shutil.which("npm"):
+            return f"put {cls.program} into $PATH, or install npm to have it fetched"
+        try:
+            done = subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", folder, cls.package], check=False,
+                                  stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=FETCH_SECONDS)
+        except subprocess.TimeoutExpired:
+            return f"npm did not end in {FETCH_SECONDS} s"
+        return f"npm: {done.stderr.strip()[-300:]}" if done.returncode else ""
 
     def url(self, prefix: str = "") -> str:
         return f"azure://{self.account}/{BUCKET}/{prefix}?endpoint=http://127.0.0.1:{self.port}/{self.account}"

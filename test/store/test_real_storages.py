@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""The conformance suite of lib/store on servers that others wrote (storages.py). Exit status 3: none of them is installed.
+"""The conformance suite of lib/store on servers that others wrote (storages.py). What is not installed is fetched.
 
-usage: test_real_storages.py [--install]
+usage: test_real_storages.py [minio] [garage] [azurite]     (default: all)
+Exit status 3: none failed, but one could not be fetched.
 """
 from __future__ import annotations
 
@@ -12,9 +13,6 @@ import sys
 import tempfile
 
 import storages
-
-sys.path.insert(0, str(storages.ROOT / "test" / "integration"))
-import conda  # noqa: E402  pylint: disable=wrong-import-position
 
 SUITE = pathlib.Path(os.environ.get("MAINSTAY_BUILD", storages.ROOT / "build" / "release")) / "test" / "store" / "conformance_objects"
 
@@ -31,27 +29,21 @@ def run(kind: type[storages.Storage]) -> bool:
             storage.stop()
 
 
-def install() -> None:
-    if not storages.PROGRAMS.exists():
-        packages = [kind.package for kind in storages.KINDS.values() if kind.package]
-        problem = conda.install(str(storages.PROGRAMS), *packages) if conda.tool() else "install micromamba first"
-        if problem:
-            sys.exit(problem)
-    subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--prefix", storages.NPM_PROGRAMS, "azurite"], check=True, timeout=900)
-
-
-def main() -> int:
-    if sys.argv[1:] == ["--install"]:
-        install()
-    there = {name: kind for name, kind in storages.KINDS.items() if storages.program(kind.program)}
-    for name in storages.KINDS.keys() - there.keys():
-        print(f"{name}: not installed, left out ({__file__} --install)", flush=True)
-    good = True
-    for name, kind in there.items():
-        print(f"== {name}", flush=True)
-        good = run(kind) and good
-    return (0 if good else 1) if there else 3
+def main(names: list[str]) -> int:
+    if set(names) - storages.KINDS.keys():
+        print(__doc__, file=sys.stderr)
+        return 2
+    failed = skipped = False
+    for name in names or storages.KINDS:
+        if problem := storages.KINDS[name].install():
+            skipped, result = True, f"SKIPPED: {problem}"
+        elif run(storages.KINDS[name]):
+            result = "ok"
+        else:
+            failed, result = True, "FAILED"
+        print(f"{name}: {result}", flush=True)
+    return 1 if failed else 3 if skipped else 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1:]))
