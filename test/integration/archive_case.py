@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import pwd
 import subprocess
 import sys
@@ -27,6 +28,10 @@ class ArchivingMember(Member):
     def agent_text(self):
         with open(self.agent_log, encoding="utf-8", errors="replace") as f:
             return f.read()
+
+    def backup_ids(self):
+        """Of all that is listed under its cluster's name."""
+        return {b["backup"] for a in json.loads(self.archive("backup", "list", "-o", "json").stdout)["archives"] for b in a["backups"]}
 
     def begin_archive(self, *args, output=None):
         """The same as archive, not waited for."""
@@ -84,6 +89,30 @@ class ArchivingCluster(Cluster):
         self.wait(f"{target} is archived", lambda: primary.superuser(
             f"SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'mainstay_archive_%' AND restart_lsn >= '{target}'") == "1", timeout)
 
+    def backdate(self, backup, hours):
+        """A full backup on this cluster's storage says from now on that it is so old."""
+        def older(done):
+            then = time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(time.time() - hours * 3600))
+            return json.dumps({**json.loads(done), "started": then, "ended": then}).encode()
+        if not self.storage:
+            [path] = pathlib.Path(self.backups).glob(f"*/*/base/{backup}/done.json")
+            path.write_bytes(older(path.read_bytes()))
+            return
+        with self.storage.storage.lock:
+            objects = self.storage.storage.objects
+            [name] = [name for name in objects if name.endswith(f"/{backup}/done.json")]
+            done, headers = objects[name]
+            objects[name] = (older(done), {key: headers[key] for key in ("ETag", "Last-Modified")})  # without the former checksum
+
+    def old_backup(self, member, hours):
+        """The id of a new backup by a member that archives to this cluster's storage, backdated."""
+        before = member.backup_ids()
+        time.sleep(1)  # ids are in order by the second
+        member.archive("backup", "--full")
+        [backup] = member.backup_ids() - before
+        self.backdate(backup, hours)
+        return backup
+
     def restorable_now(self, timeout=60):
         """The present time, once it can be restored."""
         primary = self.wait_primary()
@@ -94,8 +123,8 @@ class ArchivingCluster(Cluster):
         return now
 
     @contextlib.contextmanager
-    def held(self, member, verb, part, *args):
-        """`mainstay ARGS`, while the storage holds back its answer to the first `verb` of a name with `part` in it."""
+    def holding(self, verb, part):
+        """The storage holds back its answer to the first `verb` of a name with `part` in it. Gives an event: that request has come."""
         reached, go_on = threading.Event(), threading.Event()
 
         def hold(asked, path):
@@ -103,14 +132,20 @@ class ArchivingCluster(Cluster):
                 reached.set()
                 go_on.wait(300)
         self.storage.storage.before = hold
-        process = member.begin_archive(*args, output=subprocess.PIPE)
         try:
+            yield reached
+        finally:
+            go_on.set()
+
+    @contextlib.contextmanager
+    def held(self, member, verb, part, *args):
+        """`mainstay ARGS`, which waits for such an answer."""
+        with self.holding(verb, part) as reached:
+            process = member.begin_archive(*args, output=subprocess.PIPE)
             if not reached.wait(60):
                 process.kill()
                 raise Failure(f"no {verb} of {part}: {process.communicate()}")
             yield process
-        finally:
-            go_on.set()
 
 
 class RestoredServer:

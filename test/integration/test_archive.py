@@ -23,9 +23,9 @@ class Archive(ClusterCase):
     def json_status(self):
         return json.loads(self.ctl("status", "-o", "json"))
 
-    def ctl(self, *args):
+    def ctl(self, *args, check=True):
         """What it prints, wherever it breaks the lines."""
-        return " ".join(self.c.members[0].ctl(*args).stdout.split())
+        return " ".join(self.c.members[0].ctl(*args, check=check).stdout.split())
 
     def metric(self, name):
         page = self.c.primary().http("/metrics")[1]
@@ -236,7 +236,13 @@ class Founded(Archive):
 
 
 class Cap(Archive):
-    OPTIONS = {"n": 2, "profile": "fast", "overrides": {"postgresql/slot_wal_cap": "64MB"}}
+    OPTIONS = {"n": 2, "profile": "fast", "interval": "24h", "overrides": {"postgresql/slot_wal_cap": "64MB"}}
+
+    def archives(self):
+        return json.loads(self.c.primary().archive("backup", "list", "-o", "json").stdout)["archives"]
+
+    def await_backups(self, counts):
+        self.c.wait(f"the agent's backups, {counts} by archive", lambda: [len(a["backups"]) for a in self.archives()] == counts, 2 * BOUND, 1)
 
     def restored(self, name, statement, *args):
         target = f"{self.c.scratch.path}/{name}"
@@ -248,9 +254,9 @@ class Cap(Archive):
             server.stop()
 
     def test_an_outage_beyond_the_cap(self):
-        """Writes go on, a new archive begins by itself, both sides of the gap can be restored, and the gap is told."""
+        """Writes go on, a new archive and its base backup come by themselves, both sides of the gap can be restored, and the gap is told."""
         primary = self.c.primary()
-        primary.archive("backup")
+        self.await_backups([1])
         primary.sql("CREATE TABLE beyond AS SELECT 1 AS n")
         time.sleep(1.5)
         before = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
@@ -264,12 +270,12 @@ class Cap(Archive):
         primary.superuser("CHECKPOINT")
         kept = f"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{slot}' AND wal_status <> 'lost'"
         self.assertEqual(primary.superuser(kept), "0")
-        self.storage(faults=[])
-        self.c.wait("the gap is told", lambda: "The archive has a gap" in self.ctl("status"), BOUND)
-        primary.archive("backup")
-        archives = json.loads(primary.archive("backup", "list", "-o", "json").stdout)["archives"]
-        self.assertEqual(len(archives), 2, archives)
-        self.assertIn("slot_wal_cap", archives[1]["reason"])
+        with self.c.holding("PUT", "/done.json"):  # or the gap may be closed before anybody looks
+            self.storage(faults=[])
+            self.c.wait("the gap is told", lambda: "The archive has a gap: what is written" in self.ctl("status"), BOUND)
+        self.await_backups([1, 1])
+        self.c.wait("the gap is told as past", lambda: "has a gap: what was written" in self.ctl("status", "--check=all", check=False), BOUND)
+        self.assertIn("slot_wal_cap", self.archives()[1]["reason"])
         self.assertEqual(self.restored("before", "SELECT sum(n) FROM beyond", "--time", before), [(1,)])
         self.c.await_archived()
         self.assertEqual(self.restored("newest", "SELECT sum(n) FROM beyond"), [(45,)])

@@ -3,9 +3,11 @@
 import json
 import os
 import shutil
+import signal
 import subprocess
 import time
 
+import procs
 from archive_case import ArchivingCluster, RestoredServer, as_user, restore_by_hand
 from base import BOUND, ClusterCase, main, say
 from harness import PG_BIN, Session
@@ -176,6 +178,26 @@ class Dumps(ClusterCase):
         standby.archive("backup", "dump")
         self.assertEqual(len(self.listed()), before + 1)
         self.assertEqual([n for n in os.listdir(os.path.dirname(standby.data_dir)) if ".dump-" in n], [], "its pipes")
+
+    def test_pg_dump_is_killed(self):
+        """Its pipe ends as after a whole dump: half a file must not be listed."""
+        primary, standby = self.c.primary(), self.standby()
+        before = self.listed()
+        primary.sql("CREATE TABLE noise AS SELECT (SELECT string_agg(md5((i * 16 + j)::text), '') FROM generate_series(1, 16) j) "
+                    "FROM generate_series(1, 250000) i", timeout=120)  # several parts
+        self.c.standbys_have(primary, BOUND)
+        with self.c.held(standby, "PUT", "/app", "backup", "dump") as dump:
+            programs = [pid for pid in procs.tree(standby.shim.pid) if procs.status(pid, "Name").strip() == "pg_dump"]
+            self.assertEqual(len(programs), 1)
+            procs.send(programs, signal.SIGKILL)
+        said = dump.communicate(timeout=BOUND)[1]
+        self.assertEqual(dump.returncode, 1, said)
+        self.assertRegex(said, "pg_dump of the database app: .*signal 9")
+        self.assertEqual(self.listed(), before)
+        primary.sql("DROP TABLE noise")
+        self.c.standbys_have(primary)
+        standby.archive("backup", "dump")
+        self.assertEqual(len(self.listed()), len(before) + 1)
 
 
 class Encrypted(ClusterCase):

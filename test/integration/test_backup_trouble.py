@@ -3,6 +3,7 @@
 in the same place, servers that changed since the backup: docs/BACKUP.md."""
 import json
 import os
+import pathlib
 import subprocess
 import time
 
@@ -169,6 +170,8 @@ class Prepared(Trouble):
 class Neighbours(Trouble):
     def test_another_cluster_in_the_same_place(self):
         """Two namespaces with a release of the same name: nobody deletes or restores what is the other's."""
+        for hours in (5, 4):  # the first would expire, if it were the neighbour's
+            self.c.old_backup(self.m, hours)
         when = self.backed_up()
         own = self.wal()[0].split("/")[-2]
         with ArchivingCluster(1, profile="fast", storage="directory") as other:
@@ -177,7 +180,10 @@ class Neighbours(Trouble):
             other.prepare()
             neighbour = other.wait_primary(120)
             neighbour.sql("CREATE TABLE staging AS SELECT 1 AS id")
+            expired, _ = [self.c.old_backup(neighbour, hours) for hours in (3, 2)]
+            before = self.m.backup_ids()
             self.assertEqual(self.run_here("backup", "--expire", "1h", member=neighbour).returncode, 0)
+            self.assertEqual(before - self.m.backup_ids(), {expired})
             time.sleep(3)
             self.assertIn("2 clusters have written here", self.run_here("backup", "list").stdout)
             folder = self.c.folder("both")
@@ -190,6 +196,33 @@ class Neighbours(Trouble):
             self.assertEqual(self.run_here("restore", "--in-place", "--yes", "--time", when).returncode, 0)
             self.m = self.c.wait_primary(BOUND)
             self.assertEqual(self.m.sql(ORDERS), [(1000,)])
+
+
+class Retention(Trouble):
+    OPTIONS = {**Trouble.OPTIONS, "interval": "1h", "overrides": {"backup/keep": "5h"}}
+
+    def test_the_agent_deletes_what_is_too_old(self):
+        """After its scheduled backup. The last one before backup.keep stays, with its WAL: the oldest seconds are restored from it."""
+        self.c.wait("the first backup", lambda: "a base backup is complete" in self.m.agent_text(), 2 * BOUND, 0.5)
+        [expired] = self.m.backup_ids()
+        self.c.backdate(expired, 9)
+        self.m.sql("CREATE TABLE orders (id int)")
+        self.more(3)
+        needed = self.c.old_backup(self.m, 7)
+        self.more(1)
+        young = self.c.old_backup(self.m, 3)
+        [archive] = pathlib.Path(self.c.backups, "demo").glob("*z_*")
+        first_segment = min(archive.glob("wal/*.zst"))
+        self.m.agent.terminate(30)  # the next one finds that a backup is due
+        self.m.start_agent()
+        self.c.wait("the next backup", lambda: self.m.agent_text().count("a base backup is complete") == 2, 2 * BOUND, 0.5)
+        left = sorted(self.m.backup_ids())
+        self.assertEqual(left[:-1], [needed, young])
+        self.assertEqual(sorted(os.listdir(archive / "base")), left)
+        self.assertFalse(first_segment.exists())
+        target = self.c.folder("kept") + "/data"
+        self.m.archive("restore", "--to", target, "--backup", needed)
+        self.assertEqual(self.restored(target), 4000)
 
 
 class DamagedStandby(Trouble):

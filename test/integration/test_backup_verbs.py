@@ -100,13 +100,18 @@ class Verbs(Case):
         self.assertNotIn(old, self.storage.objects)
 
     def test_parent_and_copy_side_by_side(self):
-        """Both archive to one storage, and each gets its own rows back."""
+        """Both archive to one storage; each expires only its own backups, and gets its own rows back."""
         shared = {key: self.c.overrides[key] for key in ("backup/url", "backup/credentials")}
         with ArchivingCluster(1, profile="fast", name="copy", storage="directory") as fresh:
             fresh.overrides.update({**shared, "restore/cluster": "demo"})
             fresh.start()
-            for member, rows in ((fresh.wait_ready(2 * BOUND), 10), (self.m, 20)):
+            copy = fresh.wait_ready(2 * BOUND)
+            old = {member: [self.c.old_backup(member, hours) for hours in (3, 2)] for member in (copy, self.m)}
+            for member, other, rows in ((copy, self.m, 10), (self.m, copy, 20)):
+                others = other.backup_ids()
                 member.archive("backup", "--expire", "1h")
+                self.assertEqual(member.backup_ids() & set(old[member]), {old[member][1]})
+                self.assertEqual(other.backup_ids(), others)
                 member.sql(f"DELETE FROM orders WHERE id > {rows}")
                 member.cluster.await_archived()
             self.assertEqual(self.restored("--cluster", "copy"), 10)

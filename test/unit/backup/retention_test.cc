@@ -84,6 +84,26 @@ TEST_F(RetentionTest, TheLastBackupStaysWhateverItsAge) {
   }
 }
 
+// A former archive has a backup that seems new, by a clock that was ahead. The last archive stays all the same.
+TEST_F(RetentionTest, TheLastArchiveStaysThoughAFormerSeemsNewer) {
+  BeginArchive();
+  now_ += 100 * kDay;
+  PassTime();
+  Backup(true);
+  now_ -= 100 * kDay;
+  last_tail_.clear();
+  BeginArchive();
+  PassTime();
+  Backup(true);
+  now_ += 10 * kDay;
+  const Expiry plan = PlanExpiry(Read(), now_ - kDay);
+  ASSERT_EQ(plan.archives.size(), 2u) << "both were judged";
+  ASSERT_EQ(Expire(store_.get(), plan, now_), absl::OkStatus());
+  const Catalog left = Read();
+  ASSERT_EQ(left.archives.size(), 2u);
+  EXPECT_TRUE(IsRestorable(left.archives[1], 0));
+}
+
 // Answers some deletions otherwise.
 class Deletions : public store::ObjectStore {
  public:
@@ -259,9 +279,15 @@ TEST_F(RetentionTest, ABackupWithoutItsWalIsNone) {
   for (int i = 0; i < 8; ++i) PassTime();
   Backup(true);
   const uint64_t lost = segment_;
+  const int64_t since = now_;
   for (int i = 0; i < 8; ++i) PassTime();
+  const Expiry with_wal = PlanExpiry(Read(), since);
+  ASSERT_EQ(with_wal.archives.size(), 1u);
+  ASSERT_THAT(with_wal.archives[0].backups, testing::ElementsAre(testing::Field(&Expiry::Backup::id, good)));
   ASSERT_TRUE(store_->Delete(info_.Folder() + SegmentObject(File(lost)), In(10s)).ok());
-  EXPECT_TRUE(PlanExpiry(Read(), now_).archives.empty());
+  EXPECT_TRUE(PlanExpiry(Read(), since).archives.empty());
+  Backup(true);  // nor does it count once there is a later one
+  ASSERT_EQ(Expire(store_.get(), PlanExpiry(Read(), since), now_), absl::OkStatus());
   EXPECT_EQ(Read().archives[0].backups[0].id, good);
 }
 
