@@ -1,5 +1,6 @@
-"""What `./dev bench` measures of members that archive to a directory: memory of the agent, and of the process that makes a base backup."""
+"""What `./dev bench` measures of members that archive to MinIO over TLS: memory of the agent, and of the process that makes a base backup."""
 import os
+import pathlib
 import sys
 import time
 from typing import Callable
@@ -9,6 +10,7 @@ sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import procs
 from archive_case import ArchivingCluster, ArchivingMember
+from backup_server import TlsMinio
 from harness import Failure
 
 # Parts of a backup are 16 MiB when they are compressed: several of them, of what does not compress well.
@@ -31,9 +33,18 @@ def peak_of_backup(member: ArchivingMember, timeout: float) -> float:
 
 
 def measure(build: str, seconds: int, sample: Callable[[ArchivingCluster, int, str], dict]) -> dict:
+    if problem := TlsMinio.install():
+        raise Failure(f"archiving needs MinIO: {problem}")
     with ArchivingCluster(3, build=build, storage="directory", lag="10s") as c:
-        c.start()
-        c.prepare()
-        primary = c.wait_ready(180)
-        time.sleep(5)
-        return {**sample(c, seconds, "archiving"), "backup_rss_mib": peak_of_backup(primary, 300)}
+        storage = TlsMinio(pathlib.Path(c.scratch.path, "minio"))
+        try:
+            storage.start()
+            c.overrides.update({f"backup/{key}": value for key, value in storage.settings(c).items()})
+            c.start()
+            c.prepare()
+            primary = c.wait_ready(180)
+            c.await_archived()
+            time.sleep(5)
+            return {**sample(c, seconds, "archiving"), "backup_rss_mib": peak_of_backup(primary, 300)}
+        finally:
+            storage.stop()

@@ -5,6 +5,7 @@ empty. The storage is MinIO on loopback, with TLS, because pgBackRest talks to n
 """
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -54,6 +55,14 @@ class TlsMinio(storages.Minio):
         self.ca = folder / "authority" / "backups.crt"
         self.options = ("--certs-dir", str(certificates))
         self.curl_options = ("--cacert", str(self.ca))
+
+    def settings(self, cluster: ArchivingCluster) -> "dict[str, str]":
+        """Those below `backup` with which that cluster archives here."""
+        folder = cluster.folder(f"keys-{self.port}")
+        for file in (*self.keys.iterdir(), self.ca):
+            cluster.own(shutil.copy(file, folder))
+        return {"url": f"s3://{storages.BUCKET}/mainstay?endpoint={self.endpoint}:{self.port}", "credentials": folder,
+                "ca": os.path.join(folder, self.ca.name)}
 
     def files(self, folder: str) -> "list[os.stat_result]":
         """On its disk, of objects with such a folder in their names."""

@@ -5,7 +5,7 @@ Parts (choose with --only, default all):
   outage     outage of each step of the tour (demo --tour), for profile and takeover, as an acknowledging writer sees it
   single     kill -9 of the postmaster of a cluster of one: restart in place
   memory     RSS of agent and shim, CPU time per minute of both: idle, and busy (writes, scrapes, status --watch)
-  archiving  the same while the primary archives to a directory, and the memory of a base backup
+  archiving  the same while the primary archives to MinIO over TLS, and the memory of a base backup
   fence      from the deadline to "can acknowledge no more" (bench/fence)
   core       steps per second of the election's core (bench/core_bench)
 Figures of a part that is not measured now are kept from the last run, with their own date.
