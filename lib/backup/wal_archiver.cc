@@ -40,6 +40,13 @@ UniqueFd OpenSpool(const std::string& dir, uint64_t bytes) {
   return UniqueFd(memfd_create("mainstay-wal", MFD_CLOEXEC));
 }
 
+uint64_t RetainedFrom(const PrimaryFacts& facts) {
+  uint64_t from = facts.flushed;
+  for (const Slot& slot : facts.slots)
+    if (!slot.lost) from = std::min(from, slot.restart);
+  return from;
+}
+
 }  // namespace
 
 ArchiveStatus WalArchiver::status() const {
@@ -69,7 +76,7 @@ void WalArchiver::Publish(const absl::Status& status, int64_t began_ms) {
   if (!status.ok() && status_.failing_ms == 0) status_.failing_ms = began_ms;
   status_.active = !slot_.empty();
   status_.archive = info_.id;
-  status_.stored = next_ + tail_;
+  if (status_.active) status_.stored = next_ + tail_;
   status_.problem = std::string(status.message());
   if (status_.started_ms == 0) status_.started_ms = began_ms;
 }
@@ -84,12 +91,13 @@ absl::StatusOr<bool> WalArchiver::Turn() {
     return true;
   }
   system_id_ = facts.system_id;
-  MAINSTAY_RETURN_IF_ERROR(Settle(facts, Until()));
-  if (BootClock().Now() >= next_info_check_) MAINSTAY_RETURN_IF_ERROR(CheckInfo(Until()));
-  {
+  {  // before the storage is asked: the backlog matters most while that is down
     const std::lock_guard<std::mutex> lock(mutex_);
     status_.flushed = facts.flushed;
+    if (slot_.empty()) status_.stored = RetainedFrom(facts);
   }
+  MAINSTAY_RETURN_IF_ERROR(Settle(facts, Until()));
+  if (BootClock().Now() >= next_info_check_) MAINSTAY_RETURN_IF_ERROR(CheckInfo(Until()));
   for (int i = 0; next_ + info_.segment <= facts.flushed; ++i) {
     if (i == kSegmentsATurn) return false;  // look again whether this member still leads
     MAINSTAY_RETURN_IF_ERROR(StoreSegment(Until()));

@@ -306,6 +306,19 @@ TEST_F(WalArchiverTest, ABacklogShowsBeforeItIsStored) {
   EXPECT_LT(meanwhile.stored, meanwhile.flushed);
 }
 
+TEST_F(WalArchiverTest, ABacklogShowsWhileTheStorageIsDown) {
+  FakePrimary primary;
+  primary.Write(1000);
+  ASSERT_EQ(Agent(&primary)->Step(), absl::OkStatus());
+  store_.percent = 100;
+  const auto restarted = Agent(&primary);
+  for (const uint64_t behind : {5000, 10'000}) {
+    primary.Write(5000);
+    EXPECT_FALSE(restarted->Step().ok());
+    EXPECT_EQ(restarted->status().flushed - restarted->status().stored, behind);
+  }
+}
+
 // Agents that end at any moment, failovers, a storage that fails in a third of all calls.
 TEST_F(WalArchiverTest, AnythingAtAnyTime) {
   for (unsigned seed = 0; seed < 5; ++seed) {
