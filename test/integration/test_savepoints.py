@@ -60,6 +60,14 @@ class Savepoints(ClusterCase):
         self.c.wait_ready(BOUND)
         self.finish(load)
 
+        def lowered(m):
+            try:
+                return m.superuser("SHOW max_connections") == "60"
+            except Failure:
+                return False
+        for m in self.c.members:  # else these restarts fall into the next test
+            self.c.wait(f"{m.name} has restarted with the new value", lambda m=m: lowered(m), 2 * BOUND, 1)
+
     def test_nothing_is_left_of_an_opening_that_failed(self):
         """With recovery.signal a primary does not start again."""
         primary = self.c.primary()
