@@ -13,7 +13,7 @@ from archive_case import ArchivingCluster, ArchivingMember
 from backup_server import TlsMinio
 from harness import Failure
 
-# Parts of a backup are 16 MiB when they are compressed: several of them, of what does not compress well.
+# Parts of a backup are 4 MiB when they are compressed: several of them, of what does not compress well.
 ROWS = "CREATE TABLE noise AS SELECT i, (SELECT string_agg(md5((i * 16 + j)::text), '') FROM generate_series(1, 16) j) FROM generate_series(1, 200000) i"
 
 

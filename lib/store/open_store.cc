@@ -40,10 +40,12 @@ absl::Status CheckPrefix(const std::string& prefix) {
 bool IsWord(absl::string_view text) { return IsObjectName(text) && !absl::StrContains(text, '/'); }
 
 absl::StatusOr<std::shared_ptr<SSL_CTX>> MakeContext(const StoreOptions& options) {
-  std::string ca;
-  if (!options.ca_file.empty()) {
-    MAINSTAY_ASSIGN_OR_RETURN(ca, ReadMountedFile(options.ca_file, kMaxCa));
+  if (options.ca_file.empty()) {
+    // An agent has several stores, and each context holds all of the system's authorities in memory.
+    static const auto* const shared = new auto(net::MakeClientContext("", "", ""));
+    return *shared;
   }
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string ca, ReadMountedFile(options.ca_file, kMaxCa));
   return net::MakeClientContext(ca, "", "");
 }
 
