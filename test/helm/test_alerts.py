@@ -9,6 +9,7 @@ from helmcase import Case, find, sets, skip, yaml
 ARCHIVE = 'mainstay_slot_retained_bytes,slot_name="mainstay_archive_1"'
 CAP = "pg_settings_max_slot_wal_keep_size_bytes"
 OLDEST = "mainstay_archive_oldest_restorable_timestamp_seconds"
+PROVEN = "mainstay_restore_proven_timestamp_seconds"
 FLAGS = ("archive_failing", "archive_gap", "backup_overdue", "backup_failing", "restore_drill_failing", "restore_drill_overdue", "dump_overdue", "dump_failing")
 
 # Series (NAME[,LABELS]: a sample a minute, in promtool's notation), and at some minutes the only alert that fires.
@@ -25,6 +26,7 @@ CASES = [
     ({"mainstay_backup_failing": "0 1x64 0"}, {55: None, 65: "BackupMissing", 66: None}),
     ({"mainstay_restore_drill_failing": "0 1 0"}, {1: "RestoreNotProven", 2: None}),
     ({"mainstay_restore_drill_overdue": "0 1 0"}, {1: "RestoreNotProven", 2: None}),
+    ({"mainstay_archive_failing": "0x40 stale 0x60", PROVEN: "_x95 1x5"}, {89: None, 91: "DrillNeverPassed", 96: None}),
     ({"mainstay_dump_overdue": "0 1 0"}, {1: "DumpMissing", 2: None}),
     ({"mainstay_dump_failing": "0 1x64 0"}, {55: None, 65: "DumpMissing", 66: None}),
 ]
@@ -42,7 +44,8 @@ def rule_test(series, firing, namespace="db", cluster="pg"):
 
 class Alerts(Case):
     def setUp(self):
-        values = sets({"alerts.enabled": True, "backup.url": "s3://bucket/db", "backup.existingSecret": "keys"})
+        values = sets({"alerts.enabled": True, "backup.url": "s3://bucket/db", "backup.existingSecret": "keys",
+                       "backup.drill.schedule": "0 * * * *", "backup.drill.every": "0.75h"})
         self.rules = find(self.helm.template(*values), "PrometheusRule")["spec"]
 
     def check(self, tests):

@@ -49,8 +49,20 @@ spec:
           expr: max(mainstay_restore_drill_failing{ {{- $s -}} }) == 1 or max(mainstay_restore_drill_overdue{ {{- $s -}} }) == 1
           labels: {severity: critical}
           annotations:
-            summary: The last restore drill failed, or none has run
+            summary: The last restore drill failed, or the next one is overdue
             description: "Perhaps nothing can be restored. `{{ $ask }} status` shows what was found; `{{ $ask }} backup verify` reads the newest backup."
+        {{- $drill := (include "postgresql.backup" $ | fromJson).drill }}
+        {{- if $drill.schedule }}
+        {{- /* Agents learn of drills from their results, and a pod that never starts leaves none. The hour bridges failovers. */}}
+        {{- $seconds := toDate "2006-01-02Z07:00" "1970-01-01Z" | dateModify $drill.every | unixEpoch }}
+        - alert: MainstayDrillNeverPassed
+          expr: max(max_over_time(mainstay_archive_failing{ {{- $s -}} }[1h])) unless max(mainstay_restore_proven_timestamp_seconds{ {{- $s -}} })
+          for: {{ mul 2 $seconds }}s
+          labels: {severity: critical}
+          annotations:
+            summary: No restore drill has ever passed
+            description: "`kubectl describe pod -n {{ $.Release.Namespace }} -l app.kubernetes.io/component=drill` shows why its pod does not start or ends early."
+        {{- end }}
         - alert: MainstayDumpMissing
           expr: max(mainstay_dump_overdue{ {{- $s -}} }) == 1 or min_over_time(max(mainstay_dump_failing{ {{- $s -}} })[1h:1m]) == 1
           labels: {severity: warning}
