@@ -101,12 +101,18 @@ class Removal(unittest.TestCase):
         self.assertEqual(self.agents.unwhole(), "")
 
     def test_4_with_consent_and_only_what_cannot_move(self):
+        # The leader may have changed since "single" was declared, so that one can be on any member.
+        self.declare(self.gone, "moved", **{"x-queue-type": "stream", "x-initial-cluster-size": 1})
+        self.assertEqual(self.replicas("moved"), [self.gone.node.name])
         begin = time.monotonic()
         self.say(self.leader, "forget", self.gone.name, "--accept-loss")
         wait("it is stopped", lambda: self.gone.beam() is None, 240)
         self.agents.wait_whole(500, pods=[self.leader, self.other])
-        self.assertNotIn(self.gone.node.name, self.replicas("single") + self.replicas("events"))
-        self.assertEqual((self.read(self.leader, "single"), self.read(self.leader, "events")), (MESSAGES, MESSAGES))
+        for name, count in (("single", 1), ("moved", 1), ("events", 2)):
+            nodes = self.replicas(name)
+            self.assertNotIn(self.gone.node.name, nodes, name)
+            # RabbitMQ serves a stream only on the nodes that have a replica of it.
+            self.assertEqual([self.read(p, name) for p in (self.leader, self.other) if p.node.name in nodes], [MESSAGES] * count, name)
         print(f"taken out after {time.monotonic() - begin:.1f} s", flush=True)
 
     def test_5_one_of_two_begins_anew(self):
