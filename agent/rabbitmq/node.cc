@@ -179,6 +179,8 @@ rabbitmq::NodeHealth Node::JudgeNow() const {
 }
 
 void Node::Publish() {
+  // First, so that no view shows a ready broker together with its earlier failed starts.
+  if (shim_.running && node_facts_.booted()) KeepSettings();
   auto next = std::make_shared<NodeView>();
   next->facts = node_facts_.Now(parts_.loop->Now());
   next->health = rabbitmq::Judge(next->facts, limits_);
@@ -191,7 +193,6 @@ void Node::Publish() {
   next->cluster_id = node_facts_.cluster_id();
   next->members = node_facts_.members();
   next->failed_starts = failed_starts_;
-  if (next->facts.boot == rabbitmq::BootState::kReady && shim_.running) KeepSettings();
   Tell(next->health);
   {
     const std::lock_guard<std::mutex> lock(mutex_);

@@ -37,6 +37,7 @@ class NodeFacts {
   // or is a fault. Either way the next check is due now.
   bool RunsAndRefuses() const;
   rabbitmq::Facts Now(MonoTime now) const;
+  bool booted() const { return facts_.boot == rabbitmq::BootState::kReady; }
   const std::string& version() const { return version_; }
   const std::string& cluster_id() const { return cluster_id_; }
   const rabbitmq::ClusterMembers& members() const { return members_; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 
@@ -125,9 +126,12 @@ std::vector<std::string> ShowWarnings(const NodeView& view) {
 
 std::string ViewKey(const NodeView& v) {
   const rabbitmq::NodeHealth& j = v.health;
+  // Ages and sizes in a warning change with every poll.
+  std::string warnings = absl::StrJoin(j.notes, ";");
+  std::erase_if(warnings, [](char c) { return absl::ascii_isdigit(c) || c == '.'; });
   return absl::StrCat(ToString(j.state), j.live.ok, j.ready.ok, j.started.ok, v.shim_connected, v.running,
-                      v.blank, v.pod_ending, v.version, v.cluster_id, "|", j.notes.size(), "|", v.facts.doing,
-                      "|", v.facts.taken_out, "|", absl::StrJoin(v.members.running, ","));
+                      v.blank, v.pod_ending, v.version, v.cluster_id, "|", warnings, "|", v.failed_starts,
+                      "|", v.facts.doing, "|", v.facts.taken_out, "|", absl::StrJoin(v.members.running, ","));
 }
 
 }  // namespace mainstay::agent

@@ -115,6 +115,7 @@ class Alone(unittest.TestCase):
             self.assertIn("eaddrinuse", says("status", "-o", "json"))
             self.assertIn("start_failed", says("why"))
         b.wait_state("running")
+        self.assertNotIn("does not start", b.get("/status")[1], "gone as soon as it runs")
         self.assertEqual(b.node.eval("application:get_env(rabbit, consumer_timeout)."), "{ok,3600000}", "with its settings")
         self.assertNotIn("does not start", says("status"))
 

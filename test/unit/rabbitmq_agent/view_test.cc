@@ -60,5 +60,17 @@ TEST(RabbitView, ItsKeyChangesWithWhatPeopleSee) {
   EXPECT_NE(before, ViewKey(v));
 }
 
+TEST(ViewKey, ChangesWhenOneWarningReplacesAnotherButNotWithItsAge) {
+  const auto key = [](const char* note, int failed_starts = 0) {
+    NodeView v = In(NodeState::kRunning);
+    v.health.notes = {note};
+    v.failed_starts = failed_starts;
+    return ViewKey(v);
+  };
+  EXPECT_NE(key("the broker does not start"), key("end-to-end probe: failed for 2s"));
+  EXPECT_EQ(key("end-to-end probe: failed for 13.5s"), key("end-to-end probe: failed for 2s"));
+  EXPECT_NE(key("it ended 2 times", 2), key("it ended 3 times", 3));
+}
+
 }  // namespace
 }  // namespace mainstay::agent
