@@ -54,7 +54,7 @@ def ask(node, n):
     with Tool(node) as t:
         answers = []
         for _ in range(n):
-            answer = t.ask("look")
+            answer = t.ask("health")
             assert answer["ok"], answer
             answers.append((answer["ms"], answer["cpu_us"] / 1e3))
         return answers, procs.rss_kib(t.p.pid) / 1024
@@ -187,7 +187,7 @@ def outage(o, agents):
             for name, title, _ in STEPS:
                 begin = time.monotonic()
                 getattr(faults, name)()
-                agents.wait_whole()
+                agents.wait_healthy()
                 confirmed = load.account()["confirmed"]
                 wait("messages are confirmed", lambda n=confirmed: load.account()["confirmed"] > n + 20, 60)
                 a = load.account()
@@ -226,7 +226,7 @@ def main():
             for pod in agents.pods:
                 pod.overrides["rabbitmq/probe_interval"] = "5s"  # its default
             agents.start()
-            agents.wait_whole()
+            agents.wait_healthy()
             agents.pods[0].add_user()
             if "idle" in parts:
                 told["idle"] = idle(o, agents)

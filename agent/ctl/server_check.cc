@@ -27,7 +27,7 @@
 #include "lib/engine/redis/settings_guard.h"
 #include "lib/engine/redis/users.h"
 #include "lib/rabbitmq/control/settings_guard.h"
-#include "lib/rabbitmq/control/settings_judge.h"
+#include "lib/rabbitmq/control/settings_validation.h"
 #include "lib/rabbitmq/definitions/definitions.h"
 #include "lib/rabbitmq/definitions/topology.h"
 
@@ -210,7 +210,7 @@ std::string ErlangBytes(absl::string_view text) {
       ">>");
 }
 
-// The same question as an agent asks a running broker (settings_judge.h), by an Erlang of its own.
+// The same question as an agent asks a running broker (settings_validation.h), by an Erlang of its own.
 std::string AskRabbitmqParser(const std::map<std::string, std::string>& parameters) {
   const std::string plugins = RabbitmqPlugins();
   if (plugins.empty() || access(kErl, X_OK) != 0) return "";
@@ -230,8 +230,8 @@ std::string AskRabbitmqParser(const std::map<std::string, std::string>& paramete
 
 std::vector<std::string> RefusedByRabbitmq(const agent::RabbitmqConfig& config) {
   rabbitmq::SettingsGuard guard("", {config.parameters, config.plugins});
-  for (auto left = guard.Unjudged(); left.has_value() && !left->empty(); left = guard.Unjudged())
-    guard.Judged(*left, AskRabbitmqParser(*left));
+  for (auto left = guard.Unvalidated(); left.has_value() && !left->empty(); left = guard.Unvalidated())
+    guard.SetValidated(*left, AskRabbitmqParser(*left));
   std::vector<std::string> out = guard.Problems();
   const auto read = [&](const char* setting, const std::string& path, const auto& parse) {
     if (path.empty()) return;

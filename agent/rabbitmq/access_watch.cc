@@ -41,9 +41,9 @@ struct AccessWatch::Shared : OutputThread {
   absl::StatusOr<std::string> ReadOn();
   void Remember();
   void Remove(const std::string& name);
-  void TellLine(const audit::DatabaseLine& line);
-  size_t TellAll(absl::string_view lines);
-  void TellMissing();
+  void ForwardLine(const audit::DatabaseLine& line);
+  size_t ForwardLines(absl::string_view lines);
+  void WarnIfMissing();
 
   const AccessWatchOptions options;
   std::string file;  // "": none yet
@@ -105,7 +105,7 @@ void AccessWatch::Shared::MoveAside() {
 
 void AccessWatch::Shared::Remember() {
   const UniqueFd fd(open((options.dir + kNote).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  // Without it lines are told twice after the agent's next start.
+  // Without it lines are forwarded twice after the agent's next start.
   if (fd.valid()) WriteFd(fd.get(), absl::StrCat(file, " ", offset), options.dir + kNote).IgnoreError();
 }
 
@@ -127,7 +127,7 @@ absl::StatusOr<std::string> AccessWatch::Shared::ReadOn() {
   return lines;
 }
 
-void AccessWatch::Shared::TellLine(const audit::DatabaseLine& line) {
+void AccessWatch::Shared::ForwardLine(const audit::DatabaseLine& line) {
   if (audit::IsOwnScrape(line) || audit::WeightOf(line) < least) return;
   if (audit::ClassOf(line) == audit::LogClass::kLog && !limit.Allow(BootClock().Now())) {
     ++missing.lines;
@@ -139,20 +139,20 @@ void AccessWatch::Shared::TellLine(const audit::DatabaseLine& line) {
   });
 }
 
-// How much of it was told: up to the last whole record, which is all but for a user's name with a line break.
-size_t AccessWatch::Shared::TellAll(absl::string_view lines) {
-  size_t told = 0;
+// How much of it was forwarded: up to the last whole record, which is all but for a user's name with a line break.
+size_t AccessWatch::Shared::ForwardLines(absl::string_view lines) {
+  size_t forwarded = 0;
   for (size_t end = lines.find('\n'); end != absl::string_view::npos && !stopping;
        end = lines.find('\n', end + 1)) {
-    const audit::DatabaseLine line = audit::RabbitAccessLine(lines.substr(told, end - told));
-    if (!line.event.has_value() && end - told < kLongest) continue;
-    TellLine(line);
-    if (!stopping) told = end + 1;
+    const audit::DatabaseLine line = audit::RabbitAccessLine(lines.substr(forwarded, end - forwarded));
+    if (!line.event.has_value() && end - forwarded < kLongest) continue;
+    ForwardLine(line);
+    if (!stopping) forwarded = end + 1;
   }
-  return told;
+  return forwarded;
 }
 
-void AccessWatch::Shared::TellMissing() {
+void AccessWatch::Shared::WarnIfMissing() {
   if (missing.lines == 0) return;
   missing.reason = "rate-limit";
   missing.msg = absl::StrCat(missing.lines, " lines of the HTTP access log (", missing.bytes,
@@ -177,10 +177,11 @@ bool AccessWatch::Shared::Turn() {
       Log(LogLevel::kWarn, "audit", "the HTTP access log cannot be read", {{"error", lines.status()}});
     return false;
   }
-  const size_t told = lines->size() < kChunk || absl::StrContains(*lines, '\n') ? TellAll(*lines) : kChunk;
-  if (told == 0) {
+  const size_t forwarded =
+      lines->size() < kChunk || absl::StrContains(*lines, '\n') ? ForwardLines(*lines) : kChunk;
+  if (forwarded == 0) {
     if (stopping) return false;
-    TellMissing();
+    WarnIfMissing();
     const auto next = std::find(files.begin(), files.end(), file);
     if (next == files.end() || next + 1 == files.end()) return false;
     // RabbitMQ has gone on to another one.
@@ -189,7 +190,7 @@ bool AccessWatch::Shared::Turn() {
     offset = 0;
     return true;
   }
-  offset += told;
+  offset += forwarded;
   Remember();
   return true;
 }

@@ -115,7 +115,7 @@ class RabbitAgent {
   std::vector<std::string> dangers_;
   DiskSpace room_;
   std::unique_ptr<RabbitmqApi> port_;
-  std::unique_ptr<EventWatch> events_;   // null: none are told
+  std::unique_ptr<EventWatch> events_;   // null: none are reported
   std::unique_ptr<AccessWatch> access_;  // null: there is no HTTP access log
   std::unique_ptr<metrics::Scraper> scraper_;
   std::unique_ptr<rabbitmq::DetailPages> pages_;

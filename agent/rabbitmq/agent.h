@@ -1,4 +1,4 @@
-// The agent beside a RabbitMQ node: looks at it, tells of it, starts it. There is no primary here and no
+// The agent beside a RabbitMQ node: monitors it, reports its state, starts it. There is no primary here and no
 // fence: a broker is never stopped because an agent lost a lock, or is gone.
 //
 //   return RunRabbitAgent({.config = loaded.config, .source = source, .environment = environ});

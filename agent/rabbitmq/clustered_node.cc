@@ -93,9 +93,9 @@ rabbitmq::cluster::MaintainerOptions ClusteredNode::MakeOptions() {
   o.note = config_.rabbitmq.data_dir + ".mainstay";
   o.elector = ElectorOf(config_);
   // `loop` outlives the maintainer's thread, which End waits for or leaves behind in a process that ends.
-  o.tell = [this](const char* row, const std::string& sentence) {
+  o.log = [this](const char* row, const std::string& sentence) {
     parts_.loop->Post([this, row = std::string(row), sentence] {
-      TellMaintenance(parts_.audit, row, sentence);
+      LogMaintenance(parts_.audit, row, sentence);
       parts_.decided(row, sentence);
     });
   };
@@ -183,7 +183,7 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
     return done(
         {AdminStatus::kRefused, absl::StrCat(config_.name, " was removed from the cluster: `mainstay reinit ",
                                              config_.name, "` adds it again, without its data")});
-  // A blank member has no data to throw away: it is the cluster that begins anew, which the leader decides.
+  // A blank member has no data to throw away: it is the cluster that is reinitialized, which the leader decides.
   const bool reinitialize = command.verb == rpc::AdminVerb::kReinit && s.facts.blank;
   if (const char* accepted = reinitialize ? nullptr : OfThisMember(command))
     return done({AdminStatus::kAccepted, accepted});

@@ -1,5 +1,5 @@
 // The care for a node that is a member of a cluster: lib/rabbitmq/cluster's Maintainer on this agent's shim,
-// stores and peers. It founds, joins, repairs and restarts; losing the lock, the memory or the leader stops no broker.
+// stores and peers. It bootstraps, joins, repairs and restarts; losing the lock, the memory or the leader stops no broker.
 //
 // Thread rules: made, called and destroyed on the loop; Facts by any thread.
 #ifndef MAINSTAY_AGENT_RABBITMQ_CLUSTERED_NODE_H_

@@ -38,7 +38,7 @@ void DefinitionsLoader::Begin() {
     parts_.node->SetLoading(absl::StrCat("the definitions of ", config_.definitions_file, " are loaded"));
 }
 
-// In the thread. `known`: it was served, look whether what was missing is there now.
+// In the thread. `known`: it was served, check whether what was missing is there now.
 DefinitionsLoader::Result DefinitionsLoader::Work(const RabbitmqConfig& config,
                                                   std::optional<rabbitmq::LoadReport> known) {
   Result out;
@@ -52,7 +52,7 @@ DefinitionsLoader::Result DefinitionsLoader::Work(const RabbitmqConfig& config,
   }
   if (known) {
     // A broker that does not answer now is asked again; they are loaded.
-    if (!known->refused.empty()) rabbitmq::LookAgain(&declarer, &*known).IgnoreError();
+    if (!known->refused.empty()) rabbitmq::Recheck(&declarer, &*known).IgnoreError();
     out.status = absl::OkStatus();
     out.report = std::move(known);
     return out;
@@ -108,13 +108,13 @@ void DefinitionsLoader::Ended(const Result& result) {
     Log(LogLevel::kWarn, "rabbitmq", "the definitions could not be loaded",
         {{"file", config_.definitions_file}, {"error", result.status}});
   if (result.report) report_ = result.report;
-  if (result.loaded) TellLoaded();
+  if (result.loaded) LogLoaded();
   // Also after a failure: a broker without them is of more use than none.
   parts_.node->SetLoading("");
   parts_.changed();
 }
 
-void DefinitionsLoader::TellLoaded() const {
+void DefinitionsLoader::LogLoaded() const {
   const size_t refused = report_->refused.size() + report_->more;
   audit::Event event;
   event.action = "broker.maintenance";

@@ -1,5 +1,5 @@
 // Gives a broker the definitions of rabbitmq.definitions_file, once after each of its starts, and keeps
-// clients away until that is done. What the broker refuses is told in status, log and audit log; it keeps
+// clients away until that is done. What the broker refuses is reported in status, log and audit log; it keeps
 // nothing else out.
 //
 // Each member does it for its own broker, as RabbitMQ's own load_definitions did: quorum queues then find the
@@ -35,7 +35,7 @@ class DefinitionsLoader {
   DefinitionsLoader(const Config& config, Parts parts);
 
   void Begin();
-  // After each look at the node: begins what is due.
+  // After each poll of the node: begins what is due.
   void OnNode();
   // What was refused, and why nothing could be loaded: a sentence each.
   std::vector<std::string> Warnings() const;
@@ -52,7 +52,7 @@ class DefinitionsLoader {
   static std::vector<std::string> Sentences(const RabbitmqConfig& config, const rabbitmq::LoadReport& report,
                                             size_t most);
   void Ended(const Result& result);
-  void TellLoaded() const;
+  void LogLoaded() const;
 
   const RabbitmqConfig config_;
   const Parts parts_;

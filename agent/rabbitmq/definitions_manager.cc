@@ -26,8 +26,8 @@ using rpc::BrokerTask;
 
 namespace {
 
-constexpr size_t kMaxTold = 200;     // sentences that are shown or logged at a time
-constexpr size_t kMaxSecret = 4096;  // bytes of a file with a name or a password
+constexpr size_t kMaxReported = 200;  // sentences that are shown or logged at a time
+constexpr size_t kMaxSecret = 4096;   // bytes of a file with a name or a password
 
 absl::StatusOr<std::string> ReadSecret(const std::string& path) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string bytes, ReadSecretFile(path, kMaxSecret));
@@ -37,8 +37,8 @@ absl::StatusOr<std::string> ReadSecret(const std::string& path) {
 std::vector<std::string> Sentences(const std::vector<rabbitmq::Drift>& drift) {
   std::vector<std::string> out;
   for (const rabbitmq::Drift& d : drift) {
-    if (out.size() == kMaxTold) {
-      out.push_back(absl::StrCat("and ", drift.size() - kMaxTold, " more"));
+    if (out.size() == kMaxReported) {
+      out.push_back(absl::StrCat("and ", drift.size() - kMaxReported, " more"));
       break;
     }
     out.push_back(d.ToString());
@@ -138,7 +138,7 @@ DefinitionsManager::Result DefinitionsManager::OfBackup(const Job& job) {
   Result out;
   const RabbitmqConfig& c = job.config;
   if (job.by_schedule) {
-    // Whoever leads anew goes on with the schedule of what lies in its directory.
+    // A new leader continues the schedule of what lies in its directory.
     const auto there = rabbitmq::ListBackups(c.backup_dir);
     const int64_t now = UnixMillis(),
                   interval = std::chrono::duration_cast<std::chrono::milliseconds>(c.backup_interval).count();
@@ -216,8 +216,8 @@ void DefinitionsManager::OnNode() {
   if (!parts_.leads()) return Forget();
   if (worker_ != nullptr || !parts_.node->View()->health.ready.ok) return;
   const MonoTime now = parts_.loop->Now();
-  if (!config_.topology_file.empty() && now >= look_due_) {
-    look_due_ = now + config_.topology_interval;
+  if (!config_.topology_file.empty() && now >= check_due_) {
+    check_due_ = now + config_.topology_interval;
     Begin(config_.topology_apply ? BrokerTask::kApplyTopology : BrokerTask::kTopology, true, "", nullptr);
   } else if (!config_.backup_dir.empty() && now >= backup_due_) {
     backup_due_ = now + config_.backup_interval;
@@ -225,9 +225,9 @@ void DefinitionsManager::OnNode() {
   }
 }
 
-// What another member does now is its to tell.
+// What another member does now is for that one to report.
 void DefinitionsManager::Forget() {
-  look_due_ = backup_due_ = MonoTime();
+  check_due_ = backup_due_ = MonoTime();
   drift_.reset();
   flags_off_.reset();
   backup_unix_ms_.reset();
@@ -285,8 +285,8 @@ void DefinitionsManager::Ended(const Result& r, const Done& done) {
       const auto since = before.find(user);
       idle_since_[user] = since == before.end() ? parts_.loop->Now() : since->second;
     }
-    for (size_t i = 0; i < r.report->done.size() && i < kMaxTold; ++i)
-      TellMaintenance(parts_.audit, "declared", r.report->done[i]);
+    for (size_t i = 0; i < r.report->done.size() && i < kMaxReported; ++i)
+      LogMaintenance(parts_.audit, "declared", r.report->done[i]);
   }
   if (done) done(r.answer);
   parts_.changed();

@@ -36,7 +36,7 @@ class DefinitionsManager {
   DefinitionsManager(const Config& config, Parts parts);
   ~DefinitionsManager();
 
-  // After each look at the node: begins what is due.
+  // After each poll of the node: begins what is due.
   void OnNode();
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done);
   void Fill(rpc::BrokerView* view) const;
@@ -62,7 +62,7 @@ class DefinitionsManager {
   const Parts parts_;
   std::unique_ptr<ThreadWorker> worker_;  // null: nothing is done
   bool ended_ = false;
-  MonoTime look_due_, backup_due_;
+  MonoTime check_due_, backup_due_;
 
   // What is known, as long as this member leads.
   std::optional<std::vector<std::string>> drift_;

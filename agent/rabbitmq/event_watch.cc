@@ -36,7 +36,7 @@ struct EventWatch::Shared : OutputThread {
   void Close();
   Trouble Open();
   Trouble Serve();
-  bool Tell(const Event& event);
+  bool WriteAudit(const Event& event);
   void Note(bool connected, std::string problem);
 
   const EventWatchOptions options;
@@ -88,7 +88,7 @@ Trouble EventWatch::Shared::Open() {
 }
 
 // One at a time: what was not acknowledged comes again to whoever consumes next.
-bool EventWatch::Shared::Tell(const Event& event) {
+bool EventWatch::Shared::WriteAudit(const Event& event) {
   const audit::DatabaseLine line = audit::RabbitEventLine(event.key, event.headers);
   const bool put = Put([&line](const audit::Identity& who, uint64_t seq, int64_t unix_us) {
     return audit::Format(line, who, seq, unix_us);
@@ -107,7 +107,7 @@ Trouble EventWatch::Shared::Serve() {
     if (!t.ok()) return t;
     switch (event.kind) {
       case Event::Kind::kDeliver:
-        if (!Tell(event)) return {};
+        if (!WriteAudit(event)) return {};
         t = connection.Ack(event.tag, BootClock().Now() + kAck);
         if (!t.ok()) return t;
         break;

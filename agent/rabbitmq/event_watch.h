@@ -1,5 +1,5 @@
 // RabbitMQ's events on their way into the agent's output (docs/AUDIT.md): every agent of a cluster consumes
-// from one replicated queue of which the broker lets one consume at a time, so each event is told once, and
+// from one replicated queue of which the broker lets one consume at a time, so each event is reported once, and
 // on by another agent when that one is gone. An event is acknowledged after its line was taken.
 //
 // One thread of its own at a lower priority, asleep while nothing happens; a reader of standard output that

@@ -1,7 +1,7 @@
 // The seams of RabbitMQ's agent: what the care for the cluster (formation, restarts, repairs) needs of this
 // node, and what the agent needs of that care.
 //
-// Thread rules: as told at each. Nothing here blocks; what is waited for has a deadline.
+// Thread rules: as stated at each. Nothing here blocks; what is waited for has a deadline.
 #ifndef MAINSTAY_AGENT_RABBITMQ_INTERFACES_H_
 #define MAINSTAY_AGENT_RABBITMQ_INTERFACES_H_
 
@@ -66,17 +66,17 @@ class Maintenance {
   virtual void Begin(NodePort* node) = 0;
   // The configuration was read again: what is reloadable of it is in force.
   virtual void Configure(const Config& config) = 0;
-  // After each look at the node, and at once after a start or an end of its process.
+  // After each poll of the node, and at once after a start or an end of its process.
   virtual void OnNode(const NodeView& view) = 0;
   // The container was told to end: call `may_stop` (once) when its broker may go.
   virtual void OnEnding(std::function<void()> may_stop) = 0;
   virtual void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) = 0;
   virtual void FillStatus(rpc::StatusView* view) = 0;
-  // Another one: what FillStatus fills in is shown anew at once.
+  // When it changes, the status is published again at once.
   virtual std::string ShownKey() const { return ""; }
   // This member does the cluster's maintenance; a node alone does its own.
   virtual bool Leads() const { return true; }
-  // What other members' agents are told of this one. Any thread.
+  // This member's facts for the other agents. Any thread.
   virtual absl::StatusOr<std::string> Facts() const { return absl::UnavailableError("this node is alone"); }
   virtual void WriteMetrics(metrics::Writer& w) = 0;
   // False: something did not end in time.

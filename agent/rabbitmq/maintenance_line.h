@@ -1,4 +1,4 @@
-// What the maintenance of a RabbitMQ cluster did, told the same way by whoever did it: a line of the log and
+// What the maintenance of a RabbitMQ cluster did, reported the same way by whoever did it: a line of the log and
 // one of the audit log. Thread rules: any thread.
 #ifndef MAINSTAY_AGENT_RABBITMQ_MAINTENANCE_LINE_H_
 #define MAINSTAY_AGENT_RABBITMQ_MAINTENANCE_LINE_H_
@@ -11,8 +11,8 @@
 namespace mainstay::agent {
 
 // `reason`: the name of the step, or of the rule. `log` may be null.
-inline void TellMaintenance(mainstay::audit::Log* log, const std::string& reason,
-                            const std::string& sentence) {
+inline void LogMaintenance(mainstay::audit::Log* log, const std::string& reason,
+                           const std::string& sentence) {
   Log(LogLevel::kInfo, "rabbitmq", sentence, {{"row", reason}});
   if (log == nullptr) return;
   mainstay::audit::Event event;

@@ -16,7 +16,7 @@ using std::chrono::seconds;
 namespace {
 
 constexpr Duration kCheck = seconds(5);  // of one message, connecting included
-constexpr uint64_t kAllEvery = 5;        // looks: those that ask everything
+constexpr uint64_t kAllEvery = 5;        // polls: those that ask everything
 constexpr Duration kSoon = milliseconds(100);
 constexpr Duration kLastLines = milliseconds(300);  // from the broker's end to the agent
 
@@ -54,17 +54,17 @@ amqp::LoginSource LoginOf(const RabbitmqConfig& c) {
   };
 }
 
-// What blocks, each with a thread of its own: a message that is not answered delays no look.
+// What blocks, each with a thread of its own: a message that is not answered delays no poll.
 struct Node::Threads {
   explicit Threads(const RabbitmqConfig& c)
-      : node_probe(std::make_shared<NodeProbe>(ClientOf(c))), look_worker("look", 1) {
+      : node_probe(std::make_shared<NodeProbe>(ClientOf(c))), poll_worker("poll", 1) {
     if (c.probe_user_file.empty()) return;
     probe = std::make_shared<amqp::Probe>(ProbeOf(c));
     probe_worker = std::make_unique<ThreadWorker>("probe", 1);
   }
   std::shared_ptr<NodeProbe> node_probe;
   std::shared_ptr<amqp::Probe> probe;  // null: none
-  ThreadWorker look_worker;
+  ThreadWorker poll_worker;
   std::unique_ptr<ThreadWorker> probe_worker;
 };
 
@@ -82,16 +82,16 @@ Node::Node(const Config& config, Parts parts)
 Node::~Node() = default;
 
 void Node::Begin() {
-  LookAt(parts_.loop->Now());
+  PollAt(parts_.loop->Now());
   if (threads_->probe != nullptr) ProbeAt(parts_.loop->Now() + seconds(1));
 }
 
 bool Node::End(Duration patience) {
   ended_ = true;
-  parts_.loop->Cancel(look_timer_);
+  parts_.loop->Cancel(poll_timer_);
   parts_.loop->Cancel(probe_timer_);
   bool all = keeper_.End(patience);
-  all = threads_->look_worker.Stop(patience) && all;
+  all = threads_->poll_worker.Stop(patience) && all;
   if (threads_->probe_worker != nullptr) {
     threads_->probe_worker->Run([probe = threads_->probe] { probe->Close(BootClock().Now() + kSoon); });
     all = threads_->probe_worker->Stop(patience) && all;
@@ -99,40 +99,40 @@ bool Node::End(Duration patience) {
   return all;
 }
 
-// ---- looks ----
+// ---- polls ----
 
-void Node::LookAt(MonoTime when) {
-  look_due_ = when;
-  parts_.loop->Cancel(look_timer_);
-  look_timer_ = parts_.loop->At(when, [this] { BeginLook(); });
+void Node::PollAt(MonoTime when) {
+  poll_due_ = when;
+  parts_.loop->Cancel(poll_timer_);
+  poll_timer_ = parts_.loop->At(when, [this] { BeginPoll(); });
 }
 
-void Node::BeginLook() {
+void Node::BeginPoll() {
   if (ended_) return;
-  LookAt(parts_.loop->Now() + interval_);
-  if (looking_) return;  // it takes its time; the next one comes
-  const bool all = looks_++ % kAllEvery == 0;
+  PollAt(parts_.loop->Now() + interval_);
+  if (polling_) return;  // it takes its time; the next one comes
+  const bool all = polls_++ % kAllEvery == 0;
   const bool runs = shim_.running || !shim_.connected;
-  looking_ = threads_->look_worker.Run([this, node_probe = threads_->node_probe, all, runs,
+  polling_ = threads_->poll_worker.Run([this, node_probe = threads_->node_probe, all, runs,
                                         dir = config_.rabbitmq.data_dir, loop = parts_.loop] {
     ProbeResult probed;
     bool blank = false;
     if (runs) {
-      probed = node_probe->Look(all);
+      probed = node_probe->Poll(all);
     } else {
       blank = NodeKeeper::IsBlank(dir);
     }
-    loop->Post([this, probed = std::move(probed), blank] { EndLook(probed, blank); });
+    loop->Post([this, probed = std::move(probed), blank] { EndPoll(probed, blank); });
   });
 }
 
-void Node::EndLook(const ProbeResult& probed, bool blank) {
-  looking_ = false;
+void Node::EndPoll(const ProbeResult& probed, bool blank) {
+  polling_ = false;
   if (ended_) return;
   blank_ = blank;
   if (!probed.began.is_past()) node_facts_.Add(probed);
   Publish();
-  // The probe's pause has grown while the broker began: clients would wait for as long as it looks away.
+  // The probe's pause has grown while the broker began: clients would wait for as long as that pause.
   if (threads_->probe != nullptr && node_facts_.RunsAndRefuses()) {
     hurry_ = true;
     if (!probing_) ProbeAt(parts_.loop->Now());
@@ -167,15 +167,11 @@ void Node::EndProbe(const amqp::Result& result) {
   Publish();
 }
 
-// ---- telling ----
+// ---- publishing ----
 
 std::shared_ptr<const NodeView> Node::View() const {
   const std::lock_guard<std::mutex> lock(mutex_);
   return view_;
-}
-
-rabbitmq::NodeHealth Node::JudgeNow() const {
-  return rabbitmq::Judge(node_facts_.Now(parts_.loop->Now()), limits_);
 }
 
 void Node::Publish() {
@@ -183,7 +179,7 @@ void Node::Publish() {
   if (shim_.running && node_facts_.booted()) KeepSettings();
   auto next = std::make_shared<NodeView>();
   next->facts = node_facts_.Now(parts_.loop->Now());
-  next->health = rabbitmq::Judge(next->facts, limits_);
+  next->health = rabbitmq::EvaluateHealth(next->facts, limits_);
   next->shim_connected = shim_.connected;
   next->running = shim_.running;
   next->blank = blank_ && !shim_.running;
@@ -193,7 +189,7 @@ void Node::Publish() {
   next->cluster_id = node_facts_.cluster_id();
   next->members = node_facts_.members();
   next->failed_starts = failed_starts_;
-  Tell(next->health);
+  LogStateChange(next->health);
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     view_ = std::move(next);
@@ -201,12 +197,12 @@ void Node::Publish() {
   parts_.changed();
 }
 
-void Node::Tell(const rabbitmq::NodeHealth& j) {
-  if (j.state == told_) return;
+void Node::LogStateChange(const rabbitmq::NodeHealth& j) {
+  if (j.state == logged_state_) return;
   const bool bad = !j.live.ok || j.state == NodeState::kFailing || j.state == NodeState::kPaused;
   Log(bad ? LogLevel::kWarn : LogLevel::kInfo, "rabbitmq", "state of the node",
-      {{"before", ToString(told_)}, {"now", ToString(j.state)}, {"because", j.sentence}});
-  told_ = j.state;
+      {{"before", ToString(logged_state_)}, {"now", ToString(j.state)}, {"because", j.sentence}});
+  logged_state_ = j.state;
   if (parts_.audit == nullptr) return;
   audit::Event event;
   event.action = "broker.state";
@@ -219,7 +215,7 @@ void Node::Tell(const rabbitmq::NodeHealth& j) {
 
 void Node::WriteMetrics(metrics::Writer& w) const {
   const rabbitmq::Facts facts = node_facts_.Now(parts_.loop->Now());
-  rabbitmq::WriteNodeMetrics(facts, rabbitmq::Judge(facts, limits_), w);
+  rabbitmq::WriteNodeMetrics(facts, rabbitmq::EvaluateHealth(facts, limits_), w);
   instruments_.Write(w);
 }
 
@@ -241,7 +237,7 @@ void Node::StartFailed() {
   parts_.loop->At(parts_.loop->Now() + kLastLines, [this, starts = node_facts_.starts()] {
     if (ended_ || starts != node_facts_.starts() || shim_.running) return;
     const std::string words = parts_.words == nullptr ? "" : parts_.words->Get();
-    const std::string why = words.empty() ? "its log says why" : parts_.settings->Told(words);
+    const std::string why = words.empty() ? "its log says why" : parts_.settings->RedactedError(words);
     if (parts_.settings->StartFailed(words))
       for (const std::string& problem : parts_.settings->Problems())
         Log(LogLevel::kError, "rabbitmq", problem);
@@ -266,19 +262,19 @@ void Node::OnShim(const ShimFacts& facts, bool other_shim) {
   parts_.journal->ShimChanged(facts, other_shim);
   // Another shim: whatever it runs, it is another process.
   if (other_shim) node_facts_.Shim(true, false, parts_.loop->Now());
-  // What the shim tells when it is told to end is of the moment of its connection: what was started since is
+  // What the shim reports when it is told to end is of the moment of its connection: what was started since is
   // known here. (A pod's end would else look like the broker's, and not wait for the restart token.)
   const bool same = shim_.connected && facts.connected && !other_shim;
   const bool running = same ? shim_.running : facts.running;
   shim_ = facts;
   shim_.running = running;
   node_facts_.Shim(facts.connected, running, parts_.loop->Now());
-  if (facts.ending && !end_told_) {
-    end_told_ = true;
+  if (facts.ending && !ending_reported_) {
+    ending_reported_ = true;
     parts_.ending();
   }
   Publish();
-  if (running) LookAt(parts_.loop->Now());
+  if (running) PollAt(parts_.loop->Now());
 }
 
 // ---- NodePort ----

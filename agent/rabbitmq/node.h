@@ -1,4 +1,4 @@
-// This node as its agent has it: what is known of it, kept up by looks and messages on threads of their own,
+// This node as its agent has it: what is known of it, kept up by polls and messages on threads of their own,
 // and the way to start and stop it. The heart of RabbitMQ's agent, without its API servers.
 //
 // Thread rules: loop only, but for View().
@@ -34,7 +34,7 @@ class Node : public NodePort, public FenceSink {
     Loop* loop = nullptr;
     audit::Log* audit = nullptr;  // null: none
     AgentJournal* journal = nullptr;
-    std::function<void()> changed;                      // after each look, start and end
+    std::function<void()> changed;                      // after each poll, start and end
     std::function<void()> ending;                       // the container was told to end; once
     std::shared_ptr<rabbitmq::SettingsGuard> settings;  // with which it is started
     std::shared_ptr<BootOutput> words;                  // what it wrote since then; null: not known
@@ -59,7 +59,7 @@ class Node : public NodePort, public FenceSink {
   void SetTakenOut(const std::string& why) override;
   void SetLoading(const std::string& sentence) override;
 
-  // FenceSink: what the shim tells. Nothing is ever armed.
+  // FenceSink: what the shim reports. Nothing is ever armed.
   void OnArmed(MonoTime, election::Epoch) override {}
   void OnExit(const DatabaseExit& exit) override;
   void OnShim(const ShimFacts& facts, bool other_shim) override;
@@ -67,19 +67,17 @@ class Node : public NodePort, public FenceSink {
 
   // Of now; for /metrics.
   void WriteMetrics(metrics::Writer& w) const;
-  // Judged now, not with the last look: an age that passed a limit counts.
-  rabbitmq::NodeHealth JudgeNow() const;
 
  private:
   struct Threads;
-  void LookAt(MonoTime when);
-  void BeginLook();
-  void EndLook(const ProbeResult& probed, bool blank);
+  void PollAt(MonoTime when);
+  void BeginPoll();
+  void EndPoll(const ProbeResult& probed, bool blank);
   void ProbeAt(MonoTime when);
   void BeginProbe();
   void EndProbe(const amqp::Result& result);
   void Publish();
-  void Tell(const rabbitmq::NodeHealth& health);
+  void LogStateChange(const rabbitmq::NodeHealth& health);
   void KeepSettings();
   void StartFailed();
 
@@ -91,14 +89,14 @@ class Node : public NodePort, public FenceSink {
   ShimFacts shim_;
   bool blank_ = false;
   bool ended_ = false;
-  bool end_told_ = false;
-  uint64_t looks_ = 0;
-  MonoTime look_due_, probe_due_;
-  bool looking_ = false, probing_ = false;
+  bool ending_reported_ = false;
+  uint64_t polls_ = 0;
+  MonoTime poll_due_, probe_due_;
+  bool polling_ = false, probing_ = false;
   bool hurry_ = false;  // the next check does not wait for its pause
-  TimerId look_timer_ = 0, probe_timer_ = 0;
+  TimerId poll_timer_ = 0, probe_timer_ = 0;
   rabbitmq::ProbeInstruments instruments_;
-  rabbitmq::NodeState told_ = rabbitmq::NodeState::kUnknown;
+  rabbitmq::NodeState logged_state_ = rabbitmq::NodeState::kUnknown;
   NodeKeeper keeper_;
   bool served_ = false;  // it was ready since its start
   int failed_starts_ = 0;

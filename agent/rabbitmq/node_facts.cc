@@ -61,7 +61,7 @@ bool NodeFacts::Shim(bool connected, bool running, MonoTime now) {
 }
 
 void NodeFacts::Silent(const ProbeResult& probed) {
-  const MonoTime from = std::max({looked_until_, facts_.answered, probed.began - interval_ * 2});
+  const MonoTime from = std::max({polled_until_, facts_.answered, probed.began - interval_ * 2});
   facts_.silence += std::max(Duration::zero(), probed.ended - from);
   ++facts_.failed_tries;
 }
@@ -72,10 +72,10 @@ void NodeFacts::Add(const ProbeResult& probed) {
   if (facts_.process.has_value() && !*facts_.process) return;
   if (!probed.status.ok()) {
     Silent(probed);
-    looked_until_ = probed.ended;
+    polled_until_ = probed.ended;
     return;
   }
-  looked_until_ = probed.ended;
+  polled_until_ = probed.ended;
   facts_.answered = probed.ended;
   facts_.silence = Duration::zero();
   facts_.failed_tries = 0;

@@ -1,12 +1,12 @@
-// What the agent knows of its node, put together from what comes in one by one: looks
+// What the agent knows of its node, put together from what comes in one by one: polls
 // (node_probe.h), messages of the end-to-end probe, the shim's word. Pure: time comes in.
 //
 //   facts.Shim(connected, running, now);
-//   facts.Add(probe.Look(all));          // node_probe.h
+//   facts.Add(probe.Poll(all));          // node_probe.h
 //   facts.Add(amqp_result);              // lib/rabbitmq/amqp/probe.h
-//   Facts f = facts.Now(now);            // for Judge
+//   Facts f = facts.Now(now);            // for EvaluateHealth
 //
-// Silence counts only while somebody looked: an agent that stood still learned nothing.
+// Silence counts only while the agent polled: an agent that stood still learned nothing.
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_FACTS_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_FACTS_H_
 
@@ -52,7 +52,7 @@ class NodeFacts {
   const Duration interval_;
   rabbitmq::Facts facts_;
   bool ran_ = false;       // as the shim said last
-  MonoTime looked_until_;  // how far silence was counted
+  MonoTime polled_until_;  // how far silence was counted
   std::string version_, cluster_id_;
   rabbitmq::ClusterMembers members_;
   uint64_t starts_ = 0;

@@ -32,7 +32,7 @@ absl::Status NodeProbe::Reach() {
   return status;
 }
 
-ProbeResult NodeProbe::Look(bool all) {
+ProbeResult NodeProbe::Poll(bool all) {
   ProbeResult out;
   out.began = BootClock().Now();
   out.status = Reach();
@@ -42,7 +42,7 @@ ProbeResult NodeProbe::Look(bool all) {
 }
 
 void NodeProbe::Ask(ProbeResult* out, bool all) {
-  absl::StatusOr<rabbitmq::Check> check = control_.Look();
+  absl::StatusOr<rabbitmq::Check> check = control_.CheckHealth();
   out->status = check.status();
   if (!check.ok()) return;
   out->boot = check->boot;
@@ -61,7 +61,7 @@ void NodeProbe::Ask(ProbeResult* out, bool all) {
     out->members = IfKnown(control_.Members());
     out->khepri = IfKnown(control_.OnKhepri());
   }
-  // Again from time to time: what a look brings that began before the shim was heard of is not used.
+  // Again from time to time: what a poll brings that began before the shim was heard of is not used.
   if (introduced_ && !all) return;
   if (auto version = control_.GetVersion(); version.ok()) out->version = version->ToString();
   if (out->boot == BootState::kReady) out->cluster_id = IfKnown(control_.ClusterId());

@@ -1,8 +1,8 @@
-// One look at a RabbitMQ node by Erlang's distribution: everything that its state is judged by. Blocks up to
+// One poll of a RabbitMQ node by Erlang's distribution: everything that its state is derived from. Blocks up to
 // a few seconds, so it has a thread of its own; the connection is kept.
 //
 //   NodeProbe probe(options);
-//   ProbeResult result = probe.Look(/*all=*/true);
+//   ProbeResult result = probe.Poll(/*all=*/true);
 //   facts.Add(result);                               // node_facts.h
 //
 // Thread rules: one thread.
@@ -42,7 +42,7 @@ class NodeProbe {
   explicit NodeProbe(erlang::ClientOptions options);
 
   // `all`: also what changes rarely and costs more (members).
-  ProbeResult Look(bool all);
+  ProbeResult Poll(bool all);
 
  private:
   absl::Status Reach();

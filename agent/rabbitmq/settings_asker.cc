@@ -5,7 +5,7 @@
 
 #include "agent/rabbitmq/node.h"
 #include "lib/base/log.h"
-#include "lib/rabbitmq/control/settings_judge.h"
+#include "lib/rabbitmq/control/settings_validation.h"
 #include "lib/rabbitmq/erlang/session.h"
 
 namespace mainstay::agent {
@@ -21,7 +21,7 @@ SettingsAsker::SettingsAsker(const Config& config, Loop* loop, std::shared_ptr<r
 void SettingsAsker::OnNode(const NodeView& view) {
   const bool up = view.running && view.facts.boot == rabbitmq::BootState::kReady;
   if (ended_ || worker_ != nullptr || !up || loop_->Now() < due_) return;
-  const auto parameters = guard_->Unjudged();
+  const auto parameters = guard_->Unvalidated();
   if (!parameters.has_value()) return;
   due_ = loop_->Now() + kAskAgain;
   worker_ = std::make_unique<ThreadWorker>("settings", 1);
@@ -38,7 +38,7 @@ void SettingsAsker::OnNode(const NodeView& view) {
         return;
       }
       const size_t before = guard_->Problems().size();
-      guard_->Judged(parameters, *words);
+      guard_->SetValidated(parameters, *words);
       const std::vector<std::string> problems = guard_->Problems();
       for (size_t i = before; i < problems.size(); ++i) Log(LogLevel::kError, "rabbitmq", problems[i]);
       due_ = MonoTime();

@@ -9,7 +9,7 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr Duration kLook = std::chrono::seconds(1);
+constexpr Duration kGetState = std::chrono::seconds(1);
 constexpr Duration kStart = std::chrono::seconds(10);  // files written, executed
 
 }  // namespace
@@ -20,8 +20,8 @@ ShimBroker::ShimBroker(Loop* loop, NodePort* node, const std::string& socket, Du
       stop_patience_(stop_patience),
       shim_(socket) {}
 
-absl::StatusOr<rabbitmq::cluster::BrokerPort::Process> ShimBroker::Look() {
-  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(BootClock().Now() + kLook));
+absl::StatusOr<rabbitmq::cluster::BrokerPort::Process> ShimBroker::GetProcess() {
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(BootClock().Now() + kGetState));
   pause_.Saw(state.running(), BootClock().Now());
   // The same for an agent that comes back while its broker runs.
   if (!state.running()) return Process{};
@@ -50,7 +50,7 @@ absl::Status ShimBroker::Start(const rabbitmq::cluster::StartPlan& plan) {
 }
 
 absl::Status ShimBroker::Stop() {
-  // Its end is seen by Look; one that is under way already is as good.
+  // Its end is seen by GetProcess; one that is under way already is as good.
   loop_->Post([node = node_, patience = stop_patience_] {
     if (NodePort* const n = *node) n->Stop(patience, [](const absl::Status&) {});
   });

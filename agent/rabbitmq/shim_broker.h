@@ -22,7 +22,7 @@ class ShimBroker : public rabbitmq::cluster::BrokerPort {
   // `node` is used on the loop alone, until Close.
   ShimBroker(Loop* loop, NodePort* node, const std::string& socket, Duration stop_patience);
 
-  absl::StatusOr<Process> Look() override;
+  absl::StatusOr<Process> GetProcess() override;
   // kUnavailable: it ended a moment ago and its pause is not over.
   absl::Status Start(const rabbitmq::cluster::StartPlan& plan) override;
   absl::Status Stop() override;

@@ -17,7 +17,7 @@ rpc::BrokerView ShowBroker(const NodeView& view, const std::string& node);
 rpc::DatabaseView ShowDatabase(const NodeView& view);
 // What `mainstay status` prints in full below its table: why this node does not serve as it should.
 std::vector<std::string> ShowWarnings(const NodeView& view);
-// What would be told anew: changes of these are published at once, other changes with the next look that is
+// When this key changes the status is published at once; other changes with the next poll that is
 // due for it.
 std::string ViewKey(const NodeView& view);
 

@@ -27,7 +27,7 @@ namespace mainstay::rabbitmq {
 
 inline void FuzzPlugin(const std::string& in) {
   const bool cut = in.size() % 2 == 0;
-  const FetchResult f = JudgeFetched(
+  const FetchResult f = ToFetchResult(
       http::GetAnswer{.status = 200, .content_type = "text/plain; version=0.0.4", .body = in, .cut = cut},
       100);
   if (!f.text.empty() && f.text.back() != '\n') FuzzFailed("rabbitmq", "the page ends in half a line", in);

@@ -39,15 +39,15 @@ class Tour:
     """Each step: what was done, how long nobody had a confirm, what was lost, who leads the maintenance and what it said."""
 
     def __init__(self, agents, load):
-        self.agents, self.load, self.told_to = agents, load, {p.name: 0 for p in agents.pods}
+        self.agents, self.load, self.shown_to = agents, load, {p.name: 0 for p in agents.pods}
 
     def news(self):
         """Lines of the maintenance since the last call, in order of time."""
         lines = []
         for p in self.agents.pods:
-            told = p.lines(action="broker.maintenance")
-            lines += told[self.told_to[p.name]:]
-            self.told_to[p.name] = len(told)
+            logged = p.lines(action="broker.maintenance")
+            lines += logged[self.shown_to[p.name]:]
+            self.shown_to[p.name] = len(logged)
         return sorted(lines, key=lambda line: line["ts"])
 
     def step(self, name):
@@ -55,7 +55,7 @@ class Tour:
         self.load.mark()
         begun = time.monotonic()
         rows = getattr(self, name)()
-        self.agents.wait_whole()
+        self.agents.wait_healthy()
         whole = time.monotonic() - begun
         confirmed = self.load.account()["confirmed"]
         wait("messages are confirmed", lambda: self.load.account()["confirmed"] > confirmed + 20, 60)
@@ -85,10 +85,10 @@ class Tour:
         return ("start.data",)
 
     def disk(self):
-        """a member's disk is lost: forgotten, joined anew, its queues grown"""
-        joined = len(self.agents.told("repair.joined"))
+        """a member's disk is lost: forgotten, joined again, its queues grown"""
+        joined = len(self.agents.logged("repair.joined"))
         self.agents.lose_disk(next(p for p in self.agents.pods if p is not self.agents.leader()))
-        wait("it was taken in again", lambda: len(self.agents.told("repair.joined")) > joined, 300, 0.5)
+        wait("it was taken in again", lambda: len(self.agents.logged("repair.joined")) > joined, 300, 0.5)
         return ("repair.rebalance",)
 
     def restart(self):
@@ -115,7 +115,7 @@ def tour(agents, load, o):
     out()
     out(bold(f"{'step':9} {'outage':>8} {'confirmed':>9} {'lost':>5} {'whole':>8}  leads the maintenance"))
     for name in STEPS:
-        with Progress(f"{name}: {getattr(Tour, name).__doc__}", lambda: agents.unwhole()[:80]):
+        with Progress(f"{name}: {getattr(Tour, name).__doc__}", lambda: agents.health_problem()[:80]):
             r = t.step(name)
         results.append(r)
         failed = failed or r["lost"] > 0
@@ -226,8 +226,8 @@ def run(o):
         agents = RabbitAgents(scratch, term_wait=60)
         out(f"3 members of RabbitMQ ({sbin()}), in {scratch.path}")
         agents.start()
-        with Progress("founding the cluster", lambda: agents.unwhole()[:80]):
-            agents.wait_whole()
+        with Progress("bootstrapping the cluster", lambda: agents.health_problem()[:80]):
+            agents.wait_healthy()
             agents.pods[0].add_user()  # of the agents' probe
         out(f"ready after {time.monotonic() - began:.0f} s\n")
         out(status_text(agents))

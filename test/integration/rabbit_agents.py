@@ -1,7 +1,7 @@
-"""Three real RabbitMQ nodes with their shims and agents, which found and keep one cluster: for the tests and the demo.
+"""Three real RabbitMQ nodes with their shims and agents, which bootstrap and keep one cluster: for the tests and the demo.
 
-    agents = RabbitAgents(scratch); agents.start(); agents.wait_whole()
-    agents.pods[0].beam(); agents.leader(); agents.mainstay(pod, "restart", pod.name); agents.told("repair.joined")
+    agents = RabbitAgents(scratch); agents.start(); agents.wait_healthy()
+    agents.pods[0].beam(); agents.leader(); agents.mainstay(pod, "restart", pod.name); agents.logged("repair.joined")
     agents.lose_disk(pod); agents.close()
 """
 import os
@@ -44,8 +44,8 @@ class RabbitAgents:
             p.close()
         self.servers.epmd.kill()
 
-    def unwhole(self, pods=None):
-        """What keeps the cluster from being whole; "": nothing."""
+    def health_problem(self, pods=None):
+        """What keeps the cluster from being healthy; "": nothing."""
         pods, ids = pods or self.pods, set()
         names = sorted(p.node.name for p in pods)
         leaders = set()
@@ -66,15 +66,15 @@ class RabbitAgents:
             return f"clusters {ids}"
         return "" if len(leaders) == 1 and "" not in leaders else f"leaders {leaders}"
 
-    def wait_whole(self, timeout=300, pods=None):
-        wait_well("the cluster is whole", lambda: self.unwhole(pods), timeout, self.pods)
+    def wait_healthy(self, timeout=300, pods=None):
+        wait_well("the cluster is healthy", lambda: self.health_problem(pods), timeout, self.pods)
 
     def mainstay(self, pod, *words):
         """(status, what it said)"""
         done = subprocess.run([AGENT, *words, "--yes", "--address", pod.admin], capture_output=True, text=True, timeout=60, check=False)
         return done.returncode, done.stdout + done.stderr
 
-    def told(self, row):
+    def logged(self, row):
         """Lines of the maintenance with that row, of all agents."""
         return [line for p in self.pods for line in p.lines(action="broker.maintenance") if line.get("reason") == row]
 

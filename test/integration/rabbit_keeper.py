@@ -2,7 +2,7 @@
 
     cluster = Cluster(scratch, 3)          # no broker is started by us
     cluster.start()                        # the members' programs; they found and join
-    cluster.wait_whole()
+    cluster.wait_healthy()
     cluster.members[0].status()            # see maintainer_tool.cc
     cluster.members[0].kill_agent() / start_agent() / lose_disk() / broker.kill()
     cluster.close()
@@ -62,7 +62,7 @@ class Keeper(threading.Thread):
             m.broker.kill()
 
     def answer(self, m, asked):
-        if asked["do"] == "look":
+        if asked["do"] == "process":
             running = m.broker.running()
             return {"running": running, "start": m.run_id if running else ""}
         if asked["do"] == "start":
@@ -181,8 +181,8 @@ class Cluster:
             except FileNotFoundError:
                 pass
 
-    def unwhole(self):
-        """What keeps it from being whole; "": nothing."""
+    def health_problem(self):
+        """What keeps it from being healthy; "": nothing."""
         ids = set()
         memory = self.memory()
         if not memory or not memory["cluster_id"]:
@@ -206,10 +206,10 @@ class Cluster:
                 return f"{m.name} is not on record"
         return "" if ids == {memory["cluster_id"]} else f"clusters {ids}"
 
-    def wait_whole(self, timeout=240):
-        wait_well("the cluster is whole", self.unwhole, timeout, self.members)
+    def wait_healthy(self, timeout=240):
+        wait_well("the cluster is healthy", self.health_problem, timeout, self.members)
 
-    def told(self, row):
+    def logged(self, row):
         """Lines of all members' logs with that row."""
         out = []
         for m in self.members:

@@ -1,7 +1,7 @@
 """Three agents, shims and real RabbitMQ nodes, each in a network of its own, as pods are: so that what goes from one to another can be cut,
 both ways or one way, while everybody else sees both.
 
-    net = NetAgents(scratch); net.start(); net.wait_whole()
+    net = NetAgents(scratch); net.start(); net.wait_healthy()
     net.drop(a, b)               # nothing from a comes to b any more, and nobody is told
     net.mend()
     Load(net.addresses(), where=net.switch.pid)

@@ -230,7 +230,7 @@ class Servers:
             self.start()
 
     def start(self):
-        """The first founds; the others join it, at the same time."""
+        """The first bootstraps; the others join it, at the same time."""
         self.nodes[0].start()
         for n in self.nodes[1:]:
             n.start(wait_ready=False)

@@ -51,7 +51,7 @@ class Agent(unittest.TestCase):
 
     # ---- start ----
 
-    def test_01_the_agent_founds_and_starts(self):
+    def test_01_the_agent_bootstraps_and_starts(self):
         b = self.beside
         self.until("the agent answers", lambda: b.state() is not None, 30)
         self.assertEqual(b.get("/readyz")[0], 503, "nothing is ready yet")
@@ -124,14 +124,14 @@ class Agent(unittest.TestCase):
         self.assertNotIn("mainstay_role", families, "there is no primary here")
         type(self).own = {n for n in families if OWN.match(n)}
         with open(os.path.join(ROOT, "docs", "RABBITMQ.md"), encoding="utf-8") as f:
-            told = set(re.findall(r"`(\w+)`", f.read()))
-        self.assertEqual(self.own - told, {n for n in self.own if n.startswith("mainstay_rabbitmq_page")}, "docs/RABBITMQ.md has all of ours")
+            documented = set(re.findall(r"`(\w+)`", f.read()))
+        self.assertEqual(self.own - documented, {n for n in self.own if n.startswith("mainstay_rabbitmq_page")}, "docs/RABBITMQ.md has all of ours")
         code, page = b.get("/metrics/detailed?family=queue_coarse_metrics")
         self.assertEqual(code, 200)
         self.assertIn("mainstay_rabbitmq_page_up", page)
         self.assertEqual(b.get("/metrics/detailed?family=../x")[0], 400)
 
-    def test_06_events_are_told_once_and_by_whom(self):
+    def test_06_events_are_reported_once_and_by_whom(self):
         b = self.beside
         self.until("events are read", lambda: b.metrics()["mainstay_rabbitmq_audit_up"].value() == 1, 60)
         b.node.ctl("add_user", "bob", "bobs geheim")
@@ -152,7 +152,7 @@ class Agent(unittest.TestCase):
         queues = b.node.ctl("list_queues", "name", "type", "durable")
         self.assertRegex(queues, r"_mainstay\.audit\s+(quorum|rabbit_quorum_queue)\s+true")
 
-    def test_06_http_requests_are_told(self):
+    def test_06_http_requests_are_reported(self):
         """Logins at the management's port are no events."""
         b = self.beside
 
@@ -171,7 +171,7 @@ class Agent(unittest.TestCase):
 
         def requests(**fields):
             return [e["event"]["fields"] for e in b.lines(**fields) if e.get("event", {}).get("name") == "http.request"]
-        self.until("told", lambda: len(requests(**{"class": "audit"})) == 2 and requests(**{"class": "denied"}), 15)
+        self.until("logged", lambda: len(requests(**{"class": "audit"})) == 2 and requests(**{"class": "denied"}), 15)
         self.assertEqual([(r["method"], r["path"], r["status"]) for r in requests(**{"class": "audit"})],
                          [("PUT", "/api/vhosts/carols", "201"), ("DELETE", "/api/vhosts/carols", "204")])
         self.assertEqual(requests(**{"class": "denied"})[0]["status"], "401")
@@ -283,7 +283,7 @@ class Agent(unittest.TestCase):
         begun = time.monotonic()
         self.assertTrue(b.shim.terminate(90))
         print(f"stop of the shim: {time.monotonic() - begun:.1f} s", flush=True)
-        self.until("told", lambda: any("Stopping RabbitMQ applications" in line["msg"] or "stopped" in line["msg"].lower()
+        self.until("logged", lambda: any("Stopping RabbitMQ applications" in line["msg"] or "stopped" in line["msg"].lower()
                                        for line in b.lines(logger="rabbitmq")[-200:]), 20)
         b.wait_state("unknown", "dead", timeout=20)
         self.assertEqual(b.get("/livez/shim")[0], 503)

@@ -32,40 +32,40 @@ class Agents(unittest.TestCase):
             p.overrides.update({"rabbitmq/topology_file": declared, "rabbitmq/topology_interval": "5s", "rabbitmq/backup_dir": p.volume + "/backups"})
         begin = time.monotonic()
         cls.agents.start()
-        cls.agents.wait_whole()
-        print(f"founded: three blank members whole after {time.monotonic() - begin:.1f} s", flush=True)
+        cls.agents.wait_healthy()
+        print(f"bootstrapped: three blank members healthy after {time.monotonic() - begin:.1f} s", flush=True)
         cls.load = Load([p.node.port for p in cls.pods])
         cls.addClassCleanup(cls.load.close)
 
-    def tell(self, what):
+    def report(self, what):
         """How a test ended; messages flow."""
         before = self.load.account()["confirmed"]
         wait("messages are confirmed", lambda: self.load.account()["confirmed"] > before + 20, 60)
         print(f"{self._testMethodName}: {what}; {self.load.account()}", flush=True)
 
-    def test_01_founded_once(self):
-        self.assertEqual(len(self.agents.told("start.found")), 1)
-        self.assertEqual(len(self.agents.told("start.join")), 2)
+    def test_01_bootstrapped_once(self):
+        self.assertEqual(len(self.agents.logged("start.found")), 1)
+        self.assertEqual(len(self.agents.logged("start.join")), 2)
         leading = [p.metrics()["mainstay_rabbitmq_maintenance_leader"].value() for p in self.pods]
         self.assertEqual(sorted(leading), [0, 0, 1])
 
     def test_01_the_leader_alone_keeps_the_definitions(self):
-        def telling():
+        def reporting():
             return [p for p in self.pods if p.agent.running() and p.status()["broker"].get("upkeep")]
         leader = self.agents.leader()
         other = next(p for p in self.pods if p is not leader)
         code, said = self.agents.mainstay(other, "broker", "topology", "--apply")
         self.assertEqual(code, 0, said)
-        wait("the leader alone tells of it", lambda: telling() == [leader], 30)
+        wait("the leader alone tells of it", lambda: reporting() == [leader], 30)
         wait("its backup", lambda: os.path.isdir(leader.volume + "/backups"), 30)
         self.assertFalse(os.path.exists(other.volume + "/backups"))
         begin = time.monotonic()
         leader.agent.kill()
-        wait("another one goes on", lambda: telling() and os.path.isdir(telling()[0].volume + "/backups"), 90)
-        self.assertEqual(self.agents.mainstay(telling()[0], "broker", "topology")[0], 0)
+        wait("another one goes on", lambda: reporting() and os.path.isdir(reporting()[0].volume + "/backups"), 90)
+        self.assertEqual(self.agents.mainstay(reporting()[0], "broker", "topology")[0], 0)
         leader.start_agent()
-        self.agents.wait_whole()
-        self.tell(f"another leader goes on after {time.monotonic() - begin:.1f} s")
+        self.agents.wait_healthy()
+        self.report(f"another leader goes on after {time.monotonic() - begin:.1f} s")
 
     def test_02_an_agents_end_stops_no_broker(self):
         beams = [p.beam() for p in self.pods]
@@ -75,13 +75,13 @@ class Agents(unittest.TestCase):
         self.assertEqual([p.beam() for p in self.pods], beams)
         for p in self.pods:
             p.start_agent()
-        self.agents.wait_whole()
+        self.agents.wait_healthy()
         self.assertEqual([p.beam() for p in self.pods], beams)
-        self.tell("three agents killed")
+        self.report("three agents killed")
 
     def test_03_a_lost_disk_is_repaired_and_shown(self):
         begin = time.monotonic()
-        joined = len(self.agents.told("repair.joined"))  # founding's two
+        joined = len(self.agents.logged("repair.joined"))  # the bootstrap's two
         victim = self.pods[0]
         self.agents.lose_disk(victim)
         steps = set()
@@ -89,33 +89,33 @@ class Agents(unittest.TestCase):
         def seen():
             for p in self.pods[1:]:
                 steps.update(w.split(" (")[0] for w in p.status()["broker"].get("work", []) if w.startswith("repair of a"))
-            return len(self.agents.told("repair.joined")) > joined and not self.agents.unwhole()
+            return len(self.agents.logged("repair.joined")) > joined and not self.agents.health_problem()
         wait("repaired", seen, 300, 0.2)
         self.assertIn("repair of a: join", steps)
-        self.assertEqual(len(self.agents.told("repair.joined")), joined + 1, "repaired once")
-        self.tell(f"whole after {time.monotonic() - begin:.1f} s, shown {sorted(steps)}")
+        self.assertEqual(len(self.agents.logged("repair.joined")), joined + 1, "repaired once")
+        self.report(f"healthy after {time.monotonic() - begin:.1f} s, shown {sorted(steps)}")
 
     def test_04_restarts_asked_for_come_one_by_one(self):
         begin = time.monotonic()
         most = self.agents.restart_all()
         self.assertEqual(most, 1, "never two down")
-        self.agents.wait_whole()
-        self.assertEqual(len(self.agents.told("token.grant")), 3)
-        self.tell(f"all restarted after {time.monotonic() - begin:.1f} s")
+        self.agents.wait_healthy()
+        self.assertEqual(len(self.agents.logged("token.grant")), 3)
+        self.report(f"all restarted after {time.monotonic() - begin:.1f} s")
 
     def test_05_a_pods_end_waits_for_its_turn(self):
         """Twice: the second time by an agent that was there before its broker, as in a pod."""
         pod = self.pods[1]
         for _ in range(2):
-            begin, drains = time.monotonic(), len(self.agents.told("token.drain"))
+            begin, drains = time.monotonic(), len(self.agents.logged("token.drain"))
             os.kill(pod.shim.pid, signal.SIGTERM)
             wait("its shim ends", lambda: not pod.shim.running(), 120)
-            self.assertEqual(len(self.agents.told("token.drain")), drains + 1, pod.tail())
+            self.assertEqual(len(self.agents.logged("token.drain")), drains + 1, pod.tail())
             pod.agent.terminate(20)
             took = time.monotonic() - begin
             pod.start()
-            self.agents.wait_whole()
-            self.tell(f"ended in order after {took:.1f} s, whole after {time.monotonic() - begin:.1f} s")
+            self.agents.wait_healthy()
+            self.report(f"ended in order after {took:.1f} s, healthy after {time.monotonic() - begin:.1f} s")
 
     def test_05_drains_to_the_end_before_it_stops(self):
         """RabbitMQ calls itself drained as soon as it begins. Here a client's connection that does not close holds it up, before any queue has moved."""
@@ -125,20 +125,20 @@ class Agents(unittest.TestCase):
         port = client._impl._transport._sock.getsockname()[1]  # pylint: disable=protected-access
         pod.node.eval("register(holder, spawn(fun() -> [erlang:suspend_process(P) || P <- rabbit_networking:local_connections(), "
                       f"rabbit_networking:connection_info(P, [peer_port]) =:= [{{peer_port, {port}}}]], receive go -> ok after 120000 -> ok end end)).")
-        drains, stops, beam = len(self.agents.told("token.drain")), len(self.agents.told("token.stop")), pod.beam()
+        drains, stops, beam = len(self.agents.logged("token.drain")), len(self.agents.logged("token.stop")), pod.beam()
         code, said = self.agents.mainstay(pod, "restart", pod.name)
         self.assertEqual(code, 0, said)
-        wait("it drains", lambda: len(self.agents.told("token.drain")) > drains, 120)
+        wait("it drains", lambda: len(self.agents.logged("token.drain")) > drains, 120)
         time.sleep(10)
-        self.assertEqual(len(self.agents.told("token.stop")), stops, "it stopped in the middle of it")
+        self.assertEqual(len(self.agents.logged("token.stop")), stops, "it stopped in the middle of it")
         self.assertRegex(" ".join(pod.status()["broker"]["work"]), "drains, and still leads [1-9]")
         begin = time.monotonic()
         pod.node.eval("holder ! go.")
-        wait("it stops", lambda: len(self.agents.told("token.stop")) > stops, 60)
+        wait("it stops", lambda: len(self.agents.logged("token.stop")) > stops, 60)
         stopped = time.monotonic() - begin
         wait("it restarts", lambda: pod.beam() not in (None, beam), 120)
-        self.agents.wait_whole()
-        self.tell(f"stopped {stopped:.1f} s after the connection closed, whole after {time.monotonic() - begin:.1f} s")
+        self.agents.wait_healthy()
+        self.report(f"stopped {stopped:.1f} s after the connection closed, healthy after {time.monotonic() - begin:.1f} s")
 
     def test_06_a_drain_stays_until_it_is_taken_back(self):
         begin, pod = time.monotonic(), next(p for p in self.pods if p is not self.agents.leader())
@@ -153,26 +153,26 @@ class Agents(unittest.TestCase):
         time.sleep(10)
         self.assertIsNotNone(other.beam())
         self.assertEqual(pod.state(), "draining", "it stays")
-        grants = len(self.agents.told("token.grant"))
+        grants = len(self.agents.logged("token.grant"))
         code, out = self.agents.mainstay(pod, "unfence", pod.name)
         self.assertEqual(code, 0, out)
-        wait("the other has its turn", lambda: len(self.agents.told("token.grant")) > grants, 120)
-        self.agents.wait_whole()
+        wait("the other has its turn", lambda: len(self.agents.logged("token.grant")) > grants, 120)
+        self.agents.wait_healthy()
         self.assertEqual(pod.beam(), beam, "drained, not restarted")
-        self.tell(f"drained after {drained:.1f} s, whole after {time.monotonic() - begin:.1f} s")
+        self.report(f"drained after {drained:.1f} s, healthy after {time.monotonic() - begin:.1f} s")
 
-    def test_07_a_member_begins_anew(self):
+    def test_07_a_member_is_reinitialized(self):
         begin, pod = time.monotonic(), next(p for p in self.pods if p is not self.agents.leader())
-        joined, mark = len(self.agents.told("repair.joined")), os.path.join(pod.data, "of-before")
+        joined, mark = len(self.agents.logged("repair.joined")), os.path.join(pod.data, "of-before")
         os.mkdir(mark)
         code, out = self.agents.mainstay(pod, "reinit", pod.name)
         self.assertEqual(code, 0, out)
-        wait("it was taken in again", lambda: len(self.agents.told("repair.joined")) > joined, 300, 0.5)
-        self.agents.wait_whole()
+        wait("it was taken in again", lambda: len(self.agents.logged("repair.joined")) > joined, 300, 0.5)
+        self.agents.wait_healthy()
         self.assertFalse(os.path.exists(mark))
-        self.assertEqual(len(self.agents.told("wipe.anew")), 1)
-        self.assertEqual(len(self.agents.told("repair.joined")), joined + 1, "once")
-        self.tell(f"whole after {time.monotonic() - begin:.1f} s")
+        self.assertEqual(len(self.agents.logged("wipe.anew")), 1)
+        self.assertEqual(len(self.agents.logged("repair.joined")), joined + 1, "once")
+        self.report(f"healthy after {time.monotonic() - begin:.1f} s")
 
     def test_08_what_means_nothing_is_refused(self):
         code, out = self.agents.mainstay(self.agents.leader(), "switchover")
@@ -191,7 +191,7 @@ class Agents(unittest.TestCase):
         self.assertEqual(code, 0, out)
         rest = [p for p in self.pods if p is not gone]
         wait("it is stopped", lambda: gone.beam() is None, 120)
-        self.agents.wait_whole(pods=rest)
+        self.agents.wait_healthy(pods=rest)
         self.assertIsNone(gone.beam(), "it stays down")
         print(f"taken out after {time.monotonic() - begin:.1f} s: {json.dumps(gone.status()['broker'].get('work'))}", flush=True)
 
@@ -213,7 +213,7 @@ class Agents(unittest.TestCase):
         gone.own(gone.volume)
         self.agents.name_members(self.pods)
         gone.start()
-        self.agents.wait_whole()
+        self.agents.wait_healthy()
         self.assertEqual([p.agent.pid for p in rest if p.agent.running()], agents, "no agent was restarted")
         self.assertEqual([p.beam() for p in rest], beams, "nor a broker")
         account = load.finish()

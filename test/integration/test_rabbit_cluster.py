@@ -45,7 +45,7 @@ class RabbitCluster(unittest.TestCase):
         return t
 
     def heal(self):
-        """Whole again: all run, every queue has its three replicas."""
+        """Healthy again: all run, every queue has its three replicas."""
         wait("all run", lambda: all(t.ask("members").get("value", {}).get("running") == self.names for t in (self.a, self.b, self.c)), 120)
         for name in self.names:
             wait("grown", lambda n=name: self.a.ask("grow", n)["ok"], 60)
@@ -98,8 +98,8 @@ class RabbitCluster(unittest.TestCase):
         self.nodes[2].pause()
         try:
             # Its own answers are unknown, those of the others come in time and say what is unknown.
-            self.assertIn(self.bounded(self.c.ask("look"))["code"], UNKNOWN)
-            self.assertEqual(self.a.get("look")["boot"], "ready")
+            self.assertIn(self.bounded(self.c.ask("health"))["code"], UNKNOWN)
+            self.assertEqual(self.a.get("health")["boot"], "ready")
             answer = self.bounded(self.a.ask("queues"))
             self.assertTrue(answer["ok"], answer)
             for q in answer["value"]:
@@ -111,12 +111,12 @@ class RabbitCluster(unittest.TestCase):
             self.assertFalse(refused["ok"], refused)
         finally:
             self.nodes[2].resume()
-        wait("it answers again", lambda: self.c.ask("look")["ok"])
+        wait("it answers again", lambda: self.c.ask("health")["ok"])
 
     def test_a_killed_member(self):
-        self.c.get("look")
+        self.c.get("health")
         self.nodes[2].kill()
-        self.assertIn(self.bounded(self.c.ask("look"))["code"], DOWN)
+        self.assertIn(self.bounded(self.c.ask("health"))["code"], DOWN)
         wait("the others know", lambda: self.a.get("members")["running"] == self.names[:2])
         self.assertEqual(self.a.get("members")["all"], self.names)
         for q in self.queues():
@@ -135,11 +135,11 @@ class RabbitCluster(unittest.TestCase):
         self.addCleanup(self.cookies, "erlang:get_cookie()")
         self.cookies("bad")
         wait("the cut is seen", lambda: self.a.get("members")["running"] == self.names[:2])
-        wait("the minority pauses", lambda: self.c.get("look")["boot"] != "ready", 60)
-        self.assertEqual([t.get("look")["boot"] for t in (self.a, self.b)], ["ready", "ready"])
+        wait("the minority pauses", lambda: self.c.get("health")["boot"] != "ready", 60)
+        self.assertEqual([t.get("health")["boot"] for t in (self.a, self.b)], ["ready", "ready"])
         self.assertNotEqual(self.bounded(self.c.ask("members")).get("value", {}).get("running"), self.names)
         self.cookies("erlang:get_cookie()")
-        wait("it is back", lambda: self.c.ask("look").get("value", {}).get("boot") == "ready", 120)
+        wait("it is back", lambda: self.c.ask("health").get("value", {}).get("boot") == "ready", 120)
 
     def test_a_full_stop_and_who_waits_for_whom(self):
         for n in reversed(self.nodes):  # the first stops last
@@ -149,9 +149,9 @@ class RabbitCluster(unittest.TestCase):
         self.assertIn(self.names[0], last)
         self.nodes[2].start(wait_ready=False)
         c = self.tool(self.nodes[2])
-        wait("it waits", lambda: c.ask("look").get("value", {}).get("boot") == "booting", 120)
+        wait("it waits", lambda: c.ask("health").get("value", {}).get("boot") == "booting", 120)
         time.sleep(3)
-        self.assertEqual(c.get("look"), {"boot": "booting", "alarms": [], "partitions": []})
+        self.assertEqual(c.get("health"), {"boot": "booting", "alarms": [], "partitions": []})
         self.assertIs(c.get("is_running"), False)
         wait("it says for whom", lambda: self.names[0] in c.ask("nodes_at_shutdown").get("value", []))
         c.get("force_boot")

@@ -30,7 +30,7 @@ class RabbitControl(unittest.TestCase):
 
     def test_what_a_healthy_node_says(self):
         t, name = self.tool, self.node.name
-        self.assertEqual(t.get("look"), {"boot": "ready", "alarms": [], "partitions": []})
+        self.assertEqual(t.get("health"), {"boot": "ready", "alarms": [], "partitions": []})
         self.assertEqual(t.get("version"), self.node.ctl("version").split()[-1])
         self.assertEqual((t.get("boot"), t.get("is_running"), t.get("is_booting")), ("ready", True, False))
         self.assertEqual(t.get("members"), {"all": [name], "running": [name], "disc": [name]})
@@ -53,12 +53,12 @@ class RabbitControl(unittest.TestCase):
         with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o400), "w", encoding="ascii") as f:
             f.write("NOTTHECOOKIE")
         with Tool(self.node, path) as t:
-            answer = t.ask("look")
+            answer = t.ask("health")
             self.assertEqual(answer["code"], "UNAUTHENTICATED", answer)
             self.assertNotIn("NOTTHECOOKIE", answer["message"])
         os.chmod(path, 0o644)
         with Tool(self.node, path) as t:
-            answer = t.ask("look")
+            answer = t.ask("health")
             self.assertEqual(answer["code"], "PERMISSION_DENIED", answer)
             self.assertNotIn("NOTTHECOOKIE", answer["message"])
 
@@ -66,9 +66,9 @@ class RabbitControl(unittest.TestCase):
         self.node.ctl("set_vm_memory_high_watermark", "absolute", "1MB")
         try:
             wait("the alarm", lambda: self.tool.get("alarms") == [{"resource": "memory", "node": self.node.name}])
-            look = self.tool.get("look")
-            self.assertEqual(look["boot"], "ready")
-            self.assertEqual([a["resource"] for a in look["alarms"]], ["memory"])
+            health = self.tool.get("health")
+            self.assertEqual(health["boot"], "ready")
+            self.assertEqual([a["resource"] for a in health["alarms"]], ["memory"])
         finally:
             self.node.ctl("set_vm_memory_high_watermark", "absolute", "1GB")
         wait("its end", lambda: self.tool.get("alarms") == [])
@@ -77,14 +77,14 @@ class RabbitControl(unittest.TestCase):
         self.tool.get("drain")
         self.assertIs(self.tool.get("draining"), True)
         self.tool.get("drain")  # again is fine
-        self.assertEqual(self.tool.get("look")["boot"], "ready")
+        self.assertEqual(self.tool.get("health")["boot"], "ready")
         self.tool.get("revive")
         self.assertIs(self.tool.get("draining"), False)
 
     def test_an_application_that_is_stopped(self):
         self.node.ctl("stop_app")
         try:
-            self.assertEqual(self.tool.get("look")["boot"], "stopped")
+            self.assertEqual(self.tool.get("health")["boot"], "stopped")
             self.assertIs(self.tool.get("is_running"), False)
             # What would know is not there: an error, never "no alarm".
             answer = self.tool.ask("alarms")
@@ -98,31 +98,31 @@ class RabbitControl(unittest.TestCase):
             self.assertFalse(self.tool.ask("critical")["ok"])
         finally:
             self.node.ctl("start_app")
-        self.assertEqual(self.tool.get("look")["boot"], "ready")
+        self.assertEqual(self.tool.get("health")["boot"], "ready")
 
     def test_a_frozen_node_is_unknown_within_the_deadline(self):
-        self.tool.get("look")  # connected
+        self.tool.get("health")  # connected
         self.node.pause()
         try:
             with Tool(self.node, by_epmd=False) as fresh:  # not connected: the kernel accepts for it
                 for t in (self.tool, fresh):
-                    answer = t.ask("look")
+                    answer = t.ask("health")
                     self.assertIn(answer["code"], UNKNOWN, answer)
                     self.assertGreater(answer["took"], 2.9)
                     self.assertLess(answer["took"], 6)
         finally:
             self.node.resume()
-        wait("it answers again", lambda: self.tool.ask("look")["ok"])
+        wait("it answers again", lambda: self.tool.ask("health")["ok"])
 
     def test_a_killed_node_and_its_boot(self):
-        self.tool.get("look")
+        self.tool.get("health")
         self.node.kill()
-        answer = self.tool.ask("look")
+        answer = self.tool.ask("health")
         self.assertIn(answer["code"], DOWN, answer)
         self.node.start(wait_ready=False)
         seen, codes, end = [], set(), time.monotonic() + 240
         while time.monotonic() < end and "ready" not in seen:
-            answer = self.tool.ask("look")
+            answer = self.tool.ask("health")
             self.assertLess(answer["took"], 6, answer)
             if not answer["ok"]:
                 codes.add(answer["code"])
@@ -136,7 +136,7 @@ class RabbitControl(unittest.TestCase):
         self.node.wait_ready()
 
     def test_a_connection_kept_alive_stays(self):
-        self.tool.get("look")
+        self.tool.get("health")
         self.assertIs(self.tool.get("sleep", str(1000 * (2 * TICKTIME + 4))), True)
         self.assertIs(self.tool.get("is_running"), True)
 

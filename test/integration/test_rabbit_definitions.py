@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Declarations, rotation of credentials, backups and feature flags, by the agent beside a real RabbitMQ node: what is otherwise is told and, on
+"""Declarations, rotation of credentials, backups and feature flags, by the agent beside a real RabbitMQ node: what is otherwise is reported and, on
 request, repaired; what cannot be changed in place or was not declared is left; credentials change while a publisher and a consumer go on; a backup makes
 another cluster with an id of its own."""
 import glob
@@ -149,20 +149,20 @@ class Definitions(unittest.TestCase):
         self.assertNotIn("theirs", b.node.eval("rabbit_nodes:persistent_cluster_id()."))
         self.assertNotIn("administrator", json.dumps([u for u in there["users"] if u["name"] == "mainstay"]))
 
-        def told():
+        def reported():
             return [w for w in b.status().get("warnings", []) if wrong in w]
-        wait("status names it", told, 15)
-        self.assertIn("nonsense", told()[0])
+        wait("status names it", reported, 15)
+        self.assertIn("nonsense", reported()[0])
         self.assertEqual(len([line for line in b.lines(action="broker.maintenance", reason="definitions") if wrong in line["msg"]]), 1)
-        # Another agent knows it, and loads nothing anew: a person may have changed it since.
+        # Another agent knows it, and loads nothing again: a person may have changed it since.
         b.node.eval('{ok, Q} = rabbit_amqqueue:lookup({resource,<<"theirs">>,queue,<<"old-orders">>}), rabbit_amqqueue:delete(Q, false, false, <<"t">>), ok.')
         b.agent.kill()
         b.start_agent()
         wait("ready again", lambda: b.state() == "running" and b.get("/readyz")[0] == 200, 30)
-        wait("status names it again", told, 15)
+        wait("status names it again", reported, 15)
         self.assertNotIn("old-orders", [q["name"] for q in self.definitions(b)["queues"]])
 
-    def test_01_told_and_not_touched(self):
+    def test_01_reported_and_not_touched(self):
         left = self.broker("topology", check=1)[1][0]["left"]
         self.assertIn("vhost shop: is missing", left)
         self.assertIn("queue orders in vhost shop: is missing", left)
@@ -181,7 +181,7 @@ class Definitions(unittest.TestCase):
         self.assertEqual(self.broker("topology", check=0)[1][0]["left"], [])
         connect(self.beside, "reader", "first secret").close()
 
-    def test_03_drift_is_repaired_but_no_queue_is_made_anew(self):
+    def test_03_drift_is_repaired_but_no_queue_is_recreated(self):
         n = self.beside.node
         n.eval('rabbit_policy:delete(<<"shop">>, <<"limit">>, <<"t">>), rabbit_auth_backend_internal:change_password(<<"reader">>, <<"other">>, <<"t">>), '
                'rabbit_amqqueue:declare({resource,<<"/">>,queue,<<"old">>}, true, false, [], none, <<"t">>), '
@@ -263,7 +263,7 @@ class Definitions(unittest.TestCase):
         self.assertEqual(self.broker("flags", beside=other, check=1)[1][0]["left"], off)
         self.assertEqual(self.broker("flags", "--enable", beside=other, check=0)[1][0]["left"], [])
 
-    def test_06_no_secret_is_told(self):
+    def test_06_no_secret_is_reported(self):
         b = self.beside
         with open(b.out, encoding="utf-8") as out, open(b.agent_log, encoding="utf-8") as log:
             text = out.read() + log.read() + json.dumps(b.status())

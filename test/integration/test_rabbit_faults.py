@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What machines and networks do to three RabbitMQ nodes with their agents, each in a network of its own, under a confirming publisher and an
 acknowledging consumer: killed, frozen, stopped together, without memory, without disks, cut off from one, from one way, from everybody. After each
-the cluster is whole by itself, it is the same one, and messages flow; at the end no confirmed message is missing."""
+the cluster is healthy by itself, it is the same one, and messages flow; at the end no confirmed message is missing."""
 import os
 import signal
 import time
@@ -29,7 +29,7 @@ class Faults(unittest.TestCase):
         cls.addClassCleanup(cls.agents.close)
         cls.pods = cls.agents.pods
         cls.agents.start()
-        cls.agents.wait_whole()
+        cls.agents.wait_healthy()
         cls.id = cls.clusters()
         cls.load = Load(cls.agents.addresses(), where=cls.agents.switch.pid)
         cls.addClassCleanup(cls.load.close)
@@ -40,20 +40,20 @@ class Faults(unittest.TestCase):
 
     def setUp(self):
         self.load.mark()
-        self.begin, self.before = time.monotonic(), {row: len(self.agents.told(row)) for row in ("repair.joined", "start.found", "adopt")}
+        self.begin, self.before = time.monotonic(), {row: len(self.agents.logged(row)) for row in ("repair.joined", "start.found", "adopt")}
 
     def tearDown(self):
         self.agents.mend()
-        self.agents.wait_whole()
-        whole, before = time.monotonic() - self.begin, self.load.account()["confirmed"]
+        self.agents.wait_healthy()
+        took, before = time.monotonic() - self.begin, self.load.account()["confirmed"]
         wait("messages are confirmed", lambda: self.load.account()["confirmed"] > before + 20, 60)
         a = self.load.account()
-        print(f"{self._testMethodName}: whole after {whole:.1f} s; without a confirm {a['longest_gap']} s, without a message {a['consumer_gap']} s", flush=True)
+        print(f"{self._testMethodName}: healthy after {took:.1f} s; without a confirm {a['longest_gap']} s, without a message {a['consumer_gap']} s", flush=True)
         self.assertEqual(self.clusters(), self.id, "another cluster")
-        self.assertEqual(self.more("start.found"), 0, "founded again")
+        self.assertEqual(self.more("start.found"), 0, "bootstrapped again")
 
     def more(self, row):
-        return len(self.agents.told(row)) - self.before[row]
+        return len(self.agents.logged(row)) - self.before[row]
 
     def leader(self):
         """(the maintenance leader, the two others)"""
@@ -72,7 +72,7 @@ class Faults(unittest.TestCase):
         for p in self.pods:
             beam = self.kill_node(p)
             wait("another process", lambda p=p, beam=beam: p.beam() not in (None, beam), 60)
-            self.agents.wait_whole()
+            self.agents.wait_healthy()
         self.assertEqual(self.more("repair.joined"), 0, "nothing was to be repaired")
 
     def test_02_everything_killed_at_once(self):
@@ -105,7 +105,7 @@ class Faults(unittest.TestCase):
             wait("another leads the maintenance", lambda: others[0].status().get("leader") in [p.name for p in others], 90, 0.5)
         finally:
             lead.agent.resume()
-        self.agents.wait_whole()
+        self.agents.wait_healthy()
         self.assertEqual([p.beam() for p in self.pods], beams, "no broker was touched")
 
     def test_05_stopped_one_after_the_other_started_together(self):
@@ -141,7 +141,7 @@ class Faults(unittest.TestCase):
         for n, p in enumerate(self.pods, 1):
             self.agents.lose_disk(p)
             wait(f"{p.name} was taken in again", lambda n=n: self.more("repair.joined") == n, 300, 0.5)
-            self.agents.wait_whole()
+            self.agents.wait_healthy()
         self.assertEqual(self.more("repair.joined"), 3, "each was repaired once")
 
     def test_09_agents_killed_in_a_repair(self):
@@ -157,7 +157,7 @@ class Faults(unittest.TestCase):
                 p.agent.kill()
             for p in (lead, others[0]):
                 p.start_agent()
-            self.agents.wait_whole()
+            self.agents.wait_healthy()
 
     # ---- the network ----
 

@@ -35,7 +35,7 @@ class Inputs(unittest.TestCase):
         self.addCleanup(self.agents.close)
         self.pods = self.agents.pods
         self.agents.start()
-        self.agents.wait_whole()
+        self.agents.wait_healthy()
         self.load = Load([p.node.port for p in self.pods])
         self.addCleanup(self.load.close)
 
@@ -45,21 +45,21 @@ class Inputs(unittest.TestCase):
             p.write_config()
             self.agents.mainstay(p, "reload", p.name)
 
-    def told(self, *words):
+    def shown(self, *words):
         out = subprocess.run([AGENT, "status", *words, "--address", self.pods[0].admin], capture_output=True, text=True, timeout=60, check=False)
         return " ".join((out.stdout + out.stderr).split())
 
     def named(self, names, timeout=120):
         missing = [[]]
 
-        def all_told():
-            told = self.told()
-            missing[0] = [n for n in names if f"rabbitmq.parameters.{n} = " not in told]
+        def all_shown():
+            shown = self.shown()
+            missing[0] = [n for n in names if f"rabbitmq.parameters.{n} = " not in shown]
             return not missing[0]
         try:
-            wait("all that is refused is named", all_told, timeout, 1)
+            wait("all that is refused is named", all_shown, timeout, 1)
         except AssertionError as e:
-            raise AssertionError(f"{e}: {missing[0]}\n{self.told()}") from None
+            raise AssertionError(f"{e}: {missing[0]}\n{self.shown()}") from None
 
     def flows(self):
         before = self.load.account()["confirmed"]
@@ -70,30 +70,30 @@ class Inputs(unittest.TestCase):
         self.named(REFUSED)
         beams = [p.beam() for p in self.pods]
         self.assertEqual(self.agents.restart_all(), 1, "never two down")
-        self.agents.wait_whole()
+        self.agents.wait_healthy()
         self.assertTrue(all(p.beam() not in (None, b) for p, b in zip(self.pods, beams)), "all were restarted")
         self.flows()
         self.assertEqual(self.pods[0].node.eval("application:get_env(rabbit, consumer_timeout)."), "{ok,3600000}")
         self.named(REFUSED)
         os.kill(self.pods[0].beam(), signal.SIGKILL)
         wait("it is gone", lambda: self.pods[0].state() != "running", 30)
-        self.agents.wait_whole()
+        self.agents.wait_healthy()
         self.flows()
-        # Others while nobody runs who could judge them: the start itself does.
+        # Others while nobody runs who could validate them: the start itself does.
         for p in self.pods:
             procs.send([p.agent.pid, *procs.tree(p.shim.pid)], signal.SIGKILL)
             p.overrides["rabbitmq/parameters"] = {**TAKEN, "no.such.word": "1", "heartbeat": "late"}
         wait("all are gone", lambda: not any(p.shim.running() or p.agent.running() for p in self.pods), 30)
         for p in self.pods:
             p.start()
-        self.agents.wait_whole()
+        self.agents.wait_healthy()
         self.named(["no.such.word", "heartbeat"])
-        self.assertNotIn("hipe_compile", self.told())
+        self.assertNotIn("hipe_compile", self.shown())
         self.flows()
         account = self.load.finish()
         self.assertEqual(account["lost_count"], 0, account)
         self.configure(TAKEN)
-        wait("nothing is refused any more", lambda: "refused by RabbitMQ" not in self.told(), 60, 1)
+        wait("nothing is refused any more", lambda: "refused by RabbitMQ" not in self.shown(), 60, 1)
 
 
 class Alone(unittest.TestCase):

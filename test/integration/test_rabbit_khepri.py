@@ -38,7 +38,7 @@ class Khepri(unittest.TestCase):
         cls.addClassCleanup(cls.agents.close)
         cls.pods = cls.agents.pods
         cls.agents.start()
-        cls.agents.wait_whole(500)
+        cls.agents.wait_healthy(500)
         cls.pods[0].add_user()
         connection = cls.connect(cls.pods[0])
         channel = connection.channel()
@@ -66,7 +66,7 @@ class Khepri(unittest.TestCase):
         others[0].start()
         self.ready(a, 200, 240)
         others[1].start()
-        self.agents.wait_whole(500)
+        self.agents.wait_healthy(500)
 
     def test_2_the_last_disk_is_brought_up_by_a_person(self):
         a, *others = self.pods
@@ -86,7 +86,7 @@ class Khepri(unittest.TestCase):
         connection = self.connect(a)
         self.assertEqual(connection.channel().queue_declare("orders", passive=True).method.message_count, 100)
         connection.close()
-        self.agents.wait_whole(600)
+        self.agents.wait_healthy(600)
         orders = 'element(2, rabbit_amqqueue:lookup({resource,<<"/">>,queue,<<"orders">>}))'
         wait("a replica on each", lambda: a.node.eval(f"length(maps:get(nodes, amqqueue:get_type_state({orders}))).") == "3", 120, 2)
 

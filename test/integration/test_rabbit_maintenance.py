@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The maintenance of three real RabbitMQ nodes under a confirming publisher and an acknowledging consumer: founding from blank disks, nodes
+"""The maintenance of three real RabbitMQ nodes under a confirming publisher and an acknowledging consumer: bootstrap from blank disks, nodes
 killed one by one and all at once, a full stop, a lost disk of each member, a deleted lock, an agent killed at each step of a repair, restarts
 by the token. No confirmed message is lost, there are never two clusters, and no person does anything."""
 import os
@@ -26,8 +26,8 @@ class RabbitMaintenance(unittest.TestCase):
         cls.addClassCleanup(cls.cluster.close)
         begin = time.monotonic()
         cls.cluster.start()
-        cls.cluster.wait_whole()
-        print(f"founded: three blank members whole after {time.monotonic() - begin:.1f} s", flush=True)
+        cls.cluster.wait_healthy()
+        print(f"bootstrapped: three blank members healthy after {time.monotonic() - begin:.1f} s", flush=True)
         cls.id = cls.cluster.memory()["cluster_id"]
         cls.load = Load([m.broker.port for m in cls.cluster.members])
         cls.addClassCleanup(cls.load.close)
@@ -35,22 +35,22 @@ class RabbitMaintenance(unittest.TestCase):
     def setUp(self):
         self.begin = time.monotonic()
         self.confirmed = self.load.account()["confirmed"]
-        self.counts = {row: len(self.cluster.told(row)) for row in ("repair.begin", "repair.joined", "found.done", "token.grant")}
+        self.counts = {row: len(self.cluster.logged(row)) for row in ("repair.begin", "repair.joined", "found.done", "token.grant")}
 
     def tearDown(self):
-        """After every fault: whole by itself, one cluster, messages flow."""
-        self.cluster.wait_whole()
+        """After every fault: healthy by itself, one cluster, messages flow."""
+        self.cluster.wait_healthy()
         took = time.monotonic() - self.begin
         before = self.load.account()["confirmed"]
         wait("messages are confirmed", lambda: self.load.account()["confirmed"] > before + 20, 60)
         account = self.load.account()
-        print(f"{self._testMethodName}: whole after {took:.1f} s, {account['confirmed'] - self.confirmed} confirmed meanwhile, {account['errors']} errors so far",
+        print(f"{self._testMethodName}: healthy after {took:.1f} s, {account['confirmed'] - self.confirmed} confirmed meanwhile, {account['errors']} errors so far",
               flush=True)
         self.assertEqual(self.cluster.memory()["cluster_id"], self.id, "another cluster")
-        self.assertEqual(len(self.cluster.told("found.done")), 1, "founded once")
+        self.assertEqual(len(self.cluster.logged("found.done")), 1, "bootstrapped once")
 
     def more(self, row):
-        return len(self.cluster.told(row)) - self.counts[row]
+        return len(self.cluster.logged(row)) - self.counts[row]
 
     def replicas(self):
         """Of each queue, as the first member's broker says."""
@@ -58,10 +58,10 @@ class RabbitMaintenance(unittest.TestCase):
             "[length(maps:get(nodes, amqqueue:get_type_state(Q))) || Q <- rabbit_amqqueue:list_by_type(quorum)].")
         return [int(n) for n in text.strip("[]").split(",") if n.strip()]
 
-    def test_a_founded_by_one(self):
-        self.assertEqual(len(self.cluster.told("found.propose")), 1)
-        self.assertEqual(len(self.cluster.told("start.found")), 1)
-        self.assertEqual(len(self.cluster.told("start.join")), 2)
+    def test_a_bootstrapped_by_one(self):
+        self.assertEqual(len(self.cluster.logged("found.propose")), 1)
+        self.assertEqual(len(self.cluster.logged("start.found")), 1)
+        self.assertEqual(len(self.cluster.logged("start.join")), 2)
         self.assertEqual(self.replicas(), [3, 3, 3])
 
     def test_b_each_broker_killed(self):
@@ -69,7 +69,7 @@ class RabbitMaintenance(unittest.TestCase):
             run = m.run_id
             m.broker.kill()
             wait(f"{m.name} runs again", lambda m=m, run=run: m.run_id != run and m.broker.running(), 30)
-            self.cluster.wait_whole()
+            self.cluster.wait_healthy()
         self.assertEqual(self.more("repair.begin"), 0)
 
     def test_c_all_brokers_and_agents_killed(self):
@@ -79,7 +79,7 @@ class RabbitMaintenance(unittest.TestCase):
             m.broker.kill()
         for m in self.cluster.members:
             m.start_agent()
-        self.cluster.wait_whole()
+        self.cluster.wait_healthy()
 
     def test_d_full_stop_one_after_the_other(self):
         for m in self.cluster.members:
@@ -88,13 +88,13 @@ class RabbitMaintenance(unittest.TestCase):
             m.broker.stop()
         for m in self.cluster.members:  # the one that stopped last starts last
             m.start_agent()
-        self.cluster.wait_whole()
+        self.cluster.wait_healthy()
 
     def test_e_lost_disk_of_each(self):
         for m in self.cluster.members:
             m.lose_disk()
             wait("the repair began", lambda: self.more("repair.begin") > 0, 60)
-            self.cluster.wait_whole()
+            self.cluster.wait_healthy()
             self.assertEqual(self.replicas(), [3, 3, 3], m.name)
         self.assertEqual(self.more("repair.joined"), 3, "each was repaired once")
 
@@ -109,10 +109,10 @@ class RabbitMaintenance(unittest.TestCase):
     def test_g_agents_killed_at_each_step_of_a_repair(self):
         victim = self.cluster.members[2]
         for row in REPAIR:
-            before = len(self.cluster.told(row))
-            joined = len(self.cluster.told("repair.joined"))
+            before = len(self.cluster.logged(row))
+            joined = len(self.cluster.logged("repair.joined"))
             victim.lose_disk()
-            wait(f"{row} is reached", lambda r=row, n=before: len(self.cluster.told(r)) > n, 120, 0.05)
+            wait(f"{row} is reached", lambda r=row, n=before: len(self.cluster.logged(r)) > n, 120, 0.05)
             leader = self.cluster.leader()
             for m in {leader, victim} - {None}:
                 m.kill_agent()
@@ -120,14 +120,14 @@ class RabbitMaintenance(unittest.TestCase):
             for m in self.cluster.members:
                 if m.agent is None:
                     m.start_agent()
-            self.cluster.wait_whole()
-            self.assertLessEqual(len(self.cluster.told("repair.joined")) - joined, 2, f"{row}: not repaired over and over")
+            self.cluster.wait_healthy()
+            self.assertLessEqual(len(self.cluster.logged("repair.joined")) - joined, 2, f"{row}: not repaired over and over")
             self.assertEqual(self.replicas(), [3, 3, 3], row)
 
     def test_h_all_restarted_by_the_token(self):
         runs = {m.name: m.run_id for m in self.cluster.members}
         for m in self.cluster.members:
-            m.ask("wish")
+            m.ask("restart")
         down_most = 0
         end = time.monotonic() + 300
         while time.monotonic() < end and any(m.run_id == runs[m.name] for m in self.cluster.members):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""RabbitMQ's end-to-end probe, the judge of its state and the relay of its metrics, on a real node that is well, blocked, full, frozen, drained,
+"""RabbitMQ's end-to-end probe, the evaluation of its state and the relay of its metrics, on a real node that is well, blocked, full, frozen, drained,
 killed, and that knows our user no more."""
 import json
 import os
@@ -127,8 +127,8 @@ class Probe(unittest.TestCase):
         type(self).own = {n for n in families if OWN.match(n)}
         self.assertGreater(len(self.own), 20)
         with open(os.path.join(ROOT, "docs", "RABBITMQ.md"), encoding="utf-8") as f:
-            told = set(re.findall(r"`(\w+)`", f.read()))
-        self.assertEqual({n for n in self.own if n not in told and not n.startswith("rabbitmq_scrape")}, set(), "docs/RABBITMQ.md has all of ours")
+            documented = set(re.findall(r"`(\w+)`", f.read()))
+        self.assertEqual({n for n in self.own if n not in documented and not n.startswith("rabbitmq_scrape")}, set(), "docs/RABBITMQ.md has all of ours")
         plugin = read_loosely(before)
         missing = [n for n in (names()["/metrics"] if self.version.startswith("3.10.") else plugin) if n not in families]
         self.assertEqual(missing, [])
@@ -228,7 +228,7 @@ class Probe(unittest.TestCase):
         self.assertNotIn("not-this-one", json.dumps(got))
         self.assertTrue(t.check()["skipped"], "not again at once")
         t.write(t.password_file, PASSWORD)
-        self.assertTrue(self.well(t)["ok"], "the file is read anew")
+        self.assertTrue(self.well(t)["ok"], "the file is read again")
         vhost = Tool(self, self.node.port, self.node.prometheus_port)
         self.assertTrue(self.well(vhost)["ok"])
 

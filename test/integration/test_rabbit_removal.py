@@ -25,7 +25,7 @@ class Removal(unittest.TestCase):
         cls.addClassCleanup(cls.agents.close)
         cls.pods = cls.agents.pods
         cls.agents.start()
-        cls.agents.wait_whole(500)
+        cls.agents.wait_healthy(500)
         cls.leader = cls.agents.leader()
         cls.gone, cls.other = [p for p in cls.pods if p is not cls.leader]
 
@@ -79,15 +79,15 @@ class Removal(unittest.TestCase):
         self.declare(self.gone, "single", **{"x-queue-type": "stream", "x-initial-cluster-size": 1})
         for p in (self.gone, self.other):
             wait("a replica less", lambda p=p: "ok" in self.leader.node.eval(f'rabbit_stream_queue:delete_replica(<<"/">>, <<"events">>, \'{p.node.name}\').'), 30, 1)
-        wait("three replicas", lambda: len(self.replicas("events")) == 3 and not self.agents.unwhole(), 120, 1)
+        wait("three replicas", lambda: len(self.replicas("events")) == 3 and not self.agents.health_problem(), 120, 1)
         self.assertEqual(self.replicas("single"), [self.gone.node.name])
         self.assertEqual(self.read(self.leader, "events"), MESSAGES)
 
     def test_2_restarts_are_approved_beside_a_single_replica(self):
         self.assertEqual(self.agents.restart_all(600), 1, "never two down")
-        self.agents.wait_whole(500)
-        self.assertEqual(len(self.agents.told("token.grant")), 3)
-        self.assertIn("stream 'single' in vhost '/'", " ".join(line["msg"] for line in self.agents.told("token.grant")))
+        self.agents.wait_healthy(500)
+        self.assertEqual(len(self.agents.logged("token.grant")), 3)
+        self.assertIn("stream 'single' in vhost '/'", " ".join(line["msg"] for line in self.agents.logged("token.grant")))
 
     def test_3_not_with_the_last_copy_of_a_queue(self):
         self.leader = type(self).leader = self.agents.leader()
@@ -98,7 +98,7 @@ class Removal(unittest.TestCase):
         wait("it waits", lambda: "queue 'bills'" in self.work(self.leader), 60)
         self.say(self.gone, "unfence", self.gone.name)
         wait("it waits no more", lambda: "queue 'bills'" not in self.work(self.leader), 60)
-        self.assertEqual(self.agents.unwhole(), "")
+        self.assertEqual(self.agents.health_problem(), "")
 
     def test_4_with_consent_and_only_what_cannot_move(self):
         # The leader may have changed since "single" was declared, so that one can be on any member.
@@ -107,7 +107,7 @@ class Removal(unittest.TestCase):
         begin = time.monotonic()
         self.say(self.leader, "forget", self.gone.name, "--accept-loss")
         wait("it is stopped", lambda: self.gone.beam() is None, 240)
-        self.agents.wait_whole(500, pods=[self.leader, self.other])
+        self.agents.wait_healthy(500, pods=[self.leader, self.other])
         for name, count in (("single", 1), ("moved", 1), ("events", 2)):
             nodes = self.replicas(name)
             self.assertNotIn(self.gone.node.name, nodes, name)
@@ -115,20 +115,20 @@ class Removal(unittest.TestCase):
             self.assertEqual([self.read(p, name) for p in (self.leader, self.other) if p.node.name in nodes], [MESSAGES] * count, name)
         print(f"taken out after {time.monotonic() - begin:.1f} s", flush=True)
 
-    def test_5_one_of_two_begins_anew(self):
+    def test_5_one_of_two_is_reinitialized(self):
         """Two members need each other for a quorum: the queues go on with one of them first."""
         self.declare(self.leader, "orders", **{"x-queue-type": "quorum"})
-        joined, begin = len(self.agents.told("repair.joined")), time.monotonic()
+        joined, begin = len(self.agents.logged("repair.joined")), time.monotonic()
         self.say(self.other, "reinit", self.other.name)
-        wait("it was taken in again", lambda: len(self.agents.told("repair.joined")) > joined, 400, 0.5)
-        self.agents.wait_whole(500, pods=[self.leader, self.other])
+        wait("it was taken in again", lambda: len(self.agents.logged("repair.joined")) > joined, 400, 0.5)
+        self.agents.wait_healthy(500, pods=[self.leader, self.other])
         wait("replicas", lambda: len(self.replicas("orders")) == 2, 60, 1)
-        print(f"began anew after {time.monotonic() - begin:.1f} s", flush=True)
+        print(f"reinitialized after {time.monotonic() - begin:.1f} s", flush=True)
 
     def test_6_the_last_one_goes_on_alone(self):
         self.say(self.leader, "forget", self.other.name)
         wait("it is stopped", lambda: self.other.beam() is None, 240)
-        self.agents.wait_whole(500, pods=[self.leader])
+        self.agents.wait_healthy(500, pods=[self.leader])
         self.declare(self.leader, "orders", **{"x-queue-type": "quorum"})
         connection = self.connect(self.leader)
         self.assertEqual(connection.channel().queue_declare("orders", passive=True).method.message_count, 2 * MESSAGES)

@@ -36,7 +36,7 @@ class Upgrade(unittest.TestCase):
         agents = RabbitAgents(scratch)
         self.addCleanup(agents.close)
         agents.start()
-        agents.wait_whole(500)
+        agents.wait_healthy(500)
         load = Load([p.node.port for p in agents.pods])
         self.addCleanup(load.close)
         before = {p.name: p.status()["database"]["version"] for p in agents.pods}
@@ -47,7 +47,7 @@ class Upgrade(unittest.TestCase):
             wait("its shim ends", lambda pod=pod: not pod.shim.running(), 240)
             pod.agent.terminate(20)
             pod.start()
-            agents.wait_whole(500)
+            agents.wait_healthy(500)
             count = load.account()["confirmed"]
             wait("messages are confirmed", lambda count=count: load.account()["confirmed"] > count + 20, 60)
             print(f"{pod.name}: {before[pod.name]} -> {pod.status()['database']['version']}; {load.account()}", flush=True)
@@ -55,9 +55,9 @@ class Upgrade(unittest.TestCase):
         # From 4.2 on this moves the metadata from Mnesia into Khepri, while clients publish and consume.
         agents.pods[0].node.ctl("enable_feature_flag", "all", timeout=300)
         if agents.pods[0].node.eval("rabbit_khepri:is_enabled().") == "true":
-            agents.wait_whole()
+            agents.wait_healthy()
             self.assertEqual(agents.restart_all(600), 1, "never two down")
-            agents.wait_whole()
+            agents.wait_healthy()
             print(f"on Khepri, each restarted; {load.account()}", flush=True)
         account = load.finish()
         self.assertGreater(account["confirmed"], 100)

@@ -35,7 +35,7 @@ MUTATIONS = [
     ("any-run", "member.cc", " || t->start != f.start)", ")", "a token is for one run"),
     ("critical-unasked", "member.cc", "if (!danger.empty())", "if (false)",
      "the holder looks again before it goes"),
-    ("grant-unwhole", "plan_restart.cc", "const std::string trouble = c.Unwhole(c.Ready(*e) ? \"\" : f.name);", "const std::string trouble;",
+    ("grant-unwhole", "plan_restart.cc", "const std::string trouble = c.HealthProblem(c.Ready(*e) ? \"\" : f.name);", "const std::string trouble;",
      "nobody may go while somebody is down"),
     ("grant-critical", "plan_restart.cc", "if (!f.critical.empty())", "if (false)", "nobody may go whom a queue needs"),
     ("grant-behind", "plan_queues.cc", "return behind.empty() ?", "return true ?", "online is not caught up"),

@@ -106,7 +106,7 @@ Trouble Connection::LogIn(const Endpoint& endpoint, const Login& login, MonoTime
   const amqp_rpc_reply_t reply =
       amqp_login_with_properties(state_, endpoint.vhost.c_str(), kChannels, endpoint.frame_max, 0, &table,
                                  AMQP_SASL_METHOD_PLAIN, login.user.c_str(), login.password.c_str());
-  Trouble t = Judge(reply, Step::kLogin);
+  Trouble t = CheckReply(reply, Step::kLogin);
   if (t.ok()) {
     ReadServer();
   } else {

@@ -71,7 +71,7 @@ void Connection::AnswerClose(uint16_t channel, uint32_t method) {
 }
 
 // What a call came to. A channel that the broker closed leaves the connection.
-Trouble Connection::Judge(const amqp_rpc_reply_t& reply, Step step) {
+Trouble Connection::CheckReply(const amqp_rpc_reply_t& reply, Step step) {
   if (reply.reply_type == AMQP_RESPONSE_NORMAL) return {};
   if (reply.reply_type != AMQP_RESPONSE_SERVER_EXCEPTION || reply.reply.decoded == nullptr)
     return Broken(reply.library_error, step);
@@ -94,15 +94,16 @@ Trouble Connection::OpenChannel(MonoTime deadline) {
   if (Trouble t = Room(deadline); !t.ok()) return t;
   SetPatience(deadline);
   if (channel_ != 0) {
-    if (Trouble t = Judge(amqp_channel_close(state_, channel_, kGoodbye), Step::kChannel); !open()) return t;
+    if (Trouble t = CheckReply(amqp_channel_close(state_, channel_, kGoodbye), Step::kChannel); !open())
+      return t;
   }
   channel_ = last_channel_ = static_cast<uint16_t>(last_channel_ % kChannels + 1);
   published_ = 0;
   partial_.reset();
   amqp_channel_open(state_, channel_);
-  if (Trouble t = Judge(amqp_get_rpc_reply(state_), Step::kChannel); !t.ok()) return t;
+  if (Trouble t = CheckReply(amqp_get_rpc_reply(state_), Step::kChannel); !t.ok()) return t;
   amqp_confirm_select(state_, channel_);
-  return Judge(amqp_get_rpc_reply(state_), Step::kChannel);
+  return CheckReply(amqp_get_rpc_reply(state_), Step::kChannel);
 }
 
 Trouble Connection::DeclareQueue(MonoTime deadline, std::string* name) {
@@ -111,7 +112,7 @@ Trouble Connection::DeclareQueue(MonoTime deadline, std::string* name) {
   const amqp_queue_declare_ok_t* ok =
       amqp_queue_declare(state_, channel_, amqp_empty_bytes, 0, 0, 1, 0, amqp_empty_table);
   if (ok != nullptr) *name = Text(ok->queue);
-  return Judge(amqp_get_rpc_reply(state_), Step::kQueue);
+  return CheckReply(amqp_get_rpc_reply(state_), Step::kQueue);
 }
 
 Trouble Connection::DeclareShared(const SharedQueue& queue, MonoTime deadline) {
@@ -126,7 +127,7 @@ Trouble Connection::DeclareShared(const SharedQueue& queue, MonoTime deadline) {
   arguments[3] = TextEntry("x-overflow", "drop-head");
   const amqp_table_t table = {.num_entries = 4, .entries = arguments};
   amqp_queue_declare(state_, channel_, Bytes(queue.name), 0, 1, 0, 0, table);
-  return Judge(amqp_get_rpc_reply(state_), Step::kQueue);
+  return CheckReply(amqp_get_rpc_reply(state_), Step::kQueue);
 }
 
 Trouble Connection::Bind(const std::string& queue, const std::string& exchange, const std::string& key,
@@ -134,7 +135,7 @@ Trouble Connection::Bind(const std::string& queue, const std::string& exchange, 
   if (Trouble t = Room(deadline); !t.ok()) return t;
   SetPatience(deadline);
   amqp_queue_bind(state_, channel_, Bytes(queue), Bytes(exchange), Bytes(key), amqp_empty_table);
-  return Judge(amqp_get_rpc_reply(state_), Step::kQueue);
+  return CheckReply(amqp_get_rpc_reply(state_), Step::kQueue);
 }
 
 Trouble Connection::Consume(const std::string& queue, MonoTime deadline, bool exclusive) {
@@ -142,11 +143,11 @@ Trouble Connection::Consume(const std::string& queue, MonoTime deadline, bool ex
   SetPatience(deadline);
   if (!exclusive) {
     amqp_basic_qos(state_, channel_, 0, kPrefetch, 0);
-    if (Trouble t = Judge(amqp_get_rpc_reply(state_), Step::kQueue); !t.ok()) return t;
+    if (Trouble t = CheckReply(amqp_get_rpc_reply(state_), Step::kQueue); !t.ok()) return t;
   }
   amqp_basic_consume(state_, channel_, Bytes(queue), amqp_empty_bytes, 0, 0, exclusive ? 1 : 0,
                      amqp_empty_table);
-  return Judge(amqp_get_rpc_reply(state_), Step::kQueue);
+  return CheckReply(amqp_get_rpc_reply(state_), Step::kQueue);
 }
 
 Trouble Connection::Publish(const std::string& queue, const std::string& body, MonoTime deadline) {

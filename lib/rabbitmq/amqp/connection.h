@@ -100,7 +100,7 @@ class Connection {
   void ReadServer();
   Trouble Room(MonoTime deadline);
   Trouble Broken(int status, Step step);
-  Trouble Judge(const amqp_rpc_reply_t_& reply, Step step);
+  Trouble CheckReply(const amqp_rpc_reply_t_& reply, Step step);
   void SetPatience(MonoTime deadline);
   bool Take(const amqp_frame_t_& frame, Event* event);
   bool TakeMethod(const amqp_frame_t_& frame, Event* event);

@@ -93,14 +93,14 @@ bool Connection::TakeMethod(const amqp_frame_t& frame, Event* event) {
     case AMQP_CHANNEL_CLOSE_METHOD:
     case AMQP_CONNECTION_CLOSE_METHOD: {
       // Both begin with code and text.
-      const bool whole = m.id == AMQP_CONNECTION_CLOSE_METHOD;
-      event->kind = whole ? Kind::kConnectionClose : Kind::kChannelClose;
-      event->code = whole ? static_cast<const amqp_connection_close_t*>(m.decoded)->reply_code
-                          : static_cast<const amqp_channel_close_t*>(m.decoded)->reply_code;
-      event->text = Text(whole ? static_cast<const amqp_connection_close_t*>(m.decoded)->reply_text
-                               : static_cast<const amqp_channel_close_t*>(m.decoded)->reply_text);
+      const bool of_connection = m.id == AMQP_CONNECTION_CLOSE_METHOD;
+      event->kind = of_connection ? Kind::kConnectionClose : Kind::kChannelClose;
+      event->code = of_connection ? static_cast<const amqp_connection_close_t*>(m.decoded)->reply_code
+                                  : static_cast<const amqp_channel_close_t*>(m.decoded)->reply_code;
+      event->text = Text(of_connection ? static_cast<const amqp_connection_close_t*>(m.decoded)->reply_text
+                                       : static_cast<const amqp_channel_close_t*>(m.decoded)->reply_text);
       AnswerClose(frame.channel, m.id);
-      if (!whole) channel_ = 0;
+      if (!of_connection) channel_ = 0;
       return true;
     }
     default:

@@ -35,7 +35,7 @@ Result Probe::Check(MonoTime deadline) {
 
 void Probe::Run(Result* r, MonoTime deadline) {
   if (connection_.open() && !Listen(r)) {
-    // It ended since the last check: told, and the broker as it is now is what counts.
+    // It ended since the last check: reported, and the broker as it is now is what counts.
     r->earlier = std::exchange(r->trouble, Trouble());
   }
   if (!connection_.open() && !Enter(r, deadline)) return;

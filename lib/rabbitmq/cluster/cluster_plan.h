@@ -1,4 +1,4 @@
-// The memory of a RabbitMQ cluster: what must be remembered so that a cluster is founded once, repaired once,
+// The memory of a RabbitMQ cluster: what must be remembered so that a cluster is bootstrapped once, repaired once,
 // and never has two nodes down by our hand. One document in the lock's store, beside the lock itself; changed
 // by the maintenance leader alone, by compare-and-swap.
 //
@@ -31,13 +31,13 @@ enum class MemberState : uint8_t {
 struct MemberEntry {
   std::string name;
   std::string node;
-  std::string disk;   // the disk that its data are on; "": not known yet (the memory was written anew)
+  std::string disk;   // the disk that its data are on; "": not known yet (the plan was rebuilt)
   std::string start;  // run of the broker that was last seen ready
   MemberState state = MemberState::kMember;
   friend bool operator==(const MemberEntry&, const MemberEntry&) = default;
 };
 
-// Two steps: first everybody must have seen this and still be blank, then the founder may start. What was
+// Two steps: first everybody must have seen this and still be blank, then the seed node may start. What was
 // recorded before under another nonce (and may have been deleted) is void for whoever has seen this one.
 struct Bootstrap {
   std::string name, disk;
@@ -81,7 +81,7 @@ struct NamedDisk {
 
 struct ClusterPlan {
   int64_t epoch = 0;       // of the leader that wrote it
-  std::string cluster_id;  // RabbitMQ's own; "" until the founder is up
+  std::string cluster_id;  // RabbitMQ's own; "" until the seed node is up
   std::optional<Bootstrap> bootstrap;
   std::vector<MemberEntry> members;  // sorted by name
   std::vector<NamedDisk> forgotten;  // removed with their data: these disks may not come back; newest last

@@ -24,7 +24,7 @@ class BrokerPort {
     std::string start;  // another one for each start; "": it does not run
   };
   virtual ~BrokerPort() = default;
-  virtual absl::StatusOr<Process> Look() = 0;
+  virtual absl::StatusOr<Process> GetProcess() = 0;
   virtual absl::Status Start(const StartPlan& plan) = 0;  // returns once it was begun
   // Asks for an orderly end and returns; whoever implements it kills after its own patience. May be repeated.
   virtual absl::Status Stop() = 0;

@@ -8,9 +8,9 @@
 namespace mainstay::rabbitmq::cluster {
 namespace {
 
-// What peers are told is of this moment or it is not told at all.
+// Older facts are not sent to peers.
 constexpr Duration kFresh = std::chrono::seconds(8);
-// A watch may miss something: looked at again after so long.
+// A watch may miss something: read again after so long.
 constexpr Duration kReread = std::chrono::seconds(10);
 
 absl::Status CheckMembers(const std::vector<MaintainerOptions::Peer>& members) {
@@ -92,7 +92,7 @@ void Maintainer::Take(const lease::StoreAnswer& answer) {
       cell_ = Cell{.known = true};
       return;
     case lease::StoreOutcome::kUnreadable:
-      // It is written anew from what the members know, as if it were gone.
+      // It is rebuilt from what the members know, as if it were gone.
       cell_ = Cell{.known = true, .version = answer.version, .problem = answer.detail};
       return;
     case lease::StoreOutcome::kOk:
@@ -198,7 +198,7 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
 }
 
 absl::Status Maintainer::TurnOwn(MemberFacts* facts) {
-  MAINSTAY_ASSIGN_OR_RETURN(*facts, observer_.Look());
+  MAINSTAY_ASSIGN_OR_RETURN(*facts, observer_.Observe());
   TakeRequests(facts);
   facts->declined = declined_;
   facts->seen_bootstrap = seen_bootstrap_;
@@ -213,13 +213,13 @@ absl::Status Maintainer::TurnOwn(MemberFacts* facts) {
   }
   Publish(*facts, act);
   if (act.kind == Act::Kind::kNothing) return absl::OkStatus();
-  // What fails each second is told once, and when it is over.
+  // What fails each second is reported once, and when it is over.
   const std::string what = absl::StrCat(act.row, act.sentence);
   const bool again = failed_act_ == what;
-  if (!again) Tell(act.row, act.sentence);
+  if (!again) LogDecision(act.row, act.sentence);
   const absl::Status done = Carry(act, *facts);
-  if (!done.ok() && !again) Tell(act.row, absl::StrCat("failed, tried again: ", done.message()));
-  if (done.ok() && again) Tell(act.row, act.sentence);
+  if (!done.ok() && !again) LogDecision(act.row, absl::StrCat("failed, tried again: ", done.message()));
+  if (done.ok() && again) LogDecision(act.row, act.sentence);
   failed_act_ = done.ok() ? "" : what;
   return done;
 }
@@ -298,11 +298,11 @@ absl::Status Maintainer::ForceBoot(const MemberFacts& facts) {
   return absl::OkStatus();
 }
 
-void Maintainer::Tell(const char* row, const std::string& sentence) {
-  const std::string told = absl::StrCat(row, "\n", sentence);
-  if (told == last_told_ || !options_.tell) return;
-  last_told_ = told;
-  options_.tell(row, sentence);
+void Maintainer::LogDecision(const char* row, const std::string& sentence) {
+  const std::string line = absl::StrCat(row, "\n", sentence);
+  if (line == last_logged_ || !options_.log) return;
+  last_logged_ = line;
+  options_.log(row, sentence);
 }
 
 // ---- any thread ----
@@ -326,7 +326,7 @@ absl::Status Maintainer::SetMembers(std::vector<MaintainerOptions::Peer> members
   return absl::OkStatus();
 }
 
-// Whoever asked sees it at once, and until the broker is another process; not only from the next look on.
+// Whoever asked sees it at once, and until the broker is another process; not only from the next poll on.
 void Maintainer::ShowRequestLocked() {
   const bool noted = !status_.facts.request_id.empty() && !cancelled_;
   status_.requested = requested_ ? kRestartKindWords[static_cast<size_t>(*requested_)]

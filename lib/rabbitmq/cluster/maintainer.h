@@ -1,4 +1,4 @@
-// The maintenance of one member: looks at its broker each second, decides about it (member.h), and, while it
+// The maintenance of one member: polls its broker each second, decides about it (member.h), and, while it
 // holds the lease, about the cluster (plan.h), and carries it out.
 //
 //   Maintainer m(options, {lock, memory, broker, peers, caller});
@@ -50,7 +50,7 @@ struct MaintainerOptions {
   Duration store = std::chrono::milliseconds(2500);  // one request to the memory's store
   Duration stand_again = std::chrono::seconds(20);   // after the lead was given up
   // One line for each thing that was done or decided, for the log and the audit.
-  std::function<void(const char* row, const std::string& sentence)> tell;
+  std::function<void(const char* row, const std::string& sentence)> log;
 };
 
 struct MaintainerStatus {
@@ -86,10 +86,10 @@ class Maintainer {
   // The configuration names others now. kInvalidArgument: too many, all stays as it was.
   absl::Status SetMembers(std::vector<MaintainerOptions::Peer> members);
 
-  // What peers are told. kUnavailable: nothing fresh is known.
+  // The facts for peers. kUnavailable: nothing fresh is known.
   absl::StatusOr<std::string> Facts() const;
   MaintainerStatus Status() const;
-  // The broker is to be restarted, drained, or to begin anew, once the leader lets it. One at a time: the
+  // The broker is to be restarted, drained, or reinitialized, once the leader lets it. One at a time: the
   // later one counts, but none replaces kReinitialize. `accept_loss`: of that; also queues that only it has.
   void RequestRestart(RestartKind kind, bool accept_loss = false);
   // Not any more; what was drained for it serves again. Also ends the removal of this member, until it stops.
@@ -139,7 +139,7 @@ class Maintainer {
   void KeepStanding();
   void Answer(const absl::Status& status);
   bool HoldOff(const Step& step, MonoTime now) const;
-  void Tell(const char* row, const std::string& sentence);
+  void LogDecision(const char* row, const std::string& sentence);
 
   const MaintainerOptions options_;
   const Ports ports_;
@@ -153,7 +153,7 @@ class Maintainer {
   MonoTime stand_at_;
   int64_t highest_epoch_ = 0;
   Cell cell_;
-  std::string watched_;  // version that the store's watch told last
+  std::string watched_;  // version that the store's watch reported last
   MonoTime read_at_;
   bool marked_ = false;  // the next start waits for nobody, as far as the old store (Mnesia) is asked
   bool forced_ = false;  // Khepri was told that this node is alone
@@ -161,7 +161,7 @@ class Maintainer {
   MonoTime drain_began_ = BootClock().Now();  // or before: an agent may find its broker at it
   std::string seen_bootstrap_;
   std::string declined_;  // MemberFacts::declined
-  std::string last_told_;
+  std::string last_logged_;
   std::string failed_act_;  // what the member's part failed at last
   Progress progress_;
   int64_t progress_epoch_ = 0;

@@ -25,7 +25,7 @@ void Maintainer::KeepStanding() {
   auto elector = lease::Elector::Create(ports_.lock, std::move(options), std::move(callbacks));
   if (!elector.ok()) {
     stand_at_ = BootClock().Now() + options_.stand_again;
-    Tell("lead.trouble", std::string(elector.status().message()));
+    LogDecision("lead.trouble", std::string(elector.status().message()));
     return;
   }
   elector_ = *std::move(elector);
@@ -71,9 +71,10 @@ View Maintainer::Gather(const MemberFacts& own) {
         f = *std::move(read);
         f.heard = true;
       } else {
-        Tell("peer.trouble", absl::StrCat(p.name, ": ",
-                                          read.ok() ? "another member, or another node name, answers there"
-                                                    : read.status().message()));
+        LogDecision("peer.trouble",
+                    absl::StrCat(p.name, ": ",
+                                 read.ok() ? "another member, or another node name, answers there"
+                                           : read.status().message()));
       }
     }
     absl::StrAppend(&shape, f.name, f.ready() ? f.start : "-", ";");
@@ -210,7 +211,7 @@ void Maintainer::Lead(const MemberFacts& own) {
   TakeMembers();
   const View view = Gather(own);
   const Step step = Plan(view, cell_.memory, options_.settings);
-  Tell(step.row, step.sentence);
+  LogDecision(step.row, step.sentence);
   const MonoTime now = BootClock().Now();
   absl::Status done = absl::OkStatus();
   if (!HoldOff(step, now)) {
@@ -222,7 +223,7 @@ void Maintainer::Lead(const MemberFacts& own) {
       failing_ = absl::StrCat(step.row, step.node, step.vhost, step.queue);
       failures_ = std::min(failures_ + 1, 6);
       try_at_ = now + std::min<Duration>(kFirstPause * (1 << (failures_ - 1)), kLongestPause);
-      Tell(step.row, absl::StrCat("failed, tried again: ", done.message()));
+      LogDecision(step.row, absl::StrCat("failed, tried again: ", done.message()));
     }
   }
   std::vector<std::string> findings = Findings(view, cell_.memory);

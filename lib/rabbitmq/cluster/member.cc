@@ -53,8 +53,8 @@ bool SameMembers(const MemberInput& o) {
   return o.facts.marker == o.memory->cluster_id && !members.empty() && all && only;
 }
 
-// It asked to begin anew, and its former self is out of the cluster: only now are its data worth nothing. A
-// memory that was written anew does not know whom it forgot, but who is a member.
+// It requested a reinit, and its former self is out of the cluster: only now are its data worth nothing. A
+// plan that was rebuilt does not know whom it forgot, but who is a member.
 bool Reinitializes(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (!f.wants(RestartKind::kReinitialize) || !o.memory_known || !o.memory || o.memory->cluster_id.empty())
@@ -113,10 +113,10 @@ Act WhileStopped(const MemberInput& o) {
   const ClusterPlan& m = *o.memory;
   if (m.cluster_id.empty()) {
     if (m.bootstrap && m.bootstrap->name == f.name && m.bootstrap->disk == f.disk && m.bootstrap->confirmed)
-      return Start("start.found", "founds the cluster", DataOrigin::kBootstrap);
+      return Start("start.found", "bootstraps the cluster", DataOrigin::kBootstrap);
     return Rest("wait.founder",
                 absl::StrCat("blank: waits until ", m.bootstrap ? m.bootstrap->name : "somebody",
-                             " has founded the cluster"));
+                             " has bootstrapped the cluster"));
   }
   const MemberEntry* entry = m.Find(f.name);
   if (!Mine(o, entry) || entry->state != MemberState::kJoining)

@@ -33,7 +33,7 @@ struct MemberInput {
 struct Act {
   enum class Kind : uint8_t {
     kNothing,
-    kStart,    // with `join` (empty: as the founder, or with what its data say) after `begun` was noted
+    kStart,    // with `join` (empty: as the seed node, or with what its data say) after `begun` was noted
     kStop,     // in order
     kStopApp,  // RabbitMQ alone: its process stays
     kDrain,

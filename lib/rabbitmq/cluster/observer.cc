@@ -18,7 +18,7 @@ absl::Status Observer::OfDisk(MemberFacts* f) {
   f->marker = note.marker;
   f->blank = !data && note.begun == DataOrigin::kNo;
   f->khepri = disk_.OnKhepri();
-  // Damage there is RabbitMQ's business; for us it is only what people are told.
+  // Damage there is RabbitMQ's business; for us it is only shown in the status.
   if (auto nodes = disk_.AtShutdown(); nodes.ok()) f->at_shutdown = *std::move(nodes);
   if (f->at_shutdown.size() > kMaxMembers) f->at_shutdown.resize(kMaxMembers);
   if (!note.request_id.empty() &&
@@ -53,7 +53,7 @@ absl::Status Observer::WhenReady(MemberFacts* f) {
   // Each time: an import of another cluster's definitions replaces it.
   MAINSTAY_ASSIGN_OR_RETURN(f->cluster_id, control_.ClusterId());
   MAINSTAY_ASSIGN_OR_RETURN(rabbitmq::ClusterMembers members, control_.Members());
-  MAINSTAY_ASSIGN_OR_RETURN(const rabbitmq::Check check, control_.Look());
+  MAINSTAY_ASSIGN_OR_RETURN(const rabbitmq::Check check, control_.CheckHealth());
   MAINSTAY_ASSIGN_OR_RETURN(f->draining, control_.Draining());
   if (check.boot != BootState::kReady) return absl::UnavailableError("it ended meanwhile");
   f->nodes = std::move(members.all);
@@ -98,12 +98,12 @@ void Observer::OfBroker(MemberFacts* f) {
   f->broker = Broker::kUnknown;
 }
 
-absl::StatusOr<MemberFacts> Observer::Look() {
+absl::StatusOr<MemberFacts> Observer::Observe() {
   MemberFacts f;
   f.name = name_;
   f.node = node_;
   f.heard = true;
-  MAINSTAY_ASSIGN_OR_RETURN(const BrokerPort::Process process, broker_.Look());
+  MAINSTAY_ASSIGN_OR_RETURN(const BrokerPort::Process process, broker_.GetProcess());
   f.start = process.start;
   if (process.start != start_ || !process.running) {
     start_ = process.start;

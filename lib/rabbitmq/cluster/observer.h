@@ -1,7 +1,7 @@
 // A member's own facts: its disk, its broker's process, and what the broker says by Erlang's distribution.
 //
 // Strict: of a broker that answers one question and not the next nothing is said but that it is not known.
-// Thread rules: one thread; Look takes up to a few seconds when the broker is frozen.
+// Thread rules: one thread; Observe takes up to a few seconds when the broker is frozen.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_OBSERVER_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_OBSERVER_H_
 
@@ -21,8 +21,8 @@ class Observer {
   Observer(std::string name, std::string node, BrokerPort* broker, rabbitmq::Control* control, Disk* disk)
       : name_(std::move(name)), node_(std::move(node)), broker_(*broker), control_(*control), disk_(*disk) {}
 
-  // Not ok: disk or process could not be looked at; nothing may be decided.
-  absl::StatusOr<MemberFacts> Look();
+  // Not ok: disk or process could not be inspected; nothing may be decided.
+  absl::StatusOr<MemberFacts> Observe();
 
  private:
   absl::Status OfDisk(MemberFacts* f);

@@ -76,8 +76,8 @@ Step Plan(const View& view, const std::optional<ClusterPlan>& memory, const Sett
                     GrantToken, KeepReplicas, BeginReinitialize, RebalanceDue}) {
     if (std::optional<Step> step = row(c)) return *std::move(step);
   }
-  const std::string trouble = c.Unwhole();
-  return Wait("watch", trouble.empty() ? "the cluster is whole" : trouble);
+  const std::string trouble = c.HealthProblem();
+  return Wait("watch", trouble.empty() ? "the cluster is healthy" : trouble);
 }
 
 // ---- what rows share ----
@@ -133,7 +133,7 @@ bool Case::NeedsRepair(const MemberFacts& f) const {
   return e == nullptr || e->state == MemberState::kJoining || f.disk != e->disk;
 }
 
-std::string Case::Unwhole(const std::string& but) const {
+std::string Case::HealthProblem(const std::string& but) const {
   for (const MemberEntry& e : m.members) {
     if (e.name == but) continue;
     const MemberFacts* f = Facts(e);

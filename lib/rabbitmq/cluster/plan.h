@@ -9,11 +9,11 @@
 // planned again: every call may be repeated.
 //
 // What holds, whatever members, leaders, messages and disks do (test/unit/rabbitmq_cluster/sim_test.cc):
-//   - never two clusters: a blank member starts only as the one founder, after every member was seen blank,
+//   - never two clusters: a blank member starts only as the one seed node, after every member was seen blank,
 //     or as somebody who joins and never gives up waiting;
 //   - no two members are down by our hand;
 //   - a lost disk is repaired once;
-//   - once faults end, the cluster becomes whole without a person - unless data would be lost by that.
+//   - once faults end, the cluster becomes healthy without a person - unless data would be lost by that.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_H_
 

@@ -41,8 +41,8 @@ std::map<std::string, RunningCluster> ClustersOf(const View& v) {
   return out;
 }
 
-// The memory of a cluster that runs, without knowing what was under way: repairs begin anew from what is
-// seen, a token is gone (and nobody is granted one before all are whole).
+// The memory of a cluster that runs, without knowing what was under way: repairs start over from what is
+// seen, a token is gone (and nobody is granted one before all are healthy).
 ClusterPlan Adopted(const View& v, const std::string& id, const RunningCluster& seen, int64_t epoch) {
   ClusterPlan out;
   out.epoch = epoch;
@@ -131,7 +131,8 @@ Step PlanBootstrap(const Case& c) {
   next.epoch = c.m.epoch;
   next.cluster_id = f->cluster_id;
   next.members.push_back({.name = f->name, .node = f->node, .disk = f->disk, .start = f->start});
-  return Record("found.done", absl::StrCat(fo.name, " founded cluster ", f->cluster_id), std::move(next));
+  return Record("found.done", absl::StrCat(fo.name, " bootstrapped cluster ", f->cluster_id),
+                std::move(next));
 }
 
 }  // namespace mainstay::rabbitmq::cluster

@@ -29,9 +29,9 @@ struct Case {
   bool Lost(const MemberEntry& e) const;
   bool NeedsRepair(const MemberFacts& f) const;
 
-  // What keeps the cluster from being whole: every member
+  // What keeps the cluster from being healthy: every member
   // serves, and each sees all others. `but`: does not count.
-  std::string Unwhole(const std::string& but = "") const;
+  std::string HealthProblem(const std::string& but = "") const;
   // ---- plan_queues.cc: the queues with replicas ----
   std::string QueuesUnknown() const;         // the sentence for a view without them
   size_t Target(const QueueFacts& q) const;  // replicas that this queue or stream shall have
@@ -61,7 +61,7 @@ struct Case {
 std::string NameOf(const QueueFacts& q);
 // The first three of them, and how many more.
 std::string Listed(const std::vector<std::string>& names);
-// What a queue does whose replicas on `where` are behind: "catches up on n2", or why that cannot be told.
+// What a queue does whose replicas on `where` are behind: "catches up on n2", or why that is unknown.
 std::string CatchesUp(const QueueFacts& q, const std::string& where);
 bool Contains(const std::vector<std::string>& list, const std::string& item);
 

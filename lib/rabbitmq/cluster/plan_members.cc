@@ -198,7 +198,7 @@ std::optional<Step> Repairs(const Case& c) {
 }
 
 std::optional<Step> KeepReplicas(const Case& c) {
-  if (c.m.token || c.m.repair || c.m.removal || !c.v.queues_known || !c.Unwhole().empty())
+  if (c.m.token || c.m.repair || c.m.removal || !c.v.queues_known || !c.HealthProblem().empty())
     return std::nullopt;
   if (const auto ghost = c.FindGhost()) return DropGhost("keep.ghost", *ghost);
   const auto missing = c.FindMissing();

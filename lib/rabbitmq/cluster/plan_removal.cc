@@ -1,4 +1,4 @@
-// A member is taken out of the cluster: for good (`mainstay forget`), or to begin anew with a blank disk (`mainstay
+// A member is taken out of the cluster: for good (`mainstay forget`), or to rejoin with a blank disk (`mainstay
 // reinit`). What only it has is not lost without a person's consent, and until it stops the removal can be taken back.
 #include <algorithm>
 
@@ -44,9 +44,9 @@ std::string CopiesUnknown(const Case& c, const MemberEntry& e) {
 std::string Loss(const Case& c, const MemberEntry& e) {
   const MemberFacts* f = c.Facts(e);
   if (c.Lost(e)) return "";  // with its disk
-  const bool anew = f != nullptr && f->wants(RestartKind::kReinitialize);
+  const bool reinit = f != nullptr && f->wants(RestartKind::kReinitialize);
   const std::string accept =
-      absl::StrCat("`mainstay ", anew ? "reinit " : "forget ", e.name, " --accept-loss`");
+      absl::StrCat("`mainstay ", reinit ? "reinit " : "forget ", e.name, " --accept-loss`");
   if (const std::string unknown = CopiesUnknown(c, e); !unknown.empty())
     return absl::StrCat(unknown, "; try again, or lose them: ", accept);
   const OnlyCopies* copies = c.CopiesOnlyOn(e.node);
@@ -77,7 +77,7 @@ std::string RemovalDanger(const Case& c, const MemberEntry& e) {
     return absl::StrCat(
         "the agent of ", e.name, " does not answer, but ", c.v.self,
         " sees its broker running: make the agent reachable (configuration, network), or stop the broker");
-  const std::string trouble = c.Unwhole(down ? e.name : "");
+  const std::string trouble = c.HealthProblem(down ? e.name : "");
   if (!trouble.empty()) return trouble;
   for (const QueueFacts& q : c.v.queues) {
     if (!Contains(q.members, e.node)) continue;

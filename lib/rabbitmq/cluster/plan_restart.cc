@@ -39,7 +39,7 @@ std::string Danger(const Case& c, const MemberFacts& f) {
   const MemberEntry* e = c.m.Find(f.name);
   if (e == nullptr || e->state != MemberState::kMember) return absl::StrCat(f.name, " is not a member yet");
   // A broker that is down already takes nothing with it.
-  const std::string trouble = c.Unwhole(c.Ready(*e) ? "" : f.name);
+  const std::string trouble = c.HealthProblem(c.Ready(*e) ? "" : f.name);
   if (!trouble.empty() || !c.Ready(*e)) return trouble;
   // What is wrong with its own replicas is no reason against a restart: it may be what cures them.
   const std::string queues = c.QueueTrouble(f.node);
@@ -69,7 +69,7 @@ std::string Needed(const Case& c, const MemberFacts& f) {
   return absl::StrCat("but nobody can use ", Listed(down), " until it is back: fewer than 3 replicas");
 }
 
-// Another member whose restart is all that is missing to be whole again. Null: none.
+// Another member whose restart is all that is missing to be healthy again. Null: none.
 const MemberFacts* Cure(const Case& c, const std::string& but) {
   for (const MemberFacts* f : Waiting(c))
     if (f->name != but && Danger(c, *f).empty()) return f;
@@ -107,11 +107,11 @@ std::optional<Step> ContinueToken(const Case& c) {
     if (c.NeedsRepair(o) && !c.m.Forgotten(o.name, o.disk))
       return Drop(c, "token.repair",
                   absl::StrCat(t.name, " is back, and ", o.name, " lost its disk: its repair comes first"));
-  std::string trouble = c.Unwhole();
+  std::string trouble = c.HealthProblem();
   if (trouble.empty()) trouble = c.QueueTrouble();
   if (t.phase == TokenPhase::kReturned) {
     // What is missing of replicas nobody adds while the token is out: it is given back, so that they are.
-    const bool missing = c.v.queues_known && c.Unwhole().empty() && c.FindMissing().has_value();
+    const bool missing = c.v.queues_known && c.HealthProblem().empty() && c.FindMissing().has_value();
     if (missing)
       return Drop(c, "token.missing",
                   "all are back, replicas are missing: they are added before the next restart");
@@ -174,7 +174,7 @@ std::optional<Step> GrantToken(const Case& c) {
     return Grant(
         c, *f, f->request_id, "token.grant",
         absl::StrCat(f->name, f->restart_kind == RestartKind::kDrain ? " may be drained" : " may restart",
-                     ": all is whole, ", Needed(c, *f)));
+                     ": the cluster is healthy, ", Needed(c, *f)));
   }
   // Not the last word: what is missing may be added (keep.grow) while it waits.
   if (std::optional<Step> keep = KeepReplicas(c)) return keep;
@@ -183,7 +183,7 @@ std::optional<Step> GrantToken(const Case& c) {
 
 std::optional<Step> RebalanceDue(const Case& c) {
   if (!c.m.rebalance_due || c.m.token || c.m.repair || c.m.removal) return std::nullopt;
-  if (!c.Unwhole().empty() || !c.QueueTrouble().empty()) return std::nullopt;
+  if (!c.HealthProblem().empty() || !c.QueueTrouble().empty()) return std::nullopt;
   if (std::any_of(c.v.members.begin(), c.v.members.end(), [](const auto& f) { return f.heard && f.alarm; }))
     return Wait("rebalance.alarm", "queue leaders are rebalanced when there is no alarm");
   if (c.v.calm < c.s.quiet)

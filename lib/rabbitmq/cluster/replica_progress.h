@@ -24,7 +24,7 @@ class Progress {
   std::vector<rabbitmq::ReplicatedQueue> ToAsk(size_t max) const;
   void Answer(const std::string& vhost, const std::string& queue,
               const std::vector<rabbitmq::ReplicaProgress>& replicas);
-  // The broker cannot tell how far its replicas are: they stay behind, and `why` is told.
+  // The broker cannot tell how far its replicas are: they stay behind, and `why` is reported.
   void Unanswered(const std::string& vhost, const std::string& queue, const std::string& why);
   // The queues as the plan wants them. What was not asked yet is behind.
   std::vector<QueueFacts> Facts() const;

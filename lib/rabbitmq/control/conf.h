@@ -25,7 +25,7 @@ bool IsNodeName(absl::string_view name);
 
 // How one start is meant. Read by a node without data alone: one that has data knows its cluster.
 struct StartPlan {
-  std::vector<std::string> join;  // nodes of a cluster that runs; none: it founds one of its own
+  std::vector<std::string> join;  // nodes of a cluster that runs; none: it bootstraps one of its own
   bool force_boot = false;        // waits for nobody at this start (Control::ForceBoot says what is lost)
 };
 

@@ -43,7 +43,7 @@ absl::StatusOr<Traits> Control::AskTraits(const Budget& budget) {
   return TraitsOf(version);
 }
 
-absl::StatusOr<Check> Control::Look() {
+absl::StatusOr<Check> Control::CheckHealth() {
   const Budget budget;
   Check out;
   MAINSTAY_ASSIGN_OR_RETURN(const Term boot, Ask(budget, {"rabbit_boot_state", "get"}));

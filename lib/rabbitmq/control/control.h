@@ -45,7 +45,7 @@ class Control {
   Control(erlang::Caller* caller, std::string node) : caller_(*caller), node_(std::move(node)) {}
 
   // ---- asking ----
-  absl::StatusOr<Check> Look();  // boot state, then alarms and partitions
+  absl::StatusOr<Check> CheckHealth();  // boot state, then alarms and partitions
   absl::StatusOr<Version> GetVersion();
   absl::StatusOr<BootState> Boot();
   absl::StatusOr<bool> IsRunning();

@@ -49,8 +49,8 @@ std::map<std::string, std::string> RefusedParameters(absl::string_view words,
         out[name] = "there is no such setting";
       } else if (absl::EndsWith(lines[i], absl::StrCat("transforming datatype for: ", name))) {
         // The reason is the next line, where there is one.
-        const bool told = i + 1 < lines.size() && absl::StrContains(lines[i + 1], "\"");
-        out[name] = told ? std::string(lines[i + 1]) : "it is of another type";
+        const bool has_reason = i + 1 < lines.size() && absl::StrContains(lines[i + 1], "\"");
+        out[name] = has_reason ? std::string(lines[i + 1]) : "it is of another type";
       } else if (absl::StartsWith(lines[i], absl::StrCat(name, " "))) {
         // "NAME invalid, file does not exist or cannot be read by the node"
         out[name] = std::string(absl::StripAsciiWhitespace(lines[i].substr(name.size())));
@@ -101,7 +101,7 @@ SettingsGuard::SettingsGuard(std::string path, Settings configured)
       configured_(std::move(configured)),
       active_(configured_),
       accepted_(Load(path_)) {
-  judged_ = accepted_ == configured_;
+  validated_ = accepted_ == configured_;
 }
 
 void SettingsGuard::Configure(Settings configured) {
@@ -112,7 +112,7 @@ void SettingsGuard::Configure(Settings configured) {
   configured_ = active_ = std::move(configured);
   problems_.clear();
   before_failure_.reset();
-  judged_ = accepted_ == configured_;
+  validated_ = accepted_ == configured_;
 }
 
 Settings SettingsGuard::Starting() {
@@ -126,9 +126,9 @@ std::vector<std::string> SettingsGuard::Problems() const {
   return problems_;
 }
 
-std::optional<std::map<std::string, std::string>> SettingsGuard::Unjudged() const {
+std::optional<std::map<std::string, std::string>> SettingsGuard::Unvalidated() const {
   const std::lock_guard<std::mutex> guard(mutex_);
-  if (judged_) return std::nullopt;
+  if (validated_) return std::nullopt;
   return active_.parameters;
 }
 
@@ -152,22 +152,23 @@ std::vector<std::string> SettingsGuard::Pending() const {
   return out;
 }
 
-void SettingsGuard::Judged(const std::map<std::string, std::string>& asked, absl::string_view words) {
+void SettingsGuard::SetValidated(const std::map<std::string, std::string>& asked, absl::string_view words) {
   const std::lock_guard<std::mutex> guard(mutex_);
   if (asked != active_.parameters) return;  // others are configured by now
   const auto refused = RefusedParameters(words, active_.parameters);
   for (const auto& [name, reason] : refused) RefuseLocked(name, reason);
-  judged_ = refused.empty();  // else what is left is judged again: wrong types are told before wrong values
+  validated_ =
+      refused.empty();  // else what is left is validated again: wrong types are reported before wrong values
 }
 
-std::string SettingsGuard::Told(absl::string_view words) const {
+std::string SettingsGuard::RedactedError(absl::string_view words) const {
   const std::lock_guard<std::mutex> guard(mutex_);
-  return ToldLocked(words);
+  return RedactedErrorLocked(words);
 }
 
-std::string SettingsGuard::ToldLocked(absl::string_view words) const {
-  const std::string told = WithoutSecrets(BootError(words), configured_.parameters);
-  return accepted_.has_value() ? WithoutSecrets(told, accepted_->parameters) : told;
+std::string SettingsGuard::RedactedErrorLocked(absl::string_view words) const {
+  const std::string error = WithoutSecrets(BootError(words), configured_.parameters);
+  return accepted_.has_value() ? WithoutSecrets(error, accepted_->parameters) : error;
 }
 
 bool SettingsGuard::StartFailed(absl::string_view words) {
@@ -198,7 +199,7 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
   suspected_ = true;
   active_ = before;
   problems_.push_back(absl::StrCat(
-      "RabbitMQ does not start (", ToldLocked(words), ") with the changed settings in rabbitmq: ",
+      "RabbitMQ does not start (", RedactedErrorLocked(words), ") with the changed settings in rabbitmq: ",
       Cut(unproven.empty() ? "something was taken out" : absl::StrJoin(unproven, ", "), 400), ". ",
       accepted_.has_value() ? "The last working configuration is" : "Defaults are",
       " in force until it is corrected, or tried again by `mainstay reload`"));
@@ -214,7 +215,7 @@ absl::Status SettingsGuard::Ran() {
     if (suspected_) return absl::OkStatus();  // the next agent tries the configured ones again
     if (!begun_.has_value() || accepted_ == begun_) return absl::OkStatus();
     accepted_ = now = *begun_;
-    judged_ = judged_ || accepted_ == active_;
+    validated_ = validated_ || accepted_ == active_;
   }
   OrderedJson json;
   json["schema"] = 1;

@@ -2,7 +2,7 @@
 // keeps RabbitMQ from booting. A typing error then costs a warning, never a broker.
 //
 //   SettingsGuard guard(path, configured);
-//   ... a running broker's parser judges guard.Unjudged() (settings_judge.h): guard.Judged(its words)
+//   ... a running broker's parser checks guard.Unvalidated() (settings_validation.h): guard.SetValidated(its words)
 //   Settings s = guard.Starting();      // for the files of this start
 //   ... it ended before it was ready: guard.StartFailed(the ends of its log); true: others are active now
 //   ... it is ready: guard.Ran();       // kept on disk for every later start
@@ -49,9 +49,9 @@ class SettingsGuard {
   std::vector<std::string> Problems()
       const;  // one line each: name, value, the broker's words, what is in force
   // Those that a broker has not run with yet, and whose parser was not asked.
-  std::optional<std::map<std::string, std::string>> Unjudged() const;
+  std::optional<std::map<std::string, std::string>> Unvalidated() const;
   // Its words about `asked`; "" : nothing against them.
-  void Judged(const std::map<std::string, std::string>& asked, absl::string_view words);
+  void SetValidated(const std::map<std::string, std::string>& asked, absl::string_view words);
   std::vector<std::string> Pending() const;  // parameters that the running broker does not have yet
 
   // False: the settings are not what kept it from starting, as far as can be known. Without a name in the
@@ -59,13 +59,13 @@ class SettingsGuard {
   static constexpr int kPatience = 3;
   bool StartFailed(absl::string_view words);
   // BootError without the secrets among the parameters.
-  std::string Told(absl::string_view words) const;
+  std::string RedactedError(absl::string_view words) const;
   absl::Status Ran();
 
  private:
   static std::optional<Settings> Load(const std::string& path);
   void RefuseLocked(const std::string& name, const std::string& words);
-  std::string ToldLocked(absl::string_view words) const;
+  std::string RedactedErrorLocked(absl::string_view words) const;
 
   const std::string path_;
   mutable std::mutex mutex_;
@@ -73,7 +73,7 @@ class SettingsGuard {
   Settings active_;
   std::optional<Settings> begun_;  // with which the last start was made; none: not by this agent
   std::optional<Settings> accepted_;
-  bool judged_ = false;
+  bool validated_ = false;
   std::vector<std::string> problems_;
   // Before a start without all that no broker ran with; kept until it is known whether that was to blame.
   struct Suspects {

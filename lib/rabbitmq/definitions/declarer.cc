@@ -103,7 +103,7 @@ absl::Status Declarer::ImportHalves(const Json& part, std::vector<Refusal>* refu
 
 absl::StatusOr<std::vector<Refusal>> Declarer::Import(const Json& definitions) {
   std::vector<Refusal> refused;
-  // Users for themselves: an error of all else may be told.
+  // Users for themselves: an error of all else may be reported.
   Json users = Json::object(), rest = definitions;
   if (const auto at = rest.find("users"); at != rest.end()) {
     users["users"] = std::move(*at);

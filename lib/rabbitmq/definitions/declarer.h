@@ -4,7 +4,7 @@
 // Calls may take long (kReadDeadline, kImportDeadline): not for a thread that others
 // wait for. All may be repeated: what is there already is fine. Thread rules: one
 // thread at a time; it blocks. Errors: those of lib/rabbitmq/erlang/client.h; after
-// kDeadlineExceeded and kUnknown look before you judge. No text has a secret.
+// kDeadlineExceeded and kUnknown check what took effect. No text has a secret.
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_DECLARER_H_
 #define MAINSTAY_LIB_RABBITMQ_DEFINITIONS_DECLARER_H_
 

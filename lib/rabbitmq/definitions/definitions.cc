@@ -28,7 +28,7 @@ bool IsFields(const Term& t) {
 }
 
 absl::Status Unexpected(absl::string_view what, const Term& term) {
-  // A user's password hash may be in it: the shape alone is told.
+  // A user's password hash may be in it: the shape alone is reported.
   return absl::DataLossError(
       absl::StrCat("no ", what, " but a term of kind ", static_cast<int>(term.kind())));
 }

@@ -87,12 +87,12 @@ absl::StatusOr<LoadReport> LoadDefinitions(Declarer* declarer, absl::string_view
   const absl::StatusOr<Json> actual = declarer->Read();
   if (!actual.ok()) out.unverified = Cut(actual.status().message(), kMaxSentence);
   const Keys there = KeysOf(actual.ok() ? *actual : wanted);
-  Keys told;
-  const auto tell = [&](const DefinitionKind& kind, const Json& object, absl::string_view reason) {
+  Keys reported;
+  const auto add_refusal = [&](const DefinitionKind& kind, const Json& object, absl::string_view reason) {
     const std::pair<std::string, std::string> key(kind.key, ObjectKey(kind, object));
-    if (!told.insert(key).second) return;
+    if (!reported.insert(key).second) return;
     const auto place = read.places.find(key);
-    const std::string needs = actual.ok() ? Lacks(kind, object, there, told) : "";
+    const std::string needs = actual.ok() ? Lacks(kind, object, there, reported) : "";
     Add({.sentence = absl::StrCat(place == read.places.end() ? kind.key : place->second, " (",
                                   ObjectName(kind, object), "): ", needs.empty() ? reason : needs),
          .kind = key.first,
@@ -100,17 +100,17 @@ absl::StatusOr<LoadReport> LoadDefinitions(Declarer* declarer, absl::string_view
          .missing = there.count(key) == 0},
         &out);
   };
-  for (const Refusal& r : refused) tell(*FindKind(r.kind), r.object, r.reason);
+  for (const Refusal& r : refused) add_refusal(*FindKind(r.kind), r.object, r.reason);
   // Some things a broker takes with an "ok" and does not make.
   for (const DefinitionKind& kind : DefinitionKinds())
     if (const auto list = wanted.find(kind.key); list != wanted.end())
       for (const Json& object : *list)
         if (there.count({kind.key, ObjectKey(kind, object)}) == 0)
-          tell(kind, object, "the broker accepted it but did not create it");
+          add_refusal(kind, object, "the broker accepted it but did not create it");
   return out;
 }
 
-absl::Status LookAgain(Declarer* declarer, LoadReport* report) {
+absl::Status Recheck(Declarer* declarer, LoadReport* report) {
   if (!report->unverified.empty()) return absl::OkStatus();  // more than the broker can list
   MAINSTAY_ASSIGN_OR_RETURN(const Json actual, declarer->Read());
   const Keys there = KeysOf(actual);

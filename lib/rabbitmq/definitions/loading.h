@@ -1,5 +1,5 @@
 // Definitions that every broker takes up after its start, as they were exported from any cluster: what the
-// broker refuses is told with its place in the file, and all else is made.
+// broker refuses is reported with its place in the file, and all else is made.
 //
 //   auto report = LoadDefinitions(&declarer, text, "mainstay");
 //   report->refused[0].sentence;  // "policies[0] (policy limit in vhost /): apply-to 'x' unrecognised"
@@ -41,7 +41,7 @@ absl::StatusOr<LoadReport> LoadDefinitions(Declarer* declarer, absl::string_view
                                            const std::string& own_user,
                                            const std::vector<std::string>& kept_users = {});
 // Takes out what was missing and is there now: a person made it.
-absl::Status LookAgain(Declarer* declarer, LoadReport* report);
+absl::Status Recheck(Declarer* declarer, LoadReport* report);
 
 // In the broker's virtual machine: gone when that ends. Nothing: this run was not served yet.
 absl::StatusOr<std::optional<LoadReport>> RecallReport(erlang::Caller* caller);

@@ -18,8 +18,8 @@ struct Inspection {
 };
 
 // Whoever is connected stays; whoever was idle for long enough is a difference.
-absl::Status LookAtFormer(Declarer* declarer, const FormerUser& user, const Declaration& declared,
-                          Inspection* out) {
+absl::Status InspectFormerUser(Declarer* declarer, const FormerUser& user, const Declaration& declared,
+                               Inspection* out) {
   const std::string object = absl::StrCat("user ", user.name);
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t connections, declarer->Connections(user.name));
   if (connections == 0) out->report.idle.push_back(user.name);
@@ -34,7 +34,8 @@ absl::Status LookAtFormer(Declarer* declarer, const FormerUser& user, const Decl
   return absl::OkStatus();
 }
 
-absl::StatusOr<Inspection> LookAt(Declarer* declarer, const Topology& topology, const Declaration& declared) {
+absl::StatusOr<Inspection> InspectBroker(Declarer* declarer, const Topology& topology,
+                                         const Declaration& declared) {
   Inspection out;
   out.report.declared = topology.size();
   MAINSTAY_ASSIGN_OR_RETURN(const Json actual, declarer->Read());
@@ -44,7 +45,7 @@ absl::StatusOr<Inspection> LookAt(Declarer* declarer, const Topology& topology, 
   out.report.drift = std::move(wanted.problems);
   out.report.drift.insert(out.report.drift.end(), out.comparison.drift.begin(), out.comparison.drift.end());
   for (const FormerUser& user : wanted.former)
-    MAINSTAY_RETURN_IF_ERROR(LookAtFormer(declarer, user, declared, &out));
+    MAINSTAY_RETURN_IF_ERROR(InspectFormerUser(declarer, user, declared, &out));
   return out;
 }
 
@@ -70,13 +71,13 @@ std::map<std::string, std::string> Reasons(const std::vector<Refusal>& refused) 
 
 absl::StatusOr<UpkeepReport> Compared(Declarer* declarer, const Declaration& declared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Topology topology, ParseTopology(declared.topology));
-  MAINSTAY_ASSIGN_OR_RETURN(Inspection looked, LookAt(declarer, topology, declared));
-  return std::move(looked.report);
+  MAINSTAY_ASSIGN_OR_RETURN(Inspection inspection, InspectBroker(declarer, topology, declared));
+  return std::move(inspection.report);
 }
 
 absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declaration& declared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Topology topology, ParseTopology(declared.topology));
-  MAINSTAY_ASSIGN_OR_RETURN(const Inspection before, LookAt(declarer, topology, declared));
+  MAINSTAY_ASSIGN_OR_RETURN(const Inspection before, InspectBroker(declarer, topology, declared));
   if (before.report.drift.empty()) return before.report;
   std::map<std::string, std::string> failures;  // object -> why it is left
   const auto refused = declarer->Import(before.comparison.repair);
@@ -85,7 +86,7 @@ absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declaration& dec
     const absl::Status removed = declarer->Remove(r);
     if (!removed.ok()) failures[ObjectName(*FindKind(r.kind), r.object)] = std::string(removed.message());
   }
-  MAINSTAY_ASSIGN_OR_RETURN(Inspection after, LookAt(declarer, topology, declared));
+  MAINSTAY_ASSIGN_OR_RETURN(Inspection after, InspectBroker(declarer, topology, declared));
   for (Drift& d : after.report.drift) {
     if (const auto why = failures.find(d.object); why != failures.end())
       absl::StrAppend(&d.problem, "; ", why->second);

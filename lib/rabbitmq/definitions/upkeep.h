@@ -45,7 +45,7 @@ absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declaration& dec
 Json WithoutUser(Json definitions, const std::string& user);
 
 // Makes what the definitions have and the cluster lacks. What is there stays as it is: what of it differs is
-// told in `drift`. `own_user` is nobody of the backup's.
+// reported in `drift`. `own_user` is nobody of the backup's.
 absl::StatusOr<UpkeepReport> Restored(Declarer* declarer, const Json& definitions,
                                       const std::string& own_user);
 

@@ -5,7 +5,7 @@
 //   MAINSTAY_ASSIGN_OR_RETURN(Term alarms, client.Call("rabbit_alarm", "get_alarms", {}, 3s));
 //
 // Whoever gets an error of the connection finds it closed and connects
-// anew, with a pause that grows (Backoff). Between calls KeepAlive must run
+// again, with a pause that grows (Backoff). Between calls KeepAlive must run
 // at least every 15 s: a node drops who does not answer its ticks for 60.
 //
 // Thread rules: one thread at a time; a call blocks up to its deadline and 10 ms, never longer, whatever the

@@ -1,4 +1,4 @@
-# What the agent knows of its broker, judged and told: pure, for unit tests.
+# The broker's health and metrics: pure, for unit tests.
 mainstay_library(NAME rabbitmq_probe SOURCES probe_metrics.cc probe_state.cc
   DEPS mainstay::rabbitmq_control mainstay::amqp_text mainstay::metrics mainstay::base)
 # The broker's own metrics, handed on.

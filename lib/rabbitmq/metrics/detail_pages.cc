@@ -36,8 +36,8 @@ http::Response Render(const std::string& page, const metrics::Snapshot& snapshot
            "1 when rabbitmq_prometheus answered this scrape of its page; else nothing of it is here.");
   w.Sample({{"page", page}}, snapshot.up ? 1 : 0);
   bool cut = false;
-  const bool told = snapshot.families.size() == 1 && snapshot.text != nullptr;
-  for (size_t i = 0; told && i < snapshot.families[0]->size(); ++i) {
+  const bool has_page = snapshot.families.size() == 1 && snapshot.text != nullptr;
+  for (size_t i = 0; has_page && i < snapshot.families[0]->size(); ++i) {
     const auto f = snapshot.families[0]->at(i);
     cut = cut || (f.name == "mainstay_rabbitmq_relay_cut" && absl::StrContains(f.lines, " 1\n"));
   }

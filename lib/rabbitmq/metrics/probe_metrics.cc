@@ -81,7 +81,7 @@ void WriteNodeMetrics(const Facts& f, const NodeHealth& j, metrics::Writer& w) {
   w.Family("mainstay_rabbitmq_state", Type::kGauge, "State of this node; 1 for the current one.");
   for (const NodeState s : kNodeStates) w.Sample({{"state", ToString(s)}}, s == j.state ? 1 : 0);
   w.Family("mainstay_rabbitmq_boot_state", Type::kGauge,
-           "State of this node's boot as RabbitMQ tells it; 1 for the current one.");
+           "State of this node's boot as RabbitMQ reports it; 1 for the current one.");
   for (const BootState b : kBootStates) w.Sample({{"state", ToString(b)}}, f.boot == b ? 1 : 0);
   w.Family("mainstay_rabbitmq_ready", Type::kGauge, "1 while this node may have clients.");
   w.Sample(j.ready.ok ? 1 : 0);

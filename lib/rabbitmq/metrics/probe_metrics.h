@@ -3,7 +3,7 @@
 // drained, hung, dead). All are begun always; what is not known has no sample.
 //
 //   instruments.Observe(probe.Check(deadline));
-//   WriteNodeMetrics(facts, Judge(facts), writer);  instruments.Write(writer);
+//   WriteNodeMetrics(facts, EvaluateHealth(facts), writer);  instruments.Write(writer);
 //
 // Units: seconds. Thread rules: none inside; the agent uses them on the loop only.
 #ifndef MAINSTAY_LIB_RABBITMQ_METRICS_PROBE_METRICS_H_

@@ -60,7 +60,7 @@ bool Failing(const Facts& f, const Limits& limits) {
   return f.now - f.amqp.since >= limits.failing_after;
 }
 
-// Somebody listens on the AMQP port: as it was looked at, or as the probe found.
+// Somebody listens on the AMQP port: as it was polled, or as the probe found.
 bool Listening(const Facts& f) {
   if (f.listening) return *f.listening;
   return f.amqp.state != amqp::State::kFailed || f.amqp.trouble.failure != amqp::Failure::kRefused;
@@ -110,9 +110,9 @@ Diagnosis WhileStopped(const Facts& f) {
 Diagnosis Find(const Facts& f, const Limits& limits) {
   if (f.process && !*f.process) {
     if (f.blank)
-      return {
-          NodeState::kWaiting,
-          "waiting for peers: its disk is blank and nobody of its cluster answers; it founds no second one"};
+      return {NodeState::kWaiting,
+              "waiting for peers: its disk is blank and nobody of its cluster answers; it does not bootstrap "
+              "a second one"};
     return {NodeState::kDead, f.ended.empty() ? "no process" : absl::StrCat("no process: ", f.ended)};
   }
   if (Hung(f, limits)) {
@@ -220,7 +220,7 @@ const char* ToString(NodeState state) {
   return "unknown";
 }
 
-NodeHealth Judge(const Facts& facts, const Limits& limits) {
+NodeHealth EvaluateHealth(const Facts& facts, const Limits& limits) {
   NodeHealth out;
   Diagnosis found = Find(facts, limits);
   out.state = found.state;

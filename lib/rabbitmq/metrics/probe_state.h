@@ -1,7 +1,7 @@
 // In what state a RabbitMQ node is, by everything that its agent knows of it: one pure function from facts to
 // a state, the sentence that says why, and what the three probes answer.
 //
-//   NodeHealth j = Judge(facts);
+//   NodeHealth j = EvaluateHealth(facts);
 //   j.state == NodeState::kBlocked; j.ready.ok == true; j.sentence == "blocked: low on memory on rabbit@b"
 //
 // Why the probes are as they are (docs/RABBITMQ.md): a liveness probe that looks at anything but "the process
@@ -37,8 +37,8 @@ struct Facts {
   std::optional<bool> process;  // the shim: beam.smp runs
   MonoTime started;             // when the shim started it
 
-  // Calls by Erlang distribution: when one was last answered, how long it was *looked at* in vain since then
-  // (an agent that was paused looked at nothing), and how many tries in a row failed.
+  // Calls by Erlang distribution: when one was last answered, how long it was *polled* in vain since then
+  // (an agent that was paused polled nothing), and how many tries in a row failed.
   MonoTime answered;
   Duration silence{};
   int failed_tries = 0;
@@ -86,7 +86,7 @@ inline constexpr NodeState kNodeStates[] = {NodeState::kUnknown,  NodeState::kDe
                                             NodeState::kFailing,  NodeState::kHung};
 
 struct Limits {
-  Duration hung_after = std::chrono::seconds(15);  // of silence that was looked at
+  Duration hung_after = std::chrono::seconds(15);  // of silence while polling
   int hung_tries = 3;
   Duration boot_patience = std::chrono::minutes(2);   // until a start without any answer is called hung
   Duration failing_after = std::chrono::seconds(10);  // of no message making its round
@@ -104,7 +104,7 @@ struct NodeHealth {
   Answer live, ready, started;
 };
 
-NodeHealth Judge(const Facts& facts, const Limits& limits = Limits());
+NodeHealth EvaluateHealth(const Facts& facts, const Limits& limits = Limits());
 // For /readyz?verbose and its like: the sentence and the notes, a line each.
 std::string Verbose(const NodeHealth& health);
 

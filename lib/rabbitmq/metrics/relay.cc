@@ -64,7 +64,7 @@ const char* ToString(PluginAnswer answer) {
   return "ok";
 }
 
-FetchResult JudgeFetched(absl::StatusOr<http::GetAnswer> answer, size_t max_body) {
+FetchResult ToFetchResult(absl::StatusOr<http::GetAnswer> answer, size_t max_body) {
   if (!answer.ok()) {
     const absl::StatusCode code = answer.status().code();
     const PluginAnswer what = code == absl::StatusCode::kUnavailable        ? PluginAnswer::kUnreachable
@@ -103,7 +103,7 @@ FetchResult Relay::Fetch(MonoTime deadline) const {
     if (!value.ok()) return Problem(PluginAnswer::kRefused, std::string(value.status().message()));
     request.headers.emplace_back("Authorization", *std::move(value));
   }
-  return JudgeFetched(http::Get(request, deadline), options_.max_body);
+  return ToFetchResult(http::Get(request, deadline), options_.max_body);
 }
 
 metrics::SnapshotPtr Relay::Show(FetchResult fetched, MonoTime began, MonoTime last_ok) {

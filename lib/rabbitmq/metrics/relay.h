@@ -9,7 +9,7 @@
 // family of its, rabbitmq_up and mainstay_rabbitmq_plugin_up are 0, mainstay_rabbitmq_plugin_answer says why,
 // and everything of Mainstay's own is as always.
 //
-// Bounds: RelayOptions::max_body; more is cut after the last whole line, told by mainstay_rabbitmq_relay_cut
+// Bounds: RelayOptions::max_body; more is cut after the last whole line, reported by mainstay_rabbitmq_relay_cut
 // 1 and a comment at the end. A fetch ends by its deadline.
 //
 // Thread rules: Collect and Rest on one thread; Late on any.
@@ -49,7 +49,7 @@ struct FetchResult {
   bool cut = false;
 };
 // What an answer is worth. Pure, but for the moves.
-FetchResult JudgeFetched(absl::StatusOr<http::GetAnswer> answer, size_t max_body);
+FetchResult ToFetchResult(absl::StatusOr<http::GetAnswer> answer, size_t max_body);
 
 class Relay : public metrics::Collector {
  public:

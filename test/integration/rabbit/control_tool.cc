@@ -1,7 +1,7 @@
 // RabbitMQ's control by hand: one command a line on standard input, one line of JSON as its answer.
 //
 //   rabbit_control_tool NODE COOKIE_FILE ADDRESS PORT EPMD_PORT     PORT 0: epmd is asked
-//   look | members | drain | forget NODE | ...                      (see Commands below)
+//   health | members | drain | forget NODE | ...                      (see Commands below)
 //   raw MODULE FUNCTION [ATOM...]                                   the answer as Erlang prints it, and its bytes in hex
 //   sleep MS                                                        keeps the connection alive meanwhile
 //
@@ -118,7 +118,7 @@ using Commands =
 
 Commands MakeCommands(erlang::Session* s, Control* c) {
   return {
-      {"look", {1, [=](const Words&) { return Made(c->Look()); }}},
+      {"health", {1, [=](const Words&) { return Made(c->CheckHealth()); }}},
       {"version",
        {1,
         [=](const Words&) {

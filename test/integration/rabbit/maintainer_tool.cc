@@ -4,9 +4,9 @@
 //   {"name":"n1","node":"rmq1@localhost","members":[{"name":"n1","node":"rmq1@localhost"},...],"run":DIR,
 //    "data_dir":DIR,"note":FILE,"cookie":FILE,"epmd_port":N,"fast":true}
 //   DIR/keeper-NAME.sock   whoever owns the broker's process (test/integration/rabbit_keeper.py): one line of
-//   JSON each way DIR/facts-NAME.sock    this program tells its facts to whoever connects
+//   JSON each way DIR/facts-NAME.sock    this program sends its facts to whoever connects
 //
-// Commands on standard input, one a line: status | wish | drain | anew | unwish | ending | remove NAME |
+// Commands on standard input, one a line: status | restart | drain | reinit | cancel | ending | remove NAME |
 // force_boot NAME ID | reinitialize ID | quit. Answers: one line of JSON each. What is done and decided goes to
 // standard error.
 #include <poll.h>
@@ -68,8 +68,8 @@ absl::StatusOr<std::string> Exchange(const std::string& path, const std::string&
 class Keeper : public BrokerPort {
  public:
   Keeper(std::string path, std::string node) : path_(std::move(path)), node_(std::move(node)) {}
-  absl::StatusOr<Process> Look() override {
-    MAINSTAY_ASSIGN_OR_RETURN(const Json answer, Ask({{"do", "look"}}));
+  absl::StatusOr<Process> GetProcess() override {
+    MAINSTAY_ASSIGN_OR_RETURN(const Json answer, Ask({{"do", "process"}}));
     return Process{answer.value("running", false), answer.value("start", "")};
   }
   absl::Status Start(const StartPlan& plan) override {
@@ -165,7 +165,7 @@ MaintainerOptions OptionsOf(const Json& c) {
   o.elector.validity = std::chrono::milliseconds(4000);
   o.elector.renew = std::chrono::milliseconds(1000);
   o.stand_again = std::chrono::seconds(12);
-  o.tell = [](const char* row, const std::string& sentence) {
+  o.log = [](const char* row, const std::string& sentence) {
     std::cerr << UnixMillis() << " " << row << ": " << sentence << std::endl;
   };
   return o;
@@ -183,13 +183,13 @@ absl::Status AskLeader(Maintainer* m, Request request) {
 Json Command(Maintainer* m, const std::vector<std::string>& w) {
   using K = Request::Kind;
   if (w[0] == "status") return StatusJson(m->Status());
-  if (w[0] == "wish" || w[0] == "drain" || w[0] == "anew" || w[0] == "unwish") {
-    if (w[0] == "unwish")
+  if (w[0] == "restart" || w[0] == "drain" || w[0] == "reinit" || w[0] == "cancel") {
+    if (w[0] == "cancel")
       m->CancelRequest();
     else
-      m->RequestRestart(w[0] == "drain"  ? RestartKind::kDrain
-                        : w[0] == "anew" ? RestartKind::kReinitialize
-                                         : RestartKind::kRestart);
+      m->RequestRestart(w[0] == "drain"    ? RestartKind::kDrain
+                        : w[0] == "reinit" ? RestartKind::kReinitialize
+                                           : RestartKind::kRestart);
     return {{"ok", true}};
   }
   if (w[0] == "ending") {

@@ -1,4 +1,4 @@
-// RabbitMQ's end-to-end probe, judge and relay of metrics without an agent, for tests and benchmarks.
+// RabbitMQ's end-to-end probe, health evaluation and relay of metrics without an agent, for tests and benchmarks.
 //
 //   rabbit_probe_tool AMQP_PORT PLUGIN_PORT USER_FILE PASSWORD_FILE VHOST [CA_FILE SERVER_NAME [CERT KEY]]
 //
@@ -7,7 +7,7 @@
 //   check MS        one check of the probe, at most so long
 //   hurry           the next one connects without waiting
 //   fresh           the next one tries a second connection, too
-//   fact NAME VALUE process, running, draining 0|1; boot WORD; silent SECONDS: what control would have told
+//   fact NAME VALUE process, running, draining 0|1; boot WORD; silent SECONDS: what control would have reported
 #include <csignal>
 #include <cstdio>
 #include <ctime>
@@ -121,7 +121,7 @@ void Answer(Known* known, const agent::MetricsPage& page, rabbitmq::DetailPages*
     return page.Answer(request, rpc::StatusView(), now, server->counters(), reply);
   if (rabbitmq::DetailPages::Takes(request.path)) return details->Answer(request, now, reply);
   const std::lock_guard<std::mutex> lock(known->mutex);
-  const rabbitmq::NodeHealth j = rabbitmq::Judge(known->Now());
+  const rabbitmq::NodeHealth j = rabbitmq::EvaluateHealth(known->Now());
   reply({.status = j.ready.ok ? 200 : 503,
          .body = absl::StrCat(rabbitmq::ToString(j.state), "\n", rabbitmq::Verbose(j)),
          .headers = {}});
@@ -183,7 +183,7 @@ int main(int argc, char** argv) {
   sources.more = [&](const rpc::StatusView&, MonoTime, metrics::Writer& w) {
     const std::lock_guard<std::mutex> lock(known.mutex);
     const rabbitmq::Facts facts = known.Now();
-    rabbitmq::WriteNodeMetrics(facts, rabbitmq::Judge(facts), w);
+    rabbitmq::WriteNodeMetrics(facts, rabbitmq::EvaluateHealth(facts), w);
     known.instruments.Write(w);
   };
   const agent::MetricsPage page(sources);

@@ -47,19 +47,19 @@ TEST(Control, LooksFurtherOnlyWhenReady) {
   Node node("3.10.8");
   node.Says("rabbit_boot_state:get/0", "booting");
   Control control(&node, "r@a");
-  auto check = control.Look();
+  auto check = control.CheckHealth();
   ASSERT_TRUE(check.ok());
   EXPECT_EQ(check->boot, BootState::kBooting);
   EXPECT_EQ(node.calls.size(), 1u);
   node.Says("rabbit_boot_state:get/0", "ready");
   node.Says("rabbit_alarm:get_alarms/0", "[{{resource_limit,memory,'r@b'},[]}]");
   node.Says("rabbit_node_monitor:partitions/0", "['r@b']");
-  check = control.Look();
+  check = control.CheckHealth();
   ASSERT_TRUE(check.ok()) << check.status();
   EXPECT_THAT(check->alarms, ElementsAre(Alarm{"memory", "r@b"}));
   EXPECT_THAT(check->partitions, ElementsAre("r@b"));
   node.Fails("rabbit_alarm:get_alarms/0", absl::DeadlineExceededError("no"));
-  EXPECT_TRUE(absl::IsDeadlineExceeded(control.Look().status()));  // never "no alarm"
+  EXPECT_TRUE(absl::IsDeadlineExceeded(control.CheckHealth().status()));  // never "no alarm"
 }
 
 TEST(Control, NoPartitionsWithoutMnesia) {
@@ -67,7 +67,7 @@ TEST(Control, NoPartitionsWithoutMnesia) {
   node.Says("rabbit_boot_state:get/0", "ready");
   node.Says("rabbit_alarm:get_alarms/0", "[]");
   Control control(&node, "r@a");
-  EXPECT_TRUE(control.Look().ok());
+  EXPECT_TRUE(control.CheckHealth().ok());
   EXPECT_THAT(*control.Partitions(), IsEmpty());
 }
 

@@ -18,7 +18,7 @@ using testing::Not;
 
 std::string Page(const Facts& facts, const ProbeInstruments& instruments) {
   metrics::Writer w;
-  WriteNodeMetrics(facts, Judge(facts), w);
+  WriteNodeMetrics(facts, EvaluateHealth(facts), w);
   instruments.Write(w);
   return w.Finish();
 }

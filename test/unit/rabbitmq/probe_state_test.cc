@@ -106,7 +106,7 @@ const Row kRows[] = {
        f->process = false;
        f->blank = true;
      },
-     NodeState::kWaiting, true, false, true, "founds no second one"},
+     NodeState::kWaiting, true, false, true, "does not bootstrap a second one"},
     {"just started, nothing answers yet",
      [](Facts* f) {
        *f = Facts();
@@ -268,7 +268,7 @@ TEST(RabbitmqProbeState, Table) {
     SCOPED_TRACE(row.what);
     Facts f = Well();
     row.change(&f);
-    const NodeHealth j = Judge(f);
+    const NodeHealth j = EvaluateHealth(f);
     EXPECT_STREQ(ToString(j.state), ToString(row.state));
     EXPECT_EQ(j.live.ok, row.live) << j.live.why;
     EXPECT_EQ(j.ready.ok, row.ready) << j.ready.why;
@@ -290,7 +290,7 @@ TEST(RabbitmqProbeState, NothingKnownIsNeverHeldAgainstIt) {
   for (const auto& take : less) {
     Facts f = Well();
     take(&f);
-    const NodeHealth j = Judge(f);
+    const NodeHealth j = EvaluateHealth(f);
     EXPECT_EQ(j.state, NodeState::kRunning) << j.sentence;
     EXPECT_TRUE(j.ready.ok && j.live.ok && j.started.ok);
   }
@@ -299,7 +299,7 @@ TEST(RabbitmqProbeState, NothingKnownIsNeverHeldAgainstIt) {
 TEST(RabbitmqProbeState, LongListsAreCut) {
   Facts f = Well();
   f.unreachable.emplace(30, "rabbit@x");
-  EXPECT_NE(Verbose(Judge(f)).find("and 22 more"), std::string::npos);
+  EXPECT_NE(Verbose(EvaluateHealth(f)).find("and 22 more"), std::string::npos);
 }
 
 }  // namespace

@@ -87,10 +87,10 @@ TEST(RabbitmqRelay, CutAfterAWholeLine) {
 
 TEST(RabbitmqRelay, ALastLineWithoutItsEnd) {
   EXPECT_EQ(
-      JudgeFetched(http::GetAnswer{.status = 200, .content_type = "text/plain", .body = "a 1"}, 10).text,
+      ToFetchResult(http::GetAnswer{.status = 200, .content_type = "text/plain", .body = "a 1"}, 10).text,
       "a 1\n");
   EXPECT_EQ(
-      JudgeFetched(http::GetAnswer{.status = 200, .content_type = "text/plain", .body = "", .cut = true}, 10)
+      ToFetchResult(http::GetAnswer{.status = 200, .content_type = "text/plain", .body = "", .cut = true}, 10)
           .text,
       "# mainstay: cut here, the rest is over 10 bytes\n");
 }

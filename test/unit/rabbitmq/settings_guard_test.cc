@@ -114,16 +114,16 @@ TEST_F(Guard, ARunningBrokerJudgesBeforeTheNextStart) {
   ASSERT_TRUE(first.Ran().ok());
   SettingsGuard guard = Make({{{"heartbeat", "soon"}}, {}});
   ASSERT_TRUE(guard.Ran().ok()) << "this agent has not started it: nothing is known";
-  ASSERT_TRUE(guard.Unjudged().has_value());
-  const auto asked = *guard.Unjudged();
-  guard.Judged(asked, kBoot);
+  ASSERT_TRUE(guard.Unvalidated().has_value());
+  const auto asked = *guard.Unvalidated();
+  guard.SetValidated(asked, kBoot);
   EXPECT_THAT(guard.Problems(), SizeIs(1));
   EXPECT_EQ(guard.Starting().parameters.at("heartbeat"), "60");
-  guard.Judged(*guard.Unjudged(), "");
-  EXPECT_FALSE(guard.Unjudged().has_value());
+  guard.SetValidated(*guard.Unvalidated(), "");
+  EXPECT_FALSE(guard.Unvalidated().has_value());
   guard.Configure({{{"heartbeat", "7"}}, {}});
   EXPECT_THAT(guard.Pending(), ElementsAre("heartbeat"));
-  guard.Judged(asked, kBoot);
+  guard.SetValidated(asked, kBoot);
   EXPECT_THAT(guard.Problems(), IsEmpty()) << "that was asked about other settings";
 }
 

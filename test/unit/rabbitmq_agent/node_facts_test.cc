@@ -1,4 +1,4 @@
-// From looks, messages and the shim's word to what a node is judged by.
+// From looks, messages and the shim's word to what a node is derived from.
 #include "agent/rabbitmq/node_facts.h"
 
 #include <gmock/gmock.h>
@@ -8,7 +8,7 @@ namespace mainstay::agent {
 namespace {
 
 using rabbitmq::BootState;
-using rabbitmq::Judge;
+using rabbitmq::EvaluateHealth;
 using rabbitmq::NodeState;
 using std::chrono::seconds;
 using ::testing::ElementsAre;
@@ -44,7 +44,7 @@ ProbeResult Silence(int at, int until) {
 
 class KnownTest : public testing::Test {
  protected:
-  NodeState State(int at) { return Judge(node_facts_.Now(At(at))).state; }
+  NodeState State(int at) { return EvaluateHealth(node_facts_.Now(At(at))).state; }
   NodeFacts node_facts_{"rabbit@a", seconds(1)};
 };
 

@@ -30,7 +30,7 @@ class FakeNode : public NodePort {
 
 class AloneTest : public testing::Test {
  protected:
-  static void Look(StandaloneNode* care, bool running, bool blank = false, bool connected = true,
+  static void Poll(StandaloneNode* care, bool running, bool blank = false, bool connected = true,
                    bool ending = false) {
     NodeView v;
     v.shim_connected = connected;
@@ -39,11 +39,11 @@ class AloneTest : public testing::Test {
     v.pod_ending = ending;
     care->OnNode(v);
   }
-  // Looks once a second for as long.
-  void LookFor(StandaloneNode* care, bool running, Duration time) {
+  // Polls once a second for as long.
+  void PollFor(StandaloneNode* care, bool running, Duration time) {
     for (const MonoTime end = loop_.Now() + time; loop_.Now() < end;) {
       loop_.RunFor(seconds(1));
-      Look(care, running);
+      Poll(care, running);
     }
   }
   SimLoop loop_;
@@ -53,32 +53,32 @@ class AloneTest : public testing::Test {
 TEST_F(AloneTest, StartsWhatDoesNotRun) {
   StandaloneNode care(&loop_);
   care.Begin(&node_);
-  Look(&care, false, true, false);
+  Poll(&care, false, true, false);
   EXPECT_EQ(node_.starts, 0) << "no shim yet";
-  Look(&care, false, true);
+  Poll(&care, false, true);
   EXPECT_EQ(node_.starts, 1);
-  Look(&care, true);
+  Poll(&care, true);
   EXPECT_EQ(node_.starts, 1);
 }
 
 TEST_F(AloneTest, AnEndIsAnsweredByAStartWithAPauseThatGrows) {
   StandaloneNode care(&loop_);
   care.Begin(&node_);
-  Look(&care, true);
-  Look(&care, false);
+  Poll(&care, true);
+  Poll(&care, false);
   EXPECT_EQ(node_.starts, 0);
-  LookFor(&care, false, seconds(1));
+  PollFor(&care, false, seconds(1));
   EXPECT_EQ(node_.starts, 1);
-  Look(&care, true);
-  Look(&care, false);
-  LookFor(&care, false, seconds(1));
+  Poll(&care, true);
+  Poll(&care, false);
+  PollFor(&care, false, seconds(1));
   EXPECT_EQ(node_.starts, 1);
-  LookFor(&care, false, seconds(1));
+  PollFor(&care, false, seconds(1));
   EXPECT_EQ(node_.starts, 2);
-  Look(&care, true);
-  LookFor(&care, true, minutes(6));
-  Look(&care, false);
-  LookFor(&care, false, seconds(1));
+  Poll(&care, true);
+  PollFor(&care, true, minutes(6));
+  Poll(&care, false);
+  PollFor(&care, false, seconds(1));
   EXPECT_EQ(node_.starts, 3) << "what ran for long is started at once";
 }
 
@@ -86,17 +86,17 @@ TEST_F(AloneTest, AStartThatFailsIsTriedAgainLater) {
   StandaloneNode care(&loop_);
   care.Begin(&node_);
   node_.start_status = absl::InternalError("exec failed");
-  Look(&care, false);
-  Look(&care, false);
+  Poll(&care, false);
+  Poll(&care, false);
   EXPECT_EQ(node_.starts, 1);
-  LookFor(&care, false, seconds(1));
+  PollFor(&care, false, seconds(1));
   EXPECT_EQ(node_.starts, 2);
 }
 
 TEST_F(AloneTest, NothingIsStartedInAPodThatEnds) {
   StandaloneNode care(&loop_);
   care.Begin(&node_);
-  Look(&care, false, false, true, true);
+  Poll(&care, false, false, true, true);
   EXPECT_EQ(node_.starts, 0);
 }
 

@@ -95,10 +95,10 @@ TEST(Token, AStreamWithOneReplicaByDeclarationHoldsNobodyUp) {
   ACluster c;
   c.AddStream(1, 1);
   c["n1"].request_id = "w";
-  EXPECT_EQ(
-      c.Next().sentence,
-      "n1 may restart: all is whole, but nobody can use stream 'events' in vhost '/' until it is back: fewer "
-      "than 3 replicas");
+  EXPECT_EQ(c.Next().sentence,
+            "n1 may restart: the cluster is healthy, but nobody can use stream 'events' in vhost '/' until "
+            "it is back: fewer "
+            "than 3 replicas");
   EXPECT_EQ(c.Take(), "token.grant");
 }
 

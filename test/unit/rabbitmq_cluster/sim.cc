@@ -81,7 +81,7 @@ void World::Carry(Node* n, const Act& act) {
       n->marker.clear();
       n->drained_here = false;
       if (n->restart_kind == RestartKind::kReinitialize && !n->request_id.empty()) {
-        ++anew_;
+        ++reinits_;
         n->request_id.clear();
         n->restart_kind = RestartKind::kRestart;
       }
@@ -90,7 +90,7 @@ void World::Carry(Node* n, const Act& act) {
       n->marker = act.marker;
       return;
     case Act::Kind::kRetryRequest:
-      n->request_id = Id("wish");
+      n->request_id = Id("request");
       return;
   }
   n->agent = false;
@@ -259,7 +259,7 @@ void World::Faults() {
     for (Node& n : nodes_) {
       const bool out = memory_ && !memory_->cluster_id.empty() && memory_->Find(n.name) == nullptr;
       if (out && !n.declined.empty() && n.data && !n.ready && n.request_id.empty()) {
-        n.request_id = Id("wish");
+        n.request_id = Id("request");
         n.restart_kind = RestartKind::kReinitialize;
       }
     }
@@ -300,7 +300,7 @@ void World::Faults() {
     if (Chance(0.5)) epoch_ = 1;  // and the lock with it
   }
   if (Chance(0.05) && n.request_id.empty()) {
-    n.request_id = Id("wish");
+    n.request_id = Id("request");
     n.restart_kind = Chance(0.6)                       ? RestartKind::kRestart
                      : Chance(0.6) || n.marker.empty() ? RestartKind::kDrain
                                                        : RestartKind::kReinitialize;

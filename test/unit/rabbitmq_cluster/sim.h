@@ -57,9 +57,9 @@ class World {
   std::string Run();
   int repairs() const { return joins_; }
   int restarts() const { return stops_; }
-  int foundings() const { return foundings_; }
+  int bootstraps() const { return bootstraps_; }
   int drains() const { return drains_; }
-  int anew() const { return anew_; }
+  int anew() const { return reinits_; }
   int taken_back() const { return taken_back_; }
 
  private:
@@ -116,7 +116,7 @@ class World {
       late_;  // a call that is carried out after its leader was told nothing
   int calm_ = 0;
   std::string shape_;  // who was ready
-  int joins_ = 0, stops_ = 0, foundings_ = 0, drains_ = 0, anew_ = 0, taken_back_ = 0;
+  int joins_ = 0, stops_ = 0, bootstraps_ = 0, drains_ = 0, reinits_ = 0, taken_back_ = 0;
   std::set<std::string> joined_disks_;
   std::string failure_;
 };

@@ -34,7 +34,7 @@ void World::Found(Node* n) {
   n->data_cluster = id;
   clusters_[id] = {n->node};
   n->ready = true;
-  ++foundings_;
+  ++bootstraps_;
   Say(absl::StrCat(n->name, " founds ", id));
 }
 

@@ -80,10 +80,10 @@ TEST_F(Loading, WhatABrokerTakesAndDoesNotMakeIsToldUntilItIsThere) {
   EXPECT_THAT(
       Refused(R"({"queues": [{"vhost": "/", "name": "orders"}, {"vhost": "/", "name": "q"}]})"),
       ElementsAre("queues[0] (queue orders in vhost /): the broker accepted it but did not create it"));
-  ASSERT_TRUE(LookAgain(&declarer, &last).ok());
+  ASSERT_TRUE(Recheck(&declarer, &last).ok());
   EXPECT_EQ(last.refused.size(), 1u);
   broker.definitions["queues"].push_back({{"vhost", "/"}, {"name", "orders"}});
-  ASSERT_TRUE(LookAgain(&declarer, &last).ok());
+  ASSERT_TRUE(Recheck(&declarer, &last).ok());
   EXPECT_TRUE(last.refused.empty());
 }
 
@@ -109,7 +109,7 @@ TEST_F(Loading, MoreThanTheBrokerCanListIsLoadedOnce) {
   EXPECT_EQ(broker.definitions["queues"].size(), 1u);
   ASSERT_TRUE(KeepReport(&broker, last).ok());
   EXPECT_EQ((*RecallReport(&broker))->unverified, last.unverified);
-  EXPECT_TRUE(LookAgain(&declarer, &last).ok());
+  EXPECT_TRUE(Recheck(&declarer, &last).ok());
 }
 
 // Passwords of shovels and federation stand in their URIs, which brokers quote: also those that are wrong.

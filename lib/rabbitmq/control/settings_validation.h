@@ -1,8 +1,8 @@
 // What a running broker's own parser says of parameters for rabbitmq.conf, before a start depends on them.
 //
 // Thread rules: one thread at a time; it blocks up to 10 s. Errors: those of lib/rabbitmq/erlang/client.h.
-#ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_SETTINGS_JUDGE_H_
-#define MAINSTAY_LIB_RABBITMQ_CONTROL_SETTINGS_JUDGE_H_
+#ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_SETTINGS_VALIDATION_H_
+#define MAINSTAY_LIB_RABBITMQ_CONTROL_SETTINGS_VALIDATION_H_
 
 #include <map>
 #include <string>
@@ -21,4 +21,4 @@ absl::StatusOr<std::string> AskParser(erlang::Caller* node,
 
 }  // namespace mainstay::rabbitmq
 
-#endif  // MAINSTAY_LIB_RABBITMQ_CONTROL_SETTINGS_JUDGE_H_
+#endif  // MAINSTAY_LIB_RABBITMQ_CONTROL_SETTINGS_VALIDATION_H_

@@ -1,4 +1,4 @@
-#include "lib/rabbitmq/control/settings_judge.h"
+#include "lib/rabbitmq/control/settings_validation.h"
 
 #include <chrono>
 #include <utility>
