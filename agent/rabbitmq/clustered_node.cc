@@ -154,11 +154,11 @@ const char* ClusteredNode::OfThisMember(const rpc::AdminCommand& command) {
   switch (command.verb) {
     case rpc::AdminVerb::kRestart:
       maintainer_->RequestRestart(RestartKind::kRestart);
-      return "requested the restart token: restarts once no other member is down and no queue depends on "
+      return "requested the restart token; restarts once no other member is down and no queue depends on "
              "this one";
     case rpc::AdminVerb::kFence:
       maintainer_->RequestRestart(RestartKind::kDrain);
-      return "requested the restart token: the drain starts once no other member is down and no queue "
+      return "requested the restart token; the drain starts once no other member is down and no queue "
              "depends on this one, and "
              "lasts until unfence or the broker's next start";
     case rpc::AdminVerb::kUnfence:

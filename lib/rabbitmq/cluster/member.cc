@@ -150,9 +150,9 @@ std::optional<Act> WithToken(const MemberInput& o) {
   if (!danger.empty())
     return Make(Kind::kRetryRequest, "token.critical",
                 absl::StrCat("has the restart token, but ", danger, ": asks again"));
-  if (f.ready() && !f.draining) return Make(Kind::kDrain, "token.drain", "has the restart token: drains");
+  if (f.ready() && !f.draining) return Make(Kind::kDrain, "token.drain", "has the restart token; drains");
   if (f.ready() && f.leads > 0 && o.draining_for < kDrainTime)
-    return Rest("token.draining", absl::StrCat("has the restart token: drains, and still leads ", f.leads,
+    return Rest("token.draining", absl::StrCat("has the restart token; drains, and still leads ", f.leads,
                                                f.leads == 1 ? " queue" : " queues"));
   // When another member goes down meanwhile it asks again (above) and serves until that one is back.
   if (f.ready() && f.wants(RestartKind::kDrain))

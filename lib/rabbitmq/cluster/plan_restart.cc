@@ -165,7 +165,7 @@ std::optional<Step> GrantToken(const Case& c) {
   if (c.m.repair || c.m.removal)
     return Wait(
         "token.busy",
-        absl::StrCat(waiting[0]->name, " waits for the restart token: a member is being added or removed"));
+        absl::StrCat(waiting[0]->name, " waits for the restart token; a member is being added or removed"));
   std::string danger;
   for (const MemberFacts* f : waiting) {
     const std::string of_this = Danger(c, *f);
@@ -178,7 +178,7 @@ std::optional<Step> GrantToken(const Case& c) {
   }
   // Not the last word: what is missing may be added (keep.grow) while it waits.
   if (std::optional<Step> keep = KeepReplicas(c)) return keep;
-  return Wait("token.wait", absl::StrCat(waiting[0]->name, " waits for the restart token: ", danger));
+  return Wait("token.wait", absl::StrCat(waiting[0]->name, " waits for the restart token; ", danger));
 }
 
 std::optional<Step> RebalanceDue(const Case& c) {

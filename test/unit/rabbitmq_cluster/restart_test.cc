@@ -108,7 +108,7 @@ TEST(Token, GivenForTheRestartThatMayCureAReplica) {
   c["n3"].request_id = "w3";
   EXPECT_EQ(
       c.Next().sentence,
-      "n3 waits for the restart token: queue 'orders' in vhost '/' has a replica on n2 that does not run");
+      "n3 waits for the restart token; queue 'orders' in vhost '/' has a replica on n2 that does not run");
   c["n2"].request_id = "w2";
   EXPECT_EQ(c.Take(), "token.grant");
   EXPECT_EQ(c.mem().token->name, "n2") << "the request of a healthy member holds it up no more";
@@ -137,16 +137,16 @@ TEST(Token, WhatIsWrongWithTheQueuesAnswersIsInTheSentence) {
   c["n2"].request_id = "w";
   c.view.queues_known = false;
   EXPECT_EQ(c.Next().sentence,
-            "n2 waits for the restart token: the quorum queues and streams are not known yet");
+            "n2 waits for the restart token; the quorum queues and streams are not known yet");
   c.view.queues_problem = "the listing failed";
   EXPECT_EQ(
       c.Next().sentence,
-      "n2 waits for the restart token: the quorum queues and streams are not known yet: the listing failed");
+      "n2 waits for the restart token; the quorum queues and streams are not known yet: the listing failed");
   c.view.queues_known = true;
   c.queue().behind = {"rabbit@h3"};
   c.queue().unclear = "its status has no index";
   EXPECT_EQ(c.Next().sentence,
-            "n2 waits for the restart token: queue 'orders' in vhost '/' may lack messages on n3: its "
+            "n2 waits for the restart token; queue 'orders' in vhost '/' may lack messages on n3: its "
             "status has no index");
 }
 
