@@ -97,6 +97,40 @@ class Faults(unittest.TestCase):
         finally:
             os.kill(beam, signal.SIGCONT)
 
+    def seed(self):
+        """(the member that bootstrapped the cluster, the two others). RabbitMQ 3.10 keeps all drain flags on that one."""
+        seed = next(p for p in self.pods if p.lines(action="broker.maintenance", reason="start.found"))
+        return seed, [p for p in self.pods if p is not seed]
+
+    def test_03a_a_frozen_broker_wakes_up_partitioned(self):
+        """pause_minority misses a node that reconnects before it counts its peers. Here it always does."""
+        seed, (pod, other) = self.seed()
+        pod.broker_ctl("eval", "application:set_env(rabbit, cluster_partition_handling, ignore).")
+        beam, heals = pod.beam(), len(self.agents.logged("heal.restart"))
+        os.kill(beam, signal.SIGSTOP)
+        try:
+            wait("the others miss it", lambda: all(len(p.status()["broker"].get("running", [])) == 2 for p in (seed, other)), 60)
+        finally:
+            os.kill(beam, signal.SIGCONT)
+        wait("it is restarted", lambda: pod.beam() not in (None, beam), 120)
+        self.agents.wait_healthy()
+        self.assertEqual(len(self.agents.logged("heal.restart")), heals + 1)
+
+    def test_03b_a_drained_member_serves_while_the_seed_is_down(self):
+        seed, (pod, _) = self.seed()
+        self.assertEqual(self.agents.mainstay(pod, "fence", pod.name)[0], 0)
+        pod.wait_state("draining", timeout=120)
+        revived = len(self.agents.logged("revive"))
+        seed.agent.kill()  # or it would start the broker again
+        self.kill_node(seed)
+        try:
+            wait("it serves again", lambda: len(self.agents.logged("revive")) > revived, 60)
+            confirmed = self.load.account()["confirmed"]
+            wait("the queues have a quorum", lambda: self.load.account()["confirmed"] > confirmed + 20, 60)
+        finally:
+            self.agents.mainstay(pod, "unfence", pod.name)
+            seed.start_agent()
+
     def test_04_the_leaders_agent_frozen(self):
         lead, others = self.leader()
         beams = [p.beam() for p in self.pods]

@@ -31,7 +31,7 @@ MUTATIONS = [
     ("start-half-joined", "member.cc", "if (!f.blank && Unconfirmed(o)) {", "if (false) {", "half a schema is wiped, not started"),
     ("wipe-confirmed", "member.cc", "return o.facts.begun == DataOrigin::kJoin && o.facts.marker.empty();", "return o.facts.begun == DataOrigin::kJoin;",
      "confirmed data are never wiped"),
-    ("any-wish", "member.cc", "if (t->request_id != f.request_id && !t->request_id.empty()) return std::nullopt;", "", "a token is for one wish"),
+    ("any-wish", "member.cc", "if (t->request_id != f.request_id) return std::nullopt;", "", "a token is for one wish"),
     ("any-run", "member.cc", " || t->start != f.start)", ")", "a token is for one run"),
     ("critical-unasked", "member.cc", "if (!danger.empty())", "if (false)",
      "the holder looks again before it goes"),

@@ -144,9 +144,12 @@ std::optional<Act> WithToken(const MemberInput& o) {
   const std::optional<Token>& t = o.memory->token;
   if (!t || t->phase != TokenPhase::kGranted || t->name != f.name || t->disk != f.disk || t->start != f.start)
     return std::nullopt;
-  if (t->request_id != f.request_id && !t->request_id.empty()) return std::nullopt;
+  // A token without a request heals a partition. The node sees no peer to hand its queues to, so it does not drain.
+  if (t->request_id.empty())
+    return Make(Kind::kStop, "token.stop", "was on the minority side of a partition: restarts");
+  if (t->request_id != f.request_id) return std::nullopt;
   // Since it was granted somebody else went down.
-  const std::string danger = t->request_id.empty() || !f.ready() ? "" : RestartDanger(f);
+  const std::string danger = f.ready() ? RestartDanger(f) : "";
   if (!danger.empty())
     return Make(Kind::kRetryRequest, "token.critical",
                 absl::StrCat("has the restart token, but ", danger, ": asks again"));

@@ -167,6 +167,17 @@ absl::StatusOr<bool> Control::IsDraining(const Budget& budget) {
 
 absl::StatusOr<bool> Control::Draining() { return IsDraining(Budget()); }
 
+absl::StatusOr<bool> Control::ListenersSuspended() {
+  const Budget budget;
+  MAINSTAY_ASSIGN_OR_RETURN(const Term listeners, Ask(budget, {"ranch_server", "get_listener_sups"}));
+  for (const Term& listener : listeners.items()) {
+    if (!listener.IsTuple(2)) continue;  // {Ref, Pid}
+    MAINSTAY_ASSIGN_OR_RETURN(const Term status, Ask(budget, {"ranch", "get_status"}, {listener.items()[0]}));
+    if (status.IsAtom("suspended")) return true;
+  }
+  return false;
+}
+
 absl::StatusOr<std::vector<FeatureFlag>> Control::FeatureFlags() {
   MAINSTAY_ASSIGN_OR_RETURN(const Term answer, Ask(Budget(), {"rabbit_ff_extra", "cli_info"}));
   return ParseFeatureFlags(answer);

@@ -65,6 +65,8 @@ class Control {
   // It says so from the beginning of a drain on, which takes longer the more queues there are: LedHere tells
   // how far it is.
   absl::StatusOr<bool> Draining();
+  // The effect of a drain, which holds even when RabbitMQ has lost the flag that Draining reads.
+  absl::StatusOr<bool> ListenersSuspended();
   absl::StatusOr<size_t> LedHere();  // quorum queues whose leader is on this node
   absl::StatusOr<std::vector<CriticalQueue>> QuorumCritical();
   // Its metadata are in Khepri: whatever is declared there needs a majority of the members. From 3.13 on it

@@ -62,6 +62,18 @@ TEST(Control, LooksFurtherOnlyWhenReady) {
   EXPECT_TRUE(absl::IsDeadlineExceeded(control.CheckHealth().status()));  // never "no alarm"
 }
 
+TEST(Control, SeesSuspendedListeners) {
+  Node node("3.10.8");
+  Control control(&node, "r@a");
+  node.Says("ranch_server:get_listener_sups/0", "[{{acceptor,{0,0,0,0},5672},pid}]");
+  EXPECT_FALSE(control.ListenersSuspended().ok());
+  node.Says("ranch:get_status/1", "running");
+  EXPECT_FALSE(*control.ListenersSuspended());
+  node.Says("ranch:get_status/1", "suspended");
+  EXPECT_TRUE(*control.ListenersSuspended());
+  EXPECT_EQ(node.calls.back(), "ranch:get_status[{acceptor,{0,0,0,0},5672}]");
+}
+
 TEST(Control, NoPartitionsWithoutMnesia) {
   Node node("4.3.5");
   node.Says("rabbit_boot_state:get/0", "ready");

@@ -226,6 +226,17 @@ TEST(MemberToken, DrainsThenStops) {
   EXPECT_EQ(m.What(), Did::kStop);
 }
 
+TEST(MemberToken, HealsAPartitionWithoutADrain) {
+  AMember m;
+  m.Running().Token("");
+  m.mem().token->request_id = "";
+  EXPECT_EQ(m.What(), Did::kStop);
+  m.own.facts.request_id = "w";
+  m.own.facts.restart_kind = RestartKind::kDrain;
+  m.own.facts.draining = true;
+  EXPECT_EQ(m.What(), Did::kStop) << "a fence must not keep the partition";
+}
+
 // RabbitMQ calls itself drained before the first leader has moved.
 TEST(MemberToken, StopsWhenItsQueuesAreLedElsewhere) {
   AMember m;
