@@ -76,6 +76,15 @@ const MemberFacts* Cure(const Case& c, const std::string& but) {
   return nullptr;
 }
 
+// A member that is back keeps the token until the cluster is healthy, which a partitioned one never becomes by
+// waiting: the token passes to the minority side.
+std::optional<Step> PassToPartitioned(const Case& c) {
+  if (c.m.members.size() < kFewestForQuorum) return std::nullopt;
+  std::optional<Step> heal = HealPartition(c);
+  if (!heal || !heal->next) return std::nullopt;
+  return c.QueueTrouble(c.m.Find(heal->next->token->name)->node).empty() ? heal : std::nullopt;
+}
+
 }  // namespace
 
 std::optional<Step> ContinueToken(const Case& c) {
@@ -110,6 +119,7 @@ std::optional<Step> ContinueToken(const Case& c) {
   std::string trouble = c.HealthProblem();
   if (trouble.empty()) trouble = c.QueueTrouble();
   if (t.phase == TokenPhase::kReturned) {
+    if (std::optional<Step> heal = PassToPartitioned(c)) return heal;
     // What is missing of replicas nobody adds while the token is out: it is given back, so that they are.
     const bool missing = c.v.queues_known && c.HealthProblem().empty() && c.FindMissing().has_value();
     if (missing)

@@ -262,6 +262,24 @@ TEST(Partition, WhatStaysOfItIsHealedByARestartOfTheSmallerSide) {
   EXPECT_EQ(c.mem().token->name, "n3");
 }
 
+TEST(Partition, IsHealedWhileARestartedMemberStillHasTheToken) {
+  ACluster c;
+  c["n2"].request_id = "w";
+  c.Take();
+  c.Down("n2");
+  c["n2"].request_id = "";
+  c.Up("n2", "run2b");
+  c["n1"].partitions = c["n2"].partitions = {"rabbit@h3"};
+  c["n3"].partitions = {"rabbit@h1", "rabbit@h2"};
+  c.queue().behind = {"rabbit@h2"};
+  EXPECT_EQ(c.Take(), "learn");
+  EXPECT_EQ(c.Take(), "token.returned");
+  EXPECT_EQ(c.Take(), "token.sync") << "n2 catches up first";
+  c.queue().behind.clear();
+  EXPECT_EQ(c.Take(), "heal.restart");
+  EXPECT_EQ(c.mem().token->name, "n3");
+}
+
 TEST(Partition, SidesOfTheSameSizeAreAPersonsMatter) {
   ACluster c(4);
   c["n1"].partitions = {"rabbit@h3"};
