@@ -228,4 +228,4 @@ class Faults(unittest.TestCase):
 
 if __name__ == "__main__":
     os.environ.setdefault("PYTHONDONTWRITEBYTECODE", "1")
-    unittest.main(verbosity=2)
+    unittest.main(verbosity=2, failfast=True)
