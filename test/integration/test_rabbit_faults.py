@@ -40,7 +40,7 @@ class Faults(unittest.TestCase):
 
     def setUp(self):
         self.load.mark()
-        self.begin, self.before = time.monotonic(), {row: len(self.agents.logged(row)) for row in ("repair.joined", "start.found", "adopt")}
+        self.begin, self.before = time.monotonic(), {row: len(self.agents.logged(row)) for row in ("repair.joined", "repair.synced", "start.found", "adopt")}
 
     def tearDown(self):
         self.agents.mend()
@@ -182,10 +182,11 @@ class Faults(unittest.TestCase):
         """The leader's and that of the member, at each step on record; test_rabbit_maintenance.py does the same at every row."""
         for step in ("join", "grow", "sync"):
             lead, others = self.leader()
+            synced = self.more("repair.synced")
             self.agents.lose_disk(others[0])
 
-            def reached(s=step, name=others[0].name, lead=lead):
-                return any(w.startswith(f"repair of {name}: {s}") for w in lead.status()["broker"].get("work", [])) or self.more("repair.joined") > 0
+            def reached(s=step, name=others[0].name, lead=lead, synced=synced):
+                return any(w.startswith(f"repair of {name}: {s}") for w in lead.status()["broker"].get("work", [])) or self.more("repair.synced") > synced
             wait(f"step {step}", reached, 200, 0.05)
             for p in (lead, others[0]):
                 p.agent.kill()
