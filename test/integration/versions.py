@@ -88,7 +88,7 @@ SERVERS = {
                      ("valkey", "Valkey.test_kill_server", "Valkey.test_switchovers")),
     "rabbitmq": Server("rabbitmq-server", ("3.10", "3.12", "3.13", "4.0", "4.1", "4.2", "4.3"), rabbitmq, ("rabbit_agents", "rabbit_khepri", "rabbit_upgrade"),
                        ("rabbit_control", "rabbit_probe", "rabbit_definitions", "rabbit_agent"),
-                       ("rabbit_agents", "Agents.test_01_founded_once", "Agents.test_02_an_agents_end_stops_no_broker"), "3.10"),
+                       ("rabbit_agents", "Agents.test_01_bootstrapped_once", "Agents.test_02_an_agents_end_stops_no_broker"), "3.10"),
     # Its API server alone: what it says to every object of the charts. The newest runs the test bed.
     "kubernetes": Server("kubernetes-server", ("1.29", "1.30", "1.31", "1.32", "1.33"), kubernetes, (), ("helm_server",)),
 }
