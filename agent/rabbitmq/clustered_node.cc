@@ -93,9 +93,9 @@ rabbitmq::cluster::MaintainerOptions ClusteredNode::MakeOptions() {
   o.note = config_.rabbitmq.data_dir + ".mainstay";
   o.elector = ElectorOf(config_);
   // `loop` outlives the maintainer's thread, which End waits for or leaves behind in a process that ends.
-  o.tell = [this](const char* row, const std::string& sentence) {
+  o.log = [this](const char* row, const std::string& sentence) {
     parts_.loop->Post([this, row = std::string(row), sentence] {
-      TellMaintenance(parts_.audit, row, sentence);
+      LogMaintenance(parts_.audit, row, sentence);
       parts_.decided(row, sentence);
     });
   };
@@ -154,11 +154,11 @@ const char* ClusteredNode::OfThisMember(const rpc::AdminCommand& command) {
   switch (command.verb) {
     case rpc::AdminVerb::kRestart:
       maintainer_->RequestRestart(RestartKind::kRestart);
-      return "requested the restart token: restarts once no other member is down and no queue depends on "
+      return "requested the restart token; restarts once no other member is down and no queue depends on "
              "this one";
     case rpc::AdminVerb::kFence:
       maintainer_->RequestRestart(RestartKind::kDrain);
-      return "requested the restart token: the drain starts once no other member is down and no queue "
+      return "requested the restart token; the drain starts once no other member is down and no queue "
              "depends on this one, and "
              "lasts until unfence or the broker's next start";
     case rpc::AdminVerb::kUnfence:
@@ -183,7 +183,7 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
     return done(
         {AdminStatus::kRefused, absl::StrCat(config_.name, " was removed from the cluster: `mainstay reinit ",
                                              config_.name, "` adds it again, without its data")});
-  // A blank member has no data to throw away: it is the cluster that begins anew, which the leader decides.
+  // A blank member has no data to throw away: it is the cluster that is reinitialized, which the leader decides.
   const bool reinitialize = command.verb == rpc::AdminVerb::kReinit && s.facts.blank;
   if (const char* accepted = reinitialize ? nullptr : OfThisMember(command))
     return done({AdminStatus::kAccepted, accepted});

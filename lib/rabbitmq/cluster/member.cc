@@ -53,8 +53,8 @@ bool SameMembers(const MemberInput& o) {
   return o.facts.marker == o.memory->cluster_id && !members.empty() && all && only;
 }
 
-// It asked to begin anew, and its former self is out of the cluster: only now are its data worth nothing. A
-// memory that was written anew does not know whom it forgot, but who is a member.
+// It requested a reinit, and its former self is out of the cluster: only now are its data worth nothing. A
+// plan that was rebuilt does not know whom it forgot, but who is a member.
 bool Reinitializes(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (!f.wants(RestartKind::kReinitialize) || !o.memory_known || !o.memory || o.memory->cluster_id.empty())
@@ -113,10 +113,10 @@ Act WhileStopped(const MemberInput& o) {
   const ClusterPlan& m = *o.memory;
   if (m.cluster_id.empty()) {
     if (m.bootstrap && m.bootstrap->name == f.name && m.bootstrap->disk == f.disk && m.bootstrap->confirmed)
-      return Start("start.found", "founds the cluster", DataOrigin::kBootstrap);
+      return Start("start.found", "bootstraps the cluster", DataOrigin::kBootstrap);
     return Rest("wait.founder",
                 absl::StrCat("blank: waits until ", m.bootstrap ? m.bootstrap->name : "somebody",
-                             " has founded the cluster"));
+                             " has bootstrapped the cluster"));
   }
   const MemberEntry* entry = m.Find(f.name);
   if (!Mine(o, entry) || entry->state != MemberState::kJoining)
@@ -144,15 +144,18 @@ std::optional<Act> WithToken(const MemberInput& o) {
   const std::optional<Token>& t = o.memory->token;
   if (!t || t->phase != TokenPhase::kGranted || t->name != f.name || t->disk != f.disk || t->start != f.start)
     return std::nullopt;
-  if (t->request_id != f.request_id && !t->request_id.empty()) return std::nullopt;
+  // A token without a request heals a partition. The node sees no peer to hand its queues to, so it does not drain.
+  if (t->request_id.empty())
+    return Make(Kind::kStop, "token.stop", "was on the minority side of a partition: restarts");
+  if (t->request_id != f.request_id) return std::nullopt;
   // Since it was granted somebody else went down.
-  const std::string danger = t->request_id.empty() || !f.ready() ? "" : RestartDanger(f);
+  const std::string danger = f.ready() ? RestartDanger(f) : "";
   if (!danger.empty())
     return Make(Kind::kRetryRequest, "token.critical",
                 absl::StrCat("has the restart token, but ", danger, ": asks again"));
-  if (f.ready() && !f.draining) return Make(Kind::kDrain, "token.drain", "has the restart token: drains");
+  if (f.ready() && !f.draining) return Make(Kind::kDrain, "token.drain", "has the restart token; drains");
   if (f.ready() && f.leads > 0 && o.draining_for < kDrainTime)
-    return Rest("token.draining", absl::StrCat("has the restart token: drains, and still leads ", f.leads,
+    return Rest("token.draining", absl::StrCat("has the restart token; drains, and still leads ", f.leads,
                                                f.leads == 1 ? " queue" : " queues"));
   // When another member goes down meanwhile it asks again (above) and serves until that one is back.
   if (f.ready() && f.wants(RestartKind::kDrain))

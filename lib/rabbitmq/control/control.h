@@ -45,7 +45,7 @@ class Control {
   Control(erlang::Caller* caller, std::string node) : caller_(*caller), node_(std::move(node)) {}
 
   // ---- asking ----
-  absl::StatusOr<Check> Look();  // boot state, then alarms and partitions
+  absl::StatusOr<Check> CheckHealth();  // boot state, then alarms and partitions
   absl::StatusOr<Version> GetVersion();
   absl::StatusOr<BootState> Boot();
   absl::StatusOr<bool> IsRunning();
@@ -65,6 +65,8 @@ class Control {
   // It says so from the beginning of a drain on, which takes longer the more queues there are: LedHere tells
   // how far it is.
   absl::StatusOr<bool> Draining();
+  // The effect of a drain, which holds even when RabbitMQ has lost the flag that Draining reads.
+  absl::StatusOr<bool> ListenersSuspended();
   absl::StatusOr<size_t> LedHere();  // quorum queues whose leader is on this node
   absl::StatusOr<std::vector<CriticalQueue>> QuorumCritical();
   // Its metadata are in Khepri: whatever is declared there needs a majority of the members. From 3.13 on it
