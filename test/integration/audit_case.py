@@ -18,6 +18,9 @@ from pki import Authority, Secret
 TLS_NAME = "agent.demo.mainstay"
 REWRITE = "--rewrite" in sys.argv
 ADMINISTRATOR = "alice"
+# test_backup_audit.py provokes these.
+BACKUP_ACTIONS = ("archive.begin", "archive.store", "backup", "backup.drill", "backup.dump", "backup.make", "end-backup-job", "prepare-restore", "restore",
+                  "restore.prepare")
 
 
 class AuditMember(outputs.Piped, Member):
@@ -132,14 +135,17 @@ class Page:
         return {action: stages.split(", ") for actions, stages in re.findall(r"^\| (`[^|]*`) \| ([^|]*) \|", rows, re.M)
                 for action in re.findall(r"`([a-z_.-]+)`", actions)}
 
-    def events(self, seen, test):
-        table = self.documented()
-        told = {(a, s) for a, stages in table.items() for s in stages}
+    def compare(self, seen, provoked, test):
+        told = {(a, s) for a, stages in self.documented().items() for s in stages}
         unknown = sorted(set(seen) - told)
         test.assertEqual(unknown, [], "not in docs/AUDIT.md")
         # Failures of operations are documented, but only those are provoked that a healthy machine can be brought to.
-        missing = sorted(k for k in told - set(seen) if k[1] != "failed" and k[0] != "audit.dropped")
+        missing = sorted(k for k in told - set(seen) if k[1] != "failed" and provoked(k[0]))
         test.assertEqual(missing, [], "documented and not seen")
+
+    def events(self, seen, test):
+        self.compare(seen, lambda action: action not in ("audit.dropped", *BACKUP_ACTIONS), test)
+        table = self.documented()
         entries = []
         for action, stages in table.items():
             stage = next((s for s in ("completed", "failed", "started") if s in stages and (action, s) in seen), None)

@@ -1,0 +1,57 @@
+#!/usr/bin/python3
+"""Every event of backups that docs/AUDIT.md lists is written by real agents, and fits the schema."""
+import time
+
+import outputs
+from archive_case import ArchivingCluster
+from audit_case import BACKUP_ACTIONS, Page
+from base import BOUND, main
+from coordinator_case import ClusterWithCoordinators, CoordinatorCase, wait_step
+
+
+class Fleet(ClusterWithCoordinators, ArchivingCluster):
+    pass
+
+
+class Events(CoordinatorCase):
+    CLUSTER = Fleet
+    OPTIONS = {"n": 2, "profile": "fast", "overrides": {"backup/dumps": {"interval": "1m"}}}
+
+    def lines(self):
+        return [line for m in self.c.members for line in m.agent_text().split("\n")[:-1] if '"logger":"audit"' in line]
+
+    def written(self, action, stage):
+        self.c.wait(f"{action} {stage}", lambda: any(f'"stage":"{stage}","action":"{action}"' in line for line in self.lines()), 3 * BOUND, 1)
+
+    def test_every_event(self):
+        primary, storage = self.c.primary(), self.c.storage.storage
+        primary.superuser("CREATE DATABASE \"it's\"")  # dumps refuse this name
+        keys, storage.keys = storage.keys, {}
+        self.written("archive.store", "failed")
+        storage.keys = keys
+        self.written("archive.store", "completed")
+        self.c.ask("backup")
+        then = self.c.restorable_now()
+        time.sleep(3)
+        primary.archive("backup", "drill", "--in", self.c.folder("drill"))
+        self.c.ask("backup")  # after which the agent reads the drill's result
+        self.written("backup.drill", "completed")
+        self.written("backup.dump", "failed")
+        primary.superuser("DROP DATABASE \"it's\"")
+        self.written("backup.dump", "completed")
+
+        former = self.plan().get("id")
+        restore = self.background("restore", "--in-place", "--time", then, "--yes", timeout=400)
+        wait_step(self, 3, restore, former)
+        self.c.ask("cancel", self.plan()["id"])
+        self.wait_for(restore, BOUND)
+        self.written("end-backup-job", "completed")
+        self.c.ask("restore", "--in-place", "--time", then, "--yes")
+        self.written("restore", "completed")
+
+        entries = [outputs.parse(line.encode()) for line in self.lines()]
+        Page().compare({(e["action"], e["stage"]) for e in entries}, lambda action: action in BACKUP_ACTIONS, self)
+
+
+if __name__ == "__main__":
+    main()
