@@ -304,7 +304,7 @@ def tables(data, rows):
         text += ["", f"The shim takes at most {shim_rss:.1f} MiB and {shim_cpu:.3f} s/min. Busy: {data['memory']['busy']['acknowledged_per_s']:,} writes/s, /metrics and /status five times a second. "
                  f"The lock takes {data['memory']['lock_writes_per_s']} writes/s per cluster.", ""]
     if data.get("archiving"):
-        text[-1:] = [f"Archiving: idle, `backup.lag` 10 s. A base backup is a process of its own, of {data['archiving']['backup_rss_mib']:.0f} MiB.", ""]
+        text[-1:] = [f"Archiving: idle, S3 over TLS, `backup.lag` 10 s. A base backup is a process of its own, of {data['archiving']['backup_rss_mib']:.0f} MiB.", ""]
     if data.get("fence"):
         text += fence_table(data["fence"])
     missed = [f"| {w} | {v} | {b} |" for w, v, b, ok in rows if not ok]

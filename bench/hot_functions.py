@@ -1,0 +1,93 @@
+#!/usr/bin/python3
+"""./dev bench --hot-functions: writes agent/hot_functions.txt, the functions that an agent runs all the time.
+
+The linker puts them side by side. Scattered, they keep most of the program resident, because the kernel maps 64 KiB around each
+page that is used. A stale list only costs memory: run this when `./dev bench` shows that the agent has grown.
+
+A primary and a standby run under callgrind while they archive, relay the database's log and are scraped.
+"""
+import argparse
+import pathlib
+import re
+import subprocess
+import sys
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+sys.path.insert(0, str(ROOT / "test" / "integration"))
+
+import procs
+from archive_case import ArchivingCluster, ArchivingMember
+from backup_server import TlsMinio
+
+LIST = ROOT / "agent" / "hot_functions.txt"
+PERIOD = 10  # seconds between two calls of KeepMemorySmall, each of which ends a profile
+
+
+class ProfiledMember(ArchivingMember):
+    def start_agent(self) -> None:
+        c = self.cluster
+        self.write_config()
+        argv = ["valgrind", "--tool=callgrind", "--demangle=no", "--compress-strings=no", "--vgdb=no", "--dump-before=_ZN8mainstay5agent15KeepMemorySmall*",
+                f"--callgrind-out-file={self.run_dir}/profile", f"{c.bin}/mainstay", "agent", "--config", self.config_file]
+        self.agent = procs.Proc(f"{self.name}/agent", argv, self.agent_log, user=c.user, scratch=c.scratch, env=c.environment())
+
+
+class ProfiledCluster(ArchivingCluster):
+    MEMBER = ProfiledMember
+    relay = True
+
+    def profiles(self) -> "set[pathlib.Path]":
+        return {path for m in self.members for path in pathlib.Path(m.run_dir).glob("profile.*")}
+
+
+def called_functions(build: str) -> "set[str]":
+    with ProfiledCluster(2, build=build, storage="directory", lag="10s") as c:
+        storage = TlsMinio(pathlib.Path(c.scratch.path, "minio"))
+        try:
+            storage.start()
+            c.overrides.update({f"backup/{key}": value for key, value in storage.settings(c).items()})
+            c.start()
+            c.prepare()
+            primary = c.wait_ready(300)
+            c.await_archived()
+            time.sleep(2 * PERIOD)
+            of_the_start = c.profiles()
+            for _ in range(7):
+                primary.superuser("DO $$ BEGIN RAISE LOG 'a line'; END $$; SELECT pg_switch_wal()")
+                for m in c.members:
+                    for page in ("/metrics", "/status", "/livez", "/readyz", "/primary"):
+                        m.http(page)
+                time.sleep(PERIOD)
+            return {name for path in c.profiles() - of_the_start for name in re.findall(r"(?m)^fn=([\w.]+)", path.read_text())}
+        finally:
+            storage.stop()
+
+
+def output(*argv: "str | pathlib.Path") -> str:
+    return subprocess.run(argv, check=True, capture_output=True, text=True, timeout=300).stdout
+
+
+def sections_of(functions: "set[str]", build: str) -> "set[str]":
+    """Constructors have several names at one address, and only our own libraries have a section for each function."""
+    symbols = re.findall(r"(?m)^(\w+) [tTW] (\S+)", output("nm", f"{build}/agent/mainstay"))
+    addresses = {address for address, name in symbols if name in functions}
+    ours = re.findall(r"\] (\.text\.\S+)", output("readelf", "-SW", *pathlib.Path(build).rglob("libmainstay_*.a")))
+    return {f".text.{name}" for address, name in symbols if address in addresses}.intersection(ours)
+
+
+def main() -> None:
+    argparse.ArgumentParser(prog="./dev bench --hot-functions", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter).parse_args()
+    procs.unwind_on_signals()
+    if problem := TlsMinio.install():
+        sys.exit(f"./dev bench --hot-functions needs MinIO: {problem}")
+    build = procs.find_build(None)
+    sections = sections_of(called_functions(build), build)
+    if not sections:
+        sys.exit("callgrind wrote no profile: has KeepMemorySmall been renamed?")
+    LIST.write_text("# Written by ./dev bench --hot-functions; do not edit.\n" + "".join(f"{name}\n" for name in sorted(sections)))
+    print(f"{LIST}: {len(sections)} functions")
+
+
+if __name__ == "__main__":
+    main()
