@@ -239,7 +239,7 @@ class Server(RedisCase):
 
     def test_what_mainstay_keeps_is_refused_here_too(self):
         with open(os.path.join(ROOT, "lib", "engine", "redis", "conf.cc"), encoding="utf-8") as f:
-            table = re.search(r"kKept\[\] = \{(.*?)\n\};", f.read(), re.S).group(1)
+            table = re.search(r"kReservedSettings\[\] = \{(.*?)\n\};", f.read(), re.S).group(1)
         self.assertEqual(set(re.findall(r'\{"([a-z-]+)",', table)), self.names("keptParameters"))
 
 
