@@ -75,9 +75,9 @@ class SecondChannel(RedisCase):
     def test_a_member_is_copied_over_it(self):
         load, primary = self.start_load(wait=1), self.c.wait_ready(BOUND)
         target = self.others(primary)[0]
-        asked, copies = self.asked_for_copies(primary), self.c.full_resyncs()
+        asked, copies = self.asked_for_copies(primary), int(primary.info("stats")["sync_full"])
         target.ctl("reinit", target.name)
-        self.c.wait("it is copied", lambda: self.c.full_resyncs() > copies, BOUND)
+        self.c.wait("it is copied", lambda: int(primary.info("stats").get("sync_full", 0)) > copies, BOUND)
         self.finish(load)
         self.assertGreater(self.asked_for_copies(primary), asked)
 
