@@ -34,6 +34,8 @@ void CheckBackup(const v1::AgentConfig& m, const AddProblem& add) {
   CheckRestore(m, add);
   const v1::Backup& b = m.backup();
   CheckBounded("backup.lag", b.lag(), std::chrono::seconds(1), std::chrono::hours(1), add);
+  // A base backup waits ten minutes for its WAL.
+  CheckBounded("backup.idle_interval", b.idle_interval(), Duration::zero(), std::chrono::minutes(5), add);
   if (ToDuration(b.interval()) != Duration::zero())
     CheckBounded("backup.interval", b.interval(), std::chrono::minutes(1), std::chrono::hours(24 * 31), add);
   if (ToDuration(b.full_interval()) != Duration::zero())

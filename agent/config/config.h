@@ -185,6 +185,7 @@ struct BackupConfig {
   Duration dump_interval{};             // 0: none by schedule
   uint32_t dump_keep = 0;
   Duration full_interval{};  // between two base backups that are full; 0: all are
+  Duration idle_interval{};  // between uploads while no client writes; 0: `lag`
 };
 
 // The data that a new cluster starts with.

@@ -293,7 +293,8 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
               {b.recipients().begin(), b.recipients().end()},
               ToDuration(b.dumps().interval()),
               b.dumps().keep(),
-              ToDuration(b.full_interval())};
+              ToDuration(b.full_interval()),
+              ToDuration(b.idle_interval())};
   c.probe_interval = ToDuration(m.probe().interval());
   c.probe_timeout = ToDuration(m.probe().timeout());
   c.hung_after = ToDuration(m.probe().hung_after());

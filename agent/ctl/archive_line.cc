@@ -21,18 +21,17 @@ std::string Range(const v1::Archive& a, int64_t now) {
   if (a.has_restorable_to()) {
     const int64_t age = std::max<int64_t>(0, now - a.restorable_to().seconds());
     absl::StrAppend(&out, ", up to ", age < 60 ? absl::StrCat(age, "s") : Ago(static_cast<double>(age)),
-                    " ago");
+                    " ago", a.idle() ? " (no writes since)" : "");
   }
   return out;
 }
 
 std::string Gap(const v1::ArchiveGap& gap) {
-  return absl::StrCat("; not what was written ",
-                      gap.has_from() ? absl::StrCat("from ", At(gap.from())) : "before that archive began",
-                      gap.has_to()     ? absl::StrCat(" to ", At(gap.to()))
-                      : gap.has_from() ? " on"
-                                       : "",
-                      gap.has_from() ? " (`mainstay backup list` shows the times before)" : "");
+  if (!gap.has_from())
+    return gap.has_to() ? absl::StrCat("; gap until ", At(gap.to())) : "; gap until the next base backup";
+  return absl::StrCat("; gap from ", At(gap.from()), " to ",
+                      gap.has_to() ? At(gap.to()) : "the next base backup",
+                      " (`mainstay backup list` shows earlier times)");
 }
 
 std::string Proven(const v1::RestoreDrill& drill) {
@@ -60,10 +59,13 @@ std::string ArchiveLines(const Cluster& cluster, bool wide) {
   if (!wide) return out;
   const v1::BaseBackup& b = a->newest_backup();
   const std::string more = absl::StrCat(
-      "archive ", a->id(), ", ", Bytes(a->behind_bytes()), " of WAL wait; newest base backup ",
+      "archive ", a->id(), ", ", Bytes(a->behind_bytes()), " of WAL pending; newest base backup ",
       !a->has_newest_backup() ? "none"
                               : absl::StrCat(b.id(), ", ", Bytes(b.bytes()), ", stored as ",
-                                             Bytes(b.stored_bytes()), ", took ", Ago(Seconds(b.took()))));
+                                             Bytes(b.stored_bytes()), ", took ", Ago(Seconds(b.took()))),
+      a->overwrites()
+          ? "; the storage has no conditional writes, so each name is looked up before it is written"
+          : "");
   return absl::StrCat(out, "            ", Wrap(Printable(more), 12), "\n");
 }
 

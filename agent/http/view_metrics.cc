@@ -111,11 +111,13 @@ void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w
   Gauge(w, "mainstay_archive_lag_bytes", "WAL that is not archived yet.",
         static_cast<double>(a.flushed - std::min(a.flushed, a.stored)));
   Gauge(w, "mainstay_archive_failing", "1 while WAL cannot be archived.", a.problem.empty() ? 0 : 1);
+  Gauge(w, "mainstay_archive_storage_overwrites", "1 if the storage has no conditional writes.",
+        a.overwrites ? 1 : 0);
   w.Family("mainstay_archive_oldest_restorable_timestamp_seconds", Type::kGauge,
            "Any second since then can be restored.");
   if (a.since_ms != 0) w.Sample(FromMillis(a.since_ms));
   w.Family("mainstay_archive_newest_restorable_timestamp_seconds", Type::kGauge, "Latest restorable time.");
-  if (a.since_ms != 0 && a.complete_ms != 0) w.Sample(FromMillis(a.complete_ms));
+  if (a.since_ms != 0 && a.uploaded_ms != 0) w.Sample(FromMillis(a.uploaded_ms));
   Gauge(w, "mainstay_archive_gap", "1 while a period between two archives cannot be restored.",
         a.gap.empty() ? 0 : 1);
   w.Family("mainstay_backup_last_success_timestamp_seconds", Type::kGauge,

@@ -29,6 +29,9 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   out->stored = archive.stored;
   out->flushed = archive.flushed;
   out->complete_ms = archive.complete_ms;
+  out->uploaded_ms = archive.uploaded_ms;
+  out->idle = archive.idle;
+  out->overwrites = archive.overwrites;
   out->started_ms = archive.started_ms;
   out->problem = archive.problem;
   out->failing_ms = archive.failing_ms;

@@ -37,7 +37,8 @@ backup::WalArchiver::Options ArchiverOptions(const Config& config) {
           .wal_dir = data + "/pg_wal",
           .spool_dir = DirName(data),
           .kept_dir = backup::UnarchivedWalDir(data),
-          .recipients = backup::ParseRecipients(config.backup.recipients).value()};  // checked with the rest
+          .recipients = backup::ParseRecipients(config.backup.recipients).value(),  // checked with the rest
+          .idle_interval = config.backup.idle_interval};
 }
 
 backup::ServerLogin Login(const PostgresqlConfig& p) {

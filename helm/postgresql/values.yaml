@@ -86,6 +86,8 @@ backup:
   tokenAudience: ""
   # -- WAL is archived within this: the most that losing all members and volumes costs.
   lag: 10s
+  # -- Upload interval once no client has written for that long, at most 5m; 0s: always `lag`. The next write is archived within `lag`.
+  idleInterval: 5m
   # -- Base backup interval; 0s: only by `mainstay backup`.
   interval: 24h
   # -- Full backup interval; those in between are incremental (PostgreSQL 17 and later); 0s: all are full.

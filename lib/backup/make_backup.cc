@@ -28,6 +28,22 @@ constexpr char kBuild[] =
 constexpr char kDataBytes[] =
     "SELECT pg_catalog.sum(pg_catalog.pg_database_size(oid)) FROM pg_catalog.pg_database";
 
+constexpr char kUpstream[] =
+    "SELECT sender_host, sender_port, pg_catalog.substring(conninfo, '(?:^| )user=([^ ]+)')"
+    " FROM pg_catalog.pg_stat_wal_receiver WHERE sender_host IS NOT NULL";
+
+// A standby's backup writes no WAL, and an idle primary would upload what it needs only minutes later
+// (idle_watch.h). Any message but the probe's ends that. If this fails, the backup just waits.
+void WakeArchiver(const ServerLogin& standby) {
+  const MonoTime until = BootClock().Now() + std::chrono::seconds(5);
+  const auto upstream = PostgresPrimary(standby).Sql(kUpstream, {}, until);
+  if (!upstream.ok() || upstream->size() == 0) return;
+  PostgresPrimary primary({upstream->text(0, 0), static_cast<uint16_t>(upstream->number(0, 1)),
+                           upstream->text(0, 2), standby.password_file});
+  primary.Sql("SELECT pg_catalog.pg_logical_emit_message(false, 'mainstay', 'backup')", {}, until)
+      .IgnoreError();
+}
+
 class Receiver : public BaseBackupReceiver {
  public:
   // `list`: of the files in a manifest, for the next backup; null: none is needed.
@@ -248,6 +264,7 @@ absl::Status MakeBackup::Complete(const ArchiveInfo& archive, const BackupInfo& 
 
 absl::Status MakeBackup::Finish(const ArchiveInfo& archive, const BackupInfo& info,
                                 const ProgressCallback& tell) {
+  if (info.from_standby) WakeArchiver(options_.server);
   MAINSTAY_RETURN_IF_ERROR(AwaitWal(archive, info, tell));
   return Complete(archive, info);
 }

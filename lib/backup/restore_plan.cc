@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kNone = SIZE_MAX;
 constexpr int kMostReplaced = 100;
-// Even an idle cluster writes every backup.lag: an hour at most.
+// Even an idle cluster writes every backup.lag or backup.idle_interval: an hour at most.
 constexpr int64_t kAliveMs = 2 * 3600 * 1000;
 constexpr int64_t kClocksMs = 10 * 60'000;  // what the clocks of two members may differ by
 
@@ -199,9 +199,12 @@ absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog
   }
   const std::string ranges = Ranges(catalog);
   if (choices.empty()) {
-    return absl::OutOfRangeError(absl::StrCat(FormatUtcMillis(target_ms), " cannot be restored; ", ranges,
-                                              ranges.empty() ? "there is" : ", and, without a time,",
-                                              " the newest state"));
+    const bool later = std::all_of(catalog.archives.begin(), catalog.archives.end(),
+                                   [&](const ArchiveEntry& a) { return a.last_ms < target_ms; });
+    return absl::OutOfRangeError(absl::StrCat(
+        FormatUtcMillis(target_ms), " cannot be restored; ", ranges,
+        ranges.empty() ? "there is" : ", and, without a time,", " the newest state",
+        later ? " (the archive of an idle cluster ends up to 5 minutes ago, but has every write)" : ""));
   }
   if (choices.size() > 1) return SeveralClusters(choices, store->Describe());
   const ArchiveEntry& archive = *choices[0].archive;

@@ -57,7 +57,7 @@ ArchiveStatus WalArchiver::status() const {
 void WalArchiver::WasStandby() {
   was_standby_ = true;
   const std::lock_guard<std::mutex> lock(mutex_);
-  status_.complete_ms = status_.started_ms = 0;  // of an earlier term
+  status_.complete_ms = status_.uploaded_ms = status_.started_ms = 0;  // of an earlier term
 }
 
 absl::Status WalArchiver::Step() {
@@ -76,6 +76,7 @@ void WalArchiver::Publish(const absl::Status& status, int64_t began_ms) {
   if (!status.ok() && status_.failing_ms == 0) status_.failing_ms = began_ms;
   status_.active = !slot_.empty();
   status_.archive = info_.id;
+  status_.idle = status.ok() && idle_.idle();
   if (status_.active) status_.stored = next_ + tail_;
   status_.problem = std::string(status.message());
   if (status_.started_ms == 0) status_.started_ms = began_ms;
@@ -87,7 +88,7 @@ absl::StatusOr<bool> WalArchiver::Turn() {
     slot_.clear();
     kept_ = true;
     const std::lock_guard<std::mutex> lock(mutex_);
-    status_.complete_ms = 0;
+    status_.complete_ms = status_.uploaded_ms = 0;
     return true;
   }
   system_id_ = facts.system_id;
@@ -98,16 +99,19 @@ absl::StatusOr<bool> WalArchiver::Turn() {
   }
   MAINSTAY_RETURN_IF_ERROR(Settle(facts, Until()));
   if (BootClock().Now() >= next_info_check_) MAINSTAY_RETURN_IF_ERROR(CheckInfo(Until()));
+  idle_.Scan(facts.flushed, info_.segment, [this](uint64_t start) { return OpenSegment(start); });
   for (int i = 0; next_ + info_.segment <= facts.flushed; ++i) {
     if (i == kSegmentsATurn) return false;  // look again whether this member still leads
     MAINSTAY_RETURN_IF_ERROR(StoreSegment(Until()));
   }
-  if (next_ + tail_ < facts.flushed) MAINSTAY_RETURN_IF_ERROR(StoreTail(facts, Until()));
+  const bool waits = idle_.UploadCanWait(next_ + tail_);
+  if (!waits && next_ + tail_ < facts.flushed) MAINSTAY_RETURN_IF_ERROR(StoreTail(facts, Until()));
   CleanTails(Until());
   if (kept_ && !options_.kept_dir.empty()) RemoveUnarchivedWal(options_.kept_dir);
   kept_ = false;
   const std::lock_guard<std::mutex> lock(mutex_);
   status_.complete_ms = facts.unix_ms;
+  if (!waits) status_.uploaded_ms = facts.unix_ms;
   return true;
 }
 
@@ -248,6 +252,7 @@ absl::Status WalArchiver::StoreTail(const PrimaryFacts& facts, MonoTime deadline
   MAINSTAY_RETURN_IF_ERROR(store_->PutNew(tail.object, Content::OfFile(spool.get(), size), deadline));
   MAINSTAY_RETURN_IF_ERROR(CheckPlace(tail.object, deadline));
   tail_ = to;
+  idle_.Uploaded();
   for (size_t i = kept; i < tails_.size(); ++i)
     store_->Delete(tails_[i].object, deadline)
         .IgnoreError();  // where that is forbidden it stays, and does no harm

@@ -24,6 +24,7 @@
 
 #include "absl/status/status.h"
 #include "lib/backup/age.h"
+#include "lib/backup/idle_watch.h"
 #include "lib/backup/layout.h"
 #include "lib/backup/primary.h"
 #include "lib/base/file.h"
@@ -38,6 +39,9 @@ struct ArchiveStatus {
   uint64_t stored = 0;      // all WAL up to here is stored
   uint64_t flushed = 0;     // and there was so much at the last look
   int64_t complete_ms = 0;  // what was acknowledged until this time (Unix) is stored; 0: none yet
+  int64_t uploaded_ms = 0;  // the latest restorable time: earlier than complete_ms while `idle`
+  bool idle = false;        // no client writes, so uploads are rare
+  bool overwrites = false;  // the storage ignores "only if new": two writers at once are not kept apart
   int64_t started_ms = 0;   // when this member began to archive (Unix)
   uint64_t begun = 0;       // archives that began since the agent started
   std::string problem;      // of the last step; "" : it went well
@@ -58,11 +62,18 @@ class WalArchiver {
     Duration info_every = std::chrono::minutes(10);  // whether the storage still has the archive
     Duration away = std::chrono::hours(1);           // so long WAL waits for a volume that may not be mounted
     std::vector<AgeRecipient> recipients;            // none: not encrypted
+    Duration idle_interval{};                        // of idle_watch.h
+    const Clock* idle_clock = &BootClock();
   };
   WalArchiver(Options options, Primary* primary, store::ObjectStore* store)
-      : options_(std::move(options)), primary_(primary), store_(store), patience_(options_.patience) {}
+      : options_(std::move(options)),
+        primary_(primary),
+        store_(store),
+        idle_(options_.idle_interval, options_.idle_clock),
+        patience_(options_.patience) {}
 
-  // Stores everything that the server has flushed until now. Nothing on a standby.
+  // Stores everything that the server has flushed until now, unless that is only probes of an idle cluster.
+  // Nothing on a standby.
   absl::Status Step();
   // The server has streamed from another member: its next timeline begins by a failover, not by a restore.
   void WasStandby();
@@ -118,6 +129,7 @@ class WalArchiver {
   Primary* const primary_;
   store::ObjectStore* const store_;
 
+  IdleWatch idle_;
   Duration patience_;
   std::string slot_;      // "" : not settled
   uint64_t slot_at_ = 0;  // what the server keeps for it begins there

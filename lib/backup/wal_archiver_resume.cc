@@ -248,8 +248,14 @@ absl::Status WalArchiver::Open(const PrimaryFacts& facts, const Slot& slot, Mono
     if (stored) break;
     next_ -= info_.segment;
   }
+  MAINSTAY_ASSIGN_OR_RETURN(const bool refuses, store_->RefusesOverwrites(deadline));
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    status_.overwrites = !refuses;
+  }
   tail_ = 0;
   tails_.clear();
+  idle_.Reset();
   old_tails_ = {TailFolder(FileOf(next_))};  // of another agent, or of our life before
   slot_ = slot.name;
   slot_at_ = slot.restart;

@@ -169,7 +169,9 @@ void ToProto(const ArchiveView& in, v1::Archive* out) {
   out->set_where(in.where);
   out->set_id(in.id);
   if (in.since_ms != 0) SetTime(in.since_ms, out->mutable_restorable_from());
-  if (in.since_ms != 0 && in.complete_ms != 0) SetTime(in.complete_ms, out->mutable_restorable_to());
+  if (in.since_ms != 0 && in.uploaded_ms != 0) SetTime(in.uploaded_ms, out->mutable_restorable_to());
+  out->set_idle(in.idle);
+  out->set_overwrites(in.overwrites);
   out->set_behind_bytes(in.flushed - std::min(in.flushed, in.stored));
   out->set_problem(in.problem);
   if (in.failing_ms != 0) SetTime(in.failing_ms, out->mutable_failing_since());

@@ -17,6 +17,7 @@
 #include "lib/engine/postgres/passwords.h"
 #include "lib/engine/postgres/progress.h"
 #include "lib/engine/postgres/wal_records.h"
+#include "lib/engine/postgres/wal_scan.h"
 
 namespace mainstay::engine::postgres {
 
@@ -24,6 +25,23 @@ inline void FuzzCheck(bool good, const char* what) {
   if (good) return;
   fprintf(stderr, "postgres fuzz: %s\n", what);
   abort();
+}
+
+// `text` is the log's page at kStart, but for its address.
+inline void FuzzWalScan(std::string text) {
+  constexpr uint64_t kStart = 1 << 20;
+  if (text.size() < 16) return;
+  text.replace(8, sizeof kStart, reinterpret_cast<const char*>(&kStart), sizeof kStart);
+  WalScan whole(1 << 20, 0, 0), halves = whole;
+  whole.Write(kStart, text);
+  halves.Write(kStart, text.substr(0, text.size() / 2));
+  halves.Write(kStart + text.size() / 2, text.substr(text.size() / 2));
+  whole.Finish();
+  halves.Finish();
+  const uint64_t end = kStart + text.size();
+  FuzzCheck(whole.newest_ms() == halves.newest_ms() &&
+                whole.OnlyProbes(kStart, end) == halves.OnlyProbes(kStart, end),
+            "the pieces of a log change what is read");
 }
 
 inline void FuzzNames(const std::string& text) {
@@ -108,6 +126,7 @@ inline void FuzzPostgres(const uint8_t* data, size_t size) {
       const auto half = ReadWalRecords(0, text.substr(0, limit), limit, 1 << 20);
       if (half.has_value()) FuzzCheck(half->end <= limit, "a record ends behind the limit");
       if (half.has_value() && all.has_value()) FuzzCheck(half->end <= all->end, "a longer log ends earlier");
+      FuzzWalScan(text);
       break;
     }
     case 'f':

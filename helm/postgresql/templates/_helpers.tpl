@@ -67,7 +67,7 @@
 {{- /* Not merged: who set a limit to null wants none. */ -}}
 {{- if not (hasKey $drill "resources") }}{{- $_ := set $drill "resources" (dict "requests" (dict "cpu" "100m" "memory" "256Mi") "limits" (dict "memory" "1Gi")) -}}{{- end -}}
 {{- $_ := set $backup "drill" $drill -}}
-{{- toJson (merge $backup (dict "lag" "10s" "interval" "24h" "fullInterval" "168h" "keep" "720h" "dumps" (dict "interval" "0s" "keep" 14) "drill" (dict "every" "168h" "timeout" 86400))) -}}
+{{- toJson (merge $backup (dict "lag" "10s" "idleInterval" "5m" "interval" "24h" "fullInterval" "168h" "keep" "720h" "dumps" (dict "interval" "0s" "keep" 14) "drill" (dict "every" "168h" "timeout" 86400))) -}}
 {{- end -}}
 
 {{/* Refuses a storage that the agent could not reach. Takes postgresql.backup, with a URL. */}}
@@ -144,6 +144,7 @@ each with its own separator. Containers that the user adds are not named; the sa
 {{- with include "postgresql.backup" . | fromJson }}
 {{- if .url -}}
 {{- $backup := dict "url" .url "lag" .lag "interval" .interval "keep" .keep -}}
+{{- if ne .idleInterval "5m" }}{{- $_ := set $backup "idle_interval" .idleInterval -}}{{- end -}}
 {{- if ne .fullInterval "168h" }}{{- $_ := set $backup "full_interval" .fullInterval -}}{{- end -}}
 {{- if .existingSecret }}{{- $_ := set $backup "credentials" "/etc/mainstay/backup" -}}{{- end -}}
 {{- if .recipients }}{{- $_ := set $backup "recipients" .recipients -}}{{- end -}}

@@ -25,7 +25,7 @@ namespace {
 
 // One statement, one commit: on a primary the transaction's commit is the
 // proof (flushed locally: synchronous_commit=local), and what it writes
-// keeps the stream of the standbys alive. Columns: ProbeColumn.
+// keeps the stream of the standbys alive; wal_scan.cc recognises the message. Columns: ProbeColumn.
 constexpr char kSelf[] =
     "SELECT r.standby, pg_catalog.current_setting('synchronous_standby_names'),"
     " CASE WHEN NOT r.standby THEN pg_catalog.pg_logical_emit_message(true, 'mainstay', '') END,"

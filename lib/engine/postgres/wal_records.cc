@@ -19,8 +19,6 @@ T WalNumber(absl::string_view bytes, uint64_t at) {
   return out;
 }
 
-uint64_t PageHeader(uint64_t page, uint64_t segment) { return page % segment == 0 ? 40 : 24; }
-
 // Where the first record of the page begins: behind the header and what is left of a record that began
 // before. May lie on a later page.
 uint64_t FirstRecord(uint64_t page, absl::string_view bytes, uint64_t segment) {

@@ -15,6 +15,9 @@ namespace mainstay::engine::postgres {
 
 inline constexpr uint64_t kWalPage = 8192;
 
+// The size of the header of the page that begins at `page`: a file's first one is longer.
+inline uint64_t PageHeader(uint64_t page, uint64_t segment) { return page % segment == 0 ? 40 : 24; }
+
 struct WalRecords {
   uint64_t end = 0;  // where the last complete record ends; 0: no record that begins here is complete
   // One of them holds the time at which it was written, in microseconds (a commit, an abort, the end of a

@@ -11,7 +11,7 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-constexpr size_t kScanHeader = 24, kPreviousAt = 8, kOperationAt = 16, kManagerAt = 17;
+constexpr size_t kScanHeader = 24, kTransactionAt = 4, kPreviousAt = 8, kOperationAt = 16, kManagerAt = 17;
 constexpr size_t kHead = 64;                // the time stands within
 constexpr size_t kLongHead = kHead + 1024;  // and a tablespace's folder within this
 constexpr uint8_t kTablespaceManager = 5;
@@ -52,6 +52,24 @@ bool ChangesSettings(uint8_t manager, uint8_t operation) {
 // In the order in which that record has them.
 constexpr const char* kChanged[] = {"max_connections", "max_worker_processes", "max_wal_senders",
                                     "max_prepared_transactions", "max_locks_per_transaction"};
+
+// Numbers as in the server's access/rmgrlist.h.
+bool IsHousekeeping(uint8_t manager, uint8_t operation) {
+  operation &= 0xF0;
+  if (manager == 0) return operation == 0x10 || operation == 0xE0;  // a checkpoint; since 17 also its start
+  if (manager == 8) return operation == 0x10;                       // running transactions, for standbys
+  return (manager == 3 || manager == 18) && operation == 0x00;      // a new page of pg_xact, pg_commit_ts
+}
+
+// pg_logical_emit_message(true, 'mainstay', ''), as probe.cc calls it. The data are xl_logical_message.
+bool IsProbeMessage(absl::string_view head) {
+  constexpr absl::string_view kPrefix("mainstay\0", 9);
+  constexpr size_t kPrefixSizeAt = 8, kMessageSizeAt = 16, kPrefixAt = 24;
+  const std::optional<size_t> data = DataAt(head);
+  return static_cast<uint8_t>(head[kManagerAt]) == 21 && data && *data + kPrefixAt <= head.size() &&
+         ScanNumber<uint64_t>(head, *data + kPrefixSizeAt) == kPrefix.size() &&
+         ScanNumber<uint64_t>(head, *data + kMessageSizeAt) == 0 && head.substr(*data + kPrefixAt) == kPrefix;
+}
 
 }  // namespace
 
@@ -96,7 +114,7 @@ void WalScan::ReadPage() {
     known_ = false;
     return;
   }
-  size_t at = page_at_ % segment_ == 0 ? 40 : 24;
+  size_t at = PageHeader(page_at_, segment_);
   const auto rest = ScanNumber<uint32_t>(page_, 16);  // of a record that began before
   if (!known_ || rest != left_) {
     left_ = 0;
@@ -131,8 +149,31 @@ void WalScan::ReadPart(size_t* at) {
   if (left_ == 0) ReadRecord(page_at_ + *at);
 }
 
+// A client's commit may be all that is new of its transaction, so only the probe's own commit passes.
+void WalScan::TrackProbes(bool continues, uint64_t end) {
+  const auto manager = static_cast<uint8_t>(head_[kManagerAt]);
+  const auto operation = static_cast<uint8_t>(head_[kOperationAt]);
+  const auto transaction = ScanNumber<uint32_t>(head_, kTransactionAt);
+  const bool message = IsProbeMessage(head_);
+  if (message) probe_transaction_ = transaction;
+  const bool commit =
+      manager == 1 && (operation & 0x70) == 0 && transaction != 0 && transaction == probe_transaction_;
+  if (!message && !commit && !IsHousekeeping(manager, operation)) {
+    probes_to_ = 0;
+    return;
+  }
+  if (!continues || probes_to_ == 0) probes_from_ = begin_;
+  probes_to_ = end;
+}
+
+bool WalScan::OnlyProbes(uint64_t from, uint64_t to) const {
+  if (from % kWalPage == 0) from += PageHeader(from, segment_);
+  return probes_to_ != 0 && probes_from_ <= from && probes_to_ == to;
+}
+
 void WalScan::ReadRecord(uint64_t end) {
   const bool follows = before_ == 0 || ScanNumber<uint64_t>(head_, kPreviousAt) == before_;
+  TrackProbes(follows && before_ != 0, end);
   before_ = begin_;
   if (!follows) return;
   const std::optional<size_t> data = DataAt(head_);

@@ -38,12 +38,16 @@ class WalScan {
   const StandbyMinimums& minimums() const { return minimums_; }
   // The folders of CREATE TABLESPACE until the target, each with where its last record begins.
   const std::map<std::string, uint64_t>& tablespaces() const { return tablespaces_; }
+  // The log ends with a record at `to`, and from `from` on it is what a server without clients writes: the agent's
+  // probes, checkpoints, lists of running transactions, empty pages for the status of transactions.
+  bool OnlyProbes(uint64_t from, uint64_t to) const;
 
  private:
   void ReadPage();
   // As much of the record as begins at `*at` in the page; `*at` is then behind it.
   void ReadPart(size_t* at);
   void ReadRecord(uint64_t end);
+  void TrackProbes(bool continues, uint64_t end);
 
   const uint64_t segment_;
   const uint64_t from_;
@@ -51,11 +55,13 @@ class WalScan {
   std::string page_;
   uint64_t page_at_ = 0;
   // The record that is being read.
-  bool known_ = false;   // where records begin
-  uint64_t begin_ = 0;   // of the record
-  uint64_t before_ = 0;  // of the one before it; 0: not known
-  uint32_t left_ = 0;    // bytes that follow on later pages
-  std::string head_;     // its first bytes
+  bool known_ = false;                        // where records begin
+  uint64_t begin_ = 0;                        // of the record
+  uint64_t before_ = 0;                       // of the one before it; 0: not known
+  uint32_t left_ = 0;                         // bytes that follow on later pages
+  std::string head_;                          // its first bytes
+  uint64_t probes_from_ = 0, probes_to_ = 0;  // the last records that OnlyProbes accepts, without a gap
+  uint32_t probe_transaction_ = 0;            // of the last probe, whose commit follows
   bool passed_ = false;
   uint64_t switched_ = 0;
   int64_t newest_ms_ = 0;

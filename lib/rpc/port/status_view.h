@@ -141,6 +141,9 @@ struct ArchiveView {
   std::string id;
   uint64_t stored = 0, flushed = 0;  // the log up to here is stored; and there is so much
   int64_t complete_ms = 0;           // what was acknowledged until then is stored
+  int64_t uploaded_ms = 0;           // the latest restorable time: earlier than complete_ms while `idle`
+  bool idle = false;                 // no client writes, so uploads are rare
+  bool overwrites = false;           // the storage has no conditional writes
   int64_t created_ms = 0;            // of the archive
   int64_t started_ms = 0;            // when this member began to archive
   int64_t since_ms = 0;              // from then on any second can be restored

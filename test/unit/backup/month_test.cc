@@ -1,11 +1,11 @@
-// What a month of archiving with a lag of 10 s costs: each of its 324,000 uploads, with the bill of the storage.
+// What a month of archiving with a lag of 10 s costs: each of its 324,000 steps, with the bill of the storage.
 #include <gtest/gtest.h>
 
 #include <map>
 
 #include "absl/strings/match.h"
 #include "lib/backup/wal_archiver.h"
-#include "test/unit/backup/fake_primary.h"
+#include "test/unit/backup/probed_primary.h"
 
 namespace mainstay::backup {
 namespace {
@@ -100,8 +100,26 @@ void ExpectBill(uint64_t bytes_an_upload, uint64_t times) {
 }
 
 // Segments are a sixteenth of the usual size, and so is what is written.
-TEST(AMonth, Idle) { ExpectBill(832 / 16, 10); }          // only the agent's probe
+TEST(AMonth, FewWrites) { ExpectBill(832 / 16, 10); }
 TEST(AMonth, Busy) { ExpectBill(kTestSegment / 75, 5); }  // a segment in ten minutes
+
+// No more uploads than archive_timeout = 5min makes, but of a few KB each.
+TEST(AMonth, Idle) {
+  ProbedPrimary primary;
+  BilledStore store;
+  WalArchiver archiver({.cluster = "pg",
+                        .wal_dir = primary.wal(),
+                        .idle_interval = std::chrono::minutes(5),
+                        .idle_clock = &primary},
+                       &primary, &store);
+  for (uint64_t i = 0; i < kUploads; ++i) {
+    primary.Pass(std::chrono::seconds(8));
+    ASSERT_EQ(archiver.Step(), absl::OkStatus()) << i;
+  }
+  EXPECT_LE(store.requests, 288u * 30);
+  EXPECT_LE(store.sent / store.requests, 16u << 10);
+  EXPECT_LE(primary.now_ms - archiver.status().uploaded_ms, 300'000);
+}
 
 }  // namespace
 }  // namespace mainstay::backup

@@ -1,84 +1,14 @@
 // Where a recovery to a time stops, and what settings it needs, from the bytes of the log.
 #include "lib/engine/postgres/wal_scan.h"
 
-#include <string.h>
-
+#include <functional>
 #include <string>
 
 #include "gtest/gtest.h"
-#include "lib/engine/postgres/wal_records.h"
+#include "test/unit/engine_postgres/log_writer.h"
 
 namespace mainstay::engine::postgres {
 namespace {
-
-constexpr uint64_t kFileOfLog = 1 << 20;
-constexpr int64_t kNoonMs = 1798113600000;
-constexpr int64_t kYear2000Ms = 946684800000;
-
-// A log as the server writes it.
-class LogWriter {
- public:
-  explicit LogWriter(uint64_t start) : start_(start), at_(start) {}
-
-  // Returns where the record begins.
-  uint64_t Add(uint8_t manager, uint8_t operation, const std::string& data, const std::string& before = "") {
-    std::string record(24, '\0');
-    record += before;
-    if (data.size() < 256) {
-      record += '\xff';
-      record += static_cast<char>(data.size());
-    } else {
-      const auto length = static_cast<uint32_t>(data.size());
-      record += '\xfe';
-      record.append(reinterpret_cast<const char*>(&length), sizeof length);
-    }
-    record += data;
-    const auto length = static_cast<uint32_t>(record.size());
-    memcpy(record.data(), &length, sizeof length);
-    memcpy(record.data() + 8, &previous_, sizeof previous_);
-    record[16] = static_cast<char>(operation);
-    record[17] = static_cast<char>(manager);
-    if (at_ % kWalPage == 0) BeginPage(0);
-    const uint64_t begin = at_;
-    for (size_t done = 0; done < record.size();) {
-      if (at_ % kWalPage == 0) BeginPage(static_cast<uint32_t>(record.size() - done));
-      const size_t now = std::min<size_t>(record.size() - done, kWalPage - at_ % kWalPage);
-      Append(record.substr(done, now));
-      done += now;
-    }
-    while (at_ % 8 != 0) Append(std::string(1, '\0'));
-    previous_ = begin;
-    return begin;
-  }
-  uint64_t Commit(int64_t unix_ms, const std::string& before = "") {
-    return Add(1, 0x80, Number((unix_ms - kYear2000Ms) * 1000) + "and more", before);
-  }
-  void Fill(size_t bytes) { Add(10, 0, std::string(bytes, '\xff')); }
-  template <typename T>
-  static std::string Number(T value) {
-    return std::string(reinterpret_cast<const char*>(&value), sizeof value);
-  }
-  // The rest of this file is not used.
-  void Switch() { Append(std::string(kFileOfLog - at_ % kFileOfLog, '\0')); }
-  const std::string& bytes() const { return bytes_; }
-  uint64_t start() const { return start_; }
-
- private:
-  void BeginPage(uint32_t left) {
-    std::string header(at_ % kFileOfLog == 0 ? 40 : 24, '\0');
-    memcpy(header.data() + 8, &at_, sizeof at_);
-    memcpy(header.data() + 16, &left, sizeof left);
-    Append(header);
-  }
-  void Append(const std::string& bytes) {
-    bytes_ += bytes;
-    at_ += bytes.size();
-  }
-  const uint64_t start_;
-  uint64_t at_;
-  uint64_t previous_ = 0;
-  std::string bytes_;
-};
 
 WalScan Scan(const LogWriter& log, uint64_t from, int64_t target_ms, size_t bytes = SIZE_MAX,
              size_t step = 777) {
@@ -138,6 +68,46 @@ TEST(WalScan, PiecesThatOverlapOrLack) {
   scan.Finish();
   EXPECT_EQ(scan.newest_ms(), kNoonMs + 2950);
   EXPECT_FALSE(scan.passed());
+}
+
+// Whether what `write` adds counts as probes, wherever a page or a file ends in it.
+void ExpectOnlyProbes(bool expected, const std::function<void(LogWriter&)>& write) {
+  for (const uint64_t start : {kFileOfLog, 2 * kFileOfLog - kWalPage}) {
+    for (size_t before = 7700; before < 8200; before += 8) {
+      LogWriter log(start);
+      log.Fill(before);
+      const uint64_t from = log.end();
+      log.Probe(700);
+      write(log);
+      log.Probe(701);
+      ASSERT_EQ(Scan(log, 0, 0).OnlyProbes(from, log.end()), expected) << before;
+      ASSERT_FALSE(Scan(log, 0, 0).OnlyProbes(start, log.end())) << before;
+      ASSERT_FALSE(Scan(log, 0, 0, log.bytes().size() - 8).OnlyProbes(from, log.end() - 8))
+          << "half a record";
+    }
+  }
+}
+
+TEST(WalScan, AServerWithoutClientsWritesOnlyProbes) {
+  ExpectOnlyProbes(true, [](LogWriter& log) {
+    log.Add(0, 0xE0, "redo");
+    log.Add(8, 0x10, std::string(24, 'r'));
+    log.Add(0, 0x10, std::string(88, 'c'));
+    log.Add(3, 0, "page");
+  });
+}
+
+TEST(WalScan, AnythingElseIsNoProbe) {
+  ExpectOnlyProbes(false, [](LogWriter& log) { log.Fill(30); });
+  ExpectOnlyProbes(false, [](LogWriter& log) { log.Fill(20'000); });
+  ExpectOnlyProbes(false, [](LogWriter& log) { log.CommitOf(650); });  // its rows are archived already
+  ExpectOnlyProbes(false, [](LogWriter& log) { log.CommitOf(0); });
+  ExpectOnlyProbes(false, [](LogWriter& log) { log.Add(1, 0x30, "prepared", "", 700); });
+  ExpectOnlyProbes(false, [](LogWriter& log) { log.Message(0, "mainstay", "backup"); });
+  ExpectOnlyProbes(false, [](LogWriter& log) { log.Message(0, "an_event", ""); });
+  ExpectOnlyProbes(false, [](LogWriter& log) { log.Add(0, 0x50, "end of a backup"); });
+  ExpectOnlyProbes(false, [](LogWriter& log) { log.Add(0, 0x70, "restore point"); });
+  ExpectOnlyProbes(false, [](LogWriter& log) { log.Switch(); });
 }
 
 TEST(WalScan, SettingsThatChanged) {
