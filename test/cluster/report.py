@@ -82,7 +82,7 @@ def cell(r):
 
 
 def table(runs):
-    """One row a case, one column an engine; what clients hardly notice in a list below. A figure stands there because a run measured it."""
+    """One row a case, one column an engine; what clients hardly notice is only counted. A figure stands there because a run measured it."""
     runs = {engine: runs[engine] for engine in ENGINES if engine in runs}
     found = {engine: {r["what"]: r for r in run["results"]} for engine, run in runs.items()}
     peers = {}
@@ -96,7 +96,7 @@ def table(runs):
     acknowledged, lost, unconfirmed, overlap = (sum(r.get(total) or 0 for run in runs.values() for r in run["results"]) for total in ("acknowledged", "lost", "unconfirmed", "overlap_ms"))
     lines += ["", f"**{acknowledged:,} writes acknowledged, {lost:,} lost**, besides {unconfirmed:,} unconfirmed; two primaries for {overlap:,} ms."]
     measured = sorted({f"{run['measured']}, profile {run['profile']}, lock {run['lock']}" for run in runs.values()})
-    return "\n".join([BEGIN, *lines, "", f"At most {QUIET:g} s: {'; '.join(quiet)}.", "", f"Measured {'; '.join(measured)}, on 2 cores.", END])
+    return "\n".join([BEGIN, *lines, "", f"{len(quiet)} other faults and changes cost at most {QUIET:g} s.", "", f"Measured {'; '.join(measured)}, on 2 cores.", END])
 
 
 def write_docs(results, o):
