@@ -29,6 +29,7 @@
 #include "agent/sidecar/fence_keeper.h"
 #include "agent/sidecar/outputs.h"
 #include "agent/sidecar/process.h"
+#include "agent/sidecar/reload.h"
 #include "agent/sidecar/signals.h"
 #include "agent/sidecar/start_memory.h"
 #include "agent/sidecar/view.h"
@@ -319,29 +320,21 @@ void RabbitAgent::Submit(const rpc::AdminCommand& command, std::function<void(rp
 }
 
 std::string RabbitAgent::Reload() {
-  LoadedConfig next = LoadConfig(options_.source, options_.environment);
+  const absl::StatusOr<Reloaded> next = ReloadConfig(options_, &config_, api_servers_.get(), &config_watch_);
   if (!next.ok()) {
-    journal_->Configured(next.Problems(), false);
-    refused_ = next.Problems();
+    refused_ = std::string(next.status().message());
+    journal_->Configured(refused_, false);
     return refused_;
   }
   refused_.clear();
-  const ConfigChange change = Compare(config_, next.config);
-  config_ = ApplyReload(config_, next.config);
-  SetLog(config_);
-  if (const absl::Status status = api_servers_->Configure(config_); !status.ok()) {
-    Log(mainstay::LogLevel::kError, "agent", "the HTTP port keeps its previous access settings",
-        {{"error", status}});
-  }
-  config_watch_.Watch(WatchedFiles(options_.source, config_));
   outputs_->Configure(config_);
   if (access_ != nullptr) access_->Configure(RelayOptions(config_));
   node_->Configure(config_);
   settings_->Configure(SettingsOf(config_));
-  origins_ = next.origin;
-  LogWarnings(next);
+  origins_ = next->loaded.origin;
+  LogWarnings(next->loaded);
   maintenance_->Configure(config_);
-  journal_->Configured(change.ToString(), true);
+  journal_->Configured(next->change.ToString(), true);
   KeepConfigInForce(options_.source, config_, options_.environment);
   return "";
 }

@@ -28,6 +28,7 @@
 #include "agent/sidecar/metrics.h"
 #include "agent/sidecar/outputs.h"
 #include "agent/sidecar/process.h"
+#include "agent/sidecar/reload.h"
 #include "agent/sidecar/role_publisher.h"
 #include "agent/sidecar/sentinel_port.h"
 #include "agent/sidecar/signals.h"
@@ -302,27 +303,15 @@ void Sidecar::End(int code) {
 // ---- reload ----
 
 std::string Sidecar::Reload() {
-  LoadedConfig next = LoadConfig(options_.source, options_.environment);
+  const absl::StatusOr<Reloaded> next =
+      ReloadConfig(options_, &config_, api_servers_.get(), &config_watch_, engine_.configure);
   if (!next.ok()) {
-    driver_->journal().Configured(next.Problems(), false);
-    driver_->SetRefused(RefusedWarning(next.Problems()));
-    return next.Problems();
+    std::string problem(next.status().message());
+    driver_->journal().Configured(problem, false);
+    driver_->SetRefused(RefusedWarning(problem));
+    return problem;
   }
-  const ConfigChange change = Compare(config_, next.config);
-  const Config config = ApplyReload(config_, next.config);
-  if (const absl::Status status = engine_.configure(config); !status.ok()) {
-    driver_->journal().Configured(std::string(status.message()), false);
-    driver_->SetRefused(RefusedWarning(std::string(status.message())));
-    return std::string(status.message());
-  }
-  config_ = config;
-  driver_->SetOrigins(next.origin);
-  SetLog(config_);
-  if (const absl::Status status = api_servers_->Configure(config_); !status.ok()) {
-    Log(mainstay::LogLevel::kError, "agent", "the HTTP port keeps its previous access settings",
-        {{"error", status}});
-  }
-  config_watch_.Watch(WatchedFiles(options_.source, config_));
+  driver_->SetOrigins(next->loaded.origin);
   metrics_->Configure(config_);
   outputs_->Configure(config_);
   driver_->engine_runner().SetProbe(config_.probe_interval, config_.probe_timeout, config_.hung_after);
@@ -334,11 +323,11 @@ std::string Sidecar::Reload() {
   driver_->Handle(election::DurabilityConfigured{config_.settings.durability});
   ++reloads_;
   driver_->SetDoubts(DoubtfulValues(config_));
-  LogWarnings(next);
+  LogWarnings(next->loaded);
   driver_->SetRefused("");
   KeepConfig();
-  driver_->journal().Configured(change.ToString(), true);
-  if (change.empty()) AwaitFiles();
+  driver_->journal().Configured(next->change.ToString(), true);
+  if (next->change.empty()) AwaitFiles();
   return "";
 }
 
