@@ -15,12 +15,13 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/config/schema.h"
+#include "agent/ctl/agent_verb.h"
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/broker_restore.h"
 #include "agent/ctl/certs_verbs.h"
 #include "agent/ctl/cluster.h"
 #include "agent/ctl/completion.h"
-#include "agent/ctl/config_and_log_verbs.h"
+#include "agent/ctl/config_edit_verbs.h"
 #include "agent/ctl/config_verbs.h"
 #include "agent/ctl/contexts.h"
 #include "agent/ctl/coordinator_backups.h"
@@ -30,11 +31,13 @@
 #include "agent/ctl/flags.h"
 #include "agent/ctl/grammar.h"
 #include "agent/ctl/list_options.h"
+#include "agent/ctl/logs_verb.h"
 #include "agent/ctl/names.h"
 #include "agent/ctl/plan_verbs.h"
 #include "agent/ctl/render.h"
 #include "agent/ctl/table.h"
 #include "agent/ctl/verbs.h"
+#include "lib/base/wall_clock.h"
 #include "lib/election/table.h"
 
 namespace mainstay::ctl {
@@ -160,6 +163,20 @@ std::string NeedsCoordinator(const CommandLine& p) {
                                ? "--pending needs a coordinator; add --coordinator ADDRESS"
                                : "";
   return *what == '\0' ? "" : absl::StrCat(what, "; nothing was done. Give --coordinator");
+}
+
+// "2h" from now, or a point of time with its zone; "" : 0. Returns "" or what is wrong.
+std::string ReadTime(const std::string& text, int64_t* unix_ms) {
+  if (text.empty()) return "";
+  if (const auto wait = agent::schema::ParseDurationText(text); wait && *wait > Duration::zero()) {
+    *unix_ms = UnixMillis() + *wait / std::chrono::milliseconds(1);
+    return "";
+  }
+  const std::optional<int64_t> at = ParseUtc(text);
+  if (!at || *at <= 0)
+    return absl::StrCat(text, " is not a valid time; write 2h, or 2027-01-31T03:00:00Z (or +01:00 for Z)");
+  *unix_ms = *at;
+  return "";
 }
 
 int ChangeCluster(CommandLine p, const Program& program) {

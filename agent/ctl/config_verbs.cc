@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "agent/config/accepted.h"
 #include "agent/config/queries.h"
 #include "agent/config/schema.h"
 #include "agent/ctl/server_check.h"
@@ -12,23 +11,6 @@
 
 namespace mainstay::ctl {
 namespace {
-
-// Loads; prints problems and warnings. False: not usable.
-bool Load(const AgentFlags& flags, const Program& program, agent::ConfigSource* source,
-          agent::LoadedConfig* loaded) {
-  const std::string wrong = ToSource(flags, source);
-  if (!wrong.empty()) {
-    *program.err << "mainstay: " << wrong << "\n";
-    return false;
-  }
-  *loaded = agent::LoadConfig(*source, program.environment);
-  for (const std::string& w : loaded->warnings) *program.err << "warning: " << w << "\n";
-  if (loaded->ok()) return true;
-  *program.err << loaded->Problems();
-  *program.err << loaded->problems.size() << (loaded->problems.size() == 1 ? " problem" : " problems")
-               << "\n";
-  return false;
-}
 
 constexpr char kDocsHead[] = R"(# Configuration
 
@@ -126,10 +108,26 @@ void SettingsTables(const google::protobuf::Descriptor* type, const std::string&
 
 }  // namespace
 
+bool LoadAndReport(const AgentFlags& flags, const Program& program, agent::ConfigSource* source,
+                   agent::LoadedConfig* loaded) {
+  const std::string wrong = ToSource(flags, source);
+  if (!wrong.empty()) {
+    *program.err << "mainstay: " << wrong << "\n";
+    return false;
+  }
+  *loaded = agent::LoadConfig(*source, program.environment);
+  for (const std::string& w : loaded->warnings) *program.err << "warning: " << w << "\n";
+  if (loaded->ok()) return true;
+  *program.err << loaded->Problems();
+  *program.err << loaded->problems.size() << (loaded->problems.size() == 1 ? " problem" : " problems")
+               << "\n";
+  return false;
+}
+
 int ConfigCheck(const AgentFlags& flags, const Program& program) {
   agent::ConfigSource source;
   agent::LoadedConfig loaded;
-  const bool good = Load(flags, program, &source, &loaded);
+  const bool good = LoadAndReport(flags, program, &source, &loaded);
   const std::string name = source.file.empty() ? "configuration" : source.file;
   std::vector<std::string> refused = RefusedByServer(loaded.config);
   if (const auto& metrics = loaded.config.metrics; good && !metrics.queries.empty()) {
@@ -145,7 +143,7 @@ int ConfigCheck(const AgentFlags& flags, const Program& program) {
 int ConfigPrint(const AgentFlags& flags, bool origin, const Program& program) {
   agent::ConfigSource source;
   agent::LoadedConfig loaded;
-  const bool ok = Load(flags, program, &source, &loaded);
+  const bool ok = LoadAndReport(flags, program, &source, &loaded);
   *program.out << agent::PrintConfig(loaded.config, origin ? &loaded.origin : nullptr);
   return ok ? kExitOk : kExitUsage;
 }
@@ -156,45 +154,6 @@ int ConfigDocs(const Program& program) {
   *program.out << kCoordinatorDocsHead;
   SettingsTables(v1::CoordinatorConfig::descriptor(), "### coordinator: ", "general", program);
   return kExitOk;
-}
-
-int RunAgent(const AgentFlags& flags, const Program& program) {
-  agent::ConfigSource source;
-  agent::LoadedConfig loaded;
-  if (!Load(flags, program, &source, &loaded)) {
-    // One typing error must not cost a member: it goes on as before and says in its status what is wrong.
-    if (loaded.problems.empty()) return kExitUsage;
-    loaded = agent::LoadAccepted(source, std::move(loaded), program.environment);
-    if (!loaded.ok()) {
-      *program.err << "nothing was started\n";
-      return kExitUsage;
-    }
-    *program.err << "starting with the configuration that worked last\n";
-  }
-  if (!program.run_agent) {
-    *program.err << "mainstay: this build has no agent\n";
-    return kExitFailed;
-  }
-  return program.run_agent(loaded, source);
-}
-
-int RunCoordinator(const AgentFlags& flags, const Program& program) {
-  agent::ConfigSource source;
-  if (const std::string wrong = ToSource(flags, &source); !wrong.empty()) {
-    *program.err << "mainstay: " << wrong << "\n";
-    return kExitUsage;
-  }
-  const agent::LoadedCoordinator loaded = agent::LoadCoordinator(source);
-  if (!loaded.ok()) {
-    *program.err << loaded.Problems() << loaded.problems.size()
-                 << (loaded.problems.size() == 1 ? " problem" : " problems") << "; nothing was started\n";
-    return kExitUsage;
-  }
-  if (!program.run_coordinator) {
-    *program.err << "mainstay: this build has no coordinator\n";
-    return kExitFailed;
-  }
-  return program.run_coordinator(loaded.settings, source);
 }
 
 }  // namespace mainstay::ctl

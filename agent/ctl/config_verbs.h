@@ -10,8 +10,10 @@ namespace mainstay::ctl {
 int ConfigCheck(const AgentFlags& flags, const Program& program);
 int ConfigPrint(const AgentFlags& flags, bool origin, const Program& program);
 int ConfigDocs(const Program& program);  // docs/CONFIGURATION.md
-int RunAgent(const AgentFlags& flags, const Program& program);
-int RunCoordinator(const AgentFlags& flags, const Program& program);
+
+// Loads the configuration; prints its problems and warnings. False: not usable.
+bool LoadAndReport(const AgentFlags& flags, const Program& program, agent::ConfigSource* source,
+                   agent::LoadedConfig* loaded);
 
 }  // namespace mainstay::ctl
 

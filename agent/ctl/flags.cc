@@ -196,7 +196,7 @@ void AddAgentFlags(CLI::App* app, CommandLine* p) {
   for (const NamedFlag& f : NamedFlags()) app->add_option(f.flag, p->agent.named[f.flag], f.help);
 }
 
-// Of config_and_log_verbs.h.
+// Of logs_verb.h and config_edit_verbs.h.
 void AddConfigAndLogs(CLI::App* root, CLI::App* config, CommandLine* p) {
   const auto verb = [p](CLI::App* parent, const char* name, const char* full, const char* help) {
     CLI::App* app = parent->add_subcommand(name, help);

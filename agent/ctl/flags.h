@@ -9,9 +9,10 @@
 #include "agent/ctl/agent_flags.h"
 #include "agent/ctl/backup_verbs.h"
 #include "agent/ctl/certs_verbs.h"
-#include "agent/ctl/config_and_log_verbs.h"
+#include "agent/ctl/config_edit_verbs.h"
 #include "agent/ctl/config_verbs.h"
 #include "agent/ctl/ctl.h"
+#include "agent/ctl/logs_verb.h"
 #include "agent/ctl/plan_verbs.h"
 #include "lib/rpc/port/port.h"
 

@@ -389,6 +389,11 @@ bool Confirmed(const std::string& question, const std::string& typed, const Comm
   return typed.empty() ? answer == "y" || answer == "Y" || answer == "yes" : answer == typed;
 }
 
+int PrintFailure(const Program& program, const char* verb, int code, const std::string& text) {
+  *program.err << "mainstay " << verb << ": " << text << "\n";
+  return code;
+}
+
 int RunAdminVerb(rpc::AdminCommand command, const Common& common, const Program& program) {
   return Run(std::move(command), common, program).Go();
 }

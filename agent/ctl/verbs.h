@@ -18,6 +18,9 @@ bool CanLose(const rpc::AdminCommand& command);
 bool Confirmed(const std::string& question, const std::string& typed, const Common& common,
                const Program& program);
 
+// Prints "mainstay VERB: TEXT" on standard error. Returns `code`.
+int PrintFailure(const Program& program, const char* verb, int code, const std::string& text);
+
 // Finds who must be asked, asks for confirmation where it
 // is due, calls, waits for the end. Returns the exit code.
 int RunAdminVerb(rpc::AdminCommand command, const Common& common, const Program& program);

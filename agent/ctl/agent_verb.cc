@@ -1,0 +1,51 @@
+#include "agent/ctl/agent_verb.h"
+
+#include <ostream>
+#include <string>
+#include <utility>
+
+#include "agent/config/accepted.h"
+#include "agent/ctl/config_verbs.h"
+
+namespace mainstay::ctl {
+
+int RunAgent(const AgentFlags& flags, const Program& program) {
+  agent::ConfigSource source;
+  agent::LoadedConfig loaded;
+  if (!LoadAndReport(flags, program, &source, &loaded)) {
+    // One typing error must not cost a member: it goes on as before and says in its status what is wrong.
+    if (loaded.problems.empty()) return kExitUsage;
+    loaded = agent::LoadAccepted(source, std::move(loaded), program.environment);
+    if (!loaded.ok()) {
+      *program.err << "nothing was started\n";
+      return kExitUsage;
+    }
+    *program.err << "starting with the configuration that worked last\n";
+  }
+  if (!program.run_agent) {
+    *program.err << "mainstay: this build has no agent\n";
+    return kExitFailed;
+  }
+  return program.run_agent(loaded, source);
+}
+
+int RunCoordinator(const AgentFlags& flags, const Program& program) {
+  agent::ConfigSource source;
+  if (const std::string wrong = ToSource(flags, &source); !wrong.empty()) {
+    *program.err << "mainstay: " << wrong << "\n";
+    return kExitUsage;
+  }
+  const agent::LoadedCoordinator loaded = agent::LoadCoordinator(source);
+  if (!loaded.ok()) {
+    *program.err << loaded.Problems() << loaded.problems.size()
+                 << (loaded.problems.size() == 1 ? " problem" : " problems") << "; nothing was started\n";
+    return kExitUsage;
+  }
+  if (!program.run_coordinator) {
+    *program.err << "mainstay: this build has no coordinator\n";
+    return kExitFailed;
+  }
+  return program.run_coordinator(loaded.settings, source);
+}
+
+}  // namespace mainstay::ctl
