@@ -60,8 +60,8 @@ rpc::AdminAnswer AnswerOf(const absl::Status& status) {
 
 std::vector<std::string> WorkSentences(const MaintainerStatus& s) {
   std::vector<std::string> out;
-  if (s.memory) {
-    const ClusterPlan& m = *s.memory;
+  if (s.cluster_plan) {
+    const ClusterPlan& m = *s.cluster_plan;
     if (m.bootstrap) out.push_back(absl::StrCat("founding by ", m.bootstrap->name));
     if (m.repair)
       out.push_back(absl::StrCat("repair of ", m.repair->name, ": ", ToString(m.repair->step),
@@ -108,7 +108,7 @@ void ClusteredNode::Begin(NodePort* node) {
       std::make_unique<ShimBroker>(parts_.loop, node, config_.shim_socket, config_.rabbitmq.stop_timeout);
   maintainer_ = std::make_shared<rabbitmq::cluster::Maintainer>(
       MakeOptions(),
-      rabbitmq::cluster::Maintainer::Ports{parts_.stores.lock.get(), parts_.stores.memory.get(),
+      rabbitmq::cluster::Maintainer::Ports{parts_.stores.lock.get(), parts_.stores.plan_store.get(),
                                            broker_.get(), parts_.peers.get(), &session_});
   if (const absl::Status status = maintainer_->Start(); !status.ok()) {
     // The volume is not there or the note is damaged: said, and the broker is left as it is.
@@ -178,7 +178,8 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
   if (maintainer_ == nullptr)
     return done({AdminStatus::kFailed, "the maintenance could not begin: see the log"});
   const MaintainerStatus s = maintainer_->Status();
-  const bool out = s.memory && !s.memory->cluster_id.empty() && s.memory->Find(config_.name) == nullptr;
+  const bool out =
+      s.cluster_plan && !s.cluster_plan->cluster_id.empty() && s.cluster_plan->Find(config_.name) == nullptr;
   if (command.verb == rpc::AdminVerb::kUnfence && out && !s.facts.blank)
     return done(
         {AdminStatus::kRefused, absl::StrCat(config_.name, " was removed from the cluster: `mainstay reinit ",
@@ -193,7 +194,7 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
         {AdminStatus::kRefused, absl::StrCat("RabbitMQ has no primary: ", rpc::ToString(command.verb),
                                              " does not apply; use restart, fence (drain), unfence, reinit, "
                                              "forget, failover --accept-loss (a forced boot) or reload")});
-  if (!s.memory || s.memory->cluster_id.empty())
+  if (!s.cluster_plan || s.cluster_plan->cluster_id.empty())
     return done({AdminStatus::kRefused, "no cluster is on record yet: nothing to remove or reinitialize"});
   if (!s.leading)
     return done({AdminStatus::kRefused,
@@ -205,11 +206,11 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
         {AdminStatus::kRefused,
          "a forced boot may lose data that only other members have: add --accept-loss, and name the member"});
   if (reinitialize)
-    return AskLeader({.kind = Request::Kind::kReinitialize, .confirm = s.memory->cluster_id},
+    return AskLeader({.kind = Request::Kind::kReinitialize, .confirm = s.cluster_plan->cluster_id},
                      std::move(done));
   if (force)
     return AskLeader(
-        {.kind = Request::Kind::kForceBoot, .name = command.target, .confirm = s.memory->cluster_id},
+        {.kind = Request::Kind::kForceBoot, .name = command.target, .confirm = s.cluster_plan->cluster_id},
         [done = std::move(done)](rpc::AdminAnswer answer) {
           // The command line waits for a new primary after "accepted".
           if (answer.status == AdminStatus::kAccepted) answer.status = AdminStatus::kDone;
@@ -223,7 +224,7 @@ void ClusteredNode::FillStatus(rpc::StatusView* view) {
   if (maintainer_ == nullptr) return;
   const MaintainerStatus s = maintainer_->Status();
   view->leader = s.leading ? config_.name : s.leader;
-  if (s.memory) view->epoch = s.memory->epoch;
+  if (s.cluster_plan) view->epoch = s.cluster_plan->epoch;
   // The coordinator keeps its plans beside it.
   view->lock.where = parts_.stores.lock->Describe();
   view->lock.health = view->leader.empty() ? rpc::LockHealth::kUnknown : rpc::LockHealth::kOk;
@@ -255,7 +256,7 @@ void ClusteredNode::WriteMetrics(metrics::Writer& w) {
   w.Family("mainstay_rabbitmq_maintenance_leader", metrics::Type::kGauge,
            "1 while this agent does the cluster's maintenance.");
   w.Sample(s.leading ? 1 : 0);
-  const ClusterPlan m = s.memory.value_or(ClusterPlan());
+  const ClusterPlan m = s.cluster_plan.value_or(ClusterPlan());
   w.Family("mainstay_rabbitmq_maintenance_work", metrics::Type::kGauge,
            "1 while this kind of work on the cluster is under way.");
   w.Sample({{"work", "founding"}}, m.bootstrap ? 1 : 0);

@@ -1,5 +1,5 @@
 // The care for a node that is a member of a cluster: lib/rabbitmq/cluster's Maintainer on this agent's shim,
-// stores and peers. It bootstraps, joins, repairs and restarts; losing the lock, the memory or the leader stops no broker.
+// stores and peers. It bootstraps, joins, repairs and restarts; losing the lock, the cluster plan or the leader stops no broker.
 //
 // Thread rules: made, called and destroyed on the loop; Facts by any thread.
 #ifndef MAINSTAY_AGENT_RABBITMQ_CLUSTERED_NODE_H_
@@ -21,10 +21,10 @@
 
 namespace mainstay::agent {
 
-// The lock and, beside it, the memory; `kube` is null for files.
+// The lock and, beside it, the cluster plan; `kube` is null for files.
 struct MaintenanceStores {
   std::unique_ptr<kube::Client> kube;
-  std::unique_ptr<lease::Store> lock, memory;
+  std::unique_ptr<lease::Store> lock, plan_store;
 };
 absl::StatusOr<MaintenanceStores> BuildMaintenanceStores(const Config& config);
 

@@ -32,15 +32,15 @@ inline void FuzzMaintenance(const uint8_t* data, size_t size) {
   if (const auto note = DecodeNote(text); note.ok() && *DecodeNote(EncodeNote(*note)) != *note) std::abort();
   const auto facts = DecodeFacts(text);
   if (facts.ok() && *DecodeFacts(EncodeFacts(*facts)) != *facts) std::abort();
-  const auto memory = DecodeClusterPlan(Signed(text));
-  if (!memory.ok()) return;
-  if (*DecodeClusterPlan(EncodeClusterPlan(*memory)) != *memory) std::abort();
+  const auto cluster_plan = DecodeClusterPlan(Signed(text));
+  if (!cluster_plan.ok()) return;
+  if (*DecodeClusterPlan(EncodeClusterPlan(*cluster_plan)) != *cluster_plan) std::abort();
   View view;
   view.self = "n1";
-  view.epoch = memory->epoch;
-  for (const MemberEntry& e : memory->members) view.members.push_back({.name = e.name, .node = e.node});
-  (void)Plan(view, *memory, Settings());
-  (void)Findings(view, *memory);
+  view.epoch = cluster_plan->epoch;
+  for (const MemberEntry& e : cluster_plan->members) view.members.push_back({.name = e.name, .node = e.node});
+  (void)Plan(view, *cluster_plan, Settings());
+  (void)Findings(view, *cluster_plan);
 }
 
 }  // namespace mainstay::rabbitmq::cluster

@@ -1,4 +1,4 @@
-// The memory of a RabbitMQ cluster: what must be remembered so that a cluster is bootstrapped once, repaired once,
+// The plan of a RabbitMQ cluster: what must be remembered so that a cluster is bootstrapped once, repaired once,
 // and never has two nodes down by our hand. One document in the lock's store, beside the lock itself; changed
 // by the maintenance leader alone, by compare-and-swap.
 //
@@ -104,7 +104,7 @@ const char* ToString(RepairStep step);
 const char* ToString(RemovalStep step);
 const char* ToString(TokenPhase phase);
 
-std::string EncodeClusterPlan(const ClusterPlan& memory);
+std::string EncodeClusterPlan(const ClusterPlan& cluster_plan);
 absl::StatusOr<ClusterPlan> DecodeClusterPlan(absl::string_view text);
 
 }  // namespace mainstay::rabbitmq::cluster

@@ -43,7 +43,7 @@ void OfQueues(const Case& c, std::vector<std::string>* out) {
 
 }  // namespace
 
-std::vector<std::string> Findings(const View& view, const std::optional<ClusterPlan>& memory) {
+std::vector<std::string> Findings(const View& view, const std::optional<ClusterPlan>& cluster_plan) {
   std::vector<std::string> out;
   for (const MemberFacts& f : view.members) {
     if (!f.named)
@@ -53,16 +53,18 @@ std::vector<std::string> Findings(const View& view, const std::optional<ClusterP
                                  f.name, "`"));
     else if (!f.heard)
       out.push_back(absl::StrCat("the agent of ", f.name, " does not answer"));
-    if (f.ready() && memory && !memory->cluster_id.empty() && f.cluster_id != memory->cluster_id)
+    if (f.ready() && cluster_plan && !cluster_plan->cluster_id.empty() &&
+        f.cluster_id != cluster_plan->cluster_id)
       out.push_back(absl::StrCat("second cluster: ", f.name, " belongs to ", f.cluster_id,
-                                 ", but the recorded one is ", memory->cluster_id, "; it gets no clients"));
+                                 ", but the recorded one is ", cluster_plan->cluster_id,
+                                 "; it gets no clients"));
   }
   CutsNow(view, &out);
-  if (memory) {
+  if (cluster_plan) {
     const Settings settings;
-    OfQueues(Case{view, *memory, settings}, &out);
-    if (memory->members.size() % 2 == 0 && !memory->members.empty())
-      out.push_back(absl::StrCat(memory->members.size(),
+    OfQueues(Case{view, *cluster_plan, settings}, &out);
+    if (cluster_plan->members.size() % 2 == 0 && !cluster_plan->members.empty())
+      out.push_back(absl::StrCat(cluster_plan->members.size(),
                                  " members: an even number adds no fault tolerance; use an odd number"));
   }
   return out;

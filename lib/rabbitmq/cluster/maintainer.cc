@@ -44,7 +44,7 @@ void Maintainer::Stop() {
     stop_ = true;
   }
   wake_.notify_all();
-  ports_.memory->Interrupt();
+  ports_.plan_store->Interrupt();
   if (thread_.joinable()) thread_.join();
 }
 
@@ -52,9 +52,9 @@ void Maintainer::Run() {
   while (true) {
     const MonoTime next = BootClock().Now() + options_.tick;
     Tick();
-    // The rest of the tick: until the memory changes.
+    // The rest of the tick: until the cluster plan changes.
     if (BootClock().Now() < next) {
-      if (const auto change = ports_.memory->Await(watched_, next, options_.store)) Hear(*change);
+      if (const auto change = ports_.plan_store->Await(watched_, next, options_.store)) Hear(*change);
     }
     std::unique_lock<std::mutex> lock(mutex_);
     const Duration left = next - BootClock().Now();
@@ -81,7 +81,7 @@ void Maintainer::Tick() {
   Lead(facts);
 }
 
-// ---- the memory ----
+// ---- the cluster plan ----
 
 void Maintainer::Take(const lease::StoreAnswer& answer) {
   read_at_ = BootClock().Now();
@@ -101,33 +101,33 @@ void Maintainer::Take(const lease::StoreAnswer& answer) {
       return;
   }
   cell_ = Cell{.known = true, .version = answer.version};
-  absl::StatusOr<ClusterPlan> memory = DecodeClusterPlan(answer.document.state);
-  if (memory.ok()) {
-    highest_epoch_ = std::max(highest_epoch_, memory->epoch);
-    if (memory->bootstrap) seen_bootstrap_ = memory->bootstrap->nonce;
-    cell_.memory = *std::move(memory);
+  absl::StatusOr<ClusterPlan> cluster_plan = DecodeClusterPlan(answer.document.state);
+  if (cluster_plan.ok()) {
+    highest_epoch_ = std::max(highest_epoch_, cluster_plan->epoch);
+    if (cluster_plan->bootstrap) seen_bootstrap_ = cluster_plan->bootstrap->nonce;
+    cell_.cluster_plan = *std::move(cluster_plan);
   } else {
-    cell_.problem = std::string(memory.status().message());
+    cell_.problem = std::string(cluster_plan.status().message());
   }
 }
 
-// A watch lags behind what was written here since: taken for the memory, it let the next write fail.
+// A watch lags behind what was written here since: taken for the cluster plan, it let the next write fail.
 void Maintainer::Hear(const lease::StoreAnswer& change) {
   if (change.outcome != lease::StoreOutcome::kUnknown) watched_ = change.version;
   if (change.outcome == lease::StoreOutcome::kUnknown || change.version != cell_.version) cell_.known = false;
 }
 
-void Maintainer::ReadClusterPlan() { Take(ports_.memory->Read(BootClock().Now() + options_.store)); }
+void Maintainer::ReadClusterPlan() { Take(ports_.plan_store->Read(BootClock().Now() + options_.store)); }
 
 absl::Status Maintainer::WriteClusterPlan(const ClusterPlan& next) {
   lease::Document document;
   document.state = EncodeClusterPlan(next);
   const MonoTime deadline = BootClock().Now() + options_.store;
   const lease::StoreAnswer answer = cell_.version.empty()
-                                        ? ports_.memory->Create(document, deadline)
-                                        : ports_.memory->Update(document, cell_.version, deadline);
+                                        ? ports_.plan_store->Create(document, deadline)
+                                        : ports_.plan_store->Update(document, cell_.version, deadline);
   if (answer.outcome == lease::StoreOutcome::kOk) {
-    cell_ = Cell{.known = true, .version = answer.version, .memory = next};
+    cell_ = Cell{.known = true, .version = answer.version, .cluster_plan = next};
     return absl::OkStatus();
   }
   cell_.known = false;  // read again before anything else is done
@@ -140,9 +140,9 @@ absl::Status Maintainer::WriteClusterPlan(const ClusterPlan& next) {
 MemberInput Maintainer::MakeOwn(const MemberFacts& facts) const {
   MemberInput own;
   own.facts = facts;
-  own.memory_known = cell_.known;
+  own.cluster_plan_known = cell_.known;
   // What was read before and cannot be read now is no order.
-  if (cell_.known) own.memory = cell_.memory;
+  if (cell_.known) own.cluster_plan = cell_.cluster_plan;
   own.drained_here = disk_.note().drained;
   own.draining_for = BootClock().Now() - drain_began_;
   own.forced = forced_ || (marked_ && !(facts.khepri && facts.broker != Broker::kStopped));
@@ -154,7 +154,7 @@ MemberInput Maintainer::MakeOwn(const MemberFacts& facts) const {
 
 // False: it is out of the cluster already, where its data are worth nothing.
 bool Maintainer::TakeBack(const MemberFacts& facts) {
-  const std::optional<ClusterPlan>& plan = cell_.memory;
+  const std::optional<ClusterPlan>& plan = cell_.cluster_plan;
   if (plan && facts.wants(RestartKind::kReinitialize) &&
       (plan->Forgotten(facts.name, facts.disk) || plan->Find(facts.name) == nullptr))
     return false;
@@ -203,7 +203,8 @@ absl::Status Maintainer::TurnOwn(MemberFacts* facts) {
   facts->declined = declined_;
   facts->seen_bootstrap = seen_bootstrap_;
   // Over, or taken back: the next one is another.
-  if (cell_.known && !(cell_.memory && cell_.memory->force_boot)) marked_ = forced_ = queues_alone_ = false;
+  if (cell_.known && !(cell_.cluster_plan && cell_.cluster_plan->force_boot))
+    marked_ = forced_ = queues_alone_ = false;
   Act act = Decide(MakeOwn(*facts));
   if (act.kind != Act::Kind::kNothing) {
     // Nothing is done on an old reading.
@@ -231,7 +232,7 @@ void Maintainer::Publish(const MemberFacts& facts, const Act& act) {
   published_at_ = BootClock().Now();
   status_.facts = facts;
   ShowRequestLocked();
-  status_.memory = cell_.memory;
+  status_.cluster_plan = cell_.cluster_plan;
   status_.own_row = act.row;
   status_.own_sentence = act.sentence;
   status_.in_service = act.in_service;
@@ -279,7 +280,8 @@ absl::Status Maintainer::Carry(const Act& act, const MemberFacts& facts) {
       queues_alone_ = true;
       return absl::OkStatus();
     case Act::Kind::kSetIdentity:
-      return control_.SetIdentity(cell_.memory ? cell_.memory->cluster_id : "", options_.elector.cluster);
+      return control_.SetIdentity(cell_.cluster_plan ? cell_.cluster_plan->cluster_id : "",
+                                  options_.elector.cluster);
   }
   return absl::OkStatus();
 }

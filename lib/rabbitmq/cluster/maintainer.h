@@ -1,12 +1,12 @@
 // The maintenance of one member: polls its broker each second, decides about it (member.h), and, while it
 // holds the lease, about the cluster (plan.h), and carries it out.
 //
-//   Maintainer m(options, {lock, memory, broker, peers, caller});
+//   Maintainer m(options, {lock, plan_store, broker, peers, caller});
 //   MAINSTAY_RETURN_IF_ERROR(m.Start());
 //   ... m.Facts() for the peers; m.RequestRestart(), m.Ask() for people ...
 //   m.Stop();
 //
-// The broker is never stopped because the lock, the memory or the agent is gone: Stop ends this, not the
+// The broker is never stopped because the lock, the cluster plan or the agent is gone: Stop ends this, not the
 // broker. Thread rules: Start and Stop by one owner; the rest by any thread, at once. Threads of its own:
 // one, and the elector's. What it was given is used by these alone until Stop has returned.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_MAINTAINER_H_
@@ -47,7 +47,7 @@ struct MaintainerOptions {
   lease::ElectorOptions elector;  // act: more than a call's deadline (3 s)
   Duration tick = std::chrono::seconds(1);
   Duration ask = std::chrono::milliseconds(1000);    // a peer's answer
-  Duration store = std::chrono::milliseconds(2500);  // one request to the memory's store
+  Duration store = std::chrono::milliseconds(2500);  // one request to the cluster plan's store
   Duration stand_again = std::chrono::seconds(20);   // after the lead was given up
   // One line for each thing that was done or decided, for the log and the audit.
   std::function<void(const char* row, const std::string& sentence)> log;
@@ -60,7 +60,7 @@ struct MaintainerStatus {
   std::string own_row, own_sentence;
   bool in_service = true;
   MemberFacts facts;
-  std::optional<ClusterPlan> memory;
+  std::optional<ClusterPlan> cluster_plan;
   std::string trouble;                // what failed last; "": nothing
   std::vector<std::string> findings;  // the leader's
   std::string requested;              // RequestRestart, in words, until it is over
@@ -70,7 +70,7 @@ class Maintainer {
  public:
   struct Ports {
     lease::Store* lock;
-    lease::Store* memory;
+    lease::Store* plan_store;
     BrokerPort* broker;
     PeersPort* peers;
     erlang::Caller* caller;  // to the own broker
@@ -101,10 +101,10 @@ class Maintainer {
   void Ask(Request request, std::function<void(absl::Status)> done);
 
  private:
-  struct Cell {  // the memory as it was last read
+  struct Cell {  // the cluster plan as it was last read
     bool known = false;
     std::string version;
-    std::optional<ClusterPlan> memory;
+    std::optional<ClusterPlan> cluster_plan;
     std::string problem;
   };
   struct PendingRequest {

@@ -49,8 +49,9 @@ View Maintainer::Gather(const MemberFacts& own) {
   view.epoch = elector_->CurrentPermission().epoch();
   view.nonce = RandomHex(8);
   std::vector<MaintainerOptions::Peer> all = members_;
-  if (cell_.memory)  // whoever is on record and not in the configuration any more is one that does not answer
-    for (const MemberEntry& e : cell_.memory->members)
+  if (cell_
+          .cluster_plan)  // whoever is on record and not in the configuration any more is one that does not answer
+    for (const MemberEntry& e : cell_.cluster_plan->members)
       if (std::none_of(all.begin(), all.end(), [&](const auto& p) { return p.name == e.name; }))
         all.push_back({e.name, e.node});
   std::vector<std::string> names;
@@ -97,7 +98,7 @@ View Maintainer::Gather(const MemberFacts& own) {
 
 // Who is asked to leave may wait for long, and all classic queues are listed to know what only it has.
 void Maintainer::AddOnlyCopies(View* view) {
-  const std::vector<std::string> nodes = LeavingNodes(*view, cell_.memory);
+  const std::vector<std::string> nodes = LeavingNodes(*view, cell_.cluster_plan);
   const MonoTime now = BootClock().Now();
   if (!view->request && nodes == only_copies_of_ && now - only_copies_at_ < kOnlyCopiesFresh) {
     view->only_copies = only_copies_;
@@ -210,7 +211,7 @@ void Maintainer::Lead(const MemberFacts& own) {
   if (!cell_.known) return;  // what is on record is not known: nothing is done
   TakeMembers();
   const View view = Gather(own);
-  const Step step = Plan(view, cell_.memory, options_.settings);
+  const Step step = Plan(view, cell_.cluster_plan, options_.settings);
   LogDecision(step.row, step.sentence);
   const MonoTime now = BootClock().Now();
   absl::Status done = absl::OkStatus();
@@ -226,7 +227,7 @@ void Maintainer::Lead(const MemberFacts& own) {
       LogDecision(step.row, absl::StrCat("failed, tried again: ", done.message()));
     }
   }
-  std::vector<std::string> findings = Findings(view, cell_.memory);
+  std::vector<std::string> findings = Findings(view, cell_.cluster_plan);
   const std::lock_guard<std::mutex> lock(mutex_);
   status_.row = step.row;
   status_.sentence = step.sentence;

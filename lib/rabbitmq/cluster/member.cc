@@ -35,7 +35,7 @@ bool Unconfirmed(const MemberInput& o) {
 
 // A person confirmed that it goes on without the others.
 bool Forced(const MemberInput& o) {
-  const std::optional<NamedDisk>& boot = o.memory->force_boot;
+  const std::optional<NamedDisk>& boot = o.cluster_plan->force_boot;
   return boot && boot->name == o.facts.name && boot->disk == o.facts.disk;
 }
 
@@ -43,31 +43,32 @@ bool Forced(const MemberInput& o) {
 // other cluster, whatever it calls itself.
 bool SameMembers(const MemberInput& o) {
   const std::vector<std::string>& nodes = o.facts.nodes;
-  const std::vector<MemberEntry>& members = o.memory->members;
+  const std::vector<MemberEntry>& members = o.cluster_plan->members;
   const bool all = std::all_of(members.begin(), members.end(), [&](const MemberEntry& e) {
     return e.state == MemberState::kJoining || std::find(nodes.begin(), nodes.end(), e.node) != nodes.end();
   });
   const bool only = std::all_of(nodes.begin(), nodes.end(), [&](const std::string& node) {
     return std::any_of(members.begin(), members.end(), [&](const auto& e) { return e.node == node; });
   });
-  return o.facts.marker == o.memory->cluster_id && !members.empty() && all && only;
+  return o.facts.marker == o.cluster_plan->cluster_id && !members.empty() && all && only;
 }
 
 // It requested a reinit, and its former self is out of the cluster: only now are its data worth nothing. A
 // plan that was rebuilt does not know whom it forgot, but who is a member.
 bool Reinitializes(const MemberInput& o) {
   const MemberFacts& f = o.facts;
-  if (!f.wants(RestartKind::kReinitialize) || !o.memory_known || !o.memory || o.memory->cluster_id.empty())
+  if (!f.wants(RestartKind::kReinitialize) || !o.cluster_plan_known || !o.cluster_plan ||
+      o.cluster_plan->cluster_id.empty())
     return false;
-  return o.memory->Forgotten(f.name, f.disk) ||
-         (f.marker == o.memory->cluster_id && o.memory->Find(f.name) == nullptr);
+  return o.cluster_plan->Forgotten(f.name, f.disk) ||
+         (f.marker == o.cluster_plan->cluster_id && o.cluster_plan->Find(f.name) == nullptr);
 }
 
 Act StartWithData(const MemberInput& o) {
   const MemberFacts& f = o.facts;
-  if (!o.memory)
+  if (!o.cluster_plan)
     return Start("start.data", "has data: starts without waiting for the lock or a leader", f.begun);
-  const ClusterPlan& m = *o.memory;
+  const ClusterPlan& m = *o.cluster_plan;
   if (m.Forgotten(f.name, f.disk))
     return Rest(
         "stay.forgotten",
@@ -98,19 +99,19 @@ Act WhileStopped(const MemberInput& o) {
     return Make(Kind::kWipe, "wipe.anew",
                 "reinit: it has left the cluster, deletes its data and joins again");
   if (!f.blank && Unconfirmed(o)) {
-    if (!o.memory_known)
+    if (!o.cluster_plan_known)
       return Rest("wait.memory", "its join was never confirmed, and the cluster plan cannot be read: waits");
-    const MemberEntry* entry = o.memory ? o.memory->Find(f.name) : nullptr;
+    const MemberEntry* entry = o.cluster_plan ? o.cluster_plan->Find(f.name) : nullptr;
     if (!Mine(o, entry) || entry->state != MemberState::kMember)
       return Make(Kind::kWipe, "wipe.unconfirmed",
                   "its join was interrupted: deletes the partial data and joins again");
   }
   if (!f.blank) return StartWithData(o);
-  if (!o.memory_known)
+  if (!o.cluster_plan_known)
     return Rest("wait.memory",
                 "blank, and the cluster plan cannot be read: waits rather than create a second cluster");
-  if (!o.memory) return Rest("wait.leader", "blank: waits for a maintenance leader");
-  const ClusterPlan& m = *o.memory;
+  if (!o.cluster_plan) return Rest("wait.leader", "blank: waits for a maintenance leader");
+  const ClusterPlan& m = *o.cluster_plan;
   if (m.cluster_id.empty()) {
     if (m.bootstrap && m.bootstrap->name == f.name && m.bootstrap->disk == f.disk && m.bootstrap->confirmed)
       return Start("start.found", "bootstraps the cluster", DataOrigin::kBootstrap);
@@ -141,7 +142,7 @@ std::string RestartDanger(const MemberFacts& f) {
 // Its part of a restart for which it has the token. Nothing: no token.
 std::optional<Act> WithToken(const MemberInput& o) {
   const MemberFacts& f = o.facts;
-  const std::optional<Token>& t = o.memory->token;
+  const std::optional<Token>& t = o.cluster_plan->token;
   if (!t || t->phase != TokenPhase::kGranted || t->name != f.name || t->disk != f.disk || t->start != f.start)
     return std::nullopt;
   // A token without a request heals a partition. The node sees no peer to hand its queues to, so it does not drain.
@@ -165,7 +166,7 @@ std::optional<Act> WithToken(const MemberInput& o) {
 
 std::optional<Act> WhileRemoved(const MemberInput& o) {
   const MemberFacts& f = o.facts;
-  const std::optional<Removal>& r = o.memory->removal;
+  const std::optional<Removal>& r = o.cluster_plan->removal;
   if (!r || r->name != f.name) return std::nullopt;
   if (!r->id.empty() && r->id == f.declined) {
     const char* const sentence = "stays a member: the removal was cancelled";
@@ -173,7 +174,7 @@ std::optional<Act> WhileRemoved(const MemberInput& o) {
     return f.broker == Broker::kPaused ? Make(Kind::kStop, "removal.back", sentence)
                                        : Rest("removal.back", sentence);
   }
-  if (r->step >= RemovalStep::kStop && o.memory->LeavesPair())
+  if (r->step >= RemovalStep::kStop && o.cluster_plan->LeavesPair())
     return f.ready()
                ? Make(Kind::kStopApp, "removal.stop", "its replicas are elsewhere: stops serving permanently")
                : Rest("removal.leave", "has stopped; its process ends when the other member goes on alone");
@@ -189,8 +190,8 @@ std::optional<Act> WhileRemoved(const MemberInput& o) {
 
 Act WhileRunning(const MemberInput& o) {
   const MemberFacts& f = o.facts;
-  if (!o.memory) return Rest("run", "runs");
-  const ClusterPlan& m = *o.memory;
+  if (!o.cluster_plan) return Rest("run", "runs");
+  const ClusterPlan& m = *o.cluster_plan;
   // One of the others went on alone (a forced boot): a majority that has its data would be a second cluster.
   if ((f.khepri || f.broker == Broker::kPaused) && m.Forgotten(f.name, f.disk) && !Mine(o, m.Find(f.name))) {
     Act out =

@@ -1,4 +1,4 @@
-// What a member's agent does with its own broker: out of its own facts and the memory as it was last read. No
+// What a member's agent does with its own broker: out of its own facts and the cluster plan as it was last read. No
 // leader is asked, so a broker with data starts whether or not a leader, a lock or the API server is there.
 // Pure.
 //
@@ -20,9 +20,9 @@ inline constexpr Duration kDrainTime = std::chrono::seconds(60);
 
 struct MemberInput {
   MemberFacts facts;  // heard
-  // The memory: nothing: it could not be read. A memory without content: it is not there.
-  bool memory_known = false;
-  std::optional<ClusterPlan> memory;
+  // Not known: the cluster plan could not be read. Known but empty: there is none.
+  bool cluster_plan_known = false;
+  std::optional<ClusterPlan> cluster_plan;
   bool ending = false;                 // the pod ends: once stopped, the broker stays down
   bool drained_here = false;           // this agent drained it (not a person with rabbitmqctl)
   Duration draining_for = kDrainTime;  // since this agent asked the broker to drain; longer ago: any time

@@ -56,22 +56,22 @@ const char* ToString(Step::Kind kind) {
   return "";
 }
 
-Step Plan(const View& view, const std::optional<ClusterPlan>& memory, const Settings& settings) {
-  if (!memory) return PlanWithoutMemory(view, view.epoch);
-  const Case c{view, *memory, settings};
-  if (memory->epoch > view.epoch)
+Step Plan(const View& view, const std::optional<ClusterPlan>& cluster_plan, const Settings& settings) {
+  if (!cluster_plan) return PlanFromScratch(view, view.epoch);
+  const Case c{view, *cluster_plan, settings};
+  if (cluster_plan->epoch > view.epoch)
     return Execute(
         Step::Kind::kYield, "superseded",
-        absl::StrCat("the cluster plan was written under epoch ", memory->epoch, ", this leader has ",
+        absl::StrCat("the cluster plan was written under epoch ", cluster_plan->epoch, ", this leader has ",
                      view.epoch, ": seeks re-election under a higher epoch"));
-  if (memory->epoch < view.epoch) {
-    ClusterPlan next = *memory;
+  if (cluster_plan->epoch < view.epoch) {
+    ClusterPlan next = *cluster_plan;
     next.epoch = view.epoch;
     return Record("claim",
                   "a new maintenance leader: late writes of the previous one are refused from now on",
                   std::move(next));
   }
-  if (memory->cluster_id.empty()) return PlanBootstrap(c);
+  if (cluster_plan->cluster_id.empty()) return PlanBootstrap(c);
   for (auto* row : {AnswerRequest, Learn, Lead, ContinueToken, Repairs, ContinueRemoval, HealPartition,
                     GrantToken, KeepReplicas, BeginReinitialize, RebalanceDue}) {
     if (std::optional<Step> step = row(c)) return *std::move(step);

@@ -1,10 +1,10 @@
 // What the maintenance leader does next: one step with its sentence, out of the members' facts and the
-// memory. Pure: no clock, no I/O, no threads, no randomness.
+// cluster plan. Pure: no clock, no I/O, no threads, no randomness.
 //
-//   Step step = Plan(view, memory, settings);
+//   Step step = Plan(view, cluster_plan, settings);
 //
 // The caller holds the lease, executes the one step and asks again with fresh facts. A step that changes the
-// memory is a compare-and-swap on the version that was planned from; nothing else may be done on it. A step
+// cluster plan is a compare-and-swap on the version that was planned from; nothing else may be done on it. A step
 // that calls the leader's own broker records `next` after it succeeded; when the outcome is not known it is
 // planned again: every call may be repeated.
 //
@@ -55,13 +55,13 @@ struct Step {
 };
 const char* ToString(Step::Kind kind);
 
-Step Plan(const View& view, const std::optional<ClusterPlan>& memory, const Settings& settings);
+Step Plan(const View& view, const std::optional<ClusterPlan>& cluster_plan, const Settings& settings);
 
 // Of which nodes View::only_copies is wanted for that: they may be taken out.
-std::vector<std::string> LeavingNodes(const View& view, const std::optional<ClusterPlan>& memory);
+std::vector<std::string> LeavingNodes(const View& view, const std::optional<ClusterPlan>& cluster_plan);
 
 // What is wrong with the cluster, for status and alerts; no step hangs on it. Sentences.
-std::vector<std::string> Findings(const View& view, const std::optional<ClusterPlan>& memory);
+std::vector<std::string> Findings(const View& view, const std::optional<ClusterPlan>& cluster_plan);
 
 // Of a full stop: for whom the members that are starting wait. "": for nobody.
 std::string BootPlan(const View& view);

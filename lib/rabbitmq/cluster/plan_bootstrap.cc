@@ -41,7 +41,7 @@ std::map<std::string, RunningCluster> ClustersOf(const View& v) {
   return out;
 }
 
-// The memory of a cluster that runs, without knowing what was under way: repairs start over from what is
+// The cluster plan of a cluster that runs, without knowing what was under way: repairs start over from what is
 // seen, a token is gone (and nobody is granted one before all are healthy).
 ClusterPlan Adopted(const View& v, const std::string& id, const RunningCluster& seen, int64_t epoch) {
   ClusterPlan out;
@@ -73,7 +73,7 @@ Step Propose(const View& v, int64_t epoch, const char* row) {
 
 }  // namespace
 
-Step PlanWithoutMemory(const View& view, int64_t epoch) {
+Step PlanFromScratch(const View& view, int64_t epoch) {
   const std::vector<std::string> unheard = Unheard(view);
   const std::map<std::string, RunningCluster> clusters = ClustersOf(view);
   if (!clusters.empty()) {
@@ -105,14 +105,14 @@ Step PlanWithoutMemory(const View& view, int64_t epoch) {
 }
 
 Step PlanBootstrap(const Case& c) {
-  if (!c.m.bootstrap) return PlanWithoutMemory(c.v, c.v.epoch);
+  if (!c.m.bootstrap) return PlanFromScratch(c.v, c.v.epoch);
   const Bootstrap& fo = *c.m.bootstrap;
   const MemberFacts* f = c.v.Find(fo.name);
   const bool blank_elsewhere = f == nullptr || (f->heard && f->blank && f->disk != fo.disk);
   const std::vector<std::string> data = WithData(c.v);
   if (!fo.confirmed || blank_elsewhere) {
     // Nobody acted on it, or what it made is gone.
-    if (!data.empty() || blank_elsewhere) return PlanWithoutMemory(c.v, c.v.epoch);
+    if (!data.empty() || blank_elsewhere) return PlanFromScratch(c.v, c.v.epoch);
     for (const MemberFacts& m : c.v.members) {
       if (m.heard && m.seen_bootstrap == fo.nonce) continue;
       return Wait("found.seen",

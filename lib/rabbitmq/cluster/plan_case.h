@@ -73,19 +73,19 @@ Step AddReplica(const char* row, const Case::MissingReplica& missing);
 Step DeleteReplica(const char* row, std::string sentence, const Case::MissingReplica& where);
 
 // The rows, in the order in which they are asked. Nothing: not their business.
-Step PlanWithoutMemory(const View& view, int64_t epoch);  // plan_bootstrap.cc
-Step PlanBootstrap(const Case& c);                        // plan_bootstrap.cc
-std::optional<Step> AnswerRequest(const Case& c);         // plan_admin.cc
-Step AskRemoval(const Case& c, const Request& r);         // plan_removal.cc
-std::optional<Step> ContinueRemoval(const Case& c);       // plan_removal.cc
-std::optional<Step> BeginReinitialize(const Case& c);     // plan_removal.cc
-std::optional<Step> Learn(const Case& c);                 // plan_members.cc
-std::optional<Step> Repairs(const Case& c);               // plan_members.cc
-std::optional<Step> KeepReplicas(const Case& c);          // plan_members.cc
-std::optional<Step> ContinueToken(const Case& c);         // plan_restart.cc
-std::optional<Step> GrantToken(const Case& c);            // plan_restart.cc
-std::optional<Step> HealPartition(const Case& c);         // plan_restart.cc
-std::optional<Step> RebalanceDue(const Case& c);          // plan_restart.cc
+Step PlanFromScratch(const View& view, int64_t epoch);  // plan_bootstrap.cc
+Step PlanBootstrap(const Case& c);                      // plan_bootstrap.cc
+std::optional<Step> AnswerRequest(const Case& c);       // plan_admin.cc
+Step AskRemoval(const Case& c, const Request& r);       // plan_removal.cc
+std::optional<Step> ContinueRemoval(const Case& c);     // plan_removal.cc
+std::optional<Step> BeginReinitialize(const Case& c);   // plan_removal.cc
+std::optional<Step> Learn(const Case& c);               // plan_members.cc
+std::optional<Step> Repairs(const Case& c);             // plan_members.cc
+std::optional<Step> KeepReplicas(const Case& c);        // plan_members.cc
+std::optional<Step> ContinueToken(const Case& c);       // plan_restart.cc
+std::optional<Step> GrantToken(const Case& c);          // plan_restart.cc
+std::optional<Step> HealPartition(const Case& c);       // plan_restart.cc
+std::optional<Step> RebalanceDue(const Case& c);        // plan_restart.cc
 
 }  // namespace mainstay::rabbitmq::cluster
 

@@ -198,13 +198,13 @@ Step DrainOrShrink(const Case& c, const MemberEntry& e, bool down) {
 
 }  // namespace
 
-std::vector<std::string> LeavingNodes(const View& view, const std::optional<ClusterPlan>& memory) {
+std::vector<std::string> LeavingNodes(const View& view, const std::optional<ClusterPlan>& cluster_plan) {
   std::vector<std::string> out;
   for (const MemberFacts& f : view.members) {
     const bool asked =
         view.request && view.request->kind == Request::Kind::kRemove && view.request->name == f.name;
-    const bool leaves = memory && memory->removal && memory->removal->name == f.name &&
-                        memory->removal->step == RemovalStep::kShrink;
+    const bool leaves = cluster_plan && cluster_plan->removal && cluster_plan->removal->name == f.name &&
+                        cluster_plan->removal->step == RemovalStep::kShrink;
     if (asked || leaves || f.wants(RestartKind::kReinitialize)) out.push_back(f.node);
   }
   return out;

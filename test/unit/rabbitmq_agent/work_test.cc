@@ -15,14 +15,14 @@ TEST(Work, NothingIsSaidOfAMemberThatRuns) {
   MaintainerStatus s;
   s.own_row = "run";
   s.own_sentence = "runs";
-  s.memory = rabbitmq::cluster::ClusterPlan();
+  s.cluster_plan = rabbitmq::cluster::ClusterPlan();
   EXPECT_THAT(WorkSentences(s), IsEmpty());
 }
 
 TEST(Work, EachStepOfARepairIsNamed) {
   MaintainerStatus s;
-  s.memory = rabbitmq::cluster::ClusterPlan();
-  s.memory->repair = rabbitmq::cluster::Repair{"c", "d9", rabbitmq::cluster::RepairStep::kGrow};
+  s.cluster_plan = rabbitmq::cluster::ClusterPlan();
+  s.cluster_plan->repair = rabbitmq::cluster::Repair{"c", "d9", rabbitmq::cluster::RepairStep::kGrow};
   s.sentence = "queue 'q' gets a replica on c";
   s.own_row = "wait.turn";
   s.own_sentence = "blank: waits for its turn";
@@ -34,8 +34,9 @@ TEST(Work, EachStepOfARepairIsNamed) {
 
 TEST(Work, WhoMayBeDown) {
   MaintainerStatus s;
-  s.memory = rabbitmq::cluster::ClusterPlan();
-  s.memory->token = rabbitmq::cluster::Token{.name = "b", .phase = rabbitmq::cluster::TokenPhase::kReturned};
+  s.cluster_plan = rabbitmq::cluster::ClusterPlan();
+  s.cluster_plan->token =
+      rabbitmq::cluster::Token{.name = "b", .phase = rabbitmq::cluster::TokenPhase::kReturned};
   s.findings = {"a does not see b"};
   EXPECT_THAT(WorkSentences(s), ElementsAre("restart of b: returned", "a does not see b"));
 }

@@ -42,14 +42,14 @@ struct ACluster {
     nodes.resize(std::min<size_t>(3, nodes.size()));
     view.queues.push_back(
         {.vhost = "/", .name = "orders", .members = nodes, .online = nodes, .leader = nodes[0]});
-    memory = m;
+    cluster_plan = m;
   }
 
   MemberFacts& operator[](const std::string& name) {
     return *std::find_if(view.members.begin(), view.members.end(),
                          [&](const auto& f) { return f.name == name; });
   }
-  ClusterPlan& mem() { return *memory; }
+  ClusterPlan& mem() { return *cluster_plan; }
   QueueFacts& queue() { return view.queues[0]; }
   // A stream of that declared size (0: not said) beside the queue, with replicas on the first `n` members.
   QueueFacts& AddStream(size_t n, size_t declared_size = 0) {
@@ -120,14 +120,14 @@ struct ACluster {
       f.disk = absl::StrCat("blank-", f.name);
     }
     view.queues.clear();
-    memory.reset();
+    cluster_plan.reset();
   }
 
-  Step Next() const { return Plan(view, memory, settings); }
+  Step Next() const { return Plan(view, cluster_plan, settings); }
   // Takes the next step and what it records, as if it had succeeded; its row.
   std::string Take() {
     const Step step = Next();
-    if (step.next) memory = step.next;
+    if (step.next) cluster_plan = step.next;
     if (step.answers) view.request.reset();
     if (step.kind == Step::Kind::kForget) Forget(step.node);
     for (QueueFacts& q : view.queues) {
@@ -147,7 +147,7 @@ struct ACluster {
   }
 
   View view;
-  std::optional<ClusterPlan> memory;
+  std::optional<ClusterPlan> cluster_plan;
   Settings settings;
 };
 

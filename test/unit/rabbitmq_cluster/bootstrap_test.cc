@@ -117,7 +117,7 @@ TEST(ClusterPlan, BeginningAnewNeedsTheIdAndEverybodyBlank) {
 
 TEST(ClusterPlan, WhenItIsMissingTheRunningClusterIsPutOnRecord) {
   ACluster c;
-  c.memory.reset();
+  c.cluster_plan.reset();
   EXPECT_EQ(c.Take(), "adopt");
   EXPECT_EQ(c.mem().cluster_id, "C");
   EXPECT_EQ(c.mem().members.size(), 3u);
@@ -127,7 +127,7 @@ TEST(ClusterPlan, WhenItIsMissingTheRunningClusterIsPutOnRecord) {
 TEST(ClusterPlan, MissingWithAMemberThatLostItsDiskLeadsToItsRepair) {
   ACluster c;
   c.LoseDisk("n2");
-  c.memory.reset();
+  c.cluster_plan.reset();
   EXPECT_EQ(c.Take(), "adopt");
   EXPECT_EQ(c.mem().Find("n2")->disk, "");
   EXPECT_EQ(c.Take(), "repair.begin");
@@ -138,20 +138,20 @@ TEST(ClusterPlan, MissingWhileAMinorityRunsWaitsForTheOthersAgents) {
   c.Down("n2");
   c.Down("n3");
   c["n2"].heard = c["n3"].heard = false;
-  c.memory.reset();
+  c.cluster_plan.reset();
   EXPECT_STREQ(c.Next().row, "adopt.wait");
 }
 
 TEST(ClusterPlan, OfTwoClustersTheLargerIsPutOnRecordAndTheOtherIsFound) {
   ACluster c(3, "n2");
-  c.memory.reset();
+  c.cluster_plan.reset();
   c["n1"].cluster_id = "B";
   c["n1"].nodes = c["n1"].running = {"rabbit@h1"};
   for (const char* n : {"n2", "n3"}) c[n].nodes = c[n].running = {"rabbit@h2", "rabbit@h3"};
   EXPECT_EQ(c.Take(), "adopt");
   EXPECT_EQ(c.mem().cluster_id, "C");
   EXPECT_EQ(c.mem().Find("n1"), nullptr);
-  const std::vector<std::string> findings = Findings(c.view, c.memory);
+  const std::vector<std::string> findings = Findings(c.view, c.cluster_plan);
   ASSERT_FALSE(findings.empty());
   EXPECT_EQ(findings[0].find("second cluster: n1"), 0u) << findings[0];
 }

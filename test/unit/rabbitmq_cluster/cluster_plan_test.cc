@@ -1,4 +1,4 @@
-// The memory and the facts as text: they come back as they were, and damage is told.
+// The cluster plan and the facts as text: they come back as they were, and damage is told.
 #include "lib/rabbitmq/cluster/cluster_plan.h"
 
 #include <gtest/gtest.h>
@@ -24,7 +24,7 @@ ClusterPlan Full() {
   return m;
 }
 
-TEST(MemoryText, ComesBackAsItWas) {
+TEST(ClusterPlanText, ComesBackAsItWas) {
   for (const ClusterPlan& m : {Full(), ClusterPlan{}}) {
     const auto back = DecodeClusterPlan(EncodeClusterPlan(m));
     ASSERT_TRUE(back.ok()) << back.status();
@@ -32,7 +32,7 @@ TEST(MemoryText, ComesBackAsItWas) {
   }
 }
 
-TEST(MemoryText, AnEditByHandIsSeen) {
+TEST(ClusterPlanText, AnEditByHandIsSeen) {
   std::string text = EncodeClusterPlan(Full());
   text.replace(text.find("\"epoch\":12"), 10, "\"epoch\":13");
   const auto back = DecodeClusterPlan(text);
@@ -41,7 +41,7 @@ TEST(MemoryText, AnEditByHandIsSeen) {
   EXPECT_NE(back.status().message().find("edited by hand"), std::string::npos) << back.status();
 }
 
-TEST(MemoryText, EmptyOrCutTextIsDamage) {
+TEST(ClusterPlanText, EmptyOrCutTextIsDamage) {
   const std::string text = EncodeClusterPlan(Full());
   for (size_t n : {size_t{0}, size_t{1}, text.size() / 2, text.size() - 1})
     EXPECT_FALSE(DecodeClusterPlan(text.substr(0, n)).ok()) << n;

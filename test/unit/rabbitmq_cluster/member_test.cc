@@ -15,11 +15,11 @@ struct AMember {
     own.facts.node = "rabbit@h2";
     own.facts.disk = "d2";
     own.facts.broker = Broker::kStopped;
-    own.memory_known = true;
-    own.memory = ClusterPlan{.epoch = 1, .cluster_id = "C"};
-    own.memory->members = {{.name = "n1", .node = "rabbit@h1", .disk = "d1"},
-                           {.name = "n2", .node = "rabbit@h2", .disk = "d2"},
-                           {.name = "n3", .node = "rabbit@h3", .disk = "d3"}};
+    own.cluster_plan_known = true;
+    own.cluster_plan = ClusterPlan{.epoch = 1, .cluster_id = "C"};
+    own.cluster_plan->members = {{.name = "n1", .node = "rabbit@h1", .disk = "d1"},
+                                 {.name = "n2", .node = "rabbit@h2", .disk = "d2"},
+                                 {.name = "n3", .node = "rabbit@h3", .disk = "d3"}};
   }
   AMember& Blank() {
     own.facts.blank = true;
@@ -39,33 +39,33 @@ struct AMember {
   }
   AMember& Token(const std::string& request_id) {
     own.facts.request_id = request_id;
-    own.memory->token =
+    own.cluster_plan->token =
         rabbitmq::cluster::Token{.name = "n2", .disk = "d2", .start = "run", .request_id = "w"};
     return *this;
   }
   std::string Row() const { return Decide(own).row; }
   Did What() const { return Decide(own).kind; }
-  ClusterPlan& mem() { return *own.memory; }
+  ClusterPlan& mem() { return *own.cluster_plan; }
   MemberInput own;
 };
 
-TEST(Start, DataStartWhateverThereIsOfTheMemory) {
+TEST(Start, DataStartWhateverThereIsOfTheClusterPlan) {
   AMember m;
   m.Data();
   EXPECT_EQ(m.What(), Did::kStart);
-  m.own.memory.reset();
+  m.own.cluster_plan.reset();
   EXPECT_EQ(m.What(), Did::kStart);
-  m.own.memory_known = false;
+  m.own.cluster_plan_known = false;
   EXPECT_EQ(m.What(), Did::kStart);
 }
 
-TEST(Start, ABlankOneWaitsWithoutAMemory) {
+TEST(Start, ABlankOneWaitsWithoutAClusterPlan) {
   AMember m;
   m.Blank();
   EXPECT_EQ(m.Row(), "wait.turn");
-  m.own.memory.reset();
+  m.own.cluster_plan.reset();
   EXPECT_EQ(m.Row(), "wait.leader");
-  m.own.memory_known = false;
+  m.own.cluster_plan_known = false;
   EXPECT_EQ(m.Row(), "wait.memory");
 }
 
@@ -83,7 +83,7 @@ TEST(Start, ABlankOneJoinsTheMembersWhenItIsItsTurn) {
 TEST(Start, ABlankOneFoundsOnlyWhenConfirmedAndWhileThereIsNoId) {
   AMember m;
   m.Blank();
-  m.own.memory = ClusterPlan{.epoch = 1};
+  m.own.cluster_plan = ClusterPlan{.epoch = 1};
   m.mem().bootstrap = Bootstrap{.name = "n2", .disk = "d2", .nonce = "x"};
   EXPECT_EQ(m.Row(), "wait.founder");
   m.mem().bootstrap->confirmed = true;
@@ -100,9 +100,9 @@ TEST(Start, AJoiningThatWasNeverConfirmedIsWipedAndBegunAnew) {
   m.own.facts.begun = DataOrigin::kJoin;
   m.mem().Find("n2")->state = MemberState::kJoining;
   EXPECT_EQ(m.What(), Did::kWipe);
-  m.own.memory_known = false;
+  m.own.cluster_plan_known = false;
   EXPECT_EQ(m.Row(), "wait.memory");
-  m.own.memory_known = true;
+  m.own.cluster_plan_known = true;
   m.mem().Find("n2")->state = MemberState::kMember;
   EXPECT_EQ(m.What(), Did::kStart);
 }
@@ -200,12 +200,12 @@ TEST(Run, StopsWhenTheOthersWentOnWithoutIt) {
   EXPECT_FALSE(Decide(m.own).in_service);
 }
 
-TEST(Run, LosingTheMemoryStopsNothing) {
+TEST(Run, LosingTheClusterPlanStopsNothing) {
   AMember m;
   m.Running();
-  m.own.memory.reset();
+  m.own.cluster_plan.reset();
   EXPECT_EQ(m.What(), Did::kNothing);
-  m.own.memory_known = false;
+  m.own.cluster_plan_known = false;
   EXPECT_EQ(m.What(), Did::kNothing);
   EXPECT_TRUE(Decide(m.own).in_service);
 }
@@ -371,11 +371,11 @@ TEST(MemberAnew, ThrowsItsDataAwayOnceItIsOut) {
   m.own.facts.blank = true;  // the wiping ended in the middle
   EXPECT_EQ(m.Row(), "wipe.anew");
   m.own.facts.blank = false;
-  m.mem().forgotten.clear();  // a memory written anew
+  m.mem().forgotten.clear();  // a cluster plan written anew
   EXPECT_EQ(m.Row(), "wipe.anew");
-  m.own.memory_known = false;
+  m.own.cluster_plan_known = false;
   EXPECT_NE(m.What(), Did::kWipe);
-  m.own.memory_known = true;
+  m.own.cluster_plan_known = true;
   m.own.facts.request_id = "";
   EXPECT_NE(m.What(), Did::kWipe);
 }

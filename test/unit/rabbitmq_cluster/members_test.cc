@@ -171,7 +171,7 @@ TEST(Members, NothingIsAddedWhileSomebodyIsDown) {
 TEST(Streams, GetReplicasLikeQueues) {
   ACluster c;
   QueueFacts& stream = c.AddStream(1);  // declared while its first member was alone
-  EXPECT_THAT(Findings(c.view, c.memory),
+  EXPECT_THAT(Findings(c.view, c.cluster_plan),
               Contains("too few replicas run: stream 'events' in vhost '/' (1 of 3)"));
   EXPECT_EQ(c.Next().sentence, "stream 'events' in vhost '/' gets a replica on rabbit@h2");
   EXPECT_TRUE(c.Next().stream);
@@ -181,14 +181,14 @@ TEST(Streams, GetReplicasLikeQueues) {
   EXPECT_EQ(c.Take(), "keep.grow");
   stream.behind.clear();
   EXPECT_EQ(c.Take(), "watch");
-  EXPECT_THAT(Findings(c.view, c.memory), IsEmpty());
+  EXPECT_THAT(Findings(c.view, c.cluster_plan), IsEmpty());
 }
 
 TEST(Streams, KeepTheSizeThatTheyWereDeclaredWith) {
   ACluster c(5);
   QueueFacts& stream = c.AddStream(1, 1);
   EXPECT_EQ(c.Take(), "watch");
-  EXPECT_THAT(Findings(c.view, c.memory), IsEmpty());
+  EXPECT_THAT(Findings(c.view, c.cluster_plan), IsEmpty());
   stream.declared_size = 5;
   EXPECT_EQ(c.Take(), "keep.grow");
 }
@@ -225,7 +225,7 @@ TEST(Members, AReplicaOnAFormerMemberIsTakenAway) {
 TEST(Members, AQueueWithoutAnyMemberLeftHoldsNobodyUp) {
   ACluster c;
   c.view.queues.push_back({.vhost = "/", .name = "old", .members = {"rabbit@gone"}});
-  EXPECT_THAT(Findings(c.view, c.memory),
+  EXPECT_THAT(Findings(c.view, c.cluster_plan),
               Contains("the members that had replicas are gone: delete queue 'old' in vhost '/'"));
   c["n2"].request_id = "w";
   EXPECT_EQ(c.Take(), "token.grant");

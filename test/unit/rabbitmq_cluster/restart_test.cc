@@ -165,7 +165,7 @@ TEST(Token, AHolderThatDoesNotAnswerKeepsIt) {
   c["n2"].heard = false;
   c["n3"].request_id = "w";
   EXPECT_EQ(c.Take(), "token.silent");
-  EXPECT_TRUE(c.memory->token.has_value());
+  EXPECT_TRUE(c.cluster_plan->token.has_value());
 }
 
 TEST(Token, AHolderThatReturnsWithoutItsDiskIsRepaired) {
@@ -249,7 +249,7 @@ TEST(Partition, ACutIsSeenFromOutsideWhileItLasts) {
   ACluster c;
   std::erase(c["n1"].running, "rabbit@h3");
   std::erase(c["n3"].running, "rabbit@h1");
-  const auto findings = Findings(c.view, c.memory);
+  const auto findings = Findings(c.view, c.cluster_plan);
   ASSERT_EQ(findings.size(), 2u);
   EXPECT_EQ(findings[0], "partition: n3 runs, as its own agent says, and n1 does not see it");
 }

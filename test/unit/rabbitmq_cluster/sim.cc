@@ -56,7 +56,8 @@ void World::Carry(Node* n, const Act& act) {
       return;
     case Act::Kind::kStopApp:
     case Act::Kind::kStop: {
-      if (n->ready && n->request_id != "" && memory_ && memory_->token && memory_->token->name == n->name)
+      if (n->ready && n->request_id != "" && cluster_plan_ && cluster_plan_->token &&
+          cluster_plan_->token->name == n->name)
         ++stops_;
       EndBroker(n);
       n->by_hand = true;
@@ -101,9 +102,9 @@ void World::TurnAgent(Node* n) {
   MemberInput own;
   own.facts = FactsOf(*n);
   own.drained_here = n->drained_here;
-  own.memory_known = !(tick_ < faults_until_ && Chance(0.1));
-  if (own.memory_known) own.memory = memory_;
-  if (own.memory && own.memory->bootstrap) n->seen_bootstrap = own.memory->bootstrap->nonce;
+  own.cluster_plan_known = !(tick_ < faults_until_ && Chance(0.1));
+  if (own.cluster_plan_known) own.cluster_plan = cluster_plan_;
+  if (own.cluster_plan && own.cluster_plan->bootstrap) n->seen_bootstrap = own.cluster_plan->bootstrap->nonce;
   Carry(n, Decide(own));
 }
 
@@ -111,7 +112,7 @@ void World::TurnAgent(Node* n) {
 
 void World::Write(ClusterPlan next, int64_t version) {
   if (version != version_) return Say("  conflict");
-  memory_ = std::move(next);
+  cluster_plan_ = std::move(next);
   ++version_;
 }
 
@@ -138,7 +139,7 @@ void World::CarryLead(const Step& step, int64_t version) {
       return;
     case Step::Kind::kYield:
       leader_ = Pick(nodes_.size());
-      epoch_ = std::max(epoch_, memory_ ? memory_->epoch : 0) + 1;
+      epoch_ = std::max(epoch_, cluster_plan_ ? cluster_plan_->epoch : 0) + 1;
       return;
     case Step::Kind::kRecord:
       if (faulty && Chance(0.1)) return;  // lost on its way
@@ -203,9 +204,9 @@ void World::TurnLeader() {
     if (HasLeader(q)) f.leader = f.online[0];
     v.queues.push_back(std::move(f));
   }
-  const std::optional<ClusterPlan> memory = memory_;
+  const std::optional<ClusterPlan> cluster_plan = cluster_plan_;
   const int64_t version = version_;
-  CarryLead(Plan(v, memory, Settings{}), version);
+  CarryLead(Plan(v, cluster_plan, Settings{}), version);
 }
 
 // ---- faults ----
@@ -235,9 +236,11 @@ void World::LoseDisk() {
 
 // A person does not want a member to begin anew any more, as Maintainer::TakeBack has it.
 void World::TakeBack(Node* n) {
-  const bool removed = memory_ && memory_->removal && memory_->removal->name == n->name;
-  if (memory_ && (memory_->Forgotten(n->name, n->disk) || memory_->Find(n->name) == nullptr)) return;
-  n->declined = removed ? memory_->removal->id : n->request_id;
+  const bool removed = cluster_plan_ && cluster_plan_->removal && cluster_plan_->removal->name == n->name;
+  if (cluster_plan_ &&
+      (cluster_plan_->Forgotten(n->name, n->disk) || cluster_plan_->Find(n->name) == nullptr))
+    return;
+  n->declined = removed ? cluster_plan_->removal->id : n->request_id;
   n->request_id.clear();
   n->restart_kind = RestartKind::kRestart;
   ++taken_back_;
@@ -257,7 +260,8 @@ void World::Faults() {
     for (Node& n : nodes_) n.agent = true;
     // It was taken back too late: out of the cluster, and only a person gives its data up.
     for (Node& n : nodes_) {
-      const bool out = memory_ && !memory_->cluster_id.empty() && memory_->Find(n.name) == nullptr;
+      const bool out =
+          cluster_plan_ && !cluster_plan_->cluster_id.empty() && cluster_plan_->Find(n.name) == nullptr;
       if (out && !n.declined.empty() && n.data && !n.ready && n.request_id.empty()) {
         n.request_id = Id("request");
         n.restart_kind = RestartKind::kReinitialize;
@@ -294,8 +298,8 @@ void World::Faults() {
   }
   if (Chance(0.03)) LoseDisk();
   if (Chance(0.015)) {
-    Say("FAULT the memory is deleted");
-    memory_.reset();
+    Say("FAULT the cluster plan is deleted");
+    cluster_plan_.reset();
     ++version_;
     if (Chance(0.5)) epoch_ = 1;  // and the lock with it
   }
@@ -321,13 +325,14 @@ void World::Check() {
 }
 
 bool World::Healthy() const {
-  if (!memory_ || memory_->repair || memory_->removal || memory_->token || memory_->rebalance_due)
+  if (!cluster_plan_ || cluster_plan_->repair || cluster_plan_->removal || cluster_plan_->token ||
+      cluster_plan_->rebalance_due)
     return false;
   for (const Node& n : nodes_) {
-    const MemberEntry* e = memory_->Find(n.name);
+    const MemberEntry* e = cluster_plan_->Find(n.name);
     if (!n.ready || n.draining || !n.request_id.empty() || e == nullptr || e->disk != n.disk ||
-        e->state != MemberState::kMember || n.data_cluster != memory_->cluster_id ||
-        n.marker != memory_->cluster_id)
+        e->state != MemberState::kMember || n.data_cluster != cluster_plan_->cluster_id ||
+        n.marker != cluster_plan_->cluster_id)
       return false;
   }
   for (const auto& [name, q] : queues_)
@@ -344,7 +349,7 @@ std::string World::Show() const {
                                 : "stopped",
                     ", disk ", n.disk, ", data ", n.data ? n.data_cluster : "none", ", marker ", n.marker,
                     ", wish ", n.request_id, n.draining ? ", drained" : "");
-  absl::StrAppend(&out, "\n  memory: ", memory_ ? EncodeClusterPlan(*memory_) : "none");
+  absl::StrAppend(&out, "\n  cluster plan: ", cluster_plan_ ? EncodeClusterPlan(*cluster_plan_) : "none");
   return out;
 }
 

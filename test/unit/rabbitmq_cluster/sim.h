@@ -1,7 +1,7 @@
 // A simulated RabbitMQ cluster of 3 to 5 members with their agents, under faults:
 // agents and brokers killed between any two steps, lost and old reports, calls that
 // were carried out and not answered, calls carried out late, lost disks, a deleted
-// or unreadable memory, leaders that take turns while the former one still acts.
+// or unreadable cluster plan, leaders that take turns while the former one still acts.
 //
 // The model of a broker (sim_broker.cc) is what research and a real 3.10 showed: a blank one that is told to
 // join waits for ever and never founds; one whose joining was cut off in the middle founds a cluster of its
@@ -107,7 +107,7 @@ class World {
   std::vector<Node> nodes_;
   std::map<std::string, std::set<std::string>> clusters_;  // id -> nodes, what its members agree on
   std::map<std::string, Queue> queues_;
-  std::optional<ClusterPlan> memory_;
+  std::optional<ClusterPlan> cluster_plan_;
   int64_t version_ = 0;
   size_t leader_ = 0;
   int64_t epoch_ = 1;
