@@ -281,7 +281,7 @@ void CoordinatorApi::ListPlans(v1::ListPlansRequest request, Done<v1::ListPlansR
 void CoordinatorApi::Plan(v1::FollowPlanRequest request, Done<PlanStatus> done) {
   OnLoop(std::move(done), [this, request = std::move(request)]() -> absl::StatusOr<PlanStatus> {
     MAINSTAY_ASSIGN_OR_RETURN(const ClusterKey key, parts_.fleet->Resolve(request.cluster()));
-    return PlannerOf(key, request.id())->Seen(key, request.id());
+    return PlannerOf(key, request.id())->StatusOf(key, request.id());
   });
 }
 

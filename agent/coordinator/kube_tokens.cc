@@ -82,7 +82,7 @@ void KubeTokens::Authorize(std::string token, std::string method, Done done) {
   if (digest.empty()) return done(absl::UnauthenticatedError("that is not a token"), "");
   if (verb.empty()) return done(absl::PermissionDeniedError("that is for members only"), "");
   std::string name;
-  if (const auto known = Known(digest, verb, &name)) return done(*known, name);
+  if (const auto known = Cached(digest, verb, &name)) return done(*known, name);
   const auto once = std::make_shared<Once>(std::move(done));
   const bool taken = worker_.Run([this, token = std::move(token), digest, verb, once] {
     Ask(token, digest, verb, [&](const absl::Status& may, const std::string& who) { once->Say(may, who); });
@@ -98,8 +98,8 @@ std::string KubeTokens::NameOf(const std::string& token) {
   return it == people_.end() ? "" : it->second.name;
 }
 
-std::optional<absl::Status> KubeTokens::Known(const std::string& digest, const std::string& verb,
-                                              std::string* name) {
+std::optional<absl::Status> KubeTokens::Cached(const std::string& digest, const std::string& verb,
+                                               std::string* name) {
   const MonoTime now = BootClock().Now();
   std::lock_guard lock(mu_);
   const auto it = people_.find(digest);
@@ -114,7 +114,7 @@ std::optional<absl::Status> KubeTokens::Known(const std::string& digest, const s
 void KubeTokens::Ask(const std::string& token, const std::string& digest, const std::string& verb,
                      const Done& done) {
   std::string name;
-  if (const auto known = Known(digest, verb, &name)) return done(*known, name);  // somebody asked before us
+  if (const auto known = Cached(digest, verb, &name)) return done(*known, name);  // somebody asked before us
   TokenUser person;
   {
     std::lock_guard lock(mu_);

@@ -59,7 +59,7 @@ class KubeTokens : public rpc::TokenAuthorizer {
     std::map<std::string, std::pair<absl::Status, MonoTime>> rights;  // by verb
   };
   // Absent: it has to be asked.
-  std::optional<absl::Status> Known(const std::string& digest, const std::string& verb, std::string* name);
+  std::optional<absl::Status> Cached(const std::string& digest, const std::string& verb, std::string* name);
   void Ask(const std::string& token, const std::string& digest, const std::string& verb, const Done& done);
   absl::StatusOr<TokenUser> Review(const std::string& token);
   absl::Status MayDo(const TokenUser& person, const std::string& verb);

@@ -273,7 +273,7 @@ void Planner::Begin(const ClusterKey& key, const PlanRequest& ask, const Done<Pl
   done(std::move(seen));
 }
 
-absl::StatusOr<PlanStatus> Planner::Seen(const ClusterKey& key, const std::string& id) const {
+absl::StatusOr<PlanStatus> Planner::StatusOf(const ClusterKey& key, const std::string& id) const {
   for (const v1::Plan& plan : Plans(key)) {
     if (plan.id() == id) return StatusOf(key, plan);
   }
@@ -301,7 +301,7 @@ std::vector<ClusterKey> Planner::Keys() const {
 absl::StatusOr<v1::Plan> Planner::Cancel(const ClusterKey& key, const std::string& id,
                                          const std::string& by) {
   MAINSTAY_RETURN_IF_ERROR(MayChange());
-  MAINSTAY_ASSIGN_OR_RETURN(const PlanStatus seen, Seen(key, id));
+  MAINSTAY_ASSIGN_OR_RETURN(const PlanStatus seen, StatusOf(key, id));
   if (coordinator::WaitsForItsTime(seen.plan)) return CancelPlanned(key, by);
   const std::shared_ptr<ActivePlan> running = RunningOf(key);
   if (running == nullptr || running->run.plan().id() != id)

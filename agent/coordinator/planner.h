@@ -52,8 +52,8 @@ class Planner {
   // Begins a plan, or finds the one of the same id.
   void Change(const coordinator::ClusterKey& key, const coordinator::PlanRequest& ask,
               const Done<coordinator::PlanStatus>& done);
-  absl::StatusOr<coordinator::PlanStatus> Seen(const coordinator::ClusterKey& key,
-                                               const std::string& id) const;
+  absl::StatusOr<coordinator::PlanStatus> StatusOf(const coordinator::ClusterKey& key,
+                                                   const std::string& id) const;
   absl::StatusOr<v1::Plan> Cancel(const coordinator::ClusterKey& key, const std::string& id,
                                   const std::string& by);
   // Newest first.

@@ -231,7 +231,7 @@ void ClusteredNode::FillStatus(rpc::StatusView* view) {
   if (view->broker == nullptr) return;
   auto broker = std::make_shared<rpc::BrokerView>(*view->broker);
   broker->work = WorkSentences(s);
-  broker->wish = s.requested;
+  broker->requested = s.requested;
   view->broker = std::move(broker);
   view->risks.insert(view->risks.end(), s.findings.begin(), s.findings.end());
 }

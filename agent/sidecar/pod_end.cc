@@ -36,12 +36,12 @@ void PodEnd::Poll() {
   Loop* const loop = loop_;
   publisher_->AskLeaving(unwell, [self, loop, round](std::vector<election::Name> leaving) {
     loop->Post([self, round, leaving = std::move(leaving)] {
-      if (const auto end = self.lock()) (*end)->Asked(round, leaving);
+      if (const auto end = self.lock()) (*end)->OnPodsListed(round, leaving);
     });
   });
 }
 
-void PodEnd::Asked(uint64_t round, const std::vector<election::Name>& leaving) {
+void PodEnd::OnPodsListed(uint64_t round, const std::vector<election::Name>& leaving) {
   if (!waiting_ || round != round_) return;
   std::vector<election::Name> whom = told_.unwell();
   std::erase_if(whom, [&](const election::Name& name) {

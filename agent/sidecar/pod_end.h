@@ -38,7 +38,7 @@ class PodEnd {
 
  private:
   void Poll();
-  void Asked(uint64_t round, const std::vector<election::Name>& leaving);
+  void OnPodsListed(uint64_t round, const std::vector<election::Name>& leaving);
 
   Loop* const loop_;
   RolePublisher* const publisher_;

@@ -5,7 +5,7 @@
 namespace mainstay::agent {
 
 // The record's base is the epoch whose promotion began the log that its holder's database goes on with.
-Timelines::Pair Timelines::Seen(const election::State& s) {
+Timelines::Pair Timelines::Current(const election::State& s) {
   if (s.view == nullptr || s.view->base == 0 || s.db.timeline == 0) return {};
   const bool leads = s.lead && s.open_epoch == s.view->epoch && s.db.writable;
   const bool follows = !s.db.streaming_from.empty() && s.db.streaming_from == s.view->holder_name &&
@@ -15,7 +15,7 @@ Timelines::Pair Timelines::Seen(const election::State& s) {
 }
 
 void Timelines::Observe(const election::State& state, const engine::FormerTimelines& former, MonoTime now) {
-  const Pair seen = Seen(state);
+  const Pair seen = Current(state);
   bool learned = false;
   if (seen != candidate_) {
     candidate_ = seen;

@@ -29,7 +29,7 @@ class Timelines {
 
  private:
   using Pair = std::pair<uint32_t, election::Epoch>;  // a timeline, the epoch of the promotion that began it
-  static Pair Seen(const election::State& state);
+  static Pair Current(const election::State& state);
 
   Pair candidate_;
   MonoTime since_;

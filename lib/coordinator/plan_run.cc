@@ -46,8 +46,8 @@ std::string NotBack(const ClusterNow& cluster, const Member* m, MonoTime answere
   const v1::Status& s = *m->status();
   if (m->agent->heard_at <= answered_at) return "has not reported since";
   // Its agent took the order; the broker's turn comes later.
-  const std::string& wish = s.broker().wish();
-  if (wish == "restart" || wish == "anew")
+  const std::string& requested = s.broker().wish();
+  if (requested == "restart" || requested == "anew")
     return s.database().activity().empty() ? "waits for its turn" : s.database().activity();
   if (s.database().state() != v1::DB_STATE_RUNNING) {
     return s.database().activity().empty() ? "does not run yet" : s.database().activity();

@@ -41,7 +41,7 @@ void StateTexts::See(const Json& config_map) {
   for (auto it = dead_.begin(); it != dead_.end();) it = listed_.count(*it) == 0 ? dead_.erase(it) : ++it;
 }
 
-std::optional<std::string> StateTexts::Known(const std::string& key) {
+std::optional<std::string> StateTexts::Cached(const std::string& key) {
   if (key.empty()) return "";
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto it = texts_.find(key);
@@ -55,7 +55,7 @@ void StateTexts::Forget(const std::string& key) {
 }
 
 StoreAnswer StateTexts::Get(const std::string& key, bool fresh, MonoTime deadline, std::string* text) {
-  if (const std::optional<std::string> known = fresh ? std::nullopt : Known(key)) {
+  if (const std::optional<std::string> known = fresh ? std::nullopt : Cached(key)) {
     *text = *known;
     return Fine();
   }
@@ -206,7 +206,7 @@ StoreAnswer LeaseStore::Read(MonoTime deadline) {
 StoreAnswer LeaseStore::Place(const Document& document, const StateRef* now, const std::string& for_version,
                               MonoTime deadline, StateRef* ref) {
   if (now != nullptr) {
-    const std::optional<std::string> base = texts_.Known(now->key);
+    const std::optional<std::string> base = texts_.Cached(now->key);
     if (base && Express(document.state, now->key, *base, ref)) return Fine();
   }
   if (Express(document.state, "", "", ref)) return Fine();
@@ -265,7 +265,7 @@ void LeaseStore::Verify(const StateRef& ref, MonoTime deadline) {
     if (ref.key.empty() || now < verified_ + kVerifyEvery) return;
     verified_ = now;
   }
-  const std::optional<std::string> known = texts_.Known(ref.key);
+  const std::optional<std::string> known = texts_.Cached(ref.key);
   std::string text;
   const StoreAnswer got = texts_.Get(ref.key, true, deadline, &text);
   const bool gone = got.outcome == StoreOutcome::kNotFound;

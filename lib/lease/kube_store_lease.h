@@ -32,7 +32,7 @@ class StateTexts {
   // for again unless `fresh`.
   StoreAnswer Get(const std::string& key, bool fresh, MonoTime deadline, std::string* text);
   // What is known of `key` without asking.
-  std::optional<std::string> Known(const std::string& key);
+  std::optional<std::string> Cached(const std::string& key);
   // Adds `text` under `key` and removes what is dead. kOk or kUnknown (then the key is at most an orphan).
   StoreAnswer Add(const std::string& key, const std::string& text, MonoTime deadline);
   // Forgets what was seen of `key`: it is gone or was edited.

@@ -55,7 +55,7 @@ void LockObject::Keep(const VersionedObject& held) {
   answered_ = held;
 }
 
-VersionedObject LockObject::Known(const std::string& version) {
+VersionedObject LockObject::Cached(const std::string& version) {
   const std::lock_guard<std::mutex> lock(mutex_);
   for (const VersionedObject* held : {&answered_, &watched_})
     if (held->object != nullptr && held->version == version) return *held;
@@ -91,7 +91,7 @@ StoreAnswer LockObject::Post(const Json& object, MonoTime deadline, VersionedObj
 
 StoreAnswer LockObject::Put(const std::string& if_version, const Change& change, MonoTime deadline,
                             VersionedObject* held) {
-  VersionedObject base = Known(if_version);
+  VersionedObject base = Cached(if_version);
   if (base.object == nullptr) {  // not ours and not watched: only now and then, after a restart
     StoreAnswer now = Get(deadline, &base);
     if (now.outcome != StoreOutcome::kOk) return now;

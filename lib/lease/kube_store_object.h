@@ -48,7 +48,7 @@ class LockObject {
   kube::Call CallUntil(MonoTime deadline) const { return {deadline, kube::Priority::kLease}; }
 
  private:
-  VersionedObject Known(const std::string& version);
+  VersionedObject Cached(const std::string& version);
   void Keep(const VersionedObject& held);
   StoreAnswer AfterConflict(const std::string& if_version, const std::string& said, MonoTime deadline);
   bool TakeInterrupt();

@@ -156,7 +156,7 @@ void ToProto(const BrokerView& in, v1::Broker* out) {
   for (const auto& m : in.members) out->add_members(m);
   for (const auto& r : in.running) out->add_running(r);
   for (const auto& w : in.work) out->add_work(w);
-  out->set_wish(in.wish);
+  out->set_wish(in.requested);
   for (const auto& u : in.upkeep) out->add_upkeep(u);
   for (const auto& d : in.drift) out->add_drift(d);
 }

@@ -2,7 +2,7 @@
 
     pool_client.py KIND FIRST TABLE HOST USER PASSWORD [DATABASE]     KIND: redis-py, sqlalchemy, psycopg-pool
 
-Told on standard output: `try ID` before each write, `ack ID SENT ACKED ADDRESS REIGN` after it was acknowledged (ns of CLOCK_BOOTTIME, the
+Told on standard output: `try ID` before each write, `ack ID SENT ACKED ADDRESS TERM` after it was acknowledged (ns of CLOCK_BOOTTIME, the
 server's own address), `bad REASON` when it was not. Ends with its standard input. Set are only time limits, without which a client waits for
 TCP's own quarter of an hour.
 """

@@ -207,7 +207,7 @@ struct BrokerView {
   std::string cluster_id;                        // "" : not known
   std::vector<std::string> members, running;     // nodes of its cluster, as it sees them
   std::vector<std::string> work;                 // what is done to the cluster, a sentence each
-  std::string wish;                              // "restart", "drain", "anew": asked for, and not over yet
+  std::string requested;                         // "restart", "drain", "anew": asked for, and not over yet
   std::vector<std::string> upkeep;               // declarations, backups, feature flags: a sentence each
   std::vector<std::string> drift;                // otherwise than declared, a sentence each
 };

@@ -67,7 +67,7 @@ class World {
   void StartBroker(Node* n, std::vector<std::string> join);
   void EndBroker(Node* n);
   void TurnBroker(Node* n);
-  void Found(Node* n);
+  void Bootstrap(Node* n);
   void TurnJoiner(Node* n);
   bool PeersAllowReady(const Node& n) const;
   bool Forget(const std::string& node);

@@ -28,7 +28,7 @@ void World::EndBroker(Node* n) {
   n->start.clear();
 }
 
-void World::Found(Node* n) {
+void World::Bootstrap(Node* n) {
   const std::string id = Id("C");
   n->data = true;
   n->data_cluster = id;
@@ -82,7 +82,7 @@ void World::TurnBroker(Node* n) {
   if (!n->join.empty()) {
     TurnJoiner(n);
   } else if (n->data_cluster.empty()) {
-    Found(n);  // blank, or with what is left of a start that was cut off
+    Bootstrap(n);  // blank, or with what is left of a start that was cut off
   } else if (clusters_[n->data_cluster].count(n->node) == 0) {
     EndBroker(n);  // forgotten: "inconsistent cluster"
   } else {
