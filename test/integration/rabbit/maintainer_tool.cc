@@ -218,14 +218,14 @@ int Main(int argc, char** argv) {
   const Json& c = *config;
   const std::string run = c["run"], name = c["name"], node = c["node"];
   auto lock = lease::FileStore::Open(run + "/lock");
-  auto cluster_plan = lease::FileStore::Open(run + "/memory");
-  if (!lock.ok() || !cluster_plan.ok()) return 2;
+  auto plan_store = lease::FileStore::Open(run + "/memory");
+  if (!lock.ok() || !plan_store.ok()) return 2;
   erlang::ClientOptions client{.node = node, .self = erlang::MakeSelf(node), .cookie_file = c["cookie"]};
   client.epmd_port = c["epmd_port"];
   erlang::Session session(client);
   Keeper keeper(absl::StrCat(run, "/keeper-", name, ".sock"), node);
   Peers peers(run);
-  Maintainer maintainer(OptionsOf(c), {lock->get(), cluster_plan->get(), &keeper, &peers, &session});
+  Maintainer maintainer(OptionsOf(c), {lock->get(), plan_store->get(), &keeper, &peers, &session});
   if (const absl::Status s = maintainer.Start(); !s.ok()) {
     std::cerr << s << "\n";
     return 2;
