@@ -31,6 +31,14 @@ int FailVerb(const std::string& verb, const absl::Status& status, const Program&
   }
 }
 
+int FailRestore(const absl::Status& status, const Program& program) {
+  if (!absl::IsDataLoss(status)) return FailVerb("restore", status, program);
+  const std::string advised = std::string(status.message()) +
+                              ". An earlier --time may use an older backup; if the cluster still runs, "
+                              "`mainstay backup --full` makes a new one";
+  return FailVerb("restore", absl::DataLossError(advised), program);
+}
+
 absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const Common& common, bool needs_config,
                                     const Program& program) {
   Archive out;

@@ -31,6 +31,8 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const Common& comm
 
 // Prints why; the exit code.
 int FailVerb(const std::string& verb, const absl::Status& status, const Program& program);
+// FailVerb for a restore that has begun to read: an error about damage gets a next step.
+int FailRestore(const absl::Status& status, const Program& program);
 
 // A process that an agent started: never in the database's way, and gone with the agent.
 void BeWorker();

@@ -91,8 +91,8 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
   const absl::StatusOr<backup::MakeBackup::Options> options = MakeOptions(flags, *archive);
   if (!options.ok()) return FailVerb("backup", options.status(), program);
   backup::MakeBackup make(*options, archive->store.get());
-  const OnInterrupt given_up(
-      "\nmainstay backup: given up; an unfinished backup is not listed, and its parts expire\n");
+  const OnInterrupt interrupted(
+      "\nmainstay backup: interrupted; an unfinished backup is not listed, and its parts expire\n");
   if (!flags.worker && !IsData(common))
     ForecastBackup(*archive, make.DataBytes(), options->max_rate, program);
   Progress progress(program, "backup", flags.worker);
@@ -234,7 +234,7 @@ int Verify(const BackupFlags& flags, const Common& common, const Program& progra
   if (!archive.ok()) return FailVerb("backup verify", archive.status(), program);
   const absl::StatusOr<backup::RestorePlan> plan = Plan(*archive, 0, flags.backup);
   if (!plan.ok()) return FailVerb("backup verify", plan.status(), program);
-  const OnInterrupt given_up("\nmainstay backup verify: given up, nothing was changed\n");
+  const OnInterrupt interrupted("\nmainstay backup verify: interrupted, nothing was changed\n");
   ForecastVerify(*plan, program);
   Progress progress(program, "backup verify");
   const absl::Status good = backup::VerifyBackup(
@@ -282,10 +282,10 @@ int RunRestore(const BackupFlags& flags, const Common& common, const Program& pr
   if (flags.in_place) {
     const absl::StatusOr<int> code =
         RestoreInPlace(*archive->config, *plan, archive->store.get(), common, program);
-    return code.ok() ? *code : FailVerb("restore", code.status(), program);
+    return code.ok() ? *code : FailRestore(code.status(), program);
   }
   const absl::Status done = RestoreTo(flags.to, *plan, archive->store.get(), program);
-  return done.ok() ? kExitOk : FailVerb("restore", done, program);
+  return done.ok() ? kExitOk : FailRestore(done, program);
 }
 
 }  // namespace

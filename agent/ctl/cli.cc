@@ -156,13 +156,12 @@ int CompleteWords(std::vector<std::string> words, const CLI::App& root, const Pr
 
 // What an agent cannot do. Passed over in silence, `--dry-run` would change the cluster.
 std::string NeedsCoordinator(const CommandLine& p) {
-  const char* const what = !p.at.empty() ? "--at needs a coordinator; add --coordinator ADDRESS"
-                           : p.common.dry_run && p.command.verb != rpc::AdminVerb::kBroker
-                               ? "--dry-run needs a coordinator; add --coordinator ADDRESS"
-                           : p.change.pending_only
-                               ? "--pending needs a coordinator; add --coordinator ADDRESS"
-                               : "";
-  return *what == '\0' ? "" : absl::StrCat(what, "; nothing was done. Give --coordinator");
+  const char* const flag = !p.at.empty()                                                   ? "--at"
+                           : p.common.dry_run && p.command.verb != rpc::AdminVerb::kBroker ? "--dry-run"
+                           : p.change.pending_only                                         ? "--pending"
+                                                                                           : "";
+  if (*flag == '\0') return "";
+  return absl::StrCat(flag, " needs a coordinator; nothing was done. Add --coordinator ADDRESS");
 }
 
 // "2h" from now, or a point of time with its zone; "" : 0. Returns "" or what is wrong.

@@ -168,7 +168,8 @@ int EditConfig(const EditFlags& flags, const Common& common, const Program& prog
   auto reply = ask(true);
   if (!reply.ok()) return ExplainCoordinator("config edit", reply.status(), common, program);
   if (!IsData(common))
-    *program.out << (reply->diff().empty() ? "nothing changes at the leader\n" : reply->diff());
+    *program.out << (reply->diff().empty() ? "no setting changes on the member that was compared\n"
+                                           : reply->diff());
   if (common.dry_run) return PrintEditResult(*reply, common, program);
   if (!Confirmed(absl::StrCat("Change this for all members of ",
                               Printable(common.cluster.empty() ? "the cluster" : common.cluster), "?"),

@@ -143,7 +143,7 @@ int RunDrill(const BackupFlags& flags, const Common& common, const Program& prog
     options->data_dir = flags.data_dir;
     options->socket_dir = DirName(flags.data_dir);
   }
-  const OnInterrupt left("\nmainstay backup drill: given up; what it left is deleted by the next one\n");
+  const OnInterrupt left("\nmainstay backup drill: interrupted; the next drill deletes its files\n");
   Progress progress(program, kVerb);
   const backup::DrillResult result =
       backup::Drill(*options, archive->store.get()).Run([&](const std::string& now) { progress.Doing(now); });

@@ -214,7 +214,7 @@ std::string RenderBrokers(const Cluster& cluster, bool colours, bool wide) {
 std::string Heading(const Cluster& cluster, bool colours) {
   const v1::Status& s = *cluster.best;
   std::string leader = cluster.leader.empty()
-                           ? Paint("nobody leads", Colour::kRed, colours)
+                           ? Paint("no primary", Colour::kRed, colours)
                            : absl::StrCat("leader ", Printable(cluster.leader),
                                           cluster.leader_answers || cluster.closed ? "" : " (no answer)");
   std::string out = absl::StrCat("Cluster ", Paint(Printable(s.cluster()), Colour::kBold, colours), "  ",

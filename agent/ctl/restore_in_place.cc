@@ -44,7 +44,7 @@ absl::Status BesidePrimary(const agent::Config& config, const Common& common, co
 void PrintFormerData(const agent::Config& config, const Program& program) {
   const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
   const std::vector<std::string> former = data.OldOnes();
-  if (!former.empty()) *program.out << "When nobody needs the former data any more, delete:\n";
+  if (!former.empty()) *program.out << "Once you no longer need the previous data, delete:\n";
   for (const std::string& old : former) {
     for (const std::string& folder : engine::postgres::FoldersOfFormer(old, data.path()))
       *program.out << "  " << Printable(folder) << "\n";
@@ -74,7 +74,7 @@ int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, st
                    const Program& program) {
   backup::InPlace restore({flags.data_dir, flags.shim, flags.member}, plan, store);
   Progress progress(program, "restore", true);
-  progress.Doing("looking for room beside the present data");
+  progress.Doing("checking for free space beside the current data");
   absl::Status done = restore.Check();
   if (done.ok())
     done = restore.Run(
@@ -85,7 +85,7 @@ int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, st
         flags.prepared_by);
   }
   progress.Clear();
-  if (!done.ok()) return FailVerb("restore", done, program);
+  if (!done.ok()) return FailRestore(done, program);
   *program.out << "the data of " << FormatUtcMillis(plan.target_ms) << " are ready, from " << plan.backup.id
                << (restore.why_wal_moves().empty() ? ""
                                                    : "; " + std::string(kWalMoves) + restore.why_wal_moves())
@@ -107,16 +107,13 @@ absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::Re
   backup::InPlace restore({config.postgresql.data_dir, config.shim_socket, config.name}, plan, store);
   MAINSTAY_RETURN_IF_ERROR(restore.Check());
   if (!restore.why_wal_moves().empty()) *program.err << kWalMoves << restore.why_wal_moves() << "\n";
-  const std::string question =
-      absl::StrCat("All databases go back to ", FormatUtcMillis(plan.target_ms),
-                   ". WHAT WAS WRITTEN SINCE IS GONE from them; the archive keeps it.");
-  if (!Confirmed(question, config.cluster, common, program))
+  if (!Confirmed(RestoreQuestion(plan.target_ms), config.cluster, common, program))
     return absl::FailedPreconditionError("not confirmed; nothing was done");
   absl::Status prepared;
   bool interrupted = false;
   {
     const OnInterrupt unchanged(
-        "\nmainstay restore: given up, nothing was changed; deleting what was copied\n", [&] {
+        "\nmainstay restore: interrupted, nothing was changed; deleting what was copied\n", [&] {
           interrupted = true;
           restore.Cancel();
         });

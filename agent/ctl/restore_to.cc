@@ -71,7 +71,7 @@ absl::Status RestoreTo(const std::string& dir, const backup::RestorePlan& plan, 
   backup::Restore restore(plan, dir, store);
   const std::string mark = restore.dir() + ".restoring";
   const OnInterrupt unfinished(
-      "\nmainstay restore: given up, the directory is incomplete; the same command starts over\n");
+      "\nmainstay restore: interrupted, the directory is incomplete; the same command starts over\n");
   MAINSTAY_ASSIGN_OR_RETURN(const FileLock lock, ClaimDirectories(restore, mark, program));
   Progress progress(program, "restore");
   MAINSTAY_RETURN_IF_ERROR(restore.Run(

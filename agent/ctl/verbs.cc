@@ -139,11 +139,12 @@ class Run {
       return Say(kExitUnreachable,
                  absl::StrCat(command_.target, " does not answer; choose another target or start its agent"));
     }
-    return Say(
-        kExitUnreachable,
-        absl::StrCat(
-            cluster_.leader.empty() ? "nobody leads" : cluster_.leader + ", the leader, does not answer",
-            "; wait for a new leader (`mainstay status --watch`), or try `mainstay failover`"));
+    const char* const role = cluster_.best->engine() == "rabbitmq" ? "leader" : "primary";
+    return Say(kExitUnreachable,
+               absl::StrCat(cluster_.leader.empty()
+                                ? absl::StrCat("there is no ", role)
+                                : absl::StrCat(cluster_.leader, ", the ", role, ", does not answer"),
+                            "; wait for a new one (`mainstay status --watch`), or try `mainstay failover`"));
   }
 
   int Confirm() const {
@@ -329,6 +330,11 @@ std::string BrokerQuestion(const rpc::AdminCommand& command) {
 
 }  // namespace
 
+std::string RestoreQuestion(int64_t time_ms) {
+  return absl::StrCat("Restore all databases to ", FormatUtcMillis(time_ms),
+                      "? THEY WILL LOSE ALL LATER WRITES; only the archive keeps those.");
+}
+
 std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_leader,
                        const std::string& engine) {
   if (engine == "rabbitmq" && command.verb != AdminVerb::kBroker) return BrokerQuestion(command);
@@ -355,8 +361,7 @@ std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_
                  ? "Enable all stable feature flags? There is no way back to the version before the upgrade."
                  : "";
     case AdminVerb::kPrepareRestore:
-      return absl::StrCat("All databases go back to ", FormatUtcMillis(command.time_ms),
-                          ". WHAT WAS WRITTEN SINCE IS GONE from them; the archive keeps it.");
+      return RestoreQuestion(command.time_ms);
     case AdminVerb::kPause:
     case AdminVerb::kResume:
     case AdminVerb::kUnfence:
@@ -383,7 +388,7 @@ bool Confirmed(const std::string& question, const std::string& typed, const Comm
     *program.err << question << " [y/N] " << std::flush;
   } else {
     *program.err << question << "\nType the cluster's name, " << Printable(typed)
-                 << ", to go on: " << std::flush;
+                 << ", to confirm: " << std::flush;
   }
   const std::string answer = program.read_line();
   return typed.empty() ? answer == "y" || answer == "Y" || answer == "yes" : answer == typed;

@@ -2,6 +2,7 @@
 #ifndef MAINSTAY_AGENT_CTL_VERBS_H_
 #define MAINSTAY_AGENT_CTL_VERBS_H_
 
+#include <cstdint>
 #include <string>
 
 #include "agent/ctl/ctl.h"
@@ -12,6 +13,8 @@ namespace mainstay::ctl {
 // What to ask before it is done; "" when no question is due.
 std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_leader,
                        const std::string& engine);
+// The question before a restore in place to that time (milliseconds since 1970).
+std::string RestoreQuestion(int64_t time_ms);
 // It can lose data: the cluster's name is typed to confirm it.
 bool CanLose(const rpc::AdminCommand& command);
 // Asks on a terminal; elsewhere, and with --yes, it is confirmed. `typed`: the answer that counts; "" : y.

@@ -121,7 +121,7 @@ void HttpChanges::RunSwitchover(const ScheduledSwitchover& what) {
     return Drop(job, AdminVerb::kSwitchover, "its time was missed by more than a minute");
   if (job->view->paused) return Drop(job, AdminVerb::kSwitchover, "the cluster is paused");
   if (job->view->leader != what.leader)
-    return Drop(job, AdminVerb::kSwitchover, absl::StrCat(what.leader, " does not lead any more"));
+    return Drop(job, AdminVerb::kSwitchover, absl::StrCat(what.leader, " is no longer the primary"));
   patroni::SwitchoverAsk ask;
   ask.leader = what.leader;
   ask.candidate = what.candidate;

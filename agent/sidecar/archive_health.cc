@@ -28,19 +28,21 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
   std::vector<std::string> out;
   const uint64_t behind = Behind(a);
   if (!a.problem.empty()) {
-    out.push_back(absl::StrCat(
-        "WAL is not archived", a.failing_ms == 0 ? "" : " since " + FormatUtcSeconds(a.failing_ms), ", ",
-        MegaBytes(behind), " wait: ", a.problem, ". The agent keeps retrying; the database stays online."));
+    out.push_back(
+        absl::StrCat("WAL archiving ",
+                     a.failing_ms == 0 ? "is failing" : "has failed since " + FormatUtcSeconds(a.failing_ms),
+                     " (", MegaBytes(behind), " pending): ", a.problem,
+                     ". The agent keeps retrying; the database stays online."));
   } else if (const int64_t since = rpc::BehindSince(a); since != 0 && unix_ms - since > kSlowMs) {
     out.push_back(absl::StrCat(
         "The archive is ", (unix_ms - since) / 60'000, " minutes and ", MegaBytes(behind), " behind: ",
         a.where, " takes WAL more slowly than it is written. Look at the storage and the network."));
   }
   if (a.cap != 0 && behind > a.cap / 2) {
-    out.push_back(absl::StrCat(
-        "WAL that waits for the archive takes ", MegaBytes(behind), "; beyond ", MegaBytes(a.cap),
-        " the server deletes it, and that time can never be restored. Repair the storage, or "
-        "raise postgresql.slot_wal_cap."));
+    out.push_back(
+        absl::StrCat(MegaBytes(behind), " of WAL is waiting to be archived; above ", MegaBytes(a.cap),
+                     " the server deletes it, leaving a gap that cannot be restored. Repair the storage, or "
+                     "raise postgresql.slot_wal_cap."));
   }
   if (!a.backup_problem.empty())
     out.push_back(absl::StrCat("The last base backup failed: ", a.backup_problem, ". The agent will retry."));
@@ -50,7 +52,8 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
                      ". If it has a damaged page, `mainstay reinit` clones it again."));
   }
   if (!a.not_expired.empty())
-    out.push_back(absl::StrCat("Old backups could not be deleted: ", a.not_expired));
+    out.push_back(absl::StrCat("Old backups could not be deleted: ", a.not_expired,
+                               ". Check that the storage's credentials allow deleting."));
   if (!a.other_cluster.empty()) {
     out.push_back(absl::StrCat("Another cluster writes to the same place in ", a.where, ": ", a.other_cluster,
                                ". Give one of them another backup.url; if it is gone, delete its folder."));

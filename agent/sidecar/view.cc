@@ -147,10 +147,12 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
         "The shim does not answer: the database cannot be started, stopped or fenced by this agent. Check "
         "its container's log.");
   }
-  if (extras.engine_stuck) warn("The engine's thread hangs: check the database's log and its file system.");
+  if (extras.engine_stuck)
+    warn("A database operation of this agent hangs: check the database's log and its file system.");
   if (s.store_failures > 0) {
     warn("The lock does not answer (" + std::to_string(s.store_failures) +
-         " requests in a row): " + extras.store_problem);
+         " requests in a row): " + extras.store_problem +
+         ". Check the connection to the Kubernetes API server, or the lock's directory.");
   }
   if (s.lock == election::LockView::kDamaged) {
     warn("The lock is unreadable: " + s.lock_problem +
@@ -160,7 +162,8 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   if (v->fenced) warn("This member is fenced: its database stays stopped until `mainstay unfence`.");
   if (v->durability.requested != v->durability.in_force && s.view != nullptr) {
     warn(std::string("Durability in force is ") + ToString(v->durability.in_force) + ", but " +
-         ToString(v->durability.requested) + " was requested.");
+         ToString(v->durability.requested) +
+         " was requested. If this lasts, check that the standbys are streaming, and run `mainstay why`.");
   }
   if (v->durability.in_force == election::Durability::kGuarded && s.view != nullptr &&
       s.view->voters.empty() && s.lead) {
@@ -180,7 +183,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
     warn("There is no primary." +
          (s.attempt.verdict.empty() ? std::string() : " No failover yet: " + s.attempt.verdict + "."));
   }
-  if (extras.failure.times > 1) warn("Here " + Sentence(extras.failure) + ".");
+  if (extras.failure.times > 1) warn("On this member, " + Sentence(extras.failure) + ".");
   if (!extras.refused.empty()) warn(extras.refused);
   for (const std::string& doubt : extras.doubts) warn(Located(doubt, extras.origins));
   if (!extras.unseen_role.empty()) {

@@ -128,16 +128,16 @@ absl::Status TarReader::OpenIncrement(const std::string& name, uint64_t size) {
   const std::string before = absl::StrCat(former_.dir, "/", name);
   struct stat st {};
   if (lstat(path_.c_str(), &st) == 0)
-    return absl::DataLossError(absl::StrCat(name, " is twice in an incremental backup"));
+    return absl::DataLossError(absl::StrCat(name, " appears twice in an incremental backup"));
   if (rename(before.c_str(), path_.c_str()) != 0) {
     if (errno != ENOENT) return ErrnoStatus(errno, "moving", before);
-    return absl::DataLossError(absl::StrCat(
-        "what changed of ", name, " is in an incremental backup, and the one before has no such file"));
+    return absl::DataLossError(absl::StrCat("an incremental backup has changes to ", name,
+                                            ", but the previous backup lacks that file"));
   }
   file_.reset(open(path_.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW));
   if (!file_.valid()) return ErrnoStatus(errno, "opening", path_);
   if (fstat(file_.get(), &st) != 0 || !S_ISREG(st.st_mode))
-    return absl::DataLossError(absl::StrCat(name, " is no plain file in the backup before"));
+    return absl::DataLossError(absl::StrCat(name, " is not a regular file in the previous backup"));
   changes_.emplace(file_.get(), path_, former_.block_bytes, size);
   return absl::OkStatus();
 }

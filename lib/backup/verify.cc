@@ -88,7 +88,7 @@ class Verifier {
     MAINSTAY_RETURN_IF_ERROR(Read(object, &plain));
     MAINSTAY_RETURN_IF_ERROR(Named(plain.Finish(), object));
     if (bytes != (tail ? piece.to - piece.from : plan_.archive.segment))
-      return absl::DataLossError(object + " has another length than its name says");
+      return absl::DataLossError(object + " does not have the length that its name implies");
     return absl::OkStatus();
   }
 

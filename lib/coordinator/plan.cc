@@ -68,6 +68,17 @@ absl::Status CheckMeta(const v1::ChangeMeta& meta) {
   return absl::OkStatus();
 }
 
+const char* LeaderWord(const ClusterNow& cluster) {
+  return cluster.engine == "rabbitmq" ? "leader" : "primary";
+}
+
+std::string LeaderAndEpoch(const ClusterNow& cluster) {
+  const std::string who = cluster.leader == nullptr
+                              ? absl::StrCat("no ", LeaderWord(cluster))
+                              : absl::StrCat(LeaderWord(cluster), " ", cluster.leader->name);
+  return absl::StrCat(who, ", epoch ", cluster.epoch);
+}
+
 absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterNow& cluster) {
   if (!meta.expected_leader().empty() && meta.expected_leader() != cluster.leader_name())
     return absl::FailedPreconditionError(

@@ -70,6 +70,11 @@ absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterNow& clus
 absl::Status CheckMeta(const v1::ChangeMeta& meta);
 absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterNow& cluster);
 
+// "primary", or "leader" for RabbitMQ, which has no primary.
+const char* LeaderWord(const ClusterNow& cluster);
+// "primary a, epoch 5" or "no primary, epoch 5".
+std::string LeaderAndEpoch(const ClusterNow& cluster);
+
 // ---- a switchover at a time ----
 
 inline constexpr int64_t kFurthestMs = int64_t{30} * 24 * 3600 * 1000;

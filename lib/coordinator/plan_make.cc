@@ -44,8 +44,8 @@ absl::Status NotHeard(const Member& m) {
 absl::StatusOr<const Member*> LeaderOf(const ClusterNow& cluster) {
   if (cluster.leader == nullptr)
     return absl::FailedPreconditionError(
-        absl::StrCat("no reachable member leads ", cluster.key.ToString(),
-                     "; wait for a new leader (`mainstay status --watch`), or try `mainstay failover`"));
+        absl::StrCat(cluster.key.ToString(), " has no reachable ", LeaderWord(cluster),
+                     "; wait for a new one (`mainstay status --watch`), or try `mainstay failover`"));
   return cluster.leader;
 }
 
@@ -53,7 +53,8 @@ absl::Status CheckTarget(const std::string& target, const ClusterNow& cluster) {
   if (target.empty()) return absl::OkStatus();
   const Member* m = cluster.Find(target);
   if (m == nullptr) return NoSuchMember(target, cluster);
-  if (m == cluster.leader) return absl::FailedPreconditionError(absl::StrCat(target, " leads already"));
+  if (m == cluster.leader)
+    return absl::FailedPreconditionError(absl::StrCat(target, " is already the primary"));
   return m->up() ? absl::OkStatus() : NotHeard(*m);
 }
 
@@ -276,10 +277,7 @@ absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterNow& clus
   plan.set_leader(cluster.leader_name());
   plan.set_epoch(cluster.epoch);
   *plan.mutable_created() = google::protobuf::util::TimeUtil::MillisecondsToTimestamp(unix_ms);
-  Add(&plan, v1::STEP_KIND_CHECK, "",
-      absl::StrCat(cluster.leader == nullptr ? "nobody leads" : absl::StrCat(cluster.leader->name, " leads"),
-                   ", epoch ", cluster.epoch))
-      ->set_state(v1::STEP_STATE_DONE);
+  Add(&plan, v1::STEP_KIND_CHECK, "", LeaderAndEpoch(cluster))->set_state(v1::STEP_STATE_DONE);
   if (ask.at_unix_ms != 0) {
     *plan.mutable_at() = google::protobuf::util::TimeUtil::MillisecondsToTimestamp(ask.at_unix_ms);
     Add(&plan, v1::STEP_KIND_WAIT_TIME, "", absl::StrCat("at ", FormatUtcMillis(ask.at_unix_ms)))

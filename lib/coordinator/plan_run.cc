@@ -86,9 +86,7 @@ std::string ResultOf(const v1::Plan& plan, const ClusterNow& cluster) {
     if (step.verb() == MethodOf(AdminVerb::kRestart)) restarted.push_back(step.member());
   }
   if (restarted.empty()) return "nothing waits for a restart";
-  return absl::StrCat("restarted: ", absl::StrJoin(restarted, ", "), "; ",
-                      cluster.leader == nullptr ? "nobody" : cluster.leader->name, " leads, epoch ",
-                      cluster.epoch);
+  return absl::StrCat("restarted: ", absl::StrJoin(restarted, ", "), "; ", LeaderAndEpoch(cluster));
 }
 
 }  // namespace
@@ -208,7 +206,7 @@ Next PlanRun::Asking(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
   }
   // Whoever began it may have been told the answer and died, or whoever was asked hangs.
   if (verb == AdminVerb::kSwitchover && HasNewLeader(plan_, cluster)) {
-    Finish(step, v1::STEP_STATE_DONE, absl::StrCat(cluster.leader->name, " leads already"));
+    Finish(step, v1::STEP_STATE_DONE, absl::StrCat(cluster.leader->name, " is already the primary"));
     return {};
   }
   if (asking_) return {};
@@ -322,7 +320,7 @@ Next PlanRun::Waiting(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
         Finish(step, v1::STEP_STATE_ROLLED_BACK, why);
         return End(v1::STEP_STATE_ROLLED_BACK, why);
       } else {
-        missing = "no new leader accepts writes yet";
+        missing = "no new primary accepts writes yet";
       }
       break;
     case v1::STEP_KIND_WAIT_MEMBER: {

@@ -66,7 +66,7 @@ class Seen(Archive):
         self.storage(keys={})  # as if somebody had revoked them
         began = time.monotonic()
         self.c.primary().superuser("SELECT pg_switch_wal()")
-        self.c.wait("a warning", lambda: "WAL is not archived since" in self.ctl("status"), 60)
+        self.c.wait("a warning", lambda: "WAL archiving has failed since" in self.ctl("status"), 60)
         self.c.wait("an entry of `why`", lambda: "archive.store" in self.ctl("why"), max(1, began + 60 - time.monotonic()))
         status = self.json_status()
         self.assertIn("may read, write, list and delete there", status["archive"]["problem"])
@@ -81,7 +81,7 @@ class Seen(Archive):
 
         self.storage(keys={"test-id": "test-secret"})
         self.c.wait("archived again", lambda: self.metric("mainstay_archive_failing") == 0, BOUND)
-        self.assertNotIn("WAL is not archived", self.ctl("status"))
+        self.assertNotRegex(self.ctl("status"), "WAL archiving (has failed|is failing)")
 
 
 class Faults(Archive):

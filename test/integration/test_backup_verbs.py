@@ -46,7 +46,7 @@ class Verbs(Case):
                 out, err = process.communicate(timeout=BOUND)
             say(out + err)
             self.assertRegex(out, beforehand)
-            self.assertEqual((process.returncode, "given up" in err), (code, how == signal.SIGINT))
+            self.assertEqual((process.returncode, "interrupted" in err), (code, how == signal.SIGINT))
 
     def test_backup_and_verify_again(self):
         before = len(self.backups())

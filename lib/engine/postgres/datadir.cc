@@ -163,7 +163,7 @@ absl::Status DataDir::CheckRecovered() const {
       "the data in ", path_,
       " were restored, but not recovered yet (there is a recovery.signal): start PostgreSQL with "
       "them once by hand, and stop it when it accepts writes. Leave this agent running meanwhile, "
-      "or stop the others, too: without it they found a cluster of their own"));
+      "or stop the others, too: without it they bootstrap a separate cluster"));
 }
 
 absl::StatusOr<int> DataDir::Major() const {

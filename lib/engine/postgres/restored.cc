@@ -28,7 +28,7 @@ absl::Status PostgresEngine::FindRestored(const std::string& prepared_by, MonoTi
   MAINSTAY_RETURN_IF_ERROR(CheckRestored(deadline));
   if (ReadFile(dir_.Earlier() + kPreparedByFile, kMaxId).value_or("") == prepared_by) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "other data were restored beside the database since: nothing was changed, ask again");
+      "another restore has replaced the prepared data; nothing was changed, try again");
 }
 
 absl::Status PostgresEngine::CheckRestored(MonoTime deadline) {
@@ -41,9 +41,9 @@ absl::Status PostgresEngine::CheckRestored(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(dir, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string here, dir_.SystemId());
   if (control.system_id != here) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(dir, " has the data of another cluster (system identifier ", control.system_id,
-                     "): they can only found a cluster of their own, with restore.cluster"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        dir, " has the data of another cluster (system identifier ", control.system_id,
+        "): they cannot be restored in place; set restore.cluster to bootstrap a new cluster from them"));
   }
   if (control.clean_primary()) return absl::OkStatus();
   return absl::FailedPreconditionError(

@@ -110,7 +110,7 @@ TEST_F(Plans, ARollingRestartTakesReplicasFirstAndThePrimaryLast) {
   PlanRun run(Make(An(AdminVerb::kRestart)));
   EXPECT_THAT(Drive(&run, obey_, 200), ElementsAre("Restart b", "Restart c", "Switchover a", "Restart a"));
   EXPECT_EQ(run.plan().state(), v1::STEP_STATE_DONE) << run.plan().message();
-  EXPECT_THAT(run.plan().message(), HasSubstr("restarted: b, c, a; b leads, epoch 6"));
+  EXPECT_THAT(run.plan().message(), HasSubstr("restarted: b, c, a; primary b, epoch 6"));
 }
 
 TEST_F(Plans, ARestartWaitsForTheMemberAndForTheSyncSet) {
@@ -298,7 +298,7 @@ TEST_F(Plans, WhatIsRefusedSaysWhatToDo) {
   EXPECT_THAT(std::string(Refused(ask).message()),
               HasSubstr("z is not a member of pg; its members are a, b, c"));
   ask.target = "a";
-  EXPECT_THAT(std::string(Refused(ask).message()), HasSubstr("leads already"));
+  EXPECT_THAT(std::string(Refused(ask).message()), HasSubstr("is already the primary"));
   fleet_.Failed(AddressOf("pg", "b"), "connection refused");
   ask.target = "b";
   EXPECT_EQ(Refused(ask).code(), absl::StatusCode::kFailedPrecondition);
@@ -312,7 +312,7 @@ TEST_F(Plans, WhatIsRefusedSaysWhatToDo) {
   EXPECT_THAT(std::string(Refused(ask).message()), HasSubstr("meta.id = short"));
   fleet_.Failed(AddressOf("pg", "a"), "gone");
   EXPECT_THAT(std::string(Refused(An(AdminVerb::kPause)).message()),
-              HasSubstr("no reachable member leads pg"));
+              HasSubstr("pg has no reachable primary"));
 }
 
 TEST_F(Plans, AFailoverNeedsNoLeader) {
@@ -406,11 +406,11 @@ TEST_F(PlansAtATime, WhatIsNoLongerWantedOrTooLateIsNotDone) {
   ReportAll(&fleet_, "pg", "b", 6, now_);
   EXPECT_TRUE(TimeHasCome(&plan, Cluster(), kNow + 60000));
   EXPECT_EQ(plan.state(), v1::STEP_STATE_SKIPPED);
-  EXPECT_THAT(plan.message(), HasSubstr("b is the leader now"));
+  EXPECT_THAT(plan.message(), HasSubstr("b is the primary now"));
   plan = Planned("c");
   ReportAll(&fleet_, "pg", "c", 7, now_);
   EXPECT_TRUE(TimeHasCome(&plan, Cluster(), kNow + 60000));
-  EXPECT_EQ(plan.message(), "c leads already");
+  EXPECT_EQ(plan.message(), "c is already the primary");
   plan = Planned("a");
   EXPECT_TRUE(TimeHasCome(&plan, Cluster(), kNow + 60000 + kLatestMs + 1));
   EXPECT_EQ(plan.state(), v1::STEP_STATE_FAILED);
@@ -421,7 +421,7 @@ TEST_F(PlansAtATime, NobodyLeadsThen) {
   for (const char* name : {"a", "b", "c"}) fleet_.Failed(AddressOf("pg", name), "no");
   EXPECT_FALSE(TimeHasCome(&plan, Cluster(), kNow + 61000));
   EXPECT_TRUE(WaitsForItsTime(plan));
-  EXPECT_THAT(plan.steps(1).message(), HasSubstr("leads"));
+  EXPECT_THAT(plan.steps(1).message(), HasSubstr("has no reachable primary"));
 }
 
 TEST_F(PlansAtATime, CanBeCancelledAndIsRecorded) {

@@ -221,7 +221,7 @@ TEST_F(Cluster3, WithoutALeaderOnlyAFailoverIsPossible) {
   agents_.erase("a");
   Result r = Invoke({"switchover", "b", "--yes", "--address", Address("b")});
   EXPECT_EQ(r.code, 4);
-  EXPECT_THAT(r.err, HasSubstr("a, the leader, does not answer"));
+  EXPECT_THAT(r.err, HasSubstr("a, the primary, does not answer"));
   agents_["c"]->port.on_submit = [&](const rpc::AdminCommand& c, auto done) {
     EXPECT_TRUE(c.accept_loss);
     done({election::AdminStatus::kAccepted, ""});
@@ -237,7 +237,7 @@ TEST_F(Cluster3, ATerminalIsAskedFirst) {
   EXPECT_EQ(r.code, 3);
   EXPECT_THAT(r.err, HasSubstr("Delete the data of b"));
   EXPECT_TRUE(agents_["b"]->port.commands().empty());
-  EXPECT_THAT(r.err, HasSubstr("Type the cluster's name, demo, to go on"));
+  EXPECT_THAT(r.err, HasSubstr("Type the cluster's name, demo, to confirm"));
   EXPECT_EQ(RunWith({"reinit", "b", "--address", Address("a")}, {}, true, "y").code, 3);
   EXPECT_EQ(RunWith({"reinit", "b", "--address", Address("a")}, {}, true, "demo").code, 0);
   EXPECT_EQ(RunWith({"reinit", "b", "--yes", "--address", Address("a")}, {}, true, "n").code, 0);

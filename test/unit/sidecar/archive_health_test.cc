@@ -37,8 +37,9 @@ TEST(ArchiveHealth, Warnings) {
   a.flushed += 60 << 20;
   EXPECT_THAT(
       ArchiveWarnings(a, kNowMs),
-      ElementsAre(HasSubstr("WAL is not archived since 2025-12-31T23:59:00Z, 60 MB wait: 403 AccessDenied"),
-                  HasSubstr("beyond 100 MB the server deletes it")));
+      ElementsAre(
+          HasSubstr("WAL archiving has failed since 2025-12-31T23:59:00Z (60 MB pending): 403 AccessDenied"),
+          HasSubstr("above 100 MB the server deletes it")));
   a = Healthy();
   a.complete_ms = kNowMs - 400'000;
   EXPECT_THAT(ArchiveWarnings(a, kNowMs), ElementsAre(HasSubstr("more slowly than it is written")));
