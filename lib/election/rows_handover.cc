@@ -18,7 +18,8 @@ static std::string Unready(const Context& c, const Name& name) {
   const Peer* p = FindPeer(c.s, name);
   if (p == nullptr || !PeerFresh(c.s, *p, c.now)) return name + " does not answer";
   if (!p->report.can_vote || p->report.record_epoch != c.s.view->epoch)
-    return name + " does not say that it streams the log of epoch " + std::to_string(c.s.view->epoch);
+    return name + " has not confirmed that it streams from the primary of epoch " +
+           std::to_string(c.s.view->epoch);
   const Duration blind = p->report.record_age + (c.now - p->at);
   if (blind > c.set().suspicion) return name + " has not seen the lock renewed for " + Seconds(blind);
   return "";
@@ -151,7 +152,7 @@ std::string SwitchoverWaitsFor(const Context& c) {
   const Name target = s.admin->target.empty() ? BestSuccessor(c, false) : s.admin->target;
   if (target.empty()) return "";
   if (c.set().database && !StandbyStreams(s, target))
-    return "the database does not tell whether " + target + " streams";
+    return "the primary does not list " + target + " as a streaming replica";
   return Unready(c, target);
 }
 

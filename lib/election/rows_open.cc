@@ -161,7 +161,7 @@ bool OpenFailed(const Context& c) {
 
 void ActOpenFailed(Context& c) {
   State& s = c.s;
-  if (!s.open_failed) s.open_problem = "its process ended before";
+  if (!s.open_failed) s.open_problem = "its process exited before it accepted writes";
   c.facts = s.open_problem;
   s.in_vain = true;
   GiveUp(c, "the database could not be opened: " + s.open_problem);

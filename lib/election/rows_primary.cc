@@ -69,7 +69,7 @@ void ActReopen(Context& c) {
 
 void ActHung(Context& c) {
   NoteEnd(c, "it hung");
-  GiveUp(c, "the database hung before");
+  GiveUp(c, "the database hung");
 }
 
 bool Hung(const Context& c) {

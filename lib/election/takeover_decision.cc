@@ -128,7 +128,7 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
                              : best->position.offset < longest;
   if (behind)
     return {TakeoverDecision::kBlocked, "",
-            "the longest log is on a member that must not lead: " + DescribeAnswers(answers)};
+            "the most up-to-date member is not eligible as primary: " + DescribeAnswers(answers)};
   if (InjectedBug(Bug::kNotBest)) return {TakeoverDecision::kTake, s.set->self.name, "any"};
   if (best->from == s.set->self.name) return {TakeoverDecision::kTake, best->from, DescribeAnswers(answers)};
   if (WaitedEnough(s, *best, ranked, counted))
@@ -182,6 +182,10 @@ TakeoverDecision DecidePrior(const State& s, const std::vector<FreezeAnswered>& 
               "failover MEMBER --accept-loss. The others move their files aside"};
 }
 
+// A takeover is also blocked while the primary is alive: hence the condition.
+constexpr char kWaitOrAcceptLoss[] =
+    "; if the primary is down, bring the missing members back or run `mainstay failover --accept-loss`";
+
 TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& all, bool over, MonoTime now) {
   std::vector<const FreezeAnswered*> counted;
   std::vector<Name> known = s.memory.known;
@@ -206,7 +210,7 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
   if (!missing.empty() && needs_all && !forced)
     return {TakeoverDecision::kBlocked, "",
             "the record is lost, so all known members must answer to rule out data loss; missing: " +
-                missing + " (" + DescribeAnswers(all) + ")"};
+                missing + " (" + DescribeAnswers(all) + ")" + kWaitOrAcceptLoss};
   if (const auto* member = Awaited(s, all, true, now); member != nullptr) return WaitFor(*member, all);
   return DecidePrior(s, all, counted, forced);
 }
@@ -224,7 +228,7 @@ TakeoverDecision DecideSole(const State& s, const std::vector<FreezeAnswered>& a
     return {TakeoverDecision::kYield, holder, DescribeAnswers(all)};
   return {TakeoverDecision::kBlocked, "",
           "the record names no voters: only " + holder + " has every acknowledged write (" +
-              DescribeAnswers(all) + ")"};
+              DescribeAnswers(all) + ")" + kWaitOrAcceptLoss};
 }
 
 TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& all, bool over) {
@@ -244,8 +248,9 @@ TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& a
   if (voters_heard < r.voters.size() && !over) return {TakeoverDecision::kWait, "", "waiting for the voters"};
   if (!enough) {
     return {TakeoverDecision::kBlocked, "",
-            "an acknowledged write could be missing: " + std::to_string(counted.size()) + " of the " +
-                std::to_string(r.freeze) + " voters needed are frozen (" + DescribeAnswers(all) + ")"};
+            "only " + std::to_string(counted.size()) + " of the " + std::to_string(r.freeze) +
+                " required standbys confirmed, so acknowledged writes could be missing (" +
+                DescribeAnswers(all) + ")" + kWaitOrAcceptLoss};
   }
   return Best(s, all, false, counted);
 }
@@ -344,7 +349,7 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
       return {TakeoverDecision::kBlocked, "", "the primary answers: " + a.refusal};
     if (a.position.lineage > s.view->epoch)  // an old record was put back over that of its term
       return {TakeoverDecision::kBlocked, "",
-              a.from + " leads under a later epoch than the record's: " + DescribeAnswers(all)};
+              a.from + " is primary under a later epoch than the record's: " + DescribeAnswers(all)};
   }
   if (SelfComplete(s))
     return {TakeoverDecision::kTake, s.set->self.name,

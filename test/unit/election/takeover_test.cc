@@ -129,7 +129,8 @@ FreezeAnswered Replaying() {
 TEST(Takeover, WhereItsLogMayCountAMemberThatReplaysIsWaitedFor) {
   State s = Candidate(Durability::kGuarded);
   EXPECT_THAT(Decided(s, Replaying()),
-              HasSubstr("candidate.blocked: an acknowledged write could be missing"));
+              HasSubstr("candidate.blocked: only 1 of the 2 required standbys confirmed, so acknowledged "
+                        "writes could be missing"));
   s = Candidate(Durability::kAsync);
   EXPECT_THAT(Decided(s, Replaying()), HasSubstr("candidate.blocked: waiting for c, which may be ahead"));
   EXPECT_LE(Step(s, Replaying(), kNow).state.next_attempt, kNow + seconds(1)) << "asked again soon";
