@@ -56,20 +56,49 @@ rpc::AdminAnswer AnswerOf(const absl::Status& status) {
           std::string(status.message())};
 }
 
+const char* StepText(rabbitmq::cluster::RepairStep step) {
+  using rabbitmq::cluster::RepairStep;
+  switch (step) {
+    case RepairStep::kForget:
+      return "step 1 of 5: removing its old node from the cluster, if any";
+    case RepairStep::kJoin:
+      return "step 2 of 5: joining the cluster";
+    case RepairStep::kGrow:
+      return "step 3 of 5: adding its queue replicas";
+    case RepairStep::kSync:
+      return "step 4 of 5: waiting for its replicas to catch up";
+    case RepairStep::kRebalance:
+      return "step 5 of 5: rebalancing queue leaders";
+  }
+  return "";
+}
+
+// Draining and shrinking take turns, so they count as one step.
+const char* StepText(rabbitmq::cluster::RemovalStep step) {
+  using rabbitmq::cluster::RemovalStep;
+  switch (step) {
+    case RemovalStep::kDrain:
+      return "step 1 of 3: draining it";
+    case RemovalStep::kShrink:
+      return "step 1 of 3: removing its queue replicas";
+    case RemovalStep::kStop:
+      return "step 2 of 3: stopping its broker";
+    case RemovalStep::kForget:
+      return "step 3 of 3: removing its node from the cluster";
+  }
+  return "";
+}
+
 }  // namespace
 
 std::vector<std::string> WorkSentences(const MaintainerStatus& s) {
   std::vector<std::string> out;
   if (s.cluster_plan) {
     const ClusterPlan& m = *s.cluster_plan;
-    if (m.bootstrap) out.push_back(absl::StrCat("founding by ", m.bootstrap->name));
-    if (m.repair)
-      out.push_back(absl::StrCat("repair of ", m.repair->name, ": ", ToString(m.repair->step),
-                                 " (of forget, join, grow, sync, rebalance)"));
+    if (m.bootstrap) out.push_back(absl::StrCat(m.bootstrap->name, " is bootstrapping the cluster"));
+    if (m.repair) out.push_back(absl::StrCat("repairing ", m.repair->name, ", ", StepText(m.repair->step)));
     if (m.token) out.push_back(absl::StrCat("restart of ", m.token->name, ": ", ToString(m.token->phase)));
-    if (m.removal)
-      out.push_back(absl::StrCat("removal of ", m.removal->name, ": ", ToString(m.removal->step),
-                                 " (of drain, shrink, stop, forget)"));
+    if (m.removal) out.push_back(absl::StrCat("removing ", m.removal->name, ", ", StepText(m.removal->step)));
     if (m.force_boot) out.push_back(absl::StrCat("forced boot of ", m.force_boot->name));
   }
   if (!s.sentence.empty()) out.push_back(absl::StrCat("leader: ", s.sentence));

@@ -132,7 +132,7 @@ def scale(w, m):
 
 
 def _working(w):
-    return [s for s in _broker(w, w.primary()).get("work", []) if s.startswith(("removal", "repair", "restart"))]
+    return [s for s in _broker(w, w.primary()).get("work", []) if s.startswith(("removing", "repair", "restart"))]
 
 
 def full_stop(w, m):

@@ -5,6 +5,7 @@ There is no primary: every member takes messages, so what must never be two is t
 cluster that its broker belongs to, and which brokers run.
 """
 import contextlib
+import re
 import threading
 import time
 import urllib.request
@@ -184,7 +185,7 @@ class RabbitWorld(World):
             broker = status["broker"]
             if broker["state"] != "running" or len(broker.get("running", [])) != self.instances or len(broker.get("members", [])) != self.instances:
                 return f"{name}: {broker['state']}, sees {broker.get('running')} of {broker.get('members')}, {broker.get('work')}"
-            why = why or next((w for w in broker.get("work", []) if w.startswith(("repair", "restart", "removal", "founding"))), "")
+            why = why or next((w for w in broker.get("work", []) if re.match(r"repair|restart|removing|\S+ is bootstrapping", w)), "")
             ids.add(broker["cluster_id"])
             leaders.add(status.get("leader"))
         if why or len(leaders) != 1 or not leaders.isdisjoint({None, ""}):

@@ -181,7 +181,7 @@ def line_of(agents):
             continue
         broker = status["broker"]
         parts.append(f"{p.name} {broker['state']}" + (" (leads)" if status.get("leader") == p.name else ""))
-        work += [w.split(" (")[0] for w in broker.get("work", []) if w.startswith(UNDER_WAY)]
+        work += [w for w in broker.get("work", []) if UNDER_WAY.match(w)]
     return ", ".join(parts) + (f"   {'; '.join(sorted(set(work)))}" if work else "")
 
 

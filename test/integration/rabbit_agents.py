@@ -5,6 +5,7 @@
     agents.lose_disk(pod); agents.close()
 """
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -14,7 +15,7 @@ from rabbit_beside import AGENT, Beside
 from rabbit_servers import Servers, wait, wait_well
 
 NAMES = ("a", "b", "c")
-UNDER_WAY = ("repair", "restart", "removal", "founding")
+UNDER_WAY = re.compile(r"repair|restart|removing|\S+ is bootstrapping")
 
 
 class RabbitAgents:
@@ -58,7 +59,7 @@ class RabbitAgents:
             if b["state"] != "running" or sorted(b.get("running", [])) != names or sorted(b.get("members", [])) != names:
                 return f"{p.name}: {b['state']}, {b.get('sentence')}, sees {b.get('running')} of {b.get('members')}, {b.get('work')}"
             for w in b.get("work", []):
-                if w.startswith(UNDER_WAY):
+                if UNDER_WAY.match(w):
                     return w
             ids.add(b.get("clusterId", b.get("cluster_id", "")))
             leaders.add(status.get("leader", ""))

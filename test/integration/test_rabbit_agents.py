@@ -88,10 +88,10 @@ class Agents(unittest.TestCase):
 
         def seen():
             for p in self.pods[1:]:
-                steps.update(w.split(" (")[0] for w in p.status()["broker"].get("work", []) if w.startswith("repair of a"))
+                steps.update(w for w in p.status()["broker"].get("work", []) if w.startswith("repairing a,"))
             return len(self.agents.logged("repair.joined")) > joined and not self.agents.health_problem()
         wait("repaired", seen, 300, 0.2)
-        self.assertIn("repair of a: join", steps)
+        self.assertIn("repairing a, step 2 of 5: joining the cluster", steps)
         self.assertEqual(len(self.agents.logged("repair.joined")), joined + 1, "repaired once")
         self.report(f"healthy after {time.monotonic() - begin:.1f} s, shown {sorted(steps)}")
 

@@ -180,13 +180,13 @@ class Faults(unittest.TestCase):
 
     def test_09_agents_killed_in_a_repair(self):
         """The leader's and that of the member, at each step on record; test_rabbit_maintenance.py does the same at every row."""
-        for step in ("join", "grow", "sync"):
+        for step in (2, 3, 4):  # join, grow, sync
             lead, others = self.leader()
             synced = self.more("repair.synced")
             self.agents.lose_disk(others[0])
 
             def reached(s=step, name=others[0].name, lead=lead, synced=synced):
-                return any(w.startswith(f"repair of {name}: {s}") for w in lead.status()["broker"].get("work", [])) or self.more("repair.synced") > synced
+                return any(w.startswith(f"repairing {name}, step {s} ") for w in lead.status()["broker"].get("work", [])) or self.more("repair.synced") > synced
             wait(f"step {step}", reached, 200, 0.05)
             for p in (lead, others[0]):
                 p.agent.kill()

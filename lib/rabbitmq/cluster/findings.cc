@@ -15,12 +15,12 @@ void CutsNow(const View& v, std::vector<std::string>* out) {
     for (const MemberFacts& b : v.members) {
       if (a.name == b.name || !b.ready() || a.cluster_id != b.cluster_id) continue;
       if (Contains(a.nodes, b.node) && !Contains(a.running, b.node))
-        out->push_back(absl::StrCat("partition: ", b.name, " runs, as its own agent says, and ", a.name,
-                                    " does not see it"));
+        out->push_back(absl::StrCat("network partition: ", a.name, " cannot reach ", b.name, ", although ",
+                                    b.name, " is running"));
     }
     if (!a.partitions.empty())
-      out->push_back(absl::StrCat("partition: ", a.name, " was cut off from ",
-                                  absl::StrJoin(a.partitions, ", "), " and did not restart since"));
+      out->push_back(absl::StrCat("network partition: ", a.name, " was cut off from ",
+                                  absl::StrJoin(a.partitions, ", "), " and has not restarted since"));
   }
 }
 

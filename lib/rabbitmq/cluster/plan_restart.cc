@@ -65,8 +65,9 @@ std::vector<const MemberFacts*> Waiting(const Case& c) {
 // Whom its absence hurts, in words: waiting longer would change nothing about it.
 std::string Needed(const Case& c, const MemberFacts& f) {
   const std::vector<std::string> down = c.DownWith(f.node);
-  if (down.empty() || c.m.members.size() < kFewestForQuorum) return "no queue needs it";
-  return absl::StrCat("but nobody can use ", Listed(down), " until it is back: fewer than 3 replicas");
+  if (down.empty() || c.m.members.size() < kFewestForQuorum)
+    return "the cluster is healthy, no queue needs it";
+  return absl::StrCat(Listed(down), " will be unavailable until it is back (fewer than 3 replicas)");
 }
 
 // Another member whose restart is all that is missing to be healthy again. Null: none.
@@ -162,7 +163,8 @@ std::optional<Step> HealPartition(const Case& c) {
   if (cut[0]->partitions.size() * 2 < c.m.members.size())
     return Wait("heal.person", absl::StrCat("the network was partitioned into sides of the same size: ",
                                             cut[0]->name, " and ", absl::StrJoin(cut[0]->partitions, ", "),
-                                            "; an administrator must choose which side to keep"));
+                                            "; choose the side to keep and run `rabbitmqctl stop` on each "
+                                            "member of the other: their agents start them again"));
   return Grant(c, *cut[0], "", "heal.restart",
                absl::StrCat(cut[0]->name,
                             " was on the minority side of a partition: it restarts and syncs from the "
@@ -184,7 +186,7 @@ std::optional<Step> GrantToken(const Case& c) {
     return Grant(
         c, *f, f->request_id, "token.grant",
         absl::StrCat(f->name, f->restart_kind == RestartKind::kDrain ? " may be drained" : " may restart",
-                     ": the cluster is healthy, ", Needed(c, *f)));
+                     ": ", Needed(c, *f)));
   }
   // Not the last word: what is missing may be added (keep.grow) while it waits.
   if (std::optional<Step> keep = KeepReplicas(c)) return keep;

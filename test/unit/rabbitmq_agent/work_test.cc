@@ -27,7 +27,7 @@ TEST(Work, EachStepOfARepairIsNamed) {
   s.own_row = "wait.turn";
   s.own_sentence = "blank: waits for its turn";
   s.trouble = "no answer";
-  EXPECT_THAT(WorkSentences(s), ElementsAre("repair of c: grow (of forget, join, grow, sync, rebalance)",
+  EXPECT_THAT(WorkSentences(s), ElementsAre("repairing c, step 3 of 5: adding its queue replicas",
                                             "leader: queue 'q' gets a replica on c",
                                             "here: blank: waits for its turn", "trouble: no answer"));
 }

@@ -96,9 +96,8 @@ TEST(Token, AStreamWithOneReplicaByDeclarationHoldsNobodyUp) {
   c.AddStream(1, 1);
   c["n1"].request_id = "w";
   EXPECT_EQ(c.Next().sentence,
-            "n1 may restart: the cluster is healthy, but nobody can use stream 'events' in vhost '/' until "
-            "it is back: fewer "
-            "than 3 replicas");
+            "n1 may restart: stream 'events' in vhost '/' will be unavailable until it is back (fewer than 3 "
+            "replicas)");
   EXPECT_EQ(c.Take(), "token.grant");
 }
 
@@ -251,7 +250,7 @@ TEST(Partition, ACutIsSeenFromOutsideWhileItLasts) {
   std::erase(c["n3"].running, "rabbit@h1");
   const auto findings = Findings(c.view, c.cluster_plan);
   ASSERT_EQ(findings.size(), 2u);
-  EXPECT_EQ(findings[0], "partition: n3 runs, as its own agent says, and n1 does not see it");
+  EXPECT_EQ(findings[0], "network partition: n1 cannot reach n3, although n3 is running");
 }
 
 TEST(Partition, WhatStaysOfItIsHealedByARestartOfTheSmallerSide) {
