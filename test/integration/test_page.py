@@ -50,7 +50,7 @@ class OneCluster(CoordinatorCase):
             b.open(self.url())
             b.wait("the leader has its card", lambda: old.name in b.text(".leader-side") and "accepts writes" in b.text(".leader-side"))
             b.wait("both replicas stream", lambda: b.text(".followers").count(f"streams from {old.name}") == 2)
-            self.assertIn("May lead without a renewal", b.text(".lease"))
+            self.assertIn("Lease valid for", b.text(".lease"))
             b.wait("decisions", lambda: b.count(".timeline li") > 3)
             keep(b, "cluster")
 

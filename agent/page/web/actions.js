@@ -50,14 +50,14 @@ export function memberVerbs(m, context) {
   }
   if (!context.leader && !context.rabbit && right > 1) add('Fail over to it', failover(name));
   if (m.view.fenced) {
-    add('End the fence', {verb: 'unfence', members: [name], title: `Start ${name} again`, button: 'Unfence', text: 'Its database is started and joins the cluster.'});
+    add('Unfence', {verb: 'unfence', members: [name], title: `Start ${name} again`, button: 'Unfence', text: 'Its database is started and joins the cluster.'});
     return out;
   }
   add('Restart', {verb: 'restart', members: [name], title: `Restart ${name}`, button: 'Restart',
-    text: m.leads ? 'It leads: another member takes over first.' : 'It comes back in its role.', options: m.leads ? [['in_place', 'In place, without a switchover: writes stop meanwhile']] : []});
+    text: m.leads ? 'Another member takes over from it first.' : 'It comes back in its role.', options: m.leads ? [['in_place', 'In place, without a switchover: writes stop meanwhile']] : []});
   add('Fence', {verb: 'fence', members: [name], title: `Stop ${name} and keep it stopped`, button: 'Fence', text: 'Its database stays stopped until you unfence it.'});
   if (!m.leads && right > 1) {
-    add('Throw its data away', {verb: 'reinit', members: [name], title: `Throw away the data of ${name} and clone again`, button: 'Reinitialise',
+    add('Reinitialize', {verb: 'reinit', members: [name], title: `Delete the data of ${name} and clone again`, button: 'Reinitialize',
       text: 'It has no data until the clone is complete.', danger: () => true});
   }
   return out;
@@ -69,7 +69,7 @@ function confirm(spec) {
   const preview = h('div', {class: 'preview'});
   const reason = h('input', {type: 'text', maxlength: '200', placeholder: 'for the audit log'});
   const typed = h('input', {type: 'text', autocomplete: 'off', spellcheck: 'false'});
-  const warning = h('div', {}, h('p', {class: 'warning'}, 'This can lose data.'), h('label', {}, `Type ${name} to go on`, typed));
+  const warning = h('div', {}, h('p', {class: 'warning'}, 'This can lose data.'), h('label', {}, `Type ${name} to confirm`, typed));
   const boxes = (spec.options || []).map(([option, label]) => {
     const box = h('input', {type: 'checkbox', name: option});
     box.addEventListener('change', look);
@@ -132,9 +132,9 @@ export const mayCancel = () => right >= 1;
 export function askToken(why) {
   return new Promise((resolve) => {
     const token = h('input', {type: 'password', autocomplete: 'off'});
-    const form = h('form', {method: 'dialog'}, h('h2', {id: 'dialog-title'}, 'Who are you?'),
-      h('p', {class: 'muted'}, `The coordinator says: ${why}. A certificate is your browser's to show; a token stays in this tab.`),
-      h('label', {}, 'Token', token), h('div', {class: 'end'}, h('button', {class: 'first'}, 'Go on')));
+    const form = h('form', {method: 'dialog'}, h('h2', {id: 'dialog-title'}, 'Sign in'),
+      h('p', {class: 'muted'}, `Access was refused: ${why}. Enter a token, which is kept only in this tab, or install a client certificate in your browser.`),
+      h('label', {}, 'Token', token), h('div', {class: 'end'}, h('button', {class: 'first'}, 'Sign in')));
     dialog.replaceChildren(form);
     dialog.addEventListener('close', () => resolve(token.value.trim()), {once: true});
     dialog.showModal();

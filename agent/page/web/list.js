@@ -146,5 +146,5 @@ function draw() {
   let none = rows.querySelector('.none');
   if (!none) rows.append(none = h('p', {class: 'none'}));
   none.hidden = shown.length > 0;
-  if (!shown.length) say(none, clusters.size ? 'No cluster fits.' : 'No cluster is known yet.');
+  if (!shown.length) say(none, clusters.size ? 'No cluster matches.' : 'No cluster is known yet.');
 }

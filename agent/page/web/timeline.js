@@ -51,13 +51,13 @@ function pastOf(reply) {
   const out = [];
   const teller = reply.statuses.find((s) => s.member === reply.summary.leader) || reply.statuses[0];
   for (const r of teller ? teller.history : []) {
-    if (r.time) out.push({kind: 'term', time: r.time, who: r.holder, text: `${r.holder} leads from here on`, facts: {Why: r.reason, Epoch: r.epoch}});
+    if (r.time) out.push({kind: 'term', time: r.time, who: r.holder, text: `${r.holder} took over`, facts: {Why: r.reason, Epoch: r.epoch}});
   }
   for (const s of reply.statuses) {
     for (const l of s.losses) {
       const size = l.bytes === undefined ? 'An unknown part' : `${l.at_least ? 'At least ' : ''}${bytes(l.bytes)}`;
-      out.push({kind: 'loss', time: l.time, who: s.member, text: `${size} of ${l.from}'s log was left behind`,
-        facts: {'Went on with': l.leader, 'Kept until': l.since, 'Nothing after': l.until, 'Found by': l.found}});
+      out.push({kind: 'loss', time: l.time, who: s.member, text: `${size} of ${l.from}'s log was lost in the failover`,
+        facts: {'New primary': l.leader, 'Kept until': l.since, 'Nothing after': l.until, 'Found by': l.found}});
     }
   }
   return out;

@@ -44,7 +44,7 @@ function detailsOf(m, engine) {
 function card() {
   return h('article', {class: 'member'},
     h('div', {class: 'top'}, h('b'), h('span', {class: 'role'})), h('p', {class: 'state'}), h('p', {class: 'link more'}), h('p', {class: 'more'}),
-    h('div', {class: 'lease'}, h('div', {}, h('span', {}, 'May lead without a renewal for'), h('b', {class: 'num'})), h('div', {class: 'track'}, h('i'))),
+    h('div', {class: 'lease'}, h('div', {}, h('span', {}, 'Lease valid for'), h('b', {class: 'num'})), h('div', {class: 'track'}, h('i'))),
     h('p', {class: 'warn'}));
 }
 
@@ -134,5 +134,5 @@ export function draw(reply, context) {
   stub.hidden = followers.hidden = !rest.length;
 }
 
-const vacant = () => h('article', {class: 'member vacant'}, h('div', {class: 'top'}, h('b', {}, 'Nobody leads')),
+const vacant = () => h('article', {class: 'member vacant'}, h('div', {class: 'top'}, h('b', {}, 'No primary')),
   h('p', {class: 'more'}, 'Writes are blocked. The latest decisions below say why.'));
