@@ -1,8 +1,6 @@
-// `mainstay backup`, `backup list`, `backup verify` and `restore`: of PostgreSQL's archive (docs/BACKUP.md). Logical
-// dumps: dump_verbs.h;
-// drills: drill_verb.h.
-// They work on the storage themselves, so all but the first also do on a machine that has nothing else of the
-// cluster.
+// `mainstay backup`, `backup list`, `backup verify` and `restore`, for PostgreSQL's archive (docs/BACKUP.md).
+// They access the storage directly, so all but `backup` also work on a machine outside the cluster.
+// Logical dumps are in dump_verbs.h, drills in drill_verb.h.
 //
 // Thread rules: one thread.
 #ifndef MAINSTAY_AGENT_CTL_BACKUP_VERBS_H_

@@ -1,6 +1,4 @@
 // What is shown of the archive: from the archiver, the base backups and the configuration.
-//
-// Thread rules: a pure function.
 #ifndef MAINSTAY_AGENT_SIDECAR_ARCHIVE_VIEW_H_
 #define MAINSTAY_AGENT_SIDECAR_ARCHIVE_VIEW_H_
 

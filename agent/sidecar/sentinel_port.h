@@ -2,8 +2,8 @@
 //
 //   ASSIGN(sentinel_, SentinelPort::Start(io, &loop, config, &port));   // null when none is configured
 //
-// The primary is told only while it is certain: this member's own permission runs, or the other one said
-// within election.suspicion that its does. In between clients are told nobody, and ask again.
+// It names a primary only while that is certain: this member's own lease is valid, or the primary reported a
+// valid lease within election.suspicion. Otherwise clients get no address and ask again.
 //
 // Thread rules: the loop's thread. `loop` and `port` must
 // outlive it. Errors: those of sentinel::Server::Start.

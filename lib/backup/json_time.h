@@ -1,6 +1,6 @@
 // Times in the small JSON objects of an archive.
 //
-// Errors: as JsonView's. Thread rules: pure functions.
+// Errors: as JsonView's.
 #ifndef MAINSTAY_LIB_BACKUP_JSON_TIME_H_
 #define MAINSTAY_LIB_BACKUP_JSON_TIME_H_
 

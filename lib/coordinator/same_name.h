@@ -1,8 +1,6 @@
 // Clusters that have the same name: two of them behind one coordinator would be taken for one, and a change
 // to one could stop the primary of the other. Agents tell no identity of their cluster, so what their
 // statuses contradict each other in is compared.
-//
-// Pure. Errors: none.
 #ifndef MAINSTAY_LIB_COORDINATOR_SAME_NAME_H_
 #define MAINSTAY_LIB_COORDINATOR_SAME_NAME_H_
 

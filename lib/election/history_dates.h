@@ -4,7 +4,7 @@
 //   Document document = dates.Encoded(record, UnixMillis());  // of each write
 //   dates.Read(record, decoded.acquire_unix_ms);              // after each read
 //
-// Units: milliseconds since 1970, UTC; 0: not known. Thread rules: one thread. Errors: none.
+// Units: milliseconds since 1970, UTC; 0: not known. Thread rules: one thread.
 #ifndef MAINSTAY_LIB_ELECTION_HISTORY_DATES_H_
 #define MAINSTAY_LIB_ELECTION_HISTORY_DATES_H_
 

@@ -3,8 +3,6 @@
 //
 // Names, labels and types are those of redis_exporter (1.45, Debian's, and what 1.88 added to them), so that
 // its dashboards and alerts work unedited. What differs on purpose: RedisDeviations().
-//
-// Thread rules: constants and pure functions.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_METRICS_TABLE_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_METRICS_TABLE_H_
 

@@ -2,7 +2,7 @@
 // committed when it was asked before. Pure.
 //
 // A queue that was seen complete stays so until its members, who of them runs, or a member's start changes;
-// so nothing is asked of queues at rest. Thread rules: one thread. Errors: none.
+// so nothing is asked of queues at rest. Thread rules: one thread.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_REPLICA_PROGRESS_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_REPLICA_PROGRESS_H_
 
