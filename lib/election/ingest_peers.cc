@@ -262,7 +262,8 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
       if (!s.lead && Present(s) && s.view->paused && !PrimarySeen(c)) {
         if (s.memory.fenced || c.set().self.no_failover) {
           answer(AdminStatus::kRefused,
-                 c.set().self.name + " is fenced or tagged no_failover: ask a member that may lead");
+                 c.set().self.name +
+                     " is fenced or tagged no_failover: ask a member that is eligible as primary");
           return;
         }
         s.forced_until = c.now + LeaseWait(s) * 3;

@@ -180,8 +180,9 @@ bool SwitchoverBack(const Context& c) {
 
 void ActSwitchoverBack(Context& c) {
   c.s.handover_step = 0;
-  FinishAdminRequest(c, AdminStatus::kFailed,
-                     "nobody took over in time; " + c.set().self.name + " leads again, nothing was lost");
+  FinishAdminRequest(
+      c, AdminStatus::kFailed,
+      "nobody took over in time; " + c.set().self.name + " is primary again, nothing was lost");
 }
 
 }  // namespace mainstay::election

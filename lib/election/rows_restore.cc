@@ -73,7 +73,7 @@ void EndRestore(Context& c, const std::string& problem) {
   if (!AdminIs(s, AdminKind::kRestore)) return;
   FinishAdminRequest(c, problem.empty() ? AdminStatus::kDone : AdminStatus::kFailed,
                      problem.empty()
-                         ? c.set().self.name + " leads with the restored data; the others copy them"
+                         ? c.set().self.name + " is primary with the restored data; the others copy them"
                          : "the restored data are not in place: " + problem);
 }
 

@@ -103,8 +103,8 @@ const Row kRows[] = {
      "opening", false, Crashed, ActReopen},
     // For clients a database that cannot write is down.
     {"primary.hung", In(Phase::kPrimary), "the write probe has not succeeded for too long",
-     "The database is hung: it runs but cannot write. Kill it, then let a standby lead.", "stepdown", false,
-     Hung, ActHung},
+     "The database is hung: it runs but cannot write. Kill it, then let a standby take over.", "stepdown",
+     false, Hung, ActHung},
 
     // ---- Administrators ----
     // Before the next row: a request that is met already ends at once.
@@ -191,9 +191,9 @@ const Row kRows[] = {
     // ---- Requests that wait for others ----
     {"switchover.done", In(Phase::kReplica), "the record names the new primary", "The switchover is done.",
      "", false, SwitchoverSeen, ActSwitchoverSeen},
-    {"switchover.rolled-back", In(Phase::kPrimary), "nobody took over, and this member leads again",
-     "The successor did not take over: the old primary leads again, nothing was lost.", "", false,
-     SwitchoverBack, ActSwitchoverBack},
+    {"switchover.rolled-back", In(Phase::kPrimary), "nobody took over, and this member is primary again",
+     "The successor did not take over: the old primary resumed, nothing was lost.", "", false, SwitchoverBack,
+     ActSwitchoverBack},
     // Every request gets an answer.
     {"admin.late", kAnyPhase, "a request was not done in time",
      "The request could not be carried out in time.", "", false, AdminLate, ActAdminLate},
@@ -260,7 +260,7 @@ const Row kRows[] = {
     {"replica.follow", In(Phase::kReplica), "the record names another holder", "Follow the primary.", "",
      false, FollowDue, ActFollow},
     // The primary may have removed the log that this member needs.
-    {"replica.follow-again", In(Phase::kReplica), "the primary leads, and nothing is streamed from it",
+    {"replica.follow-again", In(Phase::kReplica), "the primary is up, and nothing is streamed from it",
      "Replication from the primary has stalled: check again whether this member has diverged.", "", false,
      StreamsNothing, ActFollowAgain},
 

@@ -75,7 +75,7 @@ struct HarmfulSetting {
 };
 constexpr char kPriority[] = "the election uses tags.priority and tags.no_failover instead";
 constexpr char kEvicts[] =
-    "a replica would drop keys that the primary still has, and they are lost once it leads";
+    "a replica would drop keys that the primary still has, and they are lost once it is promoted";
 constexpr char kTlsReplicas[] = "replicas would never join: the members' servers connect without TLS";
 constexpr char kLuaTimeLimit[] = "lua-time-limit", kBusyThreshold[] = "busy-reply-threshold";  // since 7.0
 constexpr char kMaxLag[] = "0 switches redis.min_replicas off";
