@@ -2,6 +2,7 @@
 #ifndef MAINSTAY_AGENT_CTL_VERBS_H_
 #define MAINSTAY_AGENT_CTL_VERBS_H_
 
+#include <cstdint>
 #include <string>
 
 #include "agent/ctl/ctl.h"
@@ -12,11 +13,16 @@ namespace mainstay::ctl {
 // What to ask before it is done; "" when no question is due.
 std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_leader,
                        const std::string& engine);
+// The question before a restore in place to that time (milliseconds since 1970).
+std::string RestoreQuestion(int64_t time_ms);
 // It can lose data: the cluster's name is typed to confirm it.
 bool CanLose(const rpc::AdminCommand& command);
 // Asks on a terminal; elsewhere, and with --yes, it is confirmed. `typed`: the answer that counts; "" : y.
 bool Confirmed(const std::string& question, const std::string& typed, const Common& common,
                const Program& program);
+
+// Prints "mainstay VERB: TEXT" on standard error. Returns `code`.
+int PrintFailure(const Program& program, const char* verb, int code, const std::string& text);
 
 // Finds who must be asked, asks for confirmation where it
 // is due, calls, waits for the end. Returns the exit code.

@@ -56,20 +56,49 @@ rpc::AdminAnswer AnswerOf(const absl::Status& status) {
           std::string(status.message())};
 }
 
+const char* StepText(rabbitmq::cluster::RepairStep step) {
+  using rabbitmq::cluster::RepairStep;
+  switch (step) {
+    case RepairStep::kForget:
+      return "step 1 of 5: removing its old node from the cluster, if any";
+    case RepairStep::kJoin:
+      return "step 2 of 5: joining the cluster";
+    case RepairStep::kGrow:
+      return "step 3 of 5: adding its queue replicas";
+    case RepairStep::kSync:
+      return "step 4 of 5: waiting for its replicas to catch up";
+    case RepairStep::kRebalance:
+      return "step 5 of 5: rebalancing queue leaders";
+  }
+  return "";
+}
+
+// Draining and shrinking take turns, so they count as one step.
+const char* StepText(rabbitmq::cluster::RemovalStep step) {
+  using rabbitmq::cluster::RemovalStep;
+  switch (step) {
+    case RemovalStep::kDrain:
+      return "step 1 of 3: draining it";
+    case RemovalStep::kShrink:
+      return "step 1 of 3: removing its queue replicas";
+    case RemovalStep::kStop:
+      return "step 2 of 3: stopping its broker";
+    case RemovalStep::kForget:
+      return "step 3 of 3: removing its node from the cluster";
+  }
+  return "";
+}
+
 }  // namespace
 
 std::vector<std::string> WorkSentences(const MaintainerStatus& s) {
   std::vector<std::string> out;
-  if (s.memory) {
-    const ClusterPlan& m = *s.memory;
-    if (m.bootstrap) out.push_back(absl::StrCat("founding by ", m.bootstrap->name));
-    if (m.repair)
-      out.push_back(absl::StrCat("repair of ", m.repair->name, ": ", ToString(m.repair->step),
-                                 " (of forget, join, grow, sync, rebalance)"));
+  if (s.cluster_plan) {
+    const ClusterPlan& m = *s.cluster_plan;
+    if (m.bootstrap) out.push_back(absl::StrCat(m.bootstrap->name, " is bootstrapping the cluster"));
+    if (m.repair) out.push_back(absl::StrCat("repairing ", m.repair->name, ", ", StepText(m.repair->step)));
     if (m.token) out.push_back(absl::StrCat("restart of ", m.token->name, ": ", ToString(m.token->phase)));
-    if (m.removal)
-      out.push_back(absl::StrCat("removal of ", m.removal->name, ": ", ToString(m.removal->step),
-                                 " (of drain, shrink, stop, forget)"));
+    if (m.removal) out.push_back(absl::StrCat("removing ", m.removal->name, ", ", StepText(m.removal->step)));
     if (m.force_boot) out.push_back(absl::StrCat("forced boot of ", m.force_boot->name));
   }
   if (!s.sentence.empty()) out.push_back(absl::StrCat("leader: ", s.sentence));
@@ -108,7 +137,7 @@ void ClusteredNode::Begin(NodePort* node) {
       std::make_unique<ShimBroker>(parts_.loop, node, config_.shim_socket, config_.rabbitmq.stop_timeout);
   maintainer_ = std::make_shared<rabbitmq::cluster::Maintainer>(
       MakeOptions(),
-      rabbitmq::cluster::Maintainer::Ports{parts_.stores.lock.get(), parts_.stores.memory.get(),
+      rabbitmq::cluster::Maintainer::Ports{parts_.stores.lock.get(), parts_.stores.plan_store.get(),
                                            broker_.get(), parts_.peers.get(), &session_});
   if (const absl::Status status = maintainer_->Start(); !status.ok()) {
     // The volume is not there or the note is damaged: said, and the broker is left as it is.
@@ -178,7 +207,8 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
   if (maintainer_ == nullptr)
     return done({AdminStatus::kFailed, "the maintenance could not begin: see the log"});
   const MaintainerStatus s = maintainer_->Status();
-  const bool out = s.memory && !s.memory->cluster_id.empty() && s.memory->Find(config_.name) == nullptr;
+  const bool out =
+      s.cluster_plan && !s.cluster_plan->cluster_id.empty() && s.cluster_plan->Find(config_.name) == nullptr;
   if (command.verb == rpc::AdminVerb::kUnfence && out && !s.facts.blank)
     return done(
         {AdminStatus::kRefused, absl::StrCat(config_.name, " was removed from the cluster: `mainstay reinit ",
@@ -193,7 +223,7 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
         {AdminStatus::kRefused, absl::StrCat("RabbitMQ has no primary: ", rpc::ToString(command.verb),
                                              " does not apply; use restart, fence (drain), unfence, reinit, "
                                              "forget, failover --accept-loss (a forced boot) or reload")});
-  if (!s.memory || s.memory->cluster_id.empty())
+  if (!s.cluster_plan || s.cluster_plan->cluster_id.empty())
     return done({AdminStatus::kRefused, "no cluster is on record yet: nothing to remove or reinitialize"});
   if (!s.leading)
     return done({AdminStatus::kRefused,
@@ -205,11 +235,11 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
         {AdminStatus::kRefused,
          "a forced boot may lose data that only other members have: add --accept-loss, and name the member"});
   if (reinitialize)
-    return AskLeader({.kind = Request::Kind::kReinitialize, .confirm = s.memory->cluster_id},
+    return AskLeader({.kind = Request::Kind::kReinitialize, .confirm = s.cluster_plan->cluster_id},
                      std::move(done));
   if (force)
     return AskLeader(
-        {.kind = Request::Kind::kForceBoot, .name = command.target, .confirm = s.memory->cluster_id},
+        {.kind = Request::Kind::kForceBoot, .name = command.target, .confirm = s.cluster_plan->cluster_id},
         [done = std::move(done)](rpc::AdminAnswer answer) {
           // The command line waits for a new primary after "accepted".
           if (answer.status == AdminStatus::kAccepted) answer.status = AdminStatus::kDone;
@@ -223,14 +253,14 @@ void ClusteredNode::FillStatus(rpc::StatusView* view) {
   if (maintainer_ == nullptr) return;
   const MaintainerStatus s = maintainer_->Status();
   view->leader = s.leading ? config_.name : s.leader;
-  if (s.memory) view->epoch = s.memory->epoch;
+  if (s.cluster_plan) view->epoch = s.cluster_plan->epoch;
   // The coordinator keeps its plans beside it.
   view->lock.where = parts_.stores.lock->Describe();
   view->lock.health = view->leader.empty() ? rpc::LockHealth::kUnknown : rpc::LockHealth::kOk;
   if (view->broker == nullptr) return;
   auto broker = std::make_shared<rpc::BrokerView>(*view->broker);
   broker->work = WorkSentences(s);
-  broker->wish = s.requested;
+  broker->requested = s.requested;
   view->broker = std::move(broker);
   view->risks.insert(view->risks.end(), s.findings.begin(), s.findings.end());
 }
@@ -255,7 +285,7 @@ void ClusteredNode::WriteMetrics(metrics::Writer& w) {
   w.Family("mainstay_rabbitmq_maintenance_leader", metrics::Type::kGauge,
            "1 while this agent does the cluster's maintenance.");
   w.Sample(s.leading ? 1 : 0);
-  const ClusterPlan m = s.memory.value_or(ClusterPlan());
+  const ClusterPlan m = s.cluster_plan.value_or(ClusterPlan());
   w.Family("mainstay_rabbitmq_maintenance_work", metrics::Type::kGauge,
            "1 while this kind of work on the cluster is under way.");
   w.Sample({{"work", "founding"}}, m.bootstrap ? 1 : 0);

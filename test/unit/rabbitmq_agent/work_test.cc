@@ -15,27 +15,28 @@ TEST(Work, NothingIsSaidOfAMemberThatRuns) {
   MaintainerStatus s;
   s.own_row = "run";
   s.own_sentence = "runs";
-  s.memory = rabbitmq::cluster::ClusterPlan();
+  s.cluster_plan = rabbitmq::cluster::ClusterPlan();
   EXPECT_THAT(WorkSentences(s), IsEmpty());
 }
 
 TEST(Work, EachStepOfARepairIsNamed) {
   MaintainerStatus s;
-  s.memory = rabbitmq::cluster::ClusterPlan();
-  s.memory->repair = rabbitmq::cluster::Repair{"c", "d9", rabbitmq::cluster::RepairStep::kGrow};
+  s.cluster_plan = rabbitmq::cluster::ClusterPlan();
+  s.cluster_plan->repair = rabbitmq::cluster::Repair{"c", "d9", rabbitmq::cluster::RepairStep::kGrow};
   s.sentence = "queue 'q' gets a replica on c";
   s.own_row = "wait.turn";
   s.own_sentence = "blank: waits for its turn";
   s.trouble = "no answer";
-  EXPECT_THAT(WorkSentences(s), ElementsAre("repair of c: grow (of forget, join, grow, sync, rebalance)",
+  EXPECT_THAT(WorkSentences(s), ElementsAre("repairing c, step 3 of 5: adding its queue replicas",
                                             "leader: queue 'q' gets a replica on c",
                                             "here: blank: waits for its turn", "trouble: no answer"));
 }
 
 TEST(Work, WhoMayBeDown) {
   MaintainerStatus s;
-  s.memory = rabbitmq::cluster::ClusterPlan();
-  s.memory->token = rabbitmq::cluster::Token{.name = "b", .phase = rabbitmq::cluster::TokenPhase::kReturned};
+  s.cluster_plan = rabbitmq::cluster::ClusterPlan();
+  s.cluster_plan->token =
+      rabbitmq::cluster::Token{.name = "b", .phase = rabbitmq::cluster::TokenPhase::kReturned};
   s.findings = {"a does not see b"};
   EXPECT_THAT(WorkSentences(s), ElementsAre("restart of b: returned", "a does not see b"));
 }

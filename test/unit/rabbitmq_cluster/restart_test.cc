@@ -96,9 +96,8 @@ TEST(Token, AStreamWithOneReplicaByDeclarationHoldsNobodyUp) {
   c.AddStream(1, 1);
   c["n1"].request_id = "w";
   EXPECT_EQ(c.Next().sentence,
-            "n1 may restart: the cluster is healthy, but nobody can use stream 'events' in vhost '/' until "
-            "it is back: fewer "
-            "than 3 replicas");
+            "n1 may restart: stream 'events' in vhost '/' will be unavailable until it is back (fewer than 3 "
+            "replicas)");
   EXPECT_EQ(c.Take(), "token.grant");
 }
 
@@ -165,7 +164,7 @@ TEST(Token, AHolderThatDoesNotAnswerKeepsIt) {
   c["n2"].heard = false;
   c["n3"].request_id = "w";
   EXPECT_EQ(c.Take(), "token.silent");
-  EXPECT_TRUE(c.memory->token.has_value());
+  EXPECT_TRUE(c.cluster_plan->token.has_value());
 }
 
 TEST(Token, AHolderThatReturnsWithoutItsDiskIsRepaired) {
@@ -249,9 +248,9 @@ TEST(Partition, ACutIsSeenFromOutsideWhileItLasts) {
   ACluster c;
   std::erase(c["n1"].running, "rabbit@h3");
   std::erase(c["n3"].running, "rabbit@h1");
-  const auto findings = Findings(c.view, c.memory);
+  const auto findings = Findings(c.view, c.cluster_plan);
   ASSERT_EQ(findings.size(), 2u);
-  EXPECT_EQ(findings[0], "partition: n3 runs, as its own agent says, and n1 does not see it");
+  EXPECT_EQ(findings[0], "network partition: n1 cannot reach n3, although n3 is running");
 }
 
 TEST(Partition, WhatStaysOfItIsHealedByARestartOfTheSmallerSide) {
