@@ -2,6 +2,7 @@
 add_subdirectory(config)
 add_subdirectory(patroni)
 add_subdirectory(page)
+add_subdirectory(driver)
 add_subdirectory(sidecar)
 add_subdirectory(rabbitmq)
 if(NOT MAINSTAY_RPC)

@@ -1,7 +1,7 @@
 // The section backup.
 #include "absl/strings/str_cat.h"
 #include "agent/config/check.h"
-#include "lib/backup/age_keys.h"
+#include "lib/age/age_keys.h"
 #include "lib/base/wall_clock.h"
 #include "lib/store/object_store.h"
 #include "mainstay/v1/config.pb.h"

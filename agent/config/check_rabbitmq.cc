@@ -2,7 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
-#include "lib/rabbitmq/control/conf.h"
+#include "lib/rabbitmq/conf/conf.h"
 #include "mainstay/v1/config.pb.h"
 
 namespace mainstay::agent {

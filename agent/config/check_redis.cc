@@ -2,7 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
-#include "lib/engine/redis/conf.h"
+#include "lib/engine/redis/text/conf.h"
 #include "lib/rpc/port/address.h"
 #include "mainstay/v1/config.pb.h"
 

@@ -12,10 +12,10 @@
 #include "agent/coordinator/backup_reader.h"
 #include "agent/coordinator/planner.h"
 #include "agent/coordinator/shared_settings.h"
-#include "agent/sidecar/loop.h"
+#include "agent/driver/loop.h"
+#include "lib/coordinator/coordinator_port.h"
 #include "lib/coordinator/fleet.h"
 #include "lib/rpc/admin_forward.h"
-#include "lib/rpc/coordinator_port.h"
 
 namespace mainstay::agent {
 

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "agent/sidecar/loop.h"
-#include "agent/sidecar/worker.h"
+#include "agent/driver/loop.h"
+#include "agent/driver/worker.h"
 #include "lib/base/log.h"
 
 namespace mainstay::agent {

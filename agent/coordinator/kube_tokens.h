@@ -20,7 +20,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "agent/sidecar/worker.h"
+#include "agent/driver/worker.h"
 #include "lib/base/json.h"
 #include "lib/base/time.h"
 #include "lib/kube/object.h"

@@ -17,7 +17,7 @@
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/lease/file_store.h"
-#include "lib/lease/kube_store.h"
+#include "lib/lease/kube/kube_store.h"
 
 namespace mainstay::agent {
 namespace {

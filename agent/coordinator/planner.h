@@ -21,8 +21,8 @@
 
 #include "absl/status/statusor.h"
 #include "agent/coordinator/plan_record.h"
-#include "agent/sidecar/loop.h"
-#include "agent/sidecar/worker.h"
+#include "agent/driver/loop.h"
+#include "agent/driver/worker.h"
 #include "lib/coordinator/fleet.h"
 #include "lib/coordinator/plan.h"
 #include "lib/rpc/admin_forward.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/coordinator/finder.h"
-#include "agent/sidecar/worker.h"
+#include "agent/driver/worker.h"
 #include "lib/base/log.h"
 #include "lib/kube/client.h"
 

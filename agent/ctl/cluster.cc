@@ -11,8 +11,8 @@
 #include "absl/strings/str_split.h"
 #include "agent/ctl/table.h"
 #include "lib/rpc/admin_client.h"
-#include "lib/rpc/json.h"
 #include "lib/rpc/port/address.h"
+#include "lib/rpc/wire/json.h"
 
 namespace mainstay::ctl {
 namespace {

@@ -11,7 +11,7 @@
 #include "agent/ctl/table.h"
 #include "lib/base/strings.h"
 #include "lib/rpc/coordinator_client.h"
-#include "lib/rpc/json.h"
+#include "lib/rpc/wire/json.h"
 
 namespace mainstay::ctl {
 namespace {

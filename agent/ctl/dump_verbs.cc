@@ -9,7 +9,7 @@
 #include "agent/ctl/data.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
-#include "lib/backup/make_dump.h"
+#include "lib/backup/postgres/make_dump.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"

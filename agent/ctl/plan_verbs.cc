@@ -18,7 +18,7 @@
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/rpc/coordinator_client.h"
-#include "lib/rpc/json.h"
+#include "lib/rpc/wire/json.h"
 
 namespace mainstay::ctl {
 namespace {

@@ -8,7 +8,7 @@
 #include "agent/ctl/table.h"
 #include "lib/base/json.h"
 #include "lib/base/wall_clock.h"
-#include "lib/rpc/json.h"
+#include "lib/rpc/wire/json.h"
 
 namespace mainstay::ctl {
 namespace {

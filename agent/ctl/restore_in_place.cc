@@ -10,12 +10,12 @@
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
 #include "agent/ctl/verbs.h"
-#include "lib/backup/in_place.h"
+#include "lib/backup/postgres/in_place.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/datadir.h"
-#include "lib/engine/postgres/former_data.h"
+#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/text/former_data.h"
 
 namespace mainstay::ctl {
 namespace {

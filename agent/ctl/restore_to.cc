@@ -8,10 +8,10 @@
 #include "agent/ctl/progress.h"
 #include "lib/backup/data_files.h"
 #include "lib/backup/former_files.h"
-#include "lib/backup/recover.h"
+#include "lib/backup/postgres/recover.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/text/datadir.h"
 
 namespace mainstay::ctl {
 namespace {

@@ -8,8 +8,8 @@
 #include "agent/http/health_checks.h"
 #include "agent/patroni/ask.h"
 #include "lib/base/wall_clock.h"
-#include "lib/rpc/convert.h"
-#include "lib/rpc/json.h"
+#include "lib/rpc/wire/convert.h"
+#include "lib/rpc/wire/json.h"
 
 namespace mainstay::agent {
 namespace {

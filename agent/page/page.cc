@@ -12,7 +12,7 @@
 #include "agent/page/wire.h"
 #include "lib/base/json.h"
 #include "lib/base/strings.h"
-#include "lib/rpc/json.h"
+#include "lib/rpc/wire/json.h"
 
 namespace mainstay::page {
 namespace {

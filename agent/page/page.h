@@ -15,8 +15,8 @@
 #include <string>
 
 #include "agent/page/access.h"
+#include "lib/coordinator/coordinator_port.h"
 #include "lib/http/server.h"
-#include "lib/rpc/coordinator_port.h"
 
 namespace mainstay::page {
 

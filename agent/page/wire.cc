@@ -6,7 +6,7 @@
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/rpc/json.h"
+#include "lib/rpc/wire/json.h"
 
 namespace mainstay::page {
 namespace {

@@ -1,7 +1,4 @@
-# RabbitMQ's agent. What it knows and does of its node, without API servers, so that tests build fast; and the whole.
-mainstay_library(NAME rabbitmq_node SOURCES standalone_node.cc node_facts.cc node_probe.cc node.cc node_keeper.cc agent_api.cc view.cc
-  DEPS mainstay::driver mainstay::agent_config mainstay::rabbitmq_conf mainstay::rabbitmq_control mainstay::rabbitmq_probe
-       mainstay::erlang mainstay::amqp mainstay::shim mainstay::audit mainstay::metrics mainstay::rpc_port mainstay::base)
+add_subdirectory(node)
 if(MAINSTAY_RPC)
   mainstay_library(NAME rabbitmq_agent SOURCES access_watch.cc agent.cc clustered_node.cc definitions_loader.cc event_watch.cc definitions_manager.cc peer_facts.cc pod_event.cc settings_asker.cc shim_broker.cc stores.cc
     DEPS mainstay::rabbitmq_node mainstay::sidecar mainstay::rabbitmq_cluster mainstay::rabbitmq_definitions

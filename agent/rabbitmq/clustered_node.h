@@ -9,10 +9,10 @@
 #include <string>
 
 #include "agent/config/config.h"
-#include "agent/rabbitmq/interfaces.h"
+#include "agent/driver/loop.h"
+#include "agent/rabbitmq/node/interfaces.h"
 #include "agent/rabbitmq/peer_facts.h"
 #include "agent/rabbitmq/shim_broker.h"
-#include "agent/sidecar/loop.h"
 #include "lib/audit/audit.h"
 #include "lib/kube/client.h"
 #include "lib/lease/store.h"

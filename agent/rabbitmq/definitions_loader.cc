@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "agent/rabbitmq/node.h"
+#include "agent/rabbitmq/node/node.h"
 #include "lib/base/log.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "agent/config/config.h"
-#include "agent/rabbitmq/interfaces.h"
-#include "agent/sidecar/loop.h"
-#include "agent/sidecar/worker.h"
+#include "agent/driver/loop.h"
+#include "agent/driver/worker.h"
+#include "agent/rabbitmq/node/interfaces.h"
 #include "lib/audit/audit.h"
 #include "lib/rabbitmq/definitions/loading.h"
 

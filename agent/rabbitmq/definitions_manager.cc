@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "agent/rabbitmq/maintenance_line.h"
-#include "agent/rabbitmq/node.h"
+#include "agent/rabbitmq/node/node.h"
 #include "lib/base/log.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/plain_text.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "agent/rabbitmq/node.h"
+#include "agent/rabbitmq/node/node.h"
 #include "lib/audit/rabbit_event.h"
 #include "lib/base/log.h"
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "agent/rabbitmq/node.h"
+#include "agent/rabbitmq/node/node.h"
 #include "lib/base/log.h"
 #include "lib/rabbitmq/control/settings_validation.h"
 #include "lib/rabbitmq/erlang/session.h"

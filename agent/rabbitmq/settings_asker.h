@@ -9,10 +9,10 @@
 #include <memory>
 
 #include "agent/config/config.h"
-#include "agent/rabbitmq/interfaces.h"
-#include "agent/sidecar/loop.h"
-#include "agent/sidecar/worker.h"
-#include "lib/rabbitmq/control/settings_guard.h"
+#include "agent/driver/loop.h"
+#include "agent/driver/worker.h"
+#include "agent/rabbitmq/node/interfaces.h"
+#include "lib/rabbitmq/conf/settings_guard.h"
 
 namespace mainstay::agent {
 

@@ -9,9 +9,9 @@
 #include <memory>
 #include <string>
 
-#include "agent/rabbitmq/interfaces.h"
-#include "agent/rabbitmq/start_pause.h"
-#include "agent/sidecar/loop.h"
+#include "agent/driver/loop.h"
+#include "agent/rabbitmq/node/interfaces.h"
+#include "agent/rabbitmq/node/start_pause.h"
 #include "lib/rabbitmq/cluster/interfaces.h"
 #include "lib/shim/client.h"
 

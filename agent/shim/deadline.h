@@ -11,7 +11,7 @@
 
 #include <stdint.h>
 
-#include "lib/shim/wire.h"
+#include "lib/shim/wire/wire.h"
 
 namespace mainstay::shimd {
 

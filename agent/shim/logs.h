@@ -12,7 +12,7 @@
 #define MAINSTAY_AGENT_SHIM_LOGS_H_
 
 #include "agent/shim/sys.h"
-#include "lib/shim/wire.h"
+#include "lib/shim/wire/wire.h"
 
 namespace mainstay::shimd {
 

@@ -5,7 +5,7 @@
 #include <sys/types.h>
 
 #include "agent/shim/options.h"
-#include "lib/shim/wire.h"
+#include "lib/shim/wire/wire.h"
 
 namespace mainstay::shimd {
 

@@ -12,7 +12,7 @@
 #include "agent/shim/deadline.h"
 #include "agent/shim/logs.h"
 #include "agent/shim/options.h"
-#include "lib/shim/wire.h"
+#include "lib/shim/wire/wire.h"
 
 namespace mainstay::shimd {
 

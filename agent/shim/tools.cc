@@ -217,7 +217,7 @@ bool CheckWord(const char* text) {
 }
 
 // The length of the folder that all members have for a tablespace: without
-// a copy's own folder below it (lib/engine/postgres/tablespaces.h).
+// a copy's own folder below it (lib/engine/postgres/text/tablespaces.h).
 size_t CommonLength(const char* path) {
   const char* last = strrchr(path, '/');
   return last != path && strncmp(last, "/mainstay-", 10) == 0 ? static_cast<size_t>(last - path)

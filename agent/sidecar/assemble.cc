@@ -5,19 +5,20 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "agent/sidecar/incarnation.h"
+#include "agent/driver/incarnation.h"
 #include "agent/sidecar/pod_api.h"
 #include "agent/sidecar/restore_source.h"
 #include "lib/audit/pg_stderr.h"
 #include "lib/backup/kept_wal.h"
-#include "lib/backup/postgres_primary.h"
+#include "lib/backup/postgres/postgres_primary.h"
 #include "lib/base/result.h"
 #include "lib/engine/fake/fake_engine.h"
+#include "lib/engine/parts/refused_writes.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/redis/engine.h"
-#include "lib/engine/redis/names.h"
 #include "lib/engine/redis/passwords.h"
-#include "lib/lease/kube_store.h"
+#include "lib/engine/redis/text/names.h"
+#include "lib/lease/kube/kube_store.h"
 
 #ifndef MAINSTAY_VERSION
 #define MAINSTAY_VERSION "0"

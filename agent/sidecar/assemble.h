@@ -13,8 +13,8 @@
 
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
-#include "agent/sidecar/driver.h"
-#include "agent/sidecar/role_publisher.h"
+#include "agent/driver/driver.h"
+#include "agent/driver/role_publisher.h"
 #include "lib/audit/database_log.h"
 #include "lib/engine/redis/metrics_session.h"
 #include "lib/kube/client.h"

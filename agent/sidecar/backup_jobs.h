@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "agent/config/config.h"
+#include "agent/driver/interfaces.h"
 #include "agent/sidecar/backup_schedule.h"
-#include "agent/sidecar/interfaces.h"
 #include "lib/backup/wal_archiver.h"
 
 namespace mainstay::agent {

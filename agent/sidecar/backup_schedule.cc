@@ -18,7 +18,7 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/text/names.h"
 #include "lib/net/backoff.h"
 #include "lib/store/object_store.h"
 

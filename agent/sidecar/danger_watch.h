@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "agent/sidecar/dangers.h"
-#include "agent/sidecar/loop.h"
-#include "agent/sidecar/worker.h"
+#include "agent/driver/dangers.h"
+#include "agent/driver/loop.h"
+#include "agent/driver/worker.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {

@@ -6,15 +6,15 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "agent/driver/dump_health.h"
 #include "agent/sidecar/background_thread.h"
 #include "agent/sidecar/backup_worker.h"
-#include "agent/sidecar/dump_health.h"
 #include "agent/sidecar/helper_process.h"
 #include "lib/backup/dumps.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/datadir.h"
+#include "lib/engine/postgres/text/datadir.h"
 #include "lib/net/backoff.h"
 #include "lib/store/object_store.h"
 

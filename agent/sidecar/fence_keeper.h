@@ -15,9 +15,9 @@
 #include <memory>
 #include <string>
 
-#include "agent/sidecar/interfaces.h"
-#include "agent/sidecar/loop.h"
-#include "agent/sidecar/worker.h"
+#include "agent/driver/interfaces.h"
+#include "agent/driver/loop.h"
+#include "agent/driver/worker.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::agent {

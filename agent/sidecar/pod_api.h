@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "agent/sidecar/role_publisher.h"
+#include "agent/driver/role_publisher.h"
 #include "lib/kube/object.h"
 
 namespace mainstay::kube {

@@ -8,7 +8,7 @@
 
 #include "agent/config/config.h"
 #include "agent/config/watch.h"
-#include "agent/sidecar/loop.h"
+#include "agent/driver/loop.h"
 
 namespace mainstay::agent {
 

@@ -8,8 +8,8 @@
 #include "lib/audit/redis_text.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/redis/info.h"
-#include "lib/engine/redis/server_logs.h"
+#include "lib/engine/redis/text/info.h"
+#include "lib/engine/redis/text/server_logs.h"
 
 namespace mainstay::agent {
 

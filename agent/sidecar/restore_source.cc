@@ -6,14 +6,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "lib/backup/decrypting_store.h"
-#include "lib/backup/recover.h"
+#include "lib/backup/postgres/recover.h"
 #include "lib/backup/restore.h"
 #include "lib/backup/restore_plan.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/datadir.h"
-#include "lib/engine/postgres/wal_volume.h"
+#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/text/wal_volume.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::agent {

@@ -5,7 +5,7 @@
 #define MAINSTAY_AGENT_SIDECAR_RESTORE_SOURCE_H_
 
 #include "agent/config/config.h"
-#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/text/options.h"
 
 namespace mainstay::agent {
 

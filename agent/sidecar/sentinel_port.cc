@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
-#include "lib/engine/redis/names.h"
+#include "lib/engine/redis/text/names.h"
 
 namespace mainstay::agent {
 namespace {

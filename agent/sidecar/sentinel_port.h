@@ -17,10 +17,10 @@
 
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
-#include "agent/sidecar/loop.h"
+#include "agent/driver/loop.h"
 #include "lib/rpc/port/port.h"
 #include "lib/sentinel/server.h"
-#include "lib/sentinel/view.h"
+#include "lib/sentinel/text/view.h"
 
 namespace mainstay::agent {
 

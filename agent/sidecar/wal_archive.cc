@@ -11,12 +11,12 @@
 #include "absl/strings/str_cat.h"
 #include "agent/sidecar/background_thread.h"
 #include "lib/backup/kept_wal.h"
-#include "lib/backup/postgres_primary.h"
+#include "lib/backup/postgres/postgres_primary.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/slot_plan.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/slot_plan.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::agent {

@@ -3,13 +3,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "lib/backup/age.h"
+#include "lib/age/age.h"
 #include "lib/backup/catalog.h"
 #include "lib/backup/json_time.h"
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/lsn.h"
+#include "lib/engine/postgres/text/lsn.h"
 
 namespace mainstay::backup {
 namespace {

@@ -15,8 +15,8 @@
 #include "lib/backup/tar_reader.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/crc32c.h"
-#include "lib/engine/postgres/traits.h"
+#include "lib/engine/postgres/text/crc32c.h"
+#include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::backup {
 namespace {

@@ -10,8 +10,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "lib/engine/postgres/crc32c.h"
-#include "lib/engine/postgres/lsn.h"
+#include "lib/engine/postgres/text/crc32c.h"
+#include "lib/engine/postgres/text/lsn.h"
 
 namespace mainstay::backup {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "lib/backup/age.h"
+#include "lib/age/age.h"
 #include "lib/base/result.h"
 
 namespace mainstay::backup {

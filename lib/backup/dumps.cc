@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
-#include "lib/backup/age.h"
+#include "lib/age/age.h"
 #include "lib/backup/json_time.h"
 #include "lib/backup/layout.h"
 #include "lib/backup/retention.h"

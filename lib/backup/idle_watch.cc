@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 
-#include "lib/engine/postgres/wal_records.h"
-#include "lib/engine/postgres/wal_scan.h"
+#include "lib/engine/postgres/text/wal_records.h"
+#include "lib/engine/postgres/text/wal_scan.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::backup {

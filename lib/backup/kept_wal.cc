@@ -18,11 +18,11 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/history.h"
-#include "lib/engine/postgres/logical_slots.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/volumes.h"
-#include "lib/engine/postgres/wal_records.h"
+#include "lib/engine/postgres/text/history.h"
+#include "lib/engine/postgres/text/logical_slots.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/volumes.h"
+#include "lib/engine/postgres/text/wal_records.h"
 
 namespace mainstay::backup {
 namespace {

@@ -11,13 +11,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
-#include "lib/backup/age.h"
+#include "lib/age/age.h"
 #include "lib/base/json.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/wal_records.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/wal_records.h"
 
 namespace mainstay::backup {
 namespace {

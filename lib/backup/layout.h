@@ -23,8 +23,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "lib/engine/postgres/history.h"
-#include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/text/history.h"
+#include "lib/engine/postgres/text/names.h"
 
 namespace mainstay::backup {
 

@@ -8,8 +8,8 @@
 #include "absl/strings/str_replace.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/traits.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::backup {
 

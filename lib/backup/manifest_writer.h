@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "lib/backup/age.h"
+#include "lib/age/age.h"
 #include "lib/backup/zstd.h"
-#include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/text/history.h"
 
 namespace mainstay::backup {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "lib/backup/age.h"
+#include "lib/age/age.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::backup {

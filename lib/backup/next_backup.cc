@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/backup/increment.h"
-#include "lib/engine/postgres/traits.h"
+#include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::backup {
 

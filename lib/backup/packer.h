@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "lib/backup/age.h"
+#include "lib/age/age.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/result.h"
 

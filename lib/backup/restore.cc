@@ -16,8 +16,8 @@
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/standby_minimums.h"
-#include "lib/engine/postgres/volumes.h"
+#include "lib/engine/postgres/text/standby_minimums.h"
+#include "lib/engine/postgres/text/volumes.h"
 
 namespace mainstay::backup {
 namespace {

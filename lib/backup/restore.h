@@ -21,7 +21,7 @@
 #include "lib/backup/restore_plan.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/file.h"
-#include "lib/engine/postgres/wal_scan.h"
+#include "lib/engine/postgres/text/wal_scan.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::backup {

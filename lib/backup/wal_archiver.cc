@@ -17,7 +17,7 @@
 #include "lib/backup/zstd.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/wal_records.h"
+#include "lib/engine/postgres/text/wal_records.h"
 
 namespace mainstay::backup {
 namespace {

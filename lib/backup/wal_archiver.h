@@ -23,12 +23,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "lib/backup/age.h"
+#include "lib/age/age.h"
 #include "lib/backup/idle_watch.h"
 #include "lib/backup/layout.h"
 #include "lib/backup/primary.h"
 #include "lib/base/file.h"
-#include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/text/history.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::backup {

@@ -12,7 +12,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/lsn.h"
+#include "lib/engine/postgres/text/lsn.h"
 
 namespace mainstay::backup {
 

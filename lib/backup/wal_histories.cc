@@ -7,7 +7,7 @@
 #include "lib/backup/catalog.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/lsn.h"
+#include "lib/engine/postgres/text/lsn.h"
 
 namespace mainstay::backup {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/wal_records.h"
+#include "lib/engine/postgres/text/wal_records.h"
 
 namespace mainstay::backup {
 namespace {

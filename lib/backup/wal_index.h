@@ -15,7 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/backup/layout.h"
-#include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/text/history.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::backup {

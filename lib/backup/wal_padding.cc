@@ -7,8 +7,8 @@
 
 #include "lib/backup/layout.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/wal_records.h"
-#include "lib/engine/postgres/wal_scan.h"
+#include "lib/engine/postgres/text/wal_records.h"
+#include "lib/engine/postgres/text/wal_scan.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::backup {

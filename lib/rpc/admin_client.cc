@@ -7,9 +7,9 @@
 
 #include "google/protobuf/util/time_util.h"
 #include "lib/rpc/channel.h"
-#include "lib/rpc/convert.h"
 #include "lib/rpc/credentials.h"
 #include "lib/rpc/status.h"
+#include "lib/rpc/wire/convert.h"
 #include "mainstay/v1/agent.grpc.pb.h"
 
 namespace mainstay::rpc {

@@ -7,11 +7,11 @@
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/rpc/call_parts.h"
-#include "lib/rpc/convert.h"
 #include "lib/rpc/port/rights.h"
 #include "lib/rpc/status.h"
 #include "lib/rpc/unary_call.h"
 #include "lib/rpc/watch_call.h"
+#include "lib/rpc/wire/convert.h"
 
 namespace mainstay::rpc {
 namespace {

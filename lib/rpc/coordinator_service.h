@@ -8,7 +8,7 @@
 #include <atomic>
 #include <memory>
 
-#include "lib/rpc/coordinator_port.h"
+#include "lib/coordinator/coordinator_port.h"
 #include "lib/rpc/port/token_authorizer.h"
 #include "mainstay/v1/coordinator.grpc.pb.h"
 

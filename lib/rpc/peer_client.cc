@@ -10,8 +10,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/rpc/channel.h"
-#include "lib/rpc/convert.h"
 #include "lib/rpc/status.h"
+#include "lib/rpc/wire/convert.h"
 #include "mainstay/v1/agent.grpc.pb.h"
 
 namespace mainstay::rpc {

@@ -58,7 +58,7 @@ class PeerClient {
   void Promise(const std::string& address, const election::PromiseAsked& asked, Duration timeout,
                Done<election::PromiseAnswered> done);
 
-  // RabbitMQ's: the JSON of lib/rabbitmq/cluster/facts.h.
+  // RabbitMQ's: the JSON of lib/rabbitmq/cluster/plan/facts.h.
   void BrokerFacts(const std::string& address, const std::string& from, Duration timeout,
                    Done<std::string> done);
 

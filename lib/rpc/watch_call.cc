@@ -4,7 +4,7 @@
 
 #include "lib/base/wall_clock.h"
 #include "lib/rpc/channel.h"
-#include "lib/rpc/convert.h"
+#include "lib/rpc/wire/convert.h"
 
 namespace mainstay::rpc {
 

@@ -1,4 +1,3 @@
-# What is answered, without sockets: for unit tests and fuzzing.
-mainstay_library(NAME sentinel_text SOURCES answers.cc pubsub.cc resp.cc sentinel_command.cc DEPS mainstay::base)
+add_subdirectory(text)
 mainstay_library(NAME sentinel SOURCES connection.cc server.cc
   DEPS mainstay::sentinel_text mainstay::http mainstay::base mainstay_dep_boost)

@@ -24,8 +24,8 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
-#include "lib/sentinel/answers.h"
-#include "lib/sentinel/view.h"
+#include "lib/sentinel/text/answers.h"
+#include "lib/sentinel/text/view.h"
 
 namespace mainstay::sentinel {
 

@@ -1,3 +1,3 @@
-mainstay_library(HEADER_ONLY NAME shim_wire)
+add_subdirectory(wire)
 mainstay_library(NAME shim SOURCES connection.cc client.cc tool_call.cc fence_link.cc log_link.cc DEPS mainstay::shim_wire mainstay::base absl::status absl::statusor absl::strings
               PRIVATE_DEPS absl::cord)

@@ -39,7 +39,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "lib/base/time.h"
-#include "lib/shim/wire.h"
+#include "lib/shim/wire/wire.h"
 
 namespace mainstay::shim {
 

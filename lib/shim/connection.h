@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/shim/client.h"
-#include "lib/shim/wire.h"
+#include "lib/shim/wire/wire.h"
 
 namespace mainstay::shim {
 

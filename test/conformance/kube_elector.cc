@@ -12,7 +12,7 @@
 
 #include "lib/kube/client.h"
 #include "lib/lease/elector.h"
-#include "lib/lease/kube_store.h"
+#include "lib/lease/kube/kube_store.h"
 
 namespace mainstay::lease {
 namespace {

@@ -1,5 +1,5 @@
 // The kube stores on a real API server.
-#include "lib/lease/kube_store.h"
+#include "lib/lease/kube/kube_store.h"
 #include "test/conformance/kube_server.h"
 #include "test/conformance/store_env.h"
 

@@ -2,7 +2,7 @@
 """Our Elector and client-go's take part in one election on a real API server, in both kinds of lock, and respect each other.
 
 Never two at the same time; each takes over after the other's release and after the other's death (kill -9). Ours runs with exactly
-the rights that lib/lease/kube_store.h asks for. $MAINSTAY_BUILD: the build folder. Status 3: cannot be run here, and why.
+the rights that lib/lease/kube/kube_store.h asks for. $MAINSTAY_BUILD: the build folder. Status 3: cannot be run here, and why.
 """
 import datetime
 import json
@@ -29,7 +29,7 @@ CORE, LEASES = "/api/v1/namespaces/" + NAMESPACE, "/apis/coordination.k8s.io/v1/
 RBAC = "/apis/rbac.authorization.k8s.io/v1/namespaces/" + NAMESPACE
 LEASE = 4  # seconds, of both
 GROUPS = {"configmaps": "", "leases": "coordination.k8s.io"}
-RIGHTS = {  # as in the banner of lib/lease/kube_store.h
+RIGHTS = {  # as in the banner of lib/lease/kube/kube_store.h
     "configmap": [("configmaps", ["get", "update", "watch"], True), ("configmaps", ["create"], False)],
     "lease": [("leases", ["get", "update", "watch"], True), ("leases", ["create"], False),
               ("configmaps", ["get", "patch"], True), ("configmaps", ["create"], False)],

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "absl/strings/match.h"
-#include "lib/backup/age.h"
+#include "lib/age/age.h"
 #include "lib/backup/catalog.h"
 #include "lib/backup/data_files.h"
 #include "lib/backup/drill_log.h"

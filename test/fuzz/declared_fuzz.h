@@ -12,7 +12,7 @@
 #include "lib/rabbitmq/definitions/definitions.h"
 #include "lib/rabbitmq/definitions/drift.h"
 #include "lib/rabbitmq/definitions/topology.h"
-#include "lib/rabbitmq/erlang/codec.h"
+#include "lib/rabbitmq/erlang/text/codec.h"
 #include "test/fuzz/fail.h"
 
 namespace mainstay::rabbitmq {

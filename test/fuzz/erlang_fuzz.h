@@ -10,8 +10,8 @@
 #include "lib/rabbitmq/control/parse.h"
 #include "lib/rabbitmq/control/queues.h"
 #include "lib/rabbitmq/control/traits.h"
-#include "lib/rabbitmq/erlang/codec.h"
-#include "lib/rabbitmq/erlang/protocol.h"
+#include "lib/rabbitmq/erlang/text/codec.h"
+#include "lib/rabbitmq/erlang/text/protocol.h"
 #include "test/fuzz/fail.h"
 
 namespace mainstay::rabbitmq {

@@ -7,7 +7,7 @@
 
 #include "agent/shim/deadline.h"
 #include "agent/shim/tools.h"
-#include "lib/shim/wire.h"
+#include "lib/shim/wire/wire.h"
 
 namespace mainstay::shimd {
 

@@ -14,9 +14,9 @@
 #include "lib/http/server.h"
 #include "lib/metrics/metrics.h"
 #include "lib/metrics/scraper.h"
-#include "lib/rpc/convert.h"
 #include "lib/rpc/port/address.h"
 #include "lib/rpc/port/rights.h"
+#include "lib/rpc/wire/convert.h"
 #include "mainstay/v1/config.pb.h"
 
 namespace mainstay {

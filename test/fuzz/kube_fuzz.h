@@ -9,7 +9,7 @@
 #include "lib/kube/config.h"
 #include "lib/kube/http.h"
 #include "lib/kube/object.h"
-#include "lib/lease/kube_store_text.h"
+#include "lib/lease/kube/kube_store_text.h"
 #include "test/fuzz/fail.h"
 
 namespace mainstay {

@@ -10,10 +10,10 @@
 #include "absl/strings/string_view.h"
 #include "lib/base/json.h"
 #include "lib/base/strings.h"
-#include "lib/rabbitmq/cluster/cluster_plan.h"
 #include "lib/rabbitmq/cluster/disk.h"
-#include "lib/rabbitmq/cluster/facts.h"
-#include "lib/rabbitmq/cluster/plan.h"
+#include "lib/rabbitmq/cluster/plan/cluster_plan.h"
+#include "lib/rabbitmq/cluster/plan/facts.h"
+#include "lib/rabbitmq/cluster/plan/plan.h"
 
 namespace mainstay::rabbitmq::cluster {
 

@@ -8,16 +8,16 @@
 #include <cstdlib>
 #include <string>
 
-#include "lib/engine/postgres/conf.h"
-#include "lib/engine/postgres/controldata.h"
-#include "lib/engine/postgres/datadir.h"
-#include "lib/engine/postgres/history.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/passwords.h"
-#include "lib/engine/postgres/progress.h"
-#include "lib/engine/postgres/wal_records.h"
-#include "lib/engine/postgres/wal_scan.h"
+#include "lib/engine/postgres/text/conf.h"
+#include "lib/engine/postgres/text/controldata.h"
+#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/text/history.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/passwords.h"
+#include "lib/engine/postgres/text/progress.h"
+#include "lib/engine/postgres/text/wal_records.h"
+#include "lib/engine/postgres/text/wal_scan.h"
 
 namespace mainstay::engine::postgres {
 

@@ -9,13 +9,13 @@
 #include <string>
 #include <utility>
 
-#include "lib/engine/redis/data_state.h"
-#include "lib/engine/redis/info.h"
-#include "lib/engine/redis/metrics_families.h"
-#include "lib/engine/redis/names.h"
-#include "lib/engine/redis/position_marks.h"
-#include "lib/engine/redis/server_logs.h"
-#include "lib/engine/redis/users.h"
+#include "lib/engine/redis/text/data_state.h"
+#include "lib/engine/redis/text/info.h"
+#include "lib/engine/redis/text/metrics_families.h"
+#include "lib/engine/redis/text/names.h"
+#include "lib/engine/redis/text/position_marks.h"
+#include "lib/engine/redis/text/server_logs.h"
+#include "lib/engine/redis/text/users.h"
 #include "test/fuzz/fail.h"
 
 namespace mainstay::engine::redis {

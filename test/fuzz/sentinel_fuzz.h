@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/sentinel/answers.h"
+#include "lib/sentinel/text/answers.h"
 #include "test/fuzz/fail.h"
 
 namespace mainstay::sentinel {

@@ -17,7 +17,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 from mutate import ROOT, copy_tree, run  # noqa: E402
 
 TESTS = ("unit_rabbitmq_cluster", "unit_rabbitmq_cluster_sim")
-D = "lib/rabbitmq/cluster/"
+D = "lib/rabbitmq/cluster/plan/"
 # name, file, the exact text, what it becomes, what that breaks
 MUTATIONS = [
     ("found-unheard", "plan_bootstrap.cc", "if (!unheard.empty())\n    return Wait(\n        \"found.wait\"", "if (false)\n    return Wait(\"found.wait\"",

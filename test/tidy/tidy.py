@@ -3,7 +3,7 @@
 
   arrow     a link or an #include that test/tidy/arrows.txt does not allow (and libraries it does not know)
   length    a file of more than 600 lines (warning at 400), a C++ function of more than 70 (warning at 60)
-  pure      lib/election, and of lib/rabbitmq/cluster what decides: no threads, clocks, randomness, I/O - in its text and in the symbols its archive asks for
+  pure      lib/election, and lib/rabbitmq/cluster/plan: no threads, clocks, randomness, I/O - in its text and in the symbols its archive asks for
   clock     CLOCK_BOOTTIME is the only clock: no wall clock, no CLOCK_MONOTONIC, no std::chrono clock
   process   only agent/shim starts processes
   throw     no exceptions of our own
@@ -14,7 +14,6 @@ Exceptions stand in test/tidy/allow.txt, each with its reason.
 usage: tidy.py [--root DIR] [--build DIR]   (--build adds the rules that need a configured, built tree)
 """
 import argparse
-import graphlib
 import os
 import re
 import subprocess
@@ -53,8 +52,8 @@ PURE_TEXT = [
     (re.compile(r"\bs?rand(om)?\s*\("), "is random"),
     (re.compile(r"\b(BootClock|UnixMillis|Random(Bytes|Hex|Uint64)|UuidV7)\s*\("), "calls what is not pure"),
 ]
-PURE_FILES = re.compile(r"lib/election/|lib/rabbitmq/cluster/(cluster_plan|facts|findings|member|plan\w*|replica_progress|words)\.(h|cc)$")
-PURE_ARCHIVES = ("lib/election/libmainstay_election.a", "lib/rabbitmq/cluster/libmainstay_rabbitmq_cluster_plan.a")
+PURE_FILES = re.compile(r"lib/election/|lib/rabbitmq/cluster/(plan/|replica_progress\.)")
+PURE_ARCHIVES = ("lib/election/libmainstay_election.a", "lib/rabbitmq/cluster/plan/libmainstay_rabbitmq_cluster_plan.a")
 PURE_SYMBOLS = re.compile(
     r"^(clock_gettime|gettimeofday|time|nanosleep|usleep|sleep|socket|connect|send\w*|recv\w*|open(at)?(64)?|fopen(64)?|creat|"
     r"read|write|p(read|write)v?|close|pthread_\w+|s?rand(om)?(_r)?|getrandom|getentropy|(secure_)?getenv|syscall|fork|v?exec\w*|"
@@ -128,11 +127,9 @@ class Libraries:
             for used in self.uses[library]:
                 if used not in self.path:
                     tree.fail("arrow", "test/tidy/arrows.txt", 0, f"{library} may not use {used}: it is not above it in the table")
+            if path in self.path.values() and path != "proto":  # protoc writes messages and services from the same files
+                tree.fail("arrow", "test/tidy/arrows.txt", 0, f"{library} shares {path} with another library: give it a folder of its own")
             self.path[library] = path
-        try:
-            graphlib.TopologicalSorter({p: self.directory_uses(p)[0] - {p} for p in self.path.values()}).prepare()
-        except graphlib.CycleError as error:
-            tree.fail("arrow", "test/tidy/arrows.txt", 0, f"directories use each other: {' <- '.join(error.args[1])}")
 
     def directory(self, file):
         """The library directory a file belongs to: the deepest one that is a prefix."""

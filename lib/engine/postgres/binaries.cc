@@ -3,7 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/traits.h"
+#include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::engine::postgres {
 

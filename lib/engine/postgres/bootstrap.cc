@@ -8,10 +8,10 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/passwords.h"
 #include "lib/engine/postgres/scram.h"
-#include "lib/engine/postgres/standby_minimums.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/passwords.h"
+#include "lib/engine/postgres/text/standby_minimums.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -12,11 +12,11 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/progress.h"
-#include "lib/engine/postgres/tablespaces.h"
-#include "lib/engine/postgres/volumes.h"
-#include "lib/engine/postgres/wal_volume.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/progress.h"
+#include "lib/engine/postgres/text/tablespaces.h"
+#include "lib/engine/postgres/text/volumes.h"
+#include "lib/engine/postgres/text/wal_volume.h"
 
 namespace mainstay::engine::postgres {
 

@@ -10,8 +10,8 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/names.h"
 
 namespace mainstay::engine::postgres {
 

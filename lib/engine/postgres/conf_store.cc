@@ -8,11 +8,11 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/own_conf.h"
-#include "lib/engine/postgres/slot_plan.h"
-#include "lib/engine/postgres/standby_minimums.h"
-#include "lib/engine/postgres/traits.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/own_conf.h"
+#include "lib/engine/postgres/text/slot_plan.h"
+#include "lib/engine/postgres/text/standby_minimums.h"
+#include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {

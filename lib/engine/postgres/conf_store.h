@@ -16,13 +16,13 @@
 #include "lib/election/record.h"
 #include "lib/engine/parts/canceller.h"
 #include "lib/engine/postgres/binaries.h"
-#include "lib/engine/postgres/conf.h"
 #include "lib/engine/postgres/control_session.h"
-#include "lib/engine/postgres/controldata.h"
-#include "lib/engine/postgres/datadir.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/options.h"
-#include "lib/engine/postgres/settings_guard.h"
+#include "lib/engine/postgres/text/conf.h"
+#include "lib/engine/postgres/text/controldata.h"
+#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/text/options.h"
+#include "lib/engine/postgres/text/settings_guard.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::engine::postgres {

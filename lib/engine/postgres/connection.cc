@@ -13,8 +13,8 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/names.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -14,8 +14,8 @@
 #include "lib/engine/postgres/binaries.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/options.h"
 #include "lib/engine/postgres/own_access.h"
+#include "lib/engine/postgres/text/options.h"
 
 namespace mainstay::engine::postgres {
 

@@ -14,7 +14,7 @@
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/text/options.h"
 
 namespace mainstay::engine::postgres {
 

@@ -10,8 +10,8 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/passwords.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/passwords.h"
 
 namespace mainstay::engine::postgres {
 namespace {

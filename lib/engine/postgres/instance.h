@@ -7,9 +7,9 @@
 
 #include "lib/engine/parts/canceller.h"
 #include "lib/engine/postgres/binaries.h"
-#include "lib/engine/postgres/datadir.h"
-#include "lib/engine/postgres/options.h"
 #include "lib/engine/postgres/status_board.h"
+#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/text/options.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::engine::postgres {

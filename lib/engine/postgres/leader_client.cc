@@ -9,10 +9,10 @@
 #include "absl/strings/str_format.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/conf_store.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/session_options.h"
-#include "lib/engine/postgres/traits.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/session_options.h"
+#include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -14,12 +14,12 @@
 #include "lib/base/time.h"
 #include "lib/election/record.h"
 #include "lib/engine/parts/canceller.h"
-#include "lib/engine/postgres/conf.h"
 #include "lib/engine/postgres/connection.h"
-#include "lib/engine/postgres/history.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/options.h"
 #include "lib/engine/postgres/status_board.h"
+#include "lib/engine/postgres/text/conf.h"
+#include "lib/engine/postgres/text/history.h"
+#include "lib/engine/postgres/text/options.h"
 
 namespace mainstay::engine::postgres {
 

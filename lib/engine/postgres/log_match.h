@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/engine/postgres/connection.h"
-#include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/text/history.h"
 
 namespace mainstay::engine::postgres {
 

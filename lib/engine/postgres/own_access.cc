@@ -7,10 +7,10 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/account_plan.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/passwords.h"
 #include "lib/engine/postgres/scram.h"
+#include "lib/engine/postgres/text/account_plan.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/passwords.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -19,7 +19,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/engine/postgres/connection.h"
-#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/text/options.h"
 
 namespace mainstay::engine::postgres {
 

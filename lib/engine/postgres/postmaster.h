@@ -17,15 +17,15 @@
 #include "lib/engine/postgres/binaries.h"
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/control_session.h"
-#include "lib/engine/postgres/datadir.h"
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/leader_client.h"
-#include "lib/engine/postgres/options.h"
 #include "lib/engine/postgres/peers.h"
-#include "lib/engine/postgres/settings_guard.h"
 #include "lib/engine/postgres/settings_review.h"
 #include "lib/engine/postgres/slots.h"
 #include "lib/engine/postgres/status_board.h"
+#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/text/options.h"
+#include "lib/engine/postgres/text/settings_guard.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::engine::postgres {

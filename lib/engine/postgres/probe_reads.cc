@@ -7,9 +7,9 @@
 #include "absl/strings/str_format.h"
 #include "lib/base/file.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/names.h"
 #include "lib/engine/postgres/probe_columns.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/names.h"
 
 namespace mainstay::engine::postgres {
 

@@ -9,7 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/follower.h"
-#include "lib/engine/postgres/names.h"
+#include "lib/engine/postgres/text/names.h"
 
 namespace mainstay::engine::postgres {
 

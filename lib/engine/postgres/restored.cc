@@ -9,8 +9,8 @@
 #include "lib/base/result.h"
 #include "lib/engine/postgres/cloner.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/former_data.h"
-#include "lib/engine/postgres/tablespaces.h"
+#include "lib/engine/postgres/text/former_data.h"
+#include "lib/engine/postgres/text/tablespaces.h"
 
 namespace mainstay::engine::postgres {
 

@@ -11,9 +11,9 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/passwords.h"
-#include "lib/engine/postgres/risks.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/passwords.h"
+#include "lib/engine/postgres/text/risks.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -10,8 +10,8 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/standby_minimums.h"
-#include "lib/engine/postgres/traits.h"
+#include "lib/engine/postgres/text/standby_minimums.h"
+#include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::engine::postgres {
 

@@ -10,10 +10,10 @@
 #include "absl/strings/str_join.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/slot_plan.h"
-#include "lib/engine/postgres/traits.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/slot_plan.h"
+#include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/engine/postgres/connection.h"
-#include "lib/engine/postgres/slot_plan.h"
+#include "lib/engine/postgres/text/slot_plan.h"
 
 namespace mainstay::engine::postgres {
 

@@ -14,7 +14,7 @@
 #include "lib/base/time.h"
 #include "lib/engine/engine.h"
 #include "lib/engine/parts/loss_history.h"
-#include "lib/engine/postgres/settings_guard.h"
+#include "lib/engine/postgres/text/settings_guard.h"
 
 namespace mainstay::engine::postgres {
 

@@ -21,12 +21,12 @@
 #include "lib/base/time.h"
 #include "lib/engine/engine.h"
 #include "lib/engine/parts/canceller.h"
-#include "lib/engine/postgres/conf.h"
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/options.h"
+#include "lib/engine/postgres/text/conf.h"
+#include "lib/engine/postgres/text/options.h"
 #include "lib/engine/postgres/wal_position.h"
 
 namespace mainstay::engine::postgres {

@@ -12,10 +12,10 @@
 #include "lib/engine/parts/canceller.h"
 #include "lib/engine/postgres/binaries.h"
 #include "lib/engine/postgres/connection.h"
-#include "lib/engine/postgres/datadir.h"
-#include "lib/engine/postgres/history.h"
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/leader_client.h"
+#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/text/history.h"
 #include "lib/engine/postgres/wal_position.h"
 
 namespace mainstay::engine::postgres {

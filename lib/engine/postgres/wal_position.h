@@ -13,10 +13,10 @@
 #include "lib/engine/parts/canceller.h"
 #include "lib/engine/postgres/binaries.h"
 #include "lib/engine/postgres/control_session.h"
-#include "lib/engine/postgres/controldata.h"
-#include "lib/engine/postgres/datadir.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/wal_end.h"
+#include "lib/engine/postgres/text/controldata.h"
+#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/text/wal_end.h"
 
 namespace mainstay::engine::postgres {
 

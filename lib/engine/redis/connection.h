@@ -19,7 +19,7 @@
 #include "lib/base/file.h"
 #include "lib/base/time.h"
 #include "lib/engine/parts/canceller.h"
-#include "lib/engine/redis/reply.h"
+#include "lib/engine/redis/text/reply.h"
 
 struct redisContext;
 

@@ -26,8 +26,8 @@
 #include <string>
 #include <vector>
 
-#include "lib/engine/redis/metrics_families.h"
 #include "lib/engine/redis/metrics_session.h"
+#include "lib/engine/redis/text/metrics_families.h"
 #include "lib/metrics/collector.h"
 
 namespace mainstay::engine::redis {

@@ -29,9 +29,9 @@
 
 #include "lib/base/time.h"
 #include "lib/rabbitmq/amqp/login.h"
-#include "lib/rabbitmq/amqp/round.h"
+#include "lib/rabbitmq/amqp/text/round.h"
+#include "lib/rabbitmq/amqp/text/verdict.h"
 #include "lib/rabbitmq/amqp/tls.h"
-#include "lib/rabbitmq/amqp/verdict.h"
 
 struct amqp_connection_state_t_;
 struct amqp_frame_t_;

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "lib/base/time.h"
-#include "lib/rabbitmq/amqp/verdict.h"
+#include "lib/rabbitmq/amqp/text/verdict.h"
 
 namespace mainstay::amqp {
 

@@ -32,8 +32,8 @@
 #include "lib/base/time.h"
 #include "lib/rabbitmq/amqp/connection.h"
 #include "lib/rabbitmq/amqp/login.h"
-#include "lib/rabbitmq/amqp/round.h"
-#include "lib/rabbitmq/amqp/verdict.h"
+#include "lib/rabbitmq/amqp/text/round.h"
+#include "lib/rabbitmq/amqp/text/verdict.h"
 
 namespace mainstay::amqp {
 

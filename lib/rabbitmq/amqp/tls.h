@@ -8,7 +8,7 @@
 
 #include <string>
 
-#include "lib/rabbitmq/amqp/verdict.h"
+#include "lib/rabbitmq/amqp/text/verdict.h"
 
 struct amqp_socket_t_;
 

@@ -1,6 +1,4 @@
-# What is done about a cluster of RabbitMQ: pure, without I/O, for unit tests, the simulation and fuzzing.
-mainstay_library(NAME rabbitmq_cluster_plan SOURCES facts.cc findings.cc member.cc cluster_plan.cc plan.cc plan_admin.cc plan_bootstrap.cc plan_members.cc
-  plan_queues.cc plan_removal.cc plan_restart.cc DEPS mainstay::base)
-# Executes those decisions on a broker and its disk, using the lock and the stored cluster plan.
+add_subdirectory(plan)
+# Executes the decisions of plan/ on a broker and its disk, using the lock and the stored cluster plan.
 mainstay_library(NAME rabbitmq_cluster SOURCES disk.cc maintainer.cc maintainer_lead.cc observer.cc replica_progress.cc
   DEPS mainstay::rabbitmq_cluster_plan mainstay::rabbitmq_conf mainstay::rabbitmq_control mainstay::erlang_text mainstay::lease mainstay::election mainstay::base)

@@ -11,7 +11,7 @@
 #include "lib/base/json.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
-#include "lib/rabbitmq/cluster/words.h"
+#include "lib/rabbitmq/cluster/plan/words.h"
 #include "lib/rabbitmq/control/parse.h"
 
 namespace mainstay::rabbitmq::cluster {

@@ -14,7 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "lib/rabbitmq/cluster/facts.h"
+#include "lib/rabbitmq/cluster/plan/facts.h"
 
 namespace mainstay::rabbitmq::cluster {
 

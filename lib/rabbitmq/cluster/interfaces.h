@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
-#include "lib/rabbitmq/control/conf.h"
+#include "lib/rabbitmq/conf/conf.h"
 
 namespace mainstay::rabbitmq::cluster {
 

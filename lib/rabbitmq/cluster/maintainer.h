@@ -27,9 +27,9 @@
 #include "lib/lease/store.h"
 #include "lib/rabbitmq/cluster/disk.h"
 #include "lib/rabbitmq/cluster/interfaces.h"
-#include "lib/rabbitmq/cluster/member.h"
 #include "lib/rabbitmq/cluster/observer.h"
-#include "lib/rabbitmq/cluster/plan.h"
+#include "lib/rabbitmq/cluster/plan/member.h"
+#include "lib/rabbitmq/cluster/plan/plan.h"
 #include "lib/rabbitmq/cluster/replica_progress.h"
 #include "lib/rabbitmq/control/control.h"
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "lib/rabbitmq/cluster/disk.h"
-#include "lib/rabbitmq/cluster/facts.h"
 #include "lib/rabbitmq/cluster/interfaces.h"
+#include "lib/rabbitmq/cluster/plan/facts.h"
 #include "lib/rabbitmq/control/control.h"
 
 namespace mainstay::rabbitmq::cluster {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/rabbitmq/cluster/facts.h"
+#include "lib/rabbitmq/cluster/plan/facts.h"
 #include "lib/rabbitmq/control/queues.h"
 
 namespace mainstay::rabbitmq::cluster {

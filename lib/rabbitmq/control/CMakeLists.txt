@@ -1,4 +1,2 @@
-# What a node is started with.
-mainstay_library(NAME rabbitmq_conf SOURCES conf.cc settings_guard.cc DEPS mainstay::base)
 # Without libei: the table of versions, the reading of answers and the calls, through whoever calls.
 mainstay_library(NAME rabbitmq_control SOURCES control.cc control_queues.cc parse.cc queues.cc settings_validation.cc traits.cc DEPS mainstay::erlang_text mainstay::base)

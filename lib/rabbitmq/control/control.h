@@ -20,7 +20,7 @@
 #include "lib/rabbitmq/control/parse.h"
 #include "lib/rabbitmq/control/queues.h"
 #include "lib/rabbitmq/control/traits.h"
-#include "lib/rabbitmq/erlang/protocol.h"
+#include "lib/rabbitmq/erlang/text/protocol.h"
 
 namespace mainstay::rabbitmq {
 

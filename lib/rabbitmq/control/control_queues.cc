@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/rabbitmq/control/budget.h"
-#include "lib/rabbitmq/erlang/codec.h"
+#include "lib/rabbitmq/erlang/text/codec.h"
 
 namespace mainstay::rabbitmq {
 namespace {

@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "lib/rabbitmq/control/boot_state.h"
-#include "lib/rabbitmq/erlang/term.h"
+#include "lib/rabbitmq/erlang/text/term.h"
 
 namespace mainstay::rabbitmq {
 

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/rabbitmq/control/parse.h"
-#include "lib/rabbitmq/erlang/codec.h"
+#include "lib/rabbitmq/erlang/text/codec.h"
 
 namespace mainstay::rabbitmq {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "lib/rabbitmq/erlang/term.h"
+#include "lib/rabbitmq/erlang/text/term.h"
 
 namespace mainstay::rabbitmq {
 

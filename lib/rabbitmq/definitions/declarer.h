@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/json.h"
 #include "lib/rabbitmq/definitions/drift.h"
-#include "lib/rabbitmq/erlang/protocol.h"
+#include "lib/rabbitmq/erlang/text/protocol.h"
 
 namespace mainstay::rabbitmq {
 

@@ -1,4 +1,3 @@
-# Without libei and sockets' far ends: terms, their bytes and those of the protocols; for unit tests, sanitizers and fuzzing.
-mainstay_library(NAME erlang_text SOURCES codec.cc protocol.cc term.cc DEPS mainstay::base)
+add_subdirectory(text)
 mainstay_library(NAME erlang SOURCES client.cc cookie.cc epmd.cc link.cc session.cc stream.cc
   DEPS mainstay::erlang_text mainstay::base PRIVATE_DEPS mainstay_dep_ei)

@@ -30,8 +30,8 @@
 #include "lib/base/time.h"
 #include "lib/rabbitmq/erlang/epmd.h"
 #include "lib/rabbitmq/erlang/link.h"
-#include "lib/rabbitmq/erlang/protocol.h"
-#include "lib/rabbitmq/erlang/term.h"
+#include "lib/rabbitmq/erlang/text/protocol.h"
+#include "lib/rabbitmq/erlang/text/term.h"
 
 namespace mainstay::erlang {
 

@@ -2,8 +2,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
-#include "lib/rabbitmq/erlang/protocol.h"
 #include "lib/rabbitmq/erlang/stream.h"
+#include "lib/rabbitmq/erlang/text/protocol.h"
 
 namespace mainstay::erlang {
 namespace {

@@ -10,7 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
-#include "lib/rabbitmq/erlang/protocol.h"
+#include "lib/rabbitmq/erlang/text/protocol.h"
 
 namespace mainstay::erlang {
 namespace {

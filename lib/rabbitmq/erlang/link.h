@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/rabbitmq/erlang/stream.h"
-#include "lib/rabbitmq/erlang/term.h"
+#include "lib/rabbitmq/erlang/text/term.h"
 
 namespace mainstay::erlang {
 

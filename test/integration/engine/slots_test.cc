@@ -7,8 +7,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/slot_plan.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/slot_plan.h"
 
 namespace mainstay::engine::postgres {
 namespace {

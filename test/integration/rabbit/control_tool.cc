@@ -19,8 +19,8 @@
 
 #include "absl/strings/escaping.h"
 #include "lib/rabbitmq/control/control.h"
-#include "lib/rabbitmq/erlang/codec.h"
 #include "lib/rabbitmq/erlang/session.h"
+#include "lib/rabbitmq/erlang/text/codec.h"
 
 namespace mainstay::rabbitmq {
 namespace {

@@ -23,8 +23,8 @@
 #include "lib/http/server.h"
 #include "lib/rabbitmq/amqp/probe.h"
 #include "lib/rabbitmq/metrics/detail_pages.h"
-#include "lib/rabbitmq/metrics/probe_metrics.h"
 #include "lib/rabbitmq/metrics/relay.h"
+#include "lib/rabbitmq/probe/probe_metrics.h"
 
 namespace {
 

@@ -1,4 +1,4 @@
-"""Speaks mainstay-shim's protocol (lib/shim/wire.h) for the tests and for bench/fence. Debian's python3, nothing else."""
+"""Speaks mainstay-shim's protocol (lib/shim/wire/wire.h) for the tests and for bench/fence. Debian's python3, nothing else."""
 import os
 import shutil
 import signal

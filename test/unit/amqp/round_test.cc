@@ -1,4 +1,4 @@
-#include "lib/rabbitmq/amqp/round.h"
+#include "lib/rabbitmq/amqp/text/round.h"
 
 #include <gtest/gtest.h>
 

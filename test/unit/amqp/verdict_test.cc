@@ -1,4 +1,4 @@
-#include "lib/rabbitmq/amqp/verdict.h"
+#include "lib/rabbitmq/amqp/text/verdict.h"
 
 #include <gtest/gtest.h>
 

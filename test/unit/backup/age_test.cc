@@ -1,5 +1,5 @@
 // Encrypted streams, with the program `age` as the judge of the format.
-#include "lib/backup/age.h"
+#include "lib/age/age.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>

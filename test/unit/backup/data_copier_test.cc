@@ -16,7 +16,7 @@
 #include "lib/backup/tar_header.h"
 #include "lib/backup/tar_reader.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/crc32c.h"
+#include "lib/engine/postgres/text/crc32c.h"
 #include "test/store/storage_process.h"
 
 namespace mainstay::backup {

@@ -12,7 +12,7 @@
 #include <thread>
 
 #include "absl/strings/match.h"
-#include "lib/backup/age_keys.h"
+#include "lib/age/age_keys.h"
 #include "lib/backup/decrypting_store.h"
 #include "lib/backup/dump_pipe.h"
 #include "lib/backup/layout.h"

@@ -13,8 +13,8 @@
 #include "absl/strings/str_format.h"
 #include "lib/backup/kept_wal.h"
 #include "lib/backup/primary.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/wal_records.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/wal_records.h"
 #include "test/store/storage_process.h"
 
 namespace mainstay::backup {

@@ -4,7 +4,7 @@
 
 #include "lib/backup/kept_wal.h"
 #include "lib/backup/retention.h"
-#include "lib/engine/postgres/slot_plan.h"
+#include "lib/engine/postgres/text/slot_plan.h"
 #include "test/unit/backup/archiver_fixture.h"
 
 namespace mainstay::backup {

@@ -1,6 +1,6 @@
 // What the server refuses never reaches its files twice: the words of the server, the settings of before, the
 // file on disk.
-#include "lib/engine/postgres/settings_guard.h"
+#include "lib/engine/postgres/text/settings_guard.h"
 
 #include <stdlib.h>
 

@@ -7,12 +7,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "gtest/gtest.h"
-#include "lib/engine/postgres/controldata.h"
-#include "lib/engine/postgres/history.h"
-#include "lib/engine/postgres/lsn.h"
-#include "lib/engine/postgres/names.h"
-#include "lib/engine/postgres/passwords.h"
-#include "lib/engine/postgres/progress.h"
+#include "lib/engine/postgres/text/controldata.h"
+#include "lib/engine/postgres/text/history.h"
+#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/passwords.h"
+#include "lib/engine/postgres/text/progress.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -3,10 +3,10 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "lib/engine/redis/conf.h"
-#include "lib/engine/redis/data_state.h"
-#include "lib/engine/redis/names.h"
-#include "lib/engine/redis/users.h"
+#include "lib/engine/redis/text/conf.h"
+#include "lib/engine/redis/text/data_state.h"
+#include "lib/engine/redis/text/names.h"
+#include "lib/engine/redis/text/users.h"
 
 namespace mainstay::engine::redis {
 namespace {

@@ -1,5 +1,5 @@
 // Which server reads what another has saved.
-#include "lib/engine/redis/traits.h"
+#include "lib/engine/redis/text/traits.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // Terms: what is decoded, encoded, printed, refused; and that
 // every cut or broken answer is refused within its bounds.
-#include "lib/rabbitmq/erlang/codec.h"
+#include "lib/rabbitmq/erlang/text/codec.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

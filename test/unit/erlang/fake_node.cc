@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "absl/strings/str_cat.h"
-#include "lib/rabbitmq/erlang/codec.h"
+#include "lib/rabbitmq/erlang/text/codec.h"
 
 namespace mainstay::erlang {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <thread>
 
-#include "lib/rabbitmq/erlang/term.h"
+#include "lib/rabbitmq/erlang/text/term.h"
 
 namespace mainstay::erlang {
 

@@ -1,11 +1,11 @@
 // What is sent to a node, whose answer a message is, and what errors of the far side become.
-#include "lib/rabbitmq/erlang/protocol.h"
+#include "lib/rabbitmq/erlang/text/protocol.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
-#include "lib/rabbitmq/erlang/codec.h"
+#include "lib/rabbitmq/erlang/text/codec.h"
 
 namespace mainstay::erlang {
 namespace {

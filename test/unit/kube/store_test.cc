@@ -1,9 +1,9 @@
 // The kube store's outcomes and requests, against a server that answers as told.
-#include "lib/lease/kube_store.h"
+#include "lib/lease/kube/kube_store.h"
 
 #include <thread>
 
-#include "lib/lease/kube_store_text.h"
+#include "lib/lease/kube/kube_store_text.h"
 #include "test/unit/kube/client_test.h"
 
 namespace mainstay::kube {

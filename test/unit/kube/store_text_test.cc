@@ -1,5 +1,5 @@
 // The kube store's objects: what others read in them, and what they write into them.
-#include "lib/lease/kube_store_text.h"
+#include "lib/lease/kube/kube_store_text.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

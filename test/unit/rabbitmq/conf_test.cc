@@ -1,4 +1,4 @@
-#include "lib/rabbitmq/control/conf.h"
+#include "lib/rabbitmq/conf/conf.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

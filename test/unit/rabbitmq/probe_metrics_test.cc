@@ -1,4 +1,4 @@
-#include "lib/rabbitmq/metrics/probe_metrics.h"
+#include "lib/rabbitmq/probe/probe_metrics.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "lib/rabbitmq/metrics/probe_state.h"
+#include "lib/rabbitmq/probe/probe_state.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Settings that RabbitMQ refuses cost a warning, never a broker.
-#include "lib/rabbitmq/control/settings_guard.h"
+#include "lib/rabbitmq/conf/settings_guard.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "lib/rabbitmq/erlang/codec.h"
-#include "lib/rabbitmq/erlang/term.h"
+#include "lib/rabbitmq/erlang/text/codec.h"
+#include "lib/rabbitmq/erlang/text/term.h"
 
 namespace mainstay::rabbitmq {
 

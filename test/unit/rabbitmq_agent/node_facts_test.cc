@@ -1,5 +1,5 @@
 // From looks, messages and the shim's word to what a node is derived from.
-#include "agent/rabbitmq/node_facts.h"
+#include "agent/rabbitmq/node/node_facts.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "agent/rabbitmq/standalone_node.h"
+#include "agent/rabbitmq/node/standalone_node.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "agent/rabbitmq/view.h"
+#include "agent/rabbitmq/node/view.h"
 
 #include <gtest/gtest.h>
 

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "lib/rabbitmq/cluster/plan.h"
+#include "lib/rabbitmq/cluster/plan/plan.h"
 
 namespace mainstay::rabbitmq::cluster {
 

@@ -1,9 +1,9 @@
 // The cluster plan and the facts as text: they come back as they were, and damage is told.
-#include "lib/rabbitmq/cluster/cluster_plan.h"
+#include "lib/rabbitmq/cluster/plan/cluster_plan.h"
 
 #include <gtest/gtest.h>
 
-#include "lib/rabbitmq/cluster/facts.h"
+#include "lib/rabbitmq/cluster/plan/facts.h"
 
 namespace mainstay::rabbitmq::cluster {
 namespace {

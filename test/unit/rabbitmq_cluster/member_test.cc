@@ -1,5 +1,5 @@
 // What a member's agent does with its own broker.
-#include "lib/rabbitmq/cluster/member.h"
+#include "lib/rabbitmq/cluster/plan/member.h"
 
 #include <gtest/gtest.h>
 

@@ -17,8 +17,8 @@
 #include <string>
 #include <vector>
 
-#include "lib/rabbitmq/cluster/member.h"
-#include "lib/rabbitmq/cluster/plan.h"
+#include "lib/rabbitmq/cluster/plan/member.h"
+#include "lib/rabbitmq/cluster/plan/plan.h"
 
 namespace mainstay::rabbitmq::cluster::sim {
 

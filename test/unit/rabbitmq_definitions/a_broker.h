@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/rabbitmq/definitions/definitions.h"
-#include "lib/rabbitmq/erlang/protocol.h"
+#include "lib/rabbitmq/erlang/text/protocol.h"
 
 namespace mainstay::rabbitmq {
 

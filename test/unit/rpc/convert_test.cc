@@ -1,4 +1,4 @@
-#include "lib/rpc/convert.h"
+#include "lib/rpc/wire/convert.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

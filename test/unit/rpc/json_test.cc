@@ -1,4 +1,4 @@
-#include "lib/rpc/json.h"
+#include "lib/rpc/wire/json.h"
 
 #include <gtest/gtest.h>
 

@@ -12,7 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
-#include "lib/rpc/coordinator_port.h"
+#include "lib/coordinator/coordinator_port.h"
 #include "lib/rpc/port/rights.h"
 #include "lib/rpc/server.h"
 #include "test/unit/rpc/fake_port.h"

@@ -1,5 +1,5 @@
 // What a client of Sentinel is told, before, during and after a failover.
-#include "lib/sentinel/answers.h"
+#include "lib/sentinel/text/answers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // The protocol's bytes: requests whole and in pieces, bad ones, replies of both versions, patterns.
-#include "lib/sentinel/resp.h"
+#include "lib/sentinel/text/resp.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

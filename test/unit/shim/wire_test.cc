@@ -1,5 +1,5 @@
 // Frames: what parses and what closes the connection; and the fuzzer's corpus as a regression test.
-#include "lib/shim/wire.h"
+#include "lib/shim/wire/wire.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What is told while there is still time.
-#include "agent/sidecar/dangers.h"
+#include "agent/driver/dangers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

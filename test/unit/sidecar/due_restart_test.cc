@@ -1,5 +1,5 @@
 // When a member starts its database once more by itself.
-#include "agent/sidecar/due_restart.h"
+#include "agent/driver/due_restart.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // Deadlines of the engine's operations: one that proves that
 // it gets on has more time, one that stands still has not.
-#include "agent/sidecar/engine_runner.h"
+#include "agent/driver/engine_runner.h"
 
 #include <optional>
 

@@ -1,4 +1,4 @@
-#include "agent/sidecar/losses.h"
+#include "agent/driver/losses.h"
 
 #include <gtest/gtest.h>
 

@@ -12,8 +12,8 @@
 #include <thread>
 #include <vector>
 
-#include "agent/sidecar/incarnation.h"
-#include "agent/sidecar/role_publisher.h"
+#include "agent/driver/incarnation.h"
+#include "agent/driver/role_publisher.h"
 
 namespace mainstay::agent {
 namespace {

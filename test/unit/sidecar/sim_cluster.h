@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "agent/sidecar/driver.h"
+#include "agent/driver/driver.h"
 #include "lib/audit/audit.h"
 #include "lib/engine/fake/fake_engine.h"
 #include "lib/lease/fault_store.h"

@@ -10,8 +10,8 @@
 #include <map>
 #include <utility>
 
-#include "agent/sidecar/loop.h"
-#include "agent/sidecar/worker.h"
+#include "agent/driver/loop.h"
+#include "agent/driver/worker.h"
 
 namespace mainstay::agent {
 

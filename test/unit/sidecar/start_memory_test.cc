@@ -1,5 +1,5 @@
 // Pages of code are given back while other threads run that code.
-#include "agent/sidecar/start_memory.h"
+#include "agent/driver/start_memory.h"
 
 #include <gtest/gtest.h>
 

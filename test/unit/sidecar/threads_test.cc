@@ -10,10 +10,10 @@
 #include <future>
 #include <thread>
 
-#include "agent/sidecar/agent_api.h"
-#include "agent/sidecar/driver.h"
-#include "agent/sidecar/loop.h"
-#include "agent/sidecar/worker.h"
+#include "agent/driver/agent_api.h"
+#include "agent/driver/driver.h"
+#include "agent/driver/loop.h"
+#include "agent/driver/worker.h"
 #include "lib/base/log.h"
 #include "lib/engine/fake/fake_engine.h"
 #include "lib/lease/memory_store.h"

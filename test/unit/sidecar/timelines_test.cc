@@ -1,4 +1,4 @@
-#include "agent/sidecar/timelines.h"
+#include "agent/driver/timelines.h"
 
 #include <gtest/gtest.h>
 

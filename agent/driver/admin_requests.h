@@ -1,0 +1,55 @@
+// Administrators' requests that wait for an answer of the core (or of the engine).
+//
+// Every request is answered exactly once: by its answer, or at its deadline. Nothing is remembered afterwards:
+// rpc::IdempotencyCache answers repeated ids before they get here, and the agent's own requests have unique ids.
+// Bounds: kMaxOpen requests; more are refused.
+//
+// Thread rules: loop only.
+#ifndef MAINSTAY_AGENT_DRIVER_ADMIN_REQUESTS_H_
+#define MAINSTAY_AGENT_DRIVER_ADMIN_REQUESTS_H_
+
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "agent/driver/loop.h"
+#include "lib/election/action.h"
+#include "lib/election/event.h"
+#include "lib/rpc/port/port.h"
+
+namespace mainstay::agent {
+
+class AdminRequests {
+ public:
+  static constexpr size_t kMaxOpen = 16;
+  using Done = std::function<void(rpc::AdminAnswer)>;
+  // Does the thing; the answer comes through Answer(command.id, ...).
+  using Begin = std::function<void(const rpc::AdminCommand&)>;
+  using Ended = std::function<void(const rpc::AdminCommand&, const rpc::AdminAnswer&)>;
+
+  AdminRequests(Loop* loop, Begin begin, Ended ended)
+      : loop_(loop), begin_(std::move(begin)), ended_(std::move(ended)) {}
+
+  void Submit(const rpc::AdminCommand& command, Done done);
+  // Fine for ids that nobody waits for.
+  void Answer(const std::string& id, election::AdminStatus status, std::string message);
+  // Answers all that is open: the agent ends.
+  void Close();
+
+ private:
+  struct Open {
+    rpc::AdminCommand command;
+    Done done;
+    TimerId timeout = 0;
+  };
+
+  Loop* const loop_;
+  const Begin begin_;
+  const Ended ended_;
+  std::map<std::string, Open> open_;
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_DRIVER_ADMIN_REQUESTS_H_

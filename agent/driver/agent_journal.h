@@ -1,0 +1,65 @@
+// What every agent logs and audits, RabbitMQ's too: its start and stop, reloads, exits of its server, and the
+// entries of `mainstay why`. Journal (journal.h) adds the election's.
+//
+// Thread rules: loop only. Nothing here blocks: both logs drop rather than wait.
+#ifndef MAINSTAY_AGENT_DRIVER_AGENT_JOURNAL_H_
+#define MAINSTAY_AGENT_DRIVER_AGENT_JOURNAL_H_
+
+#include <deque>
+#include <map>
+#include <string>
+
+#include "agent/driver/interfaces.h"
+#include "lib/audit/audit.h"
+#include "lib/rpc/port/status_view.h"
+
+namespace mainstay::agent {
+
+class AgentJournal {
+ public:
+  // `log` may be null (audit switched off).
+  explicit AgentJournal(audit::Log* log) : log_(log) {}
+  virtual ~AgentJournal() = default;
+
+  const std::deque<rpc::DecisionView>& decisions() const { return decisions_; }
+  uint64_t decided() const { return decided_; }  // counts all of them
+
+  // What `mainstay why` tells besides: an operation on the database that keeps this member from its role, ...
+  void Note(const std::string& row, const std::string& sentence, election::Epoch epoch);
+  virtual void Exited(const DatabaseExit& exit, election::Epoch epoch);
+  void ShimChanged(const ShimFacts& facts, bool other_shim);
+  void Configured(const std::string& lines, bool ok);
+  void Life(const char* action, audit::Stage stage, const std::string& msg);  // "agent.start", "agent.stop"
+  // What still has a started line and will never be told the end of.
+  virtual void Close(const char* why);
+
+ protected:
+  // A started line that waits for its end: both have one id, and no started line is left alone.
+  struct Pair {
+    uint64_t of = 0;  // the request or operation
+    audit::Event event;
+    MonoTime began;
+    bool open() const { return !event.id.empty(); }
+  };
+  void Begin(Pair* pair, uint64_t of, audit::Event event);
+  // Gives `event` the pair's id and closes it.
+  void End(Pair* pair, audit::Event event);
+  void Abandon(Pair* pair, const char* why);
+
+  audit::Event Event(audit::Stage stage, const char* action, std::string msg) const;
+  void Write(const audit::Event& event);
+  void Keep(rpc::DecisionView decision);
+
+  election::Role role_ = election::Role::kUnknown;
+  std::string last_row_;  // the reason of the next events
+
+ private:
+  audit::Log* const log_;
+  std::deque<rpc::DecisionView> decisions_;
+  uint64_t decided_ = 0;
+  std::map<std::string, Pair> life_pairs_;  // by action
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_DRIVER_AGENT_JOURNAL_H_

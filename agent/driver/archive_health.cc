@@ -1,0 +1,143 @@
+#include "agent/driver/archive_health.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/wall_clock.h"
+
+namespace mainstay::agent {
+namespace {
+
+constexpr int64_t kReportFailingAfterMs = 30'000;  // an outage that is worth a line of its own
+constexpr int64_t kSlowMs = 5 * 60'000;            // behind without an error
+constexpr int64_t kReportGapForMs = 24 * 3600'000;
+
+std::string MegaBytes(uint64_t bytes) { return absl::StrCat((bytes + (1 << 20) - 1) >> 20, " MB"); }
+
+uint64_t Behind(const rpc::ArchiveView& a) { return a.flushed - std::min(a.flushed, a.stored); }
+
+std::string Gap(const rpc::ArchiveView& a) {
+  return absl::StrCat(a.gap_from_ms == 0 ? "" : absl::StrCat("since ", FormatUtcSeconds(a.gap_from_ms), " "),
+                      a.gap_to_ms == 0 ? "until a base backup of the new archive is complete"
+                                       : absl::StrCat("until ", FormatUtcSeconds(a.gap_to_ms + 999)));
+}
+
+}  // namespace
+
+std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix_ms) {
+  std::vector<std::string> out;
+  const uint64_t behind = Behind(a);
+  if (!a.problem.empty()) {
+    out.push_back(
+        absl::StrCat("WAL archiving ",
+                     a.failing_ms == 0 ? "is failing" : "has failed since " + FormatUtcSeconds(a.failing_ms),
+                     " (", MegaBytes(behind), " pending): ", a.problem,
+                     ". The agent keeps retrying; the database stays online."));
+  } else if (const int64_t since = rpc::BehindSince(a); since != 0 && unix_ms - since > kSlowMs) {
+    out.push_back(absl::StrCat(
+        "The archive is ", (unix_ms - since) / 60'000, " minutes and ", MegaBytes(behind), " behind: ",
+        a.where, " takes WAL more slowly than it is written. Look at the storage and the network."));
+  }
+  if (a.cap != 0 && behind > a.cap / 2) {
+    out.push_back(
+        absl::StrCat(MegaBytes(behind), " of WAL is waiting to be archived; above ", MegaBytes(a.cap),
+                     " the server deletes it, leaving a gap that cannot be restored. Repair the storage, or "
+                     "raise postgresql.slot_wal_cap."));
+  }
+  if (!a.backup_problem.empty())
+    out.push_back(absl::StrCat("The last base backup failed: ", a.backup_problem, ". The agent will retry."));
+  if (!a.bad_source.empty() && a.backup_problem.empty()) {
+    out.push_back(
+        absl::StrCat("Base backups now use another member, because one could not be read: ", a.bad_source,
+                     ". If it has a damaged page, `mainstay reinit` clones it again."));
+  }
+  if (!a.not_expired.empty())
+    out.push_back(absl::StrCat("Old backups could not be deleted: ", a.not_expired,
+                               ". Check that the storage's credentials allow deleting."));
+  if (!a.other_cluster.empty()) {
+    out.push_back(absl::StrCat("Another cluster writes to the same place in ", a.where, ": ", a.other_cluster,
+                               ". Give one of them another backup.url; if it is gone, delete its folder."));
+  }
+  if (rpc::IsBackupOverdue(a, unix_ms)) {
+    out.push_back(absl::StrCat(
+        a.backup_ms != 0 ? "The newest base backup is from " : "The archive has no base backup and is from ",
+        FormatUtcSeconds(a.backup_ms != 0 ? a.backup_ms : a.created_ms),
+        ", older than twice backup.interval. `mainstay backup` makes one now and says "
+        "what is wrong."));
+  }
+  if (a.drill.failed_ms != 0) {
+    out.push_back(absl::StrCat(
+        "The restore drill of ", FormatUtcSeconds(a.drill.failed_ms), " found a problem: ", a.drill.problem,
+        ". `mainstay backup verify` reads the backup again; `mainstay backup --full` makes another."));
+  } else if (rpc::IsOverdue(a.drill, unix_ms)) {
+    out.push_back(absl::StrCat("No restore drill has ended since ", FormatUtcSeconds(a.drill.proven_ms),
+                               ": look at the job that runs `mainstay backup drill`."));
+  }
+  if (!a.gap.empty() && a.backup.empty())
+    out.push_back(
+        absl::StrCat("The archive has a gap: what is written ", Gap(a), " cannot be restored. ", a.gap, "."));
+  return out;
+}
+
+std::vector<std::string> ArchiveRisks(const rpc::ArchiveView& a, int64_t unix_ms) {
+  std::vector<std::string> out;
+  if (a.backup.empty() && a.gap.empty() && !a.id.empty())
+    out.push_back(absl::StrCat("nothing can be restored yet: there is no base backup in ", a.where,
+                               a.backing_up ? "; one is being made" : "; `mainstay backup` makes one"));
+  if (!a.gap.empty() && !a.backup.empty() && unix_ms - a.gap_to_ms < kReportGapForMs)
+    out.push_back(
+        absl::StrCat("the archive has a gap: what was written ", Gap(a), " cannot be restored: ", a.gap));
+  return out;
+}
+
+std::vector<ArchiveNews> ArchiveWatch::Observe(const rpc::ArchiveView* now, int64_t unix_ms) {
+  std::vector<ArchiveNews> out;
+  if (now == nullptr) {
+    *this = ArchiveWatch();
+    return out;
+  }
+  if (now->id != archive_ && !now->id.empty()) {
+    if (!now->gap.empty() && now->backup.empty()) {
+      out.push_back({"archive.begin", false,
+                     absl::StrCat("A new archive begins, and what is written ", Gap(*now),
+                                  " cannot be restored: ", now->gap)});
+    } else {
+      out.push_back({"archive.begin", true, absl::StrCat("WAL is archived to ", now->where)});
+    }
+    archive_ = now->id;
+    backup_ = now->backup;
+    drill_ = now->drill;
+  }
+  const bool failing = !now->problem.empty() && unix_ms - now->failing_ms >= kReportFailingAfterMs;
+  if (failing && !reported_failing_) {
+    out.push_back({"archive.store", false, ArchiveWarnings(*now, unix_ms).front()});
+    reported_failing_ = true;
+  } else if (reported_failing_ && now->problem.empty()) {
+    out.push_back({"archive.store", true, "WAL is archived again"});
+    reported_failing_ = false;
+  }
+  if (now->backup_problem != backup_problem_ && !now->backup_problem.empty())
+    out.push_back({"backup.make", false, absl::StrCat("A base backup failed: ", now->backup_problem)});
+  backup_problem_ = now->backup_problem;
+  if (now->backup != backup_ && !now->backup.empty()) {
+    out.push_back(
+        {"backup.make", true,
+         absl::StrCat("The base backup ", now->backup, " is complete: ", MegaBytes(now->backup_bytes),
+                      ", stored as ", MegaBytes(now->backup_stored_bytes))});
+  }
+  backup_ = now->backup;
+  const rpc::DrillView& drill = now->drill;
+  if (drill.failed_ms != drill_.failed_ms && drill.failed_ms != 0)
+    out.push_back({"backup.drill", false, absl::StrCat("A restore drill found a problem: ", drill.problem)});
+  if (drill.proven_ms != drill_.proven_ms && drill.proven_ms != 0) {
+    out.push_back(
+        {"backup.drill", true,
+         absl::StrCat("A restore drill proved the backups: the data of ",
+                      drill.target_ms == 0 ? "the archive's end" : FormatUtcSeconds(drill.target_ms),
+                      " were restored in ", (drill.took_ms + 999) / 1000, " s")});
+  }
+  drill_ = drill;
+  return out;
+}
+
+}  // namespace mainstay::agent

@@ -1,0 +1,337 @@
+#include "agent/driver/driver.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/log.h"
+#include "lib/base/wall_clock.h"
+
+namespace mainstay::agent {
+
+using election::Event;
+using std::chrono::milliseconds;
+
+namespace {
+
+// A request to the lock that takes longer than a renewal is
+// due has no use; below that, be patient with slow disks.
+Duration StoreTimeout(const election::Settings& settings) {
+  return std::max<Duration>(milliseconds(500), settings.renew);
+}
+
+constexpr Duration kFailureReportDelay = std::chrono::seconds(30);
+// A failure that goes on is told again, perhaps with another reason.
+constexpr Duration kFailureReportInterval = std::chrono::minutes(10);
+
+}  // namespace
+
+Driver::Driver(DriverOptions options, DriverParts parts, election::PersistentState memory)
+    : options_(std::move(options)),
+      parts_(parts),
+      journal_(parts.audit, parts.instruments, parts.store->Describe()),
+      store_(parts.loop, parts.store_worker, parts.store, {.timeout = StoreTimeout(*options_.settings)},
+             [this](election::StoreDone done, Duration took) {
+               journal_.LockDone(state_, done, took);
+               if (done.outcome == election::StoreOutcome::kUnknown) extras_.store_problem = done.problem;
+               Handle(std::move(done));
+             }),
+      engine_(parts.loop, parts.engine_worker, parts.engine, parts.fence, options_.engine,
+              {.report =
+                   [this](election::DbReport report) {
+                     const bool writes = report.writable && report.verdict == election::Verdict::kOk;
+                     if (writes || !report.streaming_from.empty()) extras_.failure = {};
+                     Handle(std::move(report));
+                   },
+               .done =
+                   [this](election::EngineDone done, Duration took) {
+                     journal_.EngineEnded(state_, done, took);
+                     NoteOutcome(done);
+                     if (done.ok && done.id == state_.engine.id && done.op == election::EngineOp::kPromote)
+                       losses_.Opened(state_, done, UnixMillis());
+                     Handle(std::move(done));
+                   },
+               .probed = [this](Duration took) { parts_.instruments->probe_seconds.Observe(took); }}),
+      peers_(parts.loop, parts.peers,
+             {.heartbeat = options_.heartbeat,
+              .report_timeout = std::max<Duration>(options_.heartbeat, milliseconds(500)),
+              .ask_timeout = options_.settings->freeze_wait,
+              .configured = options_.configured},
+             {.describe = [this] { return election::Describe(state_, parts_.loop->Now()); },
+              .event = [this](Event event) { Handle(std::move(event)); }},
+             parts.instruments),
+      admin_(
+          parts.loop, [this](const rpc::AdminCommand& command) { BeginAdmin(command); },
+          [this](const rpc::AdminCommand& command, const rpc::AdminAnswer& answer) {
+            journal_.AdminEnded(rpc::ToString(command.verb), command.id, answer.status, answer.message);
+          }),
+      pod_end_(parts.loop, parts.publisher,
+               {.unwell = [this] { return Unwell(); },
+                .waits = [this](const std::vector<election::Name>& whom) { ReportPodWaits(whom); },
+                .go = [this] { EndPod(); }}),
+      freezes_(parts.loop),
+      promises_(parts.loop),
+      state_(election::Start(options_.settings, std::move(memory), parts.loop->Now())) {
+  extras_.engine = options_.engine_name;
+  extras_.agent_version = options_.version;
+  extras_.lock = parts.store->Describe();
+  extras_.started_at = parts.loop->Now();
+  PublishView();
+}
+
+Driver::~Driver() = default;
+
+void Driver::Start() {
+  running_ = true;
+  peers_.Learn(state_);
+  engine_.Start();
+  Handle(election::Tick{});
+  peers_.Start();
+}
+
+void Driver::Stop() {
+  running_ = false;
+  parts_.loop->Cancel(wake_timer_);
+  engine_.Stop();
+  peers_.Stop();
+  admin_.Close();
+  events_.clear();
+}
+
+void Driver::SetRefused(std::string problems) {
+  extras_.refused = std::move(problems);
+  PublishView();
+}
+
+void Driver::SetDangers(std::vector<std::string> dangers, const DiskSpace& room) {
+  const bool changed = dangers != extras_.dangers;
+  extras_.dangers = std::move(dangers);
+  extras_.room = room;
+  if (changed) PublishView();
+}
+
+// What fails again and again is what people look for in the status, in `why` and at the pod.
+void Driver::NoteOutcome(const election::EngineDone& done) {
+  const std::string operation = ToString(done.op);
+  if (!done.ok) {
+    const int before = extras_.failure.operation == operation ? extras_.failure.times : 0;
+    extras_.failure = {operation, done.detail, before + 1};
+    // Standbys fail to follow until the primary is open, in every failover and longer during bootstrap.
+    // What goes on is told, and now and then again.
+    const MonoTime now = parts_.loop->Now();
+    if (before == 0) report_failure_at_ = now + kFailureReportDelay;
+    if (now < report_failure_at_) return;
+    report_failure_at_ = now + kFailureReportInterval;
+    const std::string sentence = Sentence(extras_.failure);
+    journal_.Note(operation + "_failed", sentence, state_.view == nullptr ? 0 : state_.view->epoch);
+    parts_.publisher->Warn("OperationFailed", sentence);
+    return;
+  }
+  const bool runs = done.op == election::EngineOp::kFollow || done.op == election::EngineOp::kPromote ||
+                    done.op == election::EngineOp::kReopen || done.op == election::EngineOp::kBootstrap;
+  if (runs || extras_.failure.operation == operation) extras_.failure = {};
+}
+
+// ---- events ----
+
+void Driver::Handle(Event event) {
+  if (!running_) return;
+  events_.push_back(std::move(event));
+  if (!draining_) Drain();
+}
+
+void Driver::Drain() {
+  draining_ = true;
+  while (!events_.empty() && running_) {
+    const Event event = std::move(events_.front());
+    events_.pop_front();
+    Take(event);
+  }
+  draining_ = false;
+  ShutDownWhenHandedOver();
+  const MonoTime now = parts_.loop->Now();
+  extras_.engine_stuck = engine_.stuck();
+  std::string key = ViewKey(state_, extras_, journal_.decided());
+  // Ages and positions move all the time: once a second is enough for them.
+  if (key == view_key_ && now - viewed_at_ < std::chrono::seconds(1)) return;
+  view_key_ = std::move(key);
+  PublishView();
+}
+
+void Driver::Take(const Event& event) {
+  // The time is taken before the step: whatever the step
+  // allows from "now" on counts from before anything is sent.
+  const MonoTime now = parts_.loop->Now();
+  const bool led = state_.lead;
+  const auto phase = state_.phase;
+  const MonoTime phase_since = state_.phase_since;
+  const DataHistory history(state_.memory);
+  election::Result result = election::Step(std::move(state_), event, now);
+  state_ = std::move(result.state);
+  if (phase != state_.phase && !phase_since.is_past())
+    parts_.instruments->phase_seconds.Observe(election::ToString(phase), now - phase_since);
+  journal_.History(history, state_);
+  peers_.Learn(state_);
+  losses_.Observe(state_, now, UnixMillis());
+  if (state_.view != nullptr && state_.view->members != members_) {
+    members_ = state_.view->members;
+    parts_.engine->Members(members_);
+  }
+  Execute(std::move(result.actions));
+  const bool given_up = state_.store.id != 0 && state_.store.purpose == election::Purpose::kRelease;
+  if (led && !state_.lead && !given_up) journal_.LockLost(state_);
+  SetWake(result.wake);
+}
+
+void Driver::SetWake(MonoTime wake) {
+  const MonoTime now = parts_.loop->Now();
+  if (wake <= now) {
+    // The core may ask for "at once"; never let that become a busy loop that starves the fence.
+    wake = now + (++hasty_wakes_ < 100 ? Duration(milliseconds(1)) : Duration(milliseconds(50)));
+  } else if (wake - now > milliseconds(5)) {
+    hasty_wakes_ = 0;
+  }
+  if (wake_timer_ != 0 && wake == wake_at_) return;
+  parts_.loop->Cancel(wake_timer_);
+  wake_at_ = wake;
+  wake_timer_ = parts_.loop->At(wake, [this] {
+    wake_timer_ = 0;
+    Handle(election::Tick{});
+  });
+}
+
+std::vector<election::Name> Driver::Others() const {
+  std::vector<election::Name> names;
+  if (state_.view == nullptr) return names;
+  for (const election::Member& m : state_.view->members) {
+    if (m.name != state_.set->self.name) names.push_back(m.name);
+  }
+  // The former primary first, also one that was forgotten meanwhile: its pod may still wear the label.
+  election::Name former;
+  for (const election::HistoryEntry& h : state_.view->history) {
+    if (h.holder != state_.set->self.name) former = h.holder;
+  }
+  if (!former.empty()) {
+    std::erase(names, former);
+    names.insert(names.begin(), former);
+  }
+  return names;
+}
+
+election::Epoch Driver::EpochNow() const {
+  return state_.view != nullptr ? state_.view->epoch : state_.memory.max_epoch;
+}
+
+// ---- the fence ----
+
+void Driver::OnArmed(MonoTime until, election::Epoch epoch) {
+  election::FenceArmed armed;
+  armed.until = until;
+  armed.epoch = epoch;
+  Handle(armed);
+}
+
+void Driver::OnExit(const DatabaseExit& exit) {
+  journal_.Exited(exit, EpochNow());
+  engine_.OnExit(exit);
+}
+
+void Driver::OnShim(const ShimFacts& facts, bool other_shim) {
+  if (facts.connected != extras_.shim.connected || other_shim) journal_.ShimChanged(facts, other_shim);
+  const bool back = facts.connected && !extras_.shim.connected;
+  extras_.shim = facts;
+  OnPodEnding(facts, other_shim);
+  // What was armed while nobody listened is told again; it can only extend.
+  // (Not once this database was closed in good order: it goes on as a standby, which nothing shall kill.)
+  const bool may_write = state_.lead || state_.db.writable || state_.open_epoch != 0;
+  if (back && may_write && armed_until_ > parts_.loop->Now() && armed_until_ > facts.armed_until) {
+    parts_.fence->Arm(armed_until_, armed_epoch_);
+  }
+  if (other_shim && facts.connected && !facts.running) {
+    // Another shim: the database of the one before is gone with it.
+    DatabaseExit exit;
+    exit.at = parts_.loop->Now();
+    exit.detail = "its shim ended";
+    OnExit(exit);
+    return;
+  }
+  engine_.OnShim(facts);
+}
+
+// A second before another shim could tell. The last backends may have microseconds
+// to live, in which one could acknowledge a write: with a sync set that is safe,
+// because nobody takes over before enough of the voters are frozen. Without one it
+// is not taken for evidence: the next shim, or the deadline, proves the end.
+void Driver::OnShimEnded() {
+  if (state_.view == nullptr || state_.view->durability == election::Durability::kAsync ||
+      state_.view->voters.empty())
+    return;
+  DatabaseExit exit;
+  exit.at = parts_.loop->Now();
+  exit.detail = "its shim was killed, and the kernel kills the database with it";
+  OnExit(exit);
+}
+
+// The driver owns the core's settings, as at startup; the members they name matter during bootstrap.
+void Driver::SetConfigured(const std::map<election::Name, std::string>& configured) {
+  auto settings = std::make_shared<election::Settings>(*state_.set);
+  settings->expected.clear();
+  for (const auto& [name, address] : configured) settings->expected.push_back(name);
+  state_.set = std::move(settings);
+  peers_.Configure(configured, state_);
+  Handle(election::Tick{});
+}
+
+// ---- the view ----
+
+void Driver::CheckArchive() {
+  extras_.archive = archive_();
+  std::vector<ArchiveNews> all = archive_watch_.Observe(extras_.archive.get(), extras_.unix_ms);
+  if (dumps_) {
+    extras_.dumps = dumps_();
+    for (ArchiveNews& news : dump_watch_.Observe(extras_.dumps.get())) all.push_back(std::move(news));
+  }
+  for (const ArchiveNews& news : all) {
+    journal_.Archive(news, EpochNow());
+    if (!news.ok) parts_.publisher->Warn("ArchiveFailed", news.text);
+  }
+}
+
+// (The archive's own lines tell of base backups.)
+void Driver::CheckBackupJobs() {
+  std::vector<rpc::BackupJobView> now = backups_->Jobs();
+  for (const rpc::BackupJobView& job : now) {
+    const auto same = [&job](const rpc::BackupJobView& former) {
+      return former.id == job.id && former.ended;
+    };
+    const auto& before = extras_.backup_jobs;
+    if (!job.restores || !job.ended || std::any_of(before.begin(), before.end(), same)) continue;
+    journal_.Archive({"restore.prepare", job.ok, job.message}, EpochNow());
+  }
+  extras_.backup_jobs = std::move(now);
+}
+
+void Driver::PublishView() {
+  viewed_at_ = parts_.loop->Now();
+  const engine::Details details = parts_.engine->LastDetails();
+  // While clients that want the primary are led here readers are not, and the other way round.
+  if (news_.role == election::Role::kReplica && news_.former_primary != details.former_primary) {
+    news_.former_primary = details.former_primary;
+    parts_.publisher->Publish(news_);
+  }
+  extras_.unseen_role = parts_.publisher->Problem();
+  timelines_.Observe(state_, details.former_timelines, viewed_at_);
+  extras_.former_timelines = timelines_.former();
+  losses_.Rejoined(state_, details);
+  const bool sync = state_.view != nullptr && state_.view->durability != election::Durability::kAsync;
+  for (const rpc::LossView& loss : losses_.TakeNew()) journal_.Lost(loss, sync);
+  extras_.losses = losses_.view();
+  extras_.unix_ms = UnixMillis();
+  if (archive_) CheckArchive();
+  if (backups_ != nullptr) CheckBackupJobs();
+  rpc::StatusView view = BuildView(state_, journal_, details, extras_, viewed_at_);
+  store_.dates().Fill(&view.history);  // of this member's own term, as the core has it
+  board_.Put(std::move(view));
+  CheckDueRestart(details, viewed_at_);
+}
+
+}  // namespace mainstay::agent

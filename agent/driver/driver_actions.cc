@@ -1,0 +1,60 @@
+// The core's actions, carried out by the driver.
+#include "agent/driver/driver.h"
+
+#include <utility>
+#include <variant>
+
+namespace mainstay::agent {
+
+void Driver::Execute(std::vector<election::Action> actions) {
+  for (election::Action& action : actions) {
+    std::visit([this](auto& a) { Do(a); }, action);
+  }
+}
+
+void Driver::Do(election::ReadLock& a) { store_.Read(a.id); }
+void Driver::Do(election::CreateLock& a) {
+  journal_.LockSent(state_, a.record);
+  store_.Create(a.id, a.record);
+}
+void Driver::Do(election::UpdateLock& a) {
+  journal_.LockSent(state_, a.record);
+  store_.Update(a.id, a.record, a.if_version);
+}
+
+void Driver::Do(election::ArmFence& a) {
+  armed_until_ = a.until;
+  armed_epoch_ = a.epoch;
+  parts_.fence->Arm(a.until, a.epoch);
+}
+
+void Driver::Do(election::EngineRequest& a) {
+  journal_.EngineBegun(state_, a);
+  if (a.op == election::EngineOp::kPromote || a.op == election::EngineOp::kReopen)
+    parts_.publisher->Opening(Others(), state_.attempt.cause == election::Cause::kReleased);
+  const std::string cluster_id = state_.view != nullptr && !state_.view->cluster_id.empty()
+                                     ? state_.view->cluster_id
+                                     : state_.memory.cluster_id;
+  engine_.Do(std::move(a), cluster_id);
+}
+
+void Driver::Do(election::SendFreeze& a) { peers_.SendFreeze(a); }
+void Driver::Do(election::AnswerFreeze& a) { freezes_.Answer(a.to, std::move(a.answer)); }
+void Driver::Do(election::SendPromise& a) { peers_.SendPromise(a); }
+void Driver::Do(election::AnswerPromise& a) { promises_.Answer(a.to, a.answer); }
+void Driver::Do(election::Notify& a) { peers_.Notify(a); }
+
+void Driver::Do(election::Publish& a) {
+  extras_.role = a.role;
+  journal_.Role(a.role, a.epoch);
+  news_ = {a.role, a.epoch, Others(), why_, parts_.engine->LastDetails().former_primary};
+  parts_.publisher->Publish(news_);
+}
+
+void Driver::Do(election::Decision& a) {
+  why_ = a.sentence;
+  journal_.Decide(a, EpochNow());
+}
+void Driver::Do(election::AnswerAdmin& a) { admin_.Answer(a.id, a.status, std::move(a.message)); }
+
+}  // namespace mainstay::agent

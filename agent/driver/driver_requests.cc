@@ -1,0 +1,156 @@
+// Handles requests of administrators (such as reinit and reload) and of other members.
+#include "agent/driver/driver.h"
+
+#include <utility>
+
+namespace mainstay::agent {
+
+using election::Phase;
+
+void Driver::Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
+  if (!running_) {
+    done({election::AdminStatus::kRefused, "the agent is ending"});
+    return;
+  }
+  admin_.Submit(command, std::move(done));
+}
+
+void Driver::BeginAdmin(const rpc::AdminCommand& command) {
+  election::AdminAsked asked;
+  asked.id = command.id;
+  asked.target = command.target;
+  asked.force = command.verb == rpc::AdminVerb::kFailover && command.accept_loss;
+  asked.durability = command.durability;
+  switch (command.verb) {
+    case rpc::AdminVerb::kSwitchover:
+      asked.kind = election::AdminKind::kSwitchover;
+      break;
+    case rpc::AdminVerb::kFailover:
+      asked.kind = election::AdminKind::kFailover;
+      break;
+    case rpc::AdminVerb::kPause:
+      asked.kind = election::AdminKind::kPause;
+      break;
+    case rpc::AdminVerb::kResume:
+      asked.kind = election::AdminKind::kResume;
+      break;
+    case rpc::AdminVerb::kFence:
+      asked.kind = election::AdminKind::kFence;
+      break;
+    case rpc::AdminVerb::kUnfence:
+      asked.kind = election::AdminKind::kUnfence;
+      break;
+    case rpc::AdminVerb::kSetDurability:
+      asked.kind = election::AdminKind::kSetDurability;
+      break;
+    case rpc::AdminVerb::kForget:
+      asked.kind = election::AdminKind::kForget;
+      break;
+    case rpc::AdminVerb::kRestart:
+      BeginTask(command, EngineTask::kRestart);
+      return;
+    case rpc::AdminVerb::kReload:
+      BeginTask(command, EngineTask::kReload);
+      return;
+    case rpc::AdminVerb::kReinit:
+      BeginTask(command, EngineTask::kReinit);
+      return;
+    case rpc::AdminVerb::kRestoreData:
+      return BeginRestore(command);
+    case rpc::AdminVerb::kBackup:
+    case rpc::AdminVerb::kPrepareRestore:
+    case rpc::AdminVerb::kEndBackupJob: {
+      rpc::AdminAnswer answer{election::AdminStatus::kRefused, kNoBackups};
+      if (backups_ != nullptr) answer = backups_->Ask(command);
+      return admin_.Answer(command.id, answer.status, std::move(answer.message));
+    }
+    case rpc::AdminVerb::kBroker:
+      admin_.Answer(command.id, election::AdminStatus::kRefused, "this is not RabbitMQ");
+      return;
+  }
+  Handle(std::move(asked));
+  // A switchover that waits for what the database says of
+  // its standbys need not wait for the next probe's turn.
+  const auto& admin = state_.admin;
+  if (admin.has_value() && admin->kind == election::AdminKind::kSwitchover && state_.phase == Phase::kPrimary)
+    engine_.ProbeNow();
+}
+
+// The engine looks for the restored data first: without them the database is not even stopped.
+void Driver::BeginRestore(const rpc::AdminCommand& command) {
+  election::AdminAsked asked;
+  asked.id = command.id;
+  asked.target = command.target;
+  asked.kind = election::AdminKind::kRestore;
+  engine_.FindRestored(command.job, command.deadline, [this, asked](const absl::Status& status) {
+    if (status.ok()) return Handle(asked);
+    // In place already: asked again, by whoever did not hear the answer.
+    admin_.Answer(
+        asked.id,
+        absl::IsAlreadyExists(status) ? election::AdminStatus::kDone : election::AdminStatus::kRefused,
+        std::string(status.message()));
+  });
+}
+
+void Driver::BeginTask(const rpc::AdminCommand& command, EngineTask task) {
+  const std::string id = command.id;
+  auto refuse = [this, id](std::string why) {
+    admin_.Answer(id, election::AdminStatus::kRefused, std::move(why));
+  };
+  if (!command.target.empty() && command.target != state_.set->self.name) {
+    return refuse("this is " + state_.set->self.name + ": ask " + command.target + " itself");
+  }
+  if (task == EngineTask::kReinit && (state_.lead || state_.open_epoch != 0 || state_.db.writable)) {
+    const bool alone = state_.view != nullptr && state_.view->members.size() < 2;
+    return refuse(alone ? "this is the only member: there is no other to clone from"
+                        : "this member is the primary, so its data cannot be deleted. Switch over first");
+  }
+  if (task == EngineTask::kReinit && state_.view != nullptr && state_.view->HasVoter(state_.set->self.name) &&
+      state_.view->voters.size() == 1) {
+    return refuse("this member is the only one that acknowledges writes: bring another standby back first");
+  }
+  if (task == EngineTask::kRestart && state_.memory.fenced)
+    return refuse("this member is fenced: `mainstay unfence` first");
+  std::string said = "done";
+  if (task == EngineTask::kReinit)
+    said = "started cloning from the primary; `mainstay status` shows the progress";
+  if (task == EngineTask::kReload && reload_) {
+    const std::string problem = reload_();
+    if (!problem.empty()) return refuse("configuration not taken over: " + problem);
+    said = "configuration read again; see `mainstay status` for parameters that wait for a restart";
+  }
+  engine_.DoTask(task, command.deadline, [this, id, said](const absl::Status& status) {
+    const auto how = status.ok() ? election::AdminStatus::kDone : election::AdminStatus::kFailed;
+    admin_.Answer(id, how, status.ok() ? said : std::string(status.message()));
+  });
+}
+
+void Driver::OnReport(const election::PeerReport& report,
+                      const std::function<void(election::PeerReport)>& done) {
+  peers_.Heard(report);
+  Handle(report);
+  done(election::Describe(state_, parts_.loop->Now()));
+}
+
+void Driver::OnFreeze(const election::FreezeAsked& asked,
+                      std::function<void(election::FreezeAnswered)> done) {
+  election::FreezeAnswered refusal;
+  refusal.ask = asked.ask;
+  refusal.from = options_.settings->self.name;
+  refusal.epoch = asked.epoch;
+  refusal.refusal = "no answer in time";
+  const MonoTime deadline = parts_.loop->Now() + options_.settings->freeze_wait * 2;
+  if (freezes_.Open(asked.from, asked.ask, refusal, deadline, std::move(done))) Handle(asked);
+}
+
+void Driver::OnPromise(const election::PromiseAsked& asked,
+                       std::function<void(election::PromiseAnswered)> done) {
+  election::PromiseAnswered refusal;
+  refusal.ask = asked.ask;
+  refusal.from = options_.settings->self.name;
+  refusal.epoch = asked.epoch;
+  const MonoTime deadline = parts_.loop->Now() + options_.settings->freeze_wait * 2;
+  if (promises_.Open(asked.from, asked.ask, refusal, deadline, std::move(done))) Handle(asked);
+}
+
+}  // namespace mainstay::agent

@@ -1,0 +1,305 @@
+#include "agent/rabbitmq/node/node.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/log.h"
+#include "lib/rabbitmq/amqp/login.h"
+
+namespace mainstay::agent {
+
+using rabbitmq::NodeState;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+namespace {
+
+constexpr Duration kCheck = seconds(5);  // of one message, connecting included
+constexpr uint64_t kAllEvery = 5;        // polls: those that ask everything
+constexpr Duration kSoon = milliseconds(100);
+constexpr Duration kLastLines = milliseconds(300);  // from the broker's end to the agent
+
+amqp::ProbeOptions ProbeOf(const RabbitmqConfig& c) {
+  amqp::ProbeOptions o;
+  o.endpoint = EndpointOf(c);
+  o.endpoint.vhost = c.probe_vhost;
+  o.endpoint.name = absl::StrCat("mainstay-probe@", c.node);
+  o.login = LoginOf(c);
+  return o;
+}
+
+}  // namespace
+
+erlang::ClientOptions ClientOf(const RabbitmqConfig& c) {
+  erlang::ClientOptions o;
+  o.node = c.node;
+  o.self = erlang::MakeSelf(c.node);
+  o.port = c.dist_port;
+  o.epmd_port = c.epmd_port;
+  o.cookie_file = c.cookie_file;
+  return o;
+}
+
+amqp::Endpoint EndpointOf(const RabbitmqConfig& c) {
+  amqp::Endpoint out;
+  out.address = c.bind == "0.0.0.0" ? "127.0.0.1" : c.bind == "::" ? "::1" : c.bind;
+  out.port = c.port;
+  return out;
+}
+
+amqp::LoginSource LoginOf(const RabbitmqConfig& c) {
+  return [user = c.probe_user_file, password = c.probe_password_file] {
+    return amqp::ReadLogin(user, password);
+  };
+}
+
+// What blocks, each with a thread of its own: a message that is not answered delays no poll.
+struct Node::Threads {
+  explicit Threads(const RabbitmqConfig& c)
+      : node_probe(std::make_shared<NodeProbe>(ClientOf(c))), poll_worker("poll", 1) {
+    if (c.probe_user_file.empty()) return;
+    probe = std::make_shared<amqp::Probe>(ProbeOf(c));
+    probe_worker = std::make_unique<ThreadWorker>("probe", 1);
+  }
+  std::shared_ptr<NodeProbe> node_probe;
+  std::shared_ptr<amqp::Probe> probe;  // null: none
+  ThreadWorker poll_worker;
+  std::unique_ptr<ThreadWorker> probe_worker;
+};
+
+Node::Node(const Config& config, Parts parts)
+    : config_(config),
+      parts_(std::move(parts)),
+      interval_(config.probe_interval),
+      node_facts_(config.rabbitmq.node, config.probe_interval),
+      keeper_(parts_.loop, config, parts_.settings, parts_.audit),
+      threads_(std::make_unique<Threads>(config.rabbitmq)),
+      view_(std::make_shared<NodeView>()) {
+  limits_.boot_patience = config.rabbitmq.start_timeout;
+}
+
+Node::~Node() = default;
+
+void Node::Begin() {
+  PollAt(parts_.loop->Now());
+  if (threads_->probe != nullptr) ProbeAt(parts_.loop->Now() + seconds(1));
+}
+
+bool Node::End(Duration patience) {
+  ended_ = true;
+  parts_.loop->Cancel(poll_timer_);
+  parts_.loop->Cancel(probe_timer_);
+  bool all = keeper_.End(patience);
+  all = threads_->poll_worker.Stop(patience) && all;
+  if (threads_->probe_worker != nullptr) {
+    threads_->probe_worker->Run([probe = threads_->probe] { probe->Close(BootClock().Now() + kSoon); });
+    all = threads_->probe_worker->Stop(patience) && all;
+  }
+  return all;
+}
+
+// ---- polls ----
+
+void Node::PollAt(MonoTime when) {
+  poll_due_ = when;
+  parts_.loop->Cancel(poll_timer_);
+  poll_timer_ = parts_.loop->At(when, [this] { BeginPoll(); });
+}
+
+void Node::BeginPoll() {
+  if (ended_) return;
+  PollAt(parts_.loop->Now() + interval_);
+  if (polling_) return;  // it takes its time; the next one comes
+  const bool all = polls_++ % kAllEvery == 0;
+  const bool runs = shim_.running || !shim_.connected;
+  polling_ = threads_->poll_worker.Run([this, node_probe = threads_->node_probe, all, runs,
+                                        dir = config_.rabbitmq.data_dir, loop = parts_.loop] {
+    ProbeResult probed;
+    bool blank = false;
+    if (runs) {
+      probed = node_probe->Poll(all);
+    } else {
+      blank = NodeKeeper::IsBlank(dir);
+    }
+    loop->Post([this, probed = std::move(probed), blank] { EndPoll(probed, blank); });
+  });
+}
+
+void Node::EndPoll(const ProbeResult& probed, bool blank) {
+  polling_ = false;
+  if (ended_) return;
+  blank_ = blank;
+  if (!probed.began.is_past()) node_facts_.Add(probed);
+  Publish();
+  // The probe's pause has grown while the broker began: clients would wait for as long as that pause.
+  if (threads_->probe != nullptr && node_facts_.RunsAndRefuses()) {
+    hurry_ = true;
+    if (!probing_) ProbeAt(parts_.loop->Now());
+  }
+}
+
+// ---- messages ----
+
+void Node::ProbeAt(MonoTime when) {
+  probe_due_ = when;
+  parts_.loop->Cancel(probe_timer_);
+  probe_timer_ = parts_.loop->At(when, [this] { BeginProbe(); });
+}
+
+void Node::BeginProbe() {
+  if (ended_) return;
+  ProbeAt(parts_.loop->Now() + config_.rabbitmq.probe_interval);
+  if (probing_ || (shim_.connected && !shim_.running)) return;
+  const bool hurry = std::exchange(hurry_, false);
+  probing_ = threads_->probe_worker->Run([this, hurry, probe = threads_->probe, loop = parts_.loop] {
+    if (hurry) probe->Hurry();
+    const amqp::Result result = probe->Check(BootClock().Now() + kCheck);
+    loop->Post([this, result] { EndProbe(result); });
+  });
+}
+
+void Node::EndProbe(const amqp::Result& result) {
+  probing_ = false;
+  if (ended_) return;
+  instruments_.Observe(result);
+  node_facts_.Add(result);
+  Publish();
+}
+
+// ---- publishing ----
+
+std::shared_ptr<const NodeView> Node::View() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return view_;
+}
+
+void Node::Publish() {
+  // First, so that no view shows a ready broker together with its earlier failed starts.
+  if (shim_.running && node_facts_.booted()) KeepSettings();
+  auto next = std::make_shared<NodeView>();
+  next->facts = node_facts_.Now(parts_.loop->Now());
+  next->health = rabbitmq::EvaluateHealth(next->facts, limits_);
+  next->shim_connected = shim_.connected;
+  next->running = shim_.running;
+  next->blank = blank_ && !shim_.running;
+  next->pod_ending = shim_.ending;
+  next->starts = node_facts_.starts();
+  next->version = node_facts_.version();
+  next->cluster_id = node_facts_.cluster_id();
+  next->members = node_facts_.members();
+  next->failed_starts = failed_starts_;
+  LogStateChange(next->health);
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    view_ = std::move(next);
+  }
+  parts_.changed();
+}
+
+void Node::LogStateChange(const rabbitmq::NodeHealth& j) {
+  if (j.state == logged_state_) return;
+  const bool bad = !j.live.ok || j.state == NodeState::kFailing || j.state == NodeState::kPaused;
+  Log(bad ? LogLevel::kWarn : LogLevel::kInfo, "rabbitmq", "state of the node",
+      {{"before", ToString(logged_state_)}, {"now", ToString(j.state)}, {"because", j.sentence}});
+  logged_state_ = j.state;
+  if (parts_.audit == nullptr) return;
+  audit::Event event;
+  event.action = "broker.state";
+  event.outcome = bad ? audit::Outcome::kFailure : audit::Outcome::kSuccess;
+  if (bad) event.level = "warn";
+  event.reason = ToString(j.state);
+  event.msg = absl::StrCat(config_.rabbitmq.node, " is ", ToString(j.state), ": ", j.sentence);
+  parts_.audit->Write(event);
+}
+
+void Node::WriteMetrics(metrics::Writer& w) const {
+  const rabbitmq::Facts facts = node_facts_.Now(parts_.loop->Now());
+  rabbitmq::WriteNodeMetrics(facts, rabbitmq::EvaluateHealth(facts, limits_), w);
+  instruments_.Write(w);
+}
+
+// ---- starts that fail ----
+
+// It is ready, so what it was started with is good for every later start.
+void Node::KeepSettings() {
+  if (std::exchange(served_, true)) return;
+  failed_starts_ = 0;
+  node_facts_.SetEnded("");
+  const absl::Status kept = parts_.settings->Ran();
+  if (!kept.ok())
+    Log(LogLevel::kWarn, "rabbitmq", "the broker's working settings could not be saved", {{"error", kept}});
+}
+
+void Node::StartFailed() {
+  ++failed_starts_;
+  // Its last lines may be on their way.
+  parts_.loop->At(parts_.loop->Now() + kLastLines, [this, starts = node_facts_.starts()] {
+    if (ended_ || starts != node_facts_.starts() || shim_.running) return;
+    const std::string words = parts_.words == nullptr ? "" : parts_.words->Get();
+    const std::string why = words.empty() ? "its log says why" : parts_.settings->RedactedError(words);
+    if (parts_.settings->StartFailed(words))
+      for (const std::string& problem : parts_.settings->Problems())
+        Log(LogLevel::kError, "rabbitmq", problem);
+    const std::string times = failed_starts_ == 1 ? "" : absl::StrCat(" ", failed_starts_, " times");
+    node_facts_.SetEnded(absl::StrCat("it ended", times, " before it was ready: ", why));
+    if (parts_.start_failed) parts_.start_failed(failed_starts_, why);
+    Publish();
+  });
+}
+
+// ---- the shim ----
+
+void Node::OnExit(const DatabaseExit& exit) {
+  shim_.running = false;
+  parts_.journal->Exited(exit, 0);
+  node_facts_.Shim(shim_.connected, false, parts_.loop->Now());
+  if (!served_ && exit.kind == ExitKind::kUnasked) StartFailed();
+  Publish();
+}
+
+void Node::OnShim(const ShimFacts& facts, bool other_shim) {
+  parts_.journal->ShimChanged(facts, other_shim);
+  // Another shim: whatever it runs, it is another process.
+  if (other_shim) node_facts_.Shim(true, false, parts_.loop->Now());
+  // What the shim reports when it is told to end is of the moment of its connection: what was started since is
+  // known here. (A pod's end would else look like the broker's, and not wait for the restart token.)
+  const bool same = shim_.connected && facts.connected && !other_shim;
+  const bool running = same ? shim_.running : facts.running;
+  shim_ = facts;
+  shim_.running = running;
+  node_facts_.Shim(facts.connected, running, parts_.loop->Now());
+  if (facts.ending && !ending_reported_) {
+    ending_reported_ = true;
+    parts_.ending();
+  }
+  Publish();
+  if (running) PollAt(parts_.loop->Now());
+}
+
+// ---- NodePort ----
+
+void Node::Start(const rabbitmq::StartPlan& plan, Done done) {
+  if (shim_.running) return done(absl::FailedPreconditionError("the broker runs already"));
+  served_ = false;
+  if (parts_.words != nullptr) parts_.words->Begin();
+  keeper_.Start(plan, [this, done](const absl::Status& status) {
+    if (ended_) return;
+    if (status.ok()) {
+      shim_.running = true;
+      node_facts_.Shim(true, true, parts_.loop->Now());
+    }
+    done(status);
+    Publish();
+  });
+}
+
+void Node::Stop(Duration patience, Done done) { keeper_.Stop(patience, std::move(done)); }
+void Node::SetDataAside(Done done) { keeper_.SetDataAside(std::move(done)); }
+
+void Node::SetDoing(const std::string& sentence) { node_facts_.SetDoing(sentence); }
+void Node::SetWaits(bool waits) { node_facts_.SetWaits(waits); }
+void Node::SetTakenOut(const std::string& why) { node_facts_.SetTakenOut(why); }
+void Node::SetLoading(const std::string& sentence) { node_facts_.SetLoading(sentence); }
+
+}  // namespace mainstay::agent

@@ -1,0 +1,110 @@
+// This node as its agent has it: what is known of it, kept up by polls and messages on threads of their own,
+// and the way to start and stop it. The heart of RabbitMQ's agent, without its API servers.
+//
+// Thread rules: loop only, but for View().
+#ifndef MAINSTAY_AGENT_RABBITMQ_NODE_NODE_H_
+#define MAINSTAY_AGENT_RABBITMQ_NODE_NODE_H_
+
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "agent/config/config.h"
+#include "agent/driver/agent_journal.h"
+#include "agent/driver/interfaces.h"
+#include "agent/rabbitmq/node/boot_output.h"
+#include "agent/rabbitmq/node/interfaces.h"
+#include "agent/rabbitmq/node/node_facts.h"
+#include "agent/rabbitmq/node/node_keeper.h"
+#include "lib/rabbitmq/amqp/probe.h"
+#include "lib/rabbitmq/probe/probe_metrics.h"
+
+namespace mainstay::agent {
+
+// Where this node listens for AMQP, and who the agent is there.
+amqp::Endpoint EndpointOf(const RabbitmqConfig& config);
+amqp::LoginSource LoginOf(const RabbitmqConfig& config);
+// A connection of our own to its Erlang node; each needs one.
+erlang::ClientOptions ClientOf(const RabbitmqConfig& config);
+
+class Node : public NodePort, public FenceSink {
+ public:
+  struct Parts {
+    Loop* loop = nullptr;
+    audit::Log* audit = nullptr;  // null: none
+    AgentJournal* journal = nullptr;
+    std::function<void()> changed;                      // after each poll, start and end
+    std::function<void()> ending;                       // the container was told to end; once
+    std::shared_ptr<rabbitmq::SettingsGuard> settings;  // with which it is started
+    std::shared_ptr<BootOutput> words;                  // what it wrote since then; null: not known
+    // It ended before it was ready, so many times in a row.
+    std::function<void(int times, const std::string& why)> start_failed;
+  };
+  Node(const Config& config, Parts parts);
+  ~Node() override;
+
+  void Begin();
+  // False: a thread was left behind.
+  bool End(Duration patience);
+  void Configure(const Config& config) { interval_ = config.probe_interval; }
+
+  // NodePort
+  std::shared_ptr<const NodeView> View() const override;
+  void Start(const rabbitmq::StartPlan& plan, Done done) override;
+  void Stop(Duration patience, Done done) override;
+  void SetDataAside(Done done) override;
+  void SetDoing(const std::string& sentence) override;
+  void SetWaits(bool waits) override;
+  void SetTakenOut(const std::string& why) override;
+  void SetLoading(const std::string& sentence) override;
+
+  // FenceSink: what the shim reports. Nothing is ever armed.
+  void OnArmed(MonoTime, election::Epoch) override {}
+  void OnExit(const DatabaseExit& exit) override;
+  void OnShim(const ShimFacts& facts, bool other_shim) override;
+  void OnShimEnded() override {}
+
+  // Of now; for /metrics.
+  void WriteMetrics(metrics::Writer& w) const;
+
+ private:
+  struct Threads;
+  void PollAt(MonoTime when);
+  void BeginPoll();
+  void EndPoll(const ProbeResult& probed, bool blank);
+  void ProbeAt(MonoTime when);
+  void BeginProbe();
+  void EndProbe(const amqp::Result& result);
+  void Publish();
+  void LogStateChange(const rabbitmq::NodeHealth& health);
+  void KeepSettings();
+  void StartFailed();
+
+  const Config config_;
+  const Parts parts_;
+  Duration interval_;
+  rabbitmq::Limits limits_;
+  NodeFacts node_facts_;
+  ShimFacts shim_;
+  bool blank_ = false;
+  bool ended_ = false;
+  bool ending_reported_ = false;
+  uint64_t polls_ = 0;
+  MonoTime poll_due_, probe_due_;
+  bool polling_ = false, probing_ = false;
+  bool hurry_ = false;  // the next check does not wait for its pause
+  TimerId poll_timer_ = 0, probe_timer_ = 0;
+  rabbitmq::ProbeInstruments instruments_;
+  rabbitmq::NodeState logged_state_ = rabbitmq::NodeState::kUnknown;
+  NodeKeeper keeper_;
+  bool served_ = false;  // it was ready since its start
+  int failed_starts_ = 0;
+  std::unique_ptr<Threads> threads_;
+  mutable std::mutex mutex_;  // of view_
+  std::shared_ptr<const NodeView> view_;
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_RABBITMQ_NODE_NODE_H_

@@ -1,0 +1,132 @@
+#include "agent/rabbitmq/node/node_facts.h"
+
+#include <algorithm>
+
+namespace mainstay::agent {
+
+using rabbitmq::BootState;
+
+namespace {
+
+using Names = std::vector<std::string>;
+
+// A node that just began has not reached its peers yet.
+constexpr Duration kFindsPeers = std::chrono::seconds(5);
+
+bool Has(const Names& names, const std::string& name) {
+  return std::find(names.begin(), names.end(), name) != names.end();
+}
+
+// Those of `names` that are in neither.
+Names Without(const Names& names, const Names& others, const std::string& self) {
+  Names out;
+  for (const std::string& n : names) {
+    if (n != self && !Has(others, n)) out.push_back(n);
+  }
+  return out;
+}
+
+}  // namespace
+
+// Of a process that is gone nothing is known; of its cluster all is as it was.
+void NodeFacts::Forget() {
+  facts_.answered = MonoTime();
+  facts_.silence = Duration::zero();
+  facts_.failed_tries = 0;
+  facts_.boot.reset();
+  facts_.running.reset();
+  facts_.draining.reset();
+  facts_.alarms_memory.clear();
+  facts_.alarms_disk.clear();
+  facts_.shortages.clear();
+  facts_.partitions.reset();
+  facts_.unreachable.reset();
+  facts_.minority.reset();
+  facts_.awaited.clear();
+  facts_.amqp = amqp::Verdict();
+}
+
+bool NodeFacts::Shim(bool connected, bool running, MonoTime now) {
+  if (!connected) {
+    facts_.process.reset();
+    return false;
+  }
+  facts_.process = running;
+  if (running == ran_) return false;
+  ran_ = running;
+  Forget();
+  facts_.started = running ? now : MonoTime();
+  if (running) ++starts_;
+  return true;
+}
+
+void NodeFacts::Silent(const ProbeResult& probed) {
+  const MonoTime from = std::max({polled_until_, facts_.answered, probed.began - interval_ * 2});
+  facts_.silence += std::max(Duration::zero(), probed.ended - from);
+  ++facts_.failed_tries;
+}
+
+void NodeFacts::Add(const ProbeResult& probed) {
+  // What was asked before the process ended says nothing of the one that runs now.
+  if (!facts_.started.is_past() && probed.began < facts_.started) return;
+  if (facts_.process.has_value() && !*facts_.process) return;
+  if (!probed.status.ok()) {
+    Silent(probed);
+    polled_until_ = probed.ended;
+    return;
+  }
+  polled_until_ = probed.ended;
+  facts_.answered = probed.ended;
+  facts_.silence = Duration::zero();
+  facts_.failed_tries = 0;
+  facts_.boot = probed.boot;
+  facts_.running = probed.running;
+  if (probed.draining || probed.boot != BootState::kReady) facts_.draining = probed.draining;
+  if (probed.alarms) {
+    facts_.alarms_memory.clear();
+    facts_.alarms_disk.clear();
+    for (const rabbitmq::Alarm& a : *probed.alarms) {
+      const std::string& whose = a.node.empty() ? node_ : a.node;
+      if (a.resource == "memory") facts_.alarms_memory.push_back(whose);
+      if (a.resource == "disk") facts_.alarms_disk.push_back(whose);
+    }
+    facts_.shortages.clear();
+    for (const rabbitmq::Shortage& s : probed.shortages)
+      facts_.shortages.push_back({s.resource == "disk", s.node.empty() ? node_ : s.node, s.has, s.limit});
+  }
+  if (probed.partitions) facts_.partitions = probed.partitions;
+  if (probed.version) version_ = *probed.version;
+  if (probed.cluster_id) cluster_id_ = *probed.cluster_id;
+  if (probed.members) members_ = *probed.members;
+  if (probed.khepri) facts_.khepri = *probed.khepri;
+  Peers(probed);
+}
+
+void NodeFacts::Peers(const ProbeResult& probed) {
+  facts_.awaited.clear();
+  facts_.unreachable.reset();
+  facts_.minority.reset();
+  if (!probed.connected) return;
+  const Names& connected = *probed.connected;
+  if (probed.boot == BootState::kBooting && probed.at_shutdown &&
+      (facts_.started.is_past() || probed.ended - facts_.started > kFindsPeers)) {
+    facts_.awaited = Without(*probed.at_shutdown, connected, node_);
+  }
+  if (members_.all.empty()) return;
+  facts_.unreachable = Without(members_.all, connected, node_);
+  facts_.minority = facts_.unreachable->size() * 2 >= members_.all.size();
+}
+
+bool NodeFacts::RunsAndRefuses() const {
+  return facts_.boot == BootState::kReady && facts_.running.value_or(true) &&
+         !facts_.draining.value_or(false) && facts_.amqp.state == amqp::State::kFailed &&
+         facts_.amqp.trouble.failure == amqp::Failure::kRefused;
+}
+
+rabbitmq::Facts NodeFacts::Now(MonoTime now) const {
+  rabbitmq::Facts out = facts_;
+  out.now = now;
+  return out;
+}
+
+}  // namespace mainstay::agent

@@ -1,0 +1,63 @@
+// What the agent knows of its node, put together from what comes in one by one: polls
+// (node_probe.h), messages of the end-to-end probe, the shim's word. Pure: time comes in.
+//
+//   facts.Shim(connected, running, now);
+//   facts.Add(probe.Poll(all));          // node_probe.h
+//   facts.Add(amqp_result);              // lib/rabbitmq/amqp/probe.h
+//   Facts f = facts.Now(now);            // for EvaluateHealth
+//
+// Silence counts only while the agent polled: an agent that stood still learned nothing.
+#ifndef MAINSTAY_AGENT_RABBITMQ_NODE_NODE_FACTS_H_
+#define MAINSTAY_AGENT_RABBITMQ_NODE_NODE_FACTS_H_
+
+#include <string>
+#include <vector>
+
+#include "agent/rabbitmq/node/node_probe.h"
+#include "lib/rabbitmq/amqp/text/verdict.h"
+#include "lib/rabbitmq/probe/probe_state.h"
+
+namespace mainstay::agent {
+
+class NodeFacts {
+ public:
+  NodeFacts(std::string node, Duration interval) : node_(std::move(node)), interval_(interval) {}
+
+  // True: the process began or ended.
+  bool Shim(bool connected, bool running, MonoTime now);
+  void Add(const ProbeResult& probed);
+  void Add(const amqp::Result& result) { facts_.amqp = amqp::Fold(facts_.amqp, result); }
+  void SetDoing(std::string sentence) { facts_.doing = std::move(sentence); }
+  void SetWaits(bool waits) { facts_.blank = waits; }
+  void SetTakenOut(std::string why) { facts_.taken_out = std::move(why); }
+  void SetLoading(std::string sentence) { facts_.loading = std::move(sentence); }
+  void SetEnded(std::string sentence) { facts_.ended = std::move(sentence); }
+
+  // The broker says that it serves, and at the last check nobody listened on its AMQP port: that was before,
+  // or is a fault. Either way the next check is due now.
+  bool RunsAndRefuses() const;
+  rabbitmq::Facts Now(MonoTime now) const;
+  bool booted() const { return facts_.boot == rabbitmq::BootState::kReady; }
+  const std::string& version() const { return version_; }
+  const std::string& cluster_id() const { return cluster_id_; }
+  const rabbitmq::ClusterMembers& members() const { return members_; }
+  uint64_t starts() const { return starts_; }
+
+ private:
+  void Forget();
+  void Silent(const ProbeResult& probed);
+  void Peers(const ProbeResult& probed);
+
+  const std::string node_;
+  const Duration interval_;
+  rabbitmq::Facts facts_;
+  bool ran_ = false;       // as the shim said last
+  MonoTime polled_until_;  // how far silence was counted
+  std::string version_, cluster_id_;
+  rabbitmq::ClusterMembers members_;
+  uint64_t starts_ = 0;
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_RABBITMQ_NODE_NODE_FACTS_H_

@@ -1,0 +1,42 @@
+#include "agent/rabbitmq/node/standalone_node.h"
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/log.h"
+
+namespace mainstay::agent {
+
+void StandaloneNode::Configure(const Config& config) {
+  if (!config.members.empty())
+    Log(LogLevel::kWarn, "rabbitmq",
+        "this broker is no longer standalone: restart the agent so that it joins cluster maintenance (the "
+        "broker keeps running)");
+}
+
+void StandaloneNode::OnNode(const NodeView& view) {
+  const MonoTime now = loop_->Now();
+  pause_.Saw(view.running, now);
+  if (!view.shim_connected || view.running || view.pod_ending || starting_ || !pause_.Due(now)) return;
+  StartNode();
+}
+
+void StandaloneNode::StartNode() {
+  starting_ = true;
+  node_->Start({}, [this](const absl::Status& status) {
+    starting_ = false;
+    if (status.ok()) return;
+    pause_.Failed(loop_->Now());
+    Log(LogLevel::kError, "rabbitmq", "the broker could not be started", {{"error", status}});
+  });
+}
+
+// Nobody is left who could hold its queues.
+void StandaloneNode::OnEnding(std::function<void()> may_stop) { may_stop(); }
+
+void StandaloneNode::Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
+  done({election::AdminStatus::kRefused,
+        absl::StrCat(
+            "this broker is standalone (no other members are configured), and RabbitMQ has no primary: ",
+            rpc::ToString(command.verb), " does not apply; only reload does")});
+}
+
+}  // namespace mainstay::agent

@@ -1,0 +1,40 @@
+// The care for a node that is alone: it is started, and started again when it ends by itself, with a pause
+// that grows. Where others are members there is ClusteredNode.
+//
+// Thread rules: loop only.
+#ifndef MAINSTAY_AGENT_RABBITMQ_NODE_STANDALONE_NODE_H_
+#define MAINSTAY_AGENT_RABBITMQ_NODE_STANDALONE_NODE_H_
+
+#include <string>
+
+#include "agent/driver/loop.h"
+#include "agent/rabbitmq/node/interfaces.h"
+#include "agent/rabbitmq/node/start_pause.h"
+
+namespace mainstay::agent {
+
+class StandaloneNode : public Maintenance {
+ public:
+  explicit StandaloneNode(Loop* loop) : loop_(loop) {}
+
+  void Begin(NodePort* node) override { node_ = node; }
+  void Configure(const Config& config) override;
+  void OnNode(const NodeView& view) override;
+  void OnEnding(std::function<void()> may_stop) override;
+  void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) override;
+  void FillStatus(rpc::StatusView* view) override { view->leader = view->member; }
+  void WriteMetrics(metrics::Writer&) override {}
+  bool End(Duration) override { return true; }
+
+ private:
+  void StartNode();
+
+  Loop* const loop_;
+  NodePort* node_ = nullptr;
+  bool starting_ = false;
+  StartPause pause_;
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_RABBITMQ_NODE_STANDALONE_NODE_H_

@@ -1,0 +1,137 @@
+#include "agent/rabbitmq/node/view.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace mainstay::agent {
+
+using election::DbState;
+using rabbitmq::NodeState;
+
+namespace {
+
+DbState ToDbState(NodeState state) {
+  switch (state) {
+    case NodeState::kDead:
+      return DbState::kDead;
+    case NodeState::kStarting:
+    case NodeState::kWaiting:
+      return DbState::kStarting;
+    case NodeState::kPaused:
+    case NodeState::kStopped:
+      return DbState::kStopped;
+    case NodeState::kUnknown:
+    case NodeState::kHung:
+      return DbState::kUnknown;
+    default:
+      return DbState::kRunning;
+  }
+}
+
+election::Verdict ToVerdict(NodeState state) {
+  switch (state) {
+    case NodeState::kRunning:
+    case NodeState::kDraining:
+      return election::Verdict::kOk;
+    case NodeState::kBlocked:
+    case NodeState::kFailing:
+      return election::Verdict::kSaturated;
+    case NodeState::kHung:
+      return election::Verdict::kHung;
+    default:
+      return election::Verdict::kUnknown;
+  }
+}
+
+}  // namespace
+
+rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime now) {
+  rpc::StatusView view;
+  view.cluster = config.cluster;
+  view.member = config.name;
+  view.engine = ToString(config.engine);
+  view.phase = ToString(node.health.state);
+  view.database = ShowDatabase(node);
+  view.shim_connected = node.shim_connected;
+  view.warnings = ShowWarnings(node);
+  if (node.failed_starts > 0) view.failing = "start";
+  view.failing_times = node.failed_starts;
+  rpc::MemberView self;
+  self.name = config.name;
+  self.state = view.database.state;
+  self.heard_at = now;
+  self.peer_address = config.settings.self.peer_address;
+  self.db_address = config.settings.self.db_address;
+  self.detail = node.health.sentence;
+  self.in_record = true;
+  view.members.push_back(std::move(self));
+  for (const ExpectedMember& m : config.members) {
+    rpc::MemberView other;
+    other.name = m.name;
+    other.peer_address = m.peer;
+    other.in_record = true;
+    view.members.push_back(std::move(other));
+  }
+  return view;
+}
+
+rpc::BrokerView ShowBroker(const NodeView& view, const std::string& node) {
+  const rabbitmq::NodeHealth& j = view.health;
+  rpc::BrokerView out;
+  out.node = node;
+  out.state = ToString(j.state);
+  out.sentence = j.sentence;
+  out.notes = j.notes;
+  out.live = j.live.ok;
+  out.ready = j.ready.ok;
+  out.started = j.started.ok;
+  out.live_why = j.live.why;
+  out.ready_why = j.ready.why;
+  out.started_why = j.started.why;
+  out.cluster_id = view.cluster_id;
+  out.members = view.members.all;
+  out.running = view.members.running;
+  return out;
+}
+
+rpc::DatabaseView ShowDatabase(const NodeView& view) {
+  rpc::DatabaseView out;
+  out.state = ToDbState(view.health.state);
+  out.verdict = ToVerdict(view.health.state);
+  out.writable = view.health.state == NodeState::kRunning;
+  out.empty = view.blank;
+  out.system_id = view.cluster_id;
+  out.version = view.version;
+  out.activity = view.facts.doing;
+  out.probed_at = view.facts.answered;
+  return out;
+}
+
+std::vector<std::string> ShowWarnings(const NodeView& view) {
+  const rabbitmq::NodeHealth& j = view.health;
+  std::vector<std::string> out = j.notes;
+  const auto add = [&out](const std::string& sentence) {
+    if (std::find(out.begin(), out.end(), sentence) == out.end()) out.push_back(sentence);
+  };
+  if (j.state == NodeState::kPaused || j.state == NodeState::kFailing || j.state == NodeState::kHung)
+    add(j.sentence);
+  // It runs, and clients are kept away.
+  if (!j.ready.ok && j.ready.why != j.sentence) add(j.ready.why);
+  return out;
+}
+
+std::string ViewKey(const NodeView& v) {
+  const rabbitmq::NodeHealth& j = v.health;
+  // Ages and sizes in a warning change with every poll.
+  std::string warnings = absl::StrJoin(j.notes, ";");
+  std::erase_if(warnings, [](char c) { return absl::ascii_isdigit(c) || c == '.'; });
+  return absl::StrCat(ToString(j.state), j.live.ok, j.ready.ok, j.started.ok, v.shim_connected, v.running,
+                      v.blank, v.pod_ending, v.version, v.cluster_id, "|", warnings, "|", v.failed_starts,
+                      "|", v.facts.doing, "|", v.facts.taken_out, "|", absl::StrJoin(v.members.running, ","));
+}
+
+}  // namespace mainstay::agent

@@ -1,0 +1,51 @@
+// Makes a logical dump: roles and tablespaces, then each database. The server's own pg_dumpall and pg_dump run
+// beside it (the shim starts them, docs/SHIM.md) and write into a named pipe on the data's volume, which this
+// process reads: credentials of the storage never come near the database.
+//
+//   MakeDump make({.server = ..., .shim_socket = ..., .data_dir = ..., .cluster = "pg"}, store);
+//   MAINSTAY_ASSIGN_OR_RETURN(DumpInfo info, make.Run([](const BackupProgress& p) { ... }));
+//
+// Each database is as at one moment, but not all at the same. done.json is written last, so whatever ends before
+// that is no dump. Errors: of the server, its programs and the storage; FailedPrecondition on a primary that has
+// standbys. Thread rules: one thread; Cancel from any.
+#ifndef MAINSTAY_LIB_BACKUP_POSTGRES_MAKE_DUMP_H_
+#define MAINSTAY_LIB_BACKUP_POSTGRES_MAKE_DUMP_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "lib/backup/dumps.h"
+#include "lib/backup/postgres/postgres_primary.h"
+#include "lib/shim/client.h"
+
+namespace mainstay::backup {
+
+class MakeDump {
+ public:
+  struct Options {
+    ServerLogin server;  // by its socket
+    std::string shim_socket;
+    std::string data_dir;
+    std::string cluster;
+    PartWriter::Options parts;
+  };
+  MakeDump(Options options, store::ObjectStore* store)
+      : options_(std::move(options)), store_(store), server_(options_.server), shim_(options_.shim_socket) {}
+
+  absl::StatusOr<DumpInfo> Run(const ProgressCallback& tell);
+  void Cancel();
+
+ private:
+  absl::Status CheckRole(DumpInfo* info);
+  // Runs the program with the pipe as its output file.
+  absl::Status Dump(shim::Tool tool, const std::string& database, PartWriter* writer);
+
+  const Options options_;
+  store::ObjectStore* const store_;
+  PostgresPrimary server_;
+  shim::Client shim_;
+};
+
+}  // namespace mainstay::backup
+
+#endif  // MAINSTAY_LIB_BACKUP_POSTGRES_MAKE_DUMP_H_

@@ -1,0 +1,108 @@
+#include "lib/engine/postgres/text/history.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "lib/base/strings.h"
+#include "lib/engine/postgres/text/lsn.h"
+
+namespace mainstay::engine::postgres {
+
+absl::StatusOr<Lineage> ParseHistory(uint32_t current, absl::string_view text) {
+  if (current == 0) return absl::InvalidArgumentError("timeline 0 does not exist");
+  if (text.size() > kMaxHistoryBytes) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the history of timeline ", current, " is longer than ", kMaxHistoryBytes, " bytes"));
+  }
+  Lineage out;
+  out.current = current;
+  int number = 0;
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+    ++number;
+    line = absl::StripAsciiWhitespace(line);
+    if (line.empty() || line[0] == '#') continue;
+    const std::vector<absl::string_view> fields =
+        absl::StrSplit(line, absl::MaxSplits(absl::ByAnyChar(" \t"), 2), absl::SkipEmpty());
+    TimelineEnd entry;
+    std::optional<uint64_t> end = fields.size() >= 2 ? ParseLsn(fields[1]) : std::nullopt;
+    if (!end.has_value() || !absl::SimpleAtoi(fields[0], &entry.timeline) || entry.timeline == 0) {
+      return absl::InvalidArgumentError(absl::StrCat("the history of timeline ", current, ", line ", number,
+                                                     ": want a timeline and a position, got '", Cut(line, 80),
+                                                     "'"));
+    }
+    entry.end = *end;
+    if (fields.size() > 2) entry.reason = Cut(absl::StripAsciiWhitespace(fields[2]), kMaxReason);
+    const bool rises = out.ancestors.empty() || (entry.timeline > out.ancestors.back().timeline &&
+                                                 entry.end >= out.ancestors.back().end);
+    if (!rises || entry.timeline >= current) {
+      return absl::InvalidArgumentError(absl::StrCat("the history of timeline ", current, ", line ", number,
+                                                     ": timeline ", entry.timeline,
+                                                     " is out of order; the file is damaged"));
+    }
+    out.ancestors.push_back(entry);
+  }
+  return out;
+}
+
+bool LeftByRestore(const Lineage& leader, uint32_t timeline) {
+  if (leader.ancestors.empty()) return false;
+  const auto at = std::find_if(leader.ancestors.begin(), leader.ancestors.end(),
+                               [&](const TimelineEnd& a) { return a.timeline == timeline; });
+  // (Of a line that is none of the leader's, it parted where that began.)
+  const std::string& why = at == leader.ancestors.end() ? leader.ancestors.back().reason : at->reason;
+  for (const char* target : {"before 2", "after 2", "at restore point"})  // (a promotion has no target)
+    if (absl::StartsWith(why, target)) return true;
+  return false;
+}
+
+Ancestry Compare(const Lineage& leader, uint64_t leader_end, uint32_t timeline, uint64_t end) {
+  if (timeline == leader.current) {
+    if (end <= leader_end) return {true, ""};
+    return {false,
+            absl::StrCat("these data end at ", FormatLsn(end), " on timeline ", timeline,
+                         ", the leader's at ", FormatLsn(leader_end)),
+            end - leader_end};
+  }
+  for (const TimelineEnd& a : leader.ancestors) {
+    if (a.timeline != timeline) continue;
+    if (end <= a.end) return {true, ""};
+    return {false,
+            absl::StrCat("the leader left timeline ", timeline, " at ", FormatLsn(a.end),
+                         ", these data go on to ", FormatLsn(end)),
+            end - a.end};
+  }
+  return {false, absl::StrCat("timeline ", timeline,
+                              " of these data is not among the ancestors of the leader's timeline ",
+                              leader.current)};
+}
+
+uint64_t SharedUntil(const Lineage& leader, uint64_t leader_end, uint32_t timeline) {
+  if (timeline == leader.current) return leader_end;
+  for (const TimelineEnd& a : leader.ancestors) {
+    if (a.timeline == timeline) return a.end;
+  }
+  return 0;
+}
+
+uint64_t PartingPoint(const Lineage& a, const Lineage& b) {
+  if (a.current == b.current) return UINT64_MAX;
+  const auto timeline = [](const Lineage& l, size_t i) {
+    return i < l.ancestors.size() ? l.ancestors[i].timeline : l.current;
+  };
+  const auto end = [](const Lineage& l, size_t i) {
+    return i < l.ancestors.size() ? l.ancestors[i].end : UINT64_MAX;
+  };
+  uint64_t out = 0;
+  for (size_t i = 0; i <= a.ancestors.size() && i <= b.ancestors.size(); ++i) {
+    const bool same_beginning = i == 0 || end(a, i - 1) == end(b, i - 1);
+    if (timeline(a, i) != timeline(b, i) || !same_beginning) break;
+    out = std::min(end(a, i), end(b, i));
+  }
+  return out;
+}
+
+}  // namespace mainstay::engine::postgres

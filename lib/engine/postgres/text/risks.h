@@ -1,0 +1,35 @@
+// What will hurt at the next restart or failover of a database that is well now, as sentences for people
+// (`mainstay status --check`).
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_RISKS_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_RISKS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+
+namespace mainstay::engine::postgres {
+
+// The libraries of a value of shared_preload_libraries.
+std::vector<std::string> LibraryNames(absl::string_view value);
+// The files of which the server takes the first that is there. `search`: dynamic_library_path.
+std::vector<std::string> LibraryFiles(absl::string_view name, absl::string_view search,
+                                      absl::string_view libdir);
+
+struct SlotFacts {
+  std::string name;
+  std::string wal_status;            // "reserved", "extended", "unreserved", "lost"
+  std::optional<uint64_t> safe_wal;  // bytes until it is lost; none: lost, or no limit
+  std::string member;                // whose it is; "" : an application's
+};
+// "" : there is enough room. `cap`: postgresql.slot_wal_cap.
+std::string SlotRisk(const SlotFacts& slot, uint64_t cap);
+
+// A name of the database as text for people: bytes that are not UTF-8 as \xfc.
+std::string Readable(absl::string_view bytes);
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_RISKS_H_

@@ -1,0 +1,49 @@
+// Parts of metrics_families that stand in files of their own; of this library alone.
+//
+// Thread rules: plain values; texts of INFO must outlive the rows.
+#ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_METRICS_PARTS_H_
+#define MAINSTAY_LIB_ENGINE_REDIS_TEXT_METRICS_PARTS_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "lib/engine/redis/text/info.h"
+#include "lib/engine/redis/text/metrics_families.h"
+
+namespace mainstay::engine::redis {
+
+// May stand in the name of a metric.
+bool IsMetricName(absl::string_view text);
+// -12.5e-07 and what is simpler: of a page with a thousand samples, so without reading the number itself.
+bool IsNumber(absl::string_view text);
+
+// Sections Commandstats and Latencystats: a row for each command that was called.
+class CommandRows {
+ public:
+  explicit CommandRows(const InfoOptions& options) : limit_(options.commands) {}
+  void Stat(const InfoLine& line);
+  void Percentiles(const InfoLine& line);
+  // The commands with the most calls; `usec`, unless null: what each took, in microseconds.
+  void Write(std::map<std::string, int64_t, std::less<>>* usec, Families* out);
+
+ private:
+  struct Row {
+    absl::string_view name, percentiles;
+    int64_t calls = 0, usec = 0, rejected = -1, failed = -1;
+  };
+  void WriteOne(const Row& row, Families* out) const;
+
+  const size_t limit_;
+  std::vector<Row> rows_;
+  std::unordered_map<std::string_view, size_t> at_;
+};
+
+}  // namespace mainstay::engine::redis
+
+#endif  // MAINSTAY_LIB_ENGINE_REDIS_TEXT_METRICS_PARTS_H_

@@ -1,0 +1,97 @@
+// RabbitMQ's warnings in `mainstay status`: partitions, a second cluster, whom a cold start waits for.
+// Nothing hangs on them.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/rabbitmq/cluster/plan/plan_case.h"
+
+namespace mainstay::rabbitmq::cluster {
+namespace {
+
+void CutsNow(const View& v, std::vector<std::string>* out) {
+  for (const MemberFacts& a : v.members) {
+    if (!a.ready()) continue;
+    for (const MemberFacts& b : v.members) {
+      if (a.name == b.name || !b.ready() || a.cluster_id != b.cluster_id) continue;
+      if (Contains(a.nodes, b.node) && !Contains(a.running, b.node))
+        out->push_back(absl::StrCat("network partition: ", a.name, " cannot reach ", b.name, ", although ",
+                                    b.name, " is running"));
+    }
+    if (!a.partitions.empty())
+      out->push_back(absl::StrCat("network partition: ", a.name, " was cut off from ",
+                                  absl::StrJoin(a.partitions, ", "), " and has not restarted since"));
+  }
+}
+
+void OfQueues(const Case& c, std::vector<std::string>* out) {
+  std::vector<std::string> leaderless, few, orphans;
+  for (const QueueFacts& q : c.v.queues) {
+    const std::string name = NameOf(q);
+    if (c.Orphan(q))
+      orphans.push_back(name);
+    else if (q.leader.empty())
+      leaderless.push_back(name);
+    else if (q.online.size() < c.Target(q))
+      few.push_back(absl::StrCat(name, " (", q.online.size(), " of ", c.Target(q), ")"));
+  }
+  if (!orphans.empty())
+    out->push_back(absl::StrCat("the members that had replicas are gone: delete ", Listed(orphans)));
+  if (!leaderless.empty()) out->push_back(absl::StrCat("no leader: ", Listed(leaderless)));
+  if (!few.empty()) out->push_back(absl::StrCat("too few replicas run: ", Listed(few)));
+}
+
+}  // namespace
+
+std::vector<std::string> Findings(const View& view, const std::optional<ClusterPlan>& cluster_plan) {
+  std::vector<std::string> out;
+  for (const MemberFacts& f : view.members) {
+    if (!f.named)
+      out.push_back(absl::StrCat(f.name,
+                                 " is a member on record, but is missing from the configuration: add it "
+                                 "back, or remove it with `mainstay forget ",
+                                 f.name, "`"));
+    else if (!f.heard)
+      out.push_back(absl::StrCat("the agent of ", f.name, " does not answer"));
+    if (f.ready() && cluster_plan && !cluster_plan->cluster_id.empty() &&
+        f.cluster_id != cluster_plan->cluster_id)
+      out.push_back(absl::StrCat("second cluster: ", f.name, " belongs to ", f.cluster_id,
+                                 ", but the recorded one is ", cluster_plan->cluster_id,
+                                 "; it gets no clients"));
+  }
+  CutsNow(view, &out);
+  if (cluster_plan) {
+    const Settings settings;
+    OfQueues(Case{view, *cluster_plan, settings}, &out);
+    if (cluster_plan->members.size() % 2 == 0 && !cluster_plan->members.empty())
+      out.push_back(absl::StrCat(cluster_plan->members.size(),
+                                 " members: an even number adds no fault tolerance; use an odd number"));
+  }
+  return out;
+}
+
+std::string BootPlan(const View& view) {
+  for (const MemberFacts& f : view.members)
+    if (f.heard && f.khepri && !f.blank && (f.minority || f.broker == Broker::kStarting))
+      return absl::StrCat(f.name,
+                          " waits for a majority of its cluster; if that never returns: `mainstay failover ",
+                          f.name, " --accept-loss`, and the others join it as new members, with blank disks");
+  std::vector<std::string> missing;
+  for (const MemberFacts& f : view.members) {
+    if (!f.heard || f.blank || f.ready()) continue;
+    if (f.at_shutdown.size() == 1 && f.at_shutdown[0] == f.node)
+      return absl::StrCat(f.name, " stopped last: the others wait for it");
+    for (const std::string& node : f.at_shutdown) {
+      const bool comes = std::any_of(view.members.begin(), view.members.end(), [&](const MemberFacts& o) {
+        return o.node == node && o.heard && !o.blank && o.broker != Broker::kStopped;
+      });
+      if (!comes && !Contains(missing, node)) missing.push_back(node);
+    }
+  }
+  if (missing.empty()) return "";
+  return absl::StrCat("waited for: ", absl::StrJoin(missing, ", "),
+                      ", which was running when others stopped; if it never returns, run `mainstay failover "
+                      "MEMBER --accept-loss` for a member that is up");
+}
+
+}  // namespace mainstay::rabbitmq::cluster

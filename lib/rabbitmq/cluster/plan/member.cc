@@ -1,0 +1,272 @@
+#include "lib/rabbitmq/cluster/plan/member.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace mainstay::rabbitmq::cluster {
+namespace {
+
+using Kind = Act::Kind;
+
+Act Make(Kind kind, const char* row, std::string sentence) {
+  Act out;
+  out.kind = kind;
+  out.row = row;
+  out.sentence = std::move(sentence);
+  return out;
+}
+Act Rest(const char* row, std::string sentence) { return Make(Kind::kNothing, row, std::move(sentence)); }
+
+Act Start(const char* row, std::string sentence, DataOrigin begun, std::vector<std::string> join = {}) {
+  Act out = Make(Kind::kStart, row, std::move(sentence));
+  out.begun = begun;
+  out.join = std::move(join);
+  return out;
+}
+
+bool Mine(const MemberInput& o, const MemberEntry* e) { return e != nullptr && e->disk == o.facts.disk; }
+
+// Data that began by our order to join, and were never seen to belong to a cluster.
+bool Unconfirmed(const MemberInput& o) {
+  return o.facts.begun == DataOrigin::kJoin && o.facts.marker.empty();
+}
+
+// A person confirmed that it goes on without the others.
+bool Forced(const MemberInput& o) {
+  const std::optional<NamedDisk>& boot = o.cluster_plan->force_boot;
+  return boot && boot->name == o.facts.name && boot->disk == o.facts.disk;
+}
+
+// The broker counts the members on record, all of them, and its disk was seen in their cluster: it is no
+// other cluster, whatever it calls itself.
+bool SameMembers(const MemberInput& o) {
+  const std::vector<std::string>& nodes = o.facts.nodes;
+  const std::vector<MemberEntry>& members = o.cluster_plan->members;
+  const bool all = std::all_of(members.begin(), members.end(), [&](const MemberEntry& e) {
+    return e.state == MemberState::kJoining || std::find(nodes.begin(), nodes.end(), e.node) != nodes.end();
+  });
+  const bool only = std::all_of(nodes.begin(), nodes.end(), [&](const std::string& node) {
+    return std::any_of(members.begin(), members.end(), [&](const auto& e) { return e.node == node; });
+  });
+  return o.facts.marker == o.cluster_plan->cluster_id && !members.empty() && all && only;
+}
+
+// It requested a reinit, and its former self is out of the cluster: only now are its data worth nothing. A
+// plan that was rebuilt does not know whom it forgot, but who is a member.
+bool Reinitializes(const MemberInput& o) {
+  const MemberFacts& f = o.facts;
+  if (!f.wants(RestartKind::kReinitialize) || !o.cluster_plan_known || !o.cluster_plan ||
+      o.cluster_plan->cluster_id.empty())
+    return false;
+  return o.cluster_plan->Forgotten(f.name, f.disk) ||
+         (f.marker == o.cluster_plan->cluster_id && o.cluster_plan->Find(f.name) == nullptr);
+}
+
+Act StartWithData(const MemberInput& o) {
+  const MemberFacts& f = o.facts;
+  if (!o.cluster_plan)
+    return Start("start.data", "has data: starts without waiting for the lock or a leader", f.begun);
+  const ClusterPlan& m = *o.cluster_plan;
+  if (m.Forgotten(f.name, f.disk))
+    return Rest(
+        "stay.forgotten",
+        absl::StrCat(f.name,
+                     " was removed from the cluster and cannot rejoin with its data: `mainstay reinit ",
+                     f.name, "` empties its disk, and it joins as a new member"));
+  if (m.removal && m.removal->name == f.name && m.removal->step >= RemovalStep::kStop)
+    return Rest("stay.removed", "stopped permanently: it is being removed from the cluster");
+  if (!f.marker.empty() && !m.cluster_id.empty() && f.marker != m.cluster_id)
+    return Rest("stay.foreign",
+                absl::StrCat("the data on this disk belong to cluster ", f.marker, ", not to ", m.cluster_id,
+                             ": it stays down; attach the right disk, or empty this one"));
+  const MemberEntry* entry = m.Find(f.name);
+  if (f.begun == DataOrigin::kBootstrap && f.marker.empty() && !m.cluster_id.empty() && !Mine(o, entry))
+    return Rest("stay.second",
+                absl::StrCat("began a cluster that was never confirmed, while ", m.cluster_id,
+                             " is the one on record: it stays down; empty its disk, and it joins that one"));
+  if (Forced(o) && !o.forced)
+    return Make(Kind::kForceBoot, "start.forced", "forced boot: starts without waiting for other members");
+  return Start("start.data", "has data: starts", f.begun);
+}
+
+Act WhileStopped(const MemberInput& o) {
+  const MemberFacts& f = o.facts;
+  if (o.ending) return Rest("stay.ending", "the agent is shutting down: the broker stays down");
+  // Also when the wiping ended in the middle and what is left looks blank.
+  if (Reinitializes(o))
+    return Make(Kind::kWipe, "wipe.anew",
+                "reinit: it has left the cluster, deletes its data and joins again");
+  if (!f.blank && Unconfirmed(o)) {
+    if (!o.cluster_plan_known)
+      return Rest("wait.memory", "its join was never confirmed, and the cluster plan cannot be read: waits");
+    const MemberEntry* entry = o.cluster_plan ? o.cluster_plan->Find(f.name) : nullptr;
+    if (!Mine(o, entry) || entry->state != MemberState::kMember)
+      return Make(Kind::kWipe, "wipe.unconfirmed",
+                  "its join was interrupted: deletes the partial data and joins again");
+  }
+  if (!f.blank) return StartWithData(o);
+  if (!o.cluster_plan_known)
+    return Rest("wait.memory",
+                "blank, and the cluster plan cannot be read: waits rather than create a second cluster");
+  if (!o.cluster_plan) return Rest("wait.leader", "blank: waits for a maintenance leader");
+  const ClusterPlan& m = *o.cluster_plan;
+  if (m.cluster_id.empty()) {
+    if (m.bootstrap && m.bootstrap->name == f.name && m.bootstrap->disk == f.disk && m.bootstrap->confirmed)
+      return Start("start.found", "bootstraps the cluster", DataOrigin::kBootstrap);
+    return Rest("wait.founder",
+                absl::StrCat("blank: waits until ", m.bootstrap ? m.bootstrap->name : "somebody",
+                             " has bootstrapped the cluster"));
+  }
+  const MemberEntry* entry = m.Find(f.name);
+  if (!Mine(o, entry) || entry->state != MemberState::kJoining)
+    return Rest("wait.turn", absl::StrCat("blank: waits for its turn to join cluster ", m.cluster_id));
+  std::vector<std::string> join;
+  for (const MemberEntry& e : m.members)
+    if (e.name != f.name && e.state == MemberState::kMember) join.push_back(e.node);
+  if (join.empty()) return Rest("wait.peers", "blank: there is no member to join");
+  std::string sentence = absl::StrCat("joins ", absl::StrJoin(join, ", "));
+  return Start("start.join", std::move(sentence), DataOrigin::kJoin, std::move(join));
+}
+
+// Why it must not stop now; "": it may. A drained node has stopped its own replicas, so from then on RabbitMQ
+// calls each of their queues critical: what counts is that all others run.
+std::string RestartDanger(const MemberFacts& f) {
+  if (f.draining) return f.running.size() < f.nodes.size() ? "another member went down" : "";
+  if (!f.nodes.empty() && f.nodes.size() < kFewestForQuorum) return "";
+  if (!f.critical_known) return "does not know which queues need it";
+  return f.critical.empty() ? "" : absl::StrCat(f.critical[0], " needs it now");
+}
+
+// Its part of a restart for which it has the token. Nothing: no token.
+std::optional<Act> WithToken(const MemberInput& o) {
+  const MemberFacts& f = o.facts;
+  const std::optional<Token>& t = o.cluster_plan->token;
+  if (!t || t->phase != TokenPhase::kGranted || t->name != f.name || t->disk != f.disk || t->start != f.start)
+    return std::nullopt;
+  // A token without a request heals a partition. The node sees no peer to hand its queues to, so it does not drain.
+  if (t->request_id.empty())
+    return Make(Kind::kStop, "token.stop", "was on the minority side of a partition: restarts");
+  if (t->request_id != f.request_id) return std::nullopt;
+  // Since it was granted somebody else went down.
+  const std::string danger = f.ready() ? RestartDanger(f) : "";
+  if (!danger.empty())
+    return Make(Kind::kRetryRequest, "token.critical",
+                absl::StrCat("has the restart token, but ", danger, ": asks again"));
+  if (f.ready() && !f.draining) return Make(Kind::kDrain, "token.drain", "has the restart token; drains");
+  if (f.ready() && f.leads > 0 && o.draining_for < kDrainTime)
+    return Rest("token.draining", absl::StrCat("has the restart token; drains, and still leads ", f.leads,
+                                               f.leads == 1 ? " queue" : " queues"));
+  // When another member goes down meanwhile it asks again (above) and serves until that one is back.
+  if (f.ready() && f.wants(RestartKind::kDrain))
+    return Rest("token.hold", "is drained on request: takes no clients until `mainstay unfence`");
+  return Make(Kind::kStop, "token.stop", "has the restart token, and is drained: stops");
+}
+
+std::optional<Act> WhileRemoved(const MemberInput& o) {
+  const MemberFacts& f = o.facts;
+  const std::optional<Removal>& r = o.cluster_plan->removal;
+  if (!r || r->name != f.name) return std::nullopt;
+  if (!r->id.empty() && r->id == f.declined) {
+    const char* const sentence = "stays a member: the removal was cancelled";
+    // It had stopped already, but for its process.
+    return f.broker == Broker::kPaused ? Make(Kind::kStop, "removal.back", sentence)
+                                       : Rest("removal.back", sentence);
+  }
+  if (r->step >= RemovalStep::kStop && o.cluster_plan->LeavesPair())
+    return f.ready()
+               ? Make(Kind::kStopApp, "removal.stop", "its replicas are elsewhere: stops serving permanently")
+               : Rest("removal.leave", "has stopped; its process ends when the other member goes on alone");
+  if (r->step >= RemovalStep::kStop)
+    return Make(Kind::kStop, "removal.stop", "its replicas are elsewhere: stops permanently");
+  // Not before the step says so: with fewer than three replicas a queue needs this one until it has another.
+  if (r->step == RemovalStep::kDrain && f.ready() && !f.draining)
+    return Make(Kind::kDrain, "removal.drain", "is being removed from the cluster: drains");
+  return Rest("removal.wait",
+              absl::StrCat("is being removed from the cluster, replicas first; `mainstay unfence ", f.name,
+                           "` cancels that"));
+}
+
+Act WhileRunning(const MemberInput& o) {
+  const MemberFacts& f = o.facts;
+  if (!o.cluster_plan) return Rest("run", "runs");
+  const ClusterPlan& m = *o.cluster_plan;
+  // One of the others went on alone (a forced boot): a majority that has its data would be a second cluster.
+  if ((f.khepri || f.broker == Broker::kPaused) && m.Forgotten(f.name, f.disk) && !Mine(o, m.Find(f.name))) {
+    Act out =
+        Make(Kind::kStop, "forgotten.stop", "was removed from the cluster while it ran or started: stops");
+    out.in_service = false;
+    return out;
+  }
+  if (f.ready() && !m.cluster_id.empty() && !f.cluster_id.empty() && f.cluster_id != m.cluster_id) {
+    if (SameMembers(o))
+      return Make(Kind::kSetIdentity, "identity",
+                  absl::StrCat("imported definitions changed its cluster id to ", f.cluster_id,
+                               ": resetting it to ", m.cluster_id));
+    Act out = Unconfirmed(o)
+                  ? Make(Kind::kStop, "stray.stop", "came up in a cluster of its own: stops")
+                  : Rest("second",
+                         absl::StrCat("belongs to cluster ", f.cluster_id, ", while ", m.cluster_id,
+                                      " is on record: it gets no clients; decide which of its data to keep"));
+    out.in_service = false;
+    return out;
+  }
+  if (std::optional<Act> act = WhileRemoved(o)) return *act;
+  if (std::optional<Act> act = WithToken(o)) return *act;
+  if (Forced(o) && !o.forced && (f.broker == Broker::kStarting || f.minority))
+    return Make(Kind::kForceBoot, "start.forced", "forced boot: continues without waiting for other members");
+  if (!f.ready()) return Rest("run", absl::StrCat("is ", ToString(f.broker)));
+  if (Forced(o) && !o.queues_alone && f.khepri && f.nodes.size() == 1)
+    return Make(Kind::kQueuesAlone, "queues.alone",
+                "forced boot: its quorum queues continue with the local replicas");
+  if (!m.cluster_id.empty() && f.cluster_id == m.cluster_id && f.marker != m.cluster_id) {
+    Act out = Make(Kind::kMark, "mark", "has joined the recorded cluster: its data are kept from now on");
+    out.marker = m.cluster_id;
+    return out;
+  }
+  if (f.draining && o.drained_here)
+    return Make(Kind::kRevive, "revive", "no longer needs to be drained: serves again");
+  return Rest("run", "runs");
+}
+
+}  // namespace
+
+const char* ToString(Act::Kind kind) {
+  switch (kind) {
+    case Kind::kNothing:
+      return "nothing";
+    case Kind::kStart:
+      return "start";
+    case Kind::kStop:
+      return "stop";
+    case Kind::kStopApp:
+      return "stop_app";
+    case Kind::kDrain:
+      return "drain";
+    case Kind::kRevive:
+      return "revive";
+    case Kind::kWipe:
+      return "wipe";
+    case Kind::kMark:
+      return "mark";
+    case Kind::kRetryRequest:
+      return "rewish";
+    case Kind::kForceBoot:
+      return "force_boot";
+    case Kind::kQueuesAlone:
+      return "queues_alone";
+    case Kind::kSetIdentity:
+      return "set_identity";
+  }
+  return "";
+}
+
+Act Decide(const MemberInput& own) {
+  if (own.facts.broker == Broker::kUnknown)
+    return Rest("unknown",
+                "the broker's process does not answer: the agent takes no action; check the broker's log");
+  return own.facts.broker == Broker::kStopped ? WhileStopped(own) : WhileRunning(own);
+}
+
+}  // namespace mainstay::rabbitmq::cluster

@@ -1,0 +1,138 @@
+// Cluster formation: which node creates the cluster, and how a lost cluster plan is rebuilt.
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/rabbitmq/cluster/plan/plan_case.h"
+
+namespace mainstay::rabbitmq::cluster {
+namespace {
+
+std::vector<std::string> Unheard(const View& v) {
+  std::vector<std::string> out;
+  for (const MemberFacts& f : v.members)
+    if (!f.heard) out.push_back(f.name);
+  return out;
+}
+
+std::vector<std::string> WithData(const View& v) {
+  std::vector<std::string> out;
+  for (const MemberFacts& f : v.members)
+    if (f.heard && !f.blank) out.push_back(f.name);
+  return out;
+}
+
+// A running cluster, as those of its members see it that are ready.
+struct RunningCluster {
+  size_t ready = 0;
+  std::vector<std::string> nodes;
+};
+
+std::map<std::string, RunningCluster> ClustersOf(const View& v) {
+  std::map<std::string, RunningCluster> out;
+  for (const MemberFacts& f : v.members) {
+    if (!f.ready() || f.cluster_id.empty()) continue;
+    RunningCluster& seen = out[f.cluster_id];
+    ++seen.ready;
+    for (const std::string& n : f.nodes)
+      if (!Contains(seen.nodes, n)) seen.nodes.push_back(n);
+  }
+  return out;
+}
+
+// The cluster plan of a cluster that runs, without knowing what was under way: repairs start over from what is
+// seen, a token is gone (and nobody is granted one before all are healthy).
+ClusterPlan Adopted(const View& v, const std::string& id, const RunningCluster& seen, int64_t epoch) {
+  ClusterPlan out;
+  out.epoch = epoch;
+  out.cluster_id = id;
+  for (const MemberFacts& f : v.members) {
+    if (!Contains(seen.nodes, f.node)) continue;
+    MemberEntry e{.name = f.name, .node = f.node};
+    // Of the others the disk is not known: a blank one lost it, one with data is learned when it is seen.
+    if (f.heard && !f.blank && (f.cluster_id == id || f.marker == id)) e.disk = f.disk;
+    if (f.ready() && f.cluster_id == id) e.start = f.start;
+    out.members.push_back(std::move(e));
+  }
+  std::sort(out.members.begin(), out.members.end(),
+            [](const auto& a, const auto& b) { return a.name < b.name; });
+  out.rebalance_due = true;
+  return out;
+}
+
+Step Propose(const View& v, int64_t epoch, const char* row) {
+  ClusterPlan next;
+  next.epoch = epoch;
+  next.bootstrap = Bootstrap{.name = v.self, .disk = v.Find(v.self)->disk, .nonce = v.nonce};
+  return Record(row,
+                absl::StrCat("every member is blank: ", v.self,
+                             " will create the cluster once all have confirmed that"),
+                std::move(next));
+}
+
+}  // namespace
+
+Step PlanFromScratch(const View& view, int64_t epoch) {
+  const std::vector<std::string> unheard = Unheard(view);
+  const std::map<std::string, RunningCluster> clusters = ClustersOf(view);
+  if (!clusters.empty()) {
+    const auto best = std::max_element(clusters.begin(), clusters.end(), [](const auto& a, const auto& b) {
+      return std::make_pair(a.second.ready, a.second.nodes.size()) <
+             std::make_pair(b.second.ready, b.second.nodes.size());
+    });
+    if (!unheard.empty() && best->second.ready * 2 <= view.members.size())
+      return Wait("adopt.wait",
+                  absl::StrCat("a cluster runs and nothing is on record: waits for ",
+                               absl::StrJoin(unheard, ", "), ", which may belong to a larger one"));
+    return Record("adopt",
+                  absl::StrCat("nothing is on record, cluster ", best->first, " runs with ",
+                               best->second.ready, " ready members: puts it on record"),
+                  Adopted(view, best->first, best->second, epoch));
+  }
+  const std::vector<std::string> data = WithData(view);
+  if (!data.empty())
+    return Wait("adopt.boot", absl::StrCat("nothing is on record, and ", absl::StrJoin(data, ", "),
+                                           " have data: waits until they are up. ", BootPlan(view)));
+  if (!unheard.empty())
+    return Wait(
+        "found.wait",
+        absl::StrCat("blank: creates no cluster until every member is known to be blank; unreachable: ",
+                     absl::StrJoin(unheard, ", ")));
+  if (view.Find(view.self) == nullptr)
+    return Wait("found.stranger", "this member is not listed in the configuration: creates no cluster");
+  return Propose(view, epoch, "found.propose");
+}
+
+Step PlanBootstrap(const Case& c) {
+  if (!c.m.bootstrap) return PlanFromScratch(c.v, c.v.epoch);
+  const Bootstrap& fo = *c.m.bootstrap;
+  const MemberFacts* f = c.v.Find(fo.name);
+  const bool blank_elsewhere = f == nullptr || (f->heard && f->blank && f->disk != fo.disk);
+  const std::vector<std::string> data = WithData(c.v);
+  if (!fo.confirmed || blank_elsewhere) {
+    // Nobody acted on it, or what it made is gone.
+    if (!data.empty() || blank_elsewhere) return PlanFromScratch(c.v, c.v.epoch);
+    for (const MemberFacts& m : c.v.members) {
+      if (m.heard && m.seen_bootstrap == fo.nonce) continue;
+      return Wait("found.seen",
+                  absl::StrCat("waits until ", m.name, " has seen which member creates the cluster"));
+    }
+    ClusterPlan next = c.m;
+    next.bootstrap->confirmed = true;
+    return Record(
+        "found.confirm",
+        absl::StrCat("all members have confirmed that they are blank: ", fo.name, " creates the cluster"),
+        std::move(next));
+  }
+  if (f == nullptr || !f->ready() || f->cluster_id.empty() || f->disk != fo.disk)
+    return Wait("found.boot", absl::StrCat(fo.name, " creates the cluster; the others wait until it is up"));
+  ClusterPlan next;
+  next.epoch = c.m.epoch;
+  next.cluster_id = f->cluster_id;
+  next.members.push_back({.name = f->name, .node = f->node, .disk = f->disk, .start = f->start});
+  return Record("found.done", absl::StrCat(fo.name, " bootstrapped cluster ", f->cluster_id),
+                std::move(next));
+}
+
+}  // namespace mainstay::rabbitmq::cluster

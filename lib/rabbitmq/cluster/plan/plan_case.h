@@ -1,0 +1,92 @@
+// The inside of Plan: one question, and what its rows share. Only for plan*.cc.
+//
+// Thread rules: plain values that borrow the View and the ClusterPlan they were
+// made of. Errors: none; a check answers with what is wrong, "" is nothing.
+#ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_PLAN_CASE_H_
+#define MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_PLAN_CASE_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/rabbitmq/cluster/plan/plan.h"
+
+namespace mainstay::rabbitmq::cluster {
+
+struct Case {
+  const View& v;
+  const ClusterPlan& m;
+  const Settings& s;
+
+  const MemberFacts* Facts(const MemberEntry& e) const { return v.Find(e.name); }
+  const MemberFacts* Self() const { return v.Find(v.self); }
+  // Ready, in the cluster on record, on the disk on record.
+  bool Ready(const MemberEntry& e) const;
+  bool Usable(const MemberEntry& e) const;  // and not drained
+  const MemberEntry* SelfEntry() const { return m.Find(v.self); }
+  bool SelfUsable() const { return SelfEntry() != nullptr && Usable(*SelfEntry()); }
+  // Its disk is not the one on record, and blank: what was on it is gone.
+  bool Lost(const MemberEntry& e) const;
+  bool NeedsRepair(const MemberFacts& f) const;
+
+  // What keeps the cluster from being healthy: every member
+  // serves, and each sees all others. `but`: does not count.
+  std::string HealthProblem(const std::string& but = "") const;
+  // ---- plan_queues.cc: the queues with replicas ----
+  std::string QueuesUnknown() const;         // the sentence for a view without them
+  size_t Target(const QueueFacts& q) const;  // replicas that this queue or stream shall have
+  size_t Syncing() const;                    // queues that catch up
+  bool Orphan(const QueueFacts& q) const;    // all its replicas were on nodes that are no members any more
+  std::string MemberOf(const std::string& node) const;  // its name; that of the node if it is none
+  // What is missing: a leader, a replica, or what a replica has to catch up. `but`: what is missing on that
+  // node alone does not count.
+  std::string QueueTrouble(const std::string& but = "") const;
+  const OnlyCopies* CopiesOnlyOn(const std::string& node) const;  // null: not asked
+  // Queues that nobody can use while that node is down, whenever that is: they have fewer than 3 replicas.
+  std::vector<std::string> DownWith(const std::string& node) const;
+  struct MissingReplica {
+    const QueueFacts* queue;
+    std::string node;
+  };
+  // A queue with fewer replicas than it shall have, and a node for one more; `only`: on that member.
+  std::optional<MissingReplica> FindMissing(const std::string& only = "") const;
+  // A replica that a queue still counts on a node that is no member any more.
+  std::optional<MissingReplica> FindGhost() const;
+
+ private:
+  std::string Trouble(const QueueFacts& q, const std::string& but) const;
+};
+
+// "queue 'orders' in vhost '/'", "stream 'events' in vhost '/'".
+std::string NameOf(const QueueFacts& q);
+// The first three of them, and how many more.
+std::string Listed(const std::vector<std::string>& names);
+// What a queue does whose replicas on `where` are behind: "catches up on n2", or why that is unknown.
+std::string CatchesUp(const QueueFacts& q, const std::string& where);
+bool Contains(const std::vector<std::string>& list, const std::string& item);
+
+Step Wait(const char* row, std::string sentence);
+Step Refuse(std::string sentence);  // View::request
+Step Record(const char* row, std::string sentence, ClusterPlan next);
+Step Execute(Step::Kind kind, const char* row, std::string sentence, std::string node = "");
+Step AddReplica(const char* row, const Case::MissingReplica& missing);
+Step DeleteReplica(const char* row, std::string sentence, const Case::MissingReplica& where);
+
+// The rows, in the order in which they are asked. Nothing: not their business.
+Step PlanFromScratch(const View& view, int64_t epoch);  // plan_bootstrap.cc
+Step PlanBootstrap(const Case& c);                      // plan_bootstrap.cc
+std::optional<Step> AnswerRequest(const Case& c);       // plan_admin.cc
+Step AskRemoval(const Case& c, const Request& r);       // plan_removal.cc
+std::optional<Step> ContinueRemoval(const Case& c);     // plan_removal.cc
+std::optional<Step> BeginReinitialize(const Case& c);   // plan_removal.cc
+std::optional<Step> Learn(const Case& c);               // plan_members.cc
+std::optional<Step> Repairs(const Case& c);             // plan_members.cc
+std::optional<Step> KeepReplicas(const Case& c);        // plan_members.cc
+std::optional<Step> ContinueToken(const Case& c);       // plan_restart.cc
+std::optional<Step> GrantToken(const Case& c);          // plan_restart.cc
+std::optional<Step> HealPartition(const Case& c);       // plan_restart.cc
+std::optional<Step> RebalanceDue(const Case& c);        // plan_restart.cc
+
+}  // namespace mainstay::rabbitmq::cluster
+
+#endif  // MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_PLAN_CASE_H_

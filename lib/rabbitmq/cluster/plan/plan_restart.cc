@@ -1,0 +1,211 @@
+// Rolling restarts: the restart token lets one member go down at a time. Healing and rebalancing after a return.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/rabbitmq/cluster/plan/plan_case.h"
+
+namespace mainstay::rabbitmq::cluster {
+namespace {
+
+Step Drop(const Case& c, const char* row, std::string sentence) {
+  ClusterPlan next = c.m;
+  next.token.reset();
+  return Record(row, std::move(sentence), std::move(next));
+}
+
+Step Phase(const Case& c, TokenPhase phase, const char* row, std::string sentence) {
+  ClusterPlan next = c.m;
+  next.token->phase = phase;
+  return Record(row, std::move(sentence), std::move(next));
+}
+
+// What it was granted for is not to be any more. It may have been drained: its leaders are elsewhere.
+Step Unused(const Case& c, const MemberFacts& f) {
+  Step out = Drop(c, "token.unused", absl::StrCat(f.name, " withdrew its restart request"));
+  out.next->rebalance_due = true;
+  return out;
+}
+
+Step Grant(const Case& c, const MemberFacts& f, const std::string& request_id, const char* row,
+           std::string sentence) {
+  ClusterPlan next = c.m;
+  next.token = Token{.name = f.name, .disk = f.disk, .start = f.start, .request_id = request_id};
+  return Record(row, std::move(sentence), std::move(next));
+}
+
+// Why `f` may not go down now; "": it may.
+std::string Danger(const Case& c, const MemberFacts& f) {
+  const MemberEntry* e = c.m.Find(f.name);
+  if (e == nullptr || e->state != MemberState::kMember) return absl::StrCat(f.name, " is not a member yet");
+  // A broker that is down already takes nothing with it.
+  const std::string trouble = c.HealthProblem(c.Ready(*e) ? "" : f.name);
+  if (!trouble.empty() || !c.Ready(*e)) return trouble;
+  // What is wrong with its own replicas is no reason against a restart: it may be what cures them.
+  const std::string queues = c.QueueTrouble(f.node);
+  if (!queues.empty()) return queues;
+  if (c.m.members.size() < kFewestForQuorum) return "";
+  if (!f.critical_known) return absl::StrCat("it is not known which queues need ", f.name);
+  if (!f.critical.empty())
+    return absl::StrCat(f.critical[0], " would lose its quorum: too few of its other replicas run");
+  return "";
+}
+
+// Who waits for a turn; the leader itself last: its restart costs an election.
+std::vector<const MemberFacts*> Waiting(const Case& c) {
+  std::vector<const MemberFacts*> out;
+  for (const MemberFacts& f : c.v.members)
+    if (f.heard && !f.request_id.empty() && !f.start.empty() && f.restart_kind != RestartKind::kReinitialize)
+      out.push_back(&f);
+  std::stable_sort(out.begin(), out.end(),
+                   [&](auto* a, auto* b) { return (a->name == c.v.self) < (b->name == c.v.self); });
+  return out;
+}
+
+// Whom its absence hurts, in words: waiting longer would change nothing about it.
+std::string Needed(const Case& c, const MemberFacts& f) {
+  const std::vector<std::string> down = c.DownWith(f.node);
+  if (down.empty() || c.m.members.size() < kFewestForQuorum)
+    return "the cluster is healthy, no queue needs it";
+  return absl::StrCat(Listed(down), " will be unavailable until it is back (fewer than 3 replicas)");
+}
+
+// Another member whose restart is all that is missing to be healthy again. Null: none.
+const MemberFacts* Cure(const Case& c, const std::string& but) {
+  for (const MemberFacts* f : Waiting(c))
+    if (f->name != but && Danger(c, *f).empty()) return f;
+  return nullptr;
+}
+
+// A member that is back keeps the token until the cluster is healthy, which a partitioned one never becomes by
+// waiting: the token passes to the minority side.
+std::optional<Step> PassToPartitioned(const Case& c) {
+  if (c.m.members.size() < kFewestForQuorum) return std::nullopt;
+  std::optional<Step> heal = HealPartition(c);
+  if (!heal || !heal->next) return std::nullopt;
+  return c.QueueTrouble(c.m.Find(heal->next->token->name)->node).empty() ? heal : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Step> ContinueToken(const Case& c) {
+  if (!c.m.token) return std::nullopt;
+  const Token& t = *c.m.token;
+  const MemberFacts* f = c.v.Find(t.name);
+  if (f == nullptr || !f->heard)
+    return Wait("token.silent",
+                absl::StrCat(t.name, " has the restart token and does not answer: nobody else may go down"));
+  const MemberEntry* e = c.m.Find(t.name);
+  if (e == nullptr || c.Lost(*e) || (f->blank && f->broker == Broker::kStopped))
+    return Drop(c, "token.lost", absl::StrCat(t.name, " returned without its disk: its repair follows"));
+  if (t.phase == TokenPhase::kGranted) {
+    if (f->start == t.start && !t.request_id.empty() && f->request_id != t.request_id && f->ready() &&
+        !f->draining)
+      return Unused(c, *f);
+    if (f->start == t.start && f->ready() && f->draining && f->wants(RestartKind::kDrain))
+      return Wait(
+          "token.hold",
+          absl::StrCat(t.name, " is drained on request: no other member may go down until `mainstay unfence ",
+                       t.name, "`"));
+    if (f->start == t.start || !c.Usable(*e))
+      return Wait("token.out",
+                  absl::StrCat(t.name, " has the restart token (its broker is ", ToString(f->broker), ")"));
+    return Phase(c, TokenPhase::kReturned, "token.returned",
+                 absl::StrCat(t.name, " is back; its replicas catch up"));
+  }
+  for (const MemberFacts& o : c.v.members)
+    if (c.NeedsRepair(o) && !c.m.Forgotten(o.name, o.disk))
+      return Drop(c, "token.repair",
+                  absl::StrCat(t.name, " is back, and ", o.name, " lost its disk: its repair comes first"));
+  std::string trouble = c.HealthProblem();
+  if (trouble.empty()) trouble = c.QueueTrouble();
+  if (t.phase == TokenPhase::kReturned) {
+    if (std::optional<Step> heal = PassToPartitioned(c)) return heal;
+    // What is missing of replicas nobody adds while the token is out: it is given back, so that they are.
+    const bool missing = c.v.queues_known && c.HealthProblem().empty() && c.FindMissing().has_value();
+    if (missing)
+      return Drop(c, "token.missing",
+                  "all are back, replicas are missing: they are added before the next restart");
+    if (const MemberFacts* cure = trouble.empty() ? nullptr : Cure(c, t.name)) {
+      Step out =
+          Drop(c, "token.cure",
+               absl::StrCat(t.name, " is back, and the restart of ", cure->name, " may end this: ", trouble));
+      out.next->rebalance_due = true;
+      return out;
+    }
+    if (!trouble.empty())
+      return Wait(
+          "token.sync",
+          absl::StrCat(t.name, " is back; the token is kept until the cluster is healthy: ", trouble));
+    return Phase(c, TokenPhase::kRebalance, "token.whole",
+                 "the cluster is healthy again: queue leaders are rebalanced");
+  }
+  ClusterPlan next = c.m;
+  next.token.reset();
+  next.rebalance_due = false;
+  Step out = Execute(Step::Kind::kRebalance, "token.rebalance",
+                     absl::StrCat("the restart of ", t.name, " is over: queue leaders are rebalanced"));
+  out.next = std::move(next);
+  return out;
+}
+
+std::optional<Step> HealPartition(const Case& c) {
+  if (c.m.repair || c.m.removal) return std::nullopt;
+  std::vector<const MemberFacts*> cut;
+  for (const MemberEntry& e : c.m.members) {
+    if (!c.Ready(e)) return std::nullopt;  // first all must be back
+    if (!c.Facts(e)->partitions.empty()) cut.push_back(c.Facts(e));
+  }
+  if (cut.empty()) return std::nullopt;
+  // Each side names the other: whoever was cut off from more nodes was on the smaller side.
+  std::stable_sort(cut.begin(), cut.end(),
+                   [](auto* a, auto* b) { return a->partitions.size() > b->partitions.size(); });
+  if (cut[0]->partitions.size() * 2 < c.m.members.size())
+    return Wait("heal.person", absl::StrCat("the network was partitioned into sides of the same size: ",
+                                            cut[0]->name, " and ", absl::StrJoin(cut[0]->partitions, ", "),
+                                            "; choose the side to keep and run `rabbitmqctl stop` on each "
+                                            "member of the other: their agents start them again"));
+  return Grant(c, *cut[0], "", "heal.restart",
+               absl::StrCat(cut[0]->name,
+                            " was on the minority side of a partition: it restarts and syncs from the "
+                            "others; what was declared on it meanwhile is lost"));
+}
+
+std::optional<Step> GrantToken(const Case& c) {
+  const std::vector<const MemberFacts*> waiting = Waiting(c);
+  if (waiting.empty()) return std::nullopt;
+  if (c.m.repair || c.m.removal)
+    return Wait(
+        "token.busy",
+        absl::StrCat(waiting[0]->name, " waits for the restart token; a member is being added or removed"));
+  std::string danger;
+  for (const MemberFacts* f : waiting) {
+    const std::string of_this = Danger(c, *f);
+    if (danger.empty()) danger = of_this;
+    if (!of_this.empty()) continue;  // one that waits for another's restart does not hold that up
+    return Grant(
+        c, *f, f->request_id, "token.grant",
+        absl::StrCat(f->name, f->restart_kind == RestartKind::kDrain ? " may be drained" : " may restart",
+                     ": ", Needed(c, *f)));
+  }
+  // Not the last word: what is missing may be added (keep.grow) while it waits.
+  if (std::optional<Step> keep = KeepReplicas(c)) return keep;
+  return Wait("token.wait", absl::StrCat(waiting[0]->name, " waits for the restart token; ", danger));
+}
+
+std::optional<Step> RebalanceDue(const Case& c) {
+  if (!c.m.rebalance_due || c.m.token || c.m.repair || c.m.removal) return std::nullopt;
+  if (!c.HealthProblem().empty() || !c.QueueTrouble().empty()) return std::nullopt;
+  if (std::any_of(c.v.members.begin(), c.v.members.end(), [](const auto& f) { return f.heard && f.alarm; }))
+    return Wait("rebalance.alarm", "queue leaders are rebalanced when there is no alarm");
+  if (c.v.calm < c.s.quiet)
+    return Wait("rebalance.quiet", "queue leaders are rebalanced when nothing changed for a while");
+  ClusterPlan next = c.m;
+  next.rebalance_due = false;
+  Step out = Execute(Step::Kind::kRebalance, "rebalance",
+                     "a member returned and the cluster is stable: queue leaders are rebalanced");
+  out.next = std::move(next);
+  return out;
+}
+
+}  // namespace mainstay::rabbitmq::cluster

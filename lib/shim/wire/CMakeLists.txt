@@ -1,0 +1,1 @@
+mainstay_library(HEADER_ONLY NAME shim_wire)
