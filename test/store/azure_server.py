@@ -4,6 +4,7 @@
 It checks the shared key (the same in `keys`: {"account": base64}), the date (15 minutes), Content-MD5 and If-None-Match. A SAS token is good when its
 signature is the one in `keys`: {"sas": "..."}. Listings need a delimiter, have no "after" and go on by markers, at most 5000 entries a page.
 /TENANT/oauth2/v2.0/token is the token service, /metadata/ that of a machine; both hand out bearer tokens.
+`options`: {"hierarchical": true}: a folder stays until it is deleted itself; {"legal_hold": true}: no blob can be written again.
 """
 import base64
 import email.utils
@@ -19,12 +20,18 @@ from fake_storage import Refused
 
 SIGNED = ("content-encoding", "content-language", "content-length", "content-md5", "content-type", "date", "if-modified-since", "if-match",
           "if-none-match", "if-unmodified-since", "range")
+# What else a listing tells about each blob.
+PROPERTIES = ("<Creation-Time>Thu, 24 Dec 2026 00:15:00 GMT</Creation-Time><Etag>0x8DCBA9876543210</Etag><Content-Type>application/octet-stream</Content-Type>"
+              "<Content-Encoding /><Content-Language /><Content-CRC64 /><Content-MD5>1B2M2Y8AsgTpgAmY7PhCfg==</Content-MD5><Cache-Control />"
+              "<Content-Disposition /><BlobType>BlockBlob</BlobType><AccessTier>Hot</AccessTier><AccessTierInferred>true</AccessTierInferred>"
+              "<LeaseStatus>unlocked</LeaseStatus><LeaseState>available</LeaseState><ServerEncrypted>true</ServerEncrypted>")
 
 
 class Handler(fake_storage.Handler):
     KEYS = {"account": base64.b64encode(b"test-secret-of-azure").decode(), "sas": "signed-by-a-test+/="}
 
     bearers: dict[str, float] = {}  # and when they end
+    folders: set[str] = set()  # of a hierarchical namespace, with their "/"
 
     def new_token(self, written: type) -> None:
         token, life = "eyJ0" + secrets.token_urlsafe(200), self.storage.identity["life"]
@@ -82,29 +89,47 @@ class Handler(fake_storage.Handler):
         md5 = base64.b64encode(hashlib.md5(body).digest()).decode()
         if self.headers.get("x-ms-blob-type") != "BlockBlob":
             raise Refused(400, "MissingRequiredHeader")
-        if self.headers.get("Content-MD5", md5) != md5:
-            raise Refused(400, "Md5Mismatch")
+        if self.headers.get("Content-MD5") != md5:
+            raise Refused(400, "Md5Mismatch" if "Content-MD5" in self.headers else "MissingRequiredHeader")
         with storage.lock:
+            if name in storage.objects and storage.options.get("legal_hold"):
+                raise Refused(409, "BlobImmutableDueToLegalHold")
             if name in storage.objects and self.headers.get("If-None-Match") == "*" and not storage.ignore_conditions:
                 raise Refused(409, "BlobAlreadyExists")
             storage.objects[name] = (body, {"Content-MD5": md5, "x-ms-blob-type": "BlockBlob", "Last-Modified": self.date_time_string()})
+            if storage.options.get("hierarchical"):
+                self.folders.update(name[:i + 1] for i, c in enumerate(name) if c == "/")
         self.result = (201, b"", {})
 
-    def list(self, arguments: dict[str, str]) -> None:
-        prefix, delimiter, marker = arguments.get("prefix", ""), arguments.get("delimiter", ""), arguments.get("marker", "")
+    def delete(self, name: str, status: int = 202) -> None:
+        folder = name + "/"
         with self.storage.lock:
-            sizes = {n: f"<Last-Modified>{headers['Last-Modified']}</Last-Modified><Content-Length>{len(body)}</Content-Length>"
-                     for n, (body, headers) in self.storage.objects.items() if n.startswith(prefix)}
+            if folder in self.folders:
+                if any(n.startswith(folder) and n != folder for n in (*self.storage.objects, *self.folders)):
+                    raise Refused(409, "DirectoryIsNotEmpty")
+                self.folders.remove(folder)
+                self.result = (status, b"", {})
+                return
+        super().delete(name, status)
+
+    def entry(self, name: str, blob: tuple[bytes, dict[str, str]] | None) -> str:
+        kind = f"<ResourceType>{'file' if blob else 'directory'}</ResourceType>" if self.storage.options.get("hierarchical") else ""
+        if blob is None:
+            return f"<BlobPrefix><Name>{escape(name)}</Name>{f'<Properties>{kind}</Properties>' if kind else ''}</BlobPrefix>"
+        return (f"<Blob><Name>{escape(name)}</Name><Properties><Last-Modified>{blob[1]['Last-Modified']}</Last-Modified>{kind}"
+                f"<Content-Length>{len(blob[0])}</Content-Length>{PROPERTIES}</Properties><OrMetadata /></Blob>")
+
+    def list(self, arguments: dict[str, str]) -> None:
+        prefix, delimiter = arguments.get("prefix", ""), arguments.get("delimiter", "")
+        with self.storage.lock:
+            objects = {n: o for n, o in self.storage.objects.items() if n.startswith(prefix)}
+            folders = [n for n in self.folders if n.startswith(prefix) and n != prefix]
         entries = set()
-        for name in sizes:
+        for name in (*objects, *folders):
             end = name.find(delimiter, len(prefix)) if delimiter else -1
             entries.add(name if end < 0 else name[:end + 1])
-        first = base64.b64decode(marker).decode() if marker else ""
-        ordered = [entry for entry in sorted(entries) if entry >= first]
-        most = min(int(arguments.get("maxresults", 5000)), 5000)
-        blobs = "".join(f"<Blob><Name>{escape(e)}</Name><Properties>{sizes[e]}</Properties></Blob>"
-                        if e in sizes else f"<BlobPrefix><Name>{escape(e)}</Name></BlobPrefix>" for e in ordered[:most])
-        following = base64.b64encode(ordered[most].encode()).decode() if len(ordered) > most else ""
+        names, _, following = self.storage.page(sorted(entries), arguments.get("marker", ""), min(int(arguments.get("maxresults", 5000)), 5000))
+        blobs = "".join(self.entry(name, objects.get(name)) for name in names)
         self.result = (200, ('<?xml version="1.0" encoding="utf-8"?><EnumerationResults ContainerName="backups">'
                              f"{f'<Blobs>{blobs}</Blobs>' if blobs else '<Blobs />'}"
                              f"{f'<NextMarker>{following}</NextMarker>' if following else '<NextMarker />'}</EnumerationResults>").encode(), {})
@@ -137,7 +162,7 @@ class Handler(fake_storage.Handler):
         if self.command == "PUT":
             self.put(name, body)
         elif self.command == "DELETE":
-            self.delete(name, status=202)
+            self.delete(name)
         elif name:
             self.read(name)
         elif arguments.get("restype") == "container" and arguments.get("comp") == "list":

@@ -199,6 +199,8 @@ TEST_P(ObjectStoreTest, OneOfManyWritersWins) {
   const bool refuses = store_->RefusesOverwrites(In(20s)).value();
   if (GetParam() != "real") {
     EXPECT_EQ(refuses, GetParam() != "s3_overwrites");
+  } else if (const char* const overwrites = getenv("MAINSTAY_TEST_OVERWRITES")) {
+    EXPECT_EQ(refuses, absl::string_view(overwrites) != "true");
   }
   if (!refuses) GTEST_SKIP() << "this storage overwrites";
   std::vector<std::unique_ptr<ObjectStore>> stores;

@@ -5,17 +5,31 @@ POST /_control takes JSON, unsigned:
   ignore_conditions  true                       overwrites and says that all is well, as Garage does
   clock_offset       seconds                    its clock less the real one
   faults             ["503", "lost", ...]       one for each of the next requests: an HTTP code; "lost": done, never answered; "hang": 2 s of silence
-                                                first; "cut": half of the body; "flip": a wrong byte in it; "refuse": closed at once; "": none
+                                                first; "cut": half of the body; "flip": a wrong byte in it; "refuse": closed at once; "": none;
+                                                "400 Throttling": with that error; "drop": closed in the middle of the request's body
+  reject_conditions  501                        its answer to every PUT with a condition
+  tls                "PEM"                      a certificate and its key: the same port also speaks TLS
+  handshakes         ["close", "reset", ...]    one for each of the next TLS handshakes; "alert": an internal error
+  fill               {"prefix": "a/", "count": 9}   empty objects a/00000, a/00001, ...
+  empty_pages        3                          before each page of a listing so many without entries, as among delete markers
+  tokens             "none", "same"             a listing does not tell where its next page begins, or never gets on
+  options            {...}                      of one API
   forget             true                       an empty bucket
   identity           {"token": "...", ...}      of the services for credentials that the server also plays: "token" is the pod's that they accept,
                                                 "life" for how many seconds theirs are good, "machine": false: it has no identity
-and answers {"requests": [...], "objects": {name: size}}.
+and answers {"requests": [...], "objects": {name: size}}, of at most 1000 objects.
 """
 import argparse
+import base64
 import email.utils
 import http.server
+import itertools
 import json
+import socket
+import ssl
+import struct
 import sys
+import tempfile
 import threading
 import time
 from typing import Any, Callable
@@ -33,20 +47,42 @@ class Storage:
         self.faults: list[str] = []
         self.keys = keys
         self.ignore_conditions = False
+        self.reject_conditions = 0
+        self.tls: ssl.SSLContext | None = None
+        self.handshakes: list[str] = []
+        self.empty_pages = 0
+        self.tokens = ""
+        self.options: dict[str, Any] = {}
         self.clock_offset = 0.0
         self.before: Callable[[str, str], None] = lambda _verb, _path: None  # of a test in this process: may wait, or raise Refused
         self.identity: dict[str, Any] = {"token": "token-of-the-pod", "life": 3600, "machine": True}
 
     def control(self, wanted: dict[str, Any]) -> dict[str, Any]:
         with self.lock:
-            for name in ("keys", "ignore_conditions", "clock_offset", "faults"):
+            for name in ("keys", "ignore_conditions", "reject_conditions", "handshakes", "empty_pages", "tokens", "options", "clock_offset", "faults"):
                 if name in wanted:
                     setattr(self, name, wanted[name])
             self.identity.update(wanted.get("identity", {}))
             if wanted.get("forget"):
                 self.objects.clear()
+            if "tls" in wanted:
+                self.tls = tls_context(wanted["tls"])
+            for i in range(wanted.get("fill", {}).get("count", 0)):
+                self.objects[f"{wanted['fill']['prefix']}{i:05}"] = (b"", {"Last-Modified": email.utils.formatdate(usegmt=True)})
             seen, self.requests = self.requests, []
-            return {"requests": seen, "objects": {name: len(body) for name, (body, _) in self.objects.items()}}
+            return {"requests": seen, "objects": {name: len(body) for name, (body, _) in itertools.islice(self.objects.items(), 1000)}}
+
+    def page(self, names: list[str], token: str, most: int) -> tuple[list[str], bool, str]:
+        """Of sorted names: those of the page that `token` stands for, whether more follow, and the next token."""
+        empty, _, after = base64.b64decode(token.removeprefix("2!")).decode().partition(" ") if token else ("0", "", "")
+        names = [name for name in names if name > after]
+        if self.tokens == "same":
+            shown, following = [], "0 "
+        elif int(empty) < self.empty_pages:
+            shown, following = [], f"{int(empty) + 1} {after}"
+        else:
+            shown, following = names[:most], f"0 {names[most - 1]}" if len(names) > most else ""
+        return shown, bool(following), "2!" + base64.b64encode(following.encode()).decode() if following and self.tokens != "none" else ""
 
     def now(self) -> float:
         return time.time() + self.clock_offset
@@ -54,6 +90,15 @@ class Storage:
     def end(self) -> str:
         """When credentials end that are handed out now."""
         return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(self.now() + self.identity["life"]))
+
+
+def tls_context(pem: str) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    with tempfile.NamedTemporaryFile("w") as file:
+        file.write(pem)
+        file.flush()
+        context.load_cert_chain(file.name)
+    return context
 
 
 def as_s3(headers: dict[str, str]) -> str:
@@ -75,6 +120,24 @@ class Handler(http.server.BaseHTTPRequestHandler):
     storage: Storage
     KEYS: dict[str, str] = {}
     result: tuple[int, bytes, dict[str, str]]
+
+    def setup(self) -> None:
+        if self.storage.tls and self.request.recv(1, socket.MSG_PEEK) == b"\x16":
+            with self.storage.lock:
+                fault = self.storage.handshakes.pop(0) if self.storage.handshakes else ""
+            if fault:
+                self.break_handshake(fault)
+            self.request = self.storage.tls.wrap_socket(self.request, server_side=True)
+        super().setup()
+
+    def break_handshake(self, fault: str) -> None:
+        self.request.recv(65536)
+        if fault == "alert":
+            self.request.sendall(bytes([21, 3, 3, 0, 2, 2, 80]))
+        if fault == "reset":
+            self.request.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self.request.close()
+        raise ConnectionAbortedError(fault)
 
     def log_message(self, *_: Any) -> None:
         """Silent."""
@@ -132,33 +195,42 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 raise Refused(404, "BlobNotFound")
         self.result = (status, b"", {})
 
-    def list_bucket(self, arguments: dict[str, str], after: str) -> None:
-        """As S3 and Google answer."""
+    def list_bucket(self, arguments: dict[str, str], after: str, token: str, element: str) -> None:
+        """As S3 and Google answer. `element`: what the next token is called."""
         with self.storage.lock:
-            names = sorted(n for n in self.storage.objects if n.startswith(arguments.get("prefix", "")) and n > after)
-            sizes = {n: f"<LastModified>{as_s3(self.storage.objects[n][1])}</LastModified><Size>{len(self.storage.objects[n][0])}</Size>" for n in names}
-        most = min(int(arguments.get("max-keys", 1000)), 1000)
-        items = "".join(f"<Contents><Key>{escape(n)}</Key>{sizes[n]}<Owner><ID>x</ID></Owner></Contents>" for n in names[:most])
-        truncated = "true" if len(names) > most else "false"
+            objects = {n: o for n, o in self.storage.objects.items() if n.startswith(arguments.get("prefix", "")) and n > after}
+        names, more, following = self.storage.page(sorted(objects), token, min(int(arguments.get("max-keys", 1000)), 1000))
+        items = "".join(f"<Contents><Key>{escape(n)}</Key><LastModified>{as_s3(objects[n][1])}</LastModified><ETag>&quot;{'0' * 32}&quot;</ETag>"
+                        f"<ChecksumAlgorithm>CRC64NVME</ChecksumAlgorithm><ChecksumType>FULL_OBJECT</ChecksumType><Size>{len(objects[n][0])}</Size>"
+                        f"<Owner><ID>{'0' * 64}</ID></Owner><StorageClass>STANDARD</StorageClass></Contents>" for n in names)
         self.result = (200, ('<?xml version="1.0" encoding="UTF-8"?>\n<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">'
-                             f"<Name>{self.storage.bucket}</Name><IsTruncated>{truncated}</IsTruncated>{items}</ListBucketResult>").encode(), {})
+                             f"<Name>{self.storage.bucket}</Name>{f'<{element}>{following}</{element}>' if following else ''}"
+                             f"<IsTruncated>{str(more).lower()}</IsTruncated>{items}</ListBucketResult>").encode(), {})
 
     def handle_any(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        length = int(self.headers.get("Content-Length", 0))
+        body = self.rfile.read(length // 2)
         if self.path == "/_control":
+            body += self.rfile.read(length - len(body))
             self.answer(200, json.dumps(self.control(json.loads(body or b"{}"))).encode())
             return
         with self.storage.lock:
             ranged = f" {self.headers['Range']}" if "Range" in self.headers else ""
             self.storage.requests.append(f"{self.command} {self.path}{ranged}")
             fault = self.storage.faults.pop(0) if self.storage.faults else ""
+        if fault == "drop":
+            self.close_connection = True
+            return
+        body += self.rfile.read(length - len(body))
         self.result = (500, b"", {})
         try:
             if fault == "refuse":
                 self.close_connection = True
                 return
-            if fault.isdigit():
-                raise Refused(int(fault), "SlowDown" if fault == "503" else "InternalError")
+            if fault[:3].isdigit():
+                raise Refused(int(fault[:3]), fault[4:] or ("SlowDown" if fault == "503" else "InternalError"))
+            if self.storage.reject_conditions and ("If-None-Match" in self.headers or "x-goog-if-generation-match" in self.headers):
+                raise Refused(self.storage.reject_conditions, "NotImplemented")
             if fault == "hang":
                 time.sleep(2)
             self.storage.before(self.command, self.path)

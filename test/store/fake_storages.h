@@ -143,6 +143,20 @@ class FakeGcs : public FakeStorage {
   std::shared_ptr<const RsaKey> key_ = First();
 };
 
+class FakeProxy : public StorageProcess {
+ public:
+  // `endpoints`: of the fakes that it may connect to.
+  explicit FakeProxy(const std::vector<std::string>& endpoints) : StorageProcess("proxy_server.py") {
+    Json ports = Json::array();
+    for (const std::string& endpoint : endpoints) ports.push_back(net::ParseUrl(endpoint)->port);
+    Control({{"options", {{"ports", ports}}}});
+  }
+  // Asked for since the last look: "CONNECT HOST:PORT".
+  std::vector<std::string> Tunnels() const {
+    return Control(Json::object())["requests"].get<std::vector<std::string>>();
+  }
+};
+
 inline std::unique_ptr<FakeStorage> MakeFakeStorage(const std::string& kind) {
   if (kind == "gcs") return std::make_unique<FakeGcs>();
   if (kind == "azure" || kind == "azure_sas") return std::make_unique<FakeAzure>(kind == "azure_sas");

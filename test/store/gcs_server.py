@@ -126,7 +126,9 @@ class Handler(fake_storage.Handler):
             self.read(name)
         else:
             arguments = dict(urllib.parse.parse_qsl(query, keep_blank_values=True))
-            self.list_bucket(arguments, arguments.get("marker", ""))
+            marker = arguments.get("marker", "")  # a name, or what the page before said
+            after, token = ("", marker) if marker.startswith("2!") else (marker, "")
+            self.list_bucket(arguments, after, token, "NextMarker")
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
 
 It checks signature V4 with code of its own, the date (15 minutes), Content-MD5, SHA-256 and If-None-Match. Its keys are {"id": "secret"}.
 POST / is the Security Token Service (AssumeRoleWithWebIdentity), /latest/ a machine's metadata service (version 2),
-/v1/credentials the agent of EKS Pod Identity.
+/v1/credentials the agent of EKS Pod Identity. `options`: {"policy": {header: value}}, which every PUT must have.
 """
 import base64
 import hashlib
@@ -96,6 +96,8 @@ class Handler(fake_storage.Handler):
 
     def put(self, name: str, body: bytes) -> None:
         storage = self.storage
+        if any(self.headers.get(header) != value for header, value in storage.options.get("policy", {}).items()):
+            raise Refused(403, "AccessDenied", "explicit deny in a resource-based policy")
         payload = self.headers["x-amz-content-sha256"]
         if payload not in ("UNSIGNED-PAYLOAD", hashlib.sha256(body).hexdigest()):
             raise Refused(400, "XAmzContentSHA256Mismatch")
@@ -124,6 +126,8 @@ class Handler(fake_storage.Handler):
         bucket, _, name = urllib.parse.unquote(path)[1:].partition("/")
         if bucket != self.storage.bucket:
             raise Refused(404, "NoSuchBucket")
+        if self.command != "PUT" and "x-amz-server-side-encryption" in self.headers:
+            raise Refused(400, "InvalidArgument", "x-amz-server-side-encryption header is not supported for this operation.")
         if self.command == "PUT":
             self.put(name, body)
         elif self.command == "DELETE":
@@ -134,7 +138,7 @@ class Handler(fake_storage.Handler):
             arguments = dict(urllib.parse.parse_qsl(query, keep_blank_values=True))
             if arguments.get("list-type") != "2":
                 raise Refused(400, "InvalidArgument", "only ListObjectsV2")
-            self.list_bucket(arguments, arguments.get("start-after", ""))
+            self.list_bucket(arguments, arguments.get("start-after", ""), arguments.get("continuation-token", ""), "NextContinuationToken")
 
 
 def serve(bucket: str = "backups", port: int = 0, host: str = "127.0.0.1") -> fake_storage.Server:

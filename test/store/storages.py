@@ -43,6 +43,7 @@ class Storage:
     program = ""
     package = ""
     region = "us-east-1"
+    overwrites = False  # whatever the condition says
 
     def __init__(self, folder: pathlib.Path) -> None:
         self.folder = folder
@@ -128,6 +129,7 @@ class Garage(Storage):
     program = "garage"
     package = "garage"
     region = "garage"
+    overwrites = True
 
     def start(self) -> None:
         rpc = free_port()

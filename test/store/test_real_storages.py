@@ -22,7 +22,8 @@ def run(kind: type[storages.Storage]) -> bool:
         storage = kind(pathlib.Path(folder))
         try:
             storage.start()
-            environment = {**os.environ, "MAINSTAY_TEST_STORE": storage.url("some/prefix"), "MAINSTAY_TEST_KEYS": str(storage.keys)}
+            environment = {**os.environ, "MAINSTAY_TEST_STORE": storage.url("some/prefix"), "MAINSTAY_TEST_KEYS": str(storage.keys),
+                           "MAINSTAY_TEST_OVERWRITES": str(kind.overwrites).lower()}
             return subprocess.run([SUITE, "--gtest_filter=*ObjectStoreTest*", "--gtest_brief=1"], cwd=storages.ROOT, env=environment, check=False,
                                   timeout=300).returncode == 0
         finally:
