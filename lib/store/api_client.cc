@@ -16,19 +16,19 @@ namespace {
 
 constexpr int kMaxCorrections = 3;
 
-bool MayPass(int code, const StorageError& error) {
-  static const std::set<int> kCodes = {408, 429, 500, 502, 503, 504};
-  static const std::set<std::string> kErrors = {"RequestTimeout",   "BadDigest", "ConditionalRequestConflict",
-                                                "OperationAborted", "SlowDown",  "IncompleteBody",
-                                                "Md5Mismatch"};
-  return kCodes.count(code) != 0 || kErrors.count(error.code) != 0;
-}
-
-bool MayPass(const absl::Status& status) {
+bool IsPassing(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
 }
 
 }  // namespace
+
+bool MayPass(int code, const StorageError& error) {
+  static const std::set<int> kCodes = {408, 429, 500, 502, 503, 504};
+  static const std::set<std::string> kErrors = {
+      "RequestTimeout", "BadDigest",   "ConditionalRequestConflict", "OperationAborted",       "SlowDown",
+      "IncompleteBody", "Md5Mismatch", "ThrottlingException",        "KMS.ThrottlingException"};
+  return kCodes.count(code) != 0 || kErrors.count(error.code) != 0;
+}
 
 struct ApiClient::Tries {
   net::Backoff backoff{std::chrono::milliseconds(200), std::chrono::seconds(20)};
@@ -113,7 +113,7 @@ absl::StatusOr<net::HttpAnswer> ApiClient::Run(const Make& make, const Expected&
       const StorageError error = ParseError(answer->body);
       problem = Explain(*answer, error, what);
       const int clocks = tries.clock;
-      if (!MayPass(problem) && Corrected(*answer, error, &tries)) {
+      if (!IsPassing(problem) && Corrected(*answer, error, &tries)) {
         tries.used = *signed_by;
         if (tries.clock == clocks) tries.refused = problem;
         continue;
@@ -127,7 +127,7 @@ absl::StatusOr<net::HttpAnswer> ApiClient::Run(const Make& make, const Expected&
     }
     // A try just before the deadline has no chance, and must not hide what the storage said.
     if (absl::IsDeadlineExceeded(problem) && last_moment && !tries.last.ok()) return tries.last;
-    if (!MayPass(problem) || !Pause(pause, deadline)) return problem;
+    if (!IsPassing(problem) || !Pause(pause, deadline)) return problem;
     tries.last = problem;
   }
 }

@@ -19,6 +19,9 @@ namespace mainstay::store {
 using net::Content;
 using net::Sink;
 
+// Whether the same request may succeed later, after an answer of this HTTP code and error.
+bool MayPass(int code, const StorageError& error);
+
 class ApiClient {
  public:
   explicit ApiClient(std::unique_ptr<StorageApi> api);

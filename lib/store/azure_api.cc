@@ -46,8 +46,7 @@ class AzureApi : public StorageApi {
   std::pair<std::string, std::string> OnlyNew() const override { return {"If-None-Match", "*"}; }
   bool IsTaken(const net::HttpAnswer& answer) const override;
   std::string WrittenMd5(const net::HttpAnswer& answer) const override;
-  // Azure has no "after": `after` is a marker of the page before.
-  std::string ListTarget(const std::string& prefix, const std::string& after, size_t limit) const override;
+  std::string ListTarget(const PageQuery& page) const override;
   absl::StatusOr<std::string> Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) override;
   void Refused() override { token_.Forget(); }
   void Interrupt() override {
@@ -66,7 +65,8 @@ class AzureApi : public StorageApi {
 bool AzureApi::IsTaken(const net::HttpAnswer& answer) const {
   if (answer.code == 412) return true;
   const std::string code = answer.header("x-ms-error-code");
-  return answer.code == 409 && (code == "BlobAlreadyExists" || code == "BlobImmutableDueToPolicy");
+  return answer.code == 409 && (code == "BlobAlreadyExists" || code == "BlobImmutableDueToPolicy" ||
+                                code == "BlobImmutableDueToLegalHold");
 }
 
 // Of a part of a blob, Content-MD5 would be the part's.
@@ -77,11 +77,11 @@ std::string AzureApi::WrittenMd5(const net::HttpAnswer& answer) const {
   return absl::Base64Unescape(text, &md5) ? Hex(md5) : "";
 }
 
-std::string AzureApi::ListTarget(const std::string& prefix, const std::string& after, size_t limit) const {
+std::string AzureApi::ListTarget(const PageQuery& page) const {
   return absl::StrCat(absl::StripSuffix(place().server.path, "/"), "/", place().bucket,
-                      "?restype=container&comp=list&delimiter=%2F&maxresults=", limit,
-                      prefix.empty() ? "" : absl::StrCat("&prefix=", net::PercentEncode(prefix)),
-                      after.empty() ? "" : absl::StrCat("&marker=", net::PercentEncode(after)));
+                      "?restype=container&comp=list&delimiter=%2F&maxresults=", page.limit,
+                      page.prefix.empty() ? "" : absl::StrCat("&prefix=", net::PercentEncode(page.prefix)),
+                      page.token.empty() ? "" : absl::StrCat("&marker=", net::PercentEncode(page.token)));
 }
 
 absl::StatusOr<std::string> AzureApi::Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) {

@@ -9,7 +9,8 @@
 namespace mainstay::store {
 namespace {
 
-constexpr size_t kBlobPage = 5000;
+// Azure gives up to 5000, but an entry has about 670 bytes and its name, and an answer at most 2 MiB.
+constexpr size_t kBlobPage = 2000;
 constexpr size_t kMaxBookmarks = 8;
 // What is written before a marker meanwhile is missing in the next page: a listing takes no longer than this.
 constexpr Duration kBookmarkLife = std::chrono::seconds(30);
@@ -30,17 +31,22 @@ const AzureStore::Bookmark* AzureStore::FindBookmark(const std::string& prefix,
   return nullptr;
 }
 
+absl::StatusOr<FolderListing> AzureStore::ReadPage(const PageQuery& query, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text, FetchPage(query, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(FolderListing page, ParseFolderListing(text));
+  if (!page.next.empty() && page.next == query.token) return IncompleteListing();
+  if (page.hierarchical) hierarchical_ = true;
+  return page;
+}
+
 absl::Status AzureStore::WalkFolder(const std::string& prefix, Walk* walk) {
   const Bookmark* const bookmark = FindBookmark(prefix, walk->after);
   std::string marker = bookmark == nullptr ? "" : bookmark->marker;
-  const bool skips = bookmark == nullptr && walk->after > prefix;  // much may have to be passed over
+  bool skips = bookmark == nullptr && walk->after > prefix;  // much may have to be passed over
   do {
     const size_t size = skips ? kBlobPage : std::min(kBlobPage, walk->limit - walk->out.size());
-    ApiRequest request;
-    request.http.target = client().api().ListTarget(prefix, marker, size);
-    MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer,
-                              client().Run([&] { return request; }, nullptr, walk->deadline));
-    MAINSTAY_ASSIGN_OR_RETURN(const FolderListing page, ParseFolderListing(answer.body));
+    MAINSTAY_ASSIGN_OR_RETURN(const FolderListing page, ReadPage({prefix, "", marker, size}, walk->deadline));
+    const size_t before = walk->out.size();
     for (const ObjectInfo& entry : page.entries) {
       if (walk->out.size() >= walk->limit) return absl::OkStatus();
       if (entry.name.back() == '/') {
@@ -52,6 +58,7 @@ absl::Status AzureStore::WalkFolder(const std::string& prefix, Walk* walk) {
         Take(entry, &walk->out);
       }
     }
+    if (walk->out.size() == before) skips = true;
     marker = page.next;
     if (marker.empty() || page.entries.empty()) continue;
     bookmarks_.erase(std::remove_if(bookmarks_.begin(), bookmarks_.end(),
@@ -67,6 +74,19 @@ absl::StatusOr<std::vector<ObjectInfo>> AzureStore::List(const ListQuery& query,
   Walk walk{query.after.empty() ? "" : Key(query.after), query.limit, deadline, {}};
   if (query.limit > 0) MAINSTAY_RETURN_IF_ERROR(WalkFolder(Key(query.prefix), &walk));
   return std::move(walk.out);
+}
+
+absl::Status AzureStore::Delete(const std::string& name, MonoTime deadline) {
+  const absl::Status status = DeleteExisting(name, deadline);
+  if (!status.ok()) return absl::IsNotFound(status) ? absl::OkStatus() : status;
+  // The blob was there, so what stands above it are folders. Azure refuses to delete one that is not empty.
+  const auto refused = [](const net::HttpAnswer& a) { return a.code / 100 == 4; };
+  for (std::string folder = name; hierarchical_ && absl::StrContains(folder, '/');) {
+    folder.resize(folder.rfind('/'));
+    const auto answer = client().Run([&] { return ForObject("DELETE", folder); }, refused, deadline);
+    if (!answer.ok() || refused(*answer)) break;  // a folder that stays only costs time
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace mainstay::store

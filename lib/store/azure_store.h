@@ -16,6 +16,8 @@ class AzureStore : public RemoteStore {
  public:
   explicit AzureStore(std::unique_ptr<StorageApi> api) : RemoteStore(std::move(api)) {}
   absl::StatusOr<std::vector<ObjectInfo>> List(const ListQuery& query, MonoTime deadline) override;
+  // With a hierarchical namespace, also the folders that become empty: each would cost every listing a request.
+  absl::Status Delete(const std::string& name, MonoTime deadline) override;
 
  private:
   // Where the next page of a listing begins: the next call often asks for just that.
@@ -29,10 +31,12 @@ class AzureStore : public RemoteStore {
     MonoTime deadline;
     std::vector<ObjectInfo> out;
   };
+  absl::StatusOr<FolderListing> ReadPage(const PageQuery& query, MonoTime deadline);
   absl::Status WalkFolder(const std::string& prefix, Walk* walk);
   const Bookmark* FindBookmark(const std::string& prefix, const std::string& after) const;
 
   std::vector<Bookmark> bookmarks_;
+  bool hierarchical_ = false;  // a listing has shown it
 };
 
 }  // namespace mainstay::store

@@ -24,9 +24,11 @@ class GcsApi : public StorageApi {
   }
   std::pair<std::string, std::string> OnlyNew() const override { return {"x-goog-if-generation-match", "0"}; }
   std::string WrittenMd5(const net::HttpAnswer& answer) const override { return answer.header(kGcsMd5); }
-  std::string ListTarget(const std::string& prefix, const std::string& after, size_t limit) const override {
-    return absl::StrCat("/", place().bucket, "?max-keys=", limit, "&prefix=", net::PercentEncode(prefix),
-                        after.empty() ? "" : absl::StrCat("&marker=", net::PercentEncode(after)));
+  std::string ListTarget(const PageQuery& page) const override {
+    const std::string& marker = page.token.empty() ? page.after : page.token;
+    return absl::StrCat("/", place().bucket, "?max-keys=", page.limit,
+                        "&prefix=", net::PercentEncode(page.prefix),
+                        marker.empty() ? "" : absl::StrCat("&marker=", net::PercentEncode(marker)));
   }
   absl::StatusOr<std::string> Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) override {
     MAINSTAY_ASSIGN_OR_RETURN(std::string token,

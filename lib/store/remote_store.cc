@@ -14,6 +14,7 @@ namespace mainstay::store {
 namespace {
 
 constexpr size_t kListPage = 1000;
+constexpr size_t kSmallPage = 200;  // so many entries fit into an answer, whatever their names
 constexpr char kProbe[] = "overwrite-probe";
 
 // A digest of pieces.
@@ -40,6 +41,14 @@ class Hasher {
 absl::Status CheckName(const std::string& name) {
   if (IsObjectName(name)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("\"", name, "\" is not a valid object name"));
+}
+
+// Whether the answer to a conditional PUT may mean that the storage does not know the condition.
+bool MayRejectCondition(const net::HttpAnswer& answer) {
+  if (answer.code != 400) return answer.code == 501;
+  const StorageError error = ParseError(answer.body);
+  const bool credentials = absl::StrContains(error.code, "Token");  // ExpiredToken, InvalidToken, ...
+  return !credentials && !MayPass(answer.code, error);
 }
 
 }  // namespace
@@ -115,28 +124,37 @@ absl::Status RemoteStore::PutNew(const std::string& name, const Content& content
   return taken(answer) ? SameThere(name, content, md5, deadline) : absl::OkStatus();
 }
 
+absl::StatusOr<net::HttpAnswer> RemoteStore::PutProbe(bool only_new, MonoTime deadline) {
+  const std::string text = absl::StrCat(
+      "Mainstay writes this to learn whether the storage refuses to overwrite objects. ", RandomHex(8), "\n");
+  std::string md5;
+  MAINSTAY_ASSIGN_OR_RETURN(ApiRequest request, MakePut(kProbe, Content::OfText(text), &md5));
+  if (only_new) request.http.headers.push_back(client_.api().OnlyNew());
+  const ApiClient::Expected expected = [&](const net::HttpAnswer& a) {
+    return client_.api().IsTaken(a) || (only_new && MayRejectCondition(a));
+  };
+  return client_.Run([&] { return request; }, expected, deadline);
+}
+
 absl::StatusOr<bool> RemoteStore::RefusesOverwrites(MonoTime deadline) {
-  if (refuses_) return *refuses_;
   // From the second time on, one request is enough: the object stays.
-  for (int attempt = 0; attempt < 2; ++attempt) {
-    const std::string text =
-        absl::StrCat("Mainstay writes this to learn whether the storage refuses to overwrite objects. ",
-                     RandomHex(8), "\n");
-    std::string md5;
-    MAINSTAY_ASSIGN_OR_RETURN(ApiRequest request, MakePut(kProbe, Content::OfText(text), &md5));
-    request.http.headers.push_back(client_.api().OnlyNew());
-    const auto unknown = [](const net::HttpAnswer& a) { return a.code == 400 || a.code == 501; };
-    const ApiClient::Expected expected = [&](const net::HttpAnswer& a) {
-      return client_.api().IsTaken(a) || unknown(a);
-    };
-    MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer,
-                              client_.Run([&] { return request; }, expected, deadline));
-    if (client_.api().IsTaken(answer)) refuses_ = true;
-    if (unknown(answer)) refuses_ = false;
-    if (refuses_) return *refuses_;
+  bool written = false, rejected = false;
+  while (!refuses_) {
+    MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer, PutProbe(true, deadline));
+    if (client_.api().IsTaken(answer)) {
+      refuses_ = true;
+    } else if (answer.code / 100 == 2) {
+      if (written) refuses_ = false;
+    } else if (rejected) {
+      refuses_ = false;
+    } else {
+      // The condition is to blame only if the PUT succeeds without it, and then fails with it again.
+      MAINSTAY_RETURN_IF_ERROR(PutProbe(false, deadline).status());
+      rejected = true;
+    }
+    written = true;
   }
-  refuses_ = false;
-  return false;
+  return *refuses_;
 }
 
 absl::Status RemoteStore::Get(const std::string& name, const Range& range, const Sink& sink,
@@ -171,20 +189,39 @@ absl::Status RemoteStore::Get(const std::string& name, const Range& range, const
     return absl::FailedPreconditionError(absl::StrCat(Describe(), " cannot read a part of an object"));
   const std::string written = client_.api().WrittenMd5(answer);
   if (!checked || written.empty() || written == Hex(md5.Finish())) return absl::OkStatus();
-  return absl::DataLossError(
-      absl::StrCat(name, " in ", Describe(), " is damaged: it has another MD5 than when it was written"));
+  return absl::DataLossError(absl::StrCat(name, " in ", Describe(),
+                                          " is damaged: its MD5 checksum does not match the one stored at "
+                                          "upload; use another backup, or an earlier version of the object"));
+}
+
+absl::StatusOr<std::string> RemoteStore::FetchPage(PageQuery page, MonoTime deadline) {
+  for (;;) {
+    page.limit = std::min(page.limit, max_page_);
+    ApiRequest request;
+    request.http.target = client_.api().ListTarget(page);
+    absl::StatusOr<net::HttpAnswer> answer = client_.Run([&] { return request; }, nullptr, deadline);
+    if (answer.ok()) return std::move(answer->body);
+    if (!absl::IsResourceExhausted(answer.status()) || page.limit <= kSmallPage) return answer.status();
+    max_page_ = page.limit / 2;
+  }
+}
+
+absl::Status RemoteStore::IncompleteListing() const {
+  return absl::FailedPreconditionError(
+      absl::StrCat(Describe(),
+                   " returned an incomplete listing without a new token for the next page; check the storage "
+                   "and any gateway in front of it"));
 }
 
 absl::StatusOr<std::vector<ObjectInfo>> RemoteStore::List(const ListQuery& query, MonoTime deadline) {
   std::vector<ObjectInfo> out;
   std::string after = query.after.empty() ? "" : Key(query.after);
+  std::string token;
   while (out.size() < query.limit) {
-    ApiRequest request;
-    request.http.target =
-        client_.api().ListTarget(Key(query.prefix), after, std::min(query.limit, kListPage));
-    MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer,
-                              client_.Run([&] { return request; }, nullptr, deadline));
-    MAINSTAY_ASSIGN_OR_RETURN(const Listing page, ParseListing(answer.body));
+    MAINSTAY_ASSIGN_OR_RETURN(
+        const std::string text,
+        FetchPage({Key(query.prefix), after, token, std::min(query.limit, kListPage)}, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Listing page, ParseListing(text));
     for (const ObjectInfo& object : page.objects) {
       if (object.name <= after) {
         return absl::FailedPreconditionError(absl::StrCat(
@@ -193,15 +230,21 @@ absl::StatusOr<std::vector<ObjectInfo>> RemoteStore::List(const ListQuery& query
       after = object.name;
       if (out.size() < query.limit) Take(object, &out);
     }
-    if (!page.truncated || page.objects.empty()) break;
+    if (!page.truncated) break;
+    // A page may be empty, as among delete markers: then only the token leads on.
+    if (page.objects.empty() && (page.next.empty() || page.next == token)) return IncompleteListing();
+    token = page.next;
   }
   return out;
 }
 
-absl::Status RemoteStore::Delete(const std::string& name, MonoTime deadline) {
+absl::Status RemoteStore::DeleteExisting(const std::string& name, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CheckName(name));
-  const absl::Status status =
-      client_.Run([&] { return ForObject("DELETE", name); }, nullptr, deadline).status();
+  return client_.Run([&] { return ForObject("DELETE", name); }, nullptr, deadline).status();
+}
+
+absl::Status RemoteStore::Delete(const std::string& name, MonoTime deadline) {
+  const absl::Status status = DeleteExisting(name, deadline);
   return absl::IsNotFound(status) ? absl::OkStatus() : status;
 }
 

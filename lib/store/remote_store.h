@@ -11,6 +11,7 @@
 #ifndef MAINSTAY_LIB_STORE_REMOTE_STORE_H_
 #define MAINSTAY_LIB_STORE_REMOTE_STORE_H_
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,10 +41,18 @@ class RemoteStore : public ObjectStore {
   std::string Key(const std::string& name) const;
   // Takes an object of a listing into `out` when it is one of ours, by our name.
   void Take(ObjectInfo object, std::vector<ObjectInfo>* out) const;
+  // The text of one page, which may have fewer entries than were asked for.
+  absl::StatusOr<std::string> FetchPage(PageQuery page, MonoTime deadline);
+  // For a storage that has more entries, but no way to them.
+  absl::Status IncompleteListing() const;
+  // NotFound where the storage says that nothing was there.
+  absl::Status DeleteExisting(const std::string& name, MonoTime deadline);
+  ApiRequest ForObject(const char* method, const std::string& name) const;
   ApiClient& client() { return client_; }
 
  private:
-  ApiRequest ForObject(const char* method, const std::string& name) const;
+  // With the condition, or without.
+  absl::StatusOr<net::HttpAnswer> PutProbe(bool only_new, MonoTime deadline);
   absl::StatusOr<ApiRequest> MakePut(const std::string& name, const Content& content, std::string* md5) const;
   // Ok: the same content is there. NotFound: nothing is.
   absl::Status SameThere(const std::string& name, const Content& content, const std::string& md5,
@@ -51,6 +60,7 @@ class RemoteStore : public ObjectStore {
 
   ApiClient client_;
   std::optional<bool> refuses_;
+  size_t max_page_ = SIZE_MAX;  // entries; lowered when a page is longer than an answer may be
 };
 
 }  // namespace mainstay::store

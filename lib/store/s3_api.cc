@@ -21,7 +21,7 @@ class S3Api : public StorageApi {
   }
   std::pair<std::string, std::string> OnlyNew() const override { return {"If-None-Match", "*"}; }
   std::string WrittenMd5(const net::HttpAnswer& answer) const override { return answer.header(kS3Md5); }
-  std::string ListTarget(const std::string& prefix, const std::string& after, size_t limit) const override;
+  std::string ListTarget(const PageQuery& page) const override;
   absl::StatusOr<std::string> Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) override;
   std::string Advice(const net::HttpAnswer& answer, const StorageError& error) const override;
   std::string Credentials() const override { return options_.login->Describe(); }
@@ -34,11 +34,14 @@ class S3Api : public StorageApi {
   const S3Options options_;
 };
 
-std::string S3Api::ListTarget(const std::string& prefix, const std::string& after, size_t limit) const {
+std::string S3Api::ListTarget(const PageQuery& page) const {
   const std::string bucket = Bucket();
-  return absl::StrCat(bucket.empty() ? "/" : bucket, "?list-type=2&max-keys=", limit,
-                      "&prefix=", net::PercentEncode(prefix),
-                      after.empty() ? "" : absl::StrCat("&start-after=", net::PercentEncode(after)));
+  std::string target = absl::StrCat(bucket.empty() ? "/" : bucket, "?list-type=2&max-keys=", page.limit,
+                                    "&prefix=", net::PercentEncode(page.prefix));
+  if (!page.token.empty())
+    return absl::StrCat(target, "&continuation-token=", net::PercentEncode(page.token));
+  if (!page.after.empty()) return absl::StrCat(target, "&start-after=", net::PercentEncode(page.after));
+  return target;
 }
 
 absl::StatusOr<std::string> S3Api::Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) {

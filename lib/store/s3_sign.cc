@@ -3,10 +3,15 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
+#include <algorithm>
 #include <map>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 
@@ -26,6 +31,17 @@ std::string AmzDate(int64_t unix_ms) {
   for (const char c : FormatUtcSeconds(unix_ms))
     if (c != '-' && c != ':') out += c;
   return out;
+}
+
+// "b=2&a" -> "a=&b=2"
+std::string SortedQuery(absl::string_view query) {
+  std::vector<std::pair<std::string, std::string>> fields;
+  for (const absl::string_view field : absl::StrSplit(query, '&', absl::SkipEmpty())) {
+    std::pair<std::string, std::string> pair = absl::StrSplit(field, absl::MaxSplits('=', 1));
+    fields.push_back(std::move(pair));
+  }
+  std::sort(fields.begin(), fields.end());
+  return absl::StrJoin(fields, "&", absl::PairFormatter("="));
 }
 
 }  // namespace
@@ -58,7 +74,8 @@ void SignS3(const S3Keys& keys, const std::string& region, const std::string& ho
   }
   const size_t question = request->target.find('?');
   const std::string path = request->target.substr(0, question);
-  const std::string query = question == std::string::npos ? "" : request->target.substr(question + 1);
+  const std::string query =
+      question == std::string::npos ? "" : SortedQuery(request->target.substr(question + 1));
   const std::string canonical =
       absl::StrCat(request->method, "\n", path, "\n", query, "\n", lines, "\n", names, "\n", payload);
   const std::string scope = absl::StrCat(day, "/", region, "/s3/aws4_request");

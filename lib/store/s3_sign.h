@@ -22,7 +22,7 @@ struct S3Keys {
 
 // Adds the headers x-amz-date, x-amz-content-sha256, x-amz-security-token and Authorization, which covers
 // every header that is there. `payload`: the body's SHA-256 in hexadecimal, or kUnsignedPayload. The query of
-// the target must be sorted and encoded already.
+// the target must be encoded already.
 void SignS3(const S3Keys& keys, const std::string& region, const std::string& host, int64_t unix_ms,
             const std::string& payload, net::HttpRequest* request);
 

@@ -27,6 +27,14 @@ struct Place {
   std::string url;     // "s3://bucket/a/b", for people
 };
 
+// One page of a listing, by whole names.
+struct PageQuery {
+  std::string prefix;
+  std::string after;  // names greater than this one; Azure has no such thing
+  std::string token;  // of the page before; it counts instead of `after`
+  size_t limit = 0;
+};
+
 // A request before it is signed.
 struct ApiRequest {
   net::HttpRequest http;
@@ -51,8 +59,8 @@ class StorageApi {
   virtual bool IsTaken(const net::HttpAnswer& answer) const { return answer.code == 412; }
   // The MD5 that an object was written with, in hexadecimal; "": the answer does not tell.
   virtual std::string WrittenMd5(const net::HttpAnswer& answer) const = 0;
-  // One page: names that begin with `prefix` and are greater than `after`. ParseListing reads the answer.
-  virtual std::string ListTarget(const std::string& prefix, const std::string& after, size_t limit) const = 0;
+  // ParseListing reads the answer; with Azure, ParseFolderListing.
+  virtual std::string ListTarget(const PageQuery& page) const = 0;
 
   // Adds the credentials, and returns what tells them from others, never to be shown.
   virtual absl::StatusOr<std::string> Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) = 0;

@@ -85,6 +85,8 @@ absl::StatusOr<Listing> ParseListing(absl::string_view xml) {
     out.objects.push_back(std::move(object));
   }
   out.truncated = Inner(*all, "IsTruncated") == "true";
+  out.next = XmlText(*all, "NextContinuationToken");
+  if (out.next.empty()) out.next = XmlText(*all, "NextMarker");
   return out;
 }
 
@@ -97,6 +99,7 @@ absl::StatusOr<FolderListing> ParseFolderListing(absl::string_view xml) {
   FolderListing out;
   at = 0;
   while (const std::optional<absl::string_view> item = Element(*all, "Blob", &at)) {
+    if (Inner(*item, "ResourceType") == "directory") continue;
     ObjectInfo object;
     object.name = Unescape(Inner(*item, "Name"));
     if (object.name.empty() || !absl::SimpleAtoi(Inner(*item, "Content-Length"), &object.size))
@@ -114,6 +117,7 @@ absl::StatusOr<FolderListing> ParseFolderListing(absl::string_view xml) {
   std::sort(out.entries.begin(), out.entries.end(),
             [](const ObjectInfo& a, const ObjectInfo& b) { return a.name < b.name; });
   out.next = Unescape(Inner(*all, "NextMarker"));
+  out.hierarchical = !Inner(*all, "ResourceType").empty();
   return out;
 }
 
@@ -124,8 +128,9 @@ StorageError ParseError(absl::string_view xml) {
   const std::optional<absl::string_view> error = Element(xml, "Error", &at);
   if (!error) return {};
   StorageError out{Unescape(Inner(*error, "Code")), Cut(Unescape(Inner(*error, "Message")), 200)};
-  const bool word = std::all_of(out.code.begin(), out.code.end(),
-                                [](char c) { return absl::ascii_isalnum(static_cast<unsigned char>(c)); });
+  const bool word = std::all_of(out.code.begin(), out.code.end(), [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '.';
+  });
   if (!word || out.code.size() > 64) return {};
   for (char& c : out.message)
     if (absl::ascii_iscntrl(static_cast<unsigned char>(c))) c = ' ';

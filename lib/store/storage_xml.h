@@ -15,6 +15,7 @@ namespace mainstay::store {
 struct Listing {
   std::vector<ObjectInfo> objects;  // whole keys, as the storage has them
   bool truncated = false;           // more follow
+  std::string next;                 // the token for the next page; "": there is none
 };
 // A ListBucketResult. InvalidArgument when it is none.
 absl::StatusOr<Listing> ParseListing(absl::string_view xml);
@@ -23,6 +24,7 @@ absl::StatusOr<Listing> ParseListing(absl::string_view xml);
 struct FolderListing {
   std::vector<ObjectInfo> entries;  // by name; one that ends with "/" is a folder
   std::string next;                 // where the next page begins; "": this is the last
+  bool hierarchical = false;        // an entry shows that the account has real folders
 };
 absl::StatusOr<FolderListing> ParseFolderListing(absl::string_view xml);
 

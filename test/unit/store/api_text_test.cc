@@ -47,6 +47,17 @@ TEST_F(AmazonsExamples, ListObjects) {
   EXPECT_THAT(Sign({.target = "/?max-keys=2&prefix=J"}),
               EndsWith("=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"));
 }
+TEST_F(AmazonsExamples, TheQueryIsSortedByName) {
+  EXPECT_EQ(Sign({.target = "/?prefix=J&max-keys=2"}), Sign({.target = "/?max-keys=2&prefix=J"}));
+  EXPECT_EQ(Sign({.target = "/?lifecycle"}), Sign({.target = "/?lifecycle="}));
+}
+
+TEST(S3Listing, HasTheTokenOfAmazonOrGoogle) {
+  for (const char* token : {"<ContinuationToken>old</ContinuationToken>"
+                            "<NextContinuationToken>a&amp;/=</NextContinuationToken>",
+                            "<Marker>old</Marker><NextMarker>a&amp;/=</NextMarker>"})
+    EXPECT_EQ(ParseListing(absl::StrCat("<ListBucketResult>", token, "</ListBucketResult>"))->next, "a&/=");
+}
 
 TEST(S3Listing, Reads) {
   const auto listing = ParseListing(
