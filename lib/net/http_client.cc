@@ -25,6 +25,14 @@ std::string Head(const HttpRequest& request, const std::string& host) {
   return out;
 }
 
+absl::Status ProxyRefusal(const std::string& who, const std::string& to, int code) {
+  const std::string text = absl::StrCat(who, " answers ", code, " to CONNECT ", to);
+  if (code == 408 || code == 429 || (code / 100 == 5 && code != 501))
+    return absl::UnavailableError(absl::StrCat(text, "; check that it can reach that address"));
+  return absl::FailedPreconditionError(
+      absl::StrCat(text, "; allow CONNECT to that address there", code == 407 ? ", without a login" : ""));
+}
+
 }  // namespace
 
 absl::Status Content::Read(uint64_t offset, size_t most, std::string* out) const {
@@ -72,7 +80,7 @@ absl::Status HttpClient::Explain(const IoStatus& io) const {
       return absl::DeadlineExceededError(text);
     case Io::kNotTrusted:
     case Io::kTlsFailed:
-      return absl::FailedPreconditionError(text);
+      return io.may_pass ? absl::UnavailableError(text) : absl::FailedPreconditionError(text);
     case Io::kClosed:
     case Io::kUnreachable:
       break;
@@ -80,19 +88,46 @@ absl::Status HttpClient::Explain(const IoStatus& io) const {
   return absl::UnavailableError(text);
 }
 
-IoStatus HttpClient::Open(MonoTime deadline, bool* reused) {
+absl::Status HttpClient::OpenTunnel(const Url& proxy, uint16_t port, MonoTime deadline) {
+  const std::string who = absl::StrCat("the proxy ", proxy.Authority());
+  const std::string to = Url{.host = options_.url.host, .port = port}.Authority();
+  const MonoTime until = Until(deadline);
+  IoStatus io = stream_.Connect(
+      {.host = proxy.host, .port = proxy.port, .connect_timeout = options_.connect_timeout}, nullptr, until);
+  bool sent = false;
+  if (io.ok()) io = stream_.Write(Head({.method = "CONNECT", .target = to}, to), until, &sent);
+  ResponseDecoder decoder(kMaxBodyBytes);
+  decoder.ExpectNoBody();
+  absl::Status decoded;  // the body of a refusal is an error here: then the code counts
+  while (io.ok() && decoded.ok() && !decoder.header_done()) {
+    std::string bytes;
+    io = stream_.Read(&bytes, until);
+    decoded = decoder.Feed(bytes);
+  }
+  if (!io.ok()) return Explain({io.io, absl::StrCat(who, ": ", io.text)});
+  if (decoder.header_done() && decoder.code() >= 300) return ProxyRefusal(who, to, decoder.code());
+  if (decoded.ok()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(who, ": ", decoded.message(), "; check that it is an HTTP proxy"));
+}
+
+absl::Status HttpClient::Open(MonoTime deadline, bool* reused) {
   *reused = open_ && BootClock().Now() < idle_since_ + kMaxIdle && stream_.LooksAlive();
   open_ = false;
-  if (*reused) return {};
+  if (*reused) return absl::OkStatus();
   const Url& url = options_.url;
   const bool tls = url.scheme == "https";
-  if (tls && options_.context == nullptr) return {Io::kTlsFailed, "no authorities were given for TLS"};
+  if (tls && options_.context == nullptr)
+    return Explain({Io::kTlsFailed, "no authorities were given for TLS"});
   StreamTarget target;
   target.host = target.server_name = url.host;
   const uint16_t usual = tls ? 443 : 80;
   target.port = url.port != 0 ? url.port : usual;
   target.connect_timeout = options_.connect_timeout;
-  return stream_.Connect(target, tls ? options_.context : nullptr, Until(deadline));
+  if (!options_.proxy)
+    return Explain(stream_.Connect(target, tls ? options_.context : nullptr, Until(deadline)));
+  MAINSTAY_RETURN_IF_ERROR(OpenTunnel(*options_.proxy, target.port, deadline));
+  return tls ? Explain(stream_.StartTls(target, options_.context, Until(deadline))) : absl::OkStatus();
 }
 
 absl::Status HttpClient::Write(const HttpRequest& request, MonoTime deadline, IoStatus* io) {
@@ -136,8 +171,7 @@ absl::StatusOr<HttpAnswer> HttpClient::Send(const HttpRequest& request, MonoTime
     bool reused = false;
     Exchange x(sink != nullptr);
     if (request.method == "HEAD") x.decoder.ExpectNoBody();
-    x.io = Open(deadline, &reused);
-    if (!x.io.ok()) return Explain(x.io);
+    MAINSTAY_RETURN_IF_ERROR(Open(deadline, &reused));
     MAINSTAY_RETURN_IF_ERROR(Write(request, deadline, &x.io));
     // A server may refuse in the middle of a body and close: its answer says why.
     const IoStatus written = x.io;

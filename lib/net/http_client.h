@@ -8,15 +8,17 @@
 // An answer of any code is an answer. Nothing is retried but, once, a request on a kept connection that the
 // server had closed meanwhile. Redirects are not followed.
 //
-// Errors: Unavailable (refused, closed, reset), DeadlineExceeded (the deadline, or nothing moved for
-// `stall_timeout`), FailedPrecondition (the server's certificate), Cancelled (Interrupt), InvalidArgument
-// (not HTTP), and what the sink or the file says. Thread rules: one thread at a time; Interrupt from any.
+// Errors: Unavailable (refused, closed, reset; also during the handshake), DeadlineExceeded (the deadline, or
+// nothing moved for `stall_timeout`), FailedPrecondition (the server's certificate, a proxy that refuses),
+// Cancelled (Interrupt), InvalidArgument (not HTTP), and what the sink or the file says.
+// Thread rules: one thread at a time; Interrupt from any.
 #ifndef MAINSTAY_LIB_NET_HTTP_CLIENT_H_
 #define MAINSTAY_LIB_NET_HTTP_CLIENT_H_
 
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -69,6 +71,7 @@ class HttpClient {
   struct Options {
     Url url;                           // https or http; of its path nothing is used
     std::shared_ptr<SSL_CTX> context;  // needed for https
+    std::optional<Url> proxy;          // with its port; every connection is then a tunnel (CONNECT)
     Duration connect_timeout = std::chrono::seconds(5);
     Duration stall_timeout = std::chrono::seconds(30);
   };
@@ -82,7 +85,8 @@ class HttpClient {
 
  private:
   struct Exchange;
-  IoStatus Open(MonoTime deadline, bool* reused);
+  absl::Status Open(MonoTime deadline, bool* reused);
+  absl::Status OpenTunnel(const Url& proxy, uint16_t port, MonoTime deadline);
   absl::Status Write(const HttpRequest& request, MonoTime deadline, IoStatus* io);
   absl::Status Read(int stream_code, MonoTime deadline, const Sink& sink, Exchange* x);
   absl::Status Explain(const IoStatus& io) const;

@@ -168,6 +168,13 @@ IoStatus Stream::Connect(const StreamTarget& target, const std::shared_ptr<SSL_C
   return last;
 }
 
+IoStatus Stream::StartTls(const StreamTarget& target, const std::shared_ptr<SSL_CTX>& context,
+                          MonoTime deadline) {
+  context_ = context;
+  peer_ = absl::StrCat(target.host, ":", target.port, " (through ", peer_, ")");
+  return Handshake(target, deadline);
+}
+
 IoStatus Stream::Handshake(const StreamTarget& target, MonoTime deadline) {
   ERR_clear_error();
   ssl_.reset(SSL_new(context_.get()));
@@ -183,6 +190,7 @@ IoStatus Stream::Handshake(const StreamTarget& target, MonoTime deadline) {
   if (!numeric) SSL_set_tlsext_host_name(ssl_.get(), target.server_name.c_str());
   for (;;) {
     ERR_clear_error();
+    errno = 0;
     const int rc = SSL_connect(ssl_.get());
     if (rc == 1) return {};
     const int error = SSL_get_error(ssl_.get(), rc);
@@ -193,9 +201,9 @@ IoStatus Stream::Handshake(const StreamTarget& target, MonoTime deadline) {
                 absl::StrCat("the certificate of ", peer_, " is not trusted for ", target.server_name, ": ",
                              X509_verify_cert_error_string(verdict))};
       }
-      IoStatus failed = Failed(error, "TLS handshake with");
-      if (failed.io == Io::kClosed) failed.io = Io::kTlsFailed;
-      return failed;
+      const bool internal = ERR_GET_REASON(ERR_peek_error()) == SSL_R_TLSV1_ALERT_INTERNAL_ERROR;
+      const IoStatus failed = Failed(error, "TLS handshake with");
+      return {Io::kTlsFailed, failed.text, internal || failed.io == Io::kClosed};
     }
     const IoStatus waited = Wait(error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT, deadline);
     if (!waited.ok()) return waited;

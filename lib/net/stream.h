@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -36,6 +37,11 @@ namespace mainstay::net {
 // A context for clients. `ca` empty: the system's authorities. `cert` and `key`: PEM, both or none.
 absl::StatusOr<std::shared_ptr<SSL_CTX>> MakeClientContext(const std::string& ca, const std::string& cert,
                                                            const std::string& key);
+// `context` then also trusts the authorities of `system`, a context made without `ca`. The certificates
+// are shared, not copied.
+void AddSystemAuthorities(SSL_CTX* context, SSL_CTX* system);
+// The first of the files that can be read and is not empty; "" when there is none. Apart for its test.
+std::string FirstBundle(const std::vector<std::string>& paths);
 
 enum class Io : uint8_t {
   kOk,
@@ -48,7 +54,8 @@ enum class Io : uint8_t {
 };
 struct IoStatus {
   Io io = Io::kOk;
-  std::string text;  // for people
+  std::string text;       // for people
+  bool may_pass = false;  // with kTlsFailed: the peer hung up, or reported trouble of its own
   bool ok() const { return io == Io::kOk; }
 };
 
@@ -70,6 +77,8 @@ class Stream {
 
   // `context` null: no TLS.
   IoStatus Connect(const StreamTarget& target, const std::shared_ptr<SSL_CTX>& context, MonoTime deadline);
+  // TLS on a plain connection that a proxy has made a tunnel to `target`.
+  IoStatus StartTls(const StreamTarget& target, const std::shared_ptr<SSL_CTX>& context, MonoTime deadline);
   // All of `bytes`. *sent: whether any of it may have left.
   IoStatus Write(absl::string_view bytes, MonoTime deadline, bool* sent);
   // While it is on, only full packets leave, not one for each TLS record.

@@ -3,6 +3,10 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstdlib>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
@@ -40,11 +44,24 @@ std::string Reason() {
   return buffer;
 }
 
-absl::Status AddAuthorities(SSL_CTX* context, const std::string& pem) {
-  if (pem.empty()) {
-    if (SSL_CTX_set_default_verify_paths(context) == 1) return absl::OkStatus();
-    return absl::FailedPreconditionError("the system's authorities cannot be read; install ca-certificates");
+// A static OpenSSL knows only where the system that built it keeps them. One bundle is enough: they are large.
+absl::Status LoadSystemAuthorities(SSL_CTX* context) {
+  bool good = SSL_CTX_set_default_verify_paths(context) == 1;
+  const bool chosen = std::getenv(X509_get_default_cert_file_env()) != nullptr ||
+                      std::getenv(X509_get_default_cert_dir_env()) != nullptr;
+  if (good && !chosen) {
+    const std::string usual = X509_get_default_cert_file();
+    const std::string bundle = FirstBundle({usual, "/etc/ssl/certs/ca-certificates.crt",
+                                            "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"});
+    if (!bundle.empty() && bundle != usual) good = SSL_CTX_load_verify_file(context, bundle.c_str()) == 1;
   }
+  ERR_clear_error();
+  if (good) return absl::OkStatus();
+  return absl::FailedPreconditionError("the system's authorities cannot be read; install ca-certificates");
+}
+
+absl::Status AddAuthorities(SSL_CTX* context, const std::string& pem) {
+  if (pem.empty()) return LoadSystemAuthorities(context);
   X509_STORE* const store = SSL_CTX_get_cert_store(context);
   const Bio bio = Memory(pem);
   int count = 0;
@@ -80,6 +97,25 @@ absl::Status UseClientCert(SSL_CTX* context, const std::string& cert_pem, const 
 }
 
 }  // namespace
+
+std::string FirstBundle(const std::vector<std::string>& paths) {
+  for (const std::string& path : paths) {
+    struct stat file {};
+    if (stat(path.c_str(), &file) == 0 && S_ISREG(file.st_mode) && file.st_size > 0 &&
+        access(path.c_str(), R_OK) == 0)
+      return path;
+  }
+  return "";
+}
+
+void AddSystemAuthorities(SSL_CTX* context, SSL_CTX* system) {
+  STACK_OF(X509)* const certs = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(system));
+  for (int i = 0; i < sk_X509_num(certs); ++i)
+    X509_STORE_add_cert(SSL_CTX_get_cert_store(context), sk_X509_value(certs, i));
+  sk_X509_pop_free(certs, &X509_free);
+  SSL_CTX_set_default_verify_dir(context);  // read on demand
+  ERR_clear_error();
+}
 
 absl::StatusOr<std::shared_ptr<SSL_CTX>> MakeClientContext(const std::string& ca, const std::string& cert,
                                                            const std::string& key) {

@@ -4,6 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
+#include <fstream>
+
 #include "test/unit/kube/fake_server.h"
 
 namespace mainstay::net {
@@ -125,6 +128,17 @@ TEST_F(HttpClientTest, Interrupt) {
   EXPECT_TRUE(absl::IsCancelled(client->Send({}, In(1min)).status()));
   other.join();
   EXPECT_TRUE(absl::IsCancelled(client->Send({}, In(1min)).status()));
+}
+
+TEST(SystemAuthorities, TheFirstBundleWithContentCounts) {
+  std::string dir = (std::filesystem::temp_directory_path() / "bundles.XXXXXX").string();
+  ASSERT_NE(mkdtemp(dir.data()), nullptr);
+  std::ofstream(dir + "/empty").flush();
+  std::ofstream(dir + "/one") << "1";
+  std::ofstream(dir + "/two") << "2";
+  EXPECT_EQ(FirstBundle({dir + "/missing", dir, dir + "/empty", dir + "/one", dir + "/two"}), dir + "/one");
+  EXPECT_EQ(FirstBundle({dir + "/missing"}), "");
+  std::filesystem::remove_all(dir);
 }
 
 }  // namespace
