@@ -39,7 +39,10 @@ struct ApiClient::Tries {
 };
 
 ApiClient::ApiClient(std::unique_ptr<StorageApi> api)
-    : api_(std::move(api)), http_({.url = api_->place().server, .context = api_->place().context}) {}
+    : api_(std::move(api)),
+      http_({.url = api_->place().server,
+             .context = api_->place().route.context,
+             .proxy = api_->place().route.proxy}) {}
 
 void ApiClient::Interrupt() {
   api_->Interrupt();

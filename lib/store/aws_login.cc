@@ -36,8 +36,7 @@ class FileLogin : public S3Login {
 // Keys that a service hands out for a while.
 class RenewedLogin : public S3Login {
  public:
-  RenewedLogin(const net::Url& endpoint, std::shared_ptr<SSL_CTX> context)
-      : service_(endpoint, std::move(context)) {}
+  RenewedLogin(const net::Url& endpoint, const Route& route) : service_(endpoint, route) {}
   absl::StatusOr<S3Keys> Get(MonoTime deadline) override {
     return keys_.Get([&](Duration* valid) { return Fetch(deadline, valid); });
   }
@@ -57,7 +56,7 @@ class RenewedLogin : public S3Login {
 class WebIdentityLogin : public RenewedLogin {
  public:
   explicit WebIdentityLogin(WebIdentity identity)
-      : RenewedLogin(identity.endpoint, identity.context), identity_(std::move(identity)) {}
+      : RenewedLogin(identity.endpoint, identity.route), identity_(std::move(identity)) {}
   std::string Describe() const override { return absl::StrCat("the role ", identity_.role); }
 
  private:
@@ -81,7 +80,7 @@ class WebIdentityLogin : public RenewedLogin {
 class PodIdentityLogin : public RenewedLogin {
  public:
   explicit PodIdentityLogin(PodIdentity identity)
-      : RenewedLogin(identity.endpoint, identity.context), token_file_(std::move(identity.token_file)) {}
+      : RenewedLogin(identity.endpoint, identity.route), token_file_(std::move(identity.token_file)) {}
   std::string Describe() const override { return "the role of this pod"; }
 
  private:
@@ -102,7 +101,7 @@ class PodIdentityLogin : public RenewedLogin {
 
 class AwsInstanceLogin : public RenewedLogin {
  public:
-  explicit AwsInstanceLogin(const net::Url& endpoint) : RenewedLogin(endpoint, nullptr) {}
+  explicit AwsInstanceLogin(const net::Url& endpoint) : RenewedLogin(endpoint, Route{}) {}
   std::string Describe() const override { return "the role of this machine"; }
 
  private:

@@ -10,6 +10,7 @@
 #include "lib/base/time.h"
 #include "lib/net/http_client.h"
 #include "lib/net/url.h"
+#include "lib/store/route.h"
 #include "lib/store/s3_sign.h"
 
 namespace mainstay::store {
@@ -31,7 +32,7 @@ std::unique_ptr<S3Login> MakeFileLogin(std::string dir);
 
 struct WebIdentity {
   net::Url endpoint;  // of the Security Token Service
-  std::shared_ptr<SSL_CTX> context;
+  Route route;
   std::string role;        // "arn:aws:iam::123456789012:role/backups"
   std::string token_file;  // read for each login
 };
@@ -40,7 +41,7 @@ std::unique_ptr<S3Login> MakeWebIdentityLogin(WebIdentity identity);
 // EKS Pod Identity: an agent on the node exchanges the pod's token for keys.
 struct PodIdentity {
   net::Url endpoint;  // with its path; without a host every login fails, and says why
-  std::shared_ptr<SSL_CTX> context;
+  Route route;
   std::string token_file;  // read for each login
 };
 std::unique_ptr<S3Login> MakePodIdentityLogin(PodIdentity identity);

@@ -16,7 +16,7 @@ constexpr char kAssertion[] = "urn:ietf:params:oauth:client-assertion-type:jwt-b
 class WorkloadLogin : public TokenLogin {
  public:
   explicit WorkloadLogin(AzureWorkload workload)
-      : workload_(std::move(workload)), service_(workload_.endpoint, workload_.context) {}
+      : workload_(std::move(workload)), service_(workload_.endpoint, workload_.route) {}
 
   absl::StatusOr<std::string> Fetch(MonoTime deadline, Duration* valid) override {
     if (workload_.tenant.empty() || workload_.client.empty()) {
@@ -46,7 +46,7 @@ class WorkloadLogin : public TokenLogin {
 class AzureInstanceLogin : public TokenLogin {
  public:
   AzureInstanceLogin(const net::Url& endpoint, std::string client)
-      : client_(std::move(client)), service_(endpoint, nullptr) {}
+      : client_(std::move(client)), service_(endpoint, Route{}) {}
 
   absl::StatusOr<std::string> Fetch(MonoTime deadline, Duration* valid) override {
     TokenService::Question question;

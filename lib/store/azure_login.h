@@ -7,13 +7,14 @@
 
 #include "lib/net/http_client.h"
 #include "lib/net/url.h"
+#include "lib/store/route.h"
 #include "lib/store/token_login.h"
 
 namespace mainstay::store {
 
 struct AzureWorkload {
   net::Url endpoint;  // https://login.microsoftonline.com
-  std::shared_ptr<SSL_CTX> context;
+  Route route;
   std::string tenant, client;  // of the application or managed identity
   std::string token_file;      // read for each login
 };

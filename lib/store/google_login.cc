@@ -23,8 +23,7 @@ constexpr int64_t kMaxSkewMs = 60'000;
 
 class GoogleFileLogin : public TokenLogin {
  public:
-  explicit GoogleFileLogin(GoogleOptions options)
-      : options_(std::move(options)), services_(options_.context) {}
+  explicit GoogleFileLogin(GoogleOptions options) : options_(std::move(options)), services_(options_.route) {}
 
   absl::StatusOr<std::string> Fetch(MonoTime deadline, Duration* valid) override;
   void Interrupt() override { services_.Interrupt(); }
@@ -119,7 +118,7 @@ absl::StatusOr<std::string> GoogleFileLogin::Impersonate(const std::string& url,
 
 class GoogleInstanceLogin : public TokenLogin {
  public:
-  explicit GoogleInstanceLogin(const net::Url& endpoint) : service_(endpoint, nullptr) {}
+  explicit GoogleInstanceLogin(const net::Url& endpoint) : service_(endpoint, Route{}) {}
 
   absl::StatusOr<std::string> Fetch(MonoTime deadline, Duration* valid) override {
     TokenService::Question question;

@@ -13,6 +13,7 @@
 #include "lib/base/json.h"
 #include "lib/net/http_client.h"
 #include "lib/net/url.h"
+#include "lib/store/route.h"
 #include "lib/store/token_login.h"
 
 namespace mainstay::store {
@@ -23,7 +24,7 @@ inline constexpr char kGoogleScope[] = "https://www.googleapis.com/auth/devstora
 struct GoogleOptions {
   std::string credentials_dir;  // with the file GOOGLE_APPLICATION_CREDENTIALS, as gcloud writes it
   std::string token_endpoint;   // "" : what the file says
-  std::shared_ptr<SSL_CTX> context;
+  Route route;
 };
 std::unique_ptr<TokenLogin> MakeGoogleFileLogin(GoogleOptions options);
 

@@ -94,12 +94,15 @@ struct StoreOptions {
   // s3://bucket/prefix?region=eu-central-1&endpoint=https://minio.storage:9000&path-style=false
   //   region      default us-east-1
   //   endpoint    default https://s3.REGION.amazonaws.com
-  //   path-style  whether the bucket stands in the path, not in the host; default: true with an endpoint
+  //   path-style  whether the bucket stands in the path, not in the host; default: true with an endpoint,
+  //               or with dots in the bucket's name
+  //   sse         AES256 or aws:kms, the latter perhaps with sse-kms-key; default: the bucket's own
   // azure://account/container/prefix
   //   endpoint    default https://ACCOUNT.blob.core.windows.net; with a path, as connection strings have it
   // gs://bucket/prefix
   //   endpoint        default https://storage.googleapis.com
   //   token-endpoint  default: what the service account's key says
+  // All but file:// take proxy=http://HOST:PORT.
   std::string url;
   // A directory with the credentials' files, such as a mounted Secret. They are read whenever they are needed, so
   // they may be rotated.

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
+#include "lib/store/aws_address.h"
 #include "lib/store/azure_login.h"
 #include "lib/store/google_login.h"
 #include "lib/store/storage_api.h"
@@ -36,7 +37,7 @@ absl::StatusOr<std::unique_ptr<S3Login>> OpenPodIdentityLogin(const LoginOptions
   if (!endpoint.empty()) {
     MAINSTAY_ASSIGN_OR_RETURN(identity.endpoint, ParseEndpoint(endpoint, "login-endpoint"));
   }
-  identity.context = options.context;
+  MAINSTAY_ASSIGN_OR_RETURN(identity.route, options.routes.ToLocalService(identity.endpoint));
   identity.token_file =
       settings->TakeOrVariable("token-file", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", kTokenFile);
   return MakePodIdentityLogin(std::move(identity));
@@ -49,10 +50,9 @@ absl::StatusOr<std::unique_ptr<S3Login>> OpenS3Login(const LoginOptions& options
   const std::string login = settings->Take("login", "keys");
   if (login == "web-identity") {
     WebIdentity identity;
-    MAINSTAY_ASSIGN_OR_RETURN(
-        identity.endpoint,
-        settings->TakeEndpoint("sts-endpoint", absl::StrCat("https://sts.", region, ".amazonaws.com")));
-    identity.context = options.context;
+    MAINSTAY_ASSIGN_OR_RETURN(identity.endpoint,
+                              settings->TakeEndpoint("sts-endpoint", AwsEndpoint("sts", region)));
+    MAINSTAY_ASSIGN_OR_RETURN(identity.route, options.routes.ToTokenService());
     identity.role = settings->TakeOrVariable("role", "AWS_ROLE_ARN");
     identity.token_file = settings->TakeOrVariable("token-file", "AWS_WEB_IDENTITY_TOKEN_FILE", kTokenFile);
     return MakeWebIdentityLogin(std::move(identity));
@@ -78,7 +78,7 @@ absl::StatusOr<std::unique_ptr<TokenLogin>> OpenAzureLogin(const LoginOptions& o
     const std::string usual = settings->TakeOrVariable("login-endpoint", "AZURE_AUTHORITY_HOST",
                                                        "https://login.microsoftonline.com");
     MAINSTAY_ASSIGN_OR_RETURN(workload.endpoint, ParseEndpoint(usual, "login-endpoint"));
-    workload.context = options.context;
+    MAINSTAY_ASSIGN_OR_RETURN(workload.route, options.routes.ToTokenService());
     workload.tenant = settings->TakeOrVariable("tenant", "AZURE_TENANT_ID");
     workload.client = settings->TakeOrVariable("client", "AZURE_CLIENT_ID");
     workload.token_file = settings->TakeOrVariable("token-file", "AZURE_FEDERATED_TOKEN_FILE", kTokenFile);
@@ -105,12 +105,13 @@ absl::StatusOr<std::unique_ptr<TokenLogin>> OpenGoogleLogin(const LoginOptions& 
     return MakeGoogleInstanceLogin(endpoint);
   }
   if (login != "keys") return UnknownLogin(login, "keys, instance");
-  GoogleOptions google{options.credentials_dir, settings->Take("token-endpoint", ""), options.context};
+  GoogleOptions google{options.credentials_dir, settings->Take("token-endpoint", ""), {}};
   if (!google.token_endpoint.empty())
     MAINSTAY_RETURN_IF_ERROR(ParseEndpoint(google.token_endpoint, "token-endpoint").status());
   if (options.credentials_dir.empty())
     return NeedsFiles("gs://", "the file GOOGLE_APPLICATION_CREDENTIALS, as gcloud writes it",
                       "login=instance");
+  MAINSTAY_ASSIGN_OR_RETURN(google.route, options.routes.ToTokenService());
   return MakeGoogleFileLogin(std::move(google));
 }
 

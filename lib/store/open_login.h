@@ -7,8 +7,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "lib/net/http_client.h"
 #include "lib/store/aws_login.h"
+#include "lib/store/route.h"
 #include "lib/store/token_login.h"
 #include "lib/store/url_settings.h"
 
@@ -16,7 +16,7 @@ namespace mainstay::store {
 
 struct LoginOptions {
   std::string credentials_dir;
-  std::shared_ptr<SSL_CTX> context;
+  Routes routes;
 };
 absl::StatusOr<std::unique_ptr<S3Login>> OpenS3Login(const LoginOptions& options, const std::string& region,
                                                      UrlSettings* settings);

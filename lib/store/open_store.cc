@@ -5,21 +5,20 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
+#include "lib/store/aws_address.h"
 #include "lib/store/azure_api.h"
 #include "lib/store/directory_store.h"
 #include "lib/store/gcs_api.h"
 #include "lib/store/object_store.h"
 #include "lib/store/open_login.h"
 #include "lib/store/remote_store.h"
+#include "lib/store/route.h"
 #include "lib/store/s3_api.h"
 #include "lib/store/url_settings.h"
 
 namespace mainstay::store {
 namespace {
-
-constexpr size_t kMaxCa = 1 << 20;
 
 // "/db/" -> "db"
 std::string Trimmed(absl::string_view path) {
@@ -39,14 +38,17 @@ absl::Status CheckPrefix(const std::string& prefix) {
 
 bool IsWord(absl::string_view text) { return IsObjectName(text) && !absl::StrContains(text, '/'); }
 
-absl::StatusOr<std::shared_ptr<SSL_CTX>> MakeContext(const StoreOptions& options) {
-  if (options.ca_file.empty()) {
-    // An agent has several stores, and each context holds all of the system's authorities in memory.
-    static const auto* const shared = new auto(net::MakeClientContext("", "", ""));
-    return *shared;
-  }
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string ca, ReadMountedFile(options.ca_file, kMaxCa));
-  return net::MakeClientContext(ca, "", "");
+absl::Status TakeEncryption(UrlSettings* settings, S3Options* s3) {
+  s3->sse = settings->Take("sse", "");
+  s3->sse_kms_key = settings->Take("sse-kms-key", "");
+  if (!s3->sse.empty() && s3->sse != "AES256" && s3->sse != "aws:kms")
+    return absl::InvalidArgumentError("sse of the storage's URL must be AES256 or aws:kms");
+  if (s3->sse_kms_key.empty()) return absl::OkStatus();
+  if (s3->sse != "aws:kms")
+    return absl::InvalidArgumentError("sse-kms-key of the storage's URL needs sse=aws:kms");
+  if (!IsCredential(s3->sse_kms_key))
+    return absl::InvalidArgumentError("sse-kms-key of the storage's URL must be a key's ID or ARN");
+  return absl::OkStatus();
 }
 
 // The URL's host and path are bucket and prefix.
@@ -75,17 +77,16 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenS3(const net::Url& url, const S
   if (!IsWord(s3.region))
     return absl::InvalidArgumentError(
         "the region of the storage's URL is invalid; write one such as region=eu-west-1");
-  const std::string path_style = settings.Take("path-style", settings.Has("endpoint") ? "true" : "false");
-  MAINSTAY_ASSIGN_OR_RETURN(
-      Place place, BucketPlace(url, absl::StrCat("https://s3.", s3.region, ".amazonaws.com"), &settings));
+  const std::string path_style =
+      settings.Take("path-style", settings.Has("endpoint") || NeedsPathStyle(url.host) ? "true" : "false");
+  MAINSTAY_ASSIGN_OR_RETURN(Place place, BucketPlace(url, AwsEndpoint("s3", s3.region), &settings));
   if (path_style != "true" && path_style != "false")
     return absl::InvalidArgumentError("path-style of the storage's URL must be true or false");
   s3.path_style = path_style == "true";
-  if (place.server.scheme == "https" || settings.Has("login")) {
-    MAINSTAY_ASSIGN_OR_RETURN(place.context, MakeContext(options));
-  }
-  MAINSTAY_ASSIGN_OR_RETURN(s3.login,
-                            OpenS3Login({options.credentials_dir, place.context}, s3.region, &settings));
+  MAINSTAY_RETURN_IF_ERROR(TakeEncryption(&settings, &s3));
+  MAINSTAY_ASSIGN_OR_RETURN(const Routes routes, Routes::Open(options.ca_file, &settings));
+  MAINSTAY_ASSIGN_OR_RETURN(place.route, routes.ToStorage(place.server));
+  MAINSTAY_ASSIGN_OR_RETURN(s3.login, OpenS3Login({options.credentials_dir, routes}, s3.region, &settings));
   MAINSTAY_RETURN_IF_ERROR(settings.NothingLeft());
   return std::make_unique<RemoteStore>(MakeS3Api(std::move(place), std::move(s3)));
 }
@@ -105,11 +106,10 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenAzure(const net::Url& url, cons
   const std::string usual = absl::StrCat("https://", azure.account, ".blob.core.windows.net");
   MAINSTAY_ASSIGN_OR_RETURN(place.server, settings.TakeEndpoint("endpoint", usual));
   place.url = absl::StrCat("azure://", azure.account, "/", path);
-  if (place.server.scheme == "https" || settings.Has("login")) {
-    MAINSTAY_ASSIGN_OR_RETURN(place.context, MakeContext(options));
-  }
+  MAINSTAY_ASSIGN_OR_RETURN(const Routes routes, Routes::Open(options.ca_file, &settings));
+  MAINSTAY_ASSIGN_OR_RETURN(place.route, routes.ToStorage(place.server));
   azure.credentials_dir = options.credentials_dir;
-  MAINSTAY_ASSIGN_OR_RETURN(azure.login, OpenAzureLogin({options.credentials_dir, place.context}, &settings));
+  MAINSTAY_ASSIGN_OR_RETURN(azure.login, OpenAzureLogin({options.credentials_dir, routes}, &settings));
   MAINSTAY_RETURN_IF_ERROR(settings.NothingLeft());
   return MakeAzureStore(std::move(place), std::move(azure));
 }
@@ -117,9 +117,10 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenAzure(const net::Url& url, cons
 absl::StatusOr<std::unique_ptr<ObjectStore>> OpenGcs(const net::Url& url, const StoreOptions& options) {
   UrlSettings settings(url.query);
   MAINSTAY_ASSIGN_OR_RETURN(Place place, BucketPlace(url, "https://storage.googleapis.com", &settings));
-  MAINSTAY_ASSIGN_OR_RETURN(place.context, MakeContext(options));
+  MAINSTAY_ASSIGN_OR_RETURN(const Routes routes, Routes::Open(options.ca_file, &settings));
+  MAINSTAY_ASSIGN_OR_RETURN(place.route, routes.ToStorage(place.server));
   MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<TokenLogin> login,
-                            OpenGoogleLogin({options.credentials_dir, place.context}, &settings));
+                            OpenGoogleLogin({options.credentials_dir, routes}, &settings));
   MAINSTAY_RETURN_IF_ERROR(settings.NothingLeft());
   return std::make_unique<RemoteStore>(MakeGcsApi(std::move(place), std::move(login)));
 }

@@ -16,9 +16,7 @@ class S3Api : public StorageApi {
   S3Api(Place place, S3Options options) : StorageApi(std::move(place)), options_(std::move(options)) {}
 
   std::string Target(const std::string& key) const override { return absl::StrCat(Bucket(), "/", key); }
-  net::Headers PutHeaders(const std::string& md5) const override {
-    return {{"Content-MD5", absl::Base64Escape(md5)}, {kS3Md5, Hex(md5)}};
-  }
+  net::Headers PutHeaders(const std::string& md5) const override;
   std::pair<std::string, std::string> OnlyNew() const override { return {"If-None-Match", "*"}; }
   std::string WrittenMd5(const net::HttpAnswer& answer) const override { return answer.header(kS3Md5); }
   std::string ListTarget(const PageQuery& page) const override;
@@ -33,6 +31,14 @@ class S3Api : public StorageApi {
 
   const S3Options options_;
 };
+
+net::Headers S3Api::PutHeaders(const std::string& md5) const {
+  net::Headers headers = {{"Content-MD5", absl::Base64Escape(md5)}, {kS3Md5, Hex(md5)}};
+  if (!options_.sse.empty()) headers.emplace_back("x-amz-server-side-encryption", options_.sse);
+  if (!options_.sse_kms_key.empty())
+    headers.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", options_.sse_kms_key);
+  return headers;
+}
 
 std::string S3Api::ListTarget(const PageQuery& page) const {
   const std::string bucket = Bucket();

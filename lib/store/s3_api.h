@@ -12,7 +12,9 @@ namespace mainstay::store {
 
 struct S3Options {
   std::string region;
-  bool path_style = true;  // the bucket stands in the path, not in the host
+  bool path_style = true;   // the bucket stands in the path, not in the host
+  std::string sse;          // server-side encryption: "AES256", "aws:kms", or "" for the bucket's default
+  std::string sse_kms_key;  // with "aws:kms"; "": the key that Amazon manages
   std::unique_ptr<S3Login> login;
 };
 // `place`: its server without the bucket.

@@ -14,6 +14,7 @@
 #include "lib/base/time.h"
 #include "lib/net/http_client.h"
 #include "lib/net/url.h"
+#include "lib/store/route.h"
 #include "lib/store/storage_xml.h"
 
 namespace mainstay::store {
@@ -21,7 +22,7 @@ namespace mainstay::store {
 // Where the objects are.
 struct Place {
   net::Url server;  // https or http; its path comes before that of every request
-  std::shared_ptr<SSL_CTX> context;
+  Route route;
   std::string bucket;  // a container, with Azure
   std::string prefix;  // of all names: "" or "a/b"
   std::string url;     // "s3://bucket/a/b", for people

@@ -39,10 +39,17 @@ std::string Reason(const std::string& body) {
   return Cut(out, 300);
 }
 
+bool RefusalMayPass(const net::HttpAnswer& answer) {
+  if (answer.code / 100 == 5 || answer.code == 429 || answer.code == 408) return true;
+  const std::string code = ParseError(answer.body).code;  // Amazon's STS sends these as 400
+  return code == "IDPCommunicationError" || code == "RequestLimitExceeded" ||
+         absl::StartsWith(code, "Throttling");
+}
+
 }  // namespace
 
-TokenService::TokenService(const net::Url& url, std::shared_ptr<SSL_CTX> context)
-    : url_(url), http_({.url = url, .context = std::move(context)}) {}
+TokenService::TokenService(const net::Url& url, const Route& route)
+    : url_(url), http_({.url = url, .context = route.context, .proxy = route.proxy}) {}
 
 absl::StatusOr<std::string> TokenService::Ask(const Question& question, MonoTime deadline) {
   net::HttpRequest request;
@@ -58,7 +65,7 @@ absl::StatusOr<std::string> TokenService::Ask(const Question& question, MonoTime
   if (answer.code == 200) return answer.body;
   const std::string text = absl::StrCat("the service for credentials at ", url_.Authority(), " answers ",
                                         answer.code, ": ", Reason(answer.body));
-  if (answer.code / 100 == 5 || answer.code == 429 || answer.code == 408) return absl::UnavailableError(text);
+  if (RefusalMayPass(answer)) return absl::UnavailableError(text);
   return absl::FailedPreconditionError(text);
 }
 
@@ -68,7 +75,7 @@ absl::StatusOr<TokenService*> TokenServices::At(const std::string& url, absl::st
   if (const auto found = services_.find(url); found != services_.end()) return found->second.get();
   MAINSTAY_ASSIGN_OR_RETURN(const net::Url parsed, ParseEndpoint(url, setting));
   if (services_.size() >= kMaxServices) services_.clear();
-  return services_.emplace(url, std::make_unique<TokenService>(parsed, context_)).first->second.get();
+  return services_.emplace(url, std::make_unique<TokenService>(parsed, route_)).first->second.get();
 }
 
 void TokenServices::Interrupt() {

@@ -17,13 +17,13 @@
 #include "lib/base/time.h"
 #include "lib/net/http_client.h"
 #include "lib/net/url.h"
+#include "lib/store/route.h"
 
 namespace mainstay::store {
 
 class TokenService {
  public:
-  // `context`: for https.
-  TokenService(const net::Url& url, std::shared_ptr<SSL_CTX> context);
+  TokenService(const net::Url& url, const Route& route);
 
   struct Question {
     std::string method = "GET";
@@ -47,13 +47,13 @@ class TokenService {
 // Services whose addresses stand in files, which may change.
 class TokenServices {
  public:
-  explicit TokenServices(std::shared_ptr<SSL_CTX> context) : context_(std::move(context)) {}
+  explicit TokenServices(Route route) : route_(std::move(route)) {}
   // Good until the next call. InvalidArgument names the `setting` that the URL is of.
   absl::StatusOr<TokenService*> At(const std::string& url, absl::string_view setting);
   void Interrupt();
 
  private:
-  const std::shared_ptr<SSL_CTX> context_;
+  const Route route_;
   std::mutex mutex_;  // guards what follows: Interrupt comes from any thread
   bool interrupted_ = false;
   std::map<std::string, std::unique_ptr<TokenService>> services_;

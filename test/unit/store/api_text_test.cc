@@ -4,6 +4,7 @@
 
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
+#include "lib/store/aws_address.h"
 #include "lib/store/renewed.h"
 #include "lib/store/s3_sign.h"
 #include "lib/store/storage_api.h"
@@ -76,6 +77,18 @@ TEST(S3Listing, Reads) {
   EXPECT_TRUE(listing->truncated);
   EXPECT_FALSE(ParseListing("<html>a proxy</html>").ok());
   EXPECT_FALSE(ParseListing("<ListBucketResult><Contents><Key>a</Key></Contents></ListBucketResult>").ok());
+}
+
+TEST(AwsAddress, ChinaHasItsOwnDomain) {
+  EXPECT_EQ(AwsEndpoint("s3", "ca-central-1"), "https://s3.ca-central-1.amazonaws.com");
+  EXPECT_EQ(AwsEndpoint("s3", "cn-north-1"), "https://s3.cn-north-1.amazonaws.com.cn");
+  EXPECT_EQ(AwsEndpoint("sts", "cn-northwest-1"), "https://sts.cn-northwest-1.amazonaws.com.cn");
+}
+
+TEST(AwsAddress, ABucketThatIsNoLabelStandsInThePath) {
+  EXPECT_FALSE(NeedsPathStyle("company-backups-2"));
+  for (const char* bucket : {"backups.company.example", "Backups", "old_backups"})
+    EXPECT_TRUE(NeedsPathStyle(bucket)) << bucket;
 }
 
 TEST(S3Error, Reads) {
