@@ -72,9 +72,9 @@ class Storage:
             seen, self.requests = self.requests, []
             return {"requests": seen, "objects": {name: len(body) for name, (body, _) in itertools.islice(self.objects.items(), 1000)}}
 
-    def page(self, names: list[str], token: str, most: int) -> tuple[list[str], bool, str]:
+    def page(self, names: list[str], token: str, most: int, after: str = "") -> tuple[list[str], bool, str]:
         """Of sorted names: those of the page that `token` stands for, whether more follow, and the next token."""
-        empty, _, after = base64.b64decode(token.removeprefix("2!")).decode().partition(" ") if token else ("0", "", "")
+        empty, _, after = base64.b64decode(token.removeprefix("2!")).decode().partition(" ") if token else ("0", "", after)
         names = [name for name in names if name > after]
         if self.tokens == "same":
             shown, following = [], "0 "
@@ -199,7 +199,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         """As S3 and Google answer. `element`: what the next token is called."""
         with self.storage.lock:
             objects = {n: o for n, o in self.storage.objects.items() if n.startswith(arguments.get("prefix", "")) and n > after}
-        names, more, following = self.storage.page(sorted(objects), token, min(int(arguments.get("max-keys", 1000)), 1000))
+        names, more, following = self.storage.page(sorted(objects), token, min(int(arguments.get("max-keys", 1000)), 1000), after)
         items = "".join(f"<Contents><Key>{escape(n)}</Key><LastModified>{as_s3(objects[n][1])}</LastModified><ETag>&quot;{'0' * 32}&quot;</ETag>"
                         f"<ChecksumAlgorithm>CRC64NVME</ChecksumAlgorithm><ChecksumType>FULL_OBJECT</ChecksumType><Size>{len(objects[n][0])}</Size>"
                         f"<Owner><ID>{'0' * 64}</ID></Owner><StorageClass>STANDARD</StorageClass></Contents>" for n in names)

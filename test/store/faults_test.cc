@@ -50,6 +50,40 @@ TEST_P(StorageFaultsTest, ALostAnswerIsNoConflict) {
   EXPECT_EQ(GetText(store_.get(), "a", 100, In(10s)).value(), "mine");
 }
 
+// Larger than the buffers of the sockets, so the connection ends while the client still writes.
+TEST_P(StorageFaultsTest, AnUploadThatBreaksOffIsSentAgain) {
+  ASSERT_TRUE(store_->RefusesOverwrites(In(10s)).value());
+  std::string text;
+  for (int i = 0; i < 2'000'000; ++i) absl::StrAppend(&text, i);
+  Faults({"drop", "drop", "drop", "lost"});
+  EXPECT_EQ(Put("a", text, 60s), absl::OkStatus());
+  EXPECT_EQ(storage_->Control(Json::object())["requests"].size(), 6u) << "five PUTs and a HEAD";
+  EXPECT_TRUE(GetText(store_.get(), "a", text.size(), In(60s)).value() == text);
+}
+
+TEST_P(StorageFaultsTest, APassingErrorDoesNotSwitchConditionsOff) {
+  for (const Json& faults :
+       {Json::array({"400 RequestTimeout", "", "400 RequestTimeout"}), Json::array({"400 Unheard"}),
+        Json::array({"400 Unheard", "", "400 ExpiredToken"}), Json::array({"400 ExpiredToken"}),
+        Json::array({"400 Unheard", "400 Unheard"})}) {
+    store_ = Open();
+    ASSERT_EQ(store_->Delete("logs-in", In(10s)), absl::OkStatus());
+    Faults(faults);
+    EXPECT_TRUE(store_->RefusesOverwrites(In(10s)).value_or(true)) << faults;
+    EXPECT_TRUE(store_->RefusesOverwrites(In(10s)).value()) << faults;
+  }
+}
+
+TEST_P(StorageFaultsTest, AStorageThatRejectsConditionsIsUsedWithout) {
+  for (const int code : {400, 501}) {
+    store_ = Open();
+    storage_->Control({{"reject_conditions", code}, {"forget", true}});
+    EXPECT_FALSE(store_->RefusesOverwrites(In(10s)).value());
+    EXPECT_EQ(Put("a", "1"), absl::OkStatus());
+    EXPECT_TRUE(absl::IsAlreadyExists(Put("a", "2")));
+  }
+}
+
 TEST_P(StorageFaultsTest, AReadGoesOnWhereItBrokeOff) {
   std::string text;
   for (int i = 0; i < 50'000; ++i) text += std::to_string(i);
@@ -124,6 +158,40 @@ TEST_P(StorageFaultsTest, ASilentServerIsLeftAtTheDeadline) {
 INSTANTIATE_TEST_SUITE_P(Every, StorageFaultsTest, ::testing::Values("s3", "azure", "azure_sas", "gcs"),
                          [](const auto& kind) { return kind.param; });
 
+TEST(Azure, ABlobUnderLegalHoldExists) {
+  const FakeAzure azure(false);
+  azure.Control({{"options", {{"legal_hold", true}}}});
+  const auto store = *OpenObjectStore(azure.Options());
+  EXPECT_EQ(store->PutNew("a", Content::OfText("1"), In(10s)), absl::OkStatus());
+  EXPECT_EQ(store->PutNew("a", Content::OfText("1"), In(10s)), absl::OkStatus());
+  EXPECT_TRUE(absl::IsAlreadyExists(store->PutNew("a", Content::OfText("2"), In(10s))));
+}
+
+TEST(S3, APolicyMayDemandEncryption) {
+  const FakeS3 s3;
+  const auto use = [&](const std::string& settings, const Json& faults = Json::array()) {
+    StoreOptions options = s3.Options();
+    options.url += settings;
+    s3.Control({{"forget", true}, {"faults", faults}});
+    const auto store = OpenObjectStore(options);
+    if (!store.ok()) return store.status();
+    const absl::Status put = (*store)->PutNew("a", Content::OfText("1"), In(10s));
+    return put.ok() ? GetText(store->get(), "a", 10, In(10s)).status() : put;
+  };
+  s3.Control({{"options", {{"policy", {{"x-amz-server-side-encryption", "AES256"}}}}}});
+  EXPECT_TRUE(absl::IsPermissionDenied(use("")));
+  EXPECT_EQ(use("&sse=AES256"), absl::OkStatus());
+  const std::string key = "arn:aws:kms:eu-west-1:123456789012:key/1234";
+  const Json policy = {{"x-amz-server-side-encryption", "aws:kms"},
+                       {"x-amz-server-side-encryption-aws-kms-key-id", key}};
+  s3.Control({{"options", {{"policy", policy}}}});
+  EXPECT_TRUE(absl::IsPermissionDenied(use("&sse=aws:kms")));
+  const std::string kms = "&sse=aws:kms&sse-kms-key=" + key;
+  EXPECT_EQ(use(kms), absl::OkStatus());
+  EXPECT_EQ(use(kms, {"", "", "400 KMS.ThrottlingException"}), absl::OkStatus());
+  EXPECT_THAT(use(kms, {"", "", "400 KMS.DisabledException"}).ToString(), HasSubstr("KMS.Disabled"));
+}
+
 TEST(OpenObjectStore, SaysWhatIsWrong) {
   const auto problem = [](const std::string& url, const std::string& keys = "/keys") {
     return std::string(OpenObjectStore({.url = url, .credentials_dir = keys}).status().message());
@@ -137,6 +205,16 @@ TEST(OpenObjectStore, SaysWhatIsWrong) {
   EXPECT_THAT(problem("s3://b?endpoint=minio:9000"), HasSubstr("begins with a scheme"));
   EXPECT_THAT(problem("s3://b?endpoint=http://minio:9000/b"), HasSubstr("has a path"));
   EXPECT_THAT(problem("s3://b?path-style=maybe"), HasSubstr("true or false"));
+  EXPECT_THAT(problem("s3://b?sse=yes"), HasSubstr("AES256 or aws:kms"));
+  EXPECT_THAT(problem("s3://b?sse=AES256&sse-kms-key=k"), HasSubstr("needs sse=aws:kms"));
+  EXPECT_THAT(problem("s3://b?sse=aws:kms&sse-kms-key=a%20b"), HasSubstr("ID or ARN"));
+  for (const std::string proxy : {"", "proxy:3128", "https://proxy:3128", "http://proxy", "http://proxy:1/a"})
+    EXPECT_THAT(problem("s3://b?proxy=" + proxy), HasSubstr("proxy=http://HOST:PORT")) << proxy;
+  for (const std::string user : {"me:hidden@", "me:hidden%40", "me:hid/den@"}) {
+    const std::string refused = problem("gs://b?proxy=http://" + user + "proxy:3128");
+    EXPECT_THAT(refused, HasSubstr("user or a password"));
+    EXPECT_THAT(refused, ::testing::Not(HasSubstr("hid")));
+  }
   EXPECT_THAT(problem("s3://b/../c"), HasSubstr("begins with a dot"));
   EXPECT_THAT(problem("azure://account"), HasSubstr("azure://ACCOUNT/CONTAINER/PREFIX"));
   EXPECT_THAT(problem("azure://account/c", ""), HasSubstr("AZURE_STORAGE_KEY"));

@@ -67,12 +67,13 @@ class LoginTest : public ::testing::TestWithParam<Login> {
       account["service_account_impersonation_url"] = storage_->endpoint() + "/v1/backups:generateAccessToken";
     storage_->keys().Write("GOOGLE_APPLICATION_CREDENTIALS", account.dump());
   }
-  std::unique_ptr<ObjectStore> Open() const {
+  std::unique_ptr<ObjectStore> Open(const std::string& more = "") const {
     StoreOptions options = storage_->Options();
     if (!GetParam().settings.empty()) options.credentials_dir.clear();
     const std::string settings = absl::StrReplaceAll(
         GetParam().settings, {{"ENDPOINT", storage_->endpoint()}, {"TOKEN", TokenFile()}});
     if (!settings.empty()) absl::StrAppend(&options.url, "&", settings);
+    options.url += more;
     auto store = OpenObjectStore(options);
     EXPECT_TRUE(store.ok()) << store.status();
     return *std::move(store);
@@ -145,6 +146,23 @@ TEST_P(LoginTest, SaysWhenTheMachineHasNoIdentity) {
 TEST_P(LoginTest, WaitsForAServiceThatIsAway) {
   storage_->Control({{"faults", {"503", "refuse", "500"}}});
   EXPECT_EQ(Put("a"), absl::OkStatus());
+}
+
+TEST_P(LoginTest, WaitsOutWhatStsSendsAs400) {
+  if (GetParam().name != std::string("s3_web_identity")) GTEST_SKIP() << "no STS";
+  storage_->Control({{"faults", {"400 IDPCommunicationError", "400 Throttling"}}});
+  EXPECT_EQ(Put("a"), absl::OkStatus());
+}
+
+// One tunnel for the storage, and one for each public service.
+TEST_P(LoginTest, OnlyPublicServicesAreAskedThroughTheProxy) {
+  const FakeProxy proxy({storage_->endpoint()});
+  store_ = Open("&proxy=" + proxy.endpoint());
+  EXPECT_EQ(Put("a"), absl::OkStatus());
+  const std::string name = GetParam().name;
+  const bool local = !GetParam().by_pod || name == "s3_pod_identity";
+  const size_t services = local ? 0 : name == "gcs_pool_impersonates" ? 2 : 1;
+  EXPECT_EQ(proxy.Tunnels().size(), 1 + services);
 }
 
 TEST_P(LoginTest, EndsWhenInterrupted) {
