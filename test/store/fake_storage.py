@@ -76,6 +76,7 @@ class Storage:
         """Of sorted names: those of the page that `token` stands for, whether more follow, and the next token."""
         empty, _, after = base64.b64decode(token.removeprefix("2!")).decode().partition(" ") if token else ("0", "", after)
         names = [name for name in names if name > after]
+        shown: list[str]
         if self.tokens == "same":
             shown, following = [], "0 "
         elif int(empty) < self.empty_pages:
