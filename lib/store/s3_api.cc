@@ -16,12 +16,10 @@ class S3Api : public StorageApi {
   S3Api(Place place, S3Options options) : StorageApi(std::move(place)), options_(std::move(options)) {}
 
   std::string Target(const std::string& key) const override { return absl::StrCat(Bucket(), "/", key); }
-  net::Headers PutHeaders(const std::string& md5) const override {
-    return {{"Content-MD5", absl::Base64Escape(md5)}, {kS3Md5, Hex(md5)}};
-  }
+  net::Headers PutHeaders(const std::string& md5) const override;
   std::pair<std::string, std::string> OnlyNew() const override { return {"If-None-Match", "*"}; }
   std::string WrittenMd5(const net::HttpAnswer& answer) const override { return answer.header(kS3Md5); }
-  std::string ListTarget(const std::string& prefix, const std::string& after, size_t limit) const override;
+  std::string ListTarget(const PageQuery& page) const override;
   absl::StatusOr<std::string> Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) override;
   std::string Advice(const net::HttpAnswer& answer, const StorageError& error) const override;
   std::string Credentials() const override { return options_.login->Describe(); }
@@ -34,11 +32,22 @@ class S3Api : public StorageApi {
   const S3Options options_;
 };
 
-std::string S3Api::ListTarget(const std::string& prefix, const std::string& after, size_t limit) const {
+net::Headers S3Api::PutHeaders(const std::string& md5) const {
+  net::Headers headers = {{"Content-MD5", absl::Base64Escape(md5)}, {kS3Md5, Hex(md5)}};
+  if (!options_.sse.empty()) headers.emplace_back("x-amz-server-side-encryption", options_.sse);
+  if (!options_.sse_kms_key.empty())
+    headers.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", options_.sse_kms_key);
+  return headers;
+}
+
+std::string S3Api::ListTarget(const PageQuery& page) const {
   const std::string bucket = Bucket();
-  return absl::StrCat(bucket.empty() ? "/" : bucket, "?list-type=2&max-keys=", limit,
-                      "&prefix=", net::PercentEncode(prefix),
-                      after.empty() ? "" : absl::StrCat("&start-after=", net::PercentEncode(after)));
+  std::string target = absl::StrCat(bucket.empty() ? "/" : bucket, "?list-type=2&max-keys=", page.limit,
+                                    "&prefix=", net::PercentEncode(page.prefix));
+  if (!page.token.empty())
+    return absl::StrCat(target, "&continuation-token=", net::PercentEncode(page.token));
+  if (!page.after.empty()) return absl::StrCat(target, "&start-after=", net::PercentEncode(page.after));
+  return target;
 }
 
 absl::StatusOr<std::string> S3Api::Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) {
