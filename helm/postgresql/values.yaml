@@ -77,7 +77,7 @@ backup:
   # -- Secret with the storage's credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or
   # GOOGLE_APPLICATION_CREDENTIALS. Only the agent sees it. Not needed where the URL has login=...
   existingSecret: ""
-  # -- Key of that Secret with the authorities of the storage's certificate (PEM). Empty: the usual public ones.
+  # -- Key of that Secret, and of drill.existingSecret, with the authorities of the storage's certificate (PEM). Empty: the usual public ones.
   caKey: ""
   # -- Public keys of age (age1...): everything is encrypted for them before it is sent. Keep the private key outside of the cluster.
   recipients: []

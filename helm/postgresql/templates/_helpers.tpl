@@ -81,6 +81,9 @@
 {{- else if not (or .existingSecret (contains "login=" .url)) -}}
 {{- fail "backup.url needs backup.existingSecret: a Secret with the storage's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (docs/BACKUP.md)" -}}
 {{- end -}}
+{{- if and .caKey (not .existingSecret) -}}
+{{- fail "backup.caKey needs backup.existingSecret: a Secret with that key; with login= in backup.url it needs no other" -}}
+{{- end -}}
 {{- end -}}
 
 {{/*
