@@ -20,6 +20,33 @@ def config_of(objects):
     return yaml.safe_load(config_files(objects)["mainstay.yaml"])
 
 
+def agent_environment(objects):
+    """In the first pod."""
+    env = {"MAINSTAY_NAME": f"{config_of(objects)['cluster']}-0", "MAINSTAY_UID": "0", "MAINSTAY_KUBERNETES_NAMESPACE": "db", "POD_IP": "10.0.0.1"}
+    for variable in by_name(find(objects, "StatefulSet")["spec"]["template"]["spec"]["initContainers"], "mainstay")["env"]:
+        if "value" in variable:
+            env[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda m: env[m.group(1)], variable["value"])
+    return env
+
+
+def mount(scratch, files):
+    """What an agent finds in its pod, in a folder of this test. The path of the configuration there."""
+    root = os.path.join(scratch, "etc", "mainstay")
+    shutil.rmtree(root, ignore_errors=True)
+    files = {os.path.join(root, "config", name): text.replace("/etc/mainstay", root).replace("/etc/rabbitmq-tls", root + "/tls-of-broker")
+             for name, text in files.items()}
+    for path in set(re.findall(re.escape(root) + r"/[\w./-]+", "\n".join(files.values()))) - set(files):
+        if os.path.dirname(path) == root:  # a volume
+            os.makedirs(path, exist_ok=True)
+        elif path.startswith((root + "/users/", root + "/tls-of-broker/")):
+            files[path] = "secret\n"
+    for path, text in files.items():
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "w", encoding="utf-8") as f:
+            f.write(text)
+    return os.path.join(root, "config", "mainstay.yaml")
+
+
 class EveryValues:
     """Facts that hold for every file of values in ci/. With a Case; `chart`; `memory`: the agents have a second ConfigMap, and no right on pods."""
     chart = None
@@ -165,34 +192,13 @@ class EveryValues:
         claims += [v["ephemeral"]["volumeClaimTemplate"]["spec"] for _, spec in pods(objects) for v in spec["volumes"] if "ephemeral" in v]
         self.assertEqual([c["storageClassName"] for c in claims], [""] * (2 if len(values) > 2 else 1))
 
-    def mounted(self, files):
-        """What an agent finds in its pod, in a folder of this test. The path of the configuration there."""
-        root = os.path.join(self.scratch.name, "etc", "mainstay")
-        shutil.rmtree(root, ignore_errors=True)
-        files = {os.path.join(root, "config", name): text.replace("/etc/mainstay", root).replace("/etc/rabbitmq-tls", root + "/tls-of-broker")
-                 for name, text in files.items()}
-        for path in set(re.findall(re.escape(root) + r"/[\w./-]+", "\n".join(files.values()))) - set(files):
-            if os.path.dirname(path) == root:  # a volume
-                os.makedirs(path, exist_ok=True)
-            elif path.startswith((root + "/users/", root + "/tls-of-broker/")):
-                files[path] = "secret\n"
-        for path, text in files.items():
-            os.makedirs(os.path.dirname(path), exist_ok=True)
-            with open(path, "w", encoding="utf-8") as f:
-                f.write(text)
-        return os.path.join(root, "config", "mainstay.yaml")
-
     def test_agents_accept_their_configuration(self):
         program = os.path.join(os.environ.get("MAINSTAY_BUILD", os.path.join(ROOT, "build", "release")), "agent", "mainstay")
         if not os.path.exists(program):
             self.skipTest(f"{program} is not built")
         for objects in self.rendered():
-            path = self.mounted(config_files(objects))
-            env = {"MAINSTAY_NAME": f"{config_of(objects)['cluster']}-0", "MAINSTAY_UID": "0", "MAINSTAY_KUBERNETES_NAMESPACE": "db", "POD_IP": "10.0.0.1"}
-            for variable in by_name(find(objects, "StatefulSet")["spec"]["template"]["spec"]["initContainers"], "mainstay")["env"]:
-                if "value" in variable:
-                    value = re.sub(r"\$\((\w+)\)", lambda m, env=env: env[m.group(1)], variable["value"])
-                    env[variable["name"]] = value.replace("/etc/mainstay", os.path.dirname(os.path.dirname(path)))
+            path = mount(self.scratch.name, config_files(objects))
+            env = {key: value.replace("/etc/mainstay", os.path.dirname(os.path.dirname(path))) for key, value in agent_environment(objects).items()}
             done = subprocess.run([program, "config", "check", "--config", path], env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                   text=True, timeout=30)
             self.assertEqual(done.returncode, 0, done.stdout)
