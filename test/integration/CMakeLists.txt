@@ -50,6 +50,8 @@ mainstay_cluster_test(rabbit_faults 2400 clusters)
 mainstay_cluster_test(local_backup 1500 clusters)
 mainstay_cluster_test(backup 600 clusters)
 mainstay_cluster_test(backup_trouble 900 clusters)
+mainstay_cluster_test(backup_encrypted 600 clusters)
+mainstay_cluster_test(backup_flipped 400 clusters)
 # Where the server is PostgreSQL 17 or later (./dev test --versions).
 mainstay_cluster_test(incremental 600 clusters)
 mainstay_cluster_test(restore_in_place 600 clusters)

@@ -15,6 +15,10 @@ from harness import PG_BIN, Cluster, Failure, Member, Session
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "store"))
 import s3_server  # noqa: E402  pylint: disable=wrong-import-position
 
+# A pair of keys for age.
+PUBLIC = "age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj"
+PRIVATE = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX"
+
 
 def as_user(user):
     """What to put before a command so that it runs as the databases do."""
@@ -73,6 +77,15 @@ class ArchivingCluster(Cluster):
     def folder(self, name):
         path = os.path.join(self.scratch.path, name)
         os.mkdir(path, 0o700)
+        self.own(path)
+        return path
+
+    def identity(self):
+        """A file with the private key."""
+        path = os.path.join(self.scratch.path, "identity")
+        with open(path, "w", encoding="ascii") as f:
+            f.write(PRIVATE)
+        os.chmod(path, 0o600)
         self.own(path)
         return path
 
@@ -197,7 +210,7 @@ def restore_by_hand(cluster, **files):
             f.write(text)
     if cluster.user:
         subprocess.run(["chown", "-R", cluster.user, folder], check=True, timeout=60)
-    newest = max(os.listdir(os.path.join(folder, "all", "demo")))
+    newest = max(set(os.listdir(os.path.join(folder, "all", "demo"))) - {"drills", "dumps"})
     archive = os.path.join(folder, "all", "demo", newest)
     backup = max(b for b in os.listdir(os.path.join(archive, "base"))
                  if any(os.path.exists(os.path.join(archive, "base", b, done)) for done in ("done.json", "increment/done.json")))

@@ -2,13 +2,12 @@
 """WAL and base backups on a storage, and what can be restored from them: docs/BACKUP.md."""
 import json
 import os
-import shutil
 import signal
 import subprocess
 import time
 
 import procs
-from archive_case import ArchivingCluster, RestoredServer, as_user, restore_by_hand
+from archive_case import PRIVATE, PUBLIC, ArchivingCluster, RestoredServer, as_user, restore_by_hand
 from base import BOUND, ClusterCase, main, say
 from harness import PG_BIN, Session
 
@@ -203,8 +202,6 @@ class Dumps(ClusterCase):
 class Encrypted(ClusterCase):
     """Public keys with the agents; the private one only with who restores."""
     CLUSTER = ArchivingCluster
-    PUBLIC = "age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj"
-    PRIVATE = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX"
     OPTIONS = {"n": 2, "profile": "fast", "overrides": {"backup/recipients": [PUBLIC]}}
 
     def test_restore_with_the_private_key(self):
@@ -221,11 +218,7 @@ class Encrypted(ClusterCase):
 
         refused = primary.archive("backup", "verify", check=False)
         self.assertIn("--identity", refused.stderr)
-        identity = os.path.join(self.c.folder("private"), "identity")
-        with open(identity, "w", encoding="ascii") as f:
-            f.write(self.PRIVATE)
-        os.chmod(identity, 0o600)
-        self.c.own(identity)
+        identity = self.c.identity()
         primary.archive("backup", "verify", "--identity", identity)
         target = os.path.join(self.c.scratch.path, "restored")
         primary.archive("restore", "--to", target, "--identity", identity)
@@ -233,12 +226,9 @@ class Encrypted(ClusterCase):
         self.assertEqual(server.sql(rows), expected)
         server.stop()
 
-        if shutil.which("age"):
-            server = restore_by_hand(self.c, identity=self.PRIVATE)
-            self.assertEqual(server.sql(rows), expected)
-            server.stop()
-        else:
-            say("the program age is not installed: not restored by hand")
+        server = restore_by_hand(self.c, identity=PRIVATE)
+        self.assertEqual(server.sql(rows), expected)
+        server.stop()
 
 
 class Founding(ClusterCase):
