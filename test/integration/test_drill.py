@@ -1,13 +1,19 @@
 #!/usr/bin/python3
 """`mainstay backup drill`: a backup is restored somewhere else, and what is wrong with it is told: docs/BACKUP.md."""
+import io
 import json
 import os
 import subprocess
+import tarfile
 import time
 
 from archive_case import ArchivingCluster, as_user, s3_server
 from base import BOUND, ClusterCase, main, say
 from harness import PG_BIN
+
+
+def zstd(content, *options):
+    return subprocess.run(["zstd", "-c", *options], input=content, capture_output=True, timeout=60, check=True).stdout
 
 
 class Drills(ClusterCase):
@@ -137,12 +143,15 @@ class Found(Drills):
 class NotProven(Drills):
     OPTIONS = {"n": 1, "profile": "fast", "overrides": {"backup/interval": "0s"}}
 
-    def test_1_a_scheduled_drill_without_a_backup(self):
-        self.assertIn("no complete base backup", self.drill("--every", "168h", check=False).stderr)
+    def await_metrics(self, *lines):
         self.primary.agent.terminate(20)  # the next agent reads the results at once
         self.primary.start_agent()
         self.c.wait_ready(BOUND)
-        self.c.wait("the alert's metric", lambda: "\nmainstay_restore_drill_failing 1" in self.primary.http("/metrics")[1], BOUND)
+        self.c.wait(f"the metrics {lines}", lambda: all(f"\n{line}" in page for page in [self.primary.http("/metrics")[1]] for line in lines), BOUND)
+
+    def test_1_a_scheduled_drill_without_a_backup(self):
+        self.assertIn("no complete base backup", self.drill("--every", "168h", check=False).stderr)
+        self.await_metrics("mainstay_restore_drill_failing 1")
 
     def test_2_a_segment_after_the_backup_is_gone(self):
         self.filled()
@@ -157,6 +166,31 @@ class NotProven(Drills):
         self.assertIn(f"WAL is missing, {files[1]}", self.drill(check=False).stderr)
         self.filled()
         self.assertRegex(self.drill().stdout, "^proven: ")
+
+    def flip_in_the_backup(self, file, offset):
+        """A bit of a file in the newest backup, as if it had flipped before the compression: all checksums of the object are right."""
+        objects = self.c.storage.storage.objects
+        folder = max(n for n in list(objects) if "/base/" in n and n.endswith("/done.json")).removesuffix("done.json")
+        parts = sorted(n for n in list(objects) if n.startswith(folder + "base-"))
+        tar = bytearray(zstd(b"".join(objects[name][0] for name in parts), "-d"))
+        with tarfile.open(fileobj=io.BytesIO(tar)) as files:
+            tar[files.getmember(file).offset_data + offset] ^= 1
+        for name in parts:  # all in the first one, and without the former MD5
+            objects[name] = (zstd(tar if name == parts[0] else b""), {"Last-Modified": objects[name][1]["Last-Modified"]})
+
+    def test_3_a_page_that_only_its_own_checksum_gives_away(self):
+        self.primary.sql("CREATE TABLE untouched WITH (autovacuum_enabled = off) AS SELECT generate_series(1, 1000)")  # or WAL may bring the page anew
+        file = self.primary.superuser("SELECT pg_relation_filepath('untouched')", "app")
+        self.primary.archive("backup", "--full")
+        self.c.restorable_now()
+        self.drill()
+        self.await_metrics("mainstay_restore_proven_timestamp_seconds ", "mainstay_restore_drill_failing 0")
+        self.flip_in_the_backup(file, 8192 + 5000)
+        out = self.drill(check=False)
+        self.assertEqual(out.returncode, 1)
+        problem = json.loads(self.primary.archive("backup", "list", "-o", "json").stdout)["last_drill"]["problem"]
+        self.assertRegex(problem, f"pg_checksums.*{file}")
+        self.await_metrics("mainstay_restore_drill_failing 1")
 
 
 class Shapes(Drills):

@@ -10,7 +10,7 @@ import subprocess
 import time
 import unittest
 
-from archive_case import ArchivingCluster, RestoredServer, as_user, restore_by_hand
+from archive_case import PUBLIC, ArchivingCluster, RestoredServer, as_user, restore_by_hand
 from base import BOUND, ClusterCase, main, say
 from harness import PG_BIN
 
@@ -105,7 +105,7 @@ class Incremental(IncrementalCase):
     OPTIONS = {"n": 2, "profile": "fast"}
 
     def test_every_table_as_it_was(self):
-        """Each backup of a chain restores what the source had then; so do the shell lines of docs/BACKUP.md."""
+        """Each backup of a chain restores what the source had then; so do a drill and the shell lines of docs/BACKUP.md."""
         seen, chain = self.chain()
         primary = self.c.primary()
         self.assertEqual(primary.superuser("SHOW summarize_wal"), "on")
@@ -121,6 +121,11 @@ class Incremental(IncrementalCase):
             self.assertEqual(content(server.sql, tables), tables, when)
             self.assertEqual(server.sql("SELECT to_regclass('gone')"), [("gone" if number == 0 else None,)])
             self.end(server, target)
+        checks = [f"--check=app=SELECT md5(string_agg(id || text, ',' ORDER BY id)) = '{rows[0][1]}' FROM {table}" for table, rows in seen[-1][1].items()]
+        primary.archive("backup", "drill", "--in", self.c.folder("drill"), *checks, timeout=300)
+        drill = json.loads(primary.archive("backup", "list", "-o", "json").stdout)["last_drill"]
+        self.assertEqual((drill["backup"], drill["problem"], drill["checks"]), (chain[-1], "", len(TABLES)))
+        self.assertGreater(drill["blocks"], 0)
         server = restore_by_hand(self.c)
         self.assertEqual(content(server.sql), seen[-1][1])
         self.end(server, os.path.join(self.c.scratch.path, "by-hand"))
@@ -203,8 +208,6 @@ class Stuck(IncrementalCase):
 @unittest.skipUnless(MAJOR >= 17, WHY_NOT)
 class Encrypted(IncrementalCase):
     """The cluster cannot read its backups, and builds on them."""
-    PUBLIC = "age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj"
-    PRIVATE = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX"
     OPTIONS = {"n": 1, "profile": "fast", "overrides": {"backup/recipients": [PUBLIC]}}
 
     def test_tablespaces_and_the_servers_own_program(self):
@@ -215,11 +218,7 @@ class Encrypted(IncrementalCase):
         primary.superuser("GRANT CREATE ON TABLESPACE space TO app")
         seen, chain = self.chain(ASIDE)
         tables = {**seen[-1][1], **content(primary.sql, ["aside", "aside_made"])}
-        identity = os.path.join(self.c.folder("private"), "identity")
-        with open(identity, "w", encoding="ascii") as f:
-            f.write(self.PRIVATE)
-        os.chmod(identity, 0o600)
-        self.c.own(identity)
+        identity = self.c.identity()
         target = os.path.join(self.c.scratch.path, "restored")
         primary.archive("restore", "--to", target, "--identity", identity)
         number = primary.superuser("SELECT oid FROM pg_tablespace WHERE spcname = 'space'")

@@ -79,7 +79,8 @@ standard tests have one version, and that is enough there."""
 
 # Versions that are supported, whether or not anybody has them ready-made: those that cannot be had are named as such.
 SERVERS = {
-    "postgresql": Server("postgresql", ("13", "14", "15", "16", "17", "18"), postgresql, ("faults", "admin", "durability"), ("engine_postgres", "metrics", "backup", "local_backup", "incremental"),
+    "postgresql": Server("postgresql", ("13", "14", "15", "16", "17", "18"), postgresql, ("faults", "admin", "durability", "restore_in_place"),
+                         ("engine_postgres", "metrics", "backup", "local_backup", "incremental", "drill"),
                          ("faults", "Faults.test_kill_postmaster", "Faults.test_kill_all"), "15"),
     "redis": Server("redis-server", ("6.2", "7.0", "7.2", "7.4", "8.6", "8.8"), redis,
                     ("redis", "redis_wipe", "redis_losses", "redis_modules", "redis_upgrade"),
