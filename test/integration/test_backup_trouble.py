@@ -202,7 +202,7 @@ class Retention(Trouble):
     OPTIONS = {**Trouble.OPTIONS, "interval": "1h", "overrides": {"backup/keep": "5h"}}
 
     def test_the_agent_deletes_what_is_too_old(self):
-        """After its scheduled backup. The last one before backup.keep stays, with its WAL: the oldest seconds are restored from it."""
+        """After its scheduled backup, unless that fails. The last one before backup.keep stays, with its WAL: the oldest seconds are restored from it."""
         self.c.wait("the first backup", lambda: "a base backup is complete" in self.m.agent_text(), 2 * BOUND, 0.5)
         [expired] = self.m.backup_ids()
         self.c.backdate(expired, 9)
@@ -213,7 +213,16 @@ class Retention(Trouble):
         young = self.c.old_backup(self.m, 3)
         [archive] = pathlib.Path(self.c.backups, "demo").glob("*z_*")
         first_segment = min(archive.glob("wal/*.zst"))
+        unreadable = pathlib.Path(self.m.data_dir, "unreadable")
+        unreadable.touch(0o000)
         self.m.agent.terminate(30)  # the next one finds that a backup is due
+        self.m.start_agent()
+        self.c.wait("it fails", lambda: "\nmainstay_backup_failing 1" in self.m.http("/metrics")[1], 2 * BOUND, 0.5)
+        time.sleep(2)  # for a deletion that would follow
+        self.assertEqual(self.m.backup_ids(), {expired, needed, young})
+        self.assertTrue(first_segment.exists())
+        unreadable.unlink()
+        self.m.agent.terminate(30)  # the next one does not wait to try again
         self.m.start_agent()
         self.c.wait("the next backup", lambda: self.m.agent_text().count("a base backup is complete") == 2, 2 * BOUND, 0.5)
         left = sorted(self.m.backup_ids())
