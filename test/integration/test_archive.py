@@ -12,6 +12,7 @@ from archive_case import ArchivingCluster, RestoredServer
 from base import BOUND, ClusterCase, main, say
 
 AWAY = {"faults": ["503"] * 1_000_000}
+IDS = "SELECT id FROM mainstay_rows"
 
 
 class Archive(ClusterCase):
@@ -86,13 +87,35 @@ class Seen(Archive):
 
 class Faults(Archive):
     OPTIONS = {"n": 3, "profile": "fast"}
+    ROUNDS = 10
+
+    def moment(self):
+        """A time between two commits, and the load's rows before it."""
+        primary = self.c.primary()
+        primary.sql("CREATE TABLE moment AS SELECT 'before' AS side")
+        before = set(primary.sql(IDS))
+        time.sleep(0.1)
+        when = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
+        time.sleep(0.1)
+        primary.sql("INSERT INTO moment VALUES ('after')")
+        return when, before
+
+    def check_moment(self, when, before):
+        target = f"{self.c.scratch.path}/moment"
+        self.c.primary().archive("restore", "--to", target, "--time", when)
+        server = RestoredServer(self.c, target)
+        self.assertEqual(server.sql("SELECT side FROM moment"), [("before",)])
+        self.assertEqual(before - set(server.sql(IDS)), set())
+        server.stop()
 
     def test_failovers_and_outages(self):
-        """In any order, and both at once. MAINSTAY_ROUNDS=50 for a long run."""
-        chance = random.Random(23)
+        """In any order, and both at once; a time on a timeline in the middle can be restored, too. MAINSTAY_ROUNDS=50 for a long run."""
+        chance, rounds = random.Random(23), int(os.environ.get("MAINSTAY_ROUNDS", self.ROUNDS))
         self.c.primary().archive("backup")
         load = self.start_load()
-        for i in range(int(os.environ.get("MAINSTAY_ROUNDS", "10"))):
+        for i in range(rounds):
+            if i == rounds // 2:
+                moment = self.moment()
             away = chance.random() < 0.6
             self.storage(**(AWAY if away else {"faults": [chance.choice(["503", "lost", "refuse", ""]) for _ in range(20)]}))
             time.sleep(chance.uniform(0.5, 4))
@@ -115,6 +138,37 @@ class Faults(Archive):
         self.storage(faults=[])
         self.finish(load)
         self.check("after-all")
+        self.check_moment(*moment)
+
+
+class Overwrites(dict):
+    """A storage's objects, and the names of those that got other content."""
+
+    def __init__(self):
+        super().__init__()
+        self.changed = set()
+
+    def __setitem__(self, name, value):
+        if self.get(name, value)[0] != value[0]:
+            self.changed.add(name)
+        super().__setitem__(name, value)
+
+
+class OverwritingCluster(ArchivingCluster):
+    def __init__(self, *args, **options):
+        super().__init__(*args, **options)
+        self.storage.storage.ignore_conditions = True
+        self.storage.storage.objects = Overwrites()
+
+
+class FaultsWithoutConditions(Faults):
+    """On a storage that overwrites and says that all is well, as Garage does."""
+    CLUSTER = OverwritingCluster
+    ROUNDS = 4
+
+    def test_failovers_and_outages(self):
+        super().test_failovers_and_outages()
+        self.assertEqual({os.path.basename(name) for name in self.c.storage.storage.objects.changed}, {"overwrite-probe"})
 
 
 class Lag(Archive):

@@ -41,12 +41,12 @@ class InPlace(ClusterCase):
         return out
 
     def test_back_before_a_mistake(self):
-        """A table is dropped: it is back, clients go on until the restored data are ready, and a failover keeps them."""
+        """A table is dropped: it is back, clients go on until the restored data are ready, and a failover keeps them. Then it is undone."""
         before = self.backed_up()
         old = self.c.primary()
         old.sql("DROP TABLE orders")
-        time.sleep(3)
-        self.archived_until(before)
+        old.sql("CREATE TABLE given_up AS SELECT generate_series(1, 7)")
+        just_before = self.c.restorable_now()
         os.mkdir(old.data_dir + ".earlier", 0o700)  # of one that was interrupted
         self.c.own(old.data_dir + ".earlier")
         load = self.start_load()
@@ -69,6 +69,13 @@ class InPlace(ClusterCase):
         self.assertEqual(new.sql("SELECT count(*), max(id) FROM orders"), [(1500, 1500)])
         old.start()
         self.finish(load)
+        tables = "SELECT to_regclass('orders'), to_regclass('given_up')"
+        self.assertEqual(new.sql(tables), [("orders", None)])
+        self.restore(just_before)
+        self.c.standbys_have(self.c.wait_ready(BOUND * 2, self.c.members))
+        for m in self.c.members:
+            self.assertEqual(m.sql(tables), [(None, "given_up")], m.name)
+            self.assertEqual(m.sql("SELECT count(*) FROM given_up"), [(7,)], m.name)
 
     def test_refusals(self):
         """What cannot be done changes nothing."""
