@@ -71,6 +71,16 @@ class Alone(Case):
         self.tool("pg_verifybackup", "-w", ours + ".wal", ours)
         self.assertEqual(self.answer(ours, "SELECT (SELECT count(*) FROM orders) || ' ' || count(*) FROM cache"), "1000 0")
 
+    def in_64_mib(self, *verb):
+        child, peak, end = self.c.primary().begin_archive(*verb), 0, time.monotonic() + 10 * BOUND
+        self.addCleanup(child.kill)
+        while child.poll() is None and time.monotonic() < end:
+            peak = max(peak, procs.peak_kib(child.pid))
+            time.sleep(0.02)
+        say(f"{' '.join(verb)}: {peak / 1024:.0f} MiB")
+        self.assertEqual(child.returncode, 0)
+        self.assertTrue(0 < peak <= 64 * 1024, peak)
+
     def test_100_gb_in_64_mib(self):
         m = self.c.primary()
         large = os.path.join(m.data_dir, "large")
@@ -79,15 +89,22 @@ class Alone(Case):
             f.truncate(100 * 10**9)
         self.addCleanup(os.unlink, large)
         self.c.own(large)
-        for verb in (("backup", "--full"), ("backup", "verify")):
-            child, peak, end = m.begin_archive(*verb), 0, time.monotonic() + 10 * BOUND
-            self.addCleanup(child.kill)
-            while child.poll() is None and time.monotonic() < end:
-                peak = max(peak, int((procs.status(child.pid, "VmHWM") or "0").split()[0]))
-                time.sleep(0.2)
-            say(f"{' '.join(verb)}: {peak / 1024:.0f} MiB")
-            self.assertEqual(child.returncode, 0)
-            self.assertTrue(0 < peak <= 64 * 1024, peak)
+        self.in_64_mib("backup", "--full")
+        self.in_64_mib("backup", "verify")
+
+    def test_restore_and_dump_in_64_mib(self):
+        """The base backup, the WAL after it and the dump are each larger than that, even compressed."""
+        m = self.c.primary()
+        m.sql("CREATE TABLE noise AS SELECT (SELECT string_agg(sha512(int4send(i * 16 + j)), '') FROM generate_series(1, 16) j) "
+              "FROM generate_series(1, 80000) i", timeout=2 * BOUND)  # 82 MB
+        self.addCleanup(m.sql, "DROP TABLE IF EXISTS noise, later")
+        m.archive("backup", "--full")
+        self.in_64_mib("backup", "dump")
+        m.sql("CREATE TABLE later AS TABLE noise", timeout=2 * BOUND)
+        self.c.await_archived()
+        to = self.c.folder("large")
+        self.in_64_mib("restore", "--to", to)
+        self.assertEqual(self.answer(to, "SELECT (SELECT count(*) FROM noise) + count(*) FROM later"), 160000)
 
 
 class Changing(Case):
