@@ -110,7 +110,7 @@ void AddDrillVerb(CLI::App* backup, BackupFlags* f, Common* common, std::string*
   drill->add_option(
       "--every", f->every,
       "how often this runs, such as 168h: `mainstay status` warns when the next one is missing");
-  drill->add_option("--recipient", f->recipients)->group("");
+  drill->add_option("--recipient", f->recipients, "with --url: a public key to encrypt the dump for");
   drill->add_option("--shim", f->shim)->group("");
   drill->add_option("--data-dir", f->data_dir)->group("");
   drill->callback([verb] { *verb = kVerb; });

@@ -46,6 +46,11 @@ constexpr char kQuiet[] =
 
 MonoTime Until(Duration wait) { return BootClock().Now() + wait; }
 
+bool IsEncrypted(const BackupInfo& backup) {
+  return std::any_of(backup.streams.begin(), backup.streams.end(),
+                     [](const BackupStream& stream) { return stream.encrypted; });
+}
+
 // The number after `label` in what pg_checksums prints; 0: none.
 uint64_t NumberAfter(absl::string_view text, absl::string_view label) {
   const size_t at = text.find(label);
@@ -229,6 +234,11 @@ absl::Status Drill::Try(const std::function<void(const std::string&)>& tell) {
   const MonoTime began = BootClock().Now();
   tell("listing the backups");
   MAINSTAY_ASSIGN_OR_RETURN(const RestorePlan plan, Plan());
+  if (options_.dump && options_.recipients.empty() && IsEncrypted(plan.backup)) {
+    return absl::FailedPreconditionError(
+        "the backup is encrypted, and its dump would not be: give --recipient, or --config with "
+        "backup.recipients");
+  }
   MAINSTAY_RETURN_IF_ERROR(CheckVersion(plan.backup.server_version / 10000));
   result_.backup = plan.backup.id;
   result_.system_id = plan.archive.system_id;
