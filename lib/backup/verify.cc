@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/history.h"
 
 namespace mainstay::backup {
 namespace {
@@ -23,6 +24,7 @@ class Verifier {
     for (const BackupInfo* backup : plan_.backup.Chain())
       for (const BackupStream& stream : backup->streams)
         MAINSTAY_RETURN_IF_ERROR(Note(OfBackup(*backup, stream)));
+    for (const std::string& history : plan_.wal.histories) MAINSTAY_RETURN_IF_ERROR(Note(OfHistory(history)));
     MAINSTAY_RETURN_IF_ERROR(ForEachWal(plan_, store_, [this](const WalObject& piece) {
       const absl::Status status = OfWal(piece);
       // Pieces are replaced while this reads.
@@ -75,6 +77,17 @@ class Verifier {
     }
     MAINSTAY_RETURN_IF_ERROR(Named(plain.Finish(), object));
     return CheckLength(backup, stream, bytes);
+  }
+
+  // The plan has read only the newest; a restore copies all.
+  absl::Status OfHistory(const std::string& name) {
+    const std::string object = plan_.archive.Folder() + name;
+    const absl::StatusOr<std::string> text = store::GetText(
+        store_, object, engine::postgres::kMaxHistoryBytes, BootClock().Now() + kObjectPatience);
+    if (!text.ok()) return Needed(Named(text.status(), object));
+    const uint32_t timeline = ParseWalObject(name, plan_.archive.segment).value_or(WalObject()).timeline;
+    const absl::Status parsed = engine::postgres::ParseHistory(timeline, *text).status();
+    return parsed.ok() ? parsed : absl::DataLossError(absl::StrCat(object, ": ", parsed.message()));
   }
 
   absl::Status OfWal(const WalObject& piece) {
