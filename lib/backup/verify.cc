@@ -7,7 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/history.h"
+#include "lib/engine/postgres/text/history.h"
 
 namespace mainstay::backup {
 namespace {
