@@ -204,7 +204,8 @@ TEST_F(BackupPlans, WhatIsRefusedSaysWhatToDo) {
   EXPECT_THAT(std::string(Refused(An(AdminVerb::kBackup)).message()),
               HasSubstr("pg has no backups: its primary, a, archives nothing; set backup.url"));
   fleet_.Failed(AddressOf("pg", "a"), "gone");
-  EXPECT_THAT(std::string(Refused(An(AdminVerb::kPrepareRestore)).message()), HasSubstr("leads pg"));
+  EXPECT_THAT(std::string(Refused(An(AdminVerb::kPrepareRestore)).message()),
+              HasSubstr("pg has no reachable primary"));
   for (const char* name : {"a", "b", "c"})
     ReportStatus(&fleet_, Healthy("pg", name, "a", 5), now_,
                  [](v1::Status* s) { s->set_engine("rabbitmq"); });
