@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
@@ -109,6 +110,7 @@ void Connection::Close() {
   if (conn_ != nullptr) PQfinish(conn_);
   conn_ = nullptr;
   connected_ = busy_ = false;
+  answer_ = Rows();
   prepared_.clear();
 }
 
@@ -210,8 +212,6 @@ absl::Status Connection::Send(const char* sql, const std::vector<std::string>& p
 absl::StatusOr<Rows> Connection::Await(MonoTime deadline) {
   if (!busy_) return absl::FailedPreconditionError("no statement is under way");
   MAINSTAY_RETURN_IF_ERROR(Flush(deadline));
-  Rows rows;
-  absl::Status error;
   for (;;) {
     while (PQisBusy(conn_) != 0) {
       MAINSTAY_RETURN_IF_ERROR(Wait(POLLIN, deadline));
@@ -221,23 +221,23 @@ absl::StatusOr<Rows> Connection::Await(MonoTime deadline) {
     if (result == nullptr) break;
     const ExecStatusType kind = PQresultStatus(result);
     if (kind == PGRES_TUPLES_OK || kind == PGRES_COMMAND_OK) {
-      rows = Rows(result);
+      if (answer_.ok()) answer_ = Rows(result);
       continue;
     }
     const char* state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     const char* message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
     if (state != nullptr) {
-      error = SqlError(state, message == nullptr ? "" : message);
+      answer_ = SqlError(state, message == nullptr ? "" : message);
     } else {
-      error = absl::UnavailableError(OneLine(PQresultErrorMessage(result)));
+      answer_ = absl::UnavailableError(OneLine(PQresultErrorMessage(result)));
     }
     PQclear(result);
     if (PQstatus(conn_) == CONNECTION_BAD) break;
   }
   busy_ = false;
+  absl::StatusOr<Rows> answer = std::exchange(answer_, Rows());
   if (PQstatus(conn_) == CONNECTION_BAD) Close();
-  if (!error.ok()) return error;
-  return rows;
+  return answer;
 }
 
 absl::StatusOr<Rows> Connection::Query(const char* sql, const std::vector<std::string>& parameters,

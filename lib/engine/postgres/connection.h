@@ -102,6 +102,9 @@ class Connection {
   pg_conn* conn_ = nullptr;
   bool connected_ = false;
   bool busy_ = false;
+  // What has come of the statement under way. An error arrives before the rollback ends, and a deadline may
+  // pass in between.
+  absl::StatusOr<Rows> answer_ = Rows();
   bool walsender_ = false;
   int poll_state_ = 0;
   MonoTime since_;
