@@ -31,7 +31,7 @@ TEST(RoomTest, WhatOneVolumeNeedsIsAddedUp) {
   EXPECT_TRUE(absl::IsResourceExhausted(status));
   EXPECT_EQ(
       status.message(),
-      "a second copy of the data needs 120 MB for /small/pg and /small/fast, where 100 MB are free: 20 MB "
+      "a copy of the data needs 120 MB for /small/pg and /small/fast, where 100 MB are free: 20 MB "
       "are missing");
 }
 

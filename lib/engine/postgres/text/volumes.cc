@@ -56,7 +56,7 @@ absl::Status CheckRoom(const std::vector<RoomNeeded>& needs, const VolumeFn& vol
                     " MB are missing");
   }
   if (missing.empty()) return absl::OkStatus();
-  return absl::ResourceExhaustedError(absl::StrCat("a second copy of the data needs ", missing));
+  return absl::ResourceExhaustedError(absl::StrCat("a copy of the data needs ", missing));
 }
 
 std::string FullVolumes(const std::vector<std::string>& paths, const VolumeFn& volume_of) {
