@@ -41,7 +41,8 @@ bool IsOfAnyBackup(absl::string_view name) {
          IsOfBackup(name.substr(slash + 1));
 }
 
-// Where the storage refuses a deletion (a lock that has not ended, no right to delete), the rest goes all the same.
+// Where the storage refuses a deletion (object lock, no right to delete), the rest goes all the same. Backups go
+// on, and the agent tries again after each one (Copied in agent/sidecar/backup_schedule.cc).
 class Deleter {
  public:
   explicit Deleter(store::ObjectStore* store) : store_(store) {}
