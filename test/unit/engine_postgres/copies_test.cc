@@ -29,10 +29,9 @@ TEST(RoomTest, WhatOneVolumeNeedsIsAddedUp) {
   EXPECT_TRUE(CheckRoom({{"/small/pg", 60 * kMb}, {"/unseen", 9000 * kMb}}, Fake).ok());
   const absl::Status status = CheckRoom({{"/small/pg", 60 * kMb}, {"/small/fast", 60 * kMb}}, Fake);
   EXPECT_TRUE(absl::IsResourceExhausted(status));
-  EXPECT_EQ(
-      status.message(),
-      "a copy of the data needs 120 MB for /small/pg and /small/fast, where 100 MB are free: 20 MB "
-      "are missing");
+  EXPECT_EQ(status.message(),
+            "a copy of the data needs 120 MB for /small/pg and /small/fast, where 100 MB are free: 20 MB "
+            "are missing");
 }
 
 TEST(RoomTest, AFullVolumeIsNamedOnce) {
