@@ -9,6 +9,7 @@ Proc       one started program: its PID, log file, kill, stop and continue. Only
 Times are CLOCK_BOOTTIME nanoseconds, as everywhere in Mainstay.
 """
 import atexit
+import glob
 import os
 import pwd
 import shutil
@@ -160,7 +161,21 @@ class Proc:
         self.popen.wait(10)
 
     def pause(self):
+        """kill(2) returns before the threads have stopped: on a busy machine one of them may still answer."""
         self.signal(signal.SIGSTOP)
+        end = time.monotonic() + 10
+        while self.running() and self._has_running_thread() and time.monotonic() < end:
+            time.sleep(0.001)
+
+    def _has_running_thread(self):
+        for path in glob.glob(f"/proc/{self.pid}/task/*/stat"):
+            try:
+                with open(path, errors="replace") as f:
+                    if f.read().rpartition(")")[2].split()[0] in "RS":
+                        return True
+            except (OSError, IndexError):
+                pass  # it has ended
+        return False
 
     def resume(self):
         self.signal(signal.SIGCONT)

@@ -11,7 +11,8 @@ INTERVAL = 30
 
 class Idle(ClusterCase):
     CLUSTER = ArchivingCluster
-    OPTIONS = {"n": 2, "profile": "fast", "interval": "24h", "overrides": {"backup/idle_interval": f"{INTERVAL}s"}}
+    OPTIONS = {"n": 2, "profile": "fast", "interval": "24h", "overrides": {
+        "backup/idle_interval": f"{INTERVAL}s", "postgresql/parameters/autovacuum": "off"}}  # it would write, at a time of its own choice
 
     def archive(self):
         return json.loads(self.c.primary().ctl("status", "-o", "json").stdout).get("archive", {})
@@ -20,11 +21,13 @@ class Idle(ClusterCase):
         """Until the next regular upload is about INTERVAL away."""
         self.c.wait("the archive is idle", lambda: self.archive().get("idle"), BOUND + 3 * INTERVAL, 0.5)
 
+    def await_awake(self):
+        """The status follows the archiver a moment later. A regular upload would leave it idle."""
+        self.c.wait("the archive is no longer idle", lambda: not self.archive().get("idle"), INTERVAL / 2, 0.2)
+
     def test_rare_uploads(self):
         primary = self.c.primary()
         standby = next(m for m in self.c.members if m is not primary)
-        primary.superuser("ALTER SYSTEM SET autovacuum = off")  # it would write, at a time of its own choice
-        primary.superuser("SELECT pg_reload_conf()")
         uploads = []
         self.c.storage.storage.before = lambda verb, path: uploads.append(path) if verb == "PUT" and "/wal/" in path else None
         primary.sql("CREATE TABLE late (n int)")
@@ -42,7 +45,7 @@ class Idle(ClusterCase):
         # The standby writes no WAL, and its backup needs what was just held back.
         standby.superuser("CHECKPOINT")
         standby.archive("backup")
-        self.assertFalse(self.archive().get("idle"), "the backup woke the archiver")
+        self.await_awake()
 
         self.await_idle()
         text = " ".join(primary.ctl("status").stdout.split())
@@ -50,7 +53,7 @@ class Idle(ClusterCase):
         self.assertIn("(no writes since)", text)
         primary.sql("INSERT INTO late VALUES (7)")
         self.c.await_archived(INTERVAL / 2)
-        self.assertFalse(self.archive().get("idle"))
+        self.await_awake()
         target = f"{self.c.scratch.path}/restored"
         primary.archive("restore", "--to", target)
         server = RestoredServer(self.c, target)

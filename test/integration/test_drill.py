@@ -27,10 +27,10 @@ class Drills(ClusterCase):
         os.mkdir(self.space, 0o700)
         self.c.own(self.space)
 
-    def filled(self):
+    def filled(self, *backup_options):
         self.primary.sql("DROP TABLE IF EXISTS orders")
         self.primary.sql("CREATE TABLE orders AS SELECT id, repeat(md5(id::text), 30) AS text FROM generate_series(1, 20000) AS id")
-        say(self.primary.archive("backup").stdout.strip())
+        say(self.primary.archive("backup", *backup_options).stdout.strip())
         self.c.wait("there is a second after it", lambda: self.archive_time() > 5, BOUND)
 
     def archive_time(self):
@@ -104,7 +104,7 @@ class Found(Drills):
 
     def test_damaged(self):
         """A flipped bit in a part of the backup, in its manifest, and in the WAL after it."""
-        self.filled()
+        self.filled("--full")  # from 17 on it could be an incremental one, whose manifest no restore needs
         self.primary.superuser("SELECT pg_switch_wal()")
         switched = self.primary.superuser("SELECT clock_timestamp()")
         self.c.wait("a time after that file", lambda: self.primary.superuser(f"SELECT '{self.later()}'::timestamptz > '{switched}'::timestamptz") == "t", BOUND)
