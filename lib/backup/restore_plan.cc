@@ -204,7 +204,8 @@ absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog
     return absl::OutOfRangeError(absl::StrCat(
         FormatUtcMillis(target_ms), " cannot be restored; ", ranges,
         ranges.empty() ? "there is" : ", and, without a time,", " the newest state",
-        later ? " (the archive of an idle cluster ends up to 5 minutes ago, but has every write)" : ""));
+        later ? " (an idle cluster uploads up to 5 minutes late; if it had writes, see `mainstay status`)"
+              : ""));
   }
   if (choices.size() > 1) return SeveralClusters(choices, store->Describe());
   const ArchiveEntry& archive = *choices[0].archive;
