@@ -7,8 +7,7 @@
 namespace mainstay::election {
 namespace {
 
-// A row that fires changes its own condition; should one not,
-// this bound turns an endless loop into a late transition.
+// A row that fires must falsify its own condition. If one does not, this bound ends the loop.
 constexpr int kMaxRowsPerStep = 16;
 
 bool Fire(Context& c) {
@@ -46,7 +45,7 @@ MonoTime Wake(const State& s, MonoTime now) {
   }
   Earliest(now, s.promised_until, &wake);
   if (s.phase == Phase::kFreezing) Earliest(now, s.attempt.started + s.set->freeze_wait, &wake);
-  Earliest(now, s.phase_since + s.set->suspicion, &wake);  // an own record that nobody confirms
+  Earliest(now, s.phase_since + s.set->suspicion, &wake);  // an unconfirmed record that names this member
   if (s.phase != Phase::kReplica) return wake;
   Earliest(now, s.seen_at + LeaseWait(s), &wake);
   Earliest(now, std::max(s.seen_at, StreamAt(s)) + s.set->suspicion, &wake);
@@ -72,14 +71,13 @@ State Start(std::shared_ptr<const Settings> settings, PersistentState memory, Mo
 }
 
 Result Step(State state, const Event& event, MonoTime now) {
-  Result r;
-  Context c{state, now, r.actions, {}, {}};
+  std::vector<Action> actions;
+  Context c{state, now, actions, {}, {}};
   Ingest(c, event);
   for (int i = 0; i < kMaxRowsPerStep && Fire(c); ++i) {
   }
-  r.wake = Wake(state, now);
-  r.state = std::move(state);
-  return r;
+  const MonoTime wake = Wake(state, now);
+  return {std::move(state), std::move(actions), wake};
 }
 
 PeerReport Describe(const State& s, MonoTime now) {
@@ -89,19 +87,19 @@ PeerReport Describe(const State& s, MonoTime now) {
   p.self.incarnation = s.set->identity;
   p.self.data_nonce = s.db.data_nonce;
   p.record_epoch = Present(s) ? s.view->epoch : s.memory.record_epoch;
-  // What a record must be above for this member to follow it: one more when that very epoch was promised to
-  // somebody else than it names.
+  // The lowest epoch that this member would follow. One more if it promised the record's epoch to another
+  // member than the holder.
   const bool other = Present(s) && !s.memory.promised_to.empty() && s.view->epoch == s.memory.promised &&
                      s.memory.promised_to != s.view->holder_name;
   p.promised = s.memory.promised + (other ? 1 : 0);
   p.leads = Permitted(s, now) &&
             (s.phase == Phase::kPrimary || s.phase == Phase::kOpening || s.phase == Phase::kHandover);
   p.db_running = s.db.state == DbState::kRunning;
-  // (A cluster that was never opened may begin with data of an earlier time.)
+  // A cluster that was never opened may start from restored data.
   const bool first = !s.db.prior_history.empty() && Present(s) && s.view->cluster_id.empty();
   const bool stray = Worthless(s) && Present(s) && s.view->cluster_id != s.db.system_id && !first;
   p.system_id = stray ? "" : s.db.system_id;
-  // (The others wait for a member with such data, which may load slowly. Nobody bootstraps meanwhile.)
+  // Data with a history do not count as empty: the others wait while they load, instead of bootstrapping.
   p.empty = s.db_known && (s.db.empty || (stray && s.db.prior_history.empty())) && s.set->database;
   p.position = OwnPosition(s);
   p.to_replay = s.db.to_replay;

@@ -6,7 +6,7 @@ mainstay_library(NAME engine_postgres UNITY 9
   SOURCES accounts.cc binaries.cc bootstrap.cc clients.cc cloner.cc closed_standby.cc conf_store.cc connection.cc
           control_session.cc copy_plan.cc detacher.cc engine.cc follower.cc freeze.cc leader_client.cc lifecycle.cc
           log_match.cc risk_checks.cc metrics.cc metrics_rows.cc metrics_session.cc metrics_visit.cc opening.cc
-          own_access.cc postmaster.cc probe.cc probe_reads.cc promote.cc rejoin.cc restored.cc rewinder.cc scram.cc
+          own_access.cc postmaster.cc primary_poller.cc probe.cc probe_reads.cc promote.cc rejoin.cc restored.cc rewinder.cc scram.cc
           settings_review.cc slots.cc standby_slots.cc status_board.cc sync_set.cc upkeep.cc wal_comparer.cc
           wal_position.cc
   DEPS mainstay::engine mainstay::engine_parts mainstay::engine_postgres_text mainstay::metrics mainstay::shim mainstay::base

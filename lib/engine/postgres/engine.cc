@@ -115,6 +115,7 @@ void PostgresEngine::DropSessions() {
   probe_.Close();
   login_.Close();
   background_.Close();
+  slots_.Disconnect();
   accounts_.Stop();
   sync_.ForgetProof();
   wal_.ForgetEndOnDisk();

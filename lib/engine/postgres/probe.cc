@@ -216,6 +216,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
     ReadPrimary(*rows, report, &details);
     ReadReplicas(deadline, report, &details);
     SettleAsPrimary(deadline);
+    slots_.Disconnect();
     slots_.NameThoseWithoutCopies(deadline);
     former_primary_.Leads();
   }

@@ -93,7 +93,8 @@ absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, 
 }
 
 void ReplicationSlots::Copy(const election::DbReport& report, uint64_t replayed, MonoTime deadline) {
-  if (report.streaming_from.empty() || !standby_slots_.due()) return;
+  if (report.streaming_from.empty()) return Disconnect();
+  if (!standby_slots_.due()) return;
   election::Member leader;
   leader.name = conf_.role().leader;
   leader.db_address = AddressIn(conf_.role().primary_conninfo);

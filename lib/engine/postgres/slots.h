@@ -38,6 +38,7 @@ class ReplicationSlots {
 
   // On a standby, with each probe.
   void Copy(const election::DbReport& report, uint64_t replayed, MonoTime deadline);
+  void Disconnect() { standby_slots_.Disconnect(); }  // from the primary, when no longer streaming
   const StandbySlots& copies() const { return standby_slots_; }
 
   // Around starts, stops and changes of the role.

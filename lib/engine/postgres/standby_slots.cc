@@ -23,13 +23,13 @@ using std::chrono::seconds;
 
 constexpr Duration kInterval = seconds(5);
 
-// With the log that the leader itself would need if it had to follow: from its last checkpoint on.
-constexpr char kOfLeader[] =
+// The row without a name is the WAL that the primary itself would need as a standby: from its last checkpoint.
+constexpr char kOnPrimary[] =
     "SELECT slot_name, restart_lsn, COALESCE(wal_status, '') FROM pg_catalog.pg_replication_slots"
     " WHERE slot_type OPERATOR(pg_catalog.=) 'physical' AND NOT temporary"
     " UNION ALL SELECT NULL, redo_lsn, '' FROM pg_catalog.pg_control_checkpoint()";
 // Before 17, logical slots as well, with their files.
-constexpr char kOfLeaderTo16[] =
+constexpr char kOnPrimaryTo16[] =
     "SELECT slot_name, restart_lsn, COALESCE(wal_status, ''), active, confirmed_flush_lsn,"
     " catalog_xmin::pg_catalog.text::pg_catalog.int8, slot_type OPERATOR(pg_catalog.=) 'logical',"
     " CASE WHEN slot_type OPERATOR(pg_catalog.=) 'logical' THEN pg_catalog.encode("
@@ -52,8 +52,8 @@ constexpr char kAdvance[] = "SELECT pg_catalog.pg_replication_slot_advance($1, $
 constexpr char kPhysicalHere[] =
     "SELECT slot_name, restart_lsn, COALESCE(wal_status, ''), active FROM pg_catalog.pg_replication_slots"
     " WHERE slot_type OPERATOR(pg_catalog.=) 'physical' AND NOT temporary";
-// Logical slots, and which of them a standby can only have from another time. 13 to 15 make none on a
-// standby; 17 and later make none with `failover` there, but for those that they copied from the leader.
+// Logical slots, and whether each must date from this member's time as primary. 13 to 15 create none on a
+// standby; 17 and later create none with `failover` there, except their own copies of the primary's.
 constexpr char kLogicalTo15[] =
     "SELECT slot_name, active_pid, true FROM pg_catalog.pg_replication_slots"
     " WHERE slot_type OPERATOR(pg_catalog.=) 'logical'";
@@ -88,8 +88,8 @@ LogicalSlot ReadLogical(const Rows& rows, int i) {
 
 }  // namespace
 
-absl::Status StandbySlots::Copy(const Place& place, const Rows& of_leader, MonoTime deadline) {
-  std::vector<SlotAt> wanted = Slots(of_leader);
+absl::Status StandbySlots::Copy(const Place& place, const Rows& on_primary, MonoTime deadline) {
+  std::vector<SlotAt> wanted = Slots(on_primary);
   wanted.erase(
       std::remove_if(wanted.begin(), wanted.end(), [&](const SlotAt& s) { return s.name == place.own_slot; }),
       wanted.end());
@@ -100,9 +100,9 @@ absl::Status StandbySlots::Copy(const Place& place, const Rows& of_leader, MonoT
   SlotNotes notes = LoadSlotNotes(place.data_dir, place.nonce);
   const SlotNotes before = notes;
   if (!CopiesLogicalSlots(place.server_major))
-    MAINSTAY_RETURN_IF_ERROR(CopyLogical(place, of_leader, &notes, deadline));
+    MAINSTAY_RETURN_IF_ERROR(CopyLogical(place, on_primary, &notes, deadline));
   const SlotSteps steps = PlanSlots(wanted, Slots(here), notes.copies, place.replayed);
-  // Noted first: a copy that is not known as one would keep log for ever.
+  // Saved first: a copy that is not recorded as one would retain WAL for ever.
   notes.copies.insert(steps.create.begin(), steps.create.end());
   if (!(notes == before)) MAINSTAY_RETURN_IF_ERROR(SaveSlotNotes(place.data_dir, place.nonce, notes));
   for (const std::string& name : steps.drop) MAINSTAY_RETURN_IF_ERROR(sql_(kDrop, {name}, deadline).status());
@@ -114,16 +114,16 @@ absl::Status StandbySlots::Copy(const Place& place, const Rows& of_leader, MonoT
   return absl::OkStatus();
 }
 
-absl::Status StandbySlots::CopyLogical(const Place& place, const Rows& of_leader, SlotNotes* notes,
+absl::Status StandbySlots::CopyLogical(const Place& place, const Rows& on_primary, SlotNotes* notes,
                                        MonoTime deadline) {
   LogicalView view;
   view.replayed = place.replayed;
-  for (int i = 0; i < of_leader.size(); ++i) {
-    if (of_leader.text(i, kName) == place.own_slot)
-      view.kept_for_us = static_cast<uint32_t>(of_leader.number(i, kXmin));
-    if (!of_leader.truth(i, kIsLogical)) continue;
-    view.of_leader.push_back(ReadLogical(of_leader, i));
-    view.of_leader.back().file = absl::HexStringToBytes(of_leader.text(i, kFile));
+  for (int i = 0; i < on_primary.size(); ++i) {
+    if (on_primary.text(i, kName) == place.own_slot)
+      view.kept_for_us = static_cast<uint32_t>(on_primary.number(i, kXmin));
+    if (!on_primary.truth(i, kIsLogical)) continue;
+    view.of_leader.push_back(ReadLogical(on_primary, i));
+    view.of_leader.back().file = absl::HexStringToBytes(on_primary.text(i, kFile));
   }
   unloaded_.clear();
   unsafe_.clear();
@@ -138,7 +138,7 @@ absl::Status StandbySlots::CopyLogical(const Place& place, const Rows& of_leader
   view.oldest_log = BeginOfLogFile(log.text(0, 0), static_cast<uint64_t>(log.number(0, 1)));
   const LogicalSteps steps = PlanLogicalSlots(view, notes->logical);
   const LogicalCopies before = std::exchange(notes->logical, steps.copies);
-  // Noted before it is there: what is not known as a copy would be taken for a slot of somebody's own.
+  // Saved first: a copy that is not recorded as one would be mistaken for a user's own slot.
   if (notes->logical != before) MAINSTAY_RETURN_IF_ERROR(SaveSlotNotes(place.data_dir, place.nonce, *notes));
   for (const std::string& name : steps.drop)
     MAINSTAY_RETURN_IF_ERROR(loaded.count(name) != 0 ? sql_(kDrop, {name}, deadline).status()
@@ -158,7 +158,7 @@ absl::Status StandbySlots::CopyLogical(const Place& place, const Rows& of_leader
 }
 
 std::string StandbySlots::WantsRestart() const {
-  // A slot that is dropped soon is worth no restart.
+  // A short-lived slot is not worth a restart.
   return BootClock().Now() - unloaded_since_ < seconds(15) ? "" : unloaded_;
 }
 
@@ -195,32 +195,22 @@ absl::Status StandbySlots::Open(const std::string& data_dir, const std::string& 
 
 void StandbySlots::Step(const Place& place, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
-  const MonoTime soon = std::min(deadline, now + milliseconds(20));
-  const auto of_leader = [&]() -> absl::StatusOr<Rows> {
-    if (!leader_.open()) {
-      if (!leader_.connecting()) MAINSTAY_RETURN_IF_ERROR(leader_.Begin(place.leader));
-      MAINSTAY_RETURN_IF_ERROR(leader_.AwaitConnected(soon));
-      MAINSTAY_RETURN_IF_ERROR(
-          leader_.Send(CopiesLogicalSlots(place.server_major) ? kOfLeader : kOfLeaderTo16, {}));
-    }
-    return leader_.Await(soon);
-  }();
-  // What takes longer is looked at by the next probe, for as long as another turn would take.
-  if (absl::IsDeadlineExceeded(of_leader.status()) && now - leader_.busy_since() < kInterval) return;
-  leader_.Close();
+  const auto answer =
+      primary_.Poll(place.leader, CopiesLogicalSlots(place.server_major) ? kOnPrimary : kOnPrimaryTo16,
+                    kInterval, deadline);
+  if (!answer.has_value()) return;
   next_ = now + kInterval;
-  refused_ =
-      absl::StartsWith(SqlState(of_leader.status()), "28") ? std::string(of_leader.status().message()) : "";
-  absl::Status status = of_leader.status();
-  if (status.ok()) status = Copy(place, *of_leader, std::min(deadline, now + milliseconds(250)));
+  absl::Status status = answer->status();
+  refused_ = absl::StartsWith(SqlState(status), "28") ? std::string(status.message()) : "";
+  if (status.ok()) status = Copy(place, **answer, std::min(deadline, now + milliseconds(250)));
   if (unloaded_.empty()) unloaded_since_ = now;
   if (unsafe_.empty()) unsafe_since_ = now;
   failures_ = status.ok() ? 0 : failures_ + 1;
-  if (failures_ < 3 || absl::IsCancelled(status)) return;  // the leader changes, or a slow disk
+  if (failures_ < 3 || absl::IsCancelled(status)) return;  // a failover, or a slow disk
   static LogLimiter limiter(std::chrono::minutes(10));
   if (uint64_t held = 0; limiter.Allow(now, &held)) {
     Log(LogLevel::kWarn, "postgres",
-        "the leader's replication slots could not be copied: after a failover members may need a clone",
+        "cannot copy the primary's replication slots: after a failover, members may have to be cloned",
         {{"error", status}});
   }
 }
@@ -249,7 +239,7 @@ absl::StatusOr<std::vector<std::string>> StandbySlots::DropStale(const std::stri
           sql_("SELECT pg_catalog.pg_terminate_backend($1::int4)", {rows.text(i, 1)}, deadline).status());
     }
     MAINSTAY_RETURN_IF_ERROR(sql_(kDrop, {name}, deadline).status());
-    // One with `failover` comes back at once, as a copy.
+    // A slot with `failover` comes back at once, as a copy.
     if (!CopiesLogicalSlots(server_major) || !rows.truth(i, 2)) gone.push_back(name);
   }
   if (!notes.stale.empty()) {

@@ -1,7 +1,5 @@
-// The replication slots of a standby (slot_plan.h tells which and why): copied from the leader every few
-// seconds, and cleared of those that would be read wrongly after a change of the leader.
-//
-// Thread rules: one thread, the engine's worker.
+// Replication slots survive a failover: a standby copies the primary's slots every few seconds, and drops those
+// that would be decoded wrongly under a new primary. slot_plan.h says which and why.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_STANDBY_SLOTS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_STANDBY_SLOTS_H_
 
@@ -13,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/engine/postgres/connection.h"
+#include "lib/engine/postgres/primary_poller.h"
 #include "lib/engine/postgres/text/slot_plan.h"
 
 namespace mainstay::engine::postgres {
@@ -25,51 +24,51 @@ class StandbySlots {
   struct Place {
     std::string data_dir;
     std::string nonce;        // of these data
-    std::string own_slot;     // this member's at the leader
-    std::string leader_slot;  // the leader's, which it does not have itself
+    std::string own_slot;     // this member's slot on the primary
+    std::string leader_slot;  // kept here for the primary, which has none for itself
     ConnectOptions leader;
     uint64_t replayed = 0;
     int server_major = 0;
   };
 
-  StandbySlots(const Canceller* canceller, Sql sql) : leader_(canceller), sql_(std::move(sql)) {}
+  StandbySlots(const Canceller* canceller, Sql sql) : primary_(canceller), sql_(std::move(sql)) {}
 
-  // Of a standby that streams, with each probe: a few milliseconds, and most times nothing.
+  // Copies the slots, when due(). For each probe of a streaming standby; takes a few milliseconds.
   void Step(const Place& place, MonoTime deadline);
-  // Why the leader does not let this member in; "" : it does, or was not asked.
+  void Disconnect() { primary_.Close(); }
+  // The primary's error if it refused this member's last login, else "".
   const std::string& refused() const { return refused_; }
   bool due() const { return BootClock().Now() >= next_; }
 
-  // Copies of logical slots that this server reads at its next start only. "" : none
+  // Names of copied logical slots that this server loads only at its next start, or "".
   std::string WantsRestart() const;
   void Starting() { unloaded_.clear(); }
-  // For people: logical slots that consumers would lose if this member led now; "" : none.
+  // For the status: logical slots that consumers would lose if this member became primary now, or "".
   std::string WithoutCopy() const;
 
-  // Another leader, or another start: what the leader keeps for the copies must be proven again.
+  // After a new primary or a restart, it must be proven again that the primary retains what the copies need.
   static absl::Status Unproven(const std::string& data_dir, const std::string& nonce);
-  // Before this standby is opened: copies that could be read wrongly are dropped.
+  // Before a promotion: drops copies that could be decoded wrongly.
   absl::Status Open(const std::string& data_dir, const std::string& nonce, MonoTime deadline);
 
   // Before the data of a former primary are started as a standby's.
   static absl::Status NoteFormer(const std::string& data_dir, const std::string& nonce);
 
-  // Before anything is received from another server. Returns
-  // the names of the logical slots that are gone for good.
+  // Before streaming from another server. Returns the names of the logical slots that are gone for good.
   absl::StatusOr<std::vector<std::string>> DropStale(const std::string& data_dir, const std::string& nonce,
                                                      int server_major, MonoTime deadline);
 
  private:
-  absl::Status Copy(const Place& place, const Rows& of_leader, MonoTime deadline);
-  absl::Status CopyLogical(const Place& place, const Rows& of_leader, SlotNotes* notes, MonoTime deadline);
+  absl::Status Copy(const Place& place, const Rows& on_primary, MonoTime deadline);
+  absl::Status CopyLogical(const Place& place, const Rows& on_primary, SlotNotes* notes, MonoTime deadline);
 
-  Connection leader_;
+  PrimaryPoller primary_;
   const Sql sql_;
   MonoTime next_;
   int failures_ = 0;
   std::string refused_;
   std::string unloaded_;  // names of copies that wait for a start of the server
-  std::string unsafe_;    // and of all that are of no use yet
+  std::string unsafe_;    // names of all copies that are not usable yet
   MonoTime unloaded_since_;
   MonoTime unsafe_since_;
 };

@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "lib/engine/postgres/text/lsn.h"
 #include "lib/engine/postgres/text/slot_plan.h"
 
@@ -78,6 +79,76 @@ TEST(Slots, AMemberThatWasAwayFindsItsLogOnTheNextPrimary) {
   c.FollowAndStream(d, b, 2);
   EXPECT_EQ(Inode(d), data) << "it was cloned:\n" << d.LogTail();
   EXPECT_EQ(d.Sql("SELECT count(*) FROM t"), "8");
+}
+
+constexpr char kSessionOfB[] = " FROM pg_stat_activity WHERE application_name = 'mainstay_b'";
+
+std::string SessionOfB(Node& primary) {
+  return primary.Sql(absl::StrCat("SELECT COALESCE(string_agg(pid::text, ' '), '')", kSessionOfB));
+}
+
+bool CopiesANewSlot(Node& primary, Node& standby, const std::string& name) {
+  primary.Sql(absl::StrCat("SELECT pg_create_physical_replication_slot('", name, "', true)"));
+  return Within(seconds(30), [&] {
+    standby.Probe();
+    return standby.Sql(absl::StrCat("SELECT count(*) FROM pg_replication_slots WHERE slot_name = '", name,
+                                    "'")) == "1";
+  });
+}
+
+// A slow answer may close the session, so several rounds are allowed.
+bool KeepsOneSession(Node& primary, Node& standby, const std::string& prefix) {
+  for (int round = 0; round < 6; ++round) {
+    const std::string before = SessionOfB(primary);
+    if (!CopiesANewSlot(primary, standby, absl::StrCat(prefix, round))) return false;
+    if (!before.empty() && SessionOfB(primary) == before) return true;
+  }
+  return false;
+}
+
+TEST(Slots, AStandbyKeepsItsSessionOnlyWhileThePrimaryHasSpareConnections) {
+  Cluster c;
+  c.Open(1);
+  Node &a = c[0], &b = c[1];
+  ASSERT_TRUE(KeepsOneSession(a, b, "first")) << b.LogTail();
+
+  std::vector<std::unique_ptr<Connection>> clients;
+  for (int i = std::stoi(a.Sql("SHOW max_connections")) * 3 / 4; i > 0; --i) {
+    clients.push_back(std::make_unique<Connection>(nullptr));
+    ASSERT_OK(clients.back()->Connect({{"host", a.options.socket_dir},
+                                       {"port", std::to_string(a.options.port)},
+                                       {"user", "postgres"},
+                                       {"dbname", "postgres"}},
+                                      In(seconds(5))));
+  }
+  ASSERT_TRUE(CopiesANewSlot(a, b, "crowded"));
+  EXPECT_TRUE(Within(seconds(10), [&] { return SessionOfB(a).empty(); }));
+  clients.clear();
+  ASSERT_TRUE(KeepsOneSession(a, b, "again"));
+
+  // As primary it has no use for a session on its predecessor.
+  ASSERT_OK(b.engine->Freeze(c.MemoryOf(2), In(seconds(5))));
+  b.Arm(2);
+  ASSERT_OK(b.engine->Promote(c.Op(EngineOp::kPromote, 2), In(seconds(10))));
+  b.Probe();
+  EXPECT_TRUE(Within(seconds(10), [&] { return SessionOfB(a).empty(); }));
+}
+
+TEST(Slots, AStandbyWhoseSessionWasEndedLogsInAgainAndReportsAWrongPassword) {
+  Cluster c;
+  c.Open(1);
+  Node &a = c[0], &b = c[1];
+  ASSERT_TRUE(KeepsOneSession(a, b, "first")) << b.LogTail();
+  a.Sql(absl::StrCat("SELECT pg_terminate_backend(pid)", kSessionOfB));
+  EXPECT_TRUE(CopiesANewSlot(a, b, "second"));
+
+  a.Sql("ALTER ROLE mainstay_repl PASSWORD 'another'");  // `a` is not probed, so it does not repair this
+  a.Sql(absl::StrCat("SELECT pg_terminate_backend(pid)", kSessionOfB));
+  EXPECT_TRUE(Within(seconds(60), [&] {
+    b.Probe();
+    const std::vector<std::string> problems = b.engine->LastDetails().problems;
+    return absl::StrContains(absl::StrJoin(problems, " "), "the primary refuses this member's password");
+  }));
 }
 
 TEST(Slots, LogicalSlotsOfAFormerPrimaryAreNeverReadAgain) {
