@@ -1,4 +1,4 @@
-// The database: starting it, signalling it, killing and reaping everything.
+// The shim starts the database, signals it, and kills and reaps all its processes.
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
@@ -27,8 +27,9 @@ struct StartFailure {
 
 constexpr size_t kMaxArgs = 2 * kMaxSets + 16;
 
-// redis-server <data>.conf [--name value]... and last, so that it wins over the file and over --set: a
-// replica of nobody, in its data directory, in the foreground. Only the agent's word opens it.
+// redis-server <data>.conf [--name value]... The fixed arguments come last, so that they override the file
+// and --set: Redis starts in the foreground, in its data directory, as a replica without a primary. Only the
+// agent opens it for writes.
 void RedisArguments(const Options& o, const char** argv) {
   static char conf[1100];
   static char names[kMaxSets][160];
@@ -72,8 +73,8 @@ void PostgresArguments(const Options& o, wire::StartKind kind, const char** argv
   argv[n] = nullptr;
 }
 
-// A PID namespace of ours shows the machine's /proc, where the broker's own number is another process or
-// none: RabbitMQ reads its memory there, and does not boot without. So it gets a /proc of its own.
+// A PID namespace that the shim created still shows the host's /proc, where the broker's PID is another
+// process or none. RabbitMQ reads its memory use there and cannot boot without it, so it gets its own /proc.
 bool GiveProc() {
   return unshare(CLONE_NEWNS) == 0 && mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0 &&
          mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, nullptr) == 0;
@@ -108,7 +109,7 @@ bool GiveProc() {
   }
   char path[1100];
   Text(path, sizeof path).Add(o.bin_dir).Add("/").Add(o.server);
-  argv[0] = path;  // it looks for its files beside itself, not beside another version in PATH
+  argv[0] = path;  // full path, so that it finds its own files and not those of a version in PATH
   execve(path, const_cast<char* const*>(argv), const_cast<char* const*>(o.env));
   fail(wire::Code::kExec, errno);
   _exit(127);
@@ -125,7 +126,7 @@ void Shim::StartDatabase(int peer, uint32_t seq, const wire::Start& request) {
     Reply(peer, seq, code, &s, sizeof s);
   };
   const int64_t now = BootNow();
-  // It knows one way to start these: Redis closed, RabbitMQ without a deadline.
+  // Redis and RabbitMQ have only one start kind: Redis starts closed, RabbitMQ without a deadline.
   if (options_->engine != Engine::kPostgresql && request.kind != wire::StartKind::kStandby)
     return refuse(Code::kNotAllowed);
   if (fencing_ || deadline_.Due(now)) return refuse(Code::kFencing);
@@ -148,7 +149,7 @@ void Shim::StartDatabase(int peer, uint32_t seq, const wire::Start& request) {
     return refuse(Code::kExec, error);
   }
   if (request.kind != wire::StartKind::kPrimary && deadline_.armed()) {
-    deadline_.Clear();  // left over from an arm while nothing ran: it would kill a mere standby
+    deadline_.Clear();  // armed while nothing ran; it would kill a standby
     wire::ArmedEvent event{0, deadline_.epoch()};
     Push(wire::Verb::kArmed, &event, sizeof event);
   }
@@ -166,8 +167,8 @@ void Shim::StartDatabase(int peer, uint32_t seq, const wire::Start& request) {
   epoll_ctl(epoll_, EPOLL_CTL_ADD, fds[0], &event);
 }
 
-// The pipe closed (exec happened) or says why not. Never
-// blocks: called when it is readable or the child is dead.
+// The pipe closes on a successful exec, or carries the reason for the failure. Never blocks: this is called
+// only when the pipe is readable or the child is dead.
 void Shim::ReadExecPipe() {
   if (db_.exec_fd < 0) return;
   StartFailure failure{wire::Code::kOk, 0};
@@ -190,7 +191,7 @@ wire::Code Shim::SignalDatabase(const wire::Signal& request) {
   if (db_.pid == 0) return wire::Code::kNotRunning;
   if (request.expect_starts != wire::kAnyStart && request.expect_starts != db_.starts)
     return wire::Code::kStale;
-  // The main process is not reaped yet, so the number cannot belong to another process.
+  // The main process is not reaped yet, so its PID cannot belong to another process.
   const bool postgres = options_->engine == Engine::kPostgresql;
   switch (request.kind) {
     case wire::SignalKind::kFast:
@@ -245,8 +246,8 @@ void Shim::Reap() {
   }
   if (empty) return Finish(BootNow());
   if (killing_) return;
-  // What a dead postmaster leaves behind may still acknowledge to its clients, for more than a second: end
-  // it. The same for what a finished tool left.
+  // The backends of a dead postmaster can acknowledge writes for more than a second, so kill them. Likewise
+  // kill what a finished tool left behind.
   if (db_.pending && db_.pid == 0) return KillEverything(db_.cause);
   if (!db_.pending && tool_.id == 0) KillEverything(wire::Cause::kKill);
 }
@@ -263,14 +264,14 @@ void Shim::ReportExit(int64_t now) {
 
 // No child is left.
 void Shim::Finish(int64_t now) {
-  if (fencing_ && !NoStrangers(mode_, *options_)) return;  // kill_again_ comes back to it
+  if (fencing_ && !NoStrangers(mode_, *options_)) return;  // retried at kill_again_
   const bool fenced = fencing_;
   killing_ = false;
   fencing_ = false;
   kill_again_ = kNever;
   if (db_.pending) {
-    // A primary that its agent stopped: the agent may now ask
-    // where the log ends, which makes the handover short.
+    // The agent stopped this primary. Stay alive briefly so that it can ask where the log ends, which
+    // shortens the handover.
     if (terminating_ && !stop_sent_ && !fenced && db_.stop_asked && deadline_.armed())
       leave_at_ = now + kLastQuestion;
     ReportExit(now);

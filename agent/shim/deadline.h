@@ -1,8 +1,10 @@
-// The fence's deadline and the rules by which it may move. Pure: the caller brings the time.
+// Fencing: the deadline at which the shim kills the database, and the rules for changing it. Pure: the caller
+// supplies the time.
 //
 // Rules (each one is a test in test/unit/shim/deadline_test.cc):
 //   - it may only be extended, and only by the same or a higher epoch than any seen before;
-//   - units and clocks are checked: until - sent == remaining, sent is not in the future, until is within the horizon;
+//   - units and clocks are checked: until - sent == remaining, sent is not in the future, until is within
+//     the horizon;
 //   - once it has passed nothing can extend it any more: whatever comes later finds everything dead;
 //   - it ends (Clear) when nothing is left that it could kill, or (Disarm) when the agent that armed it saw
 //     the database give up writing, under the same epoch.
@@ -24,7 +26,7 @@ class Deadline {
   shim::wire::Code Arm(const shim::wire::Arm& arm, int64_t now, bool fencing) {
     using shim::wire::Code;
     int64_t remaining = 0;
-    // A deadline that is due counts as passed even when the loop has not looked at the clock yet.
+    // A deadline that is due counts as passed even when the loop has not read the clock yet.
     if (fencing || Due(now)) return Code::kFencing;
     if (arm.sent > now || __builtin_sub_overflow(arm.until, arm.sent, &remaining) ||
         remaining != arm.remaining)

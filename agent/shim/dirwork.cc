@@ -1,5 +1,5 @@
-// Directory work on the data volume, in a child with the database's identity. No allocation: it shares the
-// shim's small program.
+// Swaps in a new data directory atomically (after a clone or restore) and removes stale ones. Runs in a child
+// process as the database's user. No allocation, because it is part of the shim's small binary.
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -41,7 +41,7 @@ int Rename(const char* from, const char* to, unsigned flags) {
 // <data>.old-<seconds>, a name that is free.
 bool OldName(const char* data, char* out, size_t size) {
   char number[24];
-  int64_t stamp = time(nullptr);  // wall clock: a name for people
+  int64_t stamp = time(nullptr);  // wall clock: only used in the name
   for (int i = 0; i < 100; ++i) {
     Text text(out, size);
     text.Add(data).Add(".old-").Add(Decimal(stamp + i, number));

@@ -5,8 +5,7 @@ namespace {
 
 void MakePlainEnvironment(char** environ_in, Options* o) {
   constexpr const char* kPrefixes[] = {"LANG=", "LANGUAGE=", "LC_", "TZ=", "PATH=", "PG", "ICU_DATA="};
-  // Passwords and files that name programs or options of a
-  // session do not belong into the database's environment.
+  // Keep passwords, service files and session options out of the database's environment.
   constexpr const char* kRefused[] = {"PGPASSWORD=", "PGPASSFILE=", "PGDATA=", "PGSERVICE", "PGOPTIONS="};
   static char home[600], path[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
   bool have_path = false;
@@ -37,12 +36,13 @@ bool BeginsWithOneOf(const char* text, const char* const* list, size_t n) {
   return false;
 }
 
-// rabbitmq-server reads everything but its parameters from its environment. What is ours to say comes last
-// and is not taken from outside: files beside the data, whose parent is its home (the cookie's place).
+// rabbitmq-server reads everything except its parameters from the environment. The variables that Mainstay
+// owns come last and are never inherited. They put its files beside the data directory, whose parent is HOME
+// and holds the Erlang cookie.
 void MakeRabbitEnvironment(char** environ_in, Options* o) {
   constexpr const char* kPrefixes[] = {"LANG=", "LANGUAGE=", "LC_", "TZ=", "PATH=", "RABBITMQ_", "ERL_"};
-  // RABBITMQ_LOGS would undo the JSON lines on the console; Kubernetes' own variables of a Service named
-  // rabbitmq are no settings; the rest is fixed below.
+  // RABBITMQ_LOGS would turn off JSON logging to the console. The variables that Kubernetes sets for a
+  // Service named rabbitmq are not settings. The rest are set below.
   constexpr const char* kRefused[] = {"RABBITMQ_LOGS=",
                                       "RABBITMQ_SASL_LOGS=",
                                       "RABBITMQ_CONF_ENV_FILE=",
@@ -62,7 +62,7 @@ void MakeRabbitEnvironment(char** environ_in, Options* o) {
   constexpr const char* kArguments = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=";
   static char fixed[12][1200], sets[kMaxSets][300];
   static char path[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-  static char input[] = "RABBITMQ_ALLOW_INPUT=1";  // the program becomes the broker's process itself
+  static char input[] = "RABBITMQ_ALLOW_INPUT=1";  // makes the script exec the broker
   static char no_file[] = "RABBITMQ_CONF_ENV_FILE=/dev/null";
   const char* more_arguments = "";
   bool have_path = false;

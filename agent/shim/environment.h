@@ -1,4 +1,5 @@
-// The environment of the database and its tools: what is allowed of the shim's own, and what the engine needs.
+// Environment variables of the database and its tools: an allow-list of the shim's own, plus what the engine
+// needs.
 #ifndef MAINSTAY_AGENT_SHIM_ENVIRONMENT_H_
 #define MAINSTAY_AGENT_SHIM_ENVIRONMENT_H_
 
@@ -6,11 +7,12 @@
 
 namespace mainstay::shimd {
 
-// Fills in `env`, after everything else of the options is known.
+// Fills in `env`. Call it after all other options are set.
 void MakeEnvironment(char** environ_in, Options* o);
 
-// The same for a tool into `out`, which has room for kMaxEnv + 1; returns how many. Programs read what tools
-// write, so they write English. Except for initdb, which gives a cluster the locale that it finds here.
+// Writes a tool's environment to `out` (capacity kMaxEnv + 1) and returns the count. Tools run in the C
+// locale because their output is parsed. The exception is initdb, which gives the cluster the locale of its
+// environment.
 size_t ToolEnvironment(const Options& o, shim::wire::Tool tool, const char** out);
 
 }  // namespace mainstay::shimd

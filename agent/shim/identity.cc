@@ -8,7 +8,8 @@ namespace {
 
 char g_home[512];
 
-// /etc/passwd or /etc/group in memory that is given back: every resident page of the shim stays locked.
+// Reads /etc/passwd or /etc/group into memory that is unmapped afterwards, because every resident page of the
+// shim stays locked.
 class BigFile {
  public:
   explicit BigFile(const char* path) {

@@ -1,4 +1,4 @@
-// Whom the database and its tools run as: user, groups and home, from --user and /etc.
+// The user, groups and home directory that the database and its tools run with, from --user and /etc.
 #ifndef MAINSTAY_AGENT_SHIM_IDENTITY_H_
 #define MAINSTAY_AGENT_SHIM_IDENTITY_H_
 
@@ -6,7 +6,7 @@
 
 namespace mainstay::shimd {
 
-// Fills in uid, gid, groups, home and drop; ends the process when `user` cannot be had, or is root.
+// Fills in uid, gid, groups, home and drop; exits if `user` is unusable or is root.
 void FindIdentity(Options* o);
 
 }  // namespace mainstay::shimd

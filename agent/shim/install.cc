@@ -11,7 +11,7 @@
 namespace mainstay::shimd {
 namespace {
 
-// No buffer of our own: all memory of a shim is locked, and so resident.
+// sendfile needs no buffer; all memory of the shim is locked and would stay resident.
 bool CopyAll(int from, int to) {
   for (;;) {
     const ssize_t n = sendfile(to, from, nullptr, 1 << 20);
@@ -32,7 +32,7 @@ void Install(const char* dir) {
   }
   const int from = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
   if (from < 0) Die("--install: cannot read this program (/proc/self/exe): ", Cause());
-  unlink(fresh);  // of a run that was cut off
+  unlink(fresh);  // left by an interrupted run
   const int to = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0755);
   if (to < 0 || !CopyAll(from, to) || fchmod(to, 0755) != 0 || fsync(to) != 0 || rename(fresh, target) != 0) {
     const char* cause = Cause();

@@ -5,8 +5,8 @@
 
 namespace mainstay::shimd {
 
-// DIR/mainstay-shim, mode 0755, complete or not there at all: written beside it, fsynced, renamed. Ends the
-// process: 0, or 2 with a message.
+// Writes DIR/mainstay-shim (mode 0755) atomically: temporary file, fsync, rename. Exits with 0, or with 2 and
+// a message.
 [[noreturn]] void Install(const char* dir);
 
 }  // namespace mainstay::shimd

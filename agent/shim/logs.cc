@@ -33,7 +33,7 @@ LogSlot* LogRing::Open() {
 
 char* LogRing::Room(size_t* size) {
   LogSlot* slot = count_ == 0 ? nullptr : &slots_[(first_ + count_ - 1) % kLogSlots];
-  // Behind a loss a new chunk begins, so that the count stands where the bytes are missing.
+  // Start a new chunk after a loss, so that the loss is reported where it happened.
   if (slot == nullptr || slot->size == sizeof slot->data || lost_bytes_ != 0) slot = Open();
   if (slot == nullptr) return nullptr;
   *size = sizeof slot->data - slot->size;
@@ -52,7 +52,7 @@ void LogRing::Lost(const char* data, size_t size) {
 }
 
 LogSlot* LogRing::Front() {
-  if (count_ == 0 && lost_bytes_ != 0) Open();  // nothing came since: the count alone
+  if (count_ == 0 && lost_bytes_ != 0) Open();  // no output since the loss: send only the count
   for (; count_ > 0; Pop()) {
     LogSlot& slot = slots_[first_];
     if (slot.size > 0 || slot.head.lost_bytes > 0) return &slot;
@@ -75,7 +75,7 @@ ErrorOutput KindOfErrorOutput() {
 }
 
 size_t WriteError(ErrorOutput kind, const char* data, size_t size) {
-  if (kind == ErrorOutput::kNone) return size;  // nobody is there to read it
+  if (kind == ErrorOutput::kNone) return size;  // there is no reader
   ssize_t n = 0;
   if (kind == ErrorOutput::kSocket) {
     n = send(2, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -85,18 +85,18 @@ size_t WriteError(ErrorOutput kind, const char* data, size_t size) {
     n = write(2, data, size < kPipeBuf ? size : kPipeBuf);
   }
   if (n >= 0) return static_cast<size_t>(n);
-  return errno == EAGAIN || errno == EINTR ? 0 : size;  // the reader is gone: so is the text
+  return errno == EAGAIN || errno == EINTR ? 0 : size;  // the reader is gone: drop the text
 }
 
 // ---- the loop's part ----
 
-// Both ends are ours for as long as we live: the database's end outlives each database.
+// The shim keeps both ends of the pipe open, so it survives database restarts.
 void Shim::OpenLog() {
   int fds[2];
   if (pipe2(fds, O_CLOEXEC) != 0) Die("cannot create a pipe for the database's log");
   fcntl(fds[0], F_SETFL, O_NONBLOCK);
-  fcntl(fds[1], F_SETPIPE_SZ, kWantedPipe);  // less is fine, too
-  // Of its bytes, as lines can leave half of its pages unused.
+  fcntl(fds[1], F_SETPIPE_SZ, kWantedPipe);  // best effort
+  // Only a quarter of the capacity, because lines can leave half of the pipe's pages unused.
   log_high_ = fcntl(fds[1], F_GETPIPE_SZ) / 4;
   log_pipe_ = fds[0];
   log_ = fds[1];
@@ -111,11 +111,11 @@ void Shim::WatchLog(bool on) {
   epoll_ctl(epoll_, on ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, log_pipe_, &event);
 }
 
-// The ring is full: what came since waits in the pipe as long as that has room for much more.
+// The ring is full. New output may wait in the pipe as long as the pipe has plenty of room.
 bool Shim::MayWait() {
   int unread = 0;
   if (ioctl(log_pipe_, FIONREAD, &unread) != 0 || unread > log_high_) return false;
-  // Nobody reads and nobody writes: look ever more seldom.
+  // Back off while the pipe's content does not change.
   log_wait_ = unread == log_unread_ && log_wait_ < kLogRetry ? log_wait_ * 2 : kLogPause;
   log_unread_ = unread;
   return true;
@@ -123,7 +123,7 @@ bool Shim::MayWait() {
 
 void Shim::ReadLog() {
   const int64_t now = BootNow();
-  int64_t pause = now - log_read_at_ < kLogPause ? kLogPause : 0;  // lines come thick and fast
+  int64_t pause = now - log_read_at_ < kLogPause ? kLogPause : 0;  // batch reads during a burst
   log_read_at_ = now;
   bool all = false;
   for (int i = 0; i < kLogReads && !all; ++i) {
@@ -135,7 +135,7 @@ void Shim::ReadLog() {
       break;
     }
     const ssize_t n = read(log_pipe_, to != nullptr ? to : frame_, room);
-    all = n < static_cast<ssize_t>(room);  // that was the end of it, or nothing
+    all = n < static_cast<ssize_t>(room);  // the pipe is drained
     if (n <= 0) break;
     if (to != nullptr) {
       ring_.Filled(static_cast<size_t>(n));
@@ -150,7 +150,7 @@ void Shim::ReadLog() {
   }
 }
 
-// To the agent, as far as its socket takes it; without one to standard error.
+// Sends the ring to the agent until its socket is full, or to standard error if no agent reads the log.
 void Shim::FlushLog() {
   while (LogSlot* slot = ring_.Front()) {
     if (Alive(log_reader_)) {
@@ -202,7 +202,7 @@ void Shim::LogReaderGone() {
   log_again_ = BootNow();
 }
 
-// The last words of a database that ended with us.
+// Drains the database's final output before the shim exits.
 void Shim::CloseLog() {
   if (log_pipe_ < 0) return;
   for (int i = 0; i < 4; ++i) ReadLog();

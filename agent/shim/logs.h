@@ -1,13 +1,13 @@
-// The database's output on its way: from the pipe that is its standard output and error to the agent that
-// reads it, or to our own standard error while there is none.
+// Forwards the database's log (its standard output and error) to the agent, or to the shim's standard error
+// while no agent reads it.
 //
-// The database is never made to wait: what nobody takes waits in the ring (kLogSlots chunks in static memory)
-// and in the pipe up to a quarter of it; the rest is dropped and counted, and the count travels with the next
-// chunk. A turn makes kLogReads reads at most. When lines come thick and fast the pipe is left alone for
-// kLogPause after each turn, so that a flood costs one wake-up per pause and not one per line. No file is
-// ever written: a disk that hangs would hang the fence.
+// The database never blocks on its log. Unread output waits in the ring (kLogSlots chunks of static memory)
+// and in up to a quarter of the pipe. The rest is dropped and counted, and the count is sent with the next
+// chunk. A loop turn makes at most kLogReads reads. During a burst the pipe is not read for kLogPause after
+// each turn, so a flood costs one wake-up per pause, not one per line. No file is ever written: a hung disk
+// would block fencing.
 //
-// Thread rules: the shim has one thread. No allocation.
+// No allocation.
 #ifndef MAINSTAY_AGENT_SHIM_LOGS_H_
 #define MAINSTAY_AGENT_SHIM_LOGS_H_
 
@@ -19,24 +19,24 @@ namespace mainstay::shimd {
 inline constexpr int kLogSlots = 8;
 inline constexpr int kLogReads = 8;
 inline constexpr int64_t kLogPause = 2 * kMilli;
-inline constexpr int64_t kLogRetry = 20 * kMilli;  // standard error did not take it
+inline constexpr int64_t kLogRetry = 20 * kMilli;  // while standard error is full
 
-// One frame's payload in the making.
+// The payload of one frame, while it is being filled.
 struct LogSlot {
   shim::wire::LogChunk head;  // directly in front of data: sent as one
   char data[shim::wire::kMaxLogChunk];
   size_t size = 0;  // of data
-  size_t done = 0;  // of it, already on standard error
+  size_t done = 0;  // bytes already written to standard error
 };
 
 // First in, first out.
 class LogRing {
  public:
-  // Where the next bytes may go, at least one; null: full.
+  // Returns space for at least one byte, or null if the ring is full.
   char* Room(size_t* size);
-  void Filled(size_t size);                  // of what Room gave
-  void Lost(const char* data, size_t size);  // they did not fit
-  // The oldest chunk, null when there is nothing to tell. Pop when it is through.
+  void Filled(size_t size);                  // bytes written to the space from Room()
+  void Lost(const char* data, size_t size);  // counts bytes that did not fit
+  // The oldest chunk, or null if there is none. Call Pop() once it is sent.
   LogSlot* Front();
   void Pop();
   bool empty() const { return count_ == 0 && lost_bytes_ == 0; }
@@ -53,7 +53,7 @@ class LogRing {
 // What our own standard error is, and so how it can be written to without waiting.
 enum class ErrorOutput : uint8_t { kNone, kPipe, kSocket };
 ErrorOutput KindOfErrorOutput();
-// Bytes taken, 0: not now.
+// Returns the number of bytes written; 0 if the write would block.
 size_t WriteError(ErrorOutput kind, const char* data, size_t size);
 
 }  // namespace mainstay::shimd

@@ -1,4 +1,5 @@
-// The loop. The order within a turn is the promise: deadline, signals and reaping, other times, then clients.
+// The shim's event loop, which kills the database when its lease deadline passes. Each turn serves, in this
+// guaranteed order: the deadline, signals and reaping, other timers, clients.
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/epoll.h>
@@ -61,8 +62,8 @@ int Shim::Run(const Options& options, wire::Mode mode, uint32_t protection_flags
   return 0;
 }
 
-// Due now: kill first, everything else later. Looks at the clock itself, so a timer that fires early or late,
-// or an event that came instead of it, changes nothing: not due yet means that UpdateTimer arms it again.
+// If the deadline is due, kills before doing anything else. It goes by the clock, not by the timer event, so
+// an early, late or missing timer event does no harm: UpdateTimer arms the timer again.
 void Shim::ServeDeadline(int64_t now) {
   if (fencing_ || !deadline_.Due(now)) return;
   fencing_ = true;
@@ -150,7 +151,7 @@ void Shim::ServeSignals() {
   }
 }
 
-// Announces the end to the agent (which may use term-wait for a switchover), then stops, then kills.
+// Notifies the agent, which may use --term-wait for a switchover. ServeTimes then stops and finally kills.
 void Shim::Terminate(int64_t now) {
   if (terminating_) return;
   terminating_ = true;
@@ -158,7 +159,7 @@ void Shim::Terminate(int64_t now) {
   kill_at_ = stop_at_ + options_->stop_timeout;
   const wire::Terminating event{stop_at_, kill_at_};
   Push(wire::Verb::kTerminating, &event, sizeof event);
-  if (!Running()) KillEverything(wire::Cause::kTerm);  // nothing, or a tool
+  if (!Running()) KillEverything(wire::Cause::kTerm);  // at most a tool runs
 }
 
 void Shim::ServeTimes(int64_t now) {
@@ -191,7 +192,7 @@ void Shim::ServeTimes(int64_t now) {
   }
 }
 
-// One timer for everything that waits for a time; set again only when the earliest one changed.
+// One timerfd serves all deadlines; it is reset only when the earliest one changes.
 void Shim::UpdateTimer() {
   int64_t next = kNever;
   if (deadline_.armed() && !fencing_) next = Earlier(next, deadline_.until());

@@ -1,4 +1,5 @@
-// mainstay-shim: see docs/SHIM.md and agent/shim/shim.h.
+// Entry point of mainstay-shim, the parent process that starts, stops and fences the database. See
+// docs/SHIM.md and agent/shim/shim.h.
 #include <unistd.h>
 
 #include "agent/shim/options.h"

@@ -1,4 +1,5 @@
-// Making sure that the shim can kill everything: its own PID namespace, or the nearest to it that this machine permits.
+// The shim's --mode. To be able to kill every database process, it runs as PID 1 of a PID namespace, or as a
+// subreaper where the machine allows no namespace.
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
@@ -23,7 +24,7 @@ bool WriteFile(const char* path, const char* text) {
   return ok;
 }
 
-// Own id -> own id, so that the database still is who it was.
+// Maps the id to itself, so that the database keeps its user and group.
 bool MapSelf(const char* path, unsigned id) {
   char text[64], number[24];
   Decimal(id, number);
@@ -43,8 +44,8 @@ bool MakeNamespace() {
   return true;
 }
 
-// The outer process: passes signals on and ends as the inner one ends. If it is killed the kernel kills the
-// inner one, and with it, as it is PID 1 there, its whole namespace.
+// The outer process forwards signals and exits with the inner one's status. If it is killed, the kernel kills
+// the inner one, which is PID 1, and with it the whole namespace.
 [[noreturn]] void Forward(pid_t inner, const sigset_t& mask) {
   for (;;) {
     siginfo_t info;

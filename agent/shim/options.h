@@ -1,4 +1,4 @@
-// What the operator tells mainstay-shim at its start: flags, and the same names in an options file. Never
+// The options of mainstay-shim: command-line flags, or the same names in an options file. They cannot be set
 // over the socket.
 #ifndef MAINSTAY_AGENT_SHIM_OPTIONS_H_
 #define MAINSTAY_AGENT_SHIM_OPTIONS_H_
@@ -23,7 +23,7 @@ struct Options {
   Engine engine = Engine::kPostgresql;
   const char* socket = "";
   const char* bin_dir = "";
-  const char* server = "postgres";  // the server's program in it
+  const char* server = "postgres";  // the server's executable in bin_dir
   const char* log = "";
   const char* user = "";
   const char* private_socket_dir = "";  // isolated starts; default: the data directory's parent
@@ -38,7 +38,7 @@ struct Options {
   int64_t stop_timeout = 60 * kSecond;
   int64_t term_wait = 0;
   int64_t horizon = 600 * kSecond;
-  // Whom database and tools run as; drop: the shim is root and changes to them.
+  // The user that runs the database and its tools. `drop`: the shim is root and switches to that user.
   bool drop = false;
   uid_t uid = 0;
   gid_t gid = 0;

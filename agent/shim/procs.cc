@@ -84,7 +84,7 @@ bool HasUid(pid_t pid, uid_t a, uid_t b) {
   if (n <= 0) return false;
   text[n] = 0;
   const char* p = strstr(text, "\nUid:");
-  if (p == nullptr) return true;  // cut short: rather wait for it
+  if (p == nullptr) return true;  // truncated: assume that it does
   p += 5;
   for (int i = 0; i < 2; ++i) {
     while (*p == '\t' || *p == ' ') ++p;
@@ -160,10 +160,10 @@ void KillAll(Mode mode) {
 }
 
 bool NoStrangers(Mode mode, const Options& o) {
-  if (mode != Mode::kContainer) return true;  // nobody but our children can be in our namespace or our tree
+  if (mode != Mode::kContainer) return true;  // only our descendants can be in our namespace or tree
   if (kill(-1, 0) != 0 && errno == ESRCH) return true;
-  // Somebody is left whom kill(-1) did not reach. If we were root we would have reached him: he dies still.
-  // Otherwise only those count who have the database's identity.
+  // A process is left. If the shim is root, kill(-1) reached it and it is still dying. Otherwise only
+  // processes of the shim's or the database's user count.
   bool found = false;
   const pid_t self = getpid();
   EachProcess([&](pid_t pid) {

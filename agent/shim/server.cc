@@ -1,4 +1,4 @@
-// The socket: who may connect, what each frame does, and how much of a client is served in one turn.
+// The shim's unix socket: authenticates clients, dispatches their requests and limits their rate.
 #include <fcntl.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -16,7 +16,7 @@ namespace {
 
 constexpr uid_t kOverflowUid = 65534;
 
-// Makes and checks the socket's directory: nobody but the shim's and the database's user may get in.
+// Creates and checks the socket's directory: only the shim's and the database's user may enter it.
 void PrepareDirectory(const Options& o) {
   char dir[128];
   Text(dir, sizeof dir).Add(o.socket);
@@ -51,8 +51,8 @@ void Shim::Listen() {
   address.sun_family = AF_UNIX;
   strncpy(address.sun_path, options_->socket, sizeof address.sun_path - 1);
   auto* generic = reinterpret_cast<sockaddr*>(&address);
-  // A shim that a supervisor restarts at once meets the remains of the one before it: killed, its
-  // inner process still listens for some milliseconds.
+  // After a quick restart by a supervisor, the killed shim's inner process may listen for a few more
+  // milliseconds.
   for (int tries = 0; Served(*generic, sizeof address); ++tries) {
     if (tries == 100) Die("--socket: another shim serves it: ", options_->socket);
     const timespec pause{.tv_sec = 0, .tv_nsec = 10'000'000};
@@ -80,10 +80,9 @@ void Shim::Accept() {
   if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0) {
     for (size_t i = 0; i < options_->allowed_count; ++i)
       allowed = allowed || options_->allowed[i] == peer.uid;
-    if (peer.uid == kOverflowUid)
-      allowed = false;  // somebody of outside our user namespace: could be anybody
-    // The database (and whoever got into it) must not be able to extend its own life. In our own PID
-    // namespace its processes show a number, those of the agent's container show 0.
+    if (peer.uid == kOverflowUid) allowed = false;  // an unmapped user from outside our user namespace
+    // The database, or an attacker inside it, must not be able to extend its own deadline. Its processes have
+    // a PID in the shim's namespace; those of the agent's container appear as PID 0.
     const bool inside = mode_ == wire::Mode::kSession ? DescendsFromUs(peer.pid) : peer.pid != 0;
     if (inside && !options_->allow_inside) allowed = false;
   }
@@ -116,7 +115,7 @@ void Shim::Drop(int index) {
   if (tool_.id != 0 && tool_.owner.index == ref.index && tool_.owner.gen == ref.gen) {
     tool_.owner = PeerRef{};
     tool_.chunk_size = 0;
-    WatchTool(true);  // goes on being read, into nothing
+    WatchTool(true);  // keep reading its output, and discard it
     if (!tool_.keep) EndTool(wire::ToolEnd::kOwnerGone, BootNow());
   }
   if (log_reader_.index == ref.index && log_reader_.gen == ref.gen) LogReaderGone();
@@ -227,7 +226,7 @@ bool Shim::Dispatch(int index, const wire::Header& header, const char* payload) 
 bool Shim::DispatchArm(int index, const wire::Header& header, const char* payload) {
   wire::Arm arm;
   if (!wire::ParsePayload(payload, header.length, &arm)) return false;
-  // No broker is ever stopped because somebody lost a lock.
+  // A RabbitMQ broker is never stopped because of a lost lock.
   if (options_->engine == Engine::kRabbitmq) return Reply(index, header.seq, wire::Code::kNotAllowed);
   wire::Code code = deadline_.Arm(arm, BootNow(), fencing_);
   if (code == wire::Code::kOk && terminating_ && !Running()) code = wire::Code::kTerminating;

@@ -1,7 +1,8 @@
-// mainstay-shim's one object: the loop, its clients, the database, the running tool. One thread, no allocation.
+// The shim process: it supervises the database and its tools, and fences (kills) them when the lease deadline
+// passes. One thread, no allocation.
 //
-// Each turn of the loop serves the deadline first, by looking at the clock and not at which event woke it,
-// and gives every client a bounded number of frames: nothing that a client does can hold up the kill
+// Each turn of the loop serves the deadline first, going by the clock and not by the event that woke it, and
+// gives every client a bounded number of frames: nothing that a client does can hold up the kill
 // (test/integration/shim). The kill path (ServeDeadline -> KillAll -> Reap -> Finish) makes no file access
 // but /proc, writes no log, allocates nothing.
 #ifndef MAINSTAY_AGENT_SHIM_SHIM_H_
@@ -23,7 +24,7 @@ inline constexpr int kFramesPerTurn = 4;  // of one client
 inline constexpr int kFrameBudget = 64;   // of one client per kBudgetPeriod; more is left unread until then
 inline constexpr int64_t kBudgetPeriod = 50 * kMilli;
 
-// A client, as long as its connection lives. `gen` tells it from an earlier one in the same slot.
+// A connected client. `gen` distinguishes it from an earlier client in the same slot.
 struct Peer {
   int fd = -1;
   uint16_t gen = 0;
@@ -51,8 +52,9 @@ struct Database {
   int exec_fd = -1;  // closes when exec happened; carries a StartFailure otherwise
   PeerRef starter;
   uint32_t start_seq = 0;
-  bool failed = false;  // exec failed: its end is not an event; the starter is answered then, so that it may
-                        // try again at once
+  // Exec failed. No exit event is sent; the starter gets its answer once the child is reaped, so that it can
+  // retry at once.
+  bool failed = false;
   wire::Code failure = wire::Code::kOk;
   int32_t failure_errno = 0;
   bool stop_asked = false;
@@ -80,7 +82,7 @@ struct ToolRun {
 
 class Shim {
  public:
-  // Serves until told to end; returns the exit status. `options` must outlive it.
+  // Serves until it is terminated; returns the exit status. `options` must outlive it.
   int Run(const Options& options, wire::Mode mode, uint32_t protection_flags);
 
  private:
@@ -160,7 +162,7 @@ class Shim {
   bool fencing_ = false;
   bool killing_ = false;  // kill again until nothing is left
   int64_t kill_again_ = kNever;
-  wire::FencedEvent fence_{};  // the one going on, or the last
+  wire::FencedEvent fence_{};  // the current or last fence
   uint32_t fences_ = 0;
   int64_t max_lateness_ = 0, max_emptying_ = 0;
   wire::ExitedEvent last_exit_{};
@@ -186,10 +188,10 @@ class Shim {
 
   bool terminating_ = false, stop_sent_ = false, done_ = false;
   int64_t stop_at_ = kNever, kill_at_ = kNever;
-  int64_t leave_at_ = 0;  // terminating, nothing left: how long an agent may still ask for pg_controldata
+  int64_t leave_at_ = 0;  // while terminating: until when the agent may still run pg_controldata
 };
 
-// How the loop tells its file descriptors apart in epoll's 64 bits.
+// Identifies a file descriptor in epoll's 64 bits of user data.
 enum class Source : uint8_t { kTimer, kSignals, kListener, kPeer, kExec, kTool, kLog };
 inline uint64_t Tag(Source s, int index = 0, uint16_t gen = 0) {
   return static_cast<uint64_t>(s) | static_cast<uint64_t>(index) << 8 | static_cast<uint64_t>(gen) << 32;

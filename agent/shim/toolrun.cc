@@ -1,4 +1,5 @@
-// Running one tool of the image at a time and streaming its output to the client that asked, as fast as that client reads.
+// Runs one database tool (initdb, pg_basebackup, pg_rewind, ...) at a time and streams its output to the
+// requesting client, as fast as that client reads.
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/epoll.h>
@@ -13,7 +14,7 @@ namespace mainstay::shimd {
 namespace {
 
 constexpr int64_t kGrace = kSecond;            // SIGTERM to SIGKILL
-constexpr int64_t kLastOutput = 200 * kMilli;  // after the end, for a pipe that somebody else holds open
+constexpr int64_t kLastOutput = 200 * kMilli;  // wait after the exit, if another process holds the pipe
 
 // In the child.
 [[noreturn]] void ExecTool(const Options& o, wire::Mode mode, pid_t shim, const ToolSpec& spec,
@@ -30,8 +31,8 @@ constexpr int64_t kLastOutput = 200 * kMilli;  // after the end, for a pipe that
     Complain("cannot enter ", o.paths.parent);
     _exit(126);
   }
-  // By its whole name: PostgreSQL's programs look for their files beside themselves, and would find another
-  // version's by a bare name that PATH has, too.
+  // Use the full path: PostgreSQL's programs locate their files relative to argv[0], and a bare name could
+  // resolve to another version in PATH.
   char path[1100];
   Text(path, sizeof path)
       .Add(o.bin_dir)
@@ -40,7 +41,7 @@ constexpr int64_t kLastOutput = 200 * kMilli;  // after the end, for a pipe that
   const char* argv[wire::kMaxToolArgs + 4] = {path};
   memcpy(argv + 1, request.args, sizeof(char*) * request.head.argc);
   size_t argc = request.head.argc + 1;
-  if (spec.tool == wire::Tool::kPostgresC) {  // it speaks the language of the server's configuration
+  if (spec.tool == wire::Tool::kPostgresC) {  // it would use the server's lc_messages
     argv[argc++] = "-c";
     argv[argc++] = "lc_messages=C";
   }
@@ -112,7 +113,7 @@ void Shim::StartTool(int peer, uint32_t seq, const char* payload, size_t size) {
     close(out[0]), close(err[0]);
     return refuse(Code::kExec, error);
   }
-  setpgid(pid, pid);  // in both processes: whoever is first
+  setpgid(pid, pid);  // parent and child both call it, to avoid a race
   tool_ = ToolRun{};
   tool_.id = ++tool_ids_;
   tool_.spec = spec;
@@ -138,7 +139,7 @@ void Shim::WatchTool(bool on) {
 
 void Shim::CloseToolStream(int i) {
   if (tool_.fd[i] < 0) return;
-  close(tool_.fd[i]);  // leaves epoll with it
+  close(tool_.fd[i]);  // also removes it from epoll
   tool_.fd[i] = -1;
   tool_.armed[i] = false;
 }
@@ -195,14 +196,14 @@ void Shim::EndTool(wire::ToolEnd why, int64_t now) {
   kill(-tool_.group, SIGTERM);
 }
 
-// Reports the end once the process is reaped and its output is through (or hopeless).
+// Reports the end once the process is reaped and its output is delivered or abandoned.
 void Shim::MaybeFinishTool(int64_t now) {
   if (tool_.id == 0 || tool_.pid != 0) return;
   if (tool_.fd[0] >= 0 || tool_.fd[1] >= 0 || tool_.chunk_size != 0) {
-    // An owner who does not read holds its tool's end back until the tool's own deadline.
+    // If the client does not read, the report of the exit waits until the tool's deadline.
     const bool overdue = now >= tool_.deadline || tool_.kill_at != kNever;
     if (!overdue && (tool_.chunk_size != 0 || now < tool_.active_at + kLastOutput)) return;
-    // Silent for long enough, or we were not running ourselves: look once more before giving it up.
+    // The pipes were silent long enough, or the shim itself was stalled: read once more before giving up.
     for (int i = 0; i < 2; ++i) {
       if (tool_.chunk_size == 0) ReadTool(i);
     }
@@ -210,8 +211,8 @@ void Shim::MaybeFinishTool(int64_t now) {
   }
   kill(-tool_.group, SIGKILL);  // what it left behind in its group
   if (!Running() && HasChildren()) {
-    // What left the group dies too, and the end is told after that: so the client's next request finds
-    // nothing in its way.
+    // Also kill processes that left the group, and only then report the exit, so that the client's next
+    // request is not refused.
     if (!killing_) KillEverything(wire::Cause::kKill);
     return;
   }
@@ -220,7 +221,7 @@ void Shim::MaybeFinishTool(int64_t now) {
   last_tool_ = wire::ToolDone{tool_.id, tool_.end, tool_.status, 0};
   const PeerRef owner = tool_.owner;
   tool_ = ToolRun{};
-  leave_at_ = now;  // that was the last question
+  leave_at_ = now;  // a terminating shim need not wait any longer
   if (!Alive(owner)) return;
   peers_[owner.index].wants_out = false;
   SetInterest(owner.index);

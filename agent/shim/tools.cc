@@ -87,14 +87,13 @@ constexpr Option kChecksums[] = {
     {"-P", "--progress", Value::kNone},   {"-v", "--verbose", Value::kNone},
     {"-V", "--version", Value::kNone},
 };
-// Only to ask for a parameter: -C is required, and with it
-// postgres prints and ends without opening the database.
+// Only to ask for a parameter: -C is required, and with it postgres prints and ends without opening the
+// database.
 constexpr Option kPostgresC[] = {{"-D", "", Value::kPath}, {"-C", "", Value::kWord}};
-// Without a postmaster and, as a tool has no input, without a question: it recovers as the directory's
-// recovery.signal says, writes a checkpoint and ends. Never in the database's own directory.
+// Single-user mode with no input: postgres recovers as recovery.signal says, writes a checkpoint and exits.
+// Never allowed in the database's own directory.
 constexpr Option kRecover[] = {{"", "--single", Value::kNone}, {"-D", "", Value::kSibling}};
-// A directive that no server knows, and the last that is read: the server ends there, or at a line before
-// that it refuses.
+// An unknown directive that is parsed last: the server exits there, or at an earlier line that it rejects.
 constexpr Option kRedisCheck[] = {{"", "--mainstay-check", Value::kNone}};
 constexpr Option kVerifybackup[] = {
     {"-e", "--exit-on-error", Value::kNone}, {"-i", "--ignore", Value::kWord},
@@ -216,15 +215,15 @@ bool CheckWord(const char* text) {
                [](char c) { return IsAlnum(c) || (c != 0 && strchr("_.,:+@-", c) != nullptr); });
 }
 
-// The length of the folder that all members have for a tablespace: without
-// a copy's own folder below it (lib/engine/postgres/text/tablespaces.h).
+// Length of the tablespace path that all members share, without the per-copy folder below it
+// (lib/engine/postgres/text/tablespaces.h).
 size_t CommonLength(const char* path) {
   const char* last = strrchr(path, '/');
   return last != path && strncmp(last, "/mainstay-", 10) == 0 ? static_cast<size_t>(last - path)
                                                               : strlen(path);
 }
 
-// Without a mapping the tool writes into OLD itself, so the same folder gives it no more than it has.
+// Without a mapping the tool writes into OLD anyway, so a mapping within that folder grants nothing new.
 bool SameFolder(const char* old_path, const char* new_path) {
   const size_t n = CommonLength(old_path);
   return IsSanePath(new_path) && n == CommonLength(new_path) && memcmp(old_path, new_path, n) == 0;
@@ -251,8 +250,8 @@ bool CheckLsn(const char* text) {
   return true;
 }
 
-// One value of a connection string, plain or in single
-// quotes; escapes are refused (nothing we send needs one).
+// One value of a connection string, plain or in single quotes; escapes are refused (nothing we send needs
+// one).
 const char* ReadConnValue(const char* p, char* out, size_t size) {
   size_t n = 0;
   bool quoted = *p == '\'';
@@ -268,8 +267,7 @@ const char* ReadConnValue(const char* p, char* out, size_t size) {
 }
 
 bool CheckConninfo(const PathRules& rules, const char* p) {
-  // Not even inside a value: nothing that could be read as
-  // a second connection string or leads out of a directory.
+  // Reject these even inside a value: they could be read as a second connection string or escape a directory.
   if (strstr(p, "password=") != nullptr || strstr(p, "/../") != nullptr) return false;
   char value[1025];
   int pairs = 0;

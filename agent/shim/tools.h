@@ -50,17 +50,17 @@ struct ToolSpec {
   size_t option_count;
   Value positional;  // type of arguments without option; kNone: there are none
   uint8_t max_positional;
-  bool needs_stopped;  // works on the data directory alone: not while a database runs, and no start meanwhile
+  bool needs_stopped;      // needs the data directory exclusively: no database may run or start meanwhile
   const char* required;    // an option that must be given ("" none)
-  bool gives_way = false;  // ended as soon as another tool is wanted
+  bool gives_way = false;  // cancelled as soon as another tool is requested
 };
 
 // Null when the tool is not on the list.
 const ToolSpec* FindTool(shim::wire::Tool tool);
 
 inline constexpr int kAllowed = -1000;
-// Checks all arguments. Returns kAllowed, or the index of
-// the first bad one, or -1 when a required one is missing.
+// Checks all arguments. Returns kAllowed, or the index of the first bad one, or -1 when a required one is
+// missing.
 int CheckArguments(const ToolSpec& spec, const PathRules& rules, const char* const* args, size_t argc);
 
 // One value of a type; exposed for tests and for the passfile.

@@ -1,10 +1,10 @@
-// A token bucket: what somebody may still do now, of so much a second and a burst at most.
+// A token bucket for rate limiting: `rate` tokens per second, up to `burst`.
 //
 //   Bucket b{.rate = 20, .burst = 40};
 //   if (b.Left(now) >= 1) b.Pay(1, now);
 //
-// Paying more than is left makes a debt, of one burst at most, so that nobody has to wait for more than
-// 2 * burst / rate. The first look finds it full. Thread rules: a plain value.
+// Paying more than is left creates a debt of at most one burst, so no caller waits longer than 2 * burst /
+// rate. A new bucket is full.
 #ifndef MAINSTAY_LIB_BASE_BUCKET_H_
 #define MAINSTAY_LIB_BASE_BUCKET_H_
 
@@ -15,10 +15,10 @@
 namespace mainstay {
 
 struct Bucket {
-  double rate = 0;   // a second
-  double burst = 0;  // what it holds
+  double rate = 0;   // tokens per second
+  double burst = 0;  // capacity
   double tokens = 0;
-  MonoTime at;  // when there were so many; the distant past: never
+  MonoTime at;  // when `tokens` was last updated; the distant past: never
 
   double Left(MonoTime now) const {
     if (at.is_past()) return burst;

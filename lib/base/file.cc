@@ -74,7 +74,7 @@ int RetryFsync(int fd) {
   return rc;
 }
 
-// A living writer holds a flock on its temporary file, so one that can be locked is a dead one's.
+// A live writer holds a flock on its temporary file, so a file that can be locked is stale.
 void RemoveStaleTemps(const std::string& dir, const std::string& prefix) {
   const std::unique_ptr<DIR, int (*)(DIR*)> d(opendir(dir.c_str()), &closedir);
   if (d == nullptr) return;
@@ -86,9 +86,8 @@ void RemoveStaleTemps(const std::string& dir, const std::string& prefix) {
   }
 }
 
-// A temporary file that no cleaner can take: its lock is held and its name is still there. A cleaner of
-// another writer may take it in the moment between open and flock; that shows here, before anything was
-// written, and costs another name.
+// Creates and locks a temporary file, so that RemoveStaleTemps leaves it alone. Another writer may remove it
+// between open and flock; that is detected before anything is written, and another name is tried.
 absl::StatusOr<UniqueFd> OpenTemp(const std::string& stem, mode_t mode, std::string* temp) {
   for (int attempt = 0; attempt < 100; ++attempt) {
     *temp = absl::StrCat(stem, RandomHex(8), ".tmp");
@@ -139,7 +138,7 @@ absl::Status ErrnoStatus(int error, absl::string_view doing, absl::string_view p
 }
 
 absl::StatusOr<std::string> ReadFile(const std::string& path, size_t max_bytes) {
-  // O_NONBLOCK: a FIFO with nobody at its other end must not hang us.
+  // O_NONBLOCK: a FIFO without a writer must not hang us.
   const UniqueFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
   if (!fd.valid()) return ErrnoStatus(errno, "opening", path);
   return ReadFd(fd.get(), path, max_bytes);
@@ -265,8 +264,8 @@ absl::StatusOr<FileLock> FileLock::AcquireWith(const std::string& path, MonoTime
   for (;;) {
     UniqueFd fd(open(path.c_str(), flags, mode));
     if (!fd.valid()) return ErrnoStatus(errno, "opening for a lock", path);
-    // flock has no time-out, so it is tried again and again; the same descriptor is used as long as it is the
-    // file at `path`.
+    // flock has no time-out, so it is polled; the same descriptor is used as long as it is the file at
+    // `path`.
     for (;;) {
       if (flock(fd.get(), LOCK_EX | LOCK_NB) == 0) {
         struct stat mine {

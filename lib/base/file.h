@@ -3,7 +3,7 @@
 // Errors: every message names the path, what failed and what to do. Codes: NotFound (no such file or
 // directory), PermissionDenied, ResourceExhausted (disk full, quota, file too large), FailedPrecondition (a
 // symlink, a directory, not a plain file), DeadlineExceeded (lock held by another), Internal (input/output
-// error). Thread rules: thread-safe, also between processes.
+// error). Safe to use from several threads and processes.
 #ifndef MAINSTAY_LIB_BASE_FILE_H_
 #define MAINSTAY_LIB_BASE_FILE_H_
 
@@ -45,29 +45,28 @@ class UniqueFd {
 // An absl::Status for errno: "<doing> <path>: <strerror>; <remedy>".
 absl::Status ErrnoStatus(int error, absl::string_view doing, absl::string_view path);
 
-// The whole file. ResourceExhausted when it is longer than
-// `max_bytes`. Follows no symlink in the last component.
+// The whole file. ResourceExhausted when it is longer than `max_bytes`. Follows no symlink in the last
+// component.
 absl::StatusOr<std::string> ReadFile(const std::string& path, size_t max_bytes);
 
 // The rest of an open plain file, with the same bound and errors; `path` is for messages.
 absl::StatusOr<std::string> ReadFd(int fd, const std::string& path, size_t max_bytes);
-// Writes go to the file's end from now on, also after somebody truncated it (logrotate's copytruncate), if
-// this is a plain file.
+// Sets O_APPEND if `fd` is a regular file, so that writes go to its end even after a truncation (logrotate's
+// copytruncate).
 void AppendOnly(int fd);
 // All of `data`, however many writes it takes.
 absl::Status WriteFd(int fd, absl::string_view data, const std::string& path);
 
 struct AtomicWriteOptions {
   mode_t mode = 0600;
-  // Set to true as soon as the new content is in place: an error with
-  // *replaced true means that the content is new, but may be the old one again
-  // after a power cut. With *replaced false the old content is untouched.
+  // Set to true as soon as the new content is in place: an error with *replaced true means that the content
+  // is new, but may be the old one again after a power cut. With *replaced false the old content is
+  // untouched.
   bool* replaced = nullptr;
 };
-// Replaces `path` by `data`: temporary file in the same directory, fsync, rename, fsync of the directory.
-// Whoever reads sees either the old or the new content, also after kill -9, a power cut or a full disk.
-// Left-overs of killed writers
-// (".<name>.<random>.tmp") are removed by the next writer of the same path.
+// Replaces `path` by `data`: temporary file in the same directory, fsync, rename, fsync of the directory. A
+// reader sees either the old or the new content, also after kill -9, a power cut or a full disk. Left-overs
+// of killed writers (".<name>.<random>.tmp") are removed by the next writer of the same path.
 absl::Status AtomicWriteFile(const std::string& path, absl::string_view data,
                              AtomicWriteOptions options = {});
 
@@ -77,8 +76,8 @@ absl::Status SyncDir(const std::string& dir);
 // mkdir -p: missing directories get `mode`. Fine when it is there already.
 absl::Status MakeDirs(const std::string& path, mode_t mode);
 
-// From the root on, without "." or a slash at the end: good for a name with something behind it, and for other
-// processes, whose working directory is another one.
+// The absolute path without a trailing "." or slash. Suitable for appending a suffix, and for processes with
+// another working directory.
 std::string AbsolutePath(const std::string& path);
 
 // The directory part: "/a" for "/a/b", "." for "b", "/" for "/b".
@@ -91,9 +90,8 @@ class FileLock {
  public:
   // Tries until `deadline`, at least once; then DeadlineExceeded.
   static absl::StatusOr<FileLock> Acquire(const std::string& path, MonoTime deadline, mode_t mode = 0600);
-  // The same on an existing directory: nothing can delete the lock under its holder's feet, and fd() is good
-  // for openat(2): what is done relative to it stays in the locked directory, even when that is moved away.
-  // Local file systems only.
+  // The same on an existing directory: there is no lock file that could be deleted, and openat(2) on fd()
+  // stays in the locked directory even if that is moved. Local file systems only.
   static absl::StatusOr<FileLock> AcquireDir(const std::string& dir, MonoTime deadline);
   FileLock(FileLock&&) noexcept = default;
   FileLock& operator=(FileLock&&) noexcept = default;

@@ -8,7 +8,7 @@
 namespace mainstay {
 namespace {
 
-// Looks at brackets outside of strings only: enough to bound the recursion of everything that follows.
+// Counts brackets outside strings, which is enough to bound the parser's recursion.
 int MaxDepth(absl::string_view text) {
   int depth = 0, most = 0;
   bool in_string = false;

@@ -1,13 +1,13 @@
-// JSON from strangers: a bounded parse without exceptions, and
-// typed getters whose errors name field, value and remedy.
+// Parses untrusted JSON: a bounded parse without exceptions, and typed getters whose errors name field, value
+// and remedy.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(Json json, ParseJson(text, 64 * 1024));
 //   JsonView view(&json, "state");
 //   MAINSTAY_ASSIGN_OR_RETURN(int64_t epoch, view.Int("epoch", 0, INT64_MAX));
 //
 // Getters never throw and never return out-of-range values; unknown fields are ignored. Integers must be
-// written as integers (1.0 and 1e3 are refused). Of a key given twice the last one counts. Thread rules:
-// values; a JsonView borrows the Json it points into.
+// written as integers (1.0 and 1e3 are refused). If a key is repeated, the last value counts. A JsonView
+// borrows the Json it points into.
 #ifndef MAINSTAY_LIB_BASE_JSON_H_
 #define MAINSTAY_LIB_BASE_JSON_H_
 
@@ -34,7 +34,7 @@ absl::StatusOr<Json> ParseJson(absl::string_view text, size_t max_bytes);
 std::string DumpJson(const Json& json);
 std::string DumpJson(const OrderedJson& json);
 
-// A value and where it stands, for messages such as `state.members[2].name: want a string, got 17`.
+// A value and its path, for messages such as `state.members[2].name: expected a string, got 17`.
 class JsonView {
  public:
   JsonView(const Json* value, std::string path) : value_(value), path_(std::move(path)) {}
@@ -53,14 +53,14 @@ class JsonView {
   absl::StatusOr<std::vector<std::string>> Strings(absl::string_view key, size_t max_size,
                                                    size_t max_bytes) const;
 
-  // The same for a field that may be missing: `otherwise` when
-  // it is absent or null; a wrong type is still an error.
+  // The same for a field that may be missing: `otherwise` when it is absent or null; a wrong type is still an
+  // error.
   absl::StatusOr<std::string> StringOr(absl::string_view key, size_t max_bytes,
                                        absl::string_view otherwise) const;
   absl::StatusOr<int64_t> IntOr(absl::string_view key, int64_t min, int64_t max, int64_t otherwise) const;
   absl::StatusOr<bool> BoolOr(absl::string_view key, bool otherwise) const;
 
-  // For checks of one's own: "<path>.<key>: want <want>, got <value>".
+  // The error for a caller's own check: "<path>.<key>: expected <want>, got <value>".
   absl::Status Wrong(absl::string_view key, absl::string_view want) const;
 
  private:

@@ -121,8 +121,8 @@ std::string JsonLine(LogLevel level, absl::string_view component, absl::string_v
   return out;
 }
 
-// A pipe that polls as writable takes a page at once; more only when it surely has the room, whatever its
-// pages are filled with (half of each at the least).
+// A writable pipe accepts one page without blocking. A longer line is written only if it is sure to fit,
+// assuming that the pipe's pages are at least half full.
 bool TakesWhole(int fd, size_t size) {
   constexpr size_t kPage = 4096;
   if (size <= kPage) return true;

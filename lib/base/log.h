@@ -2,10 +2,10 @@
 //
 //   Log(LogLevel::kWarn, "store", "update not confirmed", {{"version", v}, {"took", took}});
 //
-// Values are escaped, so that a line stays a line. What is for machines to keep goes to the audit log
-// (lib/audit). A reader that does not read cannot stop the process: after 10 ms the line is dropped, and the
-// next line that gets through says how many were lost. Thread rules: everything here is thread-safe; lines of
-// several threads do not mix. errno is kept.
+// Values are escaped, so that a line stays a line. Events that must be retained go to the audit log
+// (lib/audit). A stalled reader cannot block the process: after 10 ms the line is dropped, and the next line
+// that gets through says how many were lost. Everything here is thread-safe; lines of several threads do not
+// mix. errno is kept.
 #ifndef MAINSTAY_LIB_BASE_LOG_H_
 #define MAINSTAY_LIB_BASE_LOG_H_
 

@@ -1,4 +1,4 @@
-// What this process takes of the machine's memory now. Thread rules: any thread.
+// Measures this process's memory use.
 #ifndef MAINSTAY_LIB_BASE_MEMORY_H_
 #define MAINSTAY_LIB_BASE_MEMORY_H_
 
@@ -7,7 +7,7 @@
 
 namespace mainstay {
 
-// Resident memory (RSS) in bytes; nothing: /proc cannot be read. Some kernels tell it only roughly.
+// Resident memory (RSS) in bytes; nullopt if /proc cannot be read. Approximate on some kernels.
 std::optional<size_t> ResidentBytes();
 
 }  // namespace mainstay

@@ -13,7 +13,7 @@ namespace mainstay {
 
 namespace {
 
-// O_NONBLOCK: a FIFO with nobody at its other end must not hang us.
+// O_NONBLOCK: a FIFO without a writer must not hang us.
 UniqueFd Open(const std::string& path) {
   return UniqueFd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
 }

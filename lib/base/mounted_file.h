@@ -1,5 +1,5 @@
-// Files of mounted volumes: those of a ConfigMap or a Secret
-// are symbolic links, which ReadFile does not follow.
+// Reads configuration and password files, and checks the permissions of the latter. Unlike ReadFile it
+// follows symbolic links, which the files of a mounted ConfigMap or Secret are.
 //
 // Errors: as ReadFile (lib/base/file.h).
 #ifndef MAINSTAY_LIB_BASE_MOUNTED_FILE_H_
@@ -15,15 +15,14 @@ namespace mainstay {
 // The whole file, links followed. ResourceExhausted when it is longer than `max_bytes`.
 absl::StatusOr<std::string> ReadMountedFile(const std::string& path, size_t max_bytes);
 
-// The same of a text that people save: UTF-8 with line feeds, whatever wrote it (plain_text.h).
+// As ReadMountedFile, for a hand-edited text file; converts it to UTF-8 with line feeds (plain_text.h).
 absl::StatusOr<std::string> ReadTextFile(const std::string& path, size_t max_bytes);
 
-// As ReadMountedFile, of a file that holds a password:
-// FailedPrecondition when others than its owner may read it.
+// As ReadMountedFile, for a password file. FailedPrecondition if users other than its owner have access.
 absl::StatusOr<std::string> ReadPasswordFile(const std::string& path, size_t max_bytes);
 
-// The same of a file of a Secret as it is mounted into a
-// pod with an fsGroup: root's, and readable by the group.
+// As ReadPasswordFile, but also accepts a group-readable file owned by root, which is how a Secret is mounted
+// into a pod with an fsGroup.
 absl::StatusOr<std::string> ReadSecretFile(const std::string& path, size_t max_bytes);
 
 }  // namespace mainstay

@@ -34,7 +34,7 @@ void AppendUtf8(std::string* out, uint32_t c) {
 
 enum class Encoding : uint8_t { kUtf8, kUtf16Little, kUtf16Big };
 
-// Without a mark, text of these files begins with a character of ASCII, which has a zero byte in UTF-16.
+// Without a byte order mark, rely on the first character being ASCII, which has a zero byte in UTF-16.
 Encoding EncodingOf(absl::string_view bytes) {
   if (bytes.size() < 2) return Encoding::kUtf8;
   const auto first = static_cast<unsigned char>(bytes[0]);
@@ -44,7 +44,7 @@ Encoding EncodingOf(absl::string_view bytes) {
   return Encoding::kUtf8;
 }
 
-// What is no pair of surrogates becomes U+FFFD, as everywhere.
+// An unpaired surrogate becomes U+FFFD.
 std::string FromUtf16(absl::string_view bytes, bool little) {
   const auto unit = [&](size_t i) {
     const uint32_t a = static_cast<unsigned char>(bytes[i]), b = static_cast<unsigned char>(bytes[i + 1]);
@@ -123,9 +123,9 @@ std::string LookAlike(absl::string_view text, bool quotes) {
 
 namespace {
 
-// The line of a comma that nothing follows; 0: there is none.
+// The line of a trailing comma; 0 if there is none.
 int LineOfLastComma(absl::string_view json) {
-  int line = 1, comma = 0;  // 0: the last thing was none
+  int line = 1, comma = 0;  // comma is 0 unless the last token was a comma
   bool text = false;
   for (size_t i = 0; i < json.size(); ++i) {
     const char c = json[i];

@@ -1,5 +1,5 @@
-// Text files that people save, as every reader here wants them: UTF-8 without a byte order mark, lines that end with
-// "\n". Editors and spreadsheets on Windows also write UTF-16, a mark in front, and other line ends.
+// Normalizes hand-edited text files to UTF-8 with "\n" line ends and no byte order mark (Windows editors
+// also write UTF-16, a mark and CRLF), and explains why YAML or JSON does not parse.
 //
 // Errors: InvalidArgument that names the line and the remedy.
 #ifndef MAINSTAY_LIB_BASE_PLAIN_TEXT_H_
@@ -14,12 +14,12 @@ namespace mainstay {
 
 absl::StatusOr<std::string> PlainText(absl::string_view bytes);
 
-// A blank that does not look like one character of a text: "no-break space", "zero-width space" and the like,
-// or a typographic quote, as word processors and web pages put them in place of what was typed. "" : there is
-// none. `quotes` : also look for quotes.
+// Names an invisible or look-alike character in `text`, as word processors and web pages insert them: "a
+// no-break space", "a zero-width space" and, if `quotes`, typographic quotes. "" if there is none.
 std::string LookAlike(absl::string_view text, bool quotes);
 
-// Why a parser of YAML or JSON may have stopped at `line` (0: not told), with the remedy; "" : no idea.
+// The likely reason why a YAML or JSON parser stopped at `line` (0: unknown), with the remedy; "" if none is
+// found.
 std::string WhyUnreadable(absl::string_view text, int line, bool json);
 
 }  // namespace mainstay

@@ -1,7 +1,6 @@
 // Randomness for identities and versions, from the kernel (getrandom). Never used by the election core.
 //
-// Thread rules: thread-safe. Errors: none; a kernel without
-// randomness ends the process, as nothing would be safe.
+// Aborts the process if the kernel provides no randomness, because identities would not be unique.
 #ifndef MAINSTAY_LIB_BASE_RANDOM_H_
 #define MAINSTAY_LIB_BASE_RANDOM_H_
 
@@ -14,8 +13,8 @@ namespace mainstay {
 std::string RandomBytes(size_t n);
 std::string RandomHex(size_t n_bytes);  // 2 * n_bytes characters
 uint64_t RandomUint64();
-// RFC 9562 version 7: begins with the wall clock's
-// milliseconds, so that ids sort by time; 74 bits are random.
+// RFC 9562 version 7: begins with the wall clock's milliseconds, so that ids sort by time; 74 bits are
+// random.
 std::string UuidV7();
 
 }  // namespace mainstay

@@ -1,5 +1,5 @@
-// What takes the place of a setting that a server refuses, and the sentence that people see until it is
-// corrected. The same for every server.
+// Falls back to the previous value of a parameter that the database server rejects, and builds the warning
+// that is shown until it is corrected. Used for every engine.
 #ifndef MAINSTAY_LIB_BASE_REFUSED_SETTING_H_
 #define MAINSTAY_LIB_BASE_REFUSED_SETTING_H_
 
@@ -14,10 +14,10 @@ struct RefusedSetting {
   absl::string_view section;  // "redis"
   absl::string_view server;   // "Redis"
   std::string name;           // one of `*active`
-  absl::string_view words;    // the server's, which may repeat the value
+  absl::string_view words;    // the server's error text, which may repeat the value
 };
-// The sentence holds no secrets. The value that the server ran with last (`former`; null: it never ran) is in force again; without one the
-// setting is left out.
+// Restores the value that the server last ran with (`former`; null if it never ran), or removes the setting
+// if there is none. Returns the warning, with secrets redacted.
 std::string Replace(const RefusedSetting& refused, const std::map<std::string, std::string>* former,
                     std::map<std::string, std::string>* active);
 

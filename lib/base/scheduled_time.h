@@ -1,4 +1,4 @@
-// The timing of work that a person scheduled by the wall clock, such as a switchover at night.
+// The timing of work that an operator scheduled by the wall clock, such as a switchover at night.
 //
 // Units: milliseconds since 1970-01-01 UTC.
 #ifndef MAINSTAY_LIB_BASE_SCHEDULED_TIME_H_

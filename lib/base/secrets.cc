@@ -15,7 +15,7 @@ namespace {
 constexpr char kStars[] = "***";
 constexpr size_t kPiece = 4;  // bytes; shorter ones are in many words
 
-// At the end of words that were cut.
+// Redacts a prefix of `value` at the end of a truncated text.
 void HideBeginning(absl::string_view value, std::string* words) {
   const size_t dots = absl::EndsWith(*words, "...") ? 3 : 0;
   const absl::string_view text = absl::string_view(*words).substr(0, words->size() - dots);

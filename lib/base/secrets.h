@@ -1,7 +1,7 @@
-// Settings whose value is a secret, by their name: it is kept out of logs, statuses and everything else that
-// people see. (lib/audit/redact.h finds secrets in text that others wrote.)
+// Redacts passwords and other secret settings, recognized by their names, from logs, status and errors.
+// (lib/audit/redact.h finds secrets in text that other programs wrote.)
 //
-//   ShownValue("requirepass", "geheim")                                       -> "***"
+//   ShownValue("requirepass", "hunter2") -> "***"
 #ifndef MAINSTAY_LIB_BASE_SECRETS_H_
 #define MAINSTAY_LIB_BASE_SECRETS_H_
 
@@ -13,11 +13,11 @@
 
 namespace mainstay {
 
-// "default_pass", not "ssl_key_file".
+// True for "default_pass", false for "ssl_key_file".
 bool IsSecretName(absl::string_view name);
 std::string ShownValue(absl::string_view name, absl::string_view value);
 
-// The words of a server about these settings, which may repeat a value, also a part of it.
+// Redacts the secret values of `settings`, also parts of them, from a server's message.
 std::string WithoutSecrets(absl::string_view words, const std::map<std::string, std::string>& settings);
 // The same for a list of secrets. One of fewer than `shortest` bytes may be part of any word, so it is hidden
 // only where it is quoted.

@@ -9,8 +9,8 @@ namespace {
 
 constexpr char kHexDigits[] = "0123456789abcdef";
 
-// Length of the valid UTF-8 sequence at the start of `s`, 0
-// when it is not valid (also surrogates, overlong forms).
+// Length of the valid UTF-8 sequence at the start of `s`, 0 when it is not valid (also surrogates, overlong
+// forms).
 size_t Utf8Length(absl::string_view s) {
   const auto at = [&](size_t i) { return static_cast<unsigned char>(s[i]); };
   const auto tail = [&](size_t i) { return i < s.size() && (at(i) & 0xc0) == 0x80; };

@@ -19,11 +19,11 @@ inline absl::string_view ToAbsl(std::string_view s) { return absl::string_view(s
 // become U+FFFD: the result is always one line of valid JSON.
 void AppendJsonString(std::string* out, absl::string_view text);
 
-// At most `max_bytes` of `text`, cut before a broken UTF-8
-// sequence, with "..." at the end when something was cut.
+// At most `max_bytes` of `text`, cut before a broken UTF-8 sequence, with "..." at the end when something was
+// cut.
 std::string Cut(absl::string_view text, size_t max_bytes);
 
-// For people: "250ms", "2.5s", "1m30s", "never". Rounded to three digits that matter.
+// For display: "250ms", "2.5s", "1m30s", "never". Rounded to three significant digits.
 std::string FormatDuration(Duration d);
 
 // FNV-1a, 64 bits: detects accidents and edits by hand, not attackers.

@@ -1,10 +1,10 @@
-// A thread of our own: with a name (what top and gdb show) and without signals, which are the main loop's
-// business: one that landed here would interrupt a system call of the disk or the database. For every
-// thread that this project starts outside tests.
+// Starts threads with a name (shown by top and gdb) and with all signals blocked: the main loop handles
+// signals, and one delivered here would interrupt a disk or database call. Use it for every thread outside
+// tests.
 //
-//   BoundedThread thread("store", [shared] { shared->Run(); });   // it may outlive its owner: share what it uses
-//   ... tell it to end; then
-//   thread.Join(std::chrono::seconds(1));                         // joined, or left behind: it hangs
+//   BoundedThread thread("store", [shared] { shared->Run(); });   // may outlive its owner
+//   ... ask it to stop; then
+//   thread.Join(std::chrono::seconds(1));                         // detaches it if it hangs
 #ifndef MAINSTAY_LIB_BASE_THREAD_H_
 #define MAINSTAY_LIB_BASE_THREAD_H_
 
@@ -20,8 +20,7 @@ namespace mainstay {
 // Runs `run` in a thread called `name` (the first 15 bytes of it: the kernel keeps no more).
 std::thread StartThread(std::string name, std::function<void()> run);
 
-// One that may hang for ever in a call to the kernel or to others: whoever ends it waits so long and no longer.
-// Thread rules: one thread owns it.
+// A thread that may hang forever in a system call or a library. Its owner waits only a bounded time for it.
 class BoundedThread {
  public:
   BoundedThread() = default;  // none
@@ -29,9 +28,9 @@ class BoundedThread {
 
   bool joinable() const { return thread_.joinable(); }
   bool current() const { return thread_.get_id() == std::this_thread::get_id(); }
-  // True when there is none (any more). False: it did not end in time and was left behind, to end by itself.
+  // True if the thread has ended or there is none. False if it did not end in time and was detached.
   bool Join(Duration patience);
-  // However long it takes. From the thread itself: it is left behind.
+  // Waits without a limit. Called from the thread itself, it detaches instead.
   void Join();
 
  private:

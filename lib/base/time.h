@@ -1,11 +1,9 @@
 // Time as Mainstay uses it: a point on CLOCK_BOOTTIME and a length in nanoseconds.
 //
-// BOOTTIME goes on while the machine is suspended and never steps, so a deadline kept on it cannot be
+// BOOTTIME advances while the machine is suspended and never steps, so a deadline kept on it cannot be
 // stretched by a suspend (CLOCK_MONOTONIC stands still) or by NTP (CLOCK_REALTIME steps). Every deadline in
-// Mainstay is a MonoTime; wall clock time appears only in what people read. MonoTimes of two machines must
+// Mainstay is a MonoTime; wall clock time appears only in logs and status. MonoTimes of two machines must
 // never be compared.
-//
-// Thread rules: plain values; Clock implementations are thread-safe.
 #ifndef MAINSTAY_LIB_BASE_TIME_H_
 #define MAINSTAY_LIB_BASE_TIME_H_
 
@@ -64,9 +62,9 @@ class Clock {
 // CLOCK_BOOTTIME of this machine. The returned object lives for ever.
 const Clock& BootClock();
 
-// How long to poll(2) until `deadline` on BootClock(), in milliseconds: rounded up, as poll(0) in a loop
-// would spin through the last one, and at most a minute, as poll does not count what the machine was
-// suspended. So it may return early: look at the deadline again.
+// The poll(2) timeout until `deadline` on BootClock(), in milliseconds. Rounded up, so that a loop does not
+// spin through the last millisecond. Capped at a minute, because poll does not count suspended time. So poll
+// may return early: check the deadline again.
 int PollMillis(MonoTime deadline);
 
 }  // namespace mainstay

@@ -55,7 +55,7 @@ std::optional<int> ParseZone(absl::string_view zone) {
   return (zone[0] == '-' ? -1 : 1) * (h * 60 + m);
 }
 
-// Of ".123456" at `*at`, which then is behind it.
+// Parses ".123456" at `*at` into milliseconds and advances `*at` past it.
 std::optional<int64_t> ParseFraction(absl::string_view text, size_t* at) {
   int64_t ms = 0, scale = 100;
   const size_t begin = ++*at;

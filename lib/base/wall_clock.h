@@ -1,5 +1,5 @@
-// Wall clock time: only for what people and other programs
-// read (log, audit, records). No decision may rest on it.
+// Formats and parses wall clock time (UTC timestamps) for logs, audit and records. No decision may rest on
+// it.
 //
 // Units: milliseconds since 1970-01-01 UTC.
 #ifndef MAINSTAY_LIB_BASE_WALL_CLOCK_H_
@@ -19,9 +19,9 @@ int64_t UnixMillis();  // now
 std::string FormatUtcSeconds(int64_t unix_ms);
 // "2026-11-24T06:18:21.123Z"
 std::string FormatUtcMillis(int64_t unix_ms);
-// Reads both, and what people and PostgreSQL write: "2026-11-24 06:18:21.123456+01", "2026-11-24 06:18 UTC".
-// Fractions have 1 to 9 digits and are cut to milliseconds. Nothing without a zone (whose time would it be?) or
-// for a day that does not exist.
+// Parses both formats, and those of operators and PostgreSQL: "2026-11-24 06:18:21.123456+01", "2026-11-24
+// 06:18 UTC". Fractions have 1 to 9 digits and are truncated to milliseconds. Returns nullopt without a time
+// zone, or for a date that does not exist.
 std::optional<int64_t> ParseUtc(absl::string_view text);
 
 }  // namespace mainstay

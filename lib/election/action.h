@@ -1,5 +1,5 @@
-// What the core wants done, as plain data, in the order in which it must happen. The driver executes them and
-// reports back with events.
+// The actions that the election core returns: lock reads and writes, database operations, messages to peers.
+// The driver executes them in order and reports the results as events.
 #ifndef MAINSTAY_LIB_ELECTION_ACTION_H_
 #define MAINSTAY_LIB_ELECTION_ACTION_H_
 
@@ -31,8 +31,8 @@ struct UpdateLock {
 
 // A request that cannot be sent (no connection, refused, no address) is answered at once:
 // FreezeAnswered{frozen=false}, PromiseAnswered{promised=false}; EngineDone{ok=false}; StoreDone{kUnknown}.
-// An Engine action that comes while another is running supersedes it: the driver cancels the running one and
-// its late answer is ignored by id.
+// An EngineRequest that arrives while another is running supersedes it: the driver cancels the running one
+// and its late answer is ignored by id.
 
 // Tell the shim to kill every database process at `until` unless extended. Answered by FenceArmed.
 struct ArmFence {
@@ -72,14 +72,14 @@ struct AnswerPromise {
   Name to;
   PromiseAnswered answer;
 };
-// Send the own PeerReport now to one (or, empty, to every) member, with these flags.
+// Sends this member's PeerReport now, with these flags. An empty `to` means every member.
 struct Notify {
   Name to;
   bool lock_changed = false;
   bool take = false;
 };
 
-// The role that the outside shall see (labels, endpoints, probes).
+// The role shown to clients (labels, endpoints, probes).
 enum class Role : uint8_t { kUnknown, kReplica, kPrimary, kFenced };
 struct Publish {
   Role role = Role::kUnknown;

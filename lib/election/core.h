@@ -1,4 +1,5 @@
-// The core: who is primary, decided by a pure function. No clock, no I/O, no threads, no randomness.
+// The election core: a pure function that decides which member is primary, and so drives failover and
+// switchover. No clock, no I/O, no threads, no randomness.
 //
 //   State s = Start(settings, memory, now);
 //   for (;;) {
@@ -12,8 +13,7 @@
 // outcomes come back as events. One lock request and one engine operation are outstanding at a time;
 // every request is answered by exactly one event (a time-out is an answer too: kUnknown / ok=false).
 //
-// Thread rules: State is a value; concurrent Steps on different
-// states are fine. Step never fails and never throws.
+// Step never fails and never throws.
 #ifndef MAINSTAY_LIB_ELECTION_CORE_H_
 #define MAINSTAY_LIB_ELECTION_CORE_H_
 
@@ -37,15 +37,15 @@ struct Result {
 State Start(std::shared_ptr<const Settings> settings, PersistentState memory, MonoTime now);
 Result Step(State state, const Event& event, MonoTime now);
 
-// The durability that people want: by the last change of the configuration or the last `mainstay durability`,
-// whichever was later.
+// The requested durability: from the last configuration change or the last `mainstay durability`, whichever
+// came later.
 Durability WantedDurability(const State& state);
 
-// When openings failed one after the other, of every member
-// that could try, the next waits until then; past: now.
+// After every eligible member has failed to open its database, the next attempt waits until this time. A time
+// in the past means no wait.
 MonoTime NextOpeningAt(const State& state);
 
-// What the member would tell the others of itself now (the driver sends it every heartbeat interval).
+// This member's current heartbeat; the driver sends it to the peers every heartbeat interval.
 PeerReport Describe(const State& state, MonoTime now);
 
 }  // namespace mainstay::election

@@ -1,4 +1,4 @@
-// What the files of lib/election share. Not installed, not for others.
+// Helpers shared by the files of the election core. Internal, not installed.
 #ifndef MAINSTAY_LIB_ELECTION_CORE_INTERNAL_H_
 #define MAINSTAY_LIB_ELECTION_CORE_INTERNAL_H_
 
@@ -26,7 +26,7 @@ struct Context {
   MonoTime now;
   std::vector<Action>& out;
   std::string facts;  // of the row that fires, for its Decision
-  // DecideTakeover() of this state, asked for by several rows: thrown away when a row has changed the state.
+  // Cached result of DecideTakeover(), which several rows use. Reset whenever a row fires.
   mutable std::optional<TakeoverDecision> decision;
 
   const Settings& set() const { return *s.set; }
@@ -35,30 +35,31 @@ struct Context {
 // ---- facts (facts.cc) ----
 bool StoreIdle(const State& s);
 bool EngineIdle(const State& s);
-bool Present(const State& s);                  // the lock was last seen there and sound
-bool ViewMine(const State& s);                 // it names this incarnation
-bool Permitted(const State& s, MonoTime now);  // holder with a running permission
-// When a holder that cannot renew gives up: its permission's end; a quarter of the fence before the deadline where the
-// shim's kill would take the data with it (Redis without files) and closing the server would not.
+bool Present(const State& s);                  // the lock existed and was valid when last seen
+bool ViewMine(const State& s);                 // the record names this incarnation
+bool Permitted(const State& s, MonoTime now);  // holds the lock, and its permission is valid
+// When a holder that cannot renew gives up: normally at the end of its permission. With in-memory data (Redis
+// without files) it is a quarter of the fence earlier, because the shim's kill would lose the data and
+// closing the server does not.
 MonoTime GiveUpAt(const State& s);
 bool SyncMode(const State& s);  // guarded or strict in force
-// A primary that was reopened in place keeps its lineage, so that its standbys' data still count; compared
-// with theirs its data are of its last term.
+// A primary that was reopened in place keeps its lineage, so that its standbys' data still count. When
+// positions are compared, its own data count as belonging to its last term.
 Epoch DataLineage(const PersistentState& m);
 Position OwnPosition(const State& s);
 const Peer* FindPeer(const State& s, const Name& name);
 bool PeerFresh(const State& s, const Peer& p, MonoTime now);
 bool OnLineage(const State& s, const Position& p);  // rule S6: on the recorded term's own log
-bool Worthless(const State& s);       // the own data hold nothing that anybody was ever told is safe
-Epoch LostEpoch(const State& s);      // for a recreated record, when nobody may know the last epoch
-bool FencePersisted(const State& s);  // durable, so that it may be acted on
-bool Chosen(const State& s);          // the lock was handed over to this member
+bool Worthless(const State& s);                     // the local data hold no acknowledged write
+Epoch LostEpoch(const State& s);                    // for a recreated record, whose last epoch may be unknown
+bool FencePersisted(const State& s);                // durable, so that it may be acted on
+bool Chosen(const State& s);                        // the lock was handed over to this member
 MonoTime StreamAt(const State& s);
 Duration LeaseWait(const State& s);  // L: the longer of the own and the record's
 size_t FailedOpenings(const State& s, const Name& name);
 int32_t RecordK(const Record& r);  // how many standbys acknowledge, as the record has it
-// Of members with logs of equal length, one with so much more left to replay than another opens seconds
-// later: that outweighs a priority that people set; less does not.
+// Among members with equally long logs, one with this much more to replay than another opens seconds later.
+// Such a difference outweighs the configured priority; a smaller one does not.
 inline constexpr uint64_t kReplaySlack = uint64_t{256} << 20;
 std::string Seconds(Duration d);
 void Insert(std::vector<Name>* names, const Name& name);
@@ -71,11 +72,11 @@ Record NextRecord(const Context& c);  // the view with renewal + 1 and the membe
 void Write(Context& c, Record next, Purpose purpose);
 void StartEngine(Context& c, EngineRequest op);
 void StartKill(Context& c);
-void Remember(Context& c, const Record& record);  // a record's content into the memory
+void Remember(Context& c, const Record& record);  // copies from `record` to the persistent state
 void Grant(Context& c, MonoTime sent_at);  // an acknowledged write of the holder extends its permission
 void LoseLead(Context& c);
 void FinishAdminRequest(Context& c, AdminStatus status, std::string message);
-std::string SwitchoverWaitsFor(const Context& c);  // "" : for nothing, or none was asked for
+std::string SwitchoverWaitsFor(const Context& c);  // "": nothing, or no switchover is pending
 // Back-off: settings.retry, doubled with each failure up to 16 times it, and never more than `at_most`.
 void Retry(Context& c, MonoTime* at, int failures, Duration at_most = std::chrono::minutes(1));
 
@@ -89,7 +90,7 @@ void IngestPromiseAsked(Context& c, const PromiseAsked& e);
 void IngestPromiseAnswered(Context& c, const PromiseAnswered& e);
 void IngestPeer(Context& c, const PeerReport& e);
 void IngestAdmin(Context& c, const AdminAsked& e);
-// `to_replay`: of a freeze that failed because so much log was left (EngineDone::to_replay).
+// `to_replay` is set if the freeze failed because log was left to replay (EngineDone::to_replay).
 void AnswerFreezeWaiters(Context& c, bool ok, const std::string& why, uint64_t to_replay = 0);
 
 // ---- the sync set (sync.cc), rules S1-S4 ----
@@ -102,30 +103,31 @@ struct SyncStep {
 };
 bool SafeSets(int32_t k, int32_t q, const std::vector<Name>& voters, const std::vector<Name>& names);
 SyncStep NextSyncStep(const State& s, MonoTime now);
-SyncNames OpeningSync(const State& s);  // with what a database is opened
+SyncNames OpeningSync(const State& s);  // the sync set that a database is opened with
 std::vector<Member> SyncPeers(const State& s);
-// What the database's names stand for: they are made of the epoch and the standbys' data.
+// Changes whenever the database's standby names must be set again: they contain the epoch and each standby's
+// data identity.
 std::string SyncKey(const Name& self, Epoch epoch, const SyncNames& sync, const std::vector<Member>& members);
 
 // ---- taking over (takeover.cc, takeover_decision.cc), rules Q1-Q4, S5-S7 ----
 const TakeoverDecision& DecideTakeover(const Context& c);
-bool UnopenedMine(
-    const State& s);  // these are the data that the recorded term, this member's, was to begin with
+// The record names this member, and the local data are those with which its term was to begin.
+bool UnopenedMine(const State& s);
 bool NeverOpened(const State& s);   // the local data belong to no term: empty, or only bootstrapped
-bool SelfComplete(const State& s);  // nobody can have an acknowledged write that this member has not
+bool SelfComplete(const State& s);  // this member has every acknowledged write
 bool MayLead(const State& s, MonoTime now);
-// The cause for which this member may try now; nothing when there is none.
+// Why this member may attempt a takeover now; nullopt if it may not.
 std::optional<Cause> TakeoverCause(const State& s, MonoTime now, MonoTime* since);
 void StartAttempt(Context& c, Cause cause);
 Record AcquiredRecord(const Context& c);
 
 // ---- rows ----
-// The durability that an administrator asks for now is in the record: whoever leads brings it into force.
+// The pending durability request is in the record, so any primary will apply it.
 bool DurabilityRecorded(const State& s);
-bool Dead(const State& s);        // the own database is known to be gone
+bool Dead(const State& s);        // the local database is known to be down
 bool MayWrite(const Context& c);  // a write to the lock is allowed now (R2)
-bool Proven(const Context& c);    // the own database proved lately that it works
-// Kill the database, then give the lock up. `why`: for who asked for a restore in place.
+bool Proven(const Context& c);    // the local database passed a recent probe
+// Kills the database, then releases the lock. `why` is the answer to a pending restore in place.
 void GiveUp(Context& c, const std::string& why);
 
 constexpr uint32_t In(Phase p) { return 1u << static_cast<uint8_t>(p); }

@@ -24,8 +24,7 @@ void SendRead(Context& c) {
 
 namespace {
 
-// Takes what the members last said of themselves (addresses,
-// incarnation, tags) into the record; new ones join.
+// Copies each member's last report (addresses, incarnation, tags) into the record, and adds new members.
 void MergeMembers(const Context& c, Record* r) {
   auto merge = [&](const Member& m) {
     if (m.name.empty()) return;
@@ -61,7 +60,7 @@ Record NextRecord(const Context& c) {
   const bool open = c.s.lead && c.s.open_epoch == r.epoch;
   if (open) r.base = c.s.memory.lineage;
   if (open && c.now - c.s.opened_at >= LeaseWait(c.s)) r.failed_openings.clear();
-  // The configuration was changed since: the later word counts.
+  // The configuration changed after the request, and the later change wins.
   if (r.durability_asked.has_value() && r.durability_asked->configured != c.set().durability)
     r.durability_asked.reset();
   MergeMembers(c, &r);

@@ -1,5 +1,5 @@
-// What can happen to a member, as plain data. The driver (or a simulation) turns the world into these and
-// feeds them to Step. Every time in an event is of the member's own clock.
+// The events that the election core consumes: lock results, database probes, peers' messages, administrators'
+// requests. The driver (or a simulation) passes them to Step. All times are on the member's own clock.
 #ifndef MAINSTAY_LIB_ELECTION_EVENT_H_
 #define MAINSTAY_LIB_ELECTION_EVENT_H_
 
@@ -23,10 +23,8 @@ enum class StoreOutcome : uint8_t {
   kOk,
   kConflict,    // the version was not the expected one, or (create) the object exists
   kNotFound,    // there is no object
-  kUnknown,     // time-out, 429, 5xx, connection lost: it may or
-                // may not have happened. Never success, never loss.
-  kUnreadable,  // (read) there is an object under `version` that
-                // is damaged or was edited: `problem` says what
+  kUnknown,     // time-out, 429, 5xx, lost connection: the request may or may not have taken effect
+  kUnreadable,  // (read) the object at `version` is damaged or was edited; see `problem`
 };
 struct StoreDone {
   uint64_t id = 0;  // of the request; an answer to an older request is ignored
@@ -34,28 +32,28 @@ struct StoreDone {
   StoreOutcome outcome = StoreOutcome::kUnknown;
   std::string version;           // of what was read or written (kOk, kUnreadable)
   std::optional<Record> record;  // what was read (kRead, kOk)
-  std::string problem;           // for people
+  std::string problem;           // for display
 };
-// A watch delivered the object unasked (or its deletion:
-// no record and version ""). A hint: never a permission.
+// A watch delivered the object, or its deletion (no record, version ""). This is only a hint and never grants
+// a permission.
 struct RecordSeen {
   std::string version;
   std::optional<Record> record;
   std::string problem;  // set when there is an object that is unreadable
 };
 
-// ---- the own database ----
+// ---- the local database ----
 enum class DbState : uint8_t {
   kUnknown,   // not asked yet, or the shim does not answer
   kStopped,   // no process (asked for, or never started)
   kStarting,  // processes, but no connections yet (recovery)
   kRunning,
-  kDead,  // exited unasked, all processes reaped: positive evidence of the shim
+  kDead,  // exited unexpectedly; the shim confirmed that all its processes are gone
 };
 enum class Verdict : uint8_t {
   kOk,
   kSaturated,  // slow or out of connections, but it still writes: never a reason to stop
-  kHung,       // no proof of writing for too long although it runs
+  kHung,       // running, but no write probe has succeeded for too long
   kUnknown,
 };
 struct Standby {  // as the primary's database sees it
@@ -78,30 +76,29 @@ struct DbReport {
   // The cluster here was bootstrapped by this member and has never been opened for writes: nothing was
   // acknowledged in it, so it may be thrown away when the record is of another cluster.
   bool unopened = false;
-  // The data are what an earlier process of the database had saved, or there is no
-  // process that holds them: the end of what it had, and had acknowledged, may be
-  // missing. Stays until the member has followed somebody or was promoted by what
-  // it has now. (Engines whose data live in the process; Settings::volatile_data.)
+  // The data were loaded from what an earlier database process saved, or no process holds them, so the latest
+  // acknowledged writes may be missing. Stays set until the member follows a primary or is promoted with its
+  // current data. Only for in-memory engines (Settings::volatile_data).
   bool rolled_back = false;
-  // Whose history the data are of, kept by the engine with the data: it goes before
-  // PersistentState::lineage, which is written before a promotion that may come to nothing and after a link
-  // that may have brought writes. 1: of a term that cannot be told (the part of the last one is gone). 0:
-  // the engine does not keep it, or the server is writable. (Engines whose data live in the process.)
+  // The term that the data belong to; in-memory engines store it with the data. It overrides
+  // PersistentState::lineage, which is saved before a promotion that may fail, and only after a replication
+  // link that may already have delivered writes. 1: the term is unknown (the last term's part is gone). 0:
+  // the engine does not track it, or the server is writable.
   union {
     Epoch term = 0;
     [[deprecated("term")]] Epoch reign;
   };
-  // A volume that it writes to is full: it would end as soon as it is opened for writes.
+  // A volume is full: the database would exit as soon as it is opened for writes.
   bool full = false;
-  // `unopened`, but not without keys: the data were here before the cluster. The history that they are of: two
-  // members' data can be compared only when it is the same one.
+  // Set if the data are `unopened` but hold keys, because they predate the cluster. Identifies their history:
+  // two members' data are comparable only if it is the same.
   std::string prior_history;
   std::string system_id;  // of the data, "" when empty or unknown
   std::string data_nonce;
   uint64_t offset = 0;  // primary: flushed; standby: received and flushed
   uint32_t timeline = 0;
   uint64_t to_replay = 0;  // standby: bytes of log that a promotion has to replay first
-  // Standby: whom it is seen streaming from, under which epoch, and when traffic was last seen.
+  // Standby: the member it streams from, under which epoch, and when traffic was last seen.
   Name streaming_from;
   Epoch streaming_epoch = 0;
   MonoTime stream_at;
@@ -111,18 +108,17 @@ struct DbReport {
 
 // ---- operations of the engine, one at a time, in order ----
 enum class EngineOp : uint8_t {
-  kBootstrap,  // create a new cluster in the empty data directory, started as
-               // a standby-less primary that is NOT yet reachable (stopped)
+  kBootstrap,  // create a cluster in the empty data directory; it stays stopped and unreachable
   kFollow,     // be a standby of `leader` under `epoch`: start, repoint, rewind or clone as needed
   kFreeze,     // stop receiving, read the position, remember the promise durably
   kPromote,    // standby -> primary with `sync`
   kReopen,     // stopped or crashed former primary -> primary again, same timeline, with `sync`
-  kSetSync,    // change synchronous replication; done when every
-               // walsender has reread it and dropped ones are gone (S4)
-  kStop,  // writes end in good order within a deadline, else by a kill; done when nothing can be acknowledged
-          // any more. A process that can become a standby of nobody without ending goes on as one.
-  kKill,  // nothing can be acknowledged any more, at once: SIGKILL
-          // of everything, or the same by a surer and milder way
+  // change synchronous replication; done when every walsender has reread it and dropped ones are gone (S4)
+  kSetSync,
+  // Stops writes cleanly, or by a kill after a deadline. Done when nothing can be acknowledged any more. A
+  // server that can become a replica without a primary keeps running as one.
+  kStop,
+  kKill,  // ends acknowledgements at once: SIGKILL of everything, or a surer and milder equivalent
   kCheckpoint,
   kRemember,  // make `memory` durable
   kFound [[deprecated("kBootstrap")]] = kBootstrap,
@@ -131,18 +127,18 @@ struct EngineDone {
   uint64_t id = 0;
   EngineOp op = EngineOp::kStop;
   bool ok = false;
-  std::string detail;  // for people
-  // kFreeze, kStop: where the log ends; kFreeze 0: the promise is durable, but there is nothing that could be
-  // used (a rewind or a clone was interrupted). kSetSync, kPromote, kReopen: primary's position when the new
-  // names were in effect everywhere.
+  std::string detail;  // for display
+  // kFreeze, kStop: where the log ends. 0 after kFreeze: the promise is durable, but the data are unusable (a
+  // rewind or clone was interrupted). kSetSync, kPromote, kReopen: the primary's position when the new names
+  // had taken effect everywhere.
   uint64_t offset = 0;
   uint32_t timeline = 0;
   union {
     Epoch term = 0;  // kFreeze: DbReport::term of these data
     [[deprecated("term")]] Epoch reign;
   };
-  // kFreeze: bytes of log that a promotion has to replay first. When it failed: the log's end is not known
-  // before so much is replayed.
+  // kFreeze: bytes of log that a promotion has to replay first. After a failed freeze: the end of the log is
+  // unknown until this much is replayed.
   uint64_t to_replay = 0;
   bool complete = false;  // kStop: clean shutdown, `offset` is the end of the log
   std::string system_id;  // kBootstrap
@@ -157,10 +153,10 @@ struct FenceArmed {
 // Sent by every member to every other, every heartbeat interval and on each change.
 struct PeerReport {
   Name name;
-  Member self;             // what the record shall say of it
+  Member self;             // the sender's entry for the record
   Epoch record_epoch = 0;  // of the newest record it read
   Epoch promised = 0;      // its freeze promise
-  bool leads = false;      // believes that it leads and its permission runs
+  bool leads = false;      // the sender holds the lock with a valid permission
   bool db_running = false;
   bool empty = false;  // has no data
   std::string system_id;
@@ -172,8 +168,8 @@ struct PeerReport {
   bool lock_changed = false;  // "read the lock now": sent when the sender changed it
   bool take = false;          // "you are the best: take over"
 };
-// Why a member wants to take over; a frozen member judges
-// only kSuspected (does it see the primary alive itself?).
+// Why a member wants to take over. Only for kSuspected does the asked member check whether it still sees the
+// primary alive.
 enum class Cause : uint8_t {
   kReleased,   // the holder gave the lock up
   kExpired,    // the record was unchanged for L
@@ -193,14 +189,14 @@ struct FreezeAnswered {
   Name from;
   Epoch epoch = 0;
   bool frozen = false;
-  std::string refusal;  // for people: no decision reads it
-  bool leads = false;   // it holds the lock and its permission runs
+  std::string refusal;  // for display only: no decision depends on it
+  bool leads = false;   // the sender holds the lock with a valid permission
   Epoch promised = 0;
   Position position;
   std::vector<Name> known;  // every member it has ever known (lost-record path)
-  bool whole = false;       // its data lost no end since they were streamed (PersistentState::rolled_back)
-  // Frozen: bytes of log that it has to replay before it could lead. Not frozen: it cannot tell before they
-  // are replayed where its log ends, and may have more than anybody.
+  bool whole = false;       // its data lost no streamed writes (PersistentState::rolled_back)
+  // If frozen: bytes of log to replay before a promotion. If not: the member must replay this much to learn
+  // where its log ends, and may be ahead of all others.
   uint64_t to_replay = 0;
   bool full = false;          // DbReport::full
   std::string prior_history;  // DbReport::prior_history
@@ -218,7 +214,7 @@ struct PromiseAnswered {
   bool promised = false;
 };
 
-// ---- people ----
+// ---- administrators ----
 enum class AdminKind : uint8_t {
   kSwitchover,
   kFailover,
@@ -228,7 +224,7 @@ enum class AdminKind : uint8_t {
   kUnfence,
   kSetDurability,
   kForget,
-  kRestore  // put the data in place that were prepared beside the database's (PostgreSQL)
+  kRestore  // swap in the restored data, prepared beside the data directory (PostgreSQL)
 };
 struct AdminAsked {
   std::string id;  // idempotency id
@@ -237,7 +233,7 @@ struct AdminAsked {
   bool force = false;  // kFailover: accept the loss of acknowledged writes
   Durability durability = Durability::kGuarded;
 };
-// Own settings changed (reload).
+// This member's tags changed (reload).
 struct TagsChanged {
   int32_t priority = 100;
   bool no_failover = false;
@@ -246,9 +242,9 @@ struct TagsChanged {
 struct DurabilityConfigured {
   Durability durability = Durability::kGuarded;
 };
-// The process shall end: hand over if primary.
+// The agent is shutting down; a primary hands over first.
 struct ShutdownAsked {
-  bool withdrawn = false;  // the container that was told to end was only restarted
+  bool withdrawn = false;  // cancels the shutdown: the container was only restarted
 };
 
 using Event = std::variant<Tick, StoreDone, RecordSeen, DbReport, EngineDone, FenceArmed, PeerReport,

@@ -31,13 +31,13 @@ size_t FailedOpenings(const State& s, const Name& name) {
   return std::count(s.view->failed_openings.begin(), s.view->failed_openings.end(), name);
 }
 
-// Each member has its turn at once. When all of them failed the reason is likely one that they share (full
-// volumes, a setting that no server takes), and another primary every second cures nothing.
+// Each member gets one immediate attempt. If all of them failed, the cause is probably shared (full volumes,
+// an invalid setting), and a new primary every second would not help.
 MonoTime NextOpeningAt(const State& s) {
   if (!Present(s) || !s.view->release.released || InjectedBug(Bug::kNoPause)) return {};
   const size_t turns = std::max<size_t>(3, s.view->members.size());
   const size_t failed = s.view->failed_openings.size();
-  if (failed < turns || s.room_since > s.seen_at) return {};  // (what failed before may work now)
+  if (failed < turns || s.room_since > s.seen_at) return {};  // freed disk space ends the wait
   return s.seen_at + LeaseWait(s) * std::min<int64_t>(static_cast<int64_t>(failed - turns) + 2, 4);
 }
 
@@ -67,10 +67,10 @@ bool OnLineage(const State& s, const Position& p) {
 
 bool Worthless(const State& s) { return s.db_known && EngineIdle(s) && (s.db.empty || s.db.unopened); }
 
-// With a sync set a lost record is made again only when every known member was asked, and each promises an
-// epoch once. Without one somebody who cannot be asked may have had an epoch that was deleted before this
-// member read it: members skip to the next block of epochs, and each has its own place in a block, so that no
-// two of them give out the same one.
+// With a sync set, a lost record is recreated only after every known member was asked, and each promises an
+// epoch only once. Without one, an unreachable member may have used an epoch whose record was deleted before
+// this member read it. So members skip to the next block of epochs, and each has its own offset in the block,
+// so that no two issue the same epoch.
 Epoch LostEpoch(const State& s) {
   if (SyncMode(s) && s.set->database) return s.memory.max_epoch + 1;
   constexpr Epoch kBlock = 256;
@@ -110,11 +110,11 @@ bool Contains(const std::vector<Name>& names, const Name& name) {
   return std::binary_search(names.begin(), names.end(), name);
 }
 
-// A fence that was acted on must survive a restart of the agent: it is made durable first. A disk that does
-// not take it must not keep the database running.
+// A fence must survive an agent restart, so it is saved before it is acted on. If saving fails, the database
+// is stopped anyway.
 bool FencePersisted(const State& s) { return s.saved.fenced || s.engine_failures > 0; }
 
-// A switchover handed the lock over to this member: the others wait for it, it waits for nobody.
+// A switchover handed the lock to this member: it takes over without delay while the others wait.
 bool Chosen(const State& s) {
   return Present(s) && s.view->release.released && s.view->pending.has_value() &&
          s.view->pending->target == s.set->self.name;

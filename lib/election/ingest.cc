@@ -1,4 +1,5 @@
-// Events into facts: nothing here decides who leads; it records what was seen, as exactly as the rules need it.
+// Applies events to the state, mainly the results of lock reads, writes and watches. Nothing here decides who
+// is primary; the rows of table.cc do.
 #include <algorithm>
 
 #include "lib/election/core_internal.h"
@@ -24,7 +25,7 @@ void SeeAbsent(Context& c) {
 void SeeDamaged(Context& c, const std::string& version, std::string problem) {
   State& s = c.s;
   s.read_at = c.now;
-  // Damage is looked at again now and then (lock.look): a stale answer heals, an edit does not.
+  // A damaged record is reread periodically (lock.look): a stale answer heals by itself, an edit does not.
   s.must_read = false;
   s.next_read = c.now + c.set().renew;
   if (s.lock == LockView::kDamaged && s.version == version) return;
@@ -34,18 +35,18 @@ void SeeDamaged(Context& c, const std::string& version, std::string problem) {
   s.seen_at = c.now;
 }
 
-// The record is of another cluster than this member's. What the data say themselves goes before the memory:
-// an agent that died just after it had copied the data of a reinitialized cluster remembers the former one.
+// Whether the record belongs to another cluster. The data's own identifier overrides the persistent state: an
+// agent that died just after cloning a reinitialized cluster still remembers the former one.
 bool OtherCluster(const State& s, const Record& r) {
   if (s.memory.cluster_id.empty() || r.cluster_id.empty() || r.cluster_id == s.memory.cluster_id)
     return false;
   return !s.db_known || s.db.empty || s.db.system_id != r.cluster_id;
 }
 
-// What is wrong with a sound record in the light of what this member remembers; "" when nothing.
+// Why a well-formed record contradicts this member's persistent state; "" if it does not.
 std::string Doubt(const State& s, const Record& r) {
   const PersistentState& m = s.memory;
-  // Whoever has nothing worth keeping joins the cluster that there is.
+  // A member without data worth keeping joins whichever cluster exists.
   if (Worthless(s)) return "";
   if (OtherCluster(s, r))
     return "the record belongs to cluster id " + r.cluster_id + ", this member's data to " + m.cluster_id;
@@ -70,17 +71,17 @@ void See(Context& c, const std::string& version, const Record& record, bool read
   const bool older = s.view != nullptr && s.lock == LockView::kPresent && Older(record, *s.view);
   std::string doubt = Doubt(s, record);
   if (!read && (older || !doubt.empty() || s.lead)) {
-    // A watch may be late or stale: look for yourself. A holder is told by its own writes and reads only.
+    // A watch may be late or stale, so read the lock. A holder trusts only its own writes and reads.
     const bool own_echo = s.lead && record.holder == s.set->identity && !StoreIdle(s);
     if (!(s.lead && older) && !own_echo) s.must_read = true;
     return;
   }
   if (older && s.lead &&
-      s.conflicts < 3) {  // a stale answer cannot end a term: the next compare-and-swap tells
+      s.conflicts < 3) {  // a stale answer must not end a term: the next compare-and-swap decides
     s.must_read = false;
     return;
   }
-  // (On probation there is no term yet, only the wait for an unbroken hold: this breaks it.)
+  // Probation needs an unbroken hold, and an older record breaks it.
   if (older && (s.lead || s.phase == Phase::kProbation))
     doubt = "this holder's record was replaced by an older one";
   if (older && doubt.empty() && !Worthless(s)) doubt = "the record is older than what was seen";
@@ -94,7 +95,7 @@ void See(Context& c, const std::string& version, const Record& record, bool read
     s.memory.record_epoch = 0;
     s.memory.record_change = 0;
   }
-  // Another primary, or this one has opened its database: what failed before (to follow it) may work now.
+  // The primary changed or has opened its database: a failed attempt to follow it may succeed now.
   if (s.view == nullptr || s.view->epoch != record.epoch || s.view->base != record.base ||
       s.view->cluster_id != record.cluster_id) {
     s.engine_failures = 0;
@@ -105,7 +106,7 @@ void See(Context& c, const std::string& version, const Record& record, bool read
   s.lock = LockView::kPresent;
   s.lock_problem.clear();
   s.version = version;
-  if (s.view != nullptr) {  // whoever was forgotten is nobody's peer until it says something again
+  if (s.view != nullptr) {  // drop forgotten members from the peers until they report again
     const auto forgotten = [&](const Peer& p) {
       return s.view->FindMember(p.report.name) != nullptr && record.FindMember(p.report.name) == nullptr;
     };
@@ -113,10 +114,10 @@ void See(Context& c, const std::string& version, const Record& record, bool read
   }
   s.view = std::make_shared<const Record>(record);
   s.seen_at = c.now;
-  // It promised the holder to keep still (failsafe); the holder has given the lock up since.
+  // A release ends the failsafe promise not to take over.
   if (record.release.released) s.promised_until = MonoTime();
-  // What made this member wait (another's turn in the failover
-  // before) is over; what its own attempt teaches counts.
+  // A chosen successor skips the backoff left from the previous failover. Backoff from its own next attempt
+  // still applies.
   if (Chosen(s)) s.next_attempt = std::min(s.next_attempt, c.now);
   if (InjectedBug(Bug::kReadGrant) && record.holder == s.set->identity) {
     s.lead = true;
@@ -143,13 +144,13 @@ void Acknowledged(Context& c, const StoreRequest& req, const std::string& versio
       LoseLead(c);
       return;
     case Purpose::kAcquire:
-      // Late: the permission ended meanwhile and the database was killed. The record names this member, but
-      // it leads only when it has resumed.
+      // The acknowledgement came after the permission ended and the database was killed. The record names
+      // this member, but it becomes primary only through join.resume.
       if (s.phase == Phase::kStepdown || s.phase == Phase::kReplica || s.phase == Phase::kFenced) return;
       s.memory.held = req.record->epoch;
       s.tried_epoch = 0;
-      // R4: whoever made a missing record acts only after L of unbroken holding; the lost-record path with
-      // every known member frozen for this candidate alone needs no such wait.
+      // R4: a member that creates a missing record acts only after holding it for L without a break. The
+      // lost-record path needs no such wait, because every known member is frozen for this candidate alone.
       if (s.probation) {
         s.probation_until = c.now + LeaseWait(s);
       } else {
@@ -201,8 +202,7 @@ void IngestStore(Context& c, StoreDone e) {
         if (req.purpose == Purpose::kAcquire && req.op == StoreOp::kUpdate) s.tried_epoch = req.record->epoch;
         if (req.purpose != Purpose::kRenew || !s.lead) s.must_read = true;
       }
-      // client-go's RetryPeriod: what we wait longer than
-      // that when the store is back is an outage of our own.
+      // Capped at client-go's RetryPeriod: a longer backoff would prolong the outage after the store is back.
       Retry(c, &s.next_read, s.store_failures - 1, std::chrono::seconds(2));
       s.next_renew = std::min(s.next_renew, s.next_read);
       return;
@@ -211,11 +211,11 @@ void IngestStore(Context& c, StoreDone e) {
 
 void IngestSeen(Context& c, const RecordSeen& e) {
   State& s = c.s;
-  if (s.lock == LockView::kUnread) return;  // the first look is a read
+  if (s.lock == LockView::kUnread) return;  // wait for the first read
   if (e.record.has_value()) {
     See(c, e.version, *e.record, false);
   } else if (e.version != s.version) {
-    s.must_read = true;  // gone or damaged: look for yourself
+    s.must_read = true;  // deleted or damaged: confirm by a read
     s.next_read = std::min(s.next_read, c.now);
   }
 }

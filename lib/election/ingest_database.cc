@@ -6,8 +6,8 @@
 namespace mainstay::election {
 namespace {
 
-// The data are of the term they were of, but may end earlier: they no longer stand for all that was
-// acknowledged under it, and a frozen position is not what is there now.
+// The data keep their term but may have lost their latest writes. They no longer cover everything
+// acknowledged in that term, and a frozen position is out of date.
 void RolledBack(Context& c) {
   State& s = c.s;
   if (s.memory.lineage == 0) return;
@@ -20,8 +20,8 @@ void RolledBack(Context& c) {
   s.attempt.verdict = "the database has restarted since it was frozen";
 }
 
-// The engine keeps with the data whose history they are of: it knows better than a memory that was written
-// before an opening that came to nothing, or not yet after a link that brought writes.
+// The term that the engine stores with the data overrides the persistent state, which may have been saved
+// before an opening that failed, or not yet after a replication link delivered writes.
 void HearTerm(State& s, Epoch term) {
   if (term != 0) s.memory.lineage = term;
 }
@@ -35,7 +35,7 @@ void IngestDb(Context& c, const DbReport& e) {
   s.db = e;
   s.db_known = true;
   if (e.empty && (s.memory.lineage != 0 || s.memory.held != 0)) {
-    s.memory.lineage = 0;  // what was promised of the data went with them
+    s.memory.lineage = 0;  // the data are gone, and their lineage with them
     s.memory.held = 0;
     s.memory.rolled_back = false;
   }
@@ -48,8 +48,8 @@ void IngestDb(Context& c, const DbReport& e) {
     s.memory.lineage = e.streaming_epoch;
     s.memory.rolled_back = false;
   }
-  // Nothing was learned of the standbys: that is not "none streams", which would empty the sync set.
-  // No answer is not "nobody streams": a database that hangs keeps its sync set until it is killed.
+  // A probe without an answer does not mean that no standby streams. That would empty the sync set, which a
+  // hung database must keep until it is killed.
   const bool mute =
       e.state != DbState::kRunning || e.verdict == Verdict::kHung || e.verdict == Verdict::kUnknown;
   if (s.open_epoch == 0 || mute) return;
@@ -73,10 +73,10 @@ void IngestDb(Context& c, const DbReport& e) {
 
 namespace {
 
-// A primary is open: what was set with it is in effect, nobody waits under other names.
+// The primary is open. Its sync set is in effect, and no commit waits for earlier standby names.
 void Opened(Context& c, const EngineDone& e, const EngineRequest& op) {
   State& s = c.s;
-  // (A lock that was deleted meanwhile was made again under a later epoch: the opening is that one's.)
+  // If the lock was deleted and recreated meanwhile, the opening belongs to the new epoch.
   s.open_epoch = s.lead && ViewMine(s) ? s.view->epoch : op.epoch;
   s.open_failed = false;
   s.opened_at = c.now;
@@ -103,7 +103,7 @@ bool ProvesEnd(const State& s, const EngineRequest& op) {
 
 Position FrozenAt(const State& s, const EngineDone& e, const EngineRequest& op) {
   if (e.offset == 0) return {};
-  // (A new cluster that nobody ever opened is of no term, so it goes before none.)
+  // A cluster that was never opened belongs to no term, so it outranks none.
   if (s.db.unopened) return {0, e.offset, e.timeline};
   return {s.set->volatile_data ? s.memory.lineage : DataLineage(op.memory), e.offset, e.timeline};
 }
@@ -138,11 +138,12 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       s.db.offset = e.offset;
       break;
     case EngineOp::kFollow:
-      // It was started (or cloned): what was known before is over, the next probe tells the rest. Without
-      // this the member would be told to follow again at once, for ever.
+      // The database was started (or cloned), so the last probe is out of date. Without this update the
+      // follow row would fire again at once, forever.
       if (s.db.state != DbState::kRunning) s.db.state = DbState::kStarting;
       s.db.empty = s.db.unopened = false;
-      // Such an engine is done when it streams. The primary may be gone before the next probe could see that.
+      // An in-memory engine reports success only once it streams. Record that now: the primary may be gone
+      // before the next probe.
       if (c.set().volatile_data && Present(s) && op.epoch == s.view->epoch && !s.frozen &&
           !s.memory.detached) {
         s.memory.lineage = op.epoch;
@@ -164,7 +165,7 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       break;
     case EngineOp::kSetSync:
       s.applied = op.sync;
-      // By what was known when it was asked for: a member's new data may have come into the record meanwhile.
+      // Use the members of the request: a member's data identity may have changed in the record since.
       s.applied_key = SyncKey(s.set->self.name, op.epoch, op.sync, op.peers);
       s.settled_at = e.offset;
       break;
@@ -179,7 +180,7 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
     case EngineOp::kCheckpoint:
       break;
     case EngineOp::kRemember:
-      if (s.db.empty) AnswerFreezeWaiters(c, true, "");  // without data the promise is all there is to freeze
+      if (s.db.empty) AnswerFreezeWaiters(c, true, "");  // without data, saving the promise is the freeze
       break;
   }
   if (op.op == EngineOp::kFreeze || op.op == EngineOp::kRemember || op.op == EngineOp::kPromote ||
@@ -199,7 +200,7 @@ void IngestEngine(Context& c, const EngineDone& e) {
     IngestEngineOk(c, e, op);
     return;
   }
-  // (A server that works through its log has not failed.)
+  // A server that is still replaying its log has not failed.
   const bool replays = op.op == EngineOp::kFreeze && e.to_replay != 0;
   if (!replays) s.engine_failures++;
   Retry(c, &s.engine_retry, replays ? 0 : s.engine_failures - 1);
@@ -224,7 +225,7 @@ void IngestEngine(Context& c, const EngineDone& e) {
       s.open_problem = e.detail;
       break;
     case EngineOp::kSetSync:
-      // The new names may be in effect, in part: what the database has is not known until it is set again.
+      // The new names may be partly in effect, so the database's setting is unknown until it is set again.
       s.applied_key.clear();
       s.settled_at = UINT64_MAX;
       break;

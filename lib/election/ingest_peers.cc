@@ -9,7 +9,7 @@ namespace {
 constexpr size_t kMaxWaiters = 8;
 constexpr Duration kRestorePatience = std::chrono::minutes(5);  // until restored data are open
 
-// It leads: whoever wants to take over has suspected it wrongly.
+// This member is a live holder, so a candidate suspects it wrongly.
 bool Leads(const Context& c) { return Permitted(c.s, c.now) && c.s.phase != Phase::kReleasing; }
 
 FreezeAnswered Answer(const Context& c, const FreezeAsked& ask, bool frozen, std::string refusal) {
@@ -41,13 +41,13 @@ std::string RefuseFreeze(const Context& c, const FreezeAsked& e) {
     return "the record is at epoch " + std::to_string(s.view->epoch) + " already";
   if (e.epoch <= m.record_epoch && e.cause != Cause::kLost)
     return "epoch " + std::to_string(m.record_epoch) + " was seen";
-  // In the lost-record path a promise is given to one candidate
-  // only, so that two cannot both act on the same epoch.
+  // In the lost-record path a promise is given to one candidate only, so that two cannot both act on the same
+  // epoch.
   if (!m.promised_to.empty() && e.epoch == m.promised && m.promised_to != e.from)
     return "promised to " + m.promised_to;
   if (e.cause == Cause::kLost && e.epoch == m.promised && m.promised_to != e.from)
     return "epoch already promised";
-  // (Agents of older versions look for these words.)
+  // Older agents match on this text: do not change it.
   if (Leads(c)) return "I lead and my permission runs";
   if (s.phase == Phase::kAcquiring && !StoreIdle(s)) return "I am taking the lock";
   if (s.phase == Phase::kStepdown || (!EngineIdle(s) && s.engine.op == EngineOp::kKill))
@@ -84,7 +84,7 @@ void IngestFreezeAsked(Context& c, const FreezeAsked& e) {
   if (!refusal.empty() || s.freeze_waiters.size() >= kMaxWaiters) {
     if (refusal.empty()) refusal = "too many requests";
     c.out.push_back(AnswerFreeze{e.from, Answer(c, e, false, std::move(refusal))});
-    // (Who says that the record is lost may know more than a watch that is silent here.)
+    // The candidate may know of a change or loss of the record that the local watch missed.
     if (e.cause == Cause::kLost ? Present(s) : e.epoch > s.memory.max_epoch) s.must_read = true;
     return;
   }
@@ -96,7 +96,8 @@ void IngestFreezeAsked(Context& c, const FreezeAsked& e) {
   m.detached = true;
   if (e.cause == Cause::kLost) Insert(&m.known, e.from);
   s.following_epoch = 0;
-  // Its turn: whoever answered with a freeze of its own at once would void it, and so on for ever.
+  // Let the candidate finish. If this member started its own freeze now, the two could void each other
+  // forever.
   if (e.from != c.set().self.name) s.next_attempt = std::max(s.next_attempt, c.now + c.set().freeze_wait * 2);
   if (again && s.saved.promised_to == m.promised_to) {
     c.out.push_back(AnswerFreeze{e.from, Answer(c, e, true, "")});
@@ -127,8 +128,7 @@ void IngestFreezeAnswered(Context& c, const FreezeAnswered& e) {
 void IngestPromiseAsked(Context& c, const PromiseAsked& e) {
   State& s = c.s;
   PromiseAnswered a{e.ask, c.set().self.name, e.epoch, false};
-  // Only to the holder that this member knows, never while
-  // an own attempt may still land, never after a freeze.
+  // Promise only to the known holder, and neither after a freeze nor while an own acquisition may still land.
   const bool holder =
       Present(s) && s.view->holder_name == e.from && s.view->epoch == e.epoch && !s.view->release.released;
   const bool quiet =
@@ -146,8 +146,8 @@ void IngestPromiseAnswered(Context& c, const PromiseAnswered& e) {
   if (!s.lead || s.view == nullptr || e.epoch != s.view->epoch) return;
   Insert(&s.promise_from, e.from);
   if (s.promise_from.size() < s.promise_needed) return;
-  // Every possible candidate promised to keep still for L from a moment after promise_sent: the same
-  // arithmetic as a renewal.
+  // Every possible candidate promised not to take over for L, counted from after promise_sent. That is the
+  // same guarantee as a renewal.
   Grant(c, s.promise_sent);
   s.promise_ask = 0;
 }
@@ -164,7 +164,7 @@ void IngestPeer(Context& c, const PeerReport& e) {
   it->at = c.now;
   s.memory.max_epoch = std::max({s.memory.max_epoch, e.record_epoch, e.promised});
   if (e.lock_changed || e.record_epoch > s.memory.record_epoch) {
-    // (A missing record stays missing, however high its epoch was: only a change is news.)
+    // A peer's higher epoch is no reason to reread a missing record; only a reported change is.
     if (e.lock_changed || (e.record_epoch > s.memory.record_epoch && s.lock == LockView::kPresent)) {
       s.must_read = true;
       if (e.lock_changed) s.next_read = std::min(s.next_read, c.now);
@@ -175,7 +175,7 @@ void IngestPeer(Context& c, const PeerReport& e) {
 
 namespace {
 
-// The holder said lately that it leads.
+// A peer recently reported that it is primary.
 bool PrimarySeen(const Context& c) {
   return std::any_of(c.s.peers.begin(), c.s.peers.end(),
                      [&](const Peer& p) { return p.report.leads && PeerFresh(c.s, p, c.now); });
@@ -207,7 +207,7 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
   return "";
 }
 
-// Fence and unfence: never kept waiting by a request that may need what they do.
+// Fence and unfence never queue behind another request, which may depend on them.
 bool DoneAtOnce(Context& c, const AdminAsked& e) {
   const Name& self = c.set().self.name;
   if (e.kind == AdminKind::kFence) {
@@ -233,7 +233,7 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
     if (s.admin->id == e.id) return;  // the same request again: one answer is coming
     const bool accepts_loss = e.kind == AdminKind::kFailover && e.force;
     if (accepts_loss && s.admin->kind == AdminKind::kFailover && !s.admin->force) {
-      // The next step of somebody whose failover waits for members that are gone.
+      // An operator whose failover waits for missing members may repeat it with --accept-loss.
       FinishAdminRequest(c, AdminStatus::kFailed, "superseded by a failover with --accept-loss");
     }
   }
@@ -257,8 +257,7 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
       return;
     }
     case AdminKind::kResume:
-      // A paused cluster without a primary: nobody else could write "resumed" than whoever takes over for it,
-      // when the lease has run out.
+      // Paused with no primary: only a takeover can record the resume, once the lease has expired.
       if (!s.lead && Present(s) && s.view->paused && !PrimarySeen(c)) {
         if (s.memory.fenced || c.set().self.no_failover) {
           answer(AdminStatus::kRefused,

@@ -1,6 +1,7 @@
-// Bugs that can be injected into the core or the models, some known from other elections (docs/SIMULATION.md).
-// The simulation is tested by switching each on and finding a violation. In the product InjectedBug() is a
-// constant false; only the target mainstay_election_bugs is built with MAINSTAY_INJECTED_BUGS.
+// Bugs that can be injected into the core or the models, some known from other elections
+// (docs/SIMULATION.md). The simulation is tested by switching each on and finding a violation. In the product
+// InjectedBug() is a constant false; only the target mainstay_election_bugs is built with
+// MAINSTAY_INJECTED_BUGS.
 #ifndef MAINSTAY_LIB_ELECTION_INJECTED_BUG_H_
 #define MAINSTAY_LIB_ELECTION_INJECTED_BUG_H_
 
@@ -22,25 +23,25 @@ enum class Bug : uint8_t {
   kNoCas,              // world: the store ignores the version
   kDupId,              // world: one identity for two incarnations
   kTooShort,           // candidates wait less than H + K
-  kNoShim,             // world: nobody kills at the deadline
+  kNoShim,             // world: no shim kills at the deadline
   kDropBeforeRecord,   // the database stops waiting before the record says so
-  kNoCatchup,          // the record relies on a standby that has not caught up (BUG_ADD, NOCATCHUP)
+  kNoCatchup,          // the record relies on a standby that has not caught up
   kStartLoose,         // a primary reopened under its own lease ignores the recorded sync set
   kIgnoreRecord,       // a candidate ignores the sync set of the record
   kNoSup,              // a frozen or promoted member streams before it read a newer holder
   kSupLost,            // world: that memory is lost when the agent restarts
-  kKeepLead,           // a holder goes on although it read a record that another one released (or holds)
+  kKeepLead,           // a holder continues after reading a record that another member released or holds
   kGrowGucFirst,       // the database names a new standby before the record
   kReloadLag,          // world: SetSync answers before walsenders reread
   kFewer,              // freezes one voter fewer than needed
-  kNotBest,            // any frozen member may lead, not the longest
+  kNotBest,            // any frozen member may take over, not only the one with the longest log
   kForget,             // world: a freeze promise is not synced to disk: lost when the machine dies
   kSoleFirst,          // acknowledges alone before the record says "no voters"
   kReread,             // a freeze outlives the version it was judged against
   kLineage,            // positions of other lineages count
   kKeepActing,         // keeps acting after reading a foreign holder, until its permission ends
   kNoPause,            // no pause between openings that fail everywhere
-  // What the engines of real servers believed too early (world):
+  // Wrong assumptions that the real engines once made (world):
   kReplayedIsAll,    // after a start, how far the log was replayed counts as its end
   kOpenInTime,       // an opening is given up at a fixed deadline, however much log is left to replay
   kNumberIsHistory,  // the same timeline number counts as the same history

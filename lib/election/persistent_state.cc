@@ -14,7 +14,7 @@ std::string EncodePersistentState(const PersistentState& m) {
   j["lineage"] = m.lineage;
   j["held"] = m.held;
   j["detached"] = m.detached;
-  if (m.rolled_back) j["rolled_back"] = true;  // (an older agent can still read what has no need of it)
+  if (m.rolled_back) j["rolled_back"] = true;  // omitted when false, for older agents
   j["fenced"] = m.fenced;
   j["record_epoch"] = m.record_epoch;
   j["record_change"] = m.record_change;

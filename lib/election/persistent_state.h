@@ -1,5 +1,5 @@
-// What a member must know again after a restart: promises,
-// epochs, its fence. Engines keep it beside the data.
+// The election state that a member keeps on disk across restarts (promises, epochs, its fence), and its JSON
+// encoding.
 #ifndef MAINSTAY_LIB_ELECTION_PERSISTENT_STATE_H_
 #define MAINSTAY_LIB_ELECTION_PERSISTENT_STATE_H_
 
@@ -12,27 +12,29 @@
 
 namespace mainstay::election {
 
-// What must survive a restart of the agent: kept beside the data (kFreeze and kRemember make it durable).
+// Engines store it beside the data; kFreeze and kRemember make it durable.
 struct PersistentState {
-  Epoch max_epoch = 0;    // highest epoch ever read, promised or asked for
-  Epoch promised = 0;     // streams from nobody of a lower epoch (rules Q1, S7)
-  Name promised_to;       // lost-record path only: the one candidate that `promised` was given to
-  Epoch lineage = 0;      // see Position
-  Epoch held = 0;         // epoch under which these data were last the holder's
-  bool detached = false;  // froze or was promoted: streams from nobody until a record names another holder of
-                          // an epoch >= promised
-  bool rolled_back = false;  // the data lost their end (DbReport::rolled_back) and nothing was streamed since
-  bool fenced = false;       // an administrator fenced this member
-  Epoch record_epoch = 0;    // of the newest record content seen: epoch,
-  int64_t record_change = 0;                     // change,
+  Epoch max_epoch = 0;  // highest epoch ever read, promised or asked for
+  Epoch promised = 0;   // follows no holder of a lower epoch (rules Q1, S7)
+  Name promised_to;     // lost-record path only: the one candidate that `promised` was given to
+  Epoch lineage = 0;    // see Position
+  Epoch held = 0;       // epoch under which these data were last the holder's
+  // Set by a freeze or a promotion: this member does not stream until a record names another holder with an
+  // epoch >= promised.
+  bool detached = false;
+  // the data lost their latest writes (DbReport::rolled_back) and have not streamed since
+  bool rolled_back = false;
+  bool fenced = false;     // an administrator fenced this member
+  Epoch record_epoch = 0;  // this field and those below: from the newest record seen
+  int64_t record_change = 0;
   Durability durability = Durability::kGuarded;  // mode in force
   std::optional<DurabilityRequest> durability_asked;
   std::string cluster_id;
-  std::vector<Name> known;  // and members (plus whoever asked for a freeze since), sorted
+  std::vector<Name> known;  // its members, plus candidates that asked for a freeze since; sorted
   friend bool operator==(const PersistentState&, const PersistentState&) = default;
 };
-// One JSON object; engines store exactly this text. Decode
-// gives nothing and says why in `problem` when it is damaged.
+// One JSON object; engines store exactly this text. If it is damaged, decoding returns nullopt and sets
+// `problem`.
 std::string EncodePersistentState(const PersistentState& memory);
 std::optional<PersistentState> DecodePersistentState(const std::string& text, std::string* problem);
 

@@ -15,7 +15,7 @@ namespace {
 constexpr int kSchema = 1;
 constexpr size_t kMaxNameBytes = 40;
 constexpr size_t kMaxTextBytes = 1024;   // identities, addresses, ids
-constexpr size_t kMaxReasonBytes = 256;  // cut when written: for people only
+constexpr size_t kMaxReasonBytes = 256;  // truncated when written; display only
 constexpr size_t kMaxLeaderBytes = 16 * 1024;
 constexpr int64_t kMaxLeaseMs = 24 * 3600 * 1000;
 
@@ -31,8 +31,9 @@ int64_t LeaseMs(const Record& record) {  // rounded up: a candidate may wait lon
 
 int64_t LeaseSeconds(int64_t lease_ms) { return std::max<int64_t>(1, (lease_ms + 999) / 1000); }
 
-// What others than our members shall wait: electors of client-go see whole seconds, so of two renewals within
-// one second they count from the first. A second more makes up for it. Released: client-go's own 1.
+// The lease duration advertised to foreign electors. client-go sees whole seconds, so of two renewals within
+// one second it counts from the first; one extra second compensates. A released record says 1, as in
+// client-go.
 int64_t AdvertisedSeconds(const Record& record) {
   return record.holder.empty() ? 1 : LeaseSeconds(LeaseMs(record)) + 1;
 }
@@ -119,7 +120,7 @@ Check CheckOf(uint64_t sum, absl::string_view holder, absl::string_view renewal)
 
 std::string Join(const Check& c) { return absl::StrCat(c.state, "-", c.holder, "-", c.renewal); }
 
-// "" when it fits.
+// "" if the checksums match.
 std::string CompareCheck(absl::string_view found, const Check& want) {
   if (found == Join(want)) return "";
   const bool shaped = found.size() == 50 && found[16] == '-' && found[33] == '-';
@@ -267,7 +268,7 @@ absl::Status CheckSchema(const JsonView& state) {
       "state.v: ", v, " was written by a newer version, this one reads ", kSchema, "; upgrade this member"));
 }
 
-// What the leader annotation says besides the holder must fit the state: it is written from it.
+// The leader annotation is derived from the state, so its other fields must match the state too.
 absl::Status CheckLeader(const JsonView& leader, const Record& record) {
   const int64_t seconds = AdvertisedSeconds(record);
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t transitions, leader.Int("leaderTransitions", 0, INT64_MAX));
@@ -275,7 +276,7 @@ absl::Status CheckLeader(const JsonView& leader, const Record& record) {
     return leader.Wrong("leaderTransitions", absl::StrCat(record.epoch, " as in state.epoch"));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t duration, leader.Int("leaseDurationSeconds", 1, INT64_MAX));
-  // Written before 0.2: without the second more.
+  // Versions before 0.2 wrote it without the extra second.
   if (duration != seconds && duration != LeaseSeconds(LeaseMs(record)))
     return leader.Wrong("leaseDurationSeconds", absl::StrCat(seconds, " as state.lease_ms has it"));
   return absl::OkStatus();
@@ -283,7 +284,7 @@ absl::Status CheckLeader(const JsonView& leader, const Record& record) {
 
 absl::StatusOr<int64_t> ReadRenewal(const std::string& text) {
   int64_t value = -1;
-  // Written back it must be the same text: no signs, spaces or leading zeros.
+  // Only the canonical form is accepted: no sign, spaces or leading zeros.
   if (text.size() > 19 || !absl::SimpleAtoi(text, &value) || value < 0 || absl::StrCat(value) != text) {
     return absl::InvalidArgumentError(
         absl::StrCat("renewal: want a whole number of at least 0, got \"", Cut(text, 40), "\""));
@@ -338,8 +339,8 @@ bool Record::HasVoter(const Name& name) const {
 StateText EncodeState(const Record& record) {
   StateText out;
   out.json = DumpJson(StateJson(record));
-  // Summed over what a reader will parse, not over what was
-  // meant (a byte that is not UTF-8 is replaced on the way).
+  // Summed over what a reader will parse, not over what was meant (a byte that is not UTF-8 is replaced on
+  // the way).
   out.sum = StateSum(Json::parse(out.json, nullptr, /*allow_exceptions=*/false));
   return out;
 }

@@ -1,11 +1,13 @@
-// The record: the one object per cluster that holds the lock and the cluster's
-// state, so that every decision is one compare-and-swap (docs/ARCHITECTURE.md).
-// Written only by its holder, or by a candidate that becomes it.
+// The record: the one object per cluster that holds the lock and the cluster's state, so that every decision
+// is one compare-and-swap (docs/ARCHITECTURE.md). Written only by its holder, or by a candidate that becomes
+// it.
 //
 // A record is encoded into three strings (Document) that every store keeps together under one version:
-//   leader   client-go's LeaderElectionRecord as JSON with whole seconds (annotation control-plane.alpha.kubernetes.io/leader)
+//   leader   client-go's LeaderElectionRecord as JSON with whole seconds
+//            (annotation control-plane.alpha.kubernetes.io/leader)
 //   renewal  a counter, so that two renewals inside one second differ (annotation mainstay.io/renewal)
-//   state    everything else as JSON (data.state), with a check over all of it and the holder: an edit by hand is seen
+//   state    everything else as JSON (data.state), with a checksum over it and the holder that reveals
+//            manual edits
 #ifndef MAINSTAY_LIB_ELECTION_RECORD_H_
 #define MAINSTAY_LIB_ELECTION_RECORD_H_
 
@@ -18,14 +20,14 @@
 
 namespace mainstay::election {
 
-// Fencing token: rises with each acquisition of the lock,
-// never falls, also after the object was deleted. 0 is "none".
+// Fencing token: rises with each acquisition of the lock, never falls, also after the object was deleted. 0
+// is "none".
 using Epoch = int64_t;
 // A member's stable name (its pod's name): [a-z0-9-]{1,40}.
 using Name = std::string;
 
-// How many copies an acknowledged write has. The mode in
-// the record is the one in force, not the one requested.
+// How many copies an acknowledged write has. The mode in the record is the one in force, not the one
+// requested.
 enum class Durability : uint8_t {
   kAsync,    // the primary acknowledges alone; a failover may lose the last moments
   kGuarded,  // standbys acknowledge; when none is left, writes go on after the record says so
@@ -38,7 +40,7 @@ struct Position {
   Epoch lineage = 0;
   // Engine's own offset: PostgreSQL flushed LSN, Redis replication offset.
   uint64_t offset = 0;
-  // Engine's own branch number, for people: PostgreSQL timeline. Never compared.
+  // Engine's own branch number, for display: PostgreSQL timeline. Never compared.
   uint32_t timeline = 0;
   friend bool operator==(const Position&, const Position&) = default;
 };
@@ -58,23 +60,23 @@ struct Member {
 // A request of an administrator that more than one member must know of.
 struct Pending {
   std::string id;  // idempotency id of the request
-  Name target;     // who shall lead next; empty: the best
+  Name target;     // the next primary; empty: the best candidate
   friend bool operator==(const Pending&, const Pending&) = default;
 };
 
-// The durability that an administrator asked for last. It is in force under every primary until somebody
-// changes the configuration: `configured` is what that said when it was asked for.
+// The last `mainstay durability` request. It applies under every primary until the configuration changes;
+// `configured` is the configured value at the time of the request.
 struct DurabilityRequest {
   Durability durability = Durability::kGuarded;
   Durability configured = Durability::kGuarded;
   friend bool operator==(const DurabilityRequest&, const DurabilityRequest&) = default;
 };
 
-// What the holder leaves behind when it gives up the lock in good order.
+// What the holder records when it releases the lock.
 struct Release {
   bool released = false;
-  // True when the database was stopped cleanly and `final`
-  // is the end of its log: whoever has it all is complete.
+  // The database stopped cleanly and `final` is the end of its log: a member at that position has every
+  // write.
   bool complete = false;
   Position final;
   Name from;  // who released
@@ -86,7 +88,7 @@ struct HistoryEntry {
   Epoch epoch = 0;
   Name holder;
   std::string reason;   // row id of the decision
-  int64_t unix_ms = 0;  // wall clock, for people
+  int64_t unix_ms = 0;  // wall clock, for display
   friend bool operator==(const HistoryEntry&, const HistoryEntry&) = default;
 };
 
@@ -100,29 +102,28 @@ struct Record {
   std::string holder;      // identity "<name>_<uid>_<nonce>"; empty when released
   Name holder_name;        // member name of the holder; of the last holder when released
   Epoch epoch = 0;
-  // Epoch since which the data have had this holder's term without a break: members with base <= lineage <=
-  // epoch are on it.
+  // The first epoch of this holder's unbroken log. Members with base <= lineage <= epoch are on that log.
   Epoch base = 0;
   // Counts renewals: rises with every write of the record.
   int64_t renewal = 0;
-  // Counts changes of content (everything but renewal and
-  // times) within an epoch; with epoch it orders records.
+  // Counts changes of content (everything but renewal and times) within an epoch; with epoch it orders
+  // records.
   int64_t change = 0;
   Duration lease{};  // L: how long candidates wait
   Durability durability = Durability::kGuarded;
-  // The sync set: an acknowledged write of this epoch is on at
-  // least |voters| - freeze + 1 of the voters (rules S1-S4).
+  // The sync set: an acknowledged write of this epoch is on at least |voters| - freeze + 1 of the voters
+  // (rules S1-S4).
   std::vector<Name> voters;     // sorted
   int32_t freeze = 0;           // q: how many voters a takeover must freeze
   std::vector<Member> members;  // sorted by name
   bool paused = false;
   std::optional<Pending> pending;
   Release release;
-  // Who took the lock in vain since a primary last held out for a lease: its database could not be opened, or
-  // ended within moments. Oldest first, a name as often as it failed.
+  // Members whose database failed to open, or exited moments later, since a primary last survived a full
+  // lease. Oldest first, one entry per failure.
   std::vector<Name> failed_openings;
-  // Absent: nobody asked for another one than the configuration has. (A member of an older version that
-  // writes the record leaves this and the field above out.)
+  // Absent: the configured durability applies. An older version drops this field and the one above when it
+  // writes the record.
   std::optional<DurabilityRequest> durability_asked;
   std::vector<HistoryEntry> history;
 
@@ -131,7 +132,7 @@ struct Record {
   bool HasVoter(const Name& name) const;
 };
 
-// What a store keeps (see the banner). `leader` and `renewal` are what Kubernetes tools look at.
+// What a store keeps (see the top of this file). Kubernetes tools read `leader` and `renewal`.
 struct Document {
   std::string leader;
   std::string renewal;
@@ -141,27 +142,27 @@ struct Document {
 
 inline constexpr size_t kMaxDocumentBytes = 256 * 1024;
 
-// Encodes with `unix_ms` as renewTime (and as acquireTime when
-// `acquired`; otherwise the previous one in `acquire_unix_ms`).
+// Encodes with `unix_ms` as renewTime and `acquire_unix_ms` as acquireTime. A released record gets `unix_ms`
+// for both.
 Document Encode(const Record& record, int64_t unix_ms, int64_t acquire_unix_ms);
 
-// What of a document is the same in each renewal, so that whoever renews encodes it once.
+// The part of a document that renewals do not change, so that the holder encodes it only once.
 struct StateText {
   std::string json;  // without the check
   uint64_t sum = 0;
 };
 StateText EncodeState(const Record& record);
-// `state` is of `record`, or of one that differs in its renewal alone.
+// `state` must come from `record`, or from a record that differs only in `renewal`.
 Document Encode(const Record& record, const StateText& state, int64_t unix_ms, int64_t acquire_unix_ms);
 
 struct DecodeResult {
   std::optional<Record> record;  // absent: unreadable
   int64_t acquire_unix_ms = 0;
-  std::string problem;  // why it is unreadable, or what was edited by hand ("" = sound): names the field, the
-                        // value, the remedy
+  // why it is unreadable, or what was edited by hand ("" = sound): names the field, the value, the remedy
+  std::string problem;
 };
 using Decoded [[deprecated("DecodeResult")]] = DecodeResult;
-// Never fails hard: damage is an answer. A record whose check does not fit has `problem` set and no `record`.
+// A damaged record, or one with a wrong checksum, yields `problem` and no `record`.
 DecodeResult Decode(const Document& document);
 
 const char* ToString(Durability d);

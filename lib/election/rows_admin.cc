@@ -35,7 +35,7 @@ void ActPauseDone(Context& c) {
   c.out.push_back(Notify{"", true, false});
 }
 
-// What the record shall say; the configured one needs no mention.
+// The request as it is recorded; nullopt if it equals the configured durability.
 static std::optional<DurabilityRequest> Asked(const State& s) {
   if (s.admin->durability == s.set->durability) return std::nullopt;
   return DurabilityRequest{s.admin->durability, s.set->durability};

@@ -1,4 +1,5 @@
-// Rows replica.found, replica.begin-anew and replica.nobody: who bootstraps when no member has data.
+// Bootstrap: which member creates the cluster when none has data (rows replica.found, replica.begin-anew,
+// replica.nobody).
 #include <algorithm>
 
 #include "lib/election/rows_internal.h"
@@ -27,16 +28,16 @@ bool BootstrapDue(const Context& c) {
   size_t empty = 0;
   for (const Peer& p : s.peers) {
     if (!PeerFresh(s, p, c.now)) continue;
-    if (!p.report.empty) return false;  // somebody has data: they make the record
+    if (!p.report.empty) return false;  // a member with data creates the record
     empty += Contains(ask, p.report.name) ? 1 : 0;
   }
   const size_t others = ask.size() - (Contains(ask, c.set().self.name) ? 1 : 0);
-  // Whoever the configuration or an earlier record names was asked and has nothing. A record that went
-  // missing had a holder, which may be opening its database this moment: it is given L.
+  // Every member named by the configuration or an earlier record reports no data. If a record went missing,
+  // its holder may be opening its database right now, so wait L.
   const bool waited = c.now - s.seen_at >= LeaseWait(s);
   if (empty >= others) return (others > 0 && s.memory.max_epoch == 0) || waited;
-  // Or this member has never heard of a cluster, more than half of the members have nothing, and nobody else
-  // came for L. (A damaged record may be of a cluster whose members cannot be asked just now.)
+  // Otherwise bootstrap only if this member never knew a cluster, a majority has no data, and L has passed.
+  // Not with a damaged record: it may belong to a cluster whose members are unreachable.
   return s.lock != LockView::kDamaged && s.memory.max_epoch == 0 && (empty + 1) * 2 > others + 1 && waited;
 }
 
@@ -53,9 +54,8 @@ void ActBootstrapRecord(Context& c) {
   Write(c, std::move(r), Purpose::kAcquire);
 }
 
-// Data that lived in processes, and every member of the record says itself
-// that it has none any more: nobody can come back with them, so nothing is
-// lost by reinitializing. One member that cannot be asked is enough to wait.
+// The data were in memory only, and every recorded member reports that it has none. They cannot come back, so
+// reinitializing loses nothing. A single unreachable member prevents it.
 bool AllGone(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || !c.set().volatile_data || !Present(s)) return false;
@@ -89,14 +89,14 @@ void ActBootstrapAgain(Context& c) {
   Write(c, std::move(r), Purpose::kAcquire);
 }
 
-// Nobody who can be asked has data to lead with: told once for each version of the record.
+// No reachable member has data. Reported once per version of the record.
 bool NobodyToLead(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || !Present(s) || !s.db_known || !s.db.empty || s.shutdown || s.memory.fenced)
     return false;
   if (s.view->cluster_id.empty() || s.view->holder_name == c.set().self.name || s.nobody_told == s.version)
     return false;
-  // (Seen by this process: the others have had their time to be heard.)
+  // Wait L from when this process saw the record, so that the peers have had time to report.
   if (c.now < s.seen_at + LeaseWait(s)) return false;
   return std::none_of(s.peers.begin(), s.peers.end(),
                       [&](const Peer& p) { return PeerFresh(s, p, c.now) && !p.report.empty; });

@@ -1,4 +1,5 @@
-// Rows candidate.*, acquire.* and probation.*: members are frozen, positions compared, the lock is taken.
+// Failover, as the candidate runs it: freeze members, compare positions, acquire the lock (rows candidate.*,
+// acquire.*, probation.*).
 #include <algorithm>
 #include <iterator>
 
@@ -28,8 +29,8 @@ void ActTake(Context& c) {
   c.facts = "epoch " + std::to_string(s.attempt.epoch) + "; " + DecideTakeover(c).why;
   if (s.attempt.cause == Cause::kForced && s.forced_loss && SyncMode(s))
     c.facts += "; an administrator accepted that writes may be missing";
-  // Alone on a missing record: with every known member frozen for this candidate nobody else can act; else L
-  // must pass first.
+  // A recreated record needs probation for L, unless every known member is frozen for this candidate, so that
+  // no other member can act.
   const bool sync = SyncMode(s) && c.set().database;
   s.probation =
       s.lock == LockView::kAbsent && !sync && !InjectedBug(Bug::kCreateNow) && !InjectedBug(Bug::kWaitCreate);
@@ -63,7 +64,7 @@ void ActBlocked(Context& c) {
   s.attempt.verdict = v.why;
   s.attempt.ask = 0;
   SetPhase(c, Phase::kReplica);
-  // Who works through its log will tell soon.
+  // A member that is replaying its log will know its position soon.
   const bool soon =
       s.attempt.replays || std::any_of(s.attempt.answers.begin(), s.attempt.answers.end(),
                                        [](const auto& a) { return !a.frozen && a.to_replay != 0; });
@@ -83,7 +84,7 @@ void ActWon(Context& c) {
   c.facts = "epoch " + std::to_string(s.view->epoch);
   s.attempts = 0;
   s.open_failed = s.in_vain = false;
-  s.open_epoch = 0;  // of an earlier term, whose kill was overtaken by a freeze
+  s.open_epoch = 0;  // may be left from an earlier term whose kill was superseded by a freeze
   s.forced_until = MonoTime();
   SetPhase(c, Phase::kOpening);
   c.out.push_back(Notify{"", true, false});

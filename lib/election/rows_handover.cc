@@ -1,4 +1,5 @@
-// Rows switchover.* and handover.*: the lock goes to another member in good order.
+// Switchover, and the clean handover of a primary that shuts down or is fenced (rows switchover.*,
+// handover.*).
 #include <algorithm>
 #include <utility>
 
@@ -8,11 +9,10 @@ namespace mainstay::election {
 
 static bool GoAsked(const State& s) { return s.shutdown || (s.memory.fenced && FencePersisted(s)); }
 
-// The member itself said lately that it streams this term's log, and that it sees the lock renewed: what it
-// does not know of itself yet, or what an agent that hangs does not say, would make it refuse the lock that
-// is handed over to it; and who does not reach the lock's store (back from an outage, say, and it still waits
-// to ask again) would not take it in time.
-// "" : it is ready; else why not.
+// Why `name` cannot take over in a switchover; "" if it can. It must have reported recently that it streams
+// in this term and sees the lock renewed. A member that does not know this yet, or whose agent hangs, would
+// refuse the lock. One that cannot reach the lock's store (still backing off after an outage, say) would not
+// take it in time.
 static std::string Unready(const Context& c, const Name& name) {
   if (!c.set().database) return "";
   const Peer* p = FindPeer(c.s, name);
@@ -27,10 +27,10 @@ static std::string Unready(const Context& c, const Name& name) {
 
 static bool Ready(const Context& c, const Name& name) { return Unready(c, name).empty(); }
 
-// A standby that could lead: streaming and caught up but for the last moments.
+// The streaming, eligible replica with the most flushed log; "" if there is none.
 static Name BestSuccessor(const Context& c, bool ready) {
   const State& s = c.s;
-  // (With much to replay it would be seconds before it takes writes.)
+  // A replica with much to replay goes last: it would take seconds to accept writes.
   const auto late = [&](const Name& name) {
     const Peer* p = FindPeer(s, name);
     return p != nullptr && p->report.to_replay > kReplaySlack;
@@ -56,7 +56,7 @@ static bool StandbyStreams(const State& s, const Name& name) {
 bool SwitchoverImpossible(const Context& c) {
   const State& s = c.s;
   if (!AdminIs(s, AdminKind::kSwitchover) || s.handover_step != 0 || !c.set().database) return false;
-  // What the database told before it was asked for refuses nothing: the target may have joined since.
+  // Do not refuse on a probe from before the request: the target may have joined since.
   if (s.db.at < s.admin_since) return false;
   return s.admin->target.empty() ? BestSuccessor(c, false).empty() : !StandbyStreams(s, s.admin->target);
 }
@@ -72,7 +72,7 @@ bool SwitchoverAsked(const Context& c) {
                      (!c.set().database || (s.admin->target.empty() ? !BestSuccessor(c, true).empty()
                                                                     : StandbyStreams(s, s.admin->target) &&
                                                                           Ready(c, s.admin->target)));
-  // (Not while the lock's store does not answer: the lock could not be given up.)
+  // No switchover while the lock's store is down: the lock could not be released.
   const bool reached = GoAsked(s) || s.store_failures == 0;
   return (asked || GoAsked(s)) && reached && EngineIdle(s) && StoreIdle(s) && Permitted(s, c.now) &&
          !s.must_read;

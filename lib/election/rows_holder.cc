@@ -8,7 +8,7 @@ static bool MayBeOpen(const State& s) {
          (!EngineIdle(s) && (s.engine.op == EngineOp::kPromote || s.engine.op == EngineOp::kReopen));
 }
 
-// Leaves the term without the lock: whatever may be open is killed, nothing is written to the lock (R3).
+// Ends the term without writing to the lock (R3), and kills the database if it may be open.
 static void Fall(Context& c) {
   State& s = c.s;
   const bool published = s.phase == Phase::kPrimary || s.phase == Phase::kHandover || s.open_epoch != 0;
@@ -51,7 +51,7 @@ void ActExpired(Context& c) {
   c.facts = "last renewal sent " + Seconds(c.now - c.s.renewed_at) + " ago";
   const bool proven = Proven(c);
   Fall(c);
-  // A database that could not prove itself is not the one to lead next: the others have the lease's duration.
+  // This database failed its probes, so give the other members a full lease to take over first.
   if (!proven) c.s.next_attempt = c.now + LeaseWait(c.s);
   c.s.must_read = true;  // R2: read before any write
   if (InjectedBug(Bug::kFastPath)) c.s.must_read = false;
@@ -66,12 +66,12 @@ void ActProbationGone(Context& c) {
   SetPhase(c, Phase::kReplica);
 }
 
-// R8: inside its permission an asynchronous holder makes the missing record
-// again at once, under a new epoch. With a sync set it must not (Q4): it goes
-// on until its permission ends, and the lost-record path finds the next holder.
+// R8: within its permission, an asynchronous holder recreates a missing record at once, under a new epoch.
+// With a sync set it must not (Q4): it continues until its permission ends, and the lost-record path picks
+// the next holder.
 bool Recreate(const Context& c) {
   const State& s = c.s;
-  // After a conflict the lock is looked at first: somebody else may have made it, and then this term is over.
+  // After a conflict, read the lock first: if another member created it, this term is over.
   return Permitted(s, c.now) && s.lock == LockView::kAbsent && StoreIdle(s) && !s.must_read &&
          s.view != nullptr && c.now >= s.next_read &&
          (s.view->durability == Durability::kAsync || !c.set().database);
@@ -92,8 +92,8 @@ bool ReplicaWritable(const Context& c) {
   if (!c.set().database || s.lead || !s.db.writable || s.db.state != DbState::kRunning) return false;
   if (!EngineIdle(s) && s.engine.op == EngineOp::kKill) return false;
   if (s.phase == Phase::kJoining || (s.phase == Phase::kAcquiring && s.reopen)) return false;
-  // A term that may be unbroken (the agent restarted, its confirming write is not answered yet) is bounded
-  // by the shim.
+  // The term may be unbroken (the agent restarted and its confirming write is pending). The shim's deadline
+  // still bounds it.
   if (ViewMine(s) && s.view->epoch == s.memory.held && s.fence_until > c.now) return false;
   return !(Present(s) && s.view->paused);
 }
@@ -139,10 +139,10 @@ void ActFailsafe(Context& c) {
     s.promise_needed++;
     c.out.push_back(SendPromise{s.promise_ask, m.name, m.peer_address, s.view->epoch});
   };
-  // Those tagged no_failover as well: the tag may be taken away while the record, which cannot be written
-  // now, still has it, and then that member is a candidate that nobody asked.
+  // Ask members tagged no_failover too. The tag may be removed while the record cannot be updated, which
+  // would leave a candidate that made no promise.
   for (const Member& m : s.view->members) ask(m);
-  // A write whose answer was lost may have made a member of anybody who reported: they can take over as well.
+  // A write whose answer was lost may have added any reporting peer to the record, so ask those too.
   for (const Peer& p : s.peers)
     if (s.view->FindMember(p.report.name) == nullptr) ask(p.report.self);
   if (s.promise_needed == 0) s.promise_ask = 0;

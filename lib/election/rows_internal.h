@@ -1,5 +1,5 @@
-// What the table's rows name: conditions, and actions (Act...). Above each group: its file.
-// Not installed, not for others than lib/election.
+// The conditions and actions (Act...) of the rows in table.cc, grouped by the file that defines them.
+// Internal, not installed.
 #ifndef MAINSTAY_LIB_ELECTION_ROWS_INTERNAL_H_
 #define MAINSTAY_LIB_ELECTION_ROWS_INTERNAL_H_
 
@@ -87,8 +87,8 @@ bool RestoreNewTerm(const Context& c);
 void ActRestoreNewTerm(Context& c);
 bool RestoreOpens(const Context& c);
 void ActRestoreOpens(Context& c);
-bool Restoring(const State& s);                           // the database is stopped for it
-void EndRestore(Context& c, const std::string& problem);  // "" : it is done
+bool Restoring(const State& s);                           // a restore in place is stopping the database
+void EndRestore(Context& c, const std::string& problem);  // "": it succeeded
 
 // rows_handover.cc
 bool SwitchoverImpossible(const Context& c);

@@ -1,4 +1,4 @@
-// Rows join.*: an agent has started, perhaps beside a database that still runs.
+// Agent start and restart: join the cluster, or resume as primary beside a running database (rows join.*).
 #include <algorithm>
 
 #include "lib/election/rows_internal.h"
@@ -15,21 +15,22 @@ void ActJoin(Context& c) {
   c.out.push_back(Publish{Role::kReplica, c.s.memory.max_epoch});
 }
 
-// The record names this incarnation, but this agent does not lead: it restarted, or its permission lapsed.
+// The record names this incarnation, but this agent is not acting as holder: it restarted, or its permission
+// lapsed.
 static bool OwnRecord(const Context& c) {
   const State& s = c.s;
   const bool fast = InjectedBug(Bug::kFastPath) && s.lock == LockView::kAbsent && s.view != nullptr &&
                     s.view->holder == s.set->identity;
-  // (Data that lost their end are not this term's any more: they take part like everybody's when it is over.)
+  // Data that lost their latest writes cannot resume the term; they compete in the next takeover.
   if (s.memory.rolled_back) return false;
   return (ViewMine(s) || fast) && !s.lead && StoreIdle(s) && !s.must_read && s.db_known && !s.memory.fenced &&
          !s.shutdown && c.now >= s.next_attempt &&
          s.memory.promised <= std::max(s.view->epoch, s.memory.held);
 }
 
-// So many voters say that they promised nobody a later epoch that nobody can have taken over from this
-// record: who did has frozen others than these. The record alone does not tell: an old one may have been put
-// back by hand (or by what keeps manifests as they were) over that of a new primary.
+// Enough voters report no promise to a later epoch that no takeover from this record can have frozen a
+// quorum. The record alone does not prove that: an operator or a GitOps tool may have restored an old record
+// over that of a new primary.
 static bool NobodyTookOver(const Context& c) {
   const Record& r = *c.s.view;
   int32_t faithful = 0;
@@ -47,9 +48,9 @@ static bool HeldInSync(const Context& c) {
          s.view->durability != Durability::kAsync;
 }
 
-// The permission never lapsed (the shim's deadline still stands), or the
-// version is that of the last acknowledged write, or the record has a sync
-// set, which protects by itself: the next acknowledged write confirms it.
+// The term is unbroken if the permission never lapsed (the shim's deadline still stands), if the version is
+// that of the last acknowledged write, or if the voters rule out a takeover. The next acknowledged write
+// confirms it.
 static bool Unbroken(const Context& c) {
   const State& s = c.s;
   const bool known = s.view->epoch == s.memory.held || s.view->epoch == s.tried_epoch;
@@ -66,7 +67,7 @@ void ActResume(Context& c) {
   const bool running = s.db.state == DbState::kRunning && s.db.writable && s.fence_until > c.now &&
                        s.view->epoch == s.memory.held;
   Record r = NextRecord(c);
-  // A term that goes on keeps its epoch; one that lapsed gets a new epoch, with the same data.
+  // A continuing term keeps its epoch; a lapsed one gets a new epoch with the same data.
   if (!running && s.view->epoch != s.tried_epoch) r.epoch = std::max(s.view->epoch, s.memory.max_epoch) + 1;
   s.reopen = s.memory.lineage >= s.view->base;
   c.facts = running ? "the database still runs under the fence" : "epoch " + std::to_string(r.epoch);
@@ -74,7 +75,7 @@ void ActResume(Context& c) {
   Write(c, std::move(r), Purpose::kAcquire);
 }
 
-// (The voters are asked as soon as they are known: that is given a moment.)
+// With a sync set, first give the voters time to report: they may prove the term unbroken.
 bool OwnStrange(const Context& c) {
   if (!OwnRecord(c) || Unbroken(c)) return false;
   return !HeldInSync(c) || c.now >= c.s.phase_since + c.set().suspicion;

@@ -1,4 +1,4 @@
-// Rows open.*: this member won the lock, its database is opened for writes, or cannot be.
+// Promotion: this member won the lock and opens its database for writes, or fails to (rows open.*).
 #include <algorithm>
 #include <utility>
 
@@ -12,7 +12,8 @@ static bool FenceStands(const Context& c) {
   return c.s.lead && c.s.fence_until > c.now && c.s.fence_until >= c.s.permit_until - c.set().renew;
 }
 
-// A late create of this member, or lost data: there is a cluster already, and it must not become two.
+// A cluster exists already (this member's create landed late, or it lost its data), so it must not bootstrap
+// a second one.
 static bool SecondCluster(const Context& c) {
   const State& s = c.s;
   if (!s.view->cluster_id.empty() || !s.memory.cluster_id.empty()) return true;
@@ -21,8 +22,8 @@ static bool SecondCluster(const Context& c) {
   });
 }
 
-// Data of before the cluster are of none while the lock still names a former one: who has some tells so when it
-// has read this record.
+// While the lock names a former cluster, members do not report their pre-existing data as a cluster's. Wait
+// until those with data have read this record.
 static bool OthersHaveRead(const Context& c) {
   const State& s = c.s;
   return c.now >= s.phase_since + LeaseWait(s) ||
@@ -55,7 +56,7 @@ void ActAlreadyOpen(Context& c) {
   s.opened_at = c.now;
   s.standbys.clear();
   s.first_look = UINT64_MAX;
-  // What the database was told before the agent restarted is not known: the first sync step sets it again.
+  // The sync set applied before the agent restarted is unknown; the first sync step sets it again.
   s.applied = OpeningSync(s);
   s.applied_key.clear();
   s.settled_at = UINT64_MAX;
@@ -67,11 +68,11 @@ bool CanOpen(const Context& c) {
   return c.set().database && FenceStands(c) && s.db_known && !s.db.empty && EngineIdle(s) && !s.db.writable &&
          !s.open_failed && s.open_epoch == 0 && c.now >= s.engine_retry && !s.view->cluster_id.empty() &&
          !s.memory.fenced && !s.shutdown &&
-         !s.sync_uncertain;  // a write of voters may still land: the names would be too loose for it
+         !s.sync_uncertain;  // a pending write of the voters could make these names too loose
 }
 
-// A new cluster is named in the record before its first
-// write, so that a record without a name has lost nothing.
+// A new cluster's identifier is recorded before its first write, so a record without one implies that there
+// are no writes to lose.
 bool Nameless(const Context& c) {
   return c.set().database && c.s.view->cluster_id.empty() && !c.s.db.system_id.empty() && MayWrite(c);
 }
@@ -89,7 +90,7 @@ void ActOpen(Context& c) {
   } else if (s.db.state == DbState::kRunning) {
     op.op = EngineOp::kPromote;
   } else {
-    op.op = EngineOp::kFreeze;  // a stopped standby is started first, following nobody
+    op.op = EngineOp::kFreeze;  // a stopped standby is first started without a primary
   }
   op.sync = OpeningSync(s);
   op.peers = SyncPeers(s);
@@ -117,9 +118,9 @@ void ActPrimary(Context& c) {
   State& s = c.s;
   SetPhase(c, Phase::kPrimary);
   s.reopen = false;
-  // A handover of an earlier term is over; only a switchover that is still asked for has been rolled back.
+  // Forget a handover of an earlier term. A pending switchover keeps its step, for switchover.rolled-back.
   if (!s.admin.has_value() || s.admin->kind != AdminKind::kSwitchover) s.handover_step = 0;
-  s.next_renew = c.now;  // the record shall say that this term has a log of its own
+  s.next_renew = c.now;  // record at once that this term has its own log
   c.facts = "epoch " + std::to_string(s.view->epoch) + ", voters " + std::to_string(s.view->voters.size());
   c.out.push_back(Publish{Role::kPrimary, s.view->epoch});
   c.out.push_back(Notify{"", true, false});
@@ -128,9 +129,9 @@ void ActPrimary(Context& c) {
     FinishAdminRequest(c, AdminStatus::kDone, c.set().self.name + " is the primary now");
 }
 
-// Fenced or shutting down before the database was opened. A log that nothing was added to since it won the
-// lock is known to its end: whoever has it all may lead next. (Without a sync set it won with those that
-// could be asked; who could not may have more, and nothing was written over it yet.)
+// Fenced or shutting down before the database was opened. The log has not grown since this member won the
+// lock, so its end is known and any member at that position may take over. That holds only with a sync set:
+// otherwise an unreachable member may have more, and nothing has overwritten it yet.
 bool OpenUnwanted(const Context& c) {
   const State& s = c.s;
   const bool second = s.db_known && s.db.empty && SecondCluster(c);
@@ -149,7 +150,7 @@ void ActOpenUnwanted(Context& c) {
   SetPhase(c, Phase::kReleasing);
 }
 
-// The process whose data won the lock is gone before it was opened: what comes back may be older.
+// The in-memory database exited between winning the lock and opening; a restart may load older data.
 static bool DataGone(const State& s) {
   return s.set->volatile_data && Dead(s) && s.db_known && !s.db.unopened && s.memory.lineage != 0 &&
          s.open_epoch == 0;

@@ -1,4 +1,5 @@
-// Rows primary.*: the database crashed or hangs, members changed, the epoch must rise.
+// A crashed or hung primary: failover or restart in place. Also membership changes and raising the epoch
+// (rows primary.*).
 #include <algorithm>
 
 #include "lib/election/rows_internal.h"
@@ -7,7 +8,7 @@ namespace mainstay::election {
 
 bool Dead(const State& s) { return s.db.state == DbState::kDead || s.db.state == DbState::kStopped; }
 
-// It ended within moments: as good as not opened.
+// A database that fails moments after it was opened counts as a failed opening.
 static void NoteEnd(Context& c, const char* what) {
   State& s = c.s;
   if (c.now - s.opened_at >= c.set().suspicion) return;
@@ -31,8 +32,8 @@ bool Crashed(const Context& c) {
   return c.set().database && c.s.open_epoch != 0 && Dead(c.s) && EngineIdle(c.s) && !c.s.view->paused;
 }
 
-// A lock that cannot be given up now helps no successor: while
-// its store does not answer, a restart in place is faster.
+// While the lock's store is down the lock cannot be released, so a restart in place is faster than a
+// failover.
 bool CrashFailover(const Context& c) {
   return Crashed(c) &&
          ((SuccessorReady(c) && c.s.store_failures == 0) || c.s.reopen_tries >= 3 || c.set().volatile_data);
@@ -77,8 +78,8 @@ bool Hung(const Context& c) {
          !c.s.view->paused;
 }
 
-// Something that others must know soon: a member came, its
-// data or address changed, the system identifier became known.
+// The record needs an early update: a member joined, its data or address changed, or the system identifier
+// became known.
 bool MembersChanged(const Context& c) {
   const State& s = c.s;
   if (!MayWrite(c) || s.phase != Phase::kPrimary) return false;

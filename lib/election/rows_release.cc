@@ -1,4 +1,4 @@
-// Rows stepdown.* and release.*: the database is stopped, then the lock is given up.
+// Demotion: stop the database, then release the lock (rows stepdown.*, release.*).
 #include "lib/election/rows_internal.h"
 
 namespace mainstay::election {
@@ -22,9 +22,9 @@ void ActStepdownDone(Context& c) {
 
 bool StepdownRetry(const Context& c) { return EngineIdle(c.s) && c.now >= c.s.engine_retry; }
 
-// With a sync set this member alone is known to have everything: it won the lock. But its database could not
-// be opened. If its log still ends where it ended then, nothing was acknowledged since, and whoever has as
-// much may lead next.
+// With a sync set, only the winner of the lock is known to have every write, but its database failed to open.
+// If its log has not grown since it won, nothing was acknowledged, and any member at that position may take
+// over.
 static bool EndInDoubt(const Context& c) {
   const State& s = c.s;
   return s.in_vain && SyncMode(s) && c.set().database && s.frozen && s.tried_open == s.view->epoch &&
@@ -66,7 +66,7 @@ void ActRelease(Context& c) {
   c.facts = s.stopped_complete ? "the log ends at " + std::to_string(s.stopped_at.offset)
                                : "the end of the log is not proven";
   Write(c, std::move(r), Purpose::kRelease);
-  s.lead = false;  // sent is as good as given: it may land at any time
+  s.lead = false;  // the release may land at any time, so it counts from now
   s.permit_until = MonoTime();
 }
 

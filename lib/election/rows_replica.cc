@@ -1,4 +1,5 @@
-// Rows replica.* and fenced.*: following the primary, suspecting it, being kept stopped.
+// A replica follows the primary, starts a failover when the primary seems down, or stays stopped while fenced
+// (rows replica.*, fenced.*).
 #include <algorithm>
 
 #include "lib/election/rows_internal.h"
@@ -15,7 +16,7 @@ static bool MayFollow(const Context& c) {
       c.now < s.engine_retry)
     return false;
   if (s.view->holder_name == c.set().self.name || s.memory.fenced || s.shutdown) return false;
-  // Q1: whoever froze or was promoted streams from nobody before it has read a record of another holder, of
+  // Q1: a member that froze or was promoted does not stream until it reads a record of another holder, of
   // that epoch or later.
   if (s.view->epoch < s.memory.promised && !InjectedBug(Bug::kNoSup)) return false;
   if (!s.memory.promised_to.empty() && s.view->epoch == s.memory.promised &&
@@ -32,8 +33,8 @@ bool FollowDue(const Context& c) {
          !SameLeader(s.following, *s.view->FindMember(s.view->holder_name));
 }
 
-// The primary leads and has its database open, and nothing comes from it: its log may have been removed
-// there, or the data differ. The engine finds out which, and rewinds or clones.
+// The primary is up, but replication has stalled: it may have removed the log that this member needs, or the
+// data have diverged. The engine finds out which, and rewinds or clones.
 bool StreamsNothing(const Context& c) {
   const State& s = c.s;
   if (!MayFollow(c) || s.frozen || s.db.state != DbState::kRunning) return false;
@@ -66,7 +67,7 @@ void ActFollowAgain(Context& c) {
   ActFollow(c);
 }
 
-// Openings failed one after the other: told once for each version of the record.
+// Openings keep failing. Reported once per version of the record.
 bool OpeningsFail(const Context& c) {
   const State& s = c.s;
   return c.now < NextOpeningAt(s) && s.pause_told != s.version;
@@ -84,7 +85,7 @@ static bool Trigger(const Context& c) {
   return StoreIdle(s) && MayLead(s, c.now);
 }
 
-// A look at the lock after the cause arose: a silent watch must not make a takeover.
+// The lock was read after the cause arose. A silent watch alone must not trigger a takeover.
 static bool Confirmed(const State& s, Cause cause, MonoTime since) {
   if (cause == Cause::kReleased) return !s.must_read;
   return s.read_at >= since && !s.must_read;

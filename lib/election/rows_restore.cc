@@ -1,8 +1,8 @@
-// Rows restore.*: data of an earlier time, prepared beside the present ones, take their place.
+// Restore in place: restored data, prepared beside the current data, replace them (rows restore.*).
 //
-// The term that they were of ends with them. The new one begins in the record before the data change places,
-// and has no voters: whatever happens on the way, no other member can take its own data for those of this
-// term. A member that dies before the change still has all that was acknowledged, and leads again with it.
+// The current term ends with the swap. The new term is recorded before the swap and has no voters, so
+// whatever fails on the way, no other member can mistake its data for this term's. If this member dies before
+// the swap, it still has every acknowledged write and becomes primary again.
 #include <algorithm>
 #include <utility>
 
@@ -27,7 +27,7 @@ void ActRestore(Context& c) {
   StartEngine(c, std::move(op));
 }
 
-// (Who shall end, or was fenced, gives the lock up with the data that are there.)
+// A shutdown or a fence cancels the restore: the lock is released with the current data.
 bool Restoring(const State& s) { return s.restore_after != 0 && !s.shutdown && !s.memory.fenced; }
 
 static bool StoppedForIt(const Context& c) {

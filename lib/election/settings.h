@@ -1,4 +1,4 @@
-// What an operator can set of the election, and the check that the timings are safe.
+// The election's settings (lease duration, timeouts, durability) and the check that the timings are safe.
 #ifndef MAINSTAY_LIB_ELECTION_SETTINGS_H_
 #define MAINSTAY_LIB_ELECTION_SETTINGS_H_
 
@@ -19,22 +19,22 @@ struct Settings {
   std::string cluster;
   std::string identity;  // "<name>_<uid>_<nonce>": unique for each run of the agent
   Member self;           // name, addresses, tags
-  std::vector<Name>
-      expected;  // members that the configuration names (other than self): asked before bootstrap
+  // The other members that the configuration names; they are asked before a bootstrap.
+  std::vector<Name> expected;
 
   // Timing. H/(1-rho) + K <= L/(1+rho), else CheckTiming refuses (docs/ARCHITECTURE.md).
-  Duration lease =
-      std::chrono::milliseconds(10000);  // L: candidates wait for this long of an unchanged record
-  Duration validity =
-      std::chrono::milliseconds(7500);  // H: the holder's permission, from before the request was sent
-  Duration fence =
-      std::chrono::milliseconds(2000);  // K: from the deadline to "can acknowledge no more", bound
+  // L: how long candidates wait on an unchanged record.
+  Duration lease = std::chrono::milliseconds(10000);
+  // H: the holder's permission, counted from before the renewal was sent.
+  Duration validity = std::chrono::milliseconds(7500);
+  // K: upper bound on the time from the deadline until the database can acknowledge nothing.
+  Duration fence = std::chrono::milliseconds(2000);
   Duration renew = std::chrono::milliseconds(2000);  // between renewals
-  Duration suspicion =
-      std::chrono::milliseconds(3000);  // S: silence of lock and stream before a quorum takeover
+  // S: how long lock and stream must be silent before a quorum takeover.
+  Duration suspicion = std::chrono::milliseconds(3000);
   Duration freeze_wait = std::chrono::milliseconds(1000);  // how long a candidate waits for frozen positions
-  Duration sync_patience =
-      std::chrono::milliseconds(1000);  // a standby not streaming for this long leaves the sync set
+  // A standby that has not streamed for this long leaves the sync set.
+  Duration sync_patience = std::chrono::milliseconds(1000);
   Duration handover = std::chrono::milliseconds(10000);  // a switchover not finished by then is rolled back
   Duration retry = std::chrono::milliseconds(250);       // base of back-offs
   double rho = 1e-3;                                     // bound on the clocks' rate error
@@ -44,9 +44,9 @@ struct Settings {
   Takeover takeover = Takeover::kQuorum;
   bool failsafe = true;
   bool database = true;  // false: a bare leader election without data (the library's Elector)
-  // Redis. The data live in the database's process: what comes back after its end may be older than what it
-  // acknowledged, and than what its standbys have. Such a database is never reopened in place after a crash:
-  // the lock is given up, and whoever has most leads next.
+  // Redis: the data live in the database's memory. After a restart they may be older than what it
+  // acknowledged and than what its replicas have. So it is never reopened in place after a crash: the lock is
+  // released and the most up-to-date member takes over.
   bool volatile_data = false;
 };
 

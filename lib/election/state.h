@@ -1,5 +1,5 @@
-// Everything that a member knows and intends: the value that Step turns into the next one. Readable by
-// everyone (status, simulation, tests); changed only by lib/election.
+// One member's election state: the value that Step turns into the next one. Status, simulation and tests read
+// it; only lib/election changes it.
 #ifndef MAINSTAY_LIB_ELECTION_STATE_H_
 #define MAINSTAY_LIB_ELECTION_STATE_H_
 
@@ -17,7 +17,7 @@
 namespace mainstay::election {
 
 enum class Phase : uint8_t {
-  kJoining,    // just started: the lock and the own database are not known yet
+  kJoining,    // just started: the lock and the local database are not known yet
   kReplica,    // follows the holder, or waits for one
   kFreezing,   // candidate: collects frozen positions
   kAcquiring,  // candidate: its compare-and-swap is under way
@@ -59,10 +59,10 @@ struct Attempt {
   std::string version;  // S5: the version that the freeze is judged against
   MonoTime started;
   bool self_frozen = false;
-  bool replays = false;  // the own database cannot tell yet where its log ends
+  bool replays = false;  // the local database does not know yet where its log ends
   std::vector<FreezeAnswered> answers;
   size_t asked = 0;
-  std::string verdict;  // for people: the last judgement
+  std::string verdict;  // for display: why the attempt was blocked
 };
 
 struct State {
@@ -99,16 +99,16 @@ struct State {
   MonoTime next_renew;
   MonoTime fence_until;  // confirmed by the shim
   MonoTime fence_asked;
-  Epoch open_epoch = 0;  // epoch under which the own database is open, 0 when it is not
+  Epoch open_epoch = 0;  // epoch under which the local database is open, 0 when it is not
 
-  // ---- the own database ----
+  // ---- the local database ----
   DbReport db;
   bool db_known = false;
   EngineRequest engine;     // the operation under way; id 0: none
   MonoTime engine_done_at;  // probes that began before are stale
-  Member following;         // what the last Follow was told
+  Member following;         // the primary of the last kFollow
   Epoch following_epoch = 0;
-  int silent_follows = 0;  // in a row, after which nothing was streamed
+  int silent_follows = 0;  // consecutive follow attempts after which nothing was streamed
   bool frozen = false;     // the last freeze holds: `frozen_at` is the end
   Position frozen_at;
   MonoTime frozen_since;
@@ -120,10 +120,10 @@ struct State {
   MonoTime engine_retry;    // no operation before (back-off)
   int engine_failures = 0;
   bool open_failed = false;  // the last Promote, Reopen or Bootstrap failed
-  std::string open_problem;  // why, for people
+  std::string open_problem;  // why, for display
   MonoTime opened_at;
-  MonoTime room_since;   // its volumes were full until then
-  bool in_vain = false;  // the lock is given up as this database could not be opened, or ended soon after
+  MonoTime room_since;   // when the volumes last stopped being full
+  bool in_vain = false;  // the database failed to open, or failed soon after; recorded in the release
   Epoch tried_open = 0;  // epoch under which an opening was last begun
   bool reopen = false;   // open without a new branch: the data are this term's own
   int reopen_tries = 0;  // restarts in place since `reopen_since`
@@ -135,20 +135,19 @@ struct State {
     Name name;
     MonoTime bad_since = MonoTime::Never();
     uint64_t flushed = 0;
-    uint64_t reached = UINT64_MAX;  // it has no more than this of the term; unknown while it streams
+    uint64_t reached = UINT64_MAX;  // upper bound on its position; UINT64_MAX while it streams
     bool streaming = false;
   };
   std::vector<StandbyHealth> standbys;  // sorted by name; those that were seen since the opening
-  // The database's own position at the first report since the opening: who was not seen streaming since has
-  // no more of the term. UINT64_MAX: nobody has looked yet.
+  // The primary's position at its first probe since the opening. A standby not seen streaming since cannot be
+  // past it. UINT64_MAX: no probe yet.
   uint64_t first_look = UINT64_MAX;
 
   // ---- taking over ----
   Attempt attempt;
   MonoTime next_attempt;  // back-off
   bool take_hint = false;
-  // Who was let go first though it has no more than this
-  // member, and how often while the lock stayed the same.
+  // The member that this one last yielded to, and how often while the lock stayed unchanged.
   struct Deferral {
     Name to;
     std::string version;
@@ -156,8 +155,8 @@ struct State {
   };
   using Yielded [[deprecated("Deferral")]] = Deferral;
   Deferral yielded;
-  std::string nobody_told;  // version of the record for which "nobody can lead" was told
-  std::string pause_told;   // and for which "wait before the next opening" was
+  std::string nobody_told;  // version of the record for which replica.nobody was reported
+  std::string pause_told;   // the same for replica.pause
   int attempts = 0;
   MonoTime forced_until;  // an administrator's failover is wanted until then
   bool forced_loss = false;
@@ -170,21 +169,21 @@ struct State {
   size_t promise_needed = 0;
   std::vector<Name> promise_from;
 
-  // ---- people ----
+  // ---- administrators ----
   std::optional<AdminAsked> admin;  // being worked on
   MonoTime admin_since;
   MonoTime admin_deadline;
   bool shutdown = false;
   int handover_step = 0;  // 0 checkpoint, 1 stopping
-  // Data that live in the process would end with it: the database does not answer now, and why.
+  // Why an in-memory database does not answer now. Stopping it would lose its data.
   std::string handover_problem;
   bool give_up = false;          // Stepdown ends in Releasing (we still hold the lock), not in Replica
   const char* last_reason = "";  // row id, for history
 
-  // ---- restored data take the place of the present ones (rows_restore.cc) ----
-  Epoch restore_after = 0;  // the term that ends for it; 0: none does
-  bool restore = false;     // the next opening is with them
-  bool restored = false;    // the last opening was
+  // ---- restore in place (rows_restore.cc) ----
+  Epoch restore_after = 0;  // the epoch that the restore ends; 0: no restore
+  bool restore = false;     // the next opening uses the restored data
+  bool restored = false;    // the last opening used them
 };
 
 }  // namespace mainstay::election

@@ -1,5 +1,5 @@
-// How the recorded sync set (V voters, q to freeze) and the database's names (N, k acknowledge) move: one
-// legal step at a time (rules S1-S4: docs/ARCHITECTURE.md).
+// Synchronous replication: changes the recorded sync set (V voters, q to freeze) and the database's standby
+// names (N, of which k acknowledge) one safe step at a time (rules S1-S4: docs/ARCHITECTURE.md).
 #include <algorithm>
 
 #include "lib/election/core_internal.h"
@@ -22,21 +22,20 @@ bool Eligible(const State& s, const Name& name) {
   return m != nullptr && !m->no_failover && name != s.set->self.name;
 }
 
-// The member itself knows that it streams under this epoch. The database of the primary sees that first; a
-// primary lost in between would leave a voter behind that cannot say of which term its data are (rule S6),
-// so that its freeze counts for nothing.
+// The member itself reports that it streams under this epoch. The primary's database sees that earlier. If
+// the primary died in between, it would leave a voter that does not know its data's term (rule S6) and whose
+// freeze does not count.
 bool KnowsItStreams(const State& s, const Name& name) {
   const Peer* p = FindPeer(s, name);
   return p != nullptr && p->report.can_vote && p->report.record_epoch == s.view->epoch;
 }
 
-// The standbys that should acknowledge: those that stream,
-// and those that stopped so recently that it may pass.
+// The standbys that should acknowledge: those that stream, and those that stopped less than sync_patience
+// ago.
 Names Target(const State& s, MonoTime now) {
   Names out;
   for (const auto& h : s.standbys) {
-    // Without the mark of its data in the record the database
-    // would be told a name under which nobody answers.
+    // Without its data identity in the record, the database would wait for a name that no standby uses.
     if (!Eligible(s, h.name) || s.view->FindMember(h.name)->data_nonce.empty()) continue;
     const bool in = s.view->HasVoter(h.name) || Contains(s.applied.names, h.name);
     if (!in && !KnowsItStreams(s, h.name)) continue;
@@ -95,7 +94,7 @@ SyncStep ToAsync(const State& s) {
   return {};
 }
 
-// Nobody to acknowledge: guarded goes on alone after the record says so, strict waits.
+// Too few standbys: guarded continues alone once the record says so, strict waits.
 SyncStep ToAlone(const State& s, Durability wanted) {
   const Record& r = *s.view;
   if (wanted == Durability::kStrict) {
@@ -120,7 +119,7 @@ SyncStep ToTarget(const State& s, const Names& target, int32_t k, Durability wan
   if (InjectedBug(Bug::kGrowGucFirst) && !Is(n, target, k) && k >= 1) return Database(target, k);
   if (!Is(n, target, k) && SafeSets(k, r.freeze, r.voters, target)) return Database(target, k);
   if (!Is(n, target, k)) {
-    // The record first (S2): wide enough for what is and for what shall be.
+    // The record first (S2): wide enough for both the current and the target set.
     Names wide = Union(r.voters, target);
     const int32_t q = Size(Union(wide, n.names)) - std::min(k, n.k) + 1;
     if (q > Size(wide) || n.k == 0) return {};
@@ -165,7 +164,7 @@ SyncNames OpeningSync(const State& s) {
   if (r.durability == Durability::kStrict) {
     out.names = Others(s);
     out.k = s.set->sync_count;
-    // Nobody else is known yet: strict waits for a standby all the same, so it names one that does not exist.
+    // No other member is known yet. Strict must still wait for a standby, so name one that does not exist.
     if (out.names.empty()) out.names.push_back("nobody");
   }
   return out;
@@ -185,7 +184,7 @@ std::string SyncKey(const Name& self, Epoch epoch, const SyncNames& sync,
     auto m = std::find_if(members.begin(), members.end(), [&](const Member& p) { return p.name == n; });
     key += " " + n + ":" + (m == members.end() ? "" : m->data_nonce);
   }
-  // Who is a member at all decides which logs the database keeps (PostgreSQL: slots).
+  // The member list also decides which logs the database retains (PostgreSQL: replication slots).
   for (const Member& p : members)
     if (p.name != self) key += "," + p.name;
   return key;

@@ -1,5 +1,6 @@
-// All rows in the order in which they are tried, with the sentences of `mainstay why`. rows_internal.h says which
-// rows_*.cc has a condition or an action. Rules R, Q and S: docs/ARCHITECTURE.md. Defects D: injected_bug.h.
+// Every decision of the election (failover, switchover, lease renewal, bootstrap) in the order in which they
+// are tried, with the sentences of `mainstay why`. rows_internal.h says which rows_*.cc has a condition or an
+// action. Rules R, Q and S: docs/ARCHITECTURE.md.
 #include "lib/election/table.h"
 
 #include <iterator>
@@ -16,11 +17,11 @@ constexpr uint32_t kActing = In(Phase::kOpening, Phase::kPrimary, Phase::kHandov
 // name, in which phases, when, what is done and why, phases it leads to, quiet, condition, action
 const Row kRows[] = {
     // ---- The right to write is gone, or in doubt: before all others ----
-    // A former holder that wrote on would make a second history (Q2).
+    // A former holder that kept writing would create a second history (Q2).
     {"holder.foreign", kHolding, "the lock was read and is not mine",
      "Somebody else holds or edited the lock: stop writing at once and follow.", "stepdown replica", false,
      Foreign, ActForeign},
-    // By the own clock, and earlier than anybody else may start (R1).
+    // Measured on the local clock, and earlier than any other member may start (R1).
     {"holder.expired", kHolding, "my permission has run out",
      "The lock could not be renewed in time: stop writing before anybody else may start.", "stepdown replica",
      false, Expired, ActExpired},
@@ -38,13 +39,13 @@ const Row kRows[] = {
      "the local database accepts writes without the lock",
      "This database is writable but the lock is not ours: kill it; it comes back as a standby.", "", false,
      ReplicaWritable, ActReplicaWritable},
-    // Not before: a lock that is given up while the database writes allows two primaries.
+    // Only now: releasing the lock while the database writes would allow two primaries.
     {"stepdown.done", In(Phase::kStepdown), "every database process is gone", "The database is stopped.",
      "releasing replica fenced", true, StepdownDone, ActStepdownDone},
-    // The answer to a kill may be lost; nothing goes on before it came.
+    // The answer to a kill may be lost, and the stepdown cannot continue without it.
     {"stepdown.retry", In(Phase::kStepdown), "the database is not known to be stopped",
      "Kill the database again: it is not known to be stopped.", "", false, StepdownRetry, StartKill},
-    // Else the next primary would have to wait for this member.
+    // Otherwise the next primary would have to wait for this member.
     {"release.prove", In(Phase::kReleasing),
      "the database could not be opened, and the end of its log was known before",
      "Check whether the log has grown: if not, any member at the same position may take over.", "", false,
@@ -71,12 +72,12 @@ const Row kRows[] = {
     // Clients are sent here from now on.
     {"open.done", In(Phase::kOpening), "the database accepts writes", "This member is the primary now.",
      "primary", false, IsOpen, ActPrimary},
-    // Asked for between winning the lock and opening the database.
+    // The request arrived between winning the lock and opening the database.
     {"open.unwanted", In(Phase::kOpening),
      "a shutdown or a fence was requested, or the cluster exists and this member has none of its data",
      "The database must not be opened: release the lock.", "releasing stepdown", false, OpenUnwanted,
      ActOpenUnwanted},
-    // So that a record without a name never had a write.
+    // This guarantees that a cluster without a recorded identifier never had a write.
     {"open.name", In(Phase::kOpening), "the record has no cluster identifier",
      "Write the new cluster's identifier into the record before opening it.", "", true, Nameless, ActName},
     // A full disk, damaged data, a refused setting: another member may do better.
@@ -84,7 +85,7 @@ const Row kRows[] = {
      "the database could not be opened, or the process that held its data is gone",
      "The database could not be opened: release the lock and let another member take over.", "stepdown",
      false, OpenFailed, ActOpenFailed},
-    // Fence first: it ends this database even when the agent hangs.
+    // The fence is armed first: it kills this database even if the agent hangs.
     {"open.start", In(Phase::kOpening), "the lock is mine and the fence is armed",
      "The lock is ours and the fence is armed: open the database for writes.", "", false, CanOpen, ActOpen},
 
@@ -116,7 +117,7 @@ const Row kRows[] = {
     {"admin.durability", In(Phase::kPrimary), "an administrator asked for another durability",
      "Record the requested durability, so that it also applies to later primaries.", "", false,
      DurabilityAsked, ActDurability},
-    // Any member may have been asked.
+    // The member that took the request may be a replica by now.
     {"admin.durability-done", In(Phase::kPrimary, Phase::kReplica), "the record says so",
      "The requested durability is in force.", "", false, DurabilityDone, ActDurabilityDone},
     {"admin.forget-done", In(Phase::kPrimary), "the record says so", "The member is no longer in the record.",
@@ -124,15 +125,15 @@ const Row kRows[] = {
     // A voter first has to leave the sync set.
     {"admin.forget", In(Phase::kPrimary), "an administrator asked, and it is not a voter",
      "Take the member out of the record.", "", false, ForgetAsked, ActForget},
-    // At once, while whoever asked still looks.
+    // Refuse at once, while the caller still waits.
     {"switchover.refuse", In(Phase::kPrimary), "the target does not stream",
      "Nobody could take over without a loss: refuse the switchover.", "", false, SwitchoverImpossible,
      ActRefuseSwitchover},
-    // Prepared beside the present data while clients went on writing.
+    // The restored data were prepared beside the current data while clients kept writing.
     {"restore.start", In(Phase::kPrimary), "an administrator asked to put the restored data in place",
      "Stop the database in good order: the restored data take the place of the present ones.", "handover",
      false, RestoreAsked, ActRestore},
-    // A term of its own: no other member's data are of it, so none may lead before it has copied them.
+    // No other member has data of the new term, so none can take over before it has copied them.
     {"restore.term", In(Phase::kHandover), "the database is stopped for restored data",
      "Begin a new term: nobody but this member has its data.", "", false, RestoreNewTerm, ActRestoreNewTerm},
     {"restore.open", In(Phase::kHandover), "the database is stopped for restored data, and the term is new",
@@ -143,15 +144,15 @@ const Row kRows[] = {
      "a shutdown or a fence was asked for, or a switchover, and the successor says that it is ready",
      "Start a clean handover: checkpoint first, so that the shutdown is short.", "handover releasing", false,
      SwitchoverAsked, ActHandover},
-    // A clean stop sends the log's last record to the standbys.
-    // Nobody's shutdown waits for it, so neither need anybody's data be lost.
+    // No shutdown is pending, so do not sacrifice the data.
     {"handover.refused", In(Phase::kHandover),
      "the database does not answer, and stopping it would lose its in-memory data",
      "Stopping would lose writes: remain the primary.", "primary", false, HandoverRefused,
      ActHandoverRefused},
+    // A clean stop sends the log's last record to the standbys.
     {"handover.stop", In(Phase::kHandover), "the checkpoint is done (or failed)",
      "Stop the database cleanly.", "", false, HandoverStop, ActHandoverStop},
-    // With the log's end in the record the successor need not ask anybody.
+    // With the end of the log in the record, the successor needs no quorum.
     {"handover.stopped", In(Phase::kHandover), "the database is stopped",
      "The database is stopped: release the lock to the successor.", "releasing", false, HandoverStopped,
      ActHandoverStopped},
@@ -159,7 +160,7 @@ const Row kRows[] = {
      "The clean stop failed: kill the database.", "stepdown", false, HandoverFailed, ActHandoverFailed},
 
     // ---- The primary's daily work ----
-    // Members that promised an epoch follow nobody of a lower one (Q1).
+    // Members that promised an epoch follow no holder of a lower one (Q1).
     {"primary.raise", In(Phase::kPrimary),
      "a member promised a higher epoch to a takeover that was abandoned",
      "A takeover was begun and abandoned: raise the epoch so that its members may follow again.", "", false,
@@ -179,7 +180,7 @@ const Row kRows[] = {
     // Addresses, tags and new members, without waiting for the next renewal.
     {"primary.members", In(Phase::kPrimary), "a member joined or changed",
      "Write the members into the record.", "", true, MembersChanged, ActRenew},
-    // The lease. Not for a database that does not prove itself: another shall lead.
+    // Renew only while the write probe succeeds; otherwise another member should take over.
     {"holder.renew", kActing | In(Phase::kProbation), "a renewal is due and the write probe succeeded",
      "Renew the lock.", "", true, RenewDue, ActRenew},
     // An outage of the Kubernetes API must not stop the database.
@@ -231,7 +232,7 @@ const Row kRows[] = {
     {"replica.candidate", In(Phase::kReplica),
      "the lock is free: released, expired, lost, or an administrator asked",
      "The lock is free: ask every member for its frozen position.", "freezing", false, TryLease, Try},
-    // The reason is likely one that all share: full volumes, a refused setting.
+    // The cause is probably shared: full volumes, a refused setting.
     {"replica.pause", In(Phase::kReplica),
      "every member that could try has failed to open its database, one after the other",
      "No member can open its database: wait longer before the next one tries.", "", false, OpeningsFail,
@@ -245,7 +246,7 @@ const Row kRows[] = {
      "There is no cluster yet: create the record, and hold it for the lease duration before opening a "
      "database.",
      "acquiring", false, BootstrapDue, ActBootstrapRecord},
-    // Engines whose data live in the process, without persistence.
+    // In-memory engines without persistence.
     {"replica.begin-anew", In(Phase::kReplica),
      "the data were in memory only, and every recorded member reports that it has none",
      "All members have lost their data: create a new cluster.", "acquiring", false, AllGone,
@@ -256,7 +257,7 @@ const Row kRows[] = {
      ActNobodyToLead},
 
     // ---- A replica follows ----
-    // Also starts, rewinds or clones the own database.
+    // Also starts, rewinds or clones the local database.
     {"replica.follow", In(Phase::kReplica), "the record names another holder", "Follow the primary.", "",
      false, FollowDue, ActFollow},
     // The primary may have removed the log that this member needs.
@@ -276,7 +277,7 @@ const Row kRows[] = {
      "acquiring", false, Takes, ActTake},
     {"candidate.yield", In(Phase::kFreezing), "enough members are frozen, but another is ahead",
      "Another member is ahead: let it take over.", "replica", false, Other, ActOther},
-    // Waits rather than losing data; `mainstay why` names who is needed.
+    // Waits rather than losing data; `mainstay why` names the missing members.
     {"candidate.blocked", In(Phase::kFreezing),
      "too few members answered, or no eligible member has the data",
      "Do not take over: an acknowledged write could be lost, or the primary is alive.", "replica", false,

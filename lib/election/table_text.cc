@@ -1,4 +1,4 @@
-// The table for people and programs: `mainstay fsm`.
+// Prints the election's state machine as text, JSON or Mermaid for `mainstay fsm`.
 #include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>

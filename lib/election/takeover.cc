@@ -1,5 +1,5 @@
-// When this member may try to take over, and what it writes then (rules Q1-Q4, S5-S7: docs/ARCHITECTURE.md).
-// How the others' answers are judged: takeover_decision.cc.
+// Failover triggers: when this member may try to take over, and the record it then writes (rules Q1-Q4,
+// S5-S7: docs/ARCHITECTURE.md). takeover_decision.cc evaluates the peers' answers.
 #include <algorithm>
 #include <utility>
 
@@ -8,7 +8,7 @@
 namespace mainstay::election {
 namespace {
 
-// The order of takeover_decision.cc, by what the members last said.
+// Approximates the order of takeover_decision.cc from the peers' last heartbeats.
 bool Preferred(const State& s, const PeerReport& other, uint64_t offset) {
   if (other.position.offset != offset) return other.position.offset > offset;
   const size_t failed = FailedOpenings(s, s.set->self.name), its_failed = FailedOpenings(s, other.name);
@@ -20,8 +20,7 @@ bool Preferred(const State& s, const PeerReport& other, uint64_t offset) {
   return other.name < s.set->self.name;
 }
 
-// How many reachable members would be preferred to this one:
-// the better they are, the longer it lets them go first.
+// How many reachable members are better candidates. Each one delays this member's attempt.
 int Rank(const State& s, MonoTime now) {
   if (!s.set->database) {
     int rank = 0;
@@ -40,7 +39,7 @@ int Rank(const State& s, MonoTime now) {
   return rank;
 }
 
-// Every member that can be asked is as blind as this one.
+// No reachable member has seen the primary recently either.
 bool OthersAgree(const State& s, MonoTime now) {
   const Duration limit = s.set->suspicion;
   for (const Peer& p : s.peers) {
@@ -66,8 +65,8 @@ std::optional<Cause> PresentCause(const State& s, MonoTime now, MonoTime* since)
     *since = s.seen_at;
     return Cause::kForced;
   }
-  // Pause keeps everybody from taking over; it does not keep the recorded primary, come back from a restart
-  // of its node with the very data of this term, from going on.
+  // Pause prevents takeovers, but the recorded primary may continue after a restart of its node if it still
+  // has this term's data.
   const bool home = r.holder_name == s.set->self.name && s.memory.held == r.epoch && !r.release.released;
   if (r.paused && home && now >= expiry) {
     *since = expiry;
@@ -100,18 +99,18 @@ std::optional<Cause> PresentCause(const State& s, MonoTime now, MonoTime* since)
 
 }  // namespace
 
-// The record names this member, and nothing was streamed here since the freeze that won it: these are the
-// data the term was to begin with (it died between its compare-and-swap and the opening). Or this is the
-// member that bootstrapped, back before its new cluster was ever opened.
+// The record names this member and nothing was streamed since its winning freeze, so it has the data with
+// which the term was to begin (it died between its compare-and-swap and the opening). Or it bootstrapped the
+// cluster and restarted before the first opening.
 bool UnopenedMine(const State& s) {
   const Record& r = *s.view;
   const PersistentState& m = s.memory;
   if (r.holder_name != s.set->self.name || s.db.empty || !s.db_known) return false;
-  if (m.rolled_back && !s.db.unopened) return false;  // not the data that won it any more
+  if (m.rolled_back && !s.db.unopened) return false;  // no longer the data that won the lock
   // It froze for that epoch or a later one, and could only have followed a record newer than this since.
   if (m.promised >= r.epoch && m.detached && m.lineage > 0) return true;
   const bool bootstrapped = s.db.unopened || (m.lineage == 0 && m.held == 0 && !s.set->volatile_data);
-  // (Data of before the cluster were not here when a record without a name was made.)
+  // Pre-existing data were not here when a record without a cluster identifier was created.
   const bool unnamed = r.cluster_id.empty() && s.db.prior_history.empty();
   return bootstrapped && (unnamed || r.cluster_id == s.db.system_id);
 }
@@ -137,7 +136,7 @@ bool MayLead(const State& s, MonoTime now) {
   if (!set.database) return true;
   if (s.db.empty || !s.db_known) return false;
   if (s.lock != LockView::kPresent) return true;
-  // (With data that live in processes the last term's may be gone; the judgement tells.)
+  // With in-memory data the last term's data may be gone everywhere; DecideTakeover handles that.
   if (set.volatile_data) return true;
   return OnLineage(s, OwnPosition(s)) || UnopenedMine(s) || (now < s.forced_until && s.forced_loss);
 }
@@ -219,8 +218,8 @@ Record AcquiredRecord(const Context& c) {
   r.holder = s.set->identity;
   r.holder_name = s.set->self.name;
   r.epoch = s.attempt.epoch;
-  // The new term's own log begins when its database opens (NextRecord raises the base then). Until that
-  // nothing was acknowledged in it, and the members of the last term are still the ones that count.
+  // The new term's log begins when its database opens (NextRecord then raises the base). Until then the term
+  // has no acknowledged write, and the last term's members still count.
   if (s.attempt.cause == Cause::kLost || s.view == nullptr) r.base = s.memory.lineage;
   if (s.admin.has_value() && s.admin->kind == AdminKind::kResume) r.paused = false;
   r.voters.clear();

@@ -1,5 +1,5 @@
-// How frozen positions are judged: who may take the lock with what is known (rules Q1-Q4, S5-S7:
-// docs/ARCHITECTURE.md).
+// Chooses the new primary in a failover from the members' frozen positions, or blocks the failover if it
+// could lose data (rules Q1-Q4, S5-S7: docs/ARCHITECTURE.md).
 #include <algorithm>
 #include <functional>
 #include <utility>
@@ -9,16 +9,16 @@
 namespace mainstay::election {
 namespace {
 
-// What of a log comes first: how new it is (where that must be asked), then how long.
+// Sort key of a log: its lineage (if `by_lineage`), then its length.
 std::pair<Epoch, uint64_t> Log(const FreezeAnswered& a, bool by_lineage) {
   return {by_lineage ? a.position.lineage : 0, a.position.offset};
 }
 
-// `least`: what has to be replayed at least by anybody with the longest log.
+// `least`: the smallest replay backlog among the members with the longest log.
 bool Better(const State& s, const FreezeAnswered& a, const FreezeAnswered& b, bool by_lineage,
             uint64_t least) {
   if (Log(a, by_lineage) != Log(b, by_lineage)) return Log(a, by_lineage) > Log(b, by_lineage);
-  // Who could not write goes last, and who has just failed to open its database.
+  // Members with a full volume go last, then those that recently failed to open their database.
   if (a.full != b.full) return b.full;
   const size_t failed_a = FailedOpenings(s, a.from), failed_b = FailedOpenings(s, b.from);
   if (failed_a != failed_b) return failed_a < failed_b;
@@ -30,10 +30,10 @@ bool Better(const State& s, const FreezeAnswered& a, const FreezeAnswered& b, bo
     return p == nullptr ? 0 : p->report.self.priority;
   };
   if (priority(a.from) != priority(b.from)) return priority(a.from) > priority(b.from);
-  // The other may not know that the record is lost: whoever asks goes first.
+  // The other member may not know that the record is lost, so the candidate wins the tie.
   if (by_lineage && (a.from == s.set->self.name) != (b.from == s.set->self.name))
     return a.from == s.set->self.name;
-  // (In steps, so that what comes and goes within a moment decides nothing.)
+  // Compare in coarse steps, so that momentary differences decide nothing.
   constexpr uint64_t kStep = kReplaySlack / 16;
   if (more(a) / kStep != more(b) / kStep) return more(a) < more(b);
   return a.from < b.from;
@@ -46,7 +46,7 @@ bool NoFailover(const State& s, const Name& n) {
   return m != nullptr && m->no_failover;
 }
 
-// All answers, the own one among them.
+// All answers, including this member's own.
 std::vector<FreezeAnswered> Answers(const State& s) {
   std::vector<FreezeAnswered> all = s.attempt.answers;
   if (s.attempt.self_frozen) {
@@ -76,8 +76,8 @@ std::string DescribeAnswers(const std::vector<FreezeAnswered>& answers) {
   return out.empty() ? "nobody answered" : out;
 }
 
-// Who has no more than this member and was let go first this often, and did not go (it may not reach the
-// lock), is not waited for any longer: who asks has read the lock just now.
+// Stop yielding to a member that is not ahead after this many attempts. It may be unable to reach the lock,
+// which this candidate has just read.
 constexpr int kMostYields = 3;
 bool WaitedEnough(const State& s, const FreezeAnswered& best, bool by_lineage,
                   const std::vector<const FreezeAnswered*>& counted) {
@@ -90,7 +90,7 @@ bool WaitedEnough(const State& s, const FreezeAnswered& best, bool by_lineage,
   });
 }
 
-// Of the longest logs the one that opens soonest, with regard to the priorities that people set.
+// The best of `able`: the longest log, then the tie-breakers of Better().
 const FreezeAnswered* Foremost(const State& s, const std::vector<const FreezeAnswered*>& able,
                                bool by_lineage) {
   std::pair<Epoch, uint64_t> longest;
@@ -103,10 +103,10 @@ const FreezeAnswered* Foremost(const State& s, const std::vector<const FreezeAns
   });
 }
 
-// The best of those that satisfy `counts`; itself wins when it is the best. `by_lineage`: they are not known
-// to be of one history. Lineages of data that live in a process tell the term that they have a part of
-// (DbReport::term), so there the newest goes first, then the longest, as a Raft log's last term and index
-// do: what an older term wrote after the next one was opened counts for nothing.
+// Picks the best of `counted`: this member takes over if it is the best, and yields otherwise. `by_lineage`:
+// the members may have different histories. For in-memory data the lineage is the term that the data belong
+// to (DbReport::term), so the newest lineage wins, then the longest log, like Raft's last term and index.
+// What an older term wrote after the next one opened does not count.
 TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers, bool by_lineage,
                       const std::vector<const FreezeAnswered*>& counted) {
   std::vector<const FreezeAnswered*> able;
@@ -116,13 +116,13 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
   for (const FreezeAnswered* a : counted) {
     longest = std::max(longest, a->position.offset);
     newest = std::max(newest, {a->position.lineage, a->position.offset});
-    // Lineage 0 with data: a new cluster that was never opened; good when nobody has more.
+    // Lineage 0 with data: a new cluster that was never opened; eligible if no member has more.
     if (!NoFailover(s, a->from) && (a->position.lineage != 0 || a->position.offset != 0)) able.push_back(a);
   }
   if (able.empty())
     return {TakeoverDecision::kBlocked, "", "no eligible member has the data: " + DescribeAnswers(answers)};
   const FreezeAnswered* best = Foremost(s, able, ranked);
-  // (Offsets of different lineages cannot be compared: then the newest lineage must be had, and its end.)
+  // Offsets of different lineages are not comparable, so the winner needs the longest log of the newest one.
   const bool stands = SyncMode(s) || !by_lineage;
   const bool behind = ranked ? stands && std::pair(best->position.lineage, best->position.offset) < newest
                              : best->position.offset < longest;
@@ -137,8 +137,8 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
   return {TakeoverDecision::kYield, best->from, DescribeAnswers(answers)};
 }
 
-// Without a sync set nothing tells who has the newest writes. A member that is there, but has to replay its
-// log before it can say where that ends, may have more than anybody: it is waited for, six leases long.
+// Without a sync set, any member may have the newest writes. One that must replay its log to learn where it
+// ends may be ahead of all others, so wait for it for up to six leases.
 const FreezeAnswered* Awaited(const State& s, const std::vector<FreezeAnswered>& all, bool any_lineage,
                               MonoTime now) {
   if (SyncMode(s) || now >= s.seen_at + LeaseWait(s) * 6) return nullptr;
@@ -153,8 +153,8 @@ TakeoverDecision WaitFor(const FreezeAnswered& member, const std::vector<FreezeA
               DescribeAnswers(all) + ")"};
 }
 
-// Nobody has data of a cluster, and several members have some of an earlier time. Of one history the longest
-// has all that the others have. Of several nothing tells which data are wanted: an administrator says so.
+// No member has cluster data, but some have pre-existing data. Within one history the longest contains the
+// others. With several histories an administrator must choose.
 TakeoverDecision DecidePrior(const State& s, const std::vector<FreezeAnswered>& all,
                              const std::vector<const FreezeAnswered*>& counted, bool forced) {
   std::string history;
@@ -215,9 +215,8 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
   return DecidePrior(s, all, counted, forced);
 }
 
-// Without voters nobody but the recorded holder can lead. Whoever asks all the same asks for its sake: each
-// freeze makes the holder wait its turn, and with many askers its turn would never come unless they tell it
-// to go first.
+// Without voters only the recorded holder may take over. Other candidates yield to it explicitly: each of
+// their freezes delays its own attempt, so with many candidates it might never get a turn.
 TakeoverDecision DecideSole(const State& s, const std::vector<FreezeAnswered>& all, bool over) {
   const Name& holder = s.view->holder_name;
   const auto its = std::find_if(all.begin(), all.end(), [&](const auto& a) { return a.from == holder; });
@@ -255,7 +254,7 @@ TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& a
   return Best(s, all, false, counted);
 }
 
-// Every member of the record froze and told what it has (or that it has nothing).
+// Every member of the record froze and reported its position, or that it has no data.
 bool EverybodyFrozen(const State& s, const std::vector<FreezeAnswered>& all) {
   return s.view != nullptr &&
          std::all_of(s.view->members.begin(), s.view->members.end(), [&](const Member& m) {
@@ -264,8 +263,8 @@ bool EverybodyFrozen(const State& s, const std::vector<FreezeAnswered>& all) {
          });
 }
 
-// Somebody who was not asked may have more than these data, which lost their end. Not who had stopped
-// streaming before this member's term came further than they reach.
+// The local data lost their latest writes. Returns a member that did not freeze and may be ahead, or "". A
+// member that stopped streaming at or before the local position cannot be ahead.
 Name MayBeAhead(const State& s, const std::vector<FreezeAnswered>& all) {
   const Record& r = *s.view;
   const bool watched = r.holder_name == s.set->self.name && s.tried_open == r.epoch;
@@ -275,15 +274,15 @@ Name MayBeAhead(const State& s, const std::vector<FreezeAnswered>& all) {
       continue;
     const auto h =
         std::find_if(s.standbys.begin(), s.standbys.end(), [&](const auto& b) { return b.name == m.name; });
-    // (Who came since the last report is not among them: between an opening and the first look anybody may.)
+    // A member that no probe listed may still have streamed between the opening and the first probe.
     const uint64_t reached = h == s.standbys.end() ? s.first_look : h->reached;
     if (!watched || s.frozen_at.offset < reached) return m.name;
   }
   return "";
 }
 
-// Another with a part of the same term, whose data lost nothing, has no more than this member: it could lead
-// without whoever cannot be asked, so this one may.
+// An eligible peer of the same term lost no data and is not ahead of this member. It could take over without
+// the unreachable members, so this member may too.
 bool BesideWhole(const State& s, const std::vector<FreezeAnswered>& all) {
   return std::any_of(all.begin(), all.end(), [&](const FreezeAnswered& a) {
     return a.frozen && a.whole && a.from != s.set->self.name && OnLineage(s, a.position) &&
@@ -305,14 +304,14 @@ TakeoverDecision DecideAsync(const State& s, const std::vector<FreezeAnswered>& 
   const bool forced = s.attempt.cause == Cause::kForced && s.forced_loss;
   if (const auto* member = Awaited(s, all, any_lineage, now); member != nullptr && !forced)
     return WaitFor(*member, all);
-  // Who cannot open its database is as good as gone when another can.
+  // Ignore members that repeatedly failed to open their database, if another member can take over.
   const auto opens = [&](const FreezeAnswered* a) { return FailedOpenings(s, a->from) < kMostOpenings; };
   const bool another = std::any_of(counted.begin(), counted.end(),
                                    [&](const auto* a) { return opens(a) && !NoFailover(s, a->from); });
   if (!SyncMode(s) && !s.set->volatile_data && another)
     counted.erase(std::remove_if(counted.begin(), counted.end(), std::not_fn(opens)), counted.end());
-  // Data that lived in a process: those of the last term may be nowhere any more (it ended before anybody
-  // followed it). When everybody has been asked, the newest that are left are the best there ever will be.
+  // In-memory data of the last term may be gone everywhere (the primary died before any replica followed it).
+  // Once every member has answered, the newest remaining data are the best available.
   if (counted.empty() && s.set->volatile_data && EverybodyFrozen(s, all)) {
     for (const FreezeAnswered& a : all) counted.push_back(&a);
     any_lineage = true;
@@ -338,8 +337,8 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
             "the local database is not frozen yet"};
   }
   const std::vector<FreezeAnswered> all = Answers(s);
-  // A record without a cluster's name was made by a bootstrapping member
-  // that opened nothing: it tells nothing of who has what.
+  // A record without a cluster identifier comes from a bootstrap that opened nothing, so it says nothing
+  // about which member has data.
   const bool nameless = s.lock == LockView::kPresent && s.view->cluster_id.empty() && !UnopenedMine(s);
   if (s.attempt.cause == Cause::kLost || s.lock != LockView::kPresent || nameless)
     return DecideLost(s, all, over, now);

@@ -15,8 +15,7 @@ void Tracker::Reset() {
 }
 
 Verdict Tracker::Add(const Sample& sample) {
-  // A probe that could not even learn the state says nothing about another state: it counts as a failure of
-  // the last one.
+  // A probe that could not determine the state counts as a failure in the last known state.
   const DbState state = sample.state == DbState::kUnknown ? state_ : sample.state;
   if (state != DbState::kRunning) {
     Reset();
@@ -41,7 +40,7 @@ Verdict Tracker::Add(const Sample& sample) {
 void Tracker::Failed(const Sample& sample) {
   ++failed_;
   good_ = slow_ = 0;
-  // Looked at: the probe itself, and at most two intervals before it.
+  // Observed silence: the probe itself, and at most two intervals before it.
   const Duration gap = sample.began > last_ ? sample.began - last_ : Duration(0);
   const Duration own = sample.ended > std::max(sample.began, last_)
                            ? sample.ended - std::max(sample.began, last_)
@@ -50,7 +49,7 @@ void Tracker::Failed(const Sample& sample) {
   if (silence_ >= thresholds_.hung_after && failed_ >= thresholds_.hung_probes) {
     verdict_ = Verdict::kHung;
   } else if (verdict_ == Verdict::kOk && silence_ >= thresholds_.hung_after / 2) {
-    verdict_ = Verdict::kSaturated;  // told early, acted on by nobody
+    verdict_ = Verdict::kSaturated;  // an early warning; it triggers no action
   }
 }
 
@@ -68,8 +67,7 @@ void Tracker::Proved(const Sample& sample) {
   ++good_;
   slow_ = 0;
   if (verdict_ == Verdict::kHung) {
-    // One proof ends "hung", but a database that limps from
-    // hang to hang is not called ok at the first good answer.
+    // One successful probe ends "hung", but a database that hangs repeatedly must not be ok that soon.
     verdict_ = Verdict::kSaturated;
   } else if (verdict_ == Verdict::kUnknown || good_ >= thresholds_.recover_after) {
     verdict_ = Verdict::kOk;

@@ -1,13 +1,14 @@
-// Health: from single probes to a verdict one may act on. Pure: time comes in, nothing goes out.
+// Health checks: turns single database probes into a verdict (ok, saturated or hung) that can trigger a
+// failover. Pure: the caller supplies the time.
 //
 //   Tracker t({.hung_after = 5s, .interval = 500ms});
 //   report.verdict = t.Add({.began = began, .ended = now, .state = report.state, .verdict = report.verdict});
 //
-// Three verdicts: ok, saturated (slow or out of connections, but it writes:
-// never a reason to stop) and hung (running, and no proof of writing for `hung_after`). Hung needs
-// silence that was *looked at*: time in which nobody probed (the agent was paused, the machine
-// slept) counts as at most two intervals, so a pause of the agent is not taken for a fault of the
-// database. A state other than running starts afresh: starting and recovery are not "hung".
+// Saturated means slow or out of connections but still writing, which is never a reason to stop. Hung means
+// running without a successful probe for `hung_after`. Only observed silence counts: a gap between probes
+// (the agent was paused, the machine slept) counts as at most two intervals, so a paused agent is not
+// mistaken for a hung database. Any state other than running resets the tracker: startup and recovery are not
+// "hung".
 #ifndef MAINSTAY_LIB_HEALTH_TRACKER_H_
 #define MAINSTAY_LIB_HEALTH_TRACKER_H_
 
@@ -19,9 +20,9 @@ namespace mainstay::health {
 struct Thresholds {
   Duration hung_after = std::chrono::seconds(5);
   Duration interval = std::chrono::milliseconds(500);  // between probes
-  int hung_probes = 2;                                 // at least this many failed in a row, too
-  int saturated_after = 2;                             // slow ones in a row until it is called saturated
-  int recover_after = 2;                               // good ones in a row until it is called ok again
+  int hung_probes = 2;                                 // consecutive failed probes that hung also requires
+  int saturated_after = 2;                             // consecutive slow probes until saturated
+  int recover_after = 2;                               // consecutive good probes until ok again
 };
 
 // One probe. `verdict` is its own outcome: kOk and kSaturated are proofs of writing (or, on a standby, of
@@ -37,13 +38,13 @@ class Tracker {
  public:
   explicit Tracker(Thresholds thresholds) : thresholds_(thresholds) {}
 
-  // Takes a probe and gives the verdict. Samples are to come in order.
+  // Adds a probe and returns the verdict. Samples must arrive in order.
   election::Verdict Add(const Sample& sample);
   // Of the last sample.
   election::Verdict verdict() const { return verdict_; }
   // Forgets everything: the database was started, stopped or changed its role by an operation.
   void Reset();
-  // How long it was looked at without a proof.
+  // Observed time without a successful probe.
   Duration silence() const { return silence_; }
   void set_thresholds(Thresholds thresholds) { thresholds_ = thresholds; }
 
@@ -55,7 +56,7 @@ class Tracker {
   election::Verdict verdict_ = election::Verdict::kUnknown;
   election::DbState state_ = election::DbState::kUnknown;
   MonoTime last_;       // until when silence_ was counted
-  Duration silence_{};  // looked at without a proof
+  Duration silence_{};  // see silence()
   int failed_ = 0;      // in a row
   int slow_ = 0;        // in a row
   int good_ = 0;        // in a row

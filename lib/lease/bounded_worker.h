@@ -1,9 +1,8 @@
-// One thread for calls that the kernel may hold for ever (fsync on a disk that stalls): the caller waits
-// until its deadline and not longer, the call goes on alone.
+// A worker thread for calls that may block forever (fsync on a stalled disk). The caller waits only until its
+// deadline; the call continues in the background.
 //
-// Bounds: one call runs and at most kMaxQueue wait; a further one is refused.
-// A call whose deadline passes while it waits is never begun. Thread rules:
-// thread-safe. The destructor does not wait for a call that hangs.
+// Bounds: one call runs and at most kMaxQueue wait; a further one is refused. A call whose deadline passes
+// while it waits is never begun. Thread-safe. The destructor does not wait for a call that hangs.
 #ifndef MAINSTAY_LIB_LEASE_BOUNDED_WORKER_H_
 #define MAINSTAY_LIB_LEASE_BOUNDED_WORKER_H_
 

@@ -19,7 +19,7 @@ bool IsName(const std::string& s) {
 election::Settings SettingsOf(const ElectorOptions& o) {
   election::Settings s;
   s.cluster = o.cluster;
-  // Unique for each run: a process that comes back under its name is somebody else (election::Bug::kDupId).
+  // Unique for each run: a restarted process is a different holder (election::Bug::kDupId).
   s.identity = absl::StrCat(o.name, "_0_", RandomHex(8));
   s.self.name = o.name;
   s.self.incarnation = s.identity;

@@ -1,5 +1,5 @@
-// Elector: a leader among processes, for any program. No
-// database, no shim, no peers: only a store that all share.
+// Leader election for any program. It needs no database, shim or peers, only a store that all processes
+// share.
 //
 //   auto store = FileStore::Open("/run/myjob");
 //   auto elector = Elector::Create(store->get(), {.cluster = "myjob", .name = "a"},
@@ -10,9 +10,9 @@
 //   (*elector)->Stop();
 //
 // WHAT IT PROMISES, AND WHAT NOT. At most one elector's Permission says MayAct() at any moment, given clocks
-// whose rates differ by less than `rho`. But nothing here kills you: inside Mainstay a shim ends a database
-// whose agent is frozen; your program has none. A thread that asked MayAct(), was suspended, and acts a
-// minute later acts after its time. So
+// whose rates differ by less than `rho`. But nothing here kills your process: inside Mainstay a shim kills a
+// database whose agent is frozen; your program has none. A thread that asked MayAct(), was suspended, and
+// acts a minute later acts after its time. So
 //   - ask before each act, and let no act last longer than Options::act (that much is kept free after the
 //     permission ends);
 //   - where an act could be suspended in the middle, hand permission.epoch() to what you write to and let it
@@ -20,11 +20,12 @@
 //
 // Callbacks run on the elector's thread and must return soon (well within `renew`): while they run nothing is
 // renewed. When on_stopped is called the permission has ended already; after Stop() it is called before the
-// lock is given up, so that no successor starts before it has returned. Units: Duration and MonoTime
-// (CLOCK_BOOTTIME). Errors: a store that fails costs the leadership when the permission runs out, never
-// earlier; problems are logged and shown in Status(). Thread rules: Start, Stop and Run by one owner; MayAct,
-// PermissionEnds, Status and Permission by any thread. Threads of its own: one loop, one for requests to the
-// store, one that waits for changes.
+// lock is given up, so that no successor starts before it has returned.
+//
+// Units: Duration and MonoTime (CLOCK_BOOTTIME). Errors: a store that fails costs the leadership when the
+// permission runs out, never earlier; problems are logged and shown in Status(). Thread rules: Start, Stop
+// and Run by one owner; MayAct, PermissionEnds, Status and Permission by any thread. Threads of its own: one
+// loop, one for requests to the store, one that waits for changes.
 #ifndef MAINSTAY_LIB_LEASE_ELECTOR_H_
 #define MAINSTAY_LIB_LEASE_ELECTOR_H_
 
@@ -45,10 +46,10 @@ namespace mainstay::lease {
 // later term brings a new one).
 class Permission {
  public:
-  Permission() = default;  // of nobody: never may act
+  Permission() = default;  // empty: MayAct() is always false
   bool MayAct() const { return MayAct(BootClock().Now()); }
   bool MayAct(MonoTime now) const { return now < Ends(); }
-  // Moves on with each renewal; the distant past when the term is over.
+  // Advances with each renewal; the distant past once the term is over.
   MonoTime Ends() const {
     return until_ == nullptr ? MonoTime() : MonoTime::FromNanos(until_->load(std::memory_order_acquire));
   }
@@ -61,19 +62,19 @@ class Permission {
 };
 
 struct ElectorOptions {
-  std::string cluster;  // what is being led; the same for all
+  std::string cluster;  // name of the election; the same in all processes
   std::string name;     // this process, unique among all that run: [a-z0-9-]{1,40}
   int32_t priority = 100;
   // Epochs begin above it. For programs that keep the highest epoch they saw: then it does not fall even when
-  // the object was deleted while nobody ran.
+  // the object was deleted while no elector ran.
   election::Epoch min_epoch = 0;
 
-  // Timing, as in election::Settings: validity/(1-rho) + act
-  // <= lease/(1+rho), or Create refuses with the arithmetic.
+  // Timing, as in election::Settings: validity/(1-rho) + act <= lease/(1+rho), or Create refuses with the
+  // arithmetic.
   Duration lease = std::chrono::milliseconds(10000);  // a successor waits for this long of an unchanged lock
   Duration validity = std::chrono::milliseconds(7500);  // how long one renewal lets you act
-  Duration act = std::chrono::milliseconds(2000);    // the longest that a single act may go on after MayAct()
-  Duration renew = std::chrono::milliseconds(2000);  // between renewals
+  Duration act = std::chrono::milliseconds(2000);       // the longest that one act may last after MayAct()
+  Duration renew = std::chrono::milliseconds(2000);     // between renewals
   Duration retry = std::chrono::milliseconds(250);
   Duration request = std::chrono::milliseconds(2500);  // deadline of one request to the store
   double rho = 1e-3;
@@ -88,11 +89,11 @@ struct ElectorCallbacks {
 
 struct ElectorStatus {
   bool leading = false;       // and may act now
-  std::string leader;         // name of who holds the lock as last seen; "" when nobody
+  std::string leader;         // the holder's name as last seen; "" if there is none
   election::Epoch epoch = 0;  // of the lock as last seen
   const char* phase = "joining";
   std::string problem;     // the last trouble with the store, "" when it answers
-  bool same_name = false;  // who holds the lock is another process that runs under this one's name
+  bool same_name = false;  // another running process holds the lock under this one's name
 };
 
 class ElectorLoop;
@@ -105,12 +106,12 @@ class Elector {
   ~Elector();  // as Stop() when it still runs; callbacks then must not use the elector any more
   Elector(const Elector&) = delete;
   Elector& operator=(const Elector&) = delete;
-
-  void Start();  // on threads of its own; once: after Stop make a new
-                 // Elector (each run needs an identity of its own)
-  // Ends the term, if any (on_stopped), gives the lock up by compare-and-swap
-  // so that the next leader need not wait, and ends the threads. False when
-  // the lock could not be given up within `patience`: it runs out by itself.
+  // Starts the elector's threads. Call it once: each run needs its own identity, so create a new Elector after
+  // Stop().
+  void Start();
+  // Ends the term, if any (on_stopped), gives the lock up by compare-and-swap so that the next leader need
+  // not wait, and ends the threads. False when the lock could not be given up within `patience`: it runs out
+  // by itself.
   bool Stop(Duration patience = std::chrono::seconds(5));
   // Start() and Stop() in one, for a caller without another thread: returns when `stop` says true (asked
   // every 100 ms).

@@ -15,9 +15,10 @@ using election::StoreOp;
 
 namespace {
 
-// Hints only, so dropping some is safe; answers are one at a time and fences at most one per answer.
+// Only watch hints are dropped at this limit. Other events are bounded: one store answer at a time, and at
+// most one fence per answer.
 constexpr size_t kMaxEvents = 64;
-// Condition variables wait on CLOCK_MONOTONIC, which a suspend stops: look at BOOTTIME at least this often.
+// Condition variables wait on CLOCK_MONOTONIC, which a suspend stops: check BOOTTIME at least this often.
 constexpr Duration kSlice = std::chrono::milliseconds(250);
 
 StoreDone Decoded(const StoreAnswer& answer) {
@@ -136,7 +137,7 @@ void ElectorLoop::Handle(const election::Event& event) {
   for (const election::Action& action : result.actions) {
     if (const auto* d = std::get_if<election::Decision>(&action)) last_row_ = d->row;
   }
-  // A term that ended, ends before anything that the core wants written about it.
+  // End a finished term before executing any lock write that follows from it.
   if (leading_ && !LeadsNow()) EndTerm(last_row_);
   for (const election::Action& action : result.actions) Execute(action);
   SyncTerm();
@@ -148,7 +149,7 @@ bool ElectorLoop::LeadsNow() const {
          (!leading_ || state_.view->epoch == term_.epoch());
 }
 
-// Moves the permission on; begins a term when there is a new one.
+// Extends the permission, or begins a new term.
 void ElectorLoop::SyncTerm() {
   if (!LeadsNow()) return;
   const int64_t until = state_.permit_until.nanos();
@@ -175,7 +176,7 @@ void ElectorLoop::EndTerm(const std::string& why) {
   if (callbacks_.on_stopped) callbacks_.on_stopped(why);
 }
 
-// It renews, so it is not the lock that a former run of this program left behind.
+// Whether another live process holds the lock under this name. A lock left by an earlier run is not renewed.
 bool ElectorLoop::HasNamesake() {
   const election::Record* r = state_.view.get();
   if (r == nullptr || r->holder.empty() || r->holder == settings_->identity ||
@@ -208,7 +209,8 @@ void ElectorLoop::Execute(const election::Action& action) {
     // There is no shim: the permission itself is all the fence there is (see elector.h).
     Post(election::FenceArmed{fence->until, fence->epoch});
   } else if (const auto* engine = std::get_if<election::EngineRequest>(&action)) {
-    // A bare election asks for none; should it, an unanswered operation would block the core.
+    // An election without a database requests none. Answer anyway: an unanswered operation would block the
+    // core.
     election::EngineDone done;
     done.id = engine->id;
     done.op = engine->op;
@@ -223,7 +225,7 @@ void ElectorLoop::Execute(const election::Action& action) {
           {{"row", decision->row}, {"facts", decision->facts}, {"member", options_.name}});
     }
   }
-  // The others speak to peers, to people or of roles: there are none here.
+  // The other actions concern peers, administrators or roles, which do not exist here.
 }
 
 void ElectorLoop::SendRequest(uint64_t id, StoreOp op, const election::Record* record,

@@ -1,4 +1,5 @@
-// The inside of Elector: drives the election core (lib/election/core.h) with a store and two threads.
+// The implementation of Elector (leader election): a loop thread drives the election core
+// (lib/election/core.h), and two more threads serve the store's requests and its watch.
 //
 // Thread rules: state_ and everything of a term belong to the loop thread; the rest is guarded by mutex_.
 #ifndef MAINSTAY_LIB_LEASE_ELECTOR_LOOP_H_
@@ -81,7 +82,7 @@ class ElectorLoop {
   std::deque<election::Event> events_;
   std::optional<Request> request_;
   bool stopping_ = false;  // give up and end
-  bool quit_ = false;      // the helpers shall end
+  bool quit_ = false;      // stops the store and watch threads
   bool gave_up_ = false;   // the loop ended with nothing left to give up
   MonoTime stop_deadline_ = MonoTime::Never();
   Permission permission_;

@@ -1,8 +1,8 @@
-// A store that misbehaves on purpose, around a real one: for tests of whatever stands on a store.
+// Fault injection for tests: wraps a lock store and makes it misbehave.
 //
-// Each request may be delayed, lost before it takes effect, lost after it, refused, or answered from the
-// past. All that a real store may do under store.h (except stale reads, which it must not, and which a holder
-// must survive none the less). Thread rules: thread-safe. Time: delays end at the request's deadline.
+// Each request may be delayed, lost before or after it takes effect, refused, or answered with stale data.
+// store.h allows all of these except stale reads, which a holder must survive anyway. Delays end at the
+// request's deadline. Thread-safe.
 #ifndef MAINSTAY_LIB_LEASE_FAULT_STORE_H_
 #define MAINSTAY_LIB_LEASE_FAULT_STORE_H_
 
@@ -23,7 +23,7 @@ struct Faults {
   double unknown_after = 0;   // it happened and the answer was lost
   double unknown_late = 0;    // kUnknown at once; it happens up to late_max later, if it still can
   double conflict = 0;        // writes: kConflict and nothing happened
-  double stale_read = 0;      // reads: an answer of before
+  double stale_read = 0;      // reads: an earlier answer
   double delay = 0;           // added to any of the above
   Duration delay_max = std::chrono::milliseconds(5);
   Duration late_max = std::chrono::milliseconds(20);

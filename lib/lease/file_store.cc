@@ -28,8 +28,8 @@ namespace {
 using Own = FileStoreOwn;
 
 constexpr char kFile[] = "lock.json";
-constexpr char kSide[] =
-    "lock.tmp";  // a directory: who watches the file's own is not woken by what happens in it
+// A subdirectory, so that temporary files do not wake the watchers of the lock's directory.
+constexpr char kSide[] = "lock.tmp";
 constexpr char kFormat[] = "mainstay-lock-1";
 // A document of kMaxDocumentBytes with every quote in it escaped once more, and some.
 constexpr size_t kMaxFileBytes = 4 * election::kMaxDocumentBytes;
@@ -60,7 +60,7 @@ std::string EncodeFile(const std::string& version, const Document& d) {
 struct FileContent {
   std::string version;
   Document document;
-  bool sound = false;  // the sum fits: nobody edited it
+  bool sound = false;  // the checksum matches: not edited
 };
 
 absl::StatusOr<FileContent> ParseFile(const std::string& text) {
@@ -78,7 +78,7 @@ absl::StatusOr<FileContent> ParseFile(const std::string& text) {
   return out;
 }
 
-// The version of a file that is not as one of us wrote it.
+// The version of a file that was edited or damaged.
 std::string EditedVersion(const struct stat& st, absl::string_view text) {
   return absl::StrCat("edited-", st.st_ino, "-", st.st_mtim.tv_sec, ".", st.st_mtim.tv_nsec, "-",
                       absl::Hex(Fnv1a64(text)));
@@ -115,7 +115,7 @@ StoreAnswer ReadAt(int dir_fd, const std::string& dir, Own* own) {
   const std::string version = parsed->sound ? parsed->version : EditedVersion(st, *text);
   own->Read(st, version);
   const StoreAnswer says{StoreOutcome::kOk, version, parsed->document, ""};
-  if (parsed->sound) own->Learn(*text, says);  // the version of any other is the file's, not the text's
+  if (parsed->sound) own->Learn(*text, says);  // an edited file's version also depends on its inode
   return says;
 }
 
@@ -128,14 +128,14 @@ int Sync(const FileStoreOptions& options, int fd) {
   return rc;
 }
 
-// What root writes into a directory of others belongs to them: they could not read it otherwise.
+// When root writes into another user's directory, chown the file so that this user can read it.
 void GiveToOwner(int fd, int dir_fd) {
   struct stat dir {};
   if (geteuid() != 0 || fstat(dir_fd, &dir) != 0 || dir.st_uid == 0) return;
   if (fchown(fd, dir.st_uid, dir.st_gid) != 0) return;  // a file system without owners
 }
 
-// Where new content is made: a directory of its own below the locked one, made when it is missing.
+// Opens the subdirectory for temporary files, and creates it if it is missing.
 absl::StatusOr<UniqueFd> OpenSide(int dir_fd, const std::string& dir, const FileStoreOptions& options) {
   const std::string path = absl::StrCat(dir, "/", kSide);
   for (const bool made : {false, true}) {
@@ -152,7 +152,7 @@ absl::StatusOr<UniqueFd> OpenSide(int dir_fd, const std::string& dir, const File
 absl::Status WriteNewAt(int side, const std::string& dir, const FileStoreOptions& options,
                         absl::string_view data, Own* own) {
   const std::string path = absl::StrCat(dir, "/", kSide, "/", kFile);
-  // Never written into: it could be a second name of something.
+  // Never reuse an existing file: it could be a hard link.
   if (unlinkat(side, kFile, 0) != 0 && errno != ENOENT) return ErrnoStatus(errno, "removing", path);
   const UniqueFd fd(openat(side, kFile, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, options.mode));
   if (!fd.valid()) return ErrnoStatus(errno, "creating", path);
@@ -164,8 +164,9 @@ absl::Status WriteNewAt(int side, const std::string& dir, const FileStoreOptions
   return status;
 }
 
-// The new file becomes the file: only when nothing is there (`fresh`), or only when something is: people who
-// delete the file take no lock, and a plain rename would undo what they did. Returns an errno, 0 when done.
+// Renames the new file into place: if `fresh`, only when no lock file exists, otherwise only when one does.
+// An operator who deletes the file takes no lock, and a plain rename would undo the deletion. Returns errno,
+// or 0.
 int PutInPlace(int side, int dir_fd, bool fresh) {
   if (fresh) return renameat2(side, kFile, dir_fd, kFile, RENAME_NOREPLACE) == 0 ? 0 : errno;
   if (renameat2(side, kFile, dir_fd, kFile, RENAME_EXCHANGE) == 0) {
@@ -185,7 +186,7 @@ StoreAnswer Commit(int dir_fd, const std::string& dir, const FileStoreOptions& o
   const std::string text = EncodeFile(version, document);
   const absl::Status written = WriteNewAt(side->get(), dir, options, text, own);
   if (!written.ok()) return Unknown(absl::StrCat(written.message(), " (nothing was changed)"));
-  if (BootClock().Now() >= deadline) {  // the caller has gone: do not surprise it
+  if (BootClock().Now() >= deadline) {  // the caller has timed out: do not write late
     unlinkat(side->get(), kFile, 0);
     return Unknown("the disk took longer than the deadline (nothing was changed); check its load");
   }
@@ -248,8 +249,7 @@ StoreAnswer DoUpdate(const std::string& dir, const FileStoreOptions& options, co
   return Commit(lock->fd(), dir, options, document, /*fresh=*/false, deadline, own);
 }
 
-// Takes what happened in the directory; true when the file
-// itself may have changed (other files may lie beside it).
+// Drains the inotify events. True if the lock file itself may have changed, not just a file beside it.
 bool Concerns(int inotify_fd) {
   bool concerns = false;
   alignas(inotify_event) char buffer[4096];
@@ -322,11 +322,11 @@ StoreAnswer FileStore::Update(const Document& document, const std::string& if_ve
 FileStore::Comparison FileStore::CompareStored(const std::string& seen, bool first) {
   struct stat st {};
   if (stat(absl::StrCat(dir_, "/", kFile).c_str(), &st) == 0) {
-    // What we write ourselves meanwhile is no news: a holder would read its own renewals for nothing.
+    // Ignore this store's own writes, or a holder would reread every renewal.
     if (!first && own_->IsPut(st)) return Comparison::kSame;
     const std::optional<std::string> known = own_->VersionOf(st);
     if (known) return *known == seen ? Comparison::kSame : Comparison::kChanged;
-    if (!first) return Comparison::kChanged;  // whoever waits reads it next: once is enough
+    if (!first) return Comparison::kChanged;  // the caller reads it next; avoid reading it twice
   }
   const StoreAnswer now = DoRead(dir_, options_, {}, "", MonoTime::Never(), own_.get());
   if (now.outcome == StoreOutcome::kUnknown) return Comparison::kUnknown;
@@ -373,7 +373,7 @@ bool FileStore::WaitWith(const UniqueFd& notify, const std::string& seen, MonoTi
         CompareStored(seen, first || watch < 0);  // after the watch: no change falls between
     if (look == Comparison::kChanged) return true;
     if (BootClock().Now() >= deadline) return false;
-    // Without a watch (limit reached, directory missing) we look every 100 ms.
+    // Without a watch (limit reached, directory missing) poll every 100 ms.
     const MonoTime until = watch >= 0 && look == Comparison::kSame
                                ? deadline
                                : std::min(deadline, BootClock().Now() + kPollEvery);

@@ -1,13 +1,13 @@
-// A store in a directory of one machine: members on it share the directory. Serves the demo, tests, and
+// Keeps the lock in a file, in a directory that the members on one machine share. Serves the demo, tests, and
 // programs that elect a leader among processes of one machine. Not for network file systems (flock and
 // inotify do not reach across them).
 //
 //   <dir>/lock.json       the document and its version, as one JSON object with a check over all of it
-//   <dir>/lock.tmp/       where new content is made, and what a killed writer left behind (the next one removes
-//                         it); apart, so that the members who watch <dir> are woken once a change
+//   <dir>/lock.tmp/       temporary files (the next writer removes those of a killed one); a subdirectory,
+//                         so that members that watch <dir> wake only once per change
 //
-// How: a change holds flock(2) on the directory itself (nothing to delete under a holder's feet; the kernel
-// frees it when a process dies), reads, compares, writes the new file, fsync, rename, fsync of the directory.
+// A change holds flock(2) on the directory itself (so there is no lock file to delete, and the kernel frees
+// it when a process dies), reads, compares, writes the new file, fsync, rename, fsync of the directory.
 // Everything is done relative to the locked directory, so a directory that was moved away and recreated
 // cannot mix up two generations. A version is 128 random bits per write, so it does not repeat after a
 // deletion. A file that was edited by hand gets another version (from its inode, time and content), so its
@@ -15,8 +15,8 @@
 //
 // Outcomes beyond store.h: Read of a damaged file is kUnreadable with a version that Update accepts. A full
 // disk, missing rights, a missing directory are kUnknown with the old content intact and a detail that says
-// so. A disk that hangs: every call returns at its deadline (BoundedWorker). Thread rules: thread-safe.
-// Processes: any number. Not to be used across fork(): open one in each process.
+// so. A disk that hangs: every call returns at its deadline (BoundedWorker). Safe for any number of threads
+// and processes. Not to be used across fork(): open one in each process.
 #ifndef MAINSTAY_LIB_LEASE_FILE_STORE_H_
 #define MAINSTAY_LIB_LEASE_FILE_STORE_H_
 
@@ -64,9 +64,10 @@ class FileStore : public Store {
                                       const std::string& if_version, MonoTime deadline, FileStoreOwn* own),
                   const Document& document, const std::string& if_version, MonoTime deadline);
   enum class Comparison : uint8_t { kSame, kChanged, kUnknown };
-  // Whether what is there is `seen`; not `first`: kChanged also for what would have to be read to know.
+  // Compares the stored version with `seen`. Unless `first`, returns kChanged instead of reading an unknown
+  // file.
   Comparison CompareStored(const std::string& seen, bool first);
-  // The inotify of the last WaitChange, or a new one. Making and unmaking one is dear in the kernel.
+  // The inotify descriptor of the last WaitChange, or a new one. Creating and closing one is expensive.
   UniqueFd TakeNotify();
   bool WaitWith(const UniqueFd& notify, const std::string& seen, MonoTime deadline);
   // Waits for a change of the file, the eventfd or `deadline`. True: interrupted.

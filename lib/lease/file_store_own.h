@@ -1,8 +1,9 @@
-// What a FileStore knows of its file without reading or parsing it again. Only for lib/lease/file_store.cc.
+// FileStore's cache of the lock file, which saves reading or parsing it again. Only for
+// lib/lease/file_store.cc.
 //
 // - By inode, time of writing and size (a rename changes none of them): for WaitChange, which need neither wake
 //   nor read for what this store wrote itself; never for a decision.
-// - By the text: whoever renews reads his own renewal again, and parsing it costs as much as writing it.
+// - By the text: a holder rereads its own renewal, and parsing it costs as much as writing it.
 //
 // Thread-safe.
 #ifndef MAINSTAY_LIB_LEASE_FILE_STORE_OWN_H_
@@ -45,7 +46,7 @@ class FileStoreOwn {
     read_ = Stamp::Of(st);
     version_ = version;
   }
-  std::optional<std::string> VersionOf(const struct stat& st) const {  // nothing: not what was read last
+  std::optional<std::string> VersionOf(const struct stat& st) const {  // nullopt: not the last file read
     std::lock_guard<std::mutex> lock(mutex_);
     if (read_ != Stamp::Of(st)) return std::nullopt;
     return version_;

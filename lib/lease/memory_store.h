@@ -1,7 +1,7 @@
-// A store in the memory of this process: for tests and simulations of several members in one process.
+// A lock store in the memory of this process: for tests and simulations of several members in one process.
 //
-// A MemoryCell is the shared object ("the API server"); each member has a MemoryStore of its own on it.
-// Thread rules: both are thread-safe.
+// A MemoryCell is the shared object ("the API server"); each member has a MemoryStore of its own on it. Both
+// are thread-safe.
 #ifndef MAINSTAY_LIB_LEASE_MEMORY_STORE_H_
 #define MAINSTAY_LIB_LEASE_MEMORY_STORE_H_
 
@@ -17,7 +17,7 @@ namespace mainstay::lease {
 
 class MemoryCell {
  public:
-  // For tests: what somebody else might do to the object, without any check.
+  // For tests: external changes to the object, without a version check.
   void Delete();
   void Overwrite(const Document& document);
 
@@ -29,7 +29,7 @@ class MemoryCell {
   std::condition_variable changed_;
   std::optional<Document> document_;
   std::string version_;
-  uint64_t last_version_ = 0;  // goes on after a deletion
+  uint64_t last_version_ = 0;  // keeps counting after a deletion
 };
 
 class MemoryStore : public Store {

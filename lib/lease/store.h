@@ -1,5 +1,5 @@
-// Where the lock lives: one document under a version, changed only by compare-and-swap. One conformance suite
-// (test/conformance) runs on every implementation.
+// The interface of the lock's stores (file, ConfigMap, Lease): one document under a version, changed only by
+// compare-and-swap. One conformance suite (test/conformance) runs on every implementation.
 //
 // Outcomes are exact, because safety rests on them (docs/ARCHITECTURE.md):
 //   kOk        it happened, `version` is the new one (Read: the current one)
@@ -8,8 +8,8 @@
 //   kUnknown   it may have happened, now or later: time-out, full disk, lost answer. Never success, never loss.
 // A version is opaque: compare for equality only. It never repeats, also not after a deletion.
 //
-// Thread rules: every method may be called from any thread,
-// blocks until `deadline` at the latest (BootClock).
+// Thread rules: every method may be called from any thread, blocks until `deadline` at the latest
+// (BootClock).
 #ifndef MAINSTAY_LIB_LEASE_STORE_H_
 #define MAINSTAY_LIB_LEASE_STORE_H_
 
@@ -29,7 +29,7 @@ struct StoreAnswer {
   StoreOutcome outcome = StoreOutcome::kUnknown;
   std::string version;
   Document document;   // Read and Await only
-  std::string detail;  // for people: what failed, on what, and what to do
+  std::string detail;  // what failed, on what, and what to do
 };
 
 class Store {
@@ -39,13 +39,12 @@ class Store {
   virtual StoreAnswer Create(const Document& document, MonoTime deadline) = 0;
   virtual StoreAnswer Update(const Document& document, const std::string& if_version, MonoTime deadline) = 0;
   // Blocks until the version differs from `seen` ("" = absent), Interrupt() is called, or `deadline`. True:
-  // look again. A hint only: may return true for nothing, may miss (callers read now and then); what this
-  // object writes itself during the wait may count as seen.
+  // read again. Only a hint: it may wake spuriously or miss a change, so callers also read periodically. This
+  // store's own writes during the wait may count as seen.
   virtual bool WaitChange(const std::string& seen, MonoTime deadline) = 0;
-  // WaitChange, and what is there now; nothing: no change until `deadline`, or interrupted. A store that
-  // learns the content along with the change (a watch) answers without asking for it, so whoever waits reads
-  // nothing; others read, which takes `read_timeout` at most. A hint like WaitChange: it may be old.
-  // kUnknown: look again later.
+  // WaitChange, then the current content; nullopt at `deadline` or on an interrupt. A store whose watch
+  // delivers the content answers without a read; others read, for at most `read_timeout`. Like WaitChange it
+  // is a hint and may be stale. kUnknown: try again later.
   virtual std::optional<StoreAnswer> Await(const std::string& seen, MonoTime deadline,
                                            Duration read_timeout) {
     if (!WaitChange(seen, deadline)) return std::nullopt;

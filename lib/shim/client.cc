@@ -82,7 +82,7 @@ absl::StatusOr<Frame> Client::Impl::Call(wire::Verb verb, const void* payload, s
   }
   MAINSTAY_RETURN_IF_ERROR(sent);
   Frame frame;
-  for (;;) {  // answers to requests given up on, and rests of a cancelled tool, may come first
+  for (;;) {  // answers to requests given up on, and output of a cancelled tool, may come first
     MAINSTAY_RETURN_IF_ERROR(Next(&connection, &frame, deadline));
     if (frame.header.verb == wire::Verb::kReply && frame.header.seq == mine) return frame;
   }
@@ -147,7 +147,7 @@ absl::StatusOr<Exited> Client::Stop(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const State state, GetState(deadline));
   if (!state.running()) return state.last_exit.value_or(Exited{});
   absl::Status status = Signal(SignalKind::kFast, state.starts, deadline);
-  // Gone in between is as good.
+  // It may have exited meanwhile, which is fine.
   if (!status.ok() && RefusalCode(status) != wire::Code::kNotRunning) return status;
   return WaitExit(state.starts, deadline);
 }
@@ -163,8 +163,8 @@ absl::Status Client::Kill(MonoTime deadline) {
   const wire::Kill kill{wire::kAnyStart, 0};
   absl::StatusOr<Frame> frame = impl_->Call(wire::Verb::kKill, &kill, sizeof kill, deadline);
   if (!frame.ok()) {
-    impl_->connection
-        .Close();  // the shim answers a kill late; a second one on the same connection would be refused
+    // The shim answers a kill late, and would refuse a second one on the same connection.
+    impl_->connection.Close();
     return frame.status();
   }
   return ToStatus(frame->header.code, "to kill");

@@ -1,4 +1,5 @@
-// How the agent talks to mainstay-shim, the process that starts, kills and fences the database (docs/SHIM.md).
+// How the agent talks to mainstay-shim, the process that starts, kills and fences the database
+// (docs/SHIM.md).
 //
 // Client     blocking calls, each with its own deadline: for the engine's worker.
 // FenceLink  non-blocking: for the agent's event loop, which extends the deadline and gets the shim's events.
@@ -14,14 +15,15 @@
 //   kCancelled          Cancel() was called
 //   kInternal           exec failed
 //
-// Users and files. The shim runs as root or as the database's user; the database and all tools run as
-// the database's user (--user). The agent must run as that same user (one machine: `postgres`;
-// Kubernetes: one runAsUser for both containers), so what it writes below the data directory's parent
-// (configuration, standby.signal, PGPASSFILE with mode 0600, Memory) is readable by the database, and
-// what initdb and pg_basebackup create (mode 0700) is writable for the agent. The data directory must
-// be a subdirectory of its volume (not the mount point), because it is swapped by rename:
+// Users and files. The shim runs as root or as the database's user; the database and all tools run as the
+// database's user (--user). The agent must run as that same user (one machine: `postgres`; Kubernetes: one
+// runAsUser for both containers), so what it writes below the data directory's parent (configuration,
+// standby.signal, PGPASSFILE with mode 0600, the persistent state) is readable by the database, and what
+// initdb and pg_basebackup create (mode 0700) is writable for the agent. The data directory must be a
+// subdirectory of its volume (not the mount point), because it is swapped by rename:
 //   <parent>/data                the data directory (--data-dir)
-//   <parent>/data.<suffix>       where clones are built ("data.new") and old ones are kept ("data.old-<unix seconds>")
+//   <parent>/data.<suffix>       where clones are built ("data.new") and old ones are kept
+//                                ("data.old-<unix seconds>")
 //   <parent>/...                 the agent's own files; every path in a tool's argument must be below <parent>
 #ifndef MAINSTAY_LIB_SHIM_CLIENT_H_
 #define MAINSTAY_LIB_SHIM_CLIENT_H_
@@ -72,14 +74,14 @@ struct Fenced {
   MonoTime killed_at;
   MonoTime empty_at;
 };
-// The shim holds this deadline now (the answer to Arm, also to other clients'
-// Arms). `until` in the distant past: there is no deadline any more, because
-// a standby was started (an Exited or Fenced ends it without this event).
+// The shim holds this deadline now (the answer to Arm, also to other clients' Arms). `until` in the distant
+// past: there is no deadline any more, because a standby was started (an Exited or Fenced ends it without
+// this event).
 struct Armed {
   MonoTime until;
   Epoch epoch = 0;
 };
-// The shim was told to end (container stop): at stop_at it asks for a fast shutdown, at kill_at it kills.
+// The shim received SIGTERM (container stop): at stop_at it asks for a fast shutdown, at kill_at it kills.
 struct Terminating {
   MonoTime stop_at;
   MonoTime kill_at;
@@ -117,8 +119,8 @@ struct ToolRequest {
   // "value"; short ones separate ("-D", "/x"). No passwords: use `passfile`.
   std::vector<std::string> args;
   std::string passfile;  // PGPASSFILE; below the data directory's parent (or a --path of the shim)
-  bool keep_running =
-      false;  // pg_rewind: a half-done rewind destroys the directory, so it may outlive the agent
+  // Lets the tool outlive the agent. For pg_rewind: an interrupted rewind destroys the directory.
+  bool keep_running = false;
 };
 struct ToolResult {
   ToolEnd end = ToolEnd::kExited;
@@ -130,8 +132,8 @@ struct ToolResult {
   std::string Describe() const;
 };
 inline constexpr size_t kMaxToolText = 256 * 1024;
-// Called with each piece of output while the tool runs (stream
-// 1 stdout, 2 stderr), e.g. for pg_basebackup's progress.
+// Called with each piece of output while the tool runs (stream 1 stdout, 2 stderr), e.g. for pg_basebackup's
+// progress.
 using OutputFn = std::function<void(int stream, absl::string_view text)>;
 
 // One thread at a time, except Cancel().
@@ -150,16 +152,17 @@ class Client {
   // Sets or extends the fence's deadline. Usually FenceLink does that; here for tests and tools.
   absl::Status Arm(MonoTime until, Epoch epoch, MonoTime deadline);
 
-  // Starts the database; returns the start counter once the
-  // program was executed (not: once it accepts connections).
+  // Starts the database; returns the start counter once the program was executed (not: once it accepts
+  // connections).
   //   kStandby   needs <data>/standby.signal
   //   kPrimary   needs an armed deadline of exactly `epoch`
-  //   kIsolated  writable, but listens nowhere; socket only in the shim's --private-socket-dir (default: the data's parent)
+  //   kIsolated  writable, but listens nowhere; socket only in the shim's --private-socket-dir
+  //              (default: the data's parent)
   // Refused while a database runs, or a tool that needs the data directory for itself.
   absl::StatusOr<uint32_t> Start(StartKind kind, Epoch epoch, MonoTime deadline);
 
-  // Signals the main process. `starts` from Start/GetState
-  // guards against hitting a newer database; nullopt: any.
+  // Signals the main process. `starts` from Start/GetState guards against hitting a newer database; nullopt:
+  // any.
   absl::Status Signal(SignalKind kind, std::optional<uint32_t> starts, MonoTime deadline);
 
   // Fast shutdown; waits until no process is left. Not gone at `deadline`: kDeadlineExceeded, nothing is
@@ -167,8 +170,8 @@ class Client {
   // (or starts = 0).
   absl::StatusOr<Exited> Stop(MonoTime deadline);
 
-  // The database gave up writing and goes on as a standby (the caller saw it): the deadline armed under
-  // `epoch` is over. kFailedPrecondition: an engine that cannot do that. kAborted: armed under another epoch.
+  // Removes the deadline armed under `epoch`, after the caller saw the database stop writing and continue as
+  // a replica. kFailedPrecondition: the engine cannot do that. kAborted: armed under another epoch.
   absl::Status Disarm(Epoch epoch, MonoTime deadline);
 
   // SIGKILL to everything (tools too), waits until nothing is left. OK when there was nothing.
@@ -179,20 +182,20 @@ class Client {
 
   // Runs one tool of the database's image and waits for it. The tool is ended at `deadline` or on Cancel()
   // (SIGTERM, a second later SIGKILL; the call may take 2.5 s past `deadline` to see that). A tool that
-  // failed is not an error of the call: look at the result. While a database's main process ends, every
-  // running tool is killed too (kKilledWithDatabase): try again.
+  // failed is not an error of the call: check the result. While a database's main process ends, every running
+  // tool is killed too (kKilledWithDatabase): try again.
   absl::StatusOr<ToolResult> RunTool(const ToolRequest& request, const OutputFn& on_output,
                                      MonoTime deadline);
 
-  // `new_dir` (absolute, <data>.<suffix>) becomes the data directory, atomically
-  // and fsynced; the old one, if any, is kept as <data>.old-<unix seconds>, whose
-  // path is returned ("" when there was none). Only while no database runs.
+  // `new_dir` (absolute, <data>.<suffix>) becomes the data directory, atomically and fsynced; the old one, if
+  // any, is kept as <data>.old-<unix seconds>, whose path is returned ("" when there was none). Only while no
+  // database runs.
   absl::StatusOr<std::string> SwapDataDir(const std::string& new_dir, MonoTime deadline);
   // Removes the tree `dir` (absolute, <data>.<suffix>, never <data> itself). OK when it is not there.
   absl::Status RemoveStale(const std::string& dir, MonoTime deadline);
 
-  // Any thread: the running call, and every later one until
-  // ClearCancel(), returns kCancelled (a tool is killed).
+  // Any thread: the running call, and every later one until ClearCancel(), returns kCancelled (a tool is
+  // killed).
   void Cancel();
   void ClearCancel();
 
@@ -217,9 +220,9 @@ struct Connected {
 struct Disconnected {
   std::string why;
 };  // the fence's state is unknown from here on; the shim still holds its deadline
-// After Disconnected, once: nobody listens at the socket any more, so the shim that was connected has ended.
-// Where it was PID 1 of its namespace (`namespaced`) the kernel ends every process of its database with it
-// (pid_namespaces(7)); told as the kernel begins to, a moment before the last one is gone.
+// Sent once after Disconnected, when the socket refuses connections: the shim has exited. If it was PID 1 of
+// its namespace (`namespaced`), the kernel kills all database processes with it (pid_namespaces(7)). The
+// event may arrive a moment before the last one is gone.
 struct Ended {
   bool namespaced = false;
 };

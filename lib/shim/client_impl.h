@@ -1,4 +1,4 @@
-// Client's inside, shared by client.cc and tool_call.cc.
+// The connection and request handling of the shim's Client, shared by client.cc and tool_call.cc.
 #ifndef MAINSTAY_LIB_SHIM_CLIENT_IMPL_H_
 #define MAINSTAY_LIB_SHIM_CLIENT_IMPL_H_
 

@@ -57,7 +57,7 @@ absl::Status Connection::Open(const std::string& path) {
     const bool full = errno == EAGAIN;
     const std::string why = strerror(errno);
     Close();
-    // Somebody holds the socket and takes nobody in: alive as far as anybody can tell, but standing still.
+    // The backlog is full: the shim seems alive but is stalled.
     if (full) return absl::DeadlineExceededError(absl::StrCat("shim: ", path, " takes no more connections"));
     return Broken("cannot connect to", absl::StrCat(path, ": ", why));
   }

@@ -1,4 +1,5 @@
-// One connection to the shim's socket; non-blocking. Internal to lib/shim: Client and FenceLink are what others use.
+// One connection to the shim's socket; non-blocking. Internal to lib/shim: Client and FenceLink are what
+// others use.
 #ifndef MAINSTAY_LIB_SHIM_CONNECTION_H_
 #define MAINSTAY_LIB_SHIM_CONNECTION_H_
 
@@ -29,11 +30,11 @@ class Connection {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // kUnavailable when nobody listens or the backlog is full: try again later.
+  // kUnavailable if no shim listens, kDeadlineExceeded if its backlog is full: try again later.
   absl::Status Open(const std::string& path);
   void Close();
   int fd() const { return fd_; }
-  // The last Open failed because nobody listens at the socket any more: whoever did has ended.
+  // The last Open failed with ECONNREFUSED: the shim that listened there has exited.
   bool refused() const { return refused_; }
 
   // kUnavailable: broken (the frame was not delivered), or the shim does not read.

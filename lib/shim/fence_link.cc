@@ -16,8 +16,7 @@ constexpr Duration kPollPause = std::chrono::milliseconds(20);
 constexpr int kMaxPolls = 10;
 constexpr int kFramesPerCall = 64;
 
-// What a sequence number was used for is in its low two
-// bits, so that an answer needs no table to be understood.
+// The low two bits of a sequence number encode the kind of request, so answers need no lookup table.
 enum Kind : uint32_t { kHelloSeq = 0, kSubscribeSeq = 1, kStateSeq = 2, kArmSeq = 3 };
 
 }  // namespace
@@ -29,7 +28,8 @@ class FenceLink::Impl {
   uint32_t Next(Kind kind) { return (++count << 2) | kind; }
   absl::Status SendState() { return connection.Send(wire::Verb::kState, Next(kStateSeq), nullptr, 0); }
 
-  // Connects when it is time to; says everything at once, as the shim answers in order.
+  // Connects if the next attempt is due. Sends all opening requests at once, because the shim answers in
+  // order.
   absl::Status TryConnect() {
     const MonoTime now = clock.Now();
     if (now < next_try) return absl::UnavailableError("shim: waiting before the next attempt to connect");
@@ -45,10 +45,10 @@ class FenceLink::Impl {
 
   void Lost(const absl::Status& why, std::vector<FenceEvent>* out) {
     connection.Close();
-    // Told once; nobody was told of a connection that never came to be.
+    // Report Disconnected once, and only after Connected.
     if (told) {
       out->push_back(Disconnected{std::string(why.message())});
-      next_try = MonoTime();  // at once: whether anybody still listens there tells much
+      next_try = MonoTime();  // retry at once, to learn whether the shim has exited
       lost_mode = mode;
       looks = kMaxPolls;
     }
@@ -126,7 +126,7 @@ class FenceLink::Impl {
   uint32_t count = 0;
   bool told = false;  // Connected was reported
   wire::Mode mode = wire::Mode::kSession;
-  int looks = 0;                        // more that may be taken in quick succession
+  int looks = 0;                        // fast reconnect attempts left
   std::optional<wire::Mode> lost_mode;  // of the shim that was lost and not heard of since
   MonoTime next_try;
 };

@@ -1,13 +1,13 @@
-// The agent's connection for the database's output (standard output and error), as bytes in their order.
+// Reads the database's log (standard output and error) from the shim, as an ordered byte stream.
 //
 //   LogLink link(socket);
 //   MAINSTAY_RETURN_IF_ERROR(link.Open(deadline));
 //   for (;;) { auto chunk = link.Next(deadline); ... }
 //
-// A connection of its own: one that is not read fills up, and the shim then drops what comes and counts it,
-// without touching the fence's connection or the database. Errors: kUnavailable (no shim, or the connection
-// broke), kFailedPrecondition (the database's log goes to a file: RefusalCode kNoLog), kDeadlineExceeded
-// (nothing came), kCancelled. Thread rules: one thread, except Cancel().
+// It is a separate connection: if it is not read, the shim drops and counts the output, without affecting the
+// fence's connection or the database. Errors: kUnavailable (no shim, or the connection broke),
+// kFailedPrecondition (the database's log goes to a file: RefusalCode kNoLog), kDeadlineExceeded (nothing
+// came), kCancelled. Thread rules: one thread, except Cancel().
 #ifndef MAINSTAY_LIB_SHIM_LOG_LINK_H_
 #define MAINSTAY_LIB_SHIM_LOG_LINK_H_
 
@@ -35,7 +35,7 @@ class LogLink {
   LogLink& operator=(const LogLink&) = delete;
 
   absl::Status Open(MonoTime deadline);
-  // The next bytes; MonoTime::Never() waits without ever waking up for nothing.
+  // The next bytes; MonoTime::Never() waits indefinitely.
   absl::StatusOr<LogBytes> Next(MonoTime deadline);
   void Close();
 

@@ -1,4 +1,4 @@
-// Client's tools: running one, reading its output, cancelling it.
+// Runs a database tool (pg_basebackup, pg_rewind, ...) through the shim, reads its output and cancels it.
 #include <sys/wait.h>
 
 #include <algorithm>
@@ -13,11 +13,11 @@
 namespace mainstay::shim {
 namespace {
 
-// The shim ends a tool at the call's deadline with SIGTERM
-// and kills it a second later; its report is waited for.
+// The shim ends a tool at the call's deadline with SIGTERM and kills it a second later; its report is waited
+// for.
 constexpr Duration kEndGrace = std::chrono::milliseconds(2500);
-constexpr Duration kWayPause =
-    std::chrono::milliseconds(20);  // until one that gives way is asked about again
+// Pause between requests while the shim cancels a tool that gives way.
+constexpr Duration kWayPause = std::chrono::milliseconds(20);
 
 void Append(std::string* text, absl::string_view more) {
   absl::StrAppend(text, more);

@@ -31,7 +31,7 @@ class Outline : public YAML::EventHandler {
   }
   void OnMapEnd() override {}
 
-  YAML::Mark begin, first;  // first: of what is in it
+  YAML::Mark begin, first;  // first: of the document's first node
   bool empty = true;
 
  private:
@@ -50,7 +50,7 @@ YAML::Node LoadOne(const std::string& text, int* more) {
   Outline outline;
   int line = -1, stopped = -1;
   while (parser.HandleNextDocument(outline)) {
-    // It stays where it is at a comma that belongs to nothing.
+    // The parser does not advance past a stray comma.
     const bool stray = outline.begin.pos == stopped;
     stopped = outline.begin.pos;
     if (outline.empty && !stray) continue;

@@ -1,4 +1,4 @@
-// The lock as an object of a Kubernetes API server, for clusters of pods.
+// Keeps the leader lock in a Kubernetes ConfigMap or Lease.
 //
 //   auto client = *kube::Client::Create(*kube::LoadConfig(""), {});
 //   auto store = *OpenKubeStore(client.get(), {.ns = "db", .name = "pg-mainstay"});
@@ -16,15 +16,15 @@
 //   1. A text in the ConfigMap has a key of its own, "state-<tag>-<random>", and is never changed after it
 //      was written. So (Lease version -> key -> text) is one document for ever.
 //   2. An update first adds its text under a new key, then PUTs the Lease, at if_version, naming the key.
-//      Only the PUT decides. Until it is done nobody looks at the new key; if it fails, the key is an orphan: no
-//      reader ever sees it.
+//      Only the PUT decides. Until it is done no reader uses the new key; if it fails, the key is an orphan
+//      that no reader ever sees.
 //   3. A text whose Lease was replaced is dead, and an orphan is dead, too, once the Lease was seen past the
 //      version that its PUT would have needed (the tag names that version; versions never repeat). Dead texts
 //      are removed by the next writer that has seen them *before* it saw the Lease: then the PUT that would
 //      name them can never succeed again. Should one be removed wrongly (only after the Lease was deleted and
 //      a late POST comes), the lock reads as damaged, which is never a permission.
 //   4. What differs only at its end (the check, with each renewal) is put into the Lease's own annotations
-//      ("<key> up to n bytes, then this tail"): a renewal is one PUT of the Lease, the ConfigMap rests.
+//      ("<key> up to n bytes, then this tail"): a renewal is one PUT of the Lease, the ConfigMap is untouched.
 //
 // A FOREIGN ELECTOR (client-go) on the same object: it sees our holder and our renewals (the bytes change)
 // and keeps away; what it writes itself does not fit our state's check, so it reads as a damaged record under
@@ -35,18 +35,18 @@
 // (leaseDurationSeconds = L + 1): that covers every profile, the fast one as well.
 // The other way round our candidates wait their own L, counted from the last change that was visible (equal
 // bytes make no new version), so a foreign elector must stop earlier: its RenewDeadline + RetryPeriod + 1 s
-// must be at most L (client-go's defaults, 10 s and 2 s, want L >= 13 s).
+// must be at most L (client-go's defaults, 10 s and 2 s, need L >= 13 s).
 //
 // VERSION: "<uid>/<resourceVersion>"; the uid makes it unique also after a deletion. Every write carries a
 // fresh annotation mainstay.io/write, since the API server gives equal content no new version.
-// COST: a renewal is one PUT and no GET. Whoever waits watches (one connection, nothing polled); a watch is
+// COST: a renewal is one PUT and no GET. A waiting member watches (one connection, nothing polled); a watch is
 // reopened when the server ends it. Annotations, labels and keys of others on the object stay as they were
 // last seen at that version.
 // RIGHTS (Role, resourceNames: [name] but for create): configmaps get, create, update, watch; Lease kind:
 // leases get, create, update, watch; configmaps get, create, patch. Never delete.
 //
 // Outcomes as lib/lease/store.h; 401, 403, 404 of the namespace, 422, 429, 5xx, time-outs are kUnknown with a
-// detail that names what is missing. Thread rules: thread-safe; the client must outlive the store.
+// detail that names what is missing. Thread-safe; the client must outlive the store.
 #ifndef MAINSTAY_LIB_LEASE_KUBE_KUBE_STORE_H_
 #define MAINSTAY_LIB_LEASE_KUBE_KUBE_STORE_H_
 
@@ -70,7 +70,7 @@ struct KubeStoreOptions {
   std::string name;  // "<cluster>-mainstay", a DNS subdomain
   // Put on objects that are made here.
   std::map<std::string, std::string> labels = {{"app.kubernetes.io/managed-by", "mainstay"}};
-  // What earlier versions put there: taken off with the next write, unless it has another value.
+  // Labels that earlier versions set. The next write removes each, unless its value was changed.
   std::map<std::string, std::string> former_labels = {};
 };
 

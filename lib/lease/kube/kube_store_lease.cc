@@ -13,7 +13,7 @@ namespace {
 
 constexpr int kReadTries = 4;    // the Lease moved on between its GET and the ConfigMap's
 constexpr size_t kMaxDead = 64;  // removed in one write
-constexpr Duration kVerifyPatience = std::chrono::milliseconds(300);  // the renewal is answered after it
+constexpr Duration kVerifyPatience = std::chrono::milliseconds(300);  // Verify delays the renewal's answer
 
 StoreAnswer Fine() { return {StoreOutcome::kOk, "", {}, ""}; }
 
@@ -162,7 +162,7 @@ std::string LeaseStore::Describe() const {
   return absl::StrCat("lease:", lock_.resource().ns, "/", lock_.resource().name);
 }
 
-// The document that this version of the Lease means. *key_is_gone: the ConfigMap has no such text.
+// Builds the document for this version of the Lease. Sets *key_is_gone if the ConfigMap lacks its state.
 StoreAnswer LeaseStore::Compose(const VersionedObject& held, MonoTime deadline, bool* key_is_gone) {
   StoreAnswer answer = Fine();
   answer.version = held.version;
@@ -193,8 +193,8 @@ StoreAnswer LeaseStore::Read(MonoTime deadline) {
     texts_.MarkDead(listed, held.version, GetRef(*held.object).key);
     bool key_is_gone = false;
     last = Compose(held, deadline, &key_is_gone);
-    // Replaced and removed between the two looks: then the
-    // Lease has moved on. Only if it has not, it is gone.
+    // The text may have been replaced and removed between the two reads. It is really gone only if the
+    // Lease's version has not changed.
     if (!key_is_gone || gone_at == held.version) return last;
     gone_at = held.version;
   }
@@ -256,8 +256,8 @@ StoreAnswer LeaseStore::Update(const Document& document, const std::string& if_v
   return answer;
 }
 
-// A text that somebody deleted or edited is rewritten with the next update. Beside the renewal: a failure
-// here is nothing.
+// Checks that the state text was not deleted or edited; if it was, the next update rewrites it. A failure
+// here does not affect the renewal.
 void LeaseStore::Verify(const StateRef& ref, MonoTime deadline) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -290,7 +290,7 @@ std::optional<StoreAnswer> LeaseStore::Await(const std::string& seen, MonoTime d
   bool key_is_gone = false;
   StoreAnswer answer = Compose(held, BootClock().Now() + read_timeout, &key_is_gone);
   if (!key_is_gone) return answer;
-  return Read(BootClock().Now() + read_timeout);  // it may be an old one: look
+  return Read(BootClock().Now() + read_timeout);  // the watch may be stale: read
 }
 
 }  // namespace mainstay::lease

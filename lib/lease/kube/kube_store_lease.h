@@ -1,4 +1,4 @@
-// The Lease kind of the kube store (lib/lease/kube/kube_store.h has the argument why it is safe).
+// Keeps the lock in a Kubernetes Lease and its state in a ConfigMap (kube_store.h explains why that is safe).
 //
 // Thread rules: thread-safe; one waiter at a time.
 #ifndef MAINSTAY_LIB_LEASE_KUBE_KUBE_STORE_LEASE_H_
@@ -31,17 +31,17 @@ class StateTexts {
   // The text under `key`: kOk with `text`, kNotFound (no such key), kUnknown. What was seen once is not asked
   // for again unless `fresh`.
   StoreAnswer Get(const std::string& key, bool fresh, MonoTime deadline, std::string* text);
-  // What is known of `key` without asking.
+  // The cached text of `key`, if any.
   std::optional<std::string> Cached(const std::string& key);
   // Adds `text` under `key` and removes what is dead. kOk or kUnknown (then the key is at most an orphan).
   StoreAnswer Add(const std::string& key, const std::string& text, MonoTime deadline);
   // Forgets what was seen of `key`: it is gone or was edited.
   void Forget(const std::string& key);
 
-  // It has labels of an earlier version, which go with the next Add.
+  // The ConfigMap has labels of an earlier version; the next Add removes them.
   bool HasFormerLabels();
 
-  // Keys that are there as far as known; take this BEFORE the Lease is asked for.
+  // The keys last seen in the ConfigMap. Call this BEFORE requesting the Lease.
   std::set<std::string> Listed();
   // The Lease, asked for after `listed` was taken, has this version and names `key`: all others of `listed`
   // that are not for this version are dead.
@@ -60,14 +60,14 @@ class StateTexts {
   bool has_former_labels_ = false;
   std::set<std::string> listed_;
   std::set<std::string> dead_;
-  // The last two texts: of the Lease that is, and of the one that is to be.
+  // The last two texts: those of the current and of the next Lease.
   std::map<std::string, std::string> texts_;
   std::string current_;
 };
 
 class LeaseStore : public Store {
  public:
-  // How often a holder looks whether its state's text is still there.
+  // How often a holder checks that its state's text is still there.
   static constexpr Duration kVerifyEvery = std::chrono::seconds(30);
 
   LeaseStore(kube::Client* client, const KubeStoreOptions& options);
@@ -82,7 +82,7 @@ class LeaseStore : public Store {
 
  private:
   StoreAnswer Compose(const VersionedObject& held, MonoTime deadline, bool* key_is_gone);
-  // Where `document`'s state is or is now put. kOk or kUnknown.
+  // Sets `ref` to the location of `document`'s state, storing it first if needed. kOk or kUnknown.
   StoreAnswer Place(const Document& document, const StateRef* now, const std::string& for_version,
                     MonoTime deadline, StateRef* ref);
   void Verify(const StateRef& ref, MonoTime deadline);

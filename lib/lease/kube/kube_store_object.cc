@@ -29,7 +29,7 @@ VersionedObject ToVersioned(Json object) {
   return held;
 }
 
-// Not all in the same second when a server comes back.
+// Spreads reconnects when the API server comes back.
 Duration Jittered(Duration d) {
   return d / 2 + Duration(static_cast<int64_t>(RandomUint64() % static_cast<uint64_t>(d.count())));
 }
@@ -92,7 +92,7 @@ StoreAnswer LockObject::Post(const Json& object, MonoTime deadline, VersionedObj
 StoreAnswer LockObject::Put(const std::string& if_version, const Change& change, MonoTime deadline,
                             VersionedObject* held) {
   VersionedObject base = Cached(if_version);
-  if (base.object == nullptr) {  // not ours and not watched: only now and then, after a restart
+  if (base.object == nullptr) {  // not cached; rare, for example after a restart
     StoreAnswer now = Get(deadline, &base);
     if (now.outcome != StoreOutcome::kOk) return now;
     if (now.version != if_version) {
@@ -108,7 +108,7 @@ StoreAnswer LockObject::Put(const std::string& if_version, const Change& change,
   kube::Result r = client_->Replace(resource_, next, CallUntil(deadline));
   if (!r.ok()) {
     StoreAnswer answer = ToAnswer(r.error);
-    // Said of this object itself it is a conflict. Otherwise (its uid, a quota) it takes another look.
+    // Only "the object has been modified" is a certain conflict. Another 409 (uid, quota) needs a read.
     const bool plain = r.error.details_kind == resource_.plural &&
                        absl::StrContains(r.error.message, "the object has been modified");
     if (answer.outcome == StoreOutcome::kConflict && !plain)
@@ -121,7 +121,8 @@ StoreAnswer LockObject::Put(const std::string& if_version, const Change& change,
   return {StoreOutcome::kOk, held->version, {}, ""};
 }
 
-// A PUT with a uid is answered 409 also when nothing is there, or when a quota was in the way: look.
+// A PUT with a uid is answered 409 also when nothing is there, or when a quota was in the way, so read the
+// object.
 StoreAnswer LockObject::AfterConflict(const std::string& if_version, const std::string& said,
                                       MonoTime deadline) {
   VersionedObject held;
@@ -160,7 +161,7 @@ void LockObject::DropWatch(const std::string& why) {
     const std::lock_guard<std::mutex> lock(mutex_);
     watch_.reset();
   }
-  if (why.empty()) {  // in good order: at once
+  if (why.empty()) {  // a normal end: reopen at once
     failures_ = 0;
     next_open_ = BootClock().Now() + std::chrono::milliseconds(20);
     return;
@@ -180,8 +181,8 @@ void LockObject::OpenWatch(MonoTime deadline) {
   // "0": what is there now comes first, out of the server's cache, then every change. It may be old, but a
   // watch is a hint only; asked for consistently (no version) it would cost a quorum read.
   options.resource_version = "0";
-  // It never resumes, so bookmarks are useless; with them Kubernetes 1.34 makes a "watch
-  // list" of it, which it refuses on an etcd before 3.4.25.
+  // It never resumes, so bookmarks are useless; with them Kubernetes 1.34 makes a "watch list" of it, which
+  // it refuses on an etcd before 3.4.25.
   options.bookmarks = false;
   // Not all watches of a cluster end together.
   options.timeout = std::chrono::seconds(240 + RandomUint64() % 120);

@@ -1,7 +1,8 @@
-// One object of the API server under compare-and-swap: what both kinds of the kube store stand on.
+// Reads, watches and updates (by compare-and-swap) the lock's Kubernetes object, for both ConfigMap and
+// Lease.
 //
-// It keeps the object as last answered and as last watched, so that an update is one PUT of everything that
-// others put there, too. Thread rules: thread-safe; one waiter at a time.
+// It caches the object from the last response and the last watch event, so an update is a single PUT that
+// preserves other writers' fields. Thread-safe; one waiter at a time.
 #ifndef MAINSTAY_LIB_LEASE_KUBE_KUBE_STORE_OBJECT_H_
 #define MAINSTAY_LIB_LEASE_KUBE_KUBE_STORE_OBJECT_H_
 
@@ -16,7 +17,7 @@
 
 namespace mainstay::lease {
 
-// An object and its version; none: it is not there.
+// An object and its version; a null object does not exist.
 struct VersionedObject {
   std::string version;
   std::shared_ptr<const Json> object;
@@ -61,14 +62,14 @@ class LockObject {
   kube::Client* const client_;
   const kube::Resource resource_;
 
-  std::mutex mutex_;  // of everything below but the waiter's own
+  std::mutex mutex_;  // guards the fields below, except the waiter's
   std::condition_variable wake_;
   VersionedObject answered_;  // by the last answer
   VersionedObject watched_;   // by the last event of the watch
   bool interrupted_ = false;
   std::shared_ptr<kube::Watch> watch_;
 
-  // The waiter's own.
+  // Used only by the thread in Await().
   std::mutex waiter_;
   enum class Presence : uint8_t { kNothing, kPresent, kAbsent } presence_ = Presence::kNothing;
   MonoTime opened_at_;

@@ -33,7 +33,7 @@ std::string SpecSum(const Json& lease) {
   return std::string(absl::StrCat(absl::Hex(Fnv1a64(all), absl::kZeroPad16)));
 }
 
-// Whole seconds in the annotation, microseconds in the Lease. Nothing when it is no time.
+// Whole seconds in the annotation, microseconds in the Lease. nullopt if it is not a time.
 std::optional<std::string> MicroOf(const JsonView& leader, const char* key) {
   const absl::StatusOr<std::string> text = leader.StringOr(key, 64, "");
   if (!text.ok()) return std::nullopt;

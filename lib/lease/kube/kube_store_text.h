@@ -1,7 +1,8 @@
-// Documents into Kubernetes objects and back, without a network: the bytes that others read, too.
+// Converts the lock's document to and from the annotations and fields of a ConfigMap or Lease, in a form that
+// client-go can read. No network access.
 //
-// When to use it: inside the kube stores; apart so that tests and fuzzers reach it. Never fails: what is
-// missing in an object is an empty text, which the core's Decode judges.
+// Internal to the kube stores; a separate file so that tests and fuzzers can reach it. Never fails: a missing
+// field becomes an empty string, which election::Decode then judges.
 #ifndef MAINSTAY_LIB_LEASE_KUBE_KUBE_STORE_TEXT_H_
 #define MAINSTAY_LIB_LEASE_KUBE_KUBE_STORE_TEXT_H_
 
@@ -40,10 +41,10 @@ void PutIntoConfigMap(const Document& document, Json* config_map);
 Document FromConfigMap(const Json& config_map);
 
 // ---- Lease kind ----
-// Spec and annotations but for the state. `unix_us`: now, for renewTime.
+// Writes the spec and all annotations except the state's. `unix_us`: now, for renewTime.
 void PutIntoLease(const Document& document, int64_t unix_us, Json* lease);
-// leader and renewal. When a foreign elector wrote the spec,
-// leader is what the spec says, in client-go's annotation form.
+// Reads leader and renewal. If a foreign elector wrote the spec, leader is the spec in client-go's annotation
+// form.
 Document FromLease(const Json& lease);
 
 // Where the state is: `bytes` of the text under `key` in the ConfigMap ("" = none of it), then `tail`.
@@ -57,7 +58,7 @@ struct StateRef {
 inline constexpr size_t kMaxTail = 160;
 void PutRef(const StateRef& ref, Json* lease);
 StateRef GetRef(const Json& lease);
-// `state` as a beginning of `base` and a tail. False: the tail would be longer than kMaxTail.
+// Encodes `state` as a prefix of `base` and a tail. False: the tail would be longer than kMaxTail.
 bool Express(absl::string_view state, const std::string& key, absl::string_view base, StateRef* out);
 // The state that `ref` means; false when `base` is shorter than it should be.
 bool Join(const StateRef& ref, absl::string_view base, std::string* state);

@@ -1,4 +1,5 @@
-// The frames between mainstay-shim and its clients (the agent): what is sent over the unix SOCK_SEQPACKET socket.
+// The frames between mainstay-shim and its clients (the agent): what is sent over the unix SOCK_SEQPACKET
+// socket.
 //
 // One packet is one frame: a Header and at most kMaxPayload bytes. All numbers are in the machine's own byte
 // order (both ends share a kernel); times are CLOCK_BOOTTIME nanoseconds. A request carries a sequence number
@@ -16,8 +17,8 @@
 namespace mainstay::shim::wire {
 
 inline constexpr uint32_t kMagic = 0x3148534dU;  // "MSH1"
-inline constexpr uint8_t kProtocol =
-    1;  // both ends must have the same; the shim's answer to kHello tells its own
+// Both ends must use the same version; the shim's answer to kHello reports its own.
+inline constexpr uint8_t kProtocol = 1;
 inline constexpr size_t kMaxPayload = 8192;
 
 enum class Verb : uint8_t {
@@ -33,7 +34,7 @@ enum class Verb : uint8_t {
   kCancelTool = 8,  // CancelTool
   kSubscribe = 9,   // no payload: from now on push events
   kReadLog = 10,    // no payload: from now on push the database's output, to this client alone
-  kDisarm = 11,     // Disarm: the database writes no more but goes on; only for engines that can
+  kDisarm = 11,     // Disarm: the database keeps running but no longer writes (Redis only)
   // Answers and events.
   kReply = 128,
   kArmed = 129,        // event: ArmedEvent
@@ -48,16 +49,16 @@ enum class Verb : uint8_t {
 // Why a request was refused. Every value has its sentence in ToString.
 enum class Code : uint32_t {
   kOk = 0,
-  kVersion = 1,     // other protocol version
-  kShorter = 2,     // a deadline may only be extended
-  kEpoch = 3,       // the epoch is lower than one seen before
-  kLate = 4,        // the deadline is in the past already
-  kClock = 5,       // the sender's clock or units do not fit: sent in the future, until - sent != remaining,
-                    // beyond the horizon
-  kFencing = 6,     // the deadline passed; everything is being killed
-  kRunning = 7,     // refused while database processes exist
-  kNotRunning = 8,  // there is no database process
-  kNotArmed = 9,    // starting as a primary needs an armed deadline of the same epoch
+  kVersion = 1,  // other protocol version
+  kShorter = 2,  // a deadline may only be extended
+  kEpoch = 3,    // the epoch is lower than one seen before
+  kLate = 4,     // the deadline is in the past already
+  // the sender's clock or units do not fit: sent in the future, until - sent != remaining, beyond the horizon
+  kClock = 5,
+  kFencing = 6,           // the deadline passed; everything is being killed
+  kRunning = 7,           // refused while database processes exist
+  kNotRunning = 8,        // there is no database process
+  kNotArmed = 9,          // starting as a primary needs an armed deadline of the same epoch
   kNoStandbySignal = 10,  // starting as a standby needs standby.signal in the data directory
   kBusy = 11,             // another tool runs
   kNotAllowed = 12,       // tool, option or path not on the allow-list; detail = index of the argument
@@ -66,7 +67,7 @@ enum class Code : uint32_t {
   kTerminating = 15,      // the shim is ending
   kNoTool = 16,           // that tool does not run
   kNoLog = 17,            // the database writes its log to a file (--log)
-  kGivesWay = 18,         // a tool that can wait was told to end: ask again in a moment
+  kGivesWay = 18,         // a lower-priority tool is being cancelled: retry in a moment
 };
 
 inline const char* ToString(Code c) {
@@ -128,14 +129,14 @@ struct Hello {
   uint32_t pad;
 };
 struct Welcome {
-  uint64_t nonce;    // drawn when the shim started: another nonce is
-                     // another shim (and no database of the old one lives)
+  // drawn when the shim started: another nonce is another shim (and no database of the old one lives)
+  uint64_t nonce;
   uint32_t version;  // the shim's protocol version
   uint32_t starts;   // how often it started the database
 };
 
-// A deadline: at `until` everything is killed. The three times
-// are redundant on purpose: units and clocks are checked.
+// A deadline: at `until` everything is killed. The three times are redundant on purpose: units and clocks are
+// checked.
 struct Arm {
   int64_t until;  // CLOCK_BOOTTIME ns
   int64_t epoch;
@@ -143,19 +144,19 @@ struct Arm {
   int64_t remaining;  // until - sent, in ns
 };
 
-// The agent saw the database give up writing (Redis: a replica of nobody): the deadline that was to end that
-// is over. Refused (kEpoch) unless `epoch` is the one that was armed, so that a late request of an earlier
-// term cannot take away the next one's fence.
+// Removes the deadline after the agent saw the database stop writing (Redis: a replica without a primary).
+// Refused (kEpoch) unless `epoch` is the armed one, so that a late request of an earlier term cannot remove
+// the next term's fence.
 struct Disarm {
   int64_t epoch;
 };
 
 enum class StartKind : uint32_t {
   kStandby = 1,  // needs standby.signal; clears a deadline left over while nothing ran
-  kPrimary =
-      2,  // needs an armed deadline with the same epoch: a former primary opened again under its own lease
-  kIsolated = 3,  // writable but unreachable (listen_addresses = '',
-                  // private socket directory): to set up a new cluster
+  // Needs an armed deadline of the same epoch: a former primary is reopened under its own lease.
+  kPrimary = 2,
+  // writable but unreachable (listen_addresses = '', private socket directory): to set up a new cluster
+  kIsolated = 3,
 };
 struct Start {
   StartKind kind;
@@ -199,17 +200,17 @@ enum class Tool : uint8_t {
   kRecover = 20,  // postgres --single -D <data>.<suffix>: recovers data beside the database
   // Directory work by the shim itself, as the database's user, in a process of its own (a hung disk never
   // blocks the shim).
-  kSwapData = 32,     // args: NEW: <data> and NEW change places atomically,
-                      // then the old one becomes <data>.old-<unix seconds>
+  // args: NEW: <data> and NEW change places atomically, then the old one becomes <data>.old-<unix seconds>
+  kSwapData = 32,
   kRemoveStale = 33,  // args: DIR: remove the tree DIR, a sibling of the data directory named <data>.<suffix>
 };
 enum ToolFlags : uint8_t {
-  kKeepRunning =
-      1,  // goes on when the client disconnects (its end stays visible in State); otherwise it is killed then
+  // The tool survives its client's disconnect, and State shows how it ended. Otherwise it is killed.
+  kKeepRunning = 1,
 };
 inline constexpr size_t kMaxToolArgs = 48;
-// Followed by `argc` + 1 strings, each ended by a NUL: the
-// path for PGPASSFILE ("" = none), then the arguments.
+// Followed by `argc` + 1 strings, each ended by a NUL: the path for PGPASSFILE ("" = none), then the
+// arguments.
 struct RunTool {
   Tool tool;
   uint8_t flags;
@@ -257,18 +258,18 @@ enum LogStream : uint32_t {
 inline constexpr size_t kMaxLogChunk = kMaxPayload - sizeof(LogChunk);
 
 enum class Cause : uint32_t {
-  kUnasked = 0,  // nobody asked: a crash (or a stop by hand)
+  kUnasked = 0,  // not requested: a crash, or a manual stop
   kSignal = 1,   // after kFast or kImmediate
   kKill = 2,     // after kKill
   kFence = 3,    // the deadline
-  kTerm = 4,     // the shim was told to end
+  kTerm = 4,     // the shim itself is terminating
 };
 struct ArmedEvent {
   int64_t until;
   int64_t epoch;
 };
-// Pushed when the main process ended and no process at all is
-// left: from then on nothing of it can acknowledge anything.
+// Pushed when the main process ended and no process at all is left: from then on nothing of it can
+// acknowledge anything.
 struct ExitedEvent {
   uint32_t starts;
   Cause cause;
@@ -338,8 +339,8 @@ inline Header MakeHeader(Verb verb, uint32_t seq, size_t length, Code code = Cod
   return Header{kMagic, kProtocol, verb, static_cast<uint16_t>(length), seq, code};
 }
 
-// Checks a packet of `size` bytes. Returns false (and the
-// connection must be closed) unless it is one whole frame.
+// Checks a packet of `size` bytes. Returns false (and the connection must be closed) unless it is one whole
+// frame.
 inline bool ParseHeader(const void* data, size_t size, Header* out) {
   if (size < sizeof(Header) || size > sizeof(Header) + kMaxPayload) return false;
   memcpy(out, data, sizeof(Header));
