@@ -111,13 +111,15 @@ int SwapData(const PathRules& rules, const char* new_dir) {
       // From here on `data` is the new one; `new_dir` holds the old one until it has its lasting name.
       if (!SyncDirectory(rules.parent)) return Fail("cannot fsync: ", rules.parent);
       if (Rename(new_dir, old_dir, RENAME_NOREPLACE) != 0)
-        return Fail("swapped, but cannot name the old one: ", old_dir);
+        return Fail("swapped, but cannot rename the old data directory to: ", old_dir);
     } else if (errno == EINVAL || errno == ENOSYS) {  // a file system without exchange (NFS)
       if (rename(data, old_dir) != 0)
         return Fail("cannot put the old data directory aside (is it a mount point?): ", data);
       if (rename(new_dir, data) != 0) {
         Fail("cannot rename to the data directory, putting the old one back: ", new_dir);
-        return rename(old_dir, data) == 0 ? 1 : Fail("and that failed too: ", old_dir);
+        return rename(old_dir, data) == 0
+                   ? 1
+                   : Fail("cannot put the old data directory back; rename it by hand: ", old_dir);
       }
     } else {
       return Fail("cannot exchange with the data directory (is it a mount point?): ", new_dir);

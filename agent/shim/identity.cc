@@ -117,7 +117,7 @@ void FindIdentity(Options* o) {
     char text[20] = {};
     if (colon - o->user < 19) memcpy(text, o->user, static_cast<size_t>(colon - o->user));
     if (!ParseNumber(text, 1, 4294967293, &uid) || !ParseNumber(colon + 1, 0, 4294967293, &gid))
-      Die("--user: NAME or UID:GID, not ", o->user);
+      Die("--user: expected NAME or UID:GID, not ", o->user);
     o->uid = static_cast<uid_t>(uid);
     o->gid = static_cast<gid_t>(gid);
   } else if (!FindUser(o, true, 0)) {

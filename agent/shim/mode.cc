@@ -95,7 +95,7 @@ Mode EnterMode(WantedMode wanted) {
     return Mode::kNamespace;
   }
   if (wanted == WantedMode::kNamespace)
-    Die("cannot make a PID namespace: needs root or user namespaces; --mode=session is the weaker way");
+    Die("cannot make a PID namespace: needs root or user namespaces; or use the less safe --mode=session");
   if (wanted == WantedMode::kAuto)
     Complain("cannot create a PID namespace: falling back to --mode=session (kills by walking /proc)");
   if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) Die("PR_SET_CHILD_SUBREAPER failed");

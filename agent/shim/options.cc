@@ -67,7 +67,7 @@ WantedMode ParseMode(const char* v) {
   if (strcmp(v, "container") == 0) return WantedMode::kContainer;
   if (strcmp(v, "namespace") == 0) return WantedMode::kNamespace;
   if (strcmp(v, "session") == 0) return WantedMode::kSession;
-  Die("--mode: auto, container, namespace or session, not ", v);
+  Die("--mode: expected auto, container, namespace or session, not ", v);
 }
 
 // One option without its dashes. False: unknown.
@@ -95,12 +95,12 @@ bool Apply(const char* name, const char* value, Options* o, Raw* raw) {
   if (strcmp(name, "horizon") == 0) return o->horizon = Number(name, value, 1, 86400) * kSecond, true;
   if (strcmp(name, "set") == 0) {
     if (strchr(value, '=') == nullptr || o->set_count == kMaxSets)
-      Die("--set: NAME=VALUE, at most 16 times: ", value);
+      Die("--set: expected NAME=VALUE, at most 16 times: ", value);
     return o->sets[o->set_count++] = value, true;
   }
   if (strcmp(name, "path") == 0) {
     if (value[0] != '/' || o->paths.extra_count == kMaxPaths)
-      Die("--path: an absolute directory, at most 8 times: ", value);
+      Die("--path: expected an absolute directory, at most 8 times: ", value);
     return o->paths.extra[o->paths.extra_count++] = value, true;
   }
   if (strcmp(name, "allow-uid") == 0) {
@@ -195,7 +195,7 @@ void ReadOptions(int argc, char** argv, char** environ_in, Options* o) {
     o->engine = Engine::kRabbitmq;
     o->server = "rabbitmq-server";
   } else if (strcmp(raw.engine, "postgresql") != 0) {
-    Die("--engine: postgresql, redis, valkey or rabbitmq, not ", raw.engine);
+    Die("--engine: expected postgresql, redis, valkey or rabbitmq, not ", raw.engine);
   }
   CheckDirectories(o);
   FindIdentity(o);

@@ -32,7 +32,7 @@ void PrepareDirectory(const Options& o) {
     Die("--socket: its directory cannot be made or is not one: ", dir);
   if ((st.st_mode & 077) != 0) Die("--socket: others can enter its directory; it must have mode 0700: ", dir);
   if (st.st_uid != geteuid() && st.st_uid != o.uid)
-    Die("--socket: its directory belongs to somebody else: ", dir);
+    Die("--socket: its directory must belong to the shim's or the database's user: ", dir);
 }
 
 bool Served(const sockaddr& address, socklen_t size) {

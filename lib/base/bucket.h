@@ -3,8 +3,8 @@
 //   Bucket b{.rate = 20, .burst = 40};
 //   if (b.Left(now) >= 1) b.Pay(1, now);
 //
-// Paying more than is left creates a debt of at most one burst, so no caller waits longer than 2 * burst /
-// rate. A new bucket is full.
+// Paying more than is left creates a debt of at most one burst, so no caller waits longer than
+// 2 * burst / rate. A new bucket is full.
 #ifndef MAINSTAY_LIB_BASE_BUCKET_H_
 #define MAINSTAY_LIB_BASE_BUCKET_H_
 

@@ -102,8 +102,8 @@ absl::StatusOr<UniqueFd> OpenTemp(const std::string& stem, mode_t mode, std::str
     struct stat st {};
     if (fstat(fd.get(), &st) == 0 && st.st_nlink > 0) return fd;
   }
-  return absl::AbortedError(
-      absl::StrCat("creating ", stem, "*.tmp: removed by others each time; look what deletes files there"));
+  return absl::AbortedError(absl::StrCat(
+      "creating ", stem, "*.tmp: another process keeps deleting it; find and stop that process"));
 }
 
 // Creates, fills and syncs the temporary file; on failure it is gone again.
@@ -146,7 +146,7 @@ absl::StatusOr<std::string> ReadFile(const std::string& path, size_t max_bytes) 
 
 absl::StatusOr<std::string> ReadFd(int fd, const std::string& path, size_t max_bytes) {
   struct stat st {};
-  if (fstat(fd, &st) != 0) return ErrnoStatus(errno, "looking at", path);
+  if (fstat(fd, &st) != 0) return ErrnoStatus(errno, "reading the attributes of", path);
   if (S_ISDIR(st.st_mode)) return ErrnoStatus(EISDIR, "reading", path);
   if (!S_ISREG(st.st_mode)) {
     return absl::FailedPreconditionError(
@@ -263,7 +263,7 @@ absl::StatusOr<FileLock> FileLock::AcquireWith(const std::string& path, MonoTime
   Duration pause = std::chrono::microseconds(200);
   for (;;) {
     UniqueFd fd(open(path.c_str(), flags, mode));
-    if (!fd.valid()) return ErrnoStatus(errno, "opening for a lock", path);
+    if (!fd.valid()) return ErrnoStatus(errno, "opening the lock", path);
     // flock has no time-out, so it is polled; the same descriptor is used as long as it is the file at
     // `path`.
     for (;;) {
@@ -284,7 +284,7 @@ absl::StatusOr<FileLock> FileLock::AcquireWith(const std::string& path, MonoTime
     }
     if (BootClock().Now() + pause >= deadline) {
       return absl::DeadlineExceededError(absl::StrCat(
-          "locking ", path, ": held by another process until the deadline; see who: fuser ", path));
+          "locking ", path, ": held by another process until the deadline; find it with: fuser ", path));
     }
   }
 }

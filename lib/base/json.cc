@@ -101,11 +101,11 @@ bool JsonView::Has(absl::string_view key) const { return Find(key) != nullptr; }
 
 absl::Status JsonView::Wrong(absl::string_view key, absl::string_view want) const {
   if (!value_->is_object()) {
-    return absl::InvalidArgumentError(absl::StrCat(path_, ": want an object, got ", Show(*value_)));
+    return absl::InvalidArgumentError(absl::StrCat(path_, ": expected an object, got ", Show(*value_)));
   }
   const Json* v = Find(key);
   return absl::InvalidArgumentError(
-      absl::StrCat(PathOf(key), ": want ", want, ", got ", v == nullptr ? "nothing" : Show(*v)));
+      absl::StrCat(PathOf(key), ": expected ", want, ", got ", v == nullptr ? "nothing" : Show(*v)));
 }
 
 absl::StatusOr<std::string> JsonView::String(absl::string_view key, size_t max_bytes) const {
@@ -171,8 +171,8 @@ absl::StatusOr<std::vector<std::string>> JsonView::Strings(absl::string_view key
   out.reserve(items->size());
   for (const JsonView& item : *items) {
     if (!item.json().is_string() || item.json().get_ref<const std::string&>().size() > max_bytes) {
-      return absl::InvalidArgumentError(absl::StrCat(item.path(), ": want a string of at most ", max_bytes,
-                                                     " bytes, got ", Show(item.json())));
+      return absl::InvalidArgumentError(absl::StrCat(item.path(), ": expected a string of at most ",
+                                                     max_bytes, " bytes, got ", Show(item.json())));
     }
     out.push_back(item.json().get<std::string>());
   }

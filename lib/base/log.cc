@@ -193,7 +193,8 @@ void Log(LogLevel level, absl::string_view component, absl::string_view message,
   if (const uint64_t lost = g_dropped.exchange(0, std::memory_order_relaxed); lost > 0) {
     // If this one is dropped too, the count is kept by adding it back below.
     const uint64_t before = g_dropped.load(std::memory_order_relaxed);
-    WriteLine(MakeLine(LogLevel::kWarn, "log", "lines were lost, stderr was not read", {{"lines", lost}}));
+    WriteLine(MakeLine(LogLevel::kWarn, "log", "log lines were dropped; check the reader of stderr",
+                       {{"lines", lost}}));
     if (g_dropped.load(std::memory_order_relaxed) > before)
       g_dropped.fetch_add(lost - 1, std::memory_order_relaxed);
   }

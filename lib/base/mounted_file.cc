@@ -40,7 +40,7 @@ absl::StatusOr<std::string> ReadSecret(const std::string& path, size_t max_bytes
   const UniqueFd fd = Open(path);
   if (!fd.valid()) return ErrnoStatus(errno, "opening the password file", path);
   struct stat st {};
-  if (fstat(fd.get(), &st) != 0) return ErrnoStatus(errno, "looking at", path);
+  if (fstat(fd.get(), &st) != 0) return ErrnoStatus(errno, "reading the attributes of", path);
   const mode_t others = group_of_root && st.st_uid == 0 ? 037 : 077;
   if ((st.st_mode & others) != 0)
     return absl::FailedPreconditionError(

@@ -2,9 +2,9 @@
 // signals, and one delivered here would interrupt a disk or database call. Use it for every thread outside
 // tests.
 //
-//   BoundedThread thread("store", [shared] { shared->Run(); });   // may outlive its owner
+//   BoundedThread thread("store", [shared] { shared->Run(); });  // may outlive its owner: share its state
 //   ... ask it to stop; then
-//   thread.Join(std::chrono::seconds(1));                         // detaches it if it hangs
+//   thread.Join(std::chrono::seconds(1));                        // detaches it if it hangs
 #ifndef MAINSTAY_LIB_BASE_THREAD_H_
 #define MAINSTAY_LIB_BASE_THREAD_H_
 

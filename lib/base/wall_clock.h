@@ -19,9 +19,9 @@ int64_t UnixMillis();  // now
 std::string FormatUtcSeconds(int64_t unix_ms);
 // "2026-11-24T06:18:21.123Z"
 std::string FormatUtcMillis(int64_t unix_ms);
-// Parses both formats, and those of operators and PostgreSQL: "2026-11-24 06:18:21.123456+01", "2026-11-24
-// 06:18 UTC". Fractions have 1 to 9 digits and are truncated to milliseconds. Returns nullopt without a time
-// zone, or for a date that does not exist.
+// Parses both formats, and those of operators and PostgreSQL: "2026-11-24 06:18:21.123456+01",
+// "2026-11-24 06:18 UTC". Fractions have 1 to 9 digits and are truncated to milliseconds. Returns nullopt
+// without a time zone, or for a date that does not exist.
 std::optional<int64_t> ParseUtc(absl::string_view text);
 
 }  // namespace mainstay

@@ -34,7 +34,7 @@ struct UpdateLock {
 // An EngineRequest that arrives while another is running supersedes it: the driver cancels the running one
 // and its late answer is ignored by id.
 
-// Tell the shim to kill every database process at `until` unless extended. Answered by FenceArmed.
+// Asks the shim to kill every database process at `until` unless extended. Answered by FenceArmed.
 struct ArmFence {
   MonoTime until;
   Epoch epoch = 0;

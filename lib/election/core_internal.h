@@ -126,7 +126,7 @@ Record AcquiredRecord(const Context& c);
 bool DurabilityRecorded(const State& s);
 bool Dead(const State& s);        // the local database is known to be down
 bool MayWrite(const Context& c);  // a write to the lock is allowed now (R2)
-bool Proven(const Context& c);    // the local database passed a recent probe
+bool Proven(const Context& c);    // a primary passed a recent probe; true in other phases and while paused
 // Kills the database, then releases the lock. `why` is the answer to a pending restore in place.
 void GiveUp(Context& c, const std::string& why);
 

@@ -278,7 +278,7 @@ absl::Status CheckLeader(const JsonView& leader, const Record& record) {
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t duration, leader.Int("leaseDurationSeconds", 1, INT64_MAX));
   // Versions before 0.2 wrote it without the extra second.
   if (duration != seconds && duration != LeaseSeconds(LeaseMs(record)))
-    return leader.Wrong("leaseDurationSeconds", absl::StrCat(seconds, " as state.lease_ms has it"));
+    return leader.Wrong("leaseDurationSeconds", absl::StrCat(seconds, " as state.lease_ms implies"));
   return absl::OkStatus();
 }
 
@@ -287,7 +287,7 @@ absl::StatusOr<int64_t> ReadRenewal(const std::string& text) {
   // Only the canonical form is accepted: no sign, spaces or leading zeros.
   if (text.size() > 19 || !absl::SimpleAtoi(text, &value) || value < 0 || absl::StrCat(value) != text) {
     return absl::InvalidArgumentError(
-        absl::StrCat("renewal: want a whole number of at least 0, got \"", Cut(text, 40), "\""));
+        absl::StrCat("renewal: expected a whole number of at least 0, got \"", Cut(text, 40), "\""));
   }
   return value;
 }

@@ -108,7 +108,7 @@ void ActNobodyToLead(Context& c) {
     if (m.name == c.set().self.name) continue;
     const Peer* p = FindPeer(c.s, m.name);
     const bool asked = p != nullptr && PeerFresh(c.s, *p, c.now);
-    c.facts += (c.facts.empty() ? "" : ", ") + m.name + (asked ? " has no data" : " cannot be asked");
+    c.facts += (c.facts.empty() ? "" : ", ") + m.name + (asked ? " has no data" : " is unreachable");
   }
 }
 

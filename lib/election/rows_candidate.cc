@@ -104,7 +104,7 @@ bool LostRace(const Context& c) { return StoreIdle(c.s); }
 
 void ActLostRace(Context& c) {
   State& s = c.s;
-  c.facts = s.tried_epoch != 0 ? "the answer is unknown" : "somebody else was first";
+  c.facts = s.tried_epoch != 0 ? "the outcome of the write is unknown" : "another member was first";
   s.probation = false;
   SetPhase(c, Phase::kReplica);
   s.must_read = true;

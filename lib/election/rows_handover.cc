@@ -63,7 +63,7 @@ bool SwitchoverImpossible(const Context& c) {
 
 void ActRefuseSwitchover(Context& c) {
   FinishAdminRequest(c, AdminStatus::kRefused,
-                     "the target is not a streaming standby now; see `mainstay status`");
+                     "the target is not a streaming replica now; see `mainstay status`");
 }
 
 bool SwitchoverAsked(const Context& c) {
@@ -182,7 +182,7 @@ void ActSwitchoverBack(Context& c) {
   c.s.handover_step = 0;
   FinishAdminRequest(
       c, AdminStatus::kFailed,
-      "nobody took over in time; " + c.set().self.name + " is primary again, nothing was lost");
+      "no replica took over in time; " + c.set().self.name + " is primary again, nothing was lost");
 }
 
 }  // namespace mainstay::election

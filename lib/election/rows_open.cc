@@ -105,7 +105,7 @@ void ActOpen(Context& c) {
   c.facts = op.restored                   ? "with the restored data"
             : op.op == EngineOp::kPromote ? "promote at " + std::to_string(OwnPosition(s).offset)
             : op.op == EngineOp::kReopen  ? "reopen in place"
-                                          : "start as a standby first";
+                                          : "start as a replica first";
   if (!op.sync.names.empty())
     c.facts += ", " + std::to_string(op.sync.k) + " of " + std::to_string(op.sync.names.size()) +
                " standbys acknowledge";
@@ -142,7 +142,7 @@ bool OpenUnwanted(const Context& c) {
 void ActOpenUnwanted(Context& c) {
   State& s = c.s;
   if (!s.frozen || s.tried_open == s.view->epoch) {
-    GiveUp(c, "a shutdown or a fence came first");
+    GiveUp(c, "a shutdown or a fence was requested meanwhile");
     return;
   }
   s.stopped_complete = SyncMode(s);

@@ -76,7 +76,7 @@ bool OpeningsFail(const Context& c) {
 void ActOpeningsFail(Context& c) {
   c.s.pause_told = c.s.version;
   for (const Name& n : c.s.view->failed_openings) c.facts += (c.facts.empty() ? "" : ", ") + n;
-  c.facts += "; the next in " + Seconds(NextOpeningAt(c.s) - c.now);
+  c.facts += "; next attempt in " + Seconds(NextOpeningAt(c.s) - c.now);
 }
 
 static bool Trigger(const Context& c) {

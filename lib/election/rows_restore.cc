@@ -71,10 +71,10 @@ void EndRestore(Context& c, const std::string& problem) {
   s.restore_after = 0;
   s.restore = s.restored = false;
   if (!AdminIs(s, AdminKind::kRestore)) return;
-  FinishAdminRequest(c, problem.empty() ? AdminStatus::kDone : AdminStatus::kFailed,
-                     problem.empty()
-                         ? c.set().self.name + " is primary with the restored data; the others copy them"
-                         : "the restored data are not in place: " + problem);
+  FinishAdminRequest(
+      c, problem.empty() ? AdminStatus::kDone : AdminStatus::kFailed,
+      problem.empty() ? c.set().self.name + " is primary with the restored data; the replicas will copy them"
+                      : "the restored data are not in place: " + problem);
 }
 
 }  // namespace mainstay::election

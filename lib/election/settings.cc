@@ -35,7 +35,7 @@ std::string CheckTiming(const Settings& s) {
   if (s.suspicion < s.renew + s.renew / 2)
     out += Line(
         "unsafe: election.suspicion %.3f s is shorter than 1.5 x election.renew %.3f s, one late renewal "
-        "would be a suspicion; raise it to at least %.3f s",
+        "would start a takeover; raise it to at least %.3f s",
         Sec(s.suspicion), Sec(s.renew), Sec(s.renew) * 1.5);
   if (s.freeze_wait <= Duration{} || s.freeze_wait > s.lease)
     out += Line("election.freeze_wait %.3f s must be between 0 and election.lease %.3f s", Sec(s.freeze_wait),

@@ -18,26 +18,27 @@ constexpr uint32_t kActing = In(Phase::kOpening, Phase::kPrimary, Phase::kHandov
 const Row kRows[] = {
     // ---- The right to write is gone, or in doubt: before all others ----
     // A former holder that kept writing would create a second history (Q2).
-    {"holder.foreign", kHolding, "the lock was read and is not mine",
-     "Somebody else holds or edited the lock: stop writing at once and follow.", "stepdown replica", false,
-     Foreign, ActForeign},
+    {"holder.foreign", kHolding, "the lock was read and this member does not hold it",
+     "Another member holds the lock, or it was edited: stop writing at once and follow.", "stepdown replica",
+     false, Foreign, ActForeign},
     // Measured on the local clock, and earlier than any other member may start (R1).
-    {"holder.expired", kHolding, "my permission has run out",
-     "The lock could not be renewed in time: stop writing before anybody else may start.", "stepdown replica",
-     false, Expired, ActExpired},
+    {"holder.expired", kHolding, "this member's permission has expired",
+     "The lock could not be renewed in time: stop writing before another member can take over.",
+     "stepdown replica", false, Expired, ActExpired},
     // Only an unbroken hold makes a new record safe (R4).
-    {"holder.probation-broken", In(Phase::kProbation), "the record that I made is gone or damaged",
+    {"holder.probation-broken", In(Phase::kProbation),
+     "the record that this member created is missing or damaged",
      "The recreated record was lost again: start over.", "replica", false, ProbationGone, ActProbationGone},
     // Not with a sync set: the lost record was the permission (R8, Q4).
     {"holder.recreate", In(Phase::kPrimary, Phase::kOpening),
-     "the lock is missing, asynchronous, inside my permission",
+     "the lock is missing, durability is async, and the permission is valid",
      "The lock was deleted: recreate it under a new epoch and keep accepting writes.", "", false, Recreate,
      ActRecreate},
     // The agent restarted, or somebody started the server by hand.
     {"any.writable",
      In(Phase::kReplica, Phase::kFreezing, Phase::kAcquiring, Phase::kFenced, Phase::kReleasing),
      "the local database accepts writes without the lock",
-     "This database is writable but the lock is not ours: kill it; it comes back as a standby.", "", false,
+     "The database accepts writes without the lock: kill it; it restarts as a replica.", "", false,
      ReplicaWritable, ActReplicaWritable},
     // Only now: releasing the lock while the database writes would allow two primaries.
     {"stepdown.done", In(Phase::kStepdown), "every database process is gone", "The database is stopped.",
@@ -51,7 +52,7 @@ const Row kRows[] = {
      "Check whether the log has grown: if not, any member at the same position may take over.", "", false,
      ProveEnd, ActProveEnd},
     // Inside the permission, over the own version, never as a create (R3, R6).
-    {"release.write", In(Phase::kReleasing), "the database is stopped and the lock is still mine",
+    {"release.write", In(Phase::kReleasing), "the database is stopped and this member still holds the lock",
      "Release the lock and record the final log position, so that the next primary need not wait.", "", false,
      ReleaseNow, ActRelease},
     // A release without an answer may still land: the lock counts as given up.
@@ -60,12 +61,11 @@ const Row kRows[] = {
 
     // ---- This member won the lock: open its database ----
     // Programs that elect a leader and have no database (lib/lease/elector.h).
-    {"open.bare", In(Phase::kOpening), "no database, the lock is mine", "The lock is ours: lead.", "primary",
-     false, BareOpen, ActPrimary},
+    {"open.bare", In(Phase::kOpening), "this member holds the lock and has no database",
+     "The lock is ours: become the leader.", "primary", false, BareOpen, ActPrimary},
     // Once in a cluster's life.
     {"open.found", In(Phase::kOpening), "there are no data anywhere",
-     "Create a new database cluster; it stays closed until we may lead.", "", false, NeedsBootstrap,
-     ActBootstrap},
+     "Create a new database cluster; it accepts no writes yet.", "", false, NeedsBootstrap, ActBootstrap},
     // The shim kept the fence while the agent was away: clients notice nothing.
     {"open.adopt", In(Phase::kOpening), "the database is still open under this epoch, and the fence is armed",
      "The agent restarted beside a running primary: adopt it.", "", false, AlreadyOpen, ActAlreadyOpen},
@@ -86,7 +86,7 @@ const Row kRows[] = {
      "The database could not be opened: release the lock and let another member take over.", "stepdown",
      false, OpenFailed, ActOpenFailed},
     // The fence is armed first: it kills this database even if the agent hangs.
-    {"open.start", In(Phase::kOpening), "the lock is mine and the fence is armed",
+    {"open.start", In(Phase::kOpening), "this member holds the lock and the fence is armed",
      "The lock is ours and the fence is armed: open the database for writes.", "", false, CanOpen, ActOpen},
 
     // ---- The primary's database failed ----
@@ -99,43 +99,44 @@ const Row kRows[] = {
      "releasing", false, CrashFailover, ActCrashFailover},
     // Recovery in place is the fastest way left.
     {"primary.crash-reopen", In(Phase::kPrimary), "the database has exited, and no member can take over",
-     "The database died, and no standby is ready or could take the lock: restart it in place under "
+     "The database died, and no replica is ready or could take the lock: restart it in place under "
      "the same lock.",
      "opening", false, Crashed, ActReopen},
     // For clients a database that cannot write is down.
     {"primary.hung", In(Phase::kPrimary), "the write probe has not succeeded for too long",
-     "The database is hung: it runs but cannot write. Kill it, then let a standby take over.", "stepdown",
+     "The database is hung: it runs but cannot write. Kill it, then let a replica take over.", "stepdown",
      false, Hung, ActHung},
 
     // ---- Administrators ----
     // Before the next row: a request that is met already ends at once.
-    {"admin.pause-done", In(Phase::kPrimary), "the record says so", "Pause was changed on request.", "",
-     false, PauseDone, ActPauseDone},
-    {"admin.pause", In(Phase::kPrimary), "an administrator asked", "Write pause or resume into the record.",
-     "", true, PauseAsked, ActPause},
+    {"admin.pause-done", In(Phase::kPrimary), "the record shows the requested change",
+     "Automatic failover was paused or resumed on request.", "", false, PauseDone, ActPauseDone},
+    {"admin.pause", In(Phase::kPrimary), "an administrator asked to pause or resume",
+     "Write pause or resume into the record.", "", true, PauseAsked, ActPause},
     // In the record, so that it outlives this primary.
     {"admin.durability", In(Phase::kPrimary), "an administrator asked for another durability",
      "Record the requested durability, so that it also applies to later primaries.", "", false,
      DurabilityAsked, ActDurability},
     // The member that took the request may be a replica by now.
-    {"admin.durability-done", In(Phase::kPrimary, Phase::kReplica), "the record says so",
+    {"admin.durability-done", In(Phase::kPrimary, Phase::kReplica), "the record shows the requested change",
      "The requested durability is in force.", "", false, DurabilityDone, ActDurabilityDone},
-    {"admin.forget-done", In(Phase::kPrimary), "the record says so", "The member is no longer in the record.",
-     "", true, ForgetDone, ActForgetDone},
+    {"admin.forget-done", In(Phase::kPrimary), "the record shows the requested change",
+     "The member is no longer in the record.", "", true, ForgetDone, ActForgetDone},
     // A voter first has to leave the sync set.
-    {"admin.forget", In(Phase::kPrimary), "an administrator asked, and it is not a voter",
+    {"admin.forget", In(Phase::kPrimary), "an administrator asked, and the member is not a voter",
      "Take the member out of the record.", "", false, ForgetAsked, ActForget},
     // Refuse at once, while the caller still waits.
     {"switchover.refuse", In(Phase::kPrimary), "the target does not stream",
-     "Nobody could take over without a loss: refuse the switchover.", "", false, SwitchoverImpossible,
-     ActRefuseSwitchover},
+     "The target replica is not streaming and could lose writes: refuse the switchover.", "", false,
+     SwitchoverImpossible, ActRefuseSwitchover},
     // The restored data were prepared beside the current data while clients kept writing.
     {"restore.start", In(Phase::kPrimary), "an administrator asked to put the restored data in place",
-     "Stop the database in good order: the restored data take the place of the present ones.", "handover",
-     false, RestoreAsked, ActRestore},
+     "Stop the database cleanly, to replace its data with the restored data.", "handover", false,
+     RestoreAsked, ActRestore},
     // No other member has data of the new term, so none can take over before it has copied them.
     {"restore.term", In(Phase::kHandover), "the database is stopped for restored data",
-     "Begin a new term: nobody but this member has its data.", "", false, RestoreNewTerm, ActRestoreNewTerm},
+     "Begin a new term: only this member has the restored data.", "", false, RestoreNewTerm,
+     ActRestoreNewTerm},
     {"restore.open", In(Phase::kHandover), "the database is stopped for restored data, and the term is new",
      "Put the restored data in place and open them.", "opening", false, RestoreOpens, ActRestoreOpens},
 
@@ -166,7 +167,7 @@ const Row kRows[] = {
      "A takeover was begun and abandoned: raise the epoch so that its members may follow again.", "", false,
      RaiseNeeded, ActRaise},
     // Names contain the epoch and the standby's data: an old clone does not count.
-    {"sync.reapply", In(Phase::kPrimary), "epoch, or a standby's data, changed",
+    {"sync.reapply", In(Phase::kPrimary), "the epoch or a standby's data changed",
      "Set the database's synchronous standbys again.", "", true, SyncReapply, ActSyncReapply},
     // Before the record when the set shrinks, after it when it grows (S2).
     {"sync.database", In(Phase::kPrimary),
@@ -192,7 +193,8 @@ const Row kRows[] = {
     // ---- Requests that wait for others ----
     {"switchover.done", In(Phase::kReplica), "the record names the new primary", "The switchover is done.",
      "", false, SwitchoverSeen, ActSwitchoverSeen},
-    {"switchover.rolled-back", In(Phase::kPrimary), "nobody took over, and this member is primary again",
+    {"switchover.rolled-back", In(Phase::kPrimary),
+     "no successor took over, and this member is primary again",
      "The successor did not take over: the old primary resumed, nothing was lost.", "", false, SwitchoverBack,
      ActSwitchoverBack},
     // Every request gets an answer.
@@ -220,8 +222,8 @@ const Row kRows[] = {
      "replica", false, Unfenced, ActUnfence},
 
     // ---- A replica: is the primary still there, who comes next? ----
-    {"replica.hint-stale", In(Phase::kReplica), "the lock has moved on", "Somebody else took over meanwhile.",
-     "", true, HintStale, ActHintStale},
+    {"replica.hint-stale", In(Phase::kReplica), "the record has reached the promised epoch",
+     "Another member has taken over meanwhile.", "", true, HintStale, ActHintStale},
     // Quorum takeover: does not wait for the lease.
     {"replica.suspect", In(Phase::kReplica),
      "lock and stream are silent, all reachable members agree, and the lock was read again",
@@ -285,12 +287,13 @@ const Row kRows[] = {
     {"acquire.won", In(Phase::kAcquiring), "the compare-and-swap was acknowledged", "The lock is ours.",
      "opening", false, Won, ActWon},
     // R4, R5.
-    {"acquire.probation", In(Phase::kAcquiring), "the record was made, or names this member by a late write",
+    {"acquire.probation", In(Phase::kAcquiring),
+     "the record was created, or names this member by a late write",
      "The record was created: wait one lease duration before acting on it.", "probation", false, OnProbation,
      ActProbation},
-    {"acquire.lost", In(Phase::kAcquiring), "it was not acknowledged",
+    {"acquire.lost", In(Phase::kAcquiring), "the compare-and-swap was not acknowledged",
      "The lock was not acquired: read it again.", "replica", false, LostRace, ActLostRace},
-    {"probation.over", In(Phase::kProbation), "the record stayed for the lease duration",
+    {"probation.over", In(Phase::kProbation), "the record lasted for the lease duration",
      "The record lasted a full lease: the lock is ours.", "opening", false, ProbationOver, ActWon},
 
     // ---- Whenever nothing else is to be done ----

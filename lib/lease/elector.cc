@@ -50,7 +50,7 @@ absl::StatusOr<std::unique_ptr<Elector>> Elector::Create(Store* store, ElectorOp
   }
   if (options.cluster.empty() || options.cluster.size() > 253) {
     return absl::InvalidArgumentError(
-        "elector: cluster must have 1 to 253 characters; name what is being led");
+        "elector: cluster must have 1 to 253 characters; it names the election");
   }
   if (options.request <= Duration::zero() || options.retry <= Duration::zero()) {
     return absl::InvalidArgumentError("elector: request and retry must be greater than 0");

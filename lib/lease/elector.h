@@ -106,8 +106,8 @@ class Elector {
   ~Elector();  // as Stop() when it still runs; callbacks then must not use the elector any more
   Elector(const Elector&) = delete;
   Elector& operator=(const Elector&) = delete;
-  // Starts the elector's threads. Call it once: each run needs its own identity, so create a new Elector after
-  // Stop().
+  // Starts the elector's threads. Call it once: each run needs its own identity, so create a new Elector
+  // after Stop().
   void Start();
   // Ends the term, if any (on_stopped), gives the lock up by compare-and-swap so that the next leader need
   // not wait, and ends the threads. False when the lock could not be given up within `patience`: it runs out

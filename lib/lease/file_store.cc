@@ -94,7 +94,8 @@ StoreAnswer ReadAt(int dir_fd, const std::string& dir, Own* own) {
     return Unknown(ErrnoStatus(errno, "opening", path).message());
   }
   struct stat st {};
-  if (fstat(fd.get(), &st) != 0) return Unknown(ErrnoStatus(errno, "looking at", path).message());
+  if (fstat(fd.get(), &st) != 0)
+    return Unknown(ErrnoStatus(errno, "reading the attributes of", path).message());
   const absl::StatusOr<std::string> text = ReadFd(fd.get(), path, kMaxFileBytes);
   if (!text.ok() && !S_ISREG(st.st_mode)) return Unknown(text.status().message());
   if (!text.ok() && text.status().code() != absl::StatusCode::kResourceExhausted)
@@ -110,7 +111,7 @@ StoreAnswer ReadAt(int dir_fd, const std::string& dir, Own* own) {
             EditedVersion(st, text.ok() ? absl::string_view(*text) : ""),
             {},
             absl::StrCat("file store: ", path, " is damaged: ", parsed.status().message(),
-                         "; put a good copy back or delete it: the members write it again")};
+                         "; restore a good copy, or delete it: the members recreate it")};
   }
   const std::string version = parsed->sound ? parsed->version : EditedVersion(st, *text);
   own->Read(st, version);

@@ -1,7 +1,7 @@
 // FileStore's cache of the lock file, which saves reading or parsing it again. Only for
 // lib/lease/file_store.cc.
 //
-// - By inode, time of writing and size (a rename changes none of them): for WaitChange, which need neither wake
+// - By inode, mtime and size (a rename changes none of them): for WaitChange, which need neither wake
 //   nor read for what this store wrote itself; never for a decision.
 // - By the text: a holder rereads its own renewal, and parsing it costs as much as writing it.
 //

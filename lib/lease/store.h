@@ -5,7 +5,8 @@
 //   kOk        it happened, `version` is the new one (Read: the current one)
 //   kConflict  it certainly did not happen: another version is there (Create: something is there)
 //   kNotFound  it certainly did not happen: nothing is there
-//   kUnknown   it may have happened, now or later: time-out, full disk, lost answer. Never success, never loss.
+//   kUnknown   it may have happened, now or later: time-out, full disk, lost answer. Treat it as
+//              neither success nor loss of the lock.
 // A version is opaque: compare for equality only. It never repeats, also not after a deletion.
 //
 // Thread rules: every method may be called from any thread, blocks until `deadline` at the latest

@@ -156,7 +156,7 @@ absl::Status Client::Disarm(Epoch epoch, MonoTime deadline) {
   const wire::Disarm disarm{epoch};
   MAINSTAY_ASSIGN_OR_RETURN(const Frame frame,
                             impl_->Call(wire::Verb::kDisarm, &disarm, sizeof disarm, deadline));
-  return ToStatus(frame.header.code, "to end the deadline");
+  return ToStatus(frame.header.code, "to disarm the deadline");
 }
 
 absl::Status Client::Kill(MonoTime deadline) {
@@ -191,7 +191,7 @@ absl::StatusOr<Exited> Client::WaitExit(uint32_t starts, MonoTime deadline) {
     if (state.last_exit.has_value() && state.last_exit->starts == starts) return *state.last_exit;
     if (!state.running() || state.starts != starts) {
       return absl::FailedPreconditionError(
-          absl::StrCat("shim: start ", starts, " does not run and its end is not the last one known"));
+          absl::StrCat("shim: start ", starts, " is not running, and its exit is no longer recorded"));
     }
   }
 }

@@ -7,7 +7,7 @@
 // Both connect (again) by themselves when needed; the first call after a lost connection may
 // fail with kUnavailable. Times are MonoTime (CLOCK_BOOTTIME), the same clock in shim and agent.
 // Errors (absl::Status, the shim's own sentence in the message):
-//   kUnavailable        no shim there, or the connection broke: it is unknown whether the request was carried out
+//   kUnavailable        no shim, or the connection broke: the request may or may not have been carried out
 //   kDeadlineExceeded   no answer in time: unknown as well
 //   kFailedPrecondition refused because of the present state (RefusalCode tells which rule)
 //   kInvalidArgument    not on the allow-list, or wrong units
@@ -24,7 +24,7 @@
 //   <parent>/data                the data directory (--data-dir)
 //   <parent>/data.<suffix>       where clones are built ("data.new") and old ones are kept
 //                                ("data.old-<unix seconds>")
-//   <parent>/...                 the agent's own files; every path in a tool's argument must be below <parent>
+//   <parent>/...                 the agent's own files; paths in tool arguments must be below <parent>
 #ifndef MAINSTAY_LIB_SHIM_CLIENT_H_
 #define MAINSTAY_LIB_SHIM_CLIENT_H_
 

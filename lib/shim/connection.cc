@@ -58,7 +58,9 @@ absl::Status Connection::Open(const std::string& path) {
     const std::string why = strerror(errno);
     Close();
     // The backlog is full: the shim seems alive but is stalled.
-    if (full) return absl::DeadlineExceededError(absl::StrCat("shim: ", path, " takes no more connections"));
+    if (full)
+      return absl::DeadlineExceededError(
+          absl::StrCat("shim: ", path, " accepts no connections; it may be hung"));
     return Broken("cannot connect to", absl::StrCat(path, ": ", why));
   }
   return absl::OkStatus();
@@ -97,7 +99,7 @@ absl::StatusOr<bool> Connection::Receive(Frame* out) {
   }
   if (!wire::ParseHeader(buffer, static_cast<size_t>(n), &out->header)) {
     Close();
-    return absl::InternalError("shim: what answers on the socket does not speak this protocol");
+    return absl::InternalError("shim: the answer is not in the shim's protocol; check the socket's path");
   }
   out->payload.assign(buffer + sizeof(wire::Header), out->header.length);
   return true;

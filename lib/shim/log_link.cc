@@ -32,7 +32,8 @@ class LogLink::Impl {
       if (cancelled) return absl::CancelledError("shim: reading the log was cancelled");
       MAINSTAY_ASSIGN_OR_RETURN(const bool have, connection.Receive(out));
       if (have) return absl::OkStatus();
-      if (BootClock().Now() >= deadline) return absl::DeadlineExceededError("shim: nothing came");
+      if (BootClock().Now() >= deadline)
+        return absl::DeadlineExceededError("shim: no log data before the deadline");
       pollfd fds[2] = {{connection.fd(), POLLIN, 0}, {wake, POLLIN, 0}};
       poll(fds, 2, PollMillis(deadline));
     }

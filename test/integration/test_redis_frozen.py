@@ -165,7 +165,7 @@ class MidSync(RedisCase):
         why = half.ctl("why", half.name).stdout
         self.assertIn("There is no safe candidate", why)
         for m in (old, third):
-            self.assertIn(f"{m.name} cannot be asked", why)
+            self.assertIn(f"{m.name} is unreachable", why)
         for m in (third, old):
             m.start()
         self.c.check(load, BOUND, self.c.members)

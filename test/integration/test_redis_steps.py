@@ -129,7 +129,7 @@ class Switchover(Steps):
         def ask():
             until = time.monotonic() + BOUND
             while time.monotonic() < until and not any(m.hit() for m in self.c.members):
-                if "not a streaming standby now" not in old.ctl("switchover", check=False, timeout=20).stderr:
+                if "not a streaming replica now" not in old.ctl("switchover", check=False, timeout=20).stderr:
                     return
                 time.sleep(0.3)
         t = threading.Thread(target=ask, daemon=True)

@@ -24,7 +24,7 @@
 //      name them can never succeed again. Should one be removed wrongly (only after the Lease was deleted and
 //      a late POST comes), the lock reads as damaged, which is never a permission.
 //   4. What differs only at its end (the check, with each renewal) is put into the Lease's own annotations
-//      ("<key> up to n bytes, then this tail"): a renewal is one PUT of the Lease, the ConfigMap is untouched.
+//      ("<key> up to n bytes, then this tail"): a renewal is one PUT, of the Lease only.
 //
 // A FOREIGN ELECTOR (client-go) on the same object: it sees our holder and our renewals (the bytes change)
 // and keeps away; what it writes itself does not fit our state's check, so it reads as a damaged record under
@@ -39,7 +39,7 @@
 //
 // VERSION: "<uid>/<resourceVersion>"; the uid makes it unique also after a deletion. Every write carries a
 // fresh annotation mainstay.io/write, since the API server gives equal content no new version.
-// COST: a renewal is one PUT and no GET. A waiting member watches (one connection, nothing polled); a watch is
+// COST: a renewal is one PUT and no GET. A waiter watches (one connection, nothing polled); a watch is
 // reopened when the server ends it. Annotations, labels and keys of others on the object stay as they were
 // last seen at that version.
 // RIGHTS (Role, resourceNames: [name] but for create): configmaps get, create, update, watch; Lease kind:

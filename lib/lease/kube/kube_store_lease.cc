@@ -177,7 +177,7 @@ StoreAnswer LeaseStore::Compose(const VersionedObject& held, MonoTime deadline, 
     answer.document = {};
     answer.detail = absl::StrCat("kube store: the state that lease ", lock_.resource().name,
                                  " names is not in the configmap of the same name: ", got.detail,
-                                 "; put it back or leave it: the holder or its successor writes it again");
+                                 "; restore it, or wait: the holder or its successor rewrites it");
   }
   return answer;
 }
@@ -271,7 +271,7 @@ void LeaseStore::Verify(const StateRef& ref, MonoTime deadline) {
   const bool gone = got.outcome == StoreOutcome::kNotFound;
   if (texts_.HasFormerLabels()) return texts_.Forget(ref.key);  // so that it is rewritten, without them
   if (!gone && (got.outcome != StoreOutcome::kOk || !known || *known == text)) return;
-  Log(LogLevel::kWarn, "store", "the state beside the lock was edited or deleted; it is written again",
+  Log(LogLevel::kWarn, "store", "the state in the lease's configmap was edited or deleted; rewriting it",
       {{"lease", lock_.resource().name}, {"key", ref.key}});
   texts_.Forget(ref.key);
 }

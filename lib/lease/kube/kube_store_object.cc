@@ -170,7 +170,7 @@ void LockObject::DropWatch(const std::string& why) {
   failures_++;
   next_open_ = BootClock().Now() + Jittered(rest);
   if (failures_ == 1 || failures_ % 16 == 0) {
-    Log(LogLevel::kWarn, "store", "the watch of the lock failed; it is opened again",
+    Log(LogLevel::kWarn, "store", "the watch of the lock failed; reopening it",
         {{"problem", why}, {"failures", failures_}});
   }
 }

@@ -103,13 +103,13 @@ inline const char* ToString(Code c) {
     case Code::kExec:
       return "the program could not be started";
     case Code::kTerminating:
-      return "the shim is ending";
+      return "the shim is shutting down";
     case Code::kNoTool:
       return "that tool is not running";
     case Code::kNoLog:
       return "the database writes its log to a file (the shim's --log)";
     case Code::kGivesWay:
-      return "another tool is ending";
+      return "another tool is being cancelled";
   }
   return "unknown code";
 }

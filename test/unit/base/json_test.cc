@@ -52,19 +52,19 @@ TEST(JsonView, GettersAndTheirMessages) {
                                1000);
   const JsonView v(&json, "top");
   EXPECT_EQ(*v.String("s", 3), "abc");
-  EXPECT_EQ(Message(v.String("s", 2).status()), "top.s: want a string of at most 2 bytes, got \"abc\"");
+  EXPECT_EQ(Message(v.String("s", 2).status()), "top.s: expected a string of at most 2 bytes, got \"abc\"");
   EXPECT_EQ(*v.Int("i", -5, 5), -5);
-  EXPECT_EQ(Message(v.Int("i", 0, 5).status()), "top.i: want a whole number from 0 to 5, got -5");
+  EXPECT_EQ(Message(v.Int("i", 0, 5).status()), "top.i: expected a whole number from 0 to 5, got -5");
   EXPECT_FALSE(v.Int("u", 0, INT64_MAX).ok());
   EXPECT_FALSE(v.Int("big", 0, INT64_MAX).ok());
   EXPECT_FALSE(v.Int("d", 0, 5).ok());
   EXPECT_EQ(*v.Uint("u", UINT64_MAX), UINT64_MAX);
   EXPECT_FALSE(v.Uint("i", UINT64_MAX).ok());
   EXPECT_TRUE(*v.Bool("b"));
-  EXPECT_EQ(Message(v.Bool("i").status()), "top.i: want true or false, got -5");
+  EXPECT_EQ(Message(v.Bool("i").status()), "top.i: expected true or false, got -5");
   EXPECT_EQ(*v.Number("d"), 1.5);
   EXPECT_FALSE(v.Has("n"));
-  EXPECT_EQ(Message(v.String("missing", 9).status()), "top.missing: want a string, got nothing");
+  EXPECT_EQ(Message(v.String("missing", 9).status()), "top.missing: expected a string, got nothing");
   EXPECT_EQ(*v.StringOr("n", 9, "else"), "else");
   EXPECT_EQ(*v.IntOr("missing", 0, 9, 4), 4);
   EXPECT_FALSE(v.IntOr("s", 0, 9, 4).ok());
@@ -72,11 +72,11 @@ TEST(JsonView, GettersAndTheirMessages) {
   EXPECT_EQ(*v.Strings("l", 2, 1), (std::vector<std::string>{"p", "q"}));
   EXPECT_FALSE(v.Strings("l", 1, 1).ok());
   EXPECT_EQ(Message(v.Object("o")->Strings("k", 9, 9).status()),
-            "top.o.k[0]: want a string of at most 9 bytes, got an object");
+            "top.o.k[0]: expected a string of at most 9 bytes, got an object");
   EXPECT_EQ(Message((*v.Object("o")->Array("k", 9))[1].String("x", 9).status()),
-            "top.o.k[1]: want an object, got 3");
+            "top.o.k[1]: expected an object, got 3");
   EXPECT_EQ(Message((*v.Object("o")->Array("k", 9))[1].StringOr("x", 9, "").status()),
-            "top.o.k[1]: want an object, got 3");
+            "top.o.k[1]: expected an object, got 3");
 }
 
 }  // namespace

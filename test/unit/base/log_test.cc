@@ -129,7 +129,8 @@ TEST_F(LogTest, AReaderThatDoesNotReadCannotStopUs) {
   Drain();
   Log(LogLevel::kInfo, "x", "after");
   const std::string text = Drain();
-  EXPECT_THAT(text, ::testing::ContainsRegex("lines were lost, stderr was not read lines=9[0-9][0-9]"));
+  EXPECT_THAT(
+      text, ::testing::ContainsRegex("log lines were dropped; check the reader of stderr lines=9[0-9][0-9]"));
   EXPECT_THAT(text, HasSubstr("after"));
 }
 

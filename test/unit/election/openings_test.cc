@@ -49,7 +49,7 @@ TEST(Openings, EachMemberHasItsTurnAtOnceThenTheWaitGrowsToABound) {
 TEST(Openings, TheWaitIsKeptAndToldOnce) {
   State s = Free({"b", "c", "a"});
   Result r = Step(s, Tick{}, kNow);
-  EXPECT_THAT(Decided(r), HasSubstr("replica.pause: b, c, a; the next in 19.00s"));
+  EXPECT_THAT(Decided(r), HasSubstr("replica.pause: b, c, a; next attempt in 19.00s"));
   r = Step(std::move(r.state), Tick{}, kNow + seconds(1));
   EXPECT_EQ(Decided(r), "");
   r = Step(std::move(r.state), Tick{}, kNow + seconds(25));

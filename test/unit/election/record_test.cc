@@ -254,26 +254,26 @@ TEST(Record, AnEditNamesPartAndRemedy) {
   const std::vector<Case> cases = {
       {leader("a_uid-1_n0nce", "b_uid-2_n1"), "leader.holderIdentity: does not match"},
       {leader("a_uid-1_n0nce", ""), "leader.holderIdentity: does not match"},
-      {leader(":4,\"acq", ":0,\"acq"), "leader.leaseDurationSeconds: want a whole number"},
-      {leader(":4,\"acq", ":-1,\"acq"), "leader.leaseDurationSeconds: want a whole number"},
-      {leader(":4,\"acq", ":1000000000,\"acq"), "leader.leaseDurationSeconds: want 4 as state.lease_ms"},
-      {leader(":4,\"acq", ":\"text\",\"acq"), "leader.leaseDurationSeconds: want a whole number"},
+      {leader(":4,\"acq", ":0,\"acq"), "leader.leaseDurationSeconds: expected a whole number"},
+      {leader(":4,\"acq", ":-1,\"acq"), "leader.leaseDurationSeconds: expected a whole number"},
+      {leader(":4,\"acq", ":1000000000,\"acq"), "leader.leaseDurationSeconds: expected 4 as state.lease_ms"},
+      {leader(":4,\"acq", ":\"text\",\"acq"), "leader.leaseDurationSeconds: expected a whole number"},
       {leader("Transitions\":3", "Transitions\":9"),
-       "leader.leaderTransitions: want 3 as in state.epoch, got 9"},
+       "leader.leaderTransitions: expected 3 as in state.epoch, got 9"},
       {{d.leader, "40", d.state}, "renewal: does not match"},
-      {{d.leader, "-1", d.state}, "renewal: want a whole number"},
-      {{d.leader, "041", d.state}, "renewal: want a whole number"},
-      {{d.leader, " 41", d.state}, "renewal: want a whole number"},
-      {{d.leader, "99999999999999999999", d.state}, "renewal: want a whole number"},
-      {{d.leader, "", d.state}, "renewal: want a whole number"},
+      {{d.leader, "-1", d.state}, "renewal: expected a whole number"},
+      {{d.leader, "041", d.state}, "renewal: expected a whole number"},
+      {{d.leader, " 41", d.state}, "renewal: expected a whole number"},
+      {{d.leader, "99999999999999999999", d.state}, "renewal: expected a whole number"},
+      {{d.leader, "", d.state}, "renewal: expected a whole number"},
       {state("\"epoch\":3", "\"epoch\":4"), "state: does not match its checksum"},
       {state("\"voters\":[\"b\"]", "\"voters\":[]"), "state: does not match its checksum"},
-      {state(",\"check\"", ",\"chick\""), "state.check: want a string, got nothing"},
+      {state(",\"check\"", ",\"chick\""), "state.check: expected a string, got nothing"},
       {state("\"v\":1", "\"v\":2"), "state.v: 2 was written by a newer version"},
       {{"", d.renewal, d.state}, "leader: not JSON"},
       {{d.leader, d.renewal, ""}, "state: not JSON"},
-      {{"[]", d.renewal, d.state}, "leader: want an object"},
-      {{d.leader, d.renewal, "[1]"}, "state: want an object"},
+      {{"[]", d.renewal, d.state}, "leader: expected an object"},
+      {{d.leader, d.renewal, "[1]"}, "state: expected an object"},
       {{d.leader, d.renewal, std::string(300'000, ' ')}, "bytes, more than"},
       {{d.leader, d.renewal, std::string(100'000, '[')}, "nested 100000 deep"},
   };
@@ -321,26 +321,26 @@ TEST(Record, ValuesOutOfBoundsAreRefusedEvenWithAGoodCheck) {
     const char *from, *to, *problem;
   };
   const Case cases[] = {
-      {"\"base\":2", "\"base\":-1", "state.base: want a whole number"},
-      {"\"base\":2", "\"base\":18446744073709551615", "state.base: want a whole number"},
-      {"\"base\":2", "\"base\":2.0", "state.base: want a whole number"},
-      {"\"base\":2", "\"base\":1e3", "state.base: want a whole number"},
-      {"\"base\":2", "\"base\":\"2\"", "state.base: want a whole number"},
-      {"\"base\":2", "\"base\":null", "state.base: want a whole number"},
+      {"\"base\":2", "\"base\":-1", "state.base: expected a whole number"},
+      {"\"base\":2", "\"base\":18446744073709551615", "state.base: expected a whole number"},
+      {"\"base\":2", "\"base\":2.0", "state.base: expected a whole number"},
+      {"\"base\":2", "\"base\":1e3", "state.base: expected a whole number"},
+      {"\"base\":2", "\"base\":\"2\"", "state.base: expected a whole number"},
+      {"\"base\":2", "\"base\":null", "state.base: expected a whole number"},
       {"\"lease_ms\":2500", "\"lease_ms\":0", "state.lease_ms"},
       {"\"lease_ms\":2500", "\"lease_ms\":1000000000000", "state.lease_ms"},
-      {"\"guarded\"", "\"GUARDED\"", "state.durability: want async, guarded or strict"},
+      {"\"guarded\"", "\"GUARDED\"", "state.durability: expected async, guarded or strict"},
       {"\"freeze\":1", "\"freeze\":17", "state.freeze"},
       {"\"freeze\":1", "\"freeze\":-1", "state.freeze"},
-      {"\"voters\":[\"b\"]", "\"voters\":[\"b\",\"b\"]", "state.voters: want each name once"},
+      {"\"voters\":[\"b\"]", "\"voters\":[\"b\",\"b\"]", "state.voters: expected each name once"},
       {"\"voters\":[\"b\"]", "\"voters\":[\"B\"]", "state.voters"},
       {"\"voters\":[\"b\"]", "\"voters\":[7]", "state.voters[0]"},
       {"\"voters\":[\"b\"]", "\"voters\":{}", "state.voters"},
       {"{\"name\":\"b\"", "{\"name\":\"a\"", "state.members[1].name: a is there twice"},
-      {"{\"name\":\"b\"", "{\"name\":\"../b\"", "state.members[1].name: want a name"},
-      {"{\"name\":\"b\"", "{\"name\":\"\"", "state.members[1].name: want a name"},
+      {"{\"name\":\"b\"", "{\"name\":\"../b\"", "state.members[1].name: expected a name"},
+      {"{\"name\":\"b\"", "{\"name\":\"\"", "state.members[1].name: expected a name"},
       {"\"priority\":50", "\"priority\":3000000000", "state.members[1].priority"},
-      {"\"no_failover\":true", "\"no_failover\":1", "state.members[1].no_failover: want true or false"},
+      {"\"no_failover\":true", "\"no_failover\":1", "state.members[1].no_failover: expected true or false"},
       {"\"unix_ms\":1789000000000", "\"unix_ms\":[]", "state.history[0].unix_ms"},
   };
   for (const Case& c : cases) {
@@ -351,7 +351,7 @@ TEST(Record, ValuesOutOfBoundsAreRefusedEvenWithAGoodCheck) {
   std::string many = "\"members\":[";
   for (int i = 0; i < 16; ++i) many += "{\"name\":\"m" + std::to_string(i) + "\"},";
   EXPECT_THAT(Decode(WithCheck(d, "\"members\":[", many)).problem,
-              HasSubstr("state.members: want an array of at most 16"));
+              HasSubstr("state.members: expected an array of at most 16"));
 }
 
 TEST(Record, NumbersThatAreNoNumbersAreRefused) {
