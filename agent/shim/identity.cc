@@ -8,7 +8,8 @@ namespace {
 
 char g_home[512];
 
-// /etc/passwd or /etc/group in memory that is given back: every resident page of the shim stays locked.
+// Reads /etc/passwd or /etc/group into memory that is unmapped afterwards, because every resident page of the
+// shim stays locked.
 class BigFile {
  public:
   explicit BigFile(const char* path) {
@@ -116,7 +117,7 @@ void FindIdentity(Options* o) {
     char text[20] = {};
     if (colon - o->user < 19) memcpy(text, o->user, static_cast<size_t>(colon - o->user));
     if (!ParseNumber(text, 1, 4294967293, &uid) || !ParseNumber(colon + 1, 0, 4294967293, &gid))
-      Die("--user: NAME or UID:GID, not ", o->user);
+      Die("--user: expected NAME or UID:GID, not ", o->user);
     o->uid = static_cast<uid_t>(uid);
     o->gid = static_cast<gid_t>(gid);
   } else if (!FindUser(o, true, 0)) {

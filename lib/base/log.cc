@@ -121,8 +121,8 @@ std::string JsonLine(LogLevel level, absl::string_view component, absl::string_v
   return out;
 }
 
-// A pipe that polls as writable takes a page at once; more only when it surely has the room, whatever its
-// pages are filled with (half of each at the least).
+// A writable pipe accepts one page without blocking. A longer line is written only if it is sure to fit,
+// assuming that the pipe's pages are at least half full.
 bool TakesWhole(int fd, size_t size) {
   constexpr size_t kPage = 4096;
   if (size <= kPage) return true;
@@ -193,7 +193,8 @@ void Log(LogLevel level, absl::string_view component, absl::string_view message,
   if (const uint64_t lost = g_dropped.exchange(0, std::memory_order_relaxed); lost > 0) {
     // If this one is dropped too, the count is kept by adding it back below.
     const uint64_t before = g_dropped.load(std::memory_order_relaxed);
-    WriteLine(MakeLine(LogLevel::kWarn, "log", "lines were lost, stderr was not read", {{"lines", lost}}));
+    WriteLine(MakeLine(LogLevel::kWarn, "log", "log lines were dropped; check the reader of stderr",
+                       {{"lines", lost}}));
     if (g_dropped.load(std::memory_order_relaxed) > before)
       g_dropped.fetch_add(lost - 1, std::memory_order_relaxed);
   }

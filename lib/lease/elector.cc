@@ -19,7 +19,7 @@ bool IsName(const std::string& s) {
 election::Settings SettingsOf(const ElectorOptions& o) {
   election::Settings s;
   s.cluster = o.cluster;
-  // Unique for each run: a process that comes back under its name is somebody else (election::Bug::kDupId).
+  // Unique for each run: a restarted process is a different holder (election::Bug::kDupId).
   s.identity = absl::StrCat(o.name, "_0_", RandomHex(8));
   s.self.name = o.name;
   s.self.incarnation = s.identity;
@@ -50,7 +50,7 @@ absl::StatusOr<std::unique_ptr<Elector>> Elector::Create(Store* store, ElectorOp
   }
   if (options.cluster.empty() || options.cluster.size() > 253) {
     return absl::InvalidArgumentError(
-        "elector: cluster must have 1 to 253 characters; name what is being led");
+        "elector: cluster must have 1 to 253 characters; it names the election");
   }
   if (options.request <= Duration::zero() || options.retry <= Duration::zero()) {
     return absl::InvalidArgumentError("elector: request and retry must be greater than 0");

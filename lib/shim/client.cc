@@ -82,7 +82,7 @@ absl::StatusOr<Frame> Client::Impl::Call(wire::Verb verb, const void* payload, s
   }
   MAINSTAY_RETURN_IF_ERROR(sent);
   Frame frame;
-  for (;;) {  // answers to requests given up on, and rests of a cancelled tool, may come first
+  for (;;) {  // answers to requests given up on, and output of a cancelled tool, may come first
     MAINSTAY_RETURN_IF_ERROR(Next(&connection, &frame, deadline));
     if (frame.header.verb == wire::Verb::kReply && frame.header.seq == mine) return frame;
   }
@@ -147,7 +147,7 @@ absl::StatusOr<Exited> Client::Stop(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const State state, GetState(deadline));
   if (!state.running()) return state.last_exit.value_or(Exited{});
   absl::Status status = Signal(SignalKind::kFast, state.starts, deadline);
-  // Gone in between is as good.
+  // It may have exited meanwhile, which is fine.
   if (!status.ok() && RefusalCode(status) != wire::Code::kNotRunning) return status;
   return WaitExit(state.starts, deadline);
 }
@@ -156,15 +156,15 @@ absl::Status Client::Disarm(Epoch epoch, MonoTime deadline) {
   const wire::Disarm disarm{epoch};
   MAINSTAY_ASSIGN_OR_RETURN(const Frame frame,
                             impl_->Call(wire::Verb::kDisarm, &disarm, sizeof disarm, deadline));
-  return ToStatus(frame.header.code, "to end the deadline");
+  return ToStatus(frame.header.code, "to disarm the deadline");
 }
 
 absl::Status Client::Kill(MonoTime deadline) {
   const wire::Kill kill{wire::kAnyStart, 0};
   absl::StatusOr<Frame> frame = impl_->Call(wire::Verb::kKill, &kill, sizeof kill, deadline);
   if (!frame.ok()) {
-    impl_->connection
-        .Close();  // the shim answers a kill late; a second one on the same connection would be refused
+    // The shim answers a kill late, and would refuse a second one on the same connection.
+    impl_->connection.Close();
     return frame.status();
   }
   return ToStatus(frame->header.code, "to kill");
@@ -191,7 +191,7 @@ absl::StatusOr<Exited> Client::WaitExit(uint32_t starts, MonoTime deadline) {
     if (state.last_exit.has_value() && state.last_exit->starts == starts) return *state.last_exit;
     if (!state.running() || state.starts != starts) {
       return absl::FailedPreconditionError(
-          absl::StrCat("shim: start ", starts, " does not run and its end is not the last one known"));
+          absl::StrCat("shim: start ", starts, " is not running, and its exit is no longer recorded"));
     }
   }
 }
