@@ -1,10 +1,11 @@
-// What a database engine can do for the agent: one interface for PostgreSQL and Redis; `fake` for tests. RabbitMQ
-// has no primary, so it is no Engine (lib/rabbitmq).
+// The interface through which the agent probes, promotes, demotes and stops a database: PostgreSQL, Redis, or
+// `fake` in tests. RabbitMQ has no primary, so it is not an Engine (lib/rabbitmq).
 //
-// Thread rules: every method is called on the engine worker thread only, one at a time, and may block until
-// its deadline (BootClock). Cancel() may be called from any thread and makes a running operation return soon
-// with kCancelled. Errors: absl::Status with a message that names the thing, the value and the remedy.
-// DeadlineExceeded = unknown.
+// Thread rules: methods are called on the engine's worker thread, one at a time, and may block until their
+// deadline (BootClock). Cancel() may be called from any thread and makes a running operation return
+// kCancelled soon.
+// Errors: the message names the thing, the value and the remedy. DeadlineExceeded means that the outcome is
+// unknown.
 #ifndef MAINSTAY_LIB_ENGINE_ENGINE_H_
 #define MAINSTAY_LIB_ENGINE_ENGINE_H_
 
@@ -27,16 +28,16 @@
 
 namespace mainstay::engine {
 
-struct LogEnd {  // where the log ends, and how sure that is
+struct LogEnd {  // where the log ends, and whether that is final
   uint64_t offset = 0;
   uint32_t timeline = 0;
   bool complete = false;     // clean shutdown: nothing can follow
-  election::Epoch term = 0;  // whose history that is (election::DbReport::term)
+  election::Epoch term = 0;  // the term that wrote this log (election::DbReport::term)
   uint64_t to_replay = 0;    // bytes of log that a promotion has to replay first
 };
 
-// What Freeze fails with while the server has not replayed all the log that it has: only then is it known
-// where that ends. The election asks again soon, and waits for such a member where its log may count.
+// Freeze fails with this payload while the server is still replaying its local log, because the end of the
+// log is not known until then. The election retries soon, and waits for the member if its log may matter.
 inline constexpr char kToReplay[] = "mainstay.io/to-replay";
 inline absl::Status StillReplaying(uint64_t bytes_left) {
   absl::Status status = absl::UnavailableError(
@@ -44,50 +45,51 @@ inline absl::Status StillReplaying(uint64_t bytes_left) {
   status.SetPayload(kToReplay, absl::Cord(absl::StrCat(std::max<uint64_t>(bytes_left, 1))));
   return status;
 }
-// 0: it failed for another reason.
+// The bytes left to replay according to `status`; 0 if Freeze failed for another reason.
 inline uint64_t LeftToReplay(const absl::Status& status) {
   uint64_t bytes = 0;
   const auto text = status.GetPayload(kToReplay);
   return text.has_value() && absl::SimpleAtoi(std::string(*text), &bytes) ? bytes : 0;
 }
 
-// A line of log that was left for the next one (PostgreSQL's timelines).
+// A PostgreSQL timeline that has been superseded by a later one.
 struct FormerTimeline {
   uint32_t timeline = 0;
-  uint64_t end = 0;    // where it was left
-  std::string reason;  // in the database's words
+  uint64_t end = 0;    // the switch point
+  std::string reason;  // as the database recorded it
 };
 inline constexpr size_t kMaxFormerTimelines = 64;
 using FormerTimelines = std::shared_ptr<const std::vector<FormerTimeline>>;  // oldest first; null: none known
 
-// Writes that were made here and are not in the history that the cluster goes on with: thrown away when this
-// member rejoined. What is not known stays empty; nothing is guessed.
+// Lost writes: this member accepted them, but the new primary does not have them, so they were discarded when
+// this member rejoined. Unknown fields stay empty; nothing is estimated.
 struct Loss {
-  uint64_t number = 0;              // 1, 2, ... since the agent started
-  int64_t found_ms = 0;             // when it was found (Unix time, as all of these)
-  election::Epoch epoch = 0;        // of the term whose end is lost; 0: not known
-  election::Name leader;            // whose data the cluster goes on with
-  std::optional<uint64_t> bytes;    // of log
-  bool at_least = false;            // there may have been more than `bytes`
-  int64_t since_ms = 0;             // made after this: all that was written until then is kept; 0: not known
-  int64_t until_ms = 0;             // and before this; 0: not known
-  std::optional<uint64_t> changes;  // keys or rows written or deleted, at most so many
-  std::optional<int64_t> keys_here, keys_there;  // that this member's data had then, and the leader's
+  uint64_t number = 0;                           // 1, 2, ... since the agent started
+  int64_t found_ms = 0;                          // when it was detected (all times are Unix times)
+  election::Epoch epoch = 0;                     // the term whose last writes were lost; 0: unknown
+  election::Name leader;                         // the new primary
+  std::optional<uint64_t> bytes;                 // of log
+  bool at_least = false;                         // there may have been more than `bytes`
+  int64_t since_ms = 0;                          // all writes up to this time were kept; 0: unknown
+  int64_t until_ms = 0;                          // the lost writes precede this time; 0: unknown
+  std::optional<uint64_t> changes;               // upper bound of keys or rows written or deleted
+  std::optional<int64_t> keys_here, keys_there;  // key counts at that time: this member, the primary
 };
 
-// For people and metrics: facts of the last probe that the core does not need.
+// Results of the last probe for `mainstay status` and metrics. The election does not use them.
 struct Details {
   std::string version;                       // "15.20"
   std::vector<std::string> pending_restart;  // parameters that wait for a restart
-  // "max_connections = 50 instead of 100": values that it could not have when it was started, as a standby,
-  // and can have now. The agent restarts it by itself.
+  // Settings that had to differ from the configuration when the server started as a standby and can be
+  // corrected now, such as "max_connections = 50 instead of 100". The agent restarts the server
+  // automatically.
   std::string restart_due;
-  bool replay_waits = false;          // for that restart
-  std::string restart_for;            // a standby: what it reads at its next start only; "" : nothing
+  bool replay_waits = false;          // replay is paused until that restart
+  std::string restart_for;            // replica: what only a restart can load; "" : nothing
   std::string activity;               // "cloning from a: 45 % of 1.2 GB", "" when nothing runs
-  std::vector<std::string> problems;  // of the configuration, one sentence or two each: until it is corrected
-  std::string server_certificate;     // what clients are shown, PEM; "" : none, or not known
-  std::vector<std::string> risks;     // of the next failover, though nothing is wrong
+  std::vector<std::string> problems;  // configuration problems, listed until they are corrected
+  std::string server_certificate;     // the TLS certificate for clients, PEM; "" : none or unknown
+  std::vector<std::string> risks;     // what the next failover would break
   uint64_t replay_offset = 0;
   uint64_t lost_bytes = 0;       // of all losses, as far as known
   uint64_t lost = 0;             // losses since the agent started
@@ -95,8 +97,8 @@ struct Details {
   int64_t start_unix_ms = 0;     // when the database process started
   int64_t replayed_unix_ms = 0;  // standby: commit of the last transaction that was replayed; 0: none
   bool replay_paused = false;
-  // It leads, or it led and clients that want the primary may still come: no place for readers yet. Only
-  // where Services lead the clients.
+  // This member is the primary, or was so recently that clients of the primary may still arrive, so it must
+  // not serve readers yet. Set only where Kubernetes Services route the clients.
   bool former_primary = false;
   struct Replica {
     election::Name name;
@@ -112,11 +114,12 @@ class Engine {
  public:
   virtual ~Engine() = default;
 
-  // Facts. Bounded by `deadline`; never fails: what could not be learned is kUnknown.
+  // Reports the database's state and health by `deadline`. Never fails: what it cannot find out is kUnknown.
   virtual election::DbReport Probe(MonoTime deadline) = 0;
   virtual Details LastDetails() = 0;  // of the last Probe; any thread
 
-  // The durable memory of the election (in the data directory's parent, so that a re-clone keeps it).
+  // The election's persistent state. It is stored in the data directory's parent, so that it survives a
+  // clone.
   virtual absl::StatusOr<election::PersistentState> LoadPersistentState() = 0;
   virtual absl::Status SavePersistentState(
       const election::PersistentState& memory) = 0;  // fsynced file and directory
@@ -134,28 +137,28 @@ class Engine {
   virtual absl::Status Kill(MonoTime deadline) = 0;
   virtual absl::Status Checkpoint(MonoTime deadline) = 0;
 
-  // Of administrators; never needed by the election.
+  // Operations that administrators request. The election never needs them.
   virtual absl::Status Reload(MonoTime deadline) = 0;   // parameters from the configuration
   virtual absl::Status Restart(MonoTime deadline) = 0;  // in place, same role (a primary keeps its lease)
   virtual absl::Status Reinit(
       MonoTime deadline) = 0;  // throw the data away and clone at the next Follow (replicas only)
 
-  // Whether data of an earlier time lie prepared beside the present ones, so that the next Reopen with
-  // EngineRequest::restored can put them in place. FailedPrecondition tells what is missing. With
-  // `prepared_by`: only those of that request; AlreadyExists when they are in place.
+  // Checks that a point-in-time restore has been prepared beside the data directory, so that the next Reopen
+  // with EngineRequest::restored can swap it in. FailedPrecondition says what is missing. With `prepared_by`,
+  // only the data of that request count, and AlreadyExists means that they have been swapped in already.
   virtual absl::Status FindRestored(const std::string& prepared_by, MonoTime deadline) {
     static_cast<void>(prepared_by);
     static_cast<void>(deadline);
     return absl::FailedPreconditionError("only PostgreSQL can be restored in place");
   }
 
-  // Who the members are, whenever that changed: for engines whose databases know each other by address only.
-  // Any thread; takes no time.
+  // Called whenever the membership changes, for engines whose databases know each other only by address. Any
+  // thread; does not block.
   virtual void Members(const std::vector<election::Member>& members) { static_cast<void>(members); }
 
   virtual void Cancel() = 0;
-  // Rises as long as the running operation proves that it gets on: such a one may go beyond its deadline, and
-  // the one that stands still for as long as that allowed it in all ends itself. Any thread; takes no time.
+  // A counter that rises while the running operation makes progress. Such an operation may exceed its
+  // deadline; it gives up once it has stalled for its whole original timeout. Any thread; does not block.
   virtual uint64_t Progress() const { return 0; }
 };
 

@@ -26,7 +26,7 @@ bool FakeWorld::Streams(const Name& standby, const Db& db) const {
          !up->second.hung && Linked(standby, db.upstream);
 }
 
-// A standby takes over all that its leader has, if it is on the same log.
+// Copies the primary's new writes to a replica, unless their logs have diverged.
 void FakeWorld::Pull(const Name& standby) {
   Db& db = Of(standby);
   if (!Streams(standby, db)) return;
@@ -291,7 +291,7 @@ absl::StatusOr<LogEnd> FakeEngine::Stop(MonoTime) {
   FakeWorld::Db& db = world_->Of(name_);
   if (absl::Status s = Refused(db, EngineOp::kStop); !s.ok()) return s;
   const bool clean = db.state == DbState::kRunning;
-  // A clean stop sends everything to the standbys first.
+  // A clean stop sends everything to the replicas first.
   for (auto& [other, standby] : world_->dbs_) {
     if (clean && standby.upstream == name_) world_->Pull(other);
   }

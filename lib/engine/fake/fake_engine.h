@@ -1,15 +1,15 @@
-// A database that is not there: models a replicated log well
-// enough to test everything above an engine, in one process.
+// An in-memory fake database for tests. It models a replicated log well enough to test everything above an
+// engine in one process.
 //
 //   auto world = std::make_shared<FakeWorld>();
 //   FakeEngine a(world, "a", "127.0.0.1:1");     // name, database address
 //   world->Write("a") -> true when the write was acknowledged under a's synchronous setting
 //   world->Kill("a"), world->Hang("a", true), world->Cut("a", "b", true)
 //
-// The log is a list of write ids, so "acknowledged and still there" can be asked exactly:
-// world->Log("b"). A standby streams from its leader's log by its own pulling: World::Write
-// pushes to all connected ones at once. A log that is not a prefix of the leader's is
-// rewound by Follow. Promotions start a new timeline. Memory survives everything.
+// The log is a list of write ids, so a test can check exactly whether an acknowledged write survived:
+// world->Log("b"). FakeWorld::Write replicates to all connected replicas at once. Follow rewinds a log that
+// is not a prefix of the primary's. A promotion starts a new timeline. The persistent state survives every
+// fault.
 //
 // Thread rules: FakeWorld is thread-safe. FakeEngine as engine::Engine says.
 #ifndef MAINSTAY_LIB_ENGINE_FAKE_FAKE_ENGINE_H_
@@ -33,20 +33,20 @@ class FakeWorld {
  public:
   explicit FakeWorld(const Clock* clock = &BootClock()) : clock_(clock) {}
 
-  // One write at `name`. True: acknowledged (by as many standbys as it is set to).
+  // Writes once on `name`. Returns true if the required number of replicas acknowledged the write.
   bool Write(const election::Name& name);
-  // The log as it is there; what was acknowledged by anybody, in order.
+  // One member's log, and the writes that any member acknowledged, in order.
   std::vector<uint64_t> Log(const election::Name& name) const;
   std::vector<uint64_t> Acknowledged() const;
   std::vector<election::Name> Writable() const;  // who accepts writes now
 
   // Faults.
-  void Kill(const election::Name& name);             // every process dies; told to on_exit
-  void Hang(const election::Name& name, bool hung);  // runs, answers nothing
+  void Kill(const election::Name& name);                                 // every process dies
+  void Hang(const election::Name& name, bool hung);                      // runs, answers nothing
   void Cut(const election::Name& a, const election::Name& b, bool cut);  // no replication between them
   void FailNext(const election::Name& name, election::EngineOp op, std::string why);
 
-  // The fence of `name`: called by the fake shim at the deadline.
+  // The fake shim calls this when the fence deadline of `name` expires.
   void Fence(const election::Name& name) { Kill(name); }
   bool Running(const election::Name& name) const;
 
@@ -63,7 +63,7 @@ class FakeWorld {
     std::string nonce;
     std::vector<uint64_t> log;
     uint32_t timeline = 0;
-    election::Name upstream;  // follows it; "" nobody
+    election::Name upstream;  // the member that it follows; "" : none
     election::Epoch upstream_epoch = 0;
     MonoTime stream_at;
     election::SyncNames sync;
@@ -71,7 +71,7 @@ class FakeWorld {
     std::map<election::EngineOp, std::string> fail;
   };
   Db& Of(const election::Name& name) { return dbs_[name]; }
-  // Like a real one's, the log of a database that exists is never empty: 0 means that there are no data.
+  // As in a real database, an existing log is never empty: offset 0 means that there are no data.
   static uint64_t Offset(const Db& db) { return db.empty ? 0 : db.log.size() + 1; }
   bool Linked(const election::Name& a, const election::Name& b) const;
   bool Streams(const election::Name& standby, const Db& db) const;

@@ -1,7 +1,7 @@
-// Wakes an engine's worker that waits: what Engine::Cancel() is made of.
+// Cancellation of engine operations: interrupts the worker's waits. Engine::Cancel() is built on it.
 //
-// Thread rules: Cancel and cancelled from any thread;
-// everything else by the worker. Cancel() holds until Clear().
+// Thread rules: Cancel() and cancelled() from any thread, everything else on the worker. A cancellation lasts
+// until Clear().
 #ifndef MAINSTAY_LIB_ENGINE_PARTS_CANCELLER_H_
 #define MAINSTAY_LIB_ENGINE_PARTS_CANCELLER_H_
 
@@ -19,7 +19,7 @@ class Canceller {
   void Cancel();
   void Clear();
   bool cancelled() const { return cancelled_.load(std::memory_order_acquire); }
-  int fd() const { return event_.get(); }  // readable once cancelled, for who waits for something else, too
+  int fd() const { return event_.get(); }  // readable once cancelled, for use with poll()
   // Sleeps, at most until `deadline`; Cancelled or DeadlineExceeded when there is no time left.
   absl::Status Sleep(Duration pause, MonoTime deadline) const;
 

@@ -1,5 +1,5 @@
-// What an engine knows of the shim's deadline, and the check before it opens a database for writes: that the
-// fence stands for this epoch.
+// Fencing check before a database is opened for writes: the shim must hold a kill deadline for the current
+// epoch.
 //
 // Thread rules: the engine's worker.
 #ifndef MAINSTAY_LIB_ENGINE_PARTS_FENCE_GUARD_H_
@@ -17,16 +17,15 @@ namespace mainstay::engine {
 
 class FenceGuard {
  public:
-  // Of every state that the shim tells.
+  // Call with every state that the shim reports.
   void Notice(const shim::State& state) {
     if (state.armed.has_value()) armed_ = state.armed;
   }
-  // The shim forgets its deadline when the database ends, gave up writing, or starts as a
-  // standby, and what the election knows of the fence can be older than that. The deadline
-  // it held is still what the election asked for, so the same moment (never a later one) is
-  // armed again; otherwise a renewal is waited for, looked for every `look`. One that is
-  // armed for this epoch now stays until it kills or is extended, so this comes right before
-  // a start as primary and before a promotion. FailedPrecondition: none came within 3 s.
+  // Waits until the shim holds a deadline for `epoch`. The shim forgets its deadline when the database exits,
+  // stops writing or starts as a replica, and the election may not know that yet. The last deadline is still
+  // what the election asked for, so it is armed again (never a later one); failing that, this polls every
+  // `look` for a lease renewal. A deadline armed now stays until it fires or is extended, so call this right
+  // before a start as primary or a promotion. FailedPrecondition: no deadline within 3 s.
   absl::Status AwaitArmed(shim::Client* shim, const Canceller& canceller, election::Epoch epoch,
                           Duration look, MonoTime deadline);
 

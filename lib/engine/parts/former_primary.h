@@ -1,9 +1,9 @@
-// A member that was the primary until a moment ago. Clients are led to it for a while: the Service of the
-// primary moves when kube-proxy of each node has followed, in a time that nobody tells. A pool that
-// reconnects in between would keep read-only sessions for ever.
+// Tracks the period after a failover or switchover in which clients of the primary still reach the former
+// primary. The primary's Service moves only when kube-proxy has caught up on each node, which takes an
+// unknown time. A connection pool that reconnects meanwhile would keep read-only sessions forever.
 //
-// So whoever comes to such a member is cut off again, until nobody came for kQuiet. Readers are kept away
-// meanwhile (Details::former_primary): no Service for replicas leads here, so who comes came for the primary.
+// So the former primary disconnects every client until none has arrived for kQuiet. Meanwhile the replicas'
+// Service excludes this member (Details::former_primary), so every client that arrives wanted the primary.
 //
 //   FormerPrimary former_primary_;
 //   if (report.writable) former_primary_.Leads();
@@ -23,17 +23,17 @@ namespace mainstay::engine {
 class FormerPrimary {
  public:
   static constexpr Duration kQuiet = std::chrono::seconds(3);
-  // Who still comes after this means this very member: a monitor, a person. Clients that are led here later
-  // are known by the writes that they are refused.
+  // A client that still connects after this long wants this very member: a monitor or an administrator.
+  // Clients that are misrouted later are recognized by their refused writes.
   static constexpr Duration kMost = std::chrono::seconds(10);
 
-  // It is the primary now, or was when it was last seen.
+  // Call while this member is the primary, or if it was when last seen.
   void Leads() {
     active_ = true;
     streams_since_ = quiet_since_ = MonoTime();
   }
-  // As a replica: so many sessions had come and were cut. Time counts while it streams: without a primary to
-  // follow it is of no use to readers either.
+  // Records a probe of the replica that disconnected `cut` sessions. Time counts only while the replica
+  // streams: without a primary it is of no use to readers either.
   void RecordProbe(int64_t cut, bool streams, MonoTime now) {
     if (!streams) {
       streams_since_ = quiet_since_ = MonoTime();
@@ -43,7 +43,7 @@ class FormerPrimary {
     if (cut > 0 || quiet_since_.is_past()) quiet_since_ = now;
     if (now - quiet_since_ >= kQuiet || now - streams_since_ >= kMost) active_ = false;
   }
-  // The primary, or a former one to which clients may still be led.
+  // True for the primary, and for a former primary to which clients may still be routed.
   bool active() const { return active_; }
 
  private:

@@ -1,4 +1,4 @@
-// What a member lost since its agent started: the newest losses and the sum of all.
+// The writes that a member lost in failovers since its agent started: the latest losses and the totals.
 //
 //   history.Add(loss);          // numbers it
 //   history.Fill(&details);

@@ -1,7 +1,7 @@
-// Sessions whose writes a replica refused, as the database's log told: from the thread that reads the log to
-// the engine's worker.
+// Collects the sessions whose writes a replica refused, so that the engine can disconnect them. The thread
+// that reads the database's log adds them; the engine's worker takes them.
 //
-// Thread rules: any thread. Bounded: what is more than kMost is forgotten; whoever writes again comes again.
+// Thread rules: any thread. Sessions beyond kMost are dropped; they are added again at their next write.
 #ifndef MAINSTAY_LIB_ENGINE_PARTS_REFUSED_WRITES_H_
 #define MAINSTAY_LIB_ENGINE_PARTS_REFUSED_WRITES_H_
 

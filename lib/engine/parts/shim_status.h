@@ -1,7 +1,7 @@
-// What the shim says of its database, for a probe. A shim that stands still says nothing, and that is nothing
-// said of the database: then what it said last is taken, and the database itself is asked. (Otherwise a
-// primary whose shim is frozen would be judged hung, could not be killed, and would not be renewed: another
-// member leads after the lease while this one goes on writing.)
+// Reads the database's state from the shim for a probe, so that a hung shim causes no failover. If the shim
+// does not answer, its last state is used and the database itself is probed. Otherwise a primary with a
+// frozen shim would count as hung, could not be killed and would lose its lease: another member would be
+// promoted while this one still accepts writes.
 //
 // Thread rules: the engine's worker.
 #ifndef MAINSTAY_LIB_ENGINE_PARTS_SHIM_STATUS_H_
@@ -18,8 +18,8 @@ namespace mainstay::engine {
 
 class ShimStatus {
  public:
-  // Waits 300 ms at most, so that there is time left for the database. Its last word only when a database ran
-  // then, and only from a shim that is there: of one that is gone the error comes (Unavailable).
+  // Waits at most 300 ms, to leave time for the database. Falls back to the last state only if the database
+  // was running then and the shim merely timed out; a shim that is gone gives Unavailable.
   absl::StatusOr<shim::State> Ask(shim::Client* shim, MonoTime deadline);
 
  private:

@@ -21,7 +21,7 @@ constexpr size_t kMaxPassword = 1024;
 constexpr Duration kFirstPause = seconds(5);
 constexpr Duration kLongestPause = std::chrono::minutes(5);
 constexpr Duration kConnectPatience = seconds(5);
-constexpr Duration kAnswerPatience = seconds(35);  // statement_timeout and some
+constexpr Duration kAnswerPatience = seconds(35);  // statement_timeout plus a margin
 
 constexpr char kRolesSql[] =
     "SELECT rolname, rolcanlogin, rolsuper, rolcreatedb, rolcreaterole, rolreplication, rolinherit, "
@@ -114,7 +114,7 @@ bool AccountKeeper::Connected(const std::string& database, MonoTime until) {
     return false;
   session_.Close();
   Fail(absl::StrCat("database ", database), status);
-  // What was to be done there waits for the next run; without the first one nothing can be planned.
+  // That database's jobs wait for the next run. Without the database postgres nothing can be planned.
   if (database == kHome) {
     jobs_.clear();
   } else {
@@ -212,7 +212,7 @@ void AccountKeeper::Take(const Job& job, const absl::StatusOr<Rows>& rows) {
   }
 }
 
-// "" : nothing to change. The password never leaves this function but as a verifier.
+// Returns "" if the password needs no change. The password leaves this function only as a verifier.
 absl::StatusOr<std::string> AccountKeeper::NewVerifier(const UserSpec& user, const RoleFacts* facts) {
   if (user.password_file.empty()) return std::string();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string password, ReadPassword(user.password_file));
@@ -227,7 +227,7 @@ void AccountKeeper::PlanUser(size_t index) {
   const auto it = roles_.find(user.name);
   const RoleFacts* facts = it == roles_.end() ? nullptr : &it->second;
   absl::StatusOr<std::string> verifier = NewVerifier(user, facts);
-  // Without its password the role is made all the same: nobody can log in as it until the file is there.
+  // Create the role even without its password: it cannot log in until the file exists.
   if (!verifier.ok()) {
     Fail(absl::StrCat("role ", user.name), verifier.status());
     verifier = std::string();
@@ -237,7 +237,7 @@ void AccountKeeper::PlanUser(size_t index) {
   if (change->has_value()) jobs_.push_front({.kind = Job::Kind::kChange, .change = **change});
 }
 
-// All roles are there: who belongs to whom, and the databases with what is in them.
+// Once all roles exist, plans the memberships, the databases and their extensions.
 void AccountKeeper::PlanRest(const Rows& databases) {
   for (const UserSpec& user : users_) {
     const auto it = roles_.find(user.name);
@@ -276,7 +276,7 @@ void AccountKeeper::End() {
   next_run_ = BootClock().Now() + pause;
   phase_ = Phase::kDue;
   const std::string all = absl::StrJoin(failures_, "; ");
-  // The same again is told again only as its own pauses grow.
+  // Repeats of this warning become rarer as the retry pause grows.
   Log(LogLevel::kWarn, "postgres", "some users or databases do not match the configuration",
       {{"problem", Cut(all, 1000)}, {"again_in", pause}});
   problem_ = absl::StrCat("users and databases: ", Cut(all, 300));

@@ -1,17 +1,17 @@
-// Roles and databases of the configuration, made and kept on the primary: after each opening and each reload,
-// a piece at a time beside the probes, over a session of its own that is closed at the end.
+// Creates and updates the configured users, passwords, databases and extensions on the primary. It runs after
+// each opening and each reload, a little with each probe, in a session of its own that it closes at the end.
 //
 //   AccountKeeper accounts(connect);
 //   accounts.Configure(users, databases);      // also reads the password files again
 //   ... each probe of a primary: accounts.Step(BootClock().Now() + 30ms);
 //   ... no longer primary: accounts.Stop();
 //
-// The statement under way when the time is over goes on in the server and is looked at by the next Step. What
-// fails is a warning, a line in problem(), and is tried again after 5 s, then less often, at most every 5
-// min; the rest is done all the same. Nothing is dropped. Never a reason to fail over.
+// A statement that is still running when the time is up continues in the server, and the next Step collects
+// its result. A failure is logged, shown by problem() and retried after 5 s, backing off to 5 min; the other
+// statements still run. Nothing is dropped, and no failure here causes a failover.
 //
-// Bounds: 30 s a statement (statement_timeout), 1 s for a
-// lock, one session. Thread rules: the engine's worker thread.
+// Bounds: 30 s per statement (statement_timeout), 1 s per lock, one session.
+// Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_ACCOUNTS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_ACCOUNTS_H_
 
@@ -41,15 +41,15 @@ class AccountKeeper {
   void Stop();
 
   bool settled() const { return phase_ == Phase::kSettled; }  // everything matches the configuration
-  const std::string& problem() const { return problem_; }     // of the last run, for people; "" : none
+  const std::string& problem() const { return problem_; }     // of the last run; "" : none
 
  private:
   enum class Phase : uint8_t { kDue, kRunning, kSettled };
-  // One statement, in one database; what its answer means.
+  // One statement in one database. `kind` says how to interpret its result.
   struct Job {
     enum class Kind : uint8_t { kRoles, kMembers, kPlanRole, kDatabases, kExtensions, kChange };
     Kind kind = Kind::kChange;
-    size_t index = 0;  // of kPlanRole: the user; of kExtensions: the database
+    size_t index = 0;  // the user for kPlanRole, the database for kExtensions
     AccountStatement change;
     std::string database = kHome;
   };
@@ -58,7 +58,7 @@ class AccountKeeper {
   void Begin();
   bool Connected(const std::string& database, MonoTime until);  // false: not yet, or failed (job is dropped)
   absl::Status Send(const Job& job);
-  bool Turn(MonoTime until);  // goes on; false: nothing to do before the next Step
+  bool Turn(MonoTime until);  // one unit of work; false: nothing to do before the next Step
   void Take(const Job& job, const absl::StatusOr<Rows>& rows);
   void PlanUser(size_t index);
   absl::StatusOr<std::string> NewVerifier(const UserSpec& user, const RoleFacts* facts);

@@ -1,4 +1,4 @@
-// The installed PostgreSQL programs: their major version, and what pg_controldata says of a data directory.
+// The installed PostgreSQL binaries: checks their major version against the data, and runs pg_controldata.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_BINARIES_H_

@@ -1,5 +1,6 @@
-// Creating a cluster: initdb beside, swap, roles in an isolated server, clean stop. Interrupted anywhere, it
-// counts as empty and starts over: `mainstay.founding` in the data directory is removed last.
+// Bootstrap of a new cluster: runs initdb (or a restore) beside the data directory, swaps it in, creates the
+// roles in an isolated server and stops it cleanly. After an interruption the data count as empty and the
+// bootstrap starts over, because `mainstay.founding` is removed last.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -40,7 +41,7 @@ absl::Status PostgresEngine::RunInitdb(MonoTime deadline) {
       });
   if (!has_locale) request.args.push_back("--locale=C.UTF-8");
   for (const std::string& extra : options_.initdb) request.args.push_back(extra);
-  if (os_user_.empty()) {  // there is no other way in than the password
+  if (os_user_.empty()) {  // without peer authentication the superuser needs a password
     MAINSTAY_ASSIGN_OR_RETURN(const Passwords passwords, LoadPasswords(options_));
     MAINSTAY_RETURN_IF_ERROR(
         AtomicWriteFile(FirstPasswordPath(options_), passwords.superuser + "\n", {.mode = 0600}));
@@ -67,10 +68,10 @@ absl::Status PostgresEngine::CreateRoles(MonoTime deadline) {
   return KeepOwnAccess(deadline);
 }
 
-// Takes no connection before it has opened: hot_standby would also refuse to go on with fewer connections than the
-// server had that the data come from.
+// Sets up the recovery of restored data. hot_standby is off, so the server accepts no connections until it
+// has opened; with it on, recovery would also refuse a lower max_connections than the source server had.
 absl::Status PostgresEngine::RecoverFirst(const std::string& settings, MonoTime deadline) {
-  // Prepared transactions need as much room as they had.
+  // max_prepared_transactions must be as high as on the source server.
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(
       dir_.In(kRecoveryConf), AtLeast(settings, control.minimums) + "hot_standby = off\n", {.mode = 0600}));

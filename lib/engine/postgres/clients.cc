@@ -1,5 +1,5 @@
-// Disconnects clients that want the primary but were routed to a standby. PostgreSQL's pools keep such a
-// session for ever: it works, and every write is refused.
+// Disconnects clients that want the primary but were routed to a standby. Connection pools would keep such a
+// session forever: it stays alive, but every write is refused.
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -11,8 +11,7 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-// Sessions that came over the network and are nobody of Mainstay's ($1, $2); of these processes only ($3),
-// where some are named.
+// Terminates network sessions other than Mainstay's own ($1, $2); only the pids in $3, unless that is empty.
 constexpr char kCut[] =
     "SELECT pg_catalog.count(*) FILTER (WHERE cut.done) FROM ("
     "SELECT pg_catalog.pg_terminate_backend(a.pid) AS done FROM pg_catalog.pg_stat_activity a"
@@ -23,9 +22,8 @@ constexpr char kCut[] =
 
 }  // namespace
 
-// After each look at a standby. Whoever came since it stopped being the
-// primary was led here by a Service that had not moved yet; later, who
-// tries to write shows that it came for the primary, however that happened.
+// Runs after each probe of a standby. Right after a demotion, every client was routed here by a Service that
+// has not moved yet. Later, only a client that tries to write shows that it wanted the primary.
 void PostgresEngine::SendClientsAway(bool streams, MonoTime deadline) {
   if (!options_.behind_services) return;
   const std::set<int64_t> writers =

@@ -41,14 +41,14 @@ Cloner::Cloner(const Instance& instance, const SettingsGuard& guard, ConfStore& 
       leader_(leader),
       postmaster_(postmaster) {}
 
-// Whether the leader can be copied here, before anything here is given up for it.
+// Checks that the primary can be cloned here, before any local data are given up.
 absl::StatusOr<CopyPlan> Cloner::PlanClone(Connection* session, const std::string& system_id,
                                            MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(dir_.New(), deadline));
   MAINSTAY_ASSIGN_OR_RETURN(CopyPlan plan,
                             PlanCopy(session, dir_.path(), options_.member, system_id, deadline));
   if (const std::vector<std::string> mappings = plan.Mappings(); !mappings.empty()) {
-    // A shim refuses arguments before it runs anything, and this runs nothing but the version's text.
+    // Dry run: the shim validates arguments before it runs a tool, and -V only prints the version.
     shim::ToolRequest request;
     request.tool = shim::Tool::kBasebackup;
     request.args = {"-V"};
@@ -66,7 +66,7 @@ absl::StatusOr<CopyPlan> Cloner::PlanClone(Connection* session, const std::strin
   return plan;
 }
 
-// Half rewound, the present data can never be started again: they may go first when there is no room beside.
+// Half-rewound data can never be started again, so they may be removed first if the clone needs their space.
 absl::Status Cloner::RemoveUseless(MonoTime deadline) {
   Log(LogLevel::kWarn, "postgres",
       "no room for a clone beside the data that a rewind left half done: removing those first",
@@ -78,7 +78,7 @@ absl::Status Cloner::RemoveUseless(MonoTime deadline) {
   return shim_.RemoveStale(dir_.New(), deadline);
 }
 
-// What stays of a former copy outside of its directory is noted in it, so that it can go with it.
+// Records the old copy's tablespace folders inside it, so that they are removed together with it.
 void Cloner::NoteOwnFolders(const std::string& old, const CopyPlan& plan) {
   if (old.empty() || plan.own.empty()) return;
   const absl::Status noted =
@@ -88,11 +88,12 @@ void Cloner::NoteOwnFolders(const std::string& old, const CopyPlan& plan) {
         {{"folders", absl::StrJoin(plan.own, ", ")}, {"error", noted}});
 }
 
-// Renamed before anything in it goes: the rest of it could not be told from somebody's files.
+// Renames the old copy before deleting from it: a partly deleted copy could not be told from a user's files.
 absl::Status Cloner::RemoveFormer(const std::string& old, MonoTime deadline) {
   if (Exists(dir_.Removed())) return shim_.RemoveStale(dir_.Removed(), deadline);
   const auto folders = ReadFile(absl::StrCat(old, kFoldersFile), 1 << 20);
-  // Without a version a former release has begun to remove the directory itself: the folders went before.
+  // If PG_VERSION is missing, an older release began to delete the directory, after it had removed the
+  // folders.
   const auto major = DataDir(old, options_.member).Major();
   if (folders.ok() && major.ok()) {
     MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Tablespace> present, LinkedTablespaces(dir_.path()));
@@ -107,7 +108,7 @@ absl::Status Cloner::RemoveFormer(const std::string& old, MonoTime deadline) {
   return shim_.RemoveStale(dir_.Removed(), deadline);
 }
 
-// Where pg_wal has a volume of its own the clone's goes there, too; "" : into the data directory.
+// If pg_wal has its own volume, the clone's WAL goes there too. "" : it goes into the data directory.
 std::string Cloner::WalForClone(MonoTime deadline) {
   absl::StatusOr<std::string> folder = WalFolderForCopy(dir_.path(), deadline);
   if (folder.ok() && !folder->empty()) {
@@ -170,7 +171,7 @@ absl::Status Cloner::CloneInto(Connection* session, const Target& target, const 
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
   MAINSTAY_RETURN_IF_ERROR(RunBasebackup(target, *plan, deadline));
-  // Everything that makes it ours before it takes its place: after the swap it is complete.
+  // Write this member's identity and configuration first, so that the directory is complete after the swap.
   MAINSTAY_ASSIGN_OR_RETURN(const std::string nonce, dir_.DrawNonce(dir_.New()));
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
@@ -186,8 +187,8 @@ absl::Status Cloner::CloneInto(Connection* session, const Target& target, const 
   return absl::OkStatus();
 }
 
-// A clone turned out to be impossible. Data that an
-// administrator asked to reinitialize stay usable.
+// Reports why the clone cannot start. If it is impossible, a requested reinit is aborted, so that the
+// existing data stay usable.
 absl::Status Cloner::KeepPresent(const absl::Status& why) {
   board_.SetProblem(std::string(why.message()));
   const bool impossible = absl::IsResourceExhausted(why) || absl::IsFailedPrecondition(why);
@@ -197,7 +198,7 @@ absl::Status Cloner::KeepPresent(const absl::Status& why) {
   return why;
 }
 
-// Former data directories go once the new one streams. A bite at a time: probes must not wait.
+// Removes old data directories once the new one streams, a little at a time, so that probes are not delayed.
 void Cloner::RemoveFormerData(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   if (now < next_cleanup_) return;

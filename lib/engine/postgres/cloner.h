@@ -1,5 +1,6 @@
-// A clone: pg_basebackup of the primary into <data>.new, made ours, swapped in by rename. The old directory
-// stays until the new one streams. Whether to clone, rewind or just follow: follower.h.
+// Clones the primary: runs pg_basebackup into <data>.new, configures the copy and swaps it in by rename. The
+// old directory is kept until the new one streams. follower.h decides whether to clone, rewind or just
+// follow.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_CLONER_H_

@@ -1,9 +1,11 @@
-// A standby that takes no connections, though it has replayed all that it has. PostgreSQL lets nobody read before the
-// log has told of every transaction that was open where replay began, and one with more than 64 savepoints is told of
-// only when it ends. Without a stream that never comes: after a power cut no member would ever answer.
+// Failover to a standby that refuses connections although it has replayed all its WAL. PostgreSQL allows
+// reads only once the WAL has described every transaction that was open where replay began, and a transaction
+// with more than 64 savepoints is described only when it ends. Without a stream that never happens: after a
+// power cut no member would ever answer.
 //
-// So such data tell their end by their files, follow by a restart with the stream, and open by a recovery that ends
-// (recovery.signal), for which no session is needed. Following: FollowClosed in follower.cc.
+// So such a standby is handled without a session: its end of WAL is read from the files, it follows by
+// restarting with the stream, and it is promoted by an archive recovery (recovery.signal). For following see
+// FollowClosed in follower.cc.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -40,11 +42,11 @@ absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest&
   role.sync = BarrierValue(names);
   role.primary = role.recover = true;
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
-  // It replays once more since its last restartpoint.
+  // The restart replays the WAL since the last restartpoint again.
   const Duration patience = std::max(deadline - BootClock().Now(), guard_.Active().start_timeout);
   absl::Status started = StartPrimary(op.epoch, BootClock().Now() + patience);
   MonoTime until = BootClock().Now() + patience;
-  if (started.ok()) started = AwaitOpened(&until);  // it may let readers in before its end
+  if (started.ok()) started = AwaitOpened(&until);  // it may accept readers before recovery ends
   board_.Say("");
   role.recover = false;
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));

@@ -20,7 +20,7 @@ namespace {
 constexpr Duration kSummaryCheckInterval = std::chrono::seconds(15);
 constexpr Duration kSummarizeAgain = std::chrono::hours(6);
 
-// Position 0: it has not begun.
+// Position 0 means that the WAL summarizer has not started.
 constexpr char kUnsummarized[] =
     "SELECT CASE WHEN summarized_lsn OPERATOR(pg_catalog.=) '0/0' THEN 0 ELSE pg_catalog.pg_wal_lsn_diff("
     "CASE WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_last_wal_receive_lsn()"
@@ -45,7 +45,7 @@ absl::StatusOr<std::string> ReadOrEmpty(const std::string& path) {
 RoleState StandbyRole(election::Epoch epoch) {
   RoleState role;
   role.epoch = epoch;
-  // Promoted by anybody but the election, this database acknowledges nothing.
+  // If anything but the election promotes this database, it acknowledges no writes.
   role.sync = BarrierValue({});
   return role;
 }
@@ -75,8 +75,8 @@ void ConfStore::LoadRole() {
 Settings ConfStore::ServerSettings(const std::string& dir) {
   Settings out = guard_.Active();
   AddOwnSettings(dir, &out.parameters);
-  // No server starts with logical slots and less than this, whoever made them possible: ALTER SYSTEM on the primary,
-  // before its standbys got copies.
+  // A server with logical slots does not start below wal_level = logical. It can have them without that being
+  // configured: after ALTER SYSTEM on the primary, the standbys get copies of its slots.
   const std::vector<SlotFile> slots = SlotsOnDisk(dir);
   if (std::none_of(slots.begin(), slots.end(), [](const SlotFile& s) { return s.logical; })) return out;
   for (auto it = out.parameters.begin(); it != out.parameters.end();)
@@ -158,8 +158,8 @@ absl::StatusOr<uint64_t> ConfStore::Unsummarized(MonoTime deadline) {
   return static_cast<uint64_t>(std::max<int64_t>(rows.null(0, 0) ? 0 : rows.number(0, 0), 0));
 }
 
-// The server keeps all WAL that is not summarized, whatever the caps say: one that does not get on with it would
-// fill the disk. Backups can do without.
+// The server retains all WAL that is not summarized, whatever the caps say, so a lagging summarizer would
+// fill the disk. Backups work without summaries.
 void ConfStore::KeepSummaries(const election::DbReport& report, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   if (options_.incremental_for == Duration::zero() || report.state != election::DbState::kRunning ||

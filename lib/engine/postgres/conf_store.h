@@ -1,5 +1,5 @@
-// The configuration files in the data directory and the role that they give the server: writes them, and makes
-// the running server read them. Their text: conf.h. Which settings go in: settings_review.h.
+// Writes the configuration files in the data directory, which also set the server's role, and reloads them.
+// conf.h generates their text; settings_review.h decides which settings go in.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_CONF_STORE_H_
@@ -27,7 +27,7 @@
 
 namespace mainstay::engine::postgres {
 
-RoleState StandbyRole(election::Epoch epoch);  // the barrier, streams from nobody
+RoleState StandbyRole(election::Epoch epoch);  // has the sync barrier and no upstream
 
 class ConfStore {
  public:
@@ -37,15 +37,15 @@ class ConfStore {
   const RoleState& role() const { return role_; }
   bool role_known() const { return role_known_; }
   absl::Status SetRole(const RoleState& role);  // writes the data directory's files, and remembers it
-  // Another directory was swapped in, whose files have `role`.
+  // Call after swapping in a directory whose files already contain `role`.
   void AdoptRole(const RoleState& role) {
     role_ = role;
     role_known_ = true;
   }
   void ForgetRole() { role_known_ = false; }
 
-  Settings ServerSettings(const std::string& dir);  // as a server of these data gets them
-  absl::Status WriteFiles(const std::string& dir, const RoleState& role);  // mainstay.conf and all around it
+  Settings ServerSettings(const std::string& dir);  // the settings for a server on `dir`
+  absl::Status WriteFiles(const std::string& dir, const RoleState& role);  // mainstay.conf and related files
   const StandbyMinimums& minimums() const { return minimums_; }
   void SetMinimums(StandbyMinimums minimums) { minimums_ = std::move(minimums); }
 
@@ -73,7 +73,7 @@ class ConfStore {
   bool role_known_ = false;
   StandbyMinimums minimums_;  // when it was last started as a standby
   bool summarize_ = true;
-  MonoTime next_summaries_;  // when to look whether that is right
+  MonoTime next_summaries_;  // when to check summarize_ next
 };
 
 }  // namespace mainstay::engine::postgres

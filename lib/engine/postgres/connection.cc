@@ -24,8 +24,7 @@ constexpr char kStateUrl[] = "mainstay/sqlstate";
 
 absl::StatusCode CodeOf(absl::string_view state) {
   if (state == "53300" || state == "53100" || state == "53200") return absl::StatusCode::kResourceExhausted;
-  if (state == "57014")
-    return absl::StatusCode::kDeadlineExceeded;  // statement_timeout, or cancelled by somebody
+  if (state == "57014") return absl::StatusCode::kDeadlineExceeded;  // statement_timeout, or a cancel request
   if (state == "42710" || state == "42P06") return absl::StatusCode::kAlreadyExists;
   if (state == "42704") return absl::StatusCode::kNotFound;
   const absl::string_view cls = state.substr(0, 2);
@@ -49,8 +48,7 @@ absl::Status SqlError(absl::string_view state, absl::string_view message) {
   return status;
 }
 
-// In verbose messages the state stands between ":  " and
-// ":": "FATAL:  57P03: the database system is starting up".
+// Finds the SQLSTATE in a verbose message, such as "FATAL:  57P03: the database system is starting up".
 std::string StateInMessage(absl::string_view message) {
   for (size_t at = message.find(":  "); at != absl::string_view::npos; at = message.find(":  ", at + 1)) {
     const absl::string_view state = message.substr(at + 3, 6);
@@ -106,7 +104,7 @@ uint64_t Rows::lsn(int row, int column) const { return ParseLsn(text(row, column
 Connection::~Connection() { Close(); }
 
 void Connection::Close() {
-  // Non-blocking: a server that does not read cannot hold us (the farewell is sent only if it fits).
+  // Does not block if the server is not reading: the Terminate message is sent only if it fits the buffer.
   if (conn_ != nullptr) PQfinish(conn_);
   conn_ = nullptr;
   connected_ = busy_ = false;

@@ -1,15 +1,13 @@
-// One session with a PostgreSQL server over libpq, never blocking past its deadline: connects, sends and
-// reads with poll(2). A server that is stopped (SIGSTOP), full or gone costs a call its deadline and no more.
-// PQcancel is not used, because it blocks: a session whose query outlived its deadline is kept (Await again)
-// or dropped, and the server's statement_timeout ends the query.
+// A non-blocking libpq connection with deadlines: it connects, sends and reads with poll(2). A server that is
+// stopped (SIGSTOP), full or gone delays a call until its deadline and no longer. PQcancel is not used,
+// because it blocks: after a timeout the caller calls Await again or closes the session, and the server's
+// statement_timeout ends the query.
 //
 // Every session pins search_path to pg_catalog,pg_temp in its startup packet; statements take parameters,
 // never text from a database; names are catalog-qualified.
 //
-// Thread rules: one thread at a time.
-// Errors: Cancelled, DeadlineExceeded (no answer in time), Unavailable
-// (connection lost, or refused), and for an SQL error the code of its class with
-// "<message> (SQLSTATE 57P03)"; SqlState(status) gives the five characters.
+// Errors: Cancelled, DeadlineExceeded (no answer in time), Unavailable (connection lost or refused). An SQL
+// error has the code of its class and the text "<message> (SQLSTATE 57P03)"; see SqlState().
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_CONNECTION_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_CONNECTION_H_
 
@@ -34,7 +32,7 @@ namespace mainstay::engine::postgres {
 // The five characters of an SQL error; "" when `status` is not one.
 std::string SqlState(const absl::Status& status);
 inline constexpr char kTooManyConnections[] = "53300";
-inline constexpr char kCannotConnectNow[] = "57P03";  // it starts, stops, or does not let anybody in yet
+inline constexpr char kCannotConnectNow[] = "57P03";  // starting, stopping, or not accepting connections yet
 
 // The answer of one statement.
 class Rows {
@@ -64,7 +62,7 @@ class Connection {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // Begins to connect; Await... goes on with it.
+  // Starts to connect; AwaitConnected completes the connection.
   absl::Status Begin(const ConnectOptions& options);
   // DeadlineExceeded: not connected yet, may be called again.
   absl::Status AwaitConnected(MonoTime deadline);
@@ -75,8 +73,8 @@ class Connection {
   absl::Status Send(const char* sql, const std::vector<std::string>& parameters);
   absl::StatusOr<Rows> Await(MonoTime deadline);
 
-  // Prepared on first use (by the address of `sql`: literals
-  // only); saves parsing and planning of frequent statements.
+  // Prepares the statement on first use, which saves parsing and planning of frequent ones. Statements are
+  // identified by the address of `name`, so pass a literal.
   absl::StatusOr<Rows> QueryPrepared(const char* name, const char* sql,
                                      const std::vector<std::string>& parameters, MonoTime deadline);
   absl::Status SendPrepared(const char* name, const char* sql, const std::vector<std::string>& parameters,
@@ -87,7 +85,7 @@ class Connection {
   bool connecting() const { return conn_ != nullptr && !connected_; }
   bool busy() const { return busy_; }             // a statement is under way
   MonoTime busy_since() const { return since_; }  // also: when the connecting began
-  // Connected with `replication`: takes a place of a standby, not of a client. One text a statement, no parameters.
+  // Connected with `replication`: uses a walsender, not a client connection. Parameters are sent as literals.
   bool walsender() const { return walsender_; }
   int backend_pid() const;
   int server_version() const;  // 150020
@@ -102,8 +100,8 @@ class Connection {
   pg_conn* conn_ = nullptr;
   bool connected_ = false;
   bool busy_ = false;
-  // What has come of the statement under way. An error arrives before the rollback ends, and a deadline may
-  // pass in between.
+  // The result of the running statement so far. An error arrives before the rollback ends, and the deadline
+  // may pass in between.
   absl::StatusOr<Rows> answer_ = Rows();
   bool walsender_ = false;
   int poll_state_ = 0;

@@ -14,7 +14,7 @@ namespace {
 constexpr char kHome[] =
     "SELECT pg_catalog.pg_is_in_recovery(),"
     " (SELECT datconnlimit FROM pg_catalog.pg_database WHERE datname OPERATOR(pg_catalog.=) 'postgres')";
-constexpr int kHalfDropped = -2;  // its limit of connections then
+constexpr int kHalfDropped = -2;  // datconnlimit after an interrupted DROP DATABASE
 
 }  // namespace
 
@@ -43,8 +43,8 @@ ConnectOptions ControlSession::Local(const std::string& role, const std::string&
   };
 }
 
-// Extensions go where people expect them (pg_catalog is searched first all the same, because it is not named),
-// with the libraries and event triggers of the database.
+// Extensions are created in the schema public, as users expect (pg_catalog is still searched first, because
+// it is not listed). The database's own libraries and event triggers apply.
 ConnectOptions ControlSession::AccountSession(const std::string& database) const {
   ConnectOptions out = Local(options_.superuser, options_.socket_dir, 0);
   for (auto& [key, value] : out) {
@@ -62,7 +62,7 @@ absl::Status ControlSession::ConnectIn(const std::string& directory, MonoTime de
   away_from_home_ = false;
   const MonoTime until = std::min(deadline, BootClock().Now() + options_.connect_timeout);
   const absl::Status status = session_.Connect(Local(options_.superuser, directory, 60'000), until);
-  if (status.ok()) home_.Close();              // in template1, where it would be in the way
+  if (status.ok()) home_.Close();              // a session in template1 would block CREATE DATABASE
   const std::string state = SqlState(status);  // no such database; one that takes no connections
   return state == "3D000" || state == "55000" ? RestoreHome(directory, status, until) : status;
 }
@@ -71,7 +71,7 @@ absl::Status ControlSession::Connect(MonoTime deadline) { return ConnectIn(optio
 
 absl::StatusOr<Rows> ControlSession::Sql(const char* sql, const std::vector<std::string>& parameters,
                                          MonoTime deadline) {
-  // A session that the server ended meanwhile is noticed only by using it: once more with a new one.
+  // Only using a session reveals that the server has ended it; then retry once with a new one.
   for (int attempt = 0;; ++attempt) {
     const bool fresh = !session_.open();
     MAINSTAY_RETURN_IF_ERROR(Connect(deadline));
@@ -94,9 +94,9 @@ absl::Status ControlSession::EndClients(MonoTime deadline) {
       .status();
 }
 
-// Users may drop the database postgres, or close it: the manual calls it unused by the server. Sessions in
-// template1 keep others from creating databases, so one there only opens it again. A standby gets that by
-// replication and works in template1 until then.
+// Users may drop the database postgres or disallow connections: the manual says that the server does not need
+// it. A session in template1 blocks CREATE DATABASE, so the primary stays there only to restore postgres. A
+// standby receives the repair by replication and works in template1 until then.
 absl::Status ControlSession::RestoreHome(const std::string& directory, const absl::Status& why,
                                          MonoTime deadline) {
   ConnectOptions options = Local(options_.superuser, directory, 60'000);
@@ -124,8 +124,9 @@ absl::Status ControlSession::RestoreHome(const std::string& directory, const abs
                           : "ALTER DATABASE postgres ALLOW_CONNECTIONS true CONNECTION LIMIT -1",
                    {}));
   }
-  // A busy disk needs longer for it than a probe may take, and a primary that gives no answer counts as hung: it
-  // answers from here. Only a new cluster's roles have to wait, because they get rights in that database.
+  // On a busy disk the repair takes longer than a probe may, and a primary that does not answer counts as
+  // hung, so it answers from template1 meanwhile. Only a bootstrap waits, because its roles get rights in
+  // that database.
   const bool isolated = directory != options_.socket_dir;
   const MonoTime now = BootClock().Now();
   const absl::Status made = home_.Await(isolated ? deadline : now + (deadline - now) / 2).status();
@@ -141,7 +142,7 @@ absl::Status ControlSession::RestoreHome(const std::string& directory, const abs
 void ControlSession::ReturnHome() {
   if (!away_from_home_) return;
   if (home_.busy()) home_.Await(BootClock().Now()).status().IgnoreError();  // if it is done; else next time
-  if (!home_.busy()) {  // who creates a database has to copy template1
+  if (!home_.busy()) {  // leave template1, which CREATE DATABASE copies
     home_.Close();
     session_.Close();
   }

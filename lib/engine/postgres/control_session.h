@@ -1,5 +1,5 @@
-// The superuser's session with the local server, through which the engine acts. It reconnects on demand, and
-// restores its home, the database postgres, if somebody dropped or closed that.
+// The superuser session through which the engine controls the local server. It reconnects on demand, and
+// restores its home, the database postgres, if a user dropped it or disallowed connections to it.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_CONTROL_SESSION_H_
@@ -47,7 +47,7 @@ class ControlSession {
   OwnAccess& own_access_;
 
   Connection session_;
-  Connection home_;              // makes or opens the database postgres
+  Connection home_;              // recreates or reopens the database postgres
   bool away_from_home_ = false;  // session_ is in template1: there is no database postgres
 };
 

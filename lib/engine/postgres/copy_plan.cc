@@ -16,9 +16,9 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-// Files of each tablespace (0: of the data directory) as pg_rewind lists them, with the same rights. The
-// server's own functions for sizes leave out databases that this role may not connect to. Of a tablespace's
-// folder only what the server made: a mount point has more in it.
+// The size of each tablespace (0: the data directory), from listing its files with pg_rewind's privileges.
+// The server's size functions skip databases that this role may not connect to. In a tablespace's folder only
+// the server's own directories count: a mount point contains more.
 constexpr char kFiles[] =
     "WITH RECURSIVE f(space, path, size, isdir) AS ("
     " SELECT d.* FROM (SELECT 0::oid, dir, 0::int8, true FROM pg_catalog.unnest('{base,global}'::text[]) dir"
@@ -33,10 +33,10 @@ constexpr char kFiles[] =
     " SELECT space, COALESCE(pg_catalog.sum(size) FILTER (WHERE NOT isdir), 0)::int8,"
     " CASE WHEN space OPERATOR(pg_catalog.<>) 0::oid THEN pg_catalog.pg_tablespace_location(space) END"
     " FROM f GROUP BY space";
-// A million files take longer than other questions may.
+// Listing a million files takes longer than the usual statement_timeout.
 constexpr char kTimeout[] = "SELECT pg_catalog.set_config('statement_timeout', $1, false)";
 
-// Is there a file of this name in one of the leader's tablespaces?
+// Is there a file of this name in one of the primary's tablespaces?
 constexpr char kSeesFile[] =
     "SELECT pg_catalog.count(s.size) FROM pg_catalog.pg_tablespace t, pg_catalog.pg_stat_file("
     "'pg_tblspc/' OPERATOR(pg_catalog.||) t.oid::text OPERATOR(pg_catalog.||) '/' OPERATOR(pg_catalog.||) "
@@ -48,10 +48,10 @@ constexpr char kCopiesBelow[] =
     " pg_catalog.pg_ls_dir('pg_tblspc/' OPERATOR(pg_catalog.||) t.oid::text, true, false) n"
     " WHERE t.oid OPERATOR(pg_catalog.>=) 16384::oid AND pg_catalog.starts_with(n, 'mainstay-')";
 
-// The log that is written while the copy is made, and what the server needs to begin.
+// Adds a margin for the WAL written during the copy, and for the server's start.
 uint64_t WithReserve(uint64_t bytes) { return bytes + bytes / 20 + (uint64_t{256} << 20); }
 
-// A file that only the owner of the folder can see: when the leader sees it, too, the folder is the leader's.
+// Creates a test file in the folder. If the primary sees that file too, the folder is shared with it.
 absl::StatusOr<bool> IsOursAlone(Connection* leader, const std::string& folder, MonoTime deadline) {
   const std::string name = absl::StrCat("mainstay.probe-", RandomHex(8));
   const std::string path = absl::StrCat(folder, "/", name);

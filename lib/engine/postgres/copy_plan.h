@@ -1,5 +1,5 @@
-// What a copy of the leader's data needs on this member, learned before anything here is given up: room on
-// each volume, and a folder for each tablespace.
+// Plans a clone before any local data are given up: the disk space needed on each volume, and a folder for
+// each tablespace.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_COPY_PLAN_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_COPY_PLAN_H_
 
@@ -21,16 +21,15 @@ struct CopyPlan {
   };
   std::vector<Folder> tablespaces;
   std::vector<RoomNeeded> room;
-  // Folders of the present copy's tablespaces that are certain to be this member's alone: they go with the
-  // former data. (Members on one machine may have the same folder.)
+  // Tablespace folders of the current copy that certainly belong to this member alone; they are removed with
+  // the old data. (Members on one machine may share a folder.)
   std::vector<std::string> own;
 
-  // Options of pg_basebackup, for folders that differ from the leader's.
+  // pg_basebackup's tablespace mappings, for folders that differ from the primary's.
   std::vector<std::string> Mappings() const;
 };
 
-// Whether pg_rewind may work between the leader and these
-// data: see CanBeRewound. Only where both are certain.
+// Whether the tablespace folders both here and on the primary allow pg_rewind: see CanBeRewound.
 absl::StatusOr<bool> TablespacesCanBeRewound(Connection* leader, const std::string& data_dir,
                                              MonoTime deadline);
 

@@ -18,8 +18,8 @@ constexpr char kReceivers[] =
     " OPERATOR(pg_catalog.+) (SELECT pg_catalog.count(*) FROM pg_catalog.pg_stat_activity"
     " WHERE backend_type OPERATOR(pg_catalog.=) 'walreceiver')";
 
-// In RecoveryRetrieveRetryInterval it waits only after it found that no walreceiver runs (and stopped one
-// that did). One that was asked for but does not run yet is waited for in RecoveryWalStream.
+// The startup process waits in RecoveryRetrieveRetryInterval only when no walreceiver runs (it stops one that
+// does). It waits in RecoveryWalStream for a walreceiver that was requested but does not run yet.
 constexpr char kStartupWaits[] =
     "SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type OPERATOR(pg_catalog.=) 'startup'";
 
@@ -28,9 +28,9 @@ constexpr char kStartupWaits[] =
 Detacher::Detacher(const Instance& instance, ControlSession& control, ConfStore& conf)
     : options_(instance.options), canceller_(instance.canceller), control_(control), conf_(conf) {}
 
-// The postmaster has signalled its children once it answers a connection made after the reload was asked for;
-// the startup process confirms a pause only right after it looked for signals. So "paused" means: it has read
-// the new files.
+// Once the postmaster answers a connection made after the reload, it has signalled its children. The startup
+// process confirms a pause only right after handling signals. So "paused" proves that it has read the new
+// files.
 absl::Status Detacher::ConfirmReread(MonoTime deadline) {
   Connection fresh(&canceller_);
   const absl::Status met =
@@ -38,15 +38,16 @@ absl::Status Detacher::ConfirmReread(MonoTime deadline) {
   // Any answer of the server will do, also "too many clients"; silence will not.
   if (!met.ok() && SqlState(met).empty()) return met;
   fresh.Close();
-  // An administrator's pause would pass for the proof, and keep a frozen standby from its end.
+  // An administrator's pause would be mistaken for the proof, and would keep a frozen standby from replaying.
   MAINSTAY_ASSIGN_OR_RETURN(const Rows paused,
                             control_.Sql("SELECT pg_catalog.pg_is_wal_replay_paused()", {}, deadline));
   if (paused.truth(0, 0))
     MAINSTAY_RETURN_IF_ERROR(control_.Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status());
   if (!ReportsReplayPause(control_.connection().server_version() / 10000)) {
-    // 13 looks up once a second while it is paused, and whenever it gets a signal.
+    // While paused, PostgreSQL 13 wakes once a second and on every signal.
     if (paused.truth(0, 0)) MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
-    // It does not tell whether a pause took effect: several turns of the startup process's loop instead.
+    // It does not report whether a pause took effect, so wait for several rounds of the startup process's
+    // loop.
     return canceller_.Sleep(milliseconds(350), deadline);
   }
   absl::Status status = control_.Sql("SELECT pg_catalog.pg_wal_replay_pause()", {}, deadline).status();
@@ -67,8 +68,8 @@ absl::Status Detacher::ConfirmReread(MonoTime deadline) {
   return resumed;
 }
 
-// Replay that waits for a query of a client (a recovery conflict) delays the end of the stream: after a while
-// the clients go.
+// A recovery conflict with a client's query delays the end of the stream, so clients are disconnected after
+// 100 ms.
 absl::Status Detacher::UnblockReplay(MonoTime began, int* stage, MonoTime deadline) {
   if (*stage > 0 || BootClock().Now() - began < milliseconds(100)) return absl::OkStatus();
   *stage = 1;
@@ -79,7 +80,7 @@ absl::Status Detacher::UnblockReplay(MonoTime began, int* stage, MonoTime deadli
 
 absl::Status Detacher::Detach(MonoTime deadline) {
   const MonoTime began = BootClock().Now();
-  // Bounded apart, so that a conflict can be ended within the deadline.
+  // The first attempt has a short timeout, to leave time for ending a recovery conflict.
   absl::Status reread = ConfirmReread(std::min(deadline, began + milliseconds(150)));
   int stage = 0;
   if (absl::IsDeadlineExceeded(reread) && BootClock().Now() < deadline) {
@@ -90,13 +91,13 @@ absl::Status Detacher::Detach(MonoTime deadline) {
   Duration pause = std::chrono::microseconds(300);
   int seen_quiet = 0;
   for (;;) {
-    // Order matters: first what the startup process does, then who receives.
+    // Order matters: read the startup process's wait event first, then count the walreceivers.
     MAINSTAY_ASSIGN_OR_RETURN(const Rows waits, control_.Sql(kStartupWaits, {}, deadline));
     MAINSTAY_ASSIGN_OR_RETURN(const Rows receivers, control_.Sql(kReceivers, {}, deadline));
     const std::string wait = waits.text(0, 0);
     const bool quiet = receivers.number(0, 0) == 0 && wait != "RecoveryWalStream";
-    // While it replays what it has (no wait, or one for a lock
-    // or a file), it starts no receiver: seen twice will do.
+    // While the startup process replays local WAL (no wait event, or a lock or I/O wait), it starts no
+    // walreceiver. Two such observations in a row suffice.
     if (quiet && (wait == "RecoveryRetrieveRetryInterval" || ++seen_quiet >= 2)) return absl::OkStatus();
     if (!quiet) seen_quiet = 0;
     MAINSTAY_RETURN_IF_ERROR(UnblockReplay(began, &stage, deadline));

@@ -1,8 +1,8 @@
 // Proves that a running standby receives no more WAL.
 //
-// Emptying primary_conninfo and seeing no walreceiver is not enough: one that is just being started is in no
-// view, and the startup process may not have read the new file yet. So the startup process is made to prove
-// that it has (ConfirmReread).
+// Emptying primary_conninfo and seeing no walreceiver is not enough: a walreceiver that is just starting
+// appears in no view, and the startup process may not have read the new file yet. ConfirmReread proves that
+// it has.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_DETACHER_H_

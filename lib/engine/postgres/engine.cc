@@ -16,8 +16,7 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-// The server's peer authentication asks the same question:
-// without an entry in the user database it cannot work.
+// The server's peer authentication does the same lookup, so it cannot work without a passwd entry.
 std::string OsUser() {
   passwd entry{};
   passwd* found = nullptr;
@@ -167,7 +166,7 @@ absl::Status PostgresEngine::Follow(const election::Member& leader, election::Ep
                                     const std::string& cluster_id, MonoTime deadline) {
   BeginOperation();
   conf_.LoadRole();
-  // An agent that was restarted did not see it lead.
+  // A restarted agent did not see this member as primary, but clients may still be routed here.
   if (conf_.role().primary && options_.known_address) former_primary_.Leads();
   return follower_.Follow(leader, epoch, cluster_id, deadline);
 }

@@ -1,11 +1,12 @@
-// PostgreSQL 13 to 18 as an engine: sessions over the unix socket, processes through mainstay-shim, files of
-// the data directory (docs/POSTGRES.md tells the how and why of every operation).
+// The engine for PostgreSQL 13 to 18: bootstrap, health probes, replication, failover and switchover. It uses
+// SQL over the unix socket, mainstay-shim for processes, and the data directory's files. docs/POSTGRES.md
+// explains each operation.
 //
 //   absl::StatusOr<std::unique_ptr<PostgresEngine>> engine = PostgresEngine::Create(options);
 //
-// The engine never leaves a database running that could acknowledge writes without the election's word: every
-// start is as a standby, or (Reopen, Restart of a primary) under a synchronous rule that nobody can fulfil,
-// lifted once proven in force.
+// The engine never leaves a database running that could acknowledge writes without the election's permission.
+// Every start is as a standby or (Reopen, Restart of a primary) under the barrier: a
+// synchronous_standby_names that cannot be satisfied, and that is lifted once it is proven to be in force.
 //
 // Thread rules: as engine.h: one thread, except Cancel, LastDetails and Configure.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_ENGINE_H_
@@ -58,8 +59,8 @@ class PostgresEngine : public Engine {
   static absl::StatusOr<std::unique_ptr<PostgresEngine>> Create(Options options);
   ~PostgresEngine() override;
 
-  // Takes effect at the next Reload, if the database accepts it. Any thread. InvalidArgument names what is
-  // refused; nothing is taken then.
+  // Takes effect at the next Reload, if the database accepts it. Any thread. InvalidArgument names the
+  // refused settings; then none is applied.
   absl::Status Configure(Settings settings);
 
   election::DbReport Probe(MonoTime deadline) override;
@@ -86,16 +87,16 @@ class PostgresEngine : public Engine {
  private:
   explicit PostgresEngine(Options options);
 
-  // engine.cc: the frame of an operation
+  // engine.cc: common steps of all operations
   void ClearCancel();
   void BeginOperation();
-  void DropSessions();  // and what was known of this start of the server
+  void DropSessions();  // and the state cached for this run of the server
 
   // lifecycle.cc
-  bool CheckDisksFull(MonoTime now);  // one is full
+  bool CheckDisksFull(MonoTime now);  // true if any volume is full
   absl::Status StartPrimary(election::Epoch epoch, MonoTime deadline);
 
-  // closed_standby.cc: what takes no connections
+  // closed_standby.cc: a standby that refuses connections
   absl::StatusOr<LogEnd> FreezeClosed(MonoTime deadline);
   absl::StatusOr<LogEnd> OpenClosed(const election::EngineRequest& op, MonoTime deadline);
 
@@ -181,13 +182,13 @@ class PostgresEngine : public Engine {
   Detacher detacher_;
   Follower follower_;
 
-  Connection probe_;         // agent's role: the reserved one
-  bool self_asked_ = false;  // what it has not answered yet is the probe's own question
+  Connection probe_;         // agent's role: the long-lived probe session
+  bool self_asked_ = false;  // the query pending on probe_ is the health query
   Connection login_;         // agent's role: reopened by probes
-  Connection background_;    // a CHECKPOINT that nobody waits for
+  Connection background_;    // runs a CHECKPOINT asynchronously
   AccountKeeper accounts_;
 
-  uint32_t accepted_starts_ = 0;  // the last start of which a session was had
+  uint32_t accepted_starts_ = 0;  // the last start that accepted a connection
   bool settle_due_ = false;       // just opened: slots and a checkpoint are still to be made
   FormerPrimary former_primary_;
   FenceGuard standing_;
@@ -196,7 +197,7 @@ class PostgresEngine : public Engine {
     bool empty = false, unopened = false;
     std::string nonce, system_id;
   } identity_;               // of the data directory
-  MonoTime identity_until_;  // a probe of a running database looks again from here on
+  MonoTime identity_until_;  // while the database runs, identity_ is cached until then
   MonoTime next_login_;
   election::Verdict login_verdict_ = election::Verdict::kOk;
   MonoTime next_disks_;
@@ -206,7 +207,7 @@ class PostgresEngine : public Engine {
   FormerTimelines former_;
 
   MonoTime risks_checked_;
-  std::vector<std::vector<std::string>> seen_ahead_;  // by each look
+  std::vector<std::vector<std::string>> seen_ahead_;  // the last findings of each risk check
   MonoTime next_passwords_;
 };
 

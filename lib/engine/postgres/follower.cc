@@ -48,7 +48,7 @@ absl::Status Follower::Attach(const Target& target, MonoTime deadline) {
   return conf_.Reload(deadline);
 }
 
-// Straight from the leader (cloned, rewound): consistent only with its stream.
+// Starts cloned or rewound data, which need the primary's stream to become consistent.
 absl::Status Follower::StartAttached(const Target& target, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
   std::string nonce = dir_.Nonce();
@@ -73,12 +73,12 @@ absl::Status Follower::StartAttached(const Target& target, MonoTime deadline) {
     fresh_failures_++;
     return status;
   }
-  // Much to replay: probes tell when it is there.
+  // There is much to replay; later probes report when the server is up.
   fresh_failures_++;
   return absl::OkStatus();
 }
 
-// Once for the same end of the same data, however often a rewind is tried again.
+// Counts each loss once, however often the rewind is retried.
 void Follower::CountLost(const election::Name& leader, uint32_t timeline, uint64_t end, uint64_t bytes) {
   if (lost_at_ == std::make_pair(timeline, end)) return;
   lost_at_ = {timeline, end};
@@ -94,7 +94,7 @@ absl::Status Follower::FollowRunning(Connection* session, const Target& target, 
   const bool same = conf_.role_known() && conf_.role().leader == target.member.name &&
                     !conf_.role().primary_conninfo.empty();
   if (!same && !conf_.role().primary_conninfo.empty()) {
-    // What still comes from a former leader must not come after the comparison.
+    // Stop streaming from the former primary first: no WAL may arrive after the comparison.
     MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(StandbyRole(conf_.role().epoch)));
     MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
     MAINSTAY_RETURN_IF_ERROR(
@@ -105,12 +105,13 @@ absl::Status Follower::FollowRunning(Connection* session, const Target& target, 
   for (int look = 1;; ++look) {
     MAINSTAY_ASSIGN_OR_RETURN(at, wal_.OfStandby(deadline));
     MAINSTAY_ASSIGN_OR_RETURN(at.timeline, wal_.TimelineAt(at.offset, deadline));
-    // Its end after ours: while we stream from it, ours grows.
+    // Read the primary's position after ours, because ours grows while we stream from it.
     MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
                               session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
     MAINSTAY_ASSIGN_OR_RETURN(ancestry,
                               comparer_.CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
-    // One that still receives from this leader may be right at the end of a file that was removed there.
+    // A standby still streaming from this primary may be exactly at the end of a removed segment: check
+    // twice.
     if (!ancestry.log_gone || !same || look == 2) break;
     MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(std::chrono::seconds(2), deadline));
   }
@@ -150,8 +151,7 @@ absl::Status Follower::FollowClosed(Connection* session, const Target& target, c
                                     MonoTime deadline) {
   const bool on_its_way = !conf_.role().primary && conf_.role().leader == target.member.name &&
                           conf_.role().epoch == target.epoch && !conf_.role().primary_conninfo.empty();
-  if (on_its_way)
-    return absl::OkStatus();  // its primary sees the stream; probes tell when it lets readers in
+  if (on_its_way) return absl::OkStatus();  // already streaming; probes report when it accepts connections
   if (!conf_.role().primary_conninfo.empty() || conf_.role().primary) {
     MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
     return FollowStopped(session, target, facts, deadline);
@@ -203,7 +203,8 @@ absl::Status Follower::Follow(const election::Member& leader, election::Epoch ep
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session, leader_.Connect(leader, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(LeaderFacts facts, leader_.Ask(session.get(), target, deadline));
   MAINSTAY_RETURN_IF_ERROR(Foreign(facts.system_id));
-  // Bootstrapped here and never opened, while another member bootstrapped the real cluster: nothing is in it.
+  // These data were bootstrapped here but never opened, and another member created the real cluster. They
+  // hold nothing.
   const bool stray = dir_.Unopened() && dir_.SystemId().value_or("") != facts.system_id;
   if (dir_.Empty() || dir_.Has(Marker::kRewinding) || stray) {
     MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
@@ -216,7 +217,7 @@ absl::Status Follower::Follow(const election::Member& leader, election::Epoch ep
     MAINSTAY_RETURN_IF_ERROR(open);
     MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
     if (standby) return FollowRunning(session.get(), target, facts, deadline);
-    // Told to follow, but it still writes: it must not.
+    // The database still runs as a primary, so stop it before it follows.
     MAINSTAY_RETURN_IF_ERROR(
         postmaster_.StopClean(std::min(deadline, BootClock().Now() + std::chrono::seconds(15))));
   }

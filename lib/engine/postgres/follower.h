@@ -1,7 +1,6 @@
-// Following a leader: a running standby is repointed without a restart; data of unclear end are started
-// following nobody, which replays all they have and so tells exactly where they end, and are compared with
-// the leader's history before they follow.
-// Data that cannot follow are rewound or cloned (rejoin.cc).
+// Makes this member a standby of the primary. A running standby is repointed without a restart. Stopped data
+// are first started without an upstream, which finds the exact end of their WAL, and are compared with the
+// primary's history before they stream. Data that cannot follow are rewound or cloned (rejoin.cc).
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_FOLLOWER_H_
@@ -73,7 +72,7 @@ class Follower {
   absl::Status Rewind(Connection* session, const Target& target, LeaderFacts facts, MonoTime deadline);
   absl::Status CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
                             const std::string& why, MonoTime deadline);
-  // Does `work` and tells of its begin and its end (Options::told).
+  // Runs `work` and reports its start and end for the audit log (Options::told).
   absl::Status RunAudited(const char* action, const Target& target,
                           const std::function<absl::Status()>& work);
   absl::Status Clone(Connection* session, const Target& target, const LeaderFacts& facts, MonoTime deadline);
@@ -98,9 +97,9 @@ class Follower {
   Rewinder rewinder_;
   Cloner cloner_;
   Target last_target_;                           // of the last Follow
-  std::pair<uint32_t, uint64_t> lost_at_{0, 0};  // where the data ended that were thrown away last
+  std::pair<uint32_t, uint64_t> lost_at_{0, 0};  // timeline and end of the last discarded WAL
   int fresh_failures_ = 0;                       // a clone that did not become consistent
-  int clones_ = 0;  // in place of data that could not follow, none of which has streamed yet
+  int clones_ = 0;  // consecutive replacement clones, none of which has streamed yet
   MonoTime next_clone_;
 };
 

@@ -1,5 +1,5 @@
-// Freezing: from the answer on this standby receives nothing, whatever its processes were doing when it was
-// asked. The proof: detacher.h.
+// Freezes a standby for a failover: once Freeze returns, the standby receives no more WAL, whatever its
+// processes were doing. detacher.h has the proof.
 #include <algorithm>
 
 #include "lib/base/result.h"
@@ -42,7 +42,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
           MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
           return FreezeClosed(deadline);
         }
-        // Without a session nothing proves that the stream has ended, but the server's end does.
+        // Without a session, only stopping the server proves that the stream has ended.
         MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
         MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(deadline));
         open = postmaster_.StartDetached(std::min(deadline, BootClock().Now() + milliseconds(200)));

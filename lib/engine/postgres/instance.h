@@ -1,5 +1,5 @@
-// The basics of the local PostgreSQL instance, for the constructors of the engine's parts. Each part keeps the
-// references that it needs. PostgresEngine owns what they refer to.
+// The basics of the local PostgreSQL instance, for the constructors of the engine's parts. Each part keeps
+// the references that it needs. PostgresEngine owns what they refer to.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_INSTANCE_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_INSTANCE_H_
 

@@ -58,7 +58,7 @@ absl::StatusOr<std::unique_ptr<Connection>> LeaderClient::Connect(const election
   absl::Status status =
       session->Connect(options, std::min(deadline, BootClock().Now() + options_.connect_timeout));
   if (SqlState(status) == kTooManyConnections) {
-    // Clients have every place, and with a sync set their writes may be waiting for this very member.
+    // Clients hold every connection, and their commits may be waiting for this very standby: use a walsender.
     options.push_back({"replication", "database"});
     status = session->Connect(options, std::min(deadline, BootClock().Now() + options_.connect_timeout));
   }
@@ -128,7 +128,7 @@ absl::Status LeaderClient::AwaitCheckpoint(Connection* session, const Target& ta
   return absl::OkStatus();
 }
 
-// The slot before the first byte: WAL that this member needs stays. One that was capped (lost) is recreated.
+// Creates the slot before anything is copied, so that the primary retains the WAL. A lost slot is recreated.
 absl::Status LeaderClient::EnsureSlot(Connection* session, MonoTime deadline) {
   const std::string slot = SlotName(options_.member);
   MAINSTAY_ASSIGN_OR_RETURN(

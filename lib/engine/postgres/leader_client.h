@@ -1,5 +1,5 @@
-// Another member's database over TCP, as the replication role:
-// is it the leader that we were told of, what is its history?
+// Connects to the primary over TCP as the replication role: verifies its identity and epoch, reads its
+// timeline history, and creates this member's replication slot there.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_LEADER_CLIENT_H_
@@ -23,21 +23,21 @@
 
 namespace mainstay::engine::postgres {
 
-// A leader as the others see it over TCP, with the rights of the replication role.
+// What the replication role can read from the primary.
 struct LeaderFacts {
   std::string system_id;
   uint32_t timeline = 0;
   uint32_t checkpoint_timeline = 0;
   uint64_t end = 0;
-  uint64_t wal_segment = 16 << 20;  // bytes of each file of its log
+  uint64_t wal_segment = 16 << 20;  // bytes per WAL segment
   Lineage lineage;
 };
 
-struct Target {  // whom to follow
+struct Target {  // the primary to follow
   election::Member member;
   election::Epoch epoch = 0;
   std::string cluster_id;
-  std::string why;  // a clone takes the place of data: for people
+  std::string why;  // why the data are cloned again, for messages
 };
 
 class LeaderClient {
@@ -47,7 +47,7 @@ class LeaderClient {
   absl::StatusOr<std::unique_ptr<Connection>> Connect(const election::Member& leader, MonoTime deadline);
   // Fails unless it is the target's database, open under the target's epoch.
   absl::StatusOr<LeaderFacts> Ask(Connection* session, const Target& target, MonoTime deadline);
-  // Until its last checkpoint is on its current timeline; refreshes `facts`.
+  // Waits until the primary's last checkpoint is on its current timeline; refreshes `facts`.
   absl::Status AwaitCheckpoint(Connection* session, const Target& target, LeaderFacts* facts,
                                MonoTime deadline);
   absl::Status EnsureSlot(Connection* session, MonoTime deadline);
@@ -55,7 +55,7 @@ class LeaderClient {
   absl::StatusOr<ConnectOptions> OptionsFor(const election::Member& leader) const;
   absl::StatusOr<std::string> Conninfo(const election::Member& leader,
                                        const std::string& application_name) const;
-  // Of a standby that streams from the target into the data with this nonce.
+  // The role of a standby with this data nonce that streams from the target.
   absl::StatusOr<RoleState> RoleFor(const Target& target, const std::string& nonce) const;
 
  private:

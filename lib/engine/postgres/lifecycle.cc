@@ -1,4 +1,5 @@
-// The operations that open, stop and restart the database. Its processes: postmaster.h.
+// Reopens, stops, kills and restarts the database, and reports full disks. postmaster.h manages its
+// processes.
 #include <algorithm>
 #include <utility>
 
@@ -14,7 +15,7 @@ using std::chrono::seconds;
 
 // ---- starting ----
 
-// For people, whatever the database says: one that could not write may have ended before it told anybody.
+// Checks the volumes directly: a database that cannot write may exit before it reports the reason.
 bool PostgresEngine::CheckDisksFull(MonoTime now) {
   if (now < next_disks_) return disk_full_;
   next_disks_ = now + seconds(1);
@@ -30,7 +31,7 @@ bool PostgresEngine::CheckDisksFull(MonoTime now) {
 
 absl::Status PostgresEngine::StartPrimary(election::Epoch epoch, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(standing_.AwaitArmed(&shim_, canceller_, epoch, milliseconds(20), deadline));
-  // Not before it is certain that it will be opened: a lock that is lost now leaves data that nobody needs.
+  // Clear the mark only now that opening is certain: if the lock is lost earlier, the data remain disposable.
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(false));
   MAINSTAY_RETURN_IF_ERROR(dir_.SetRecoverySignal(conf_.role().recover));
@@ -44,14 +45,14 @@ absl::Status PostgresEngine::StartPrimary(election::Epoch epoch, MonoTime deadli
   return status;
 }
 
-// A former primary opened again, same timeline, under a rule that acknowledges nothing until SyncSet proved
-// the real one.
+// Reopens a former primary on the same timeline. It acknowledges no writes until SyncSet has applied the real
+// synchronous standbys.
 absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(op.memory));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   standing_.Notice(state);
-  // Once what must survive says that it is another term: nobody may take these data for the last one's.
+  // Swap only after the new term is persisted, so that restored data are never taken for the previous term's.
   if (op.restored) MAINSTAY_RETURN_IF_ERROR(PutRestored(deadline));
   conf_.LoadRole();
   if (!state.running()) {
@@ -60,7 +61,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckRecovered());
     MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
     if (control.in_recovery()) {
-      // Opening a standby's data without recovery would fork its timeline where nobody can see it.
+      // Opening a standby's data without recovery would diverge without a new timeline.
       const absl::Status started = postmaster_.StartDetached(Postmaster::ClosedFrom(deadline));
       if (!absl::IsDeadlineExceeded(started)) MAINSTAY_RETURN_IF_ERROR(started);
       return Promote(op, deadline);
@@ -71,7 +72,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
     role.sync = BarrierValue(names);
     role.primary = true;
     MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
-    // Where nobody else could lead meanwhile, its recovery takes as long as it takes: a second one would start over.
+    // With no other member to take over, let crash recovery run long: a second attempt would start over.
     const MonoTime alone = BootClock().Now() + guard_.Active().clone_timeout;
     MAINSTAY_RETURN_IF_ERROR(StartPrimary(op.epoch, op.peers.empty() ? std::max(deadline, alone) : deadline));
     deadline = std::max(deadline, BootClock().Now() + seconds(10));
@@ -89,9 +90,8 @@ absl::StatusOr<LogEnd> PostgresEngine::Stop(MonoTime deadline) {
   const absl::Status status = postmaster_.StopClean(deadline);
   board_.Say("");
   MAINSTAY_RETURN_IF_ERROR(status);
-  // The database is down, which is what was asked for: where its log ends may stay unknown.
-  // Not until the deadline: a shim that ended with its
-  // database does not come back, and a handover waits here.
+  // The stop has succeeded even if the end of WAL stays unknown. Wait only 1 s: a shim that exited with its
+  // database does not come back, and a switchover is waiting.
   const auto end = wal_.EndOfStopped(BootClock().Now() + seconds(1));
   if (!end.ok())
     Log(LogLevel::kWarn, "postgres", "stopped; the end of its log is not known", {{"error", end.status()}});

@@ -76,7 +76,7 @@ absl::StatusOr<std::string> LogMatcher::Read(uint32_t timeline, uint64_t from, u
 }
 
 absl::StatusOr<std::string> LogMatcher::LeaderHash(uint64_t from, uint64_t to, MonoTime deadline) {
-  // Newest first: its timelines that have a file of this name and were not left before `to`.
+  // Newest first, try the primary's timelines that have this segment and did not end before `to`.
   for (size_t i = line_.ancestors.size() + 1; i-- > 0;) {
     const bool current = i == line_.ancestors.size();
     const uint64_t begin = i == 0 ? 0 : line_.ancestors[i - 1].end;
@@ -108,7 +108,7 @@ absl::StatusOr<LogMatch> LogMatcher::Match(uint32_t timeline, uint64_t position,
     if (!bytes.ok()) return bytes.status();
     const auto records = ReadWalRecords(from, *bytes, position, segment_);
     if (!records.has_value()) break;
-    // Behind the last complete record both may go on differently.
+    // After the last complete record the two logs may differ.
     const uint64_t end = compared ? to : std::min(to, records->end);
     to = from;
     if (end <= from) continue;
@@ -118,7 +118,7 @@ absl::StatusOr<LogMatch> LogMatcher::Match(uint32_t timeline, uint64_t position,
     compared = true;
     if (records->timed) return LogMatch::kSame;
   }
-  // All that is here is the same: a clone that has received little yet.
+  // All local WAL matches, as in a clone that has received little so far.
   return compared ? LogMatch::kSame : LogMatch::kGone;
 }
 

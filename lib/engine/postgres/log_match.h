@@ -1,8 +1,9 @@
-// Whether the log of these data and the leader's are the same one up to a position: by their bytes, because
-// two servers that were promoted without knowing of each other give their timelines the same number.
+// Checks whether the local WAL and the primary's are identical up to a position. It compares the bytes,
+// because two servers that were promoted independently give their timelines the same number.
 //
-// Compared are hashes of the pieces before the position, backwards until one of them holds a record that only
-// one server can have written (wal_records.h). Errors: of the session with the leader, or of reading a file.
+// It compares hashes of the pieces before the position, backwards, until one piece holds a record that only
+// one server can have written (wal_records.h). Errors come from the session with the primary or from reading
+// a file.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_LOG_MATCH_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_LOG_MATCH_H_
 
@@ -16,26 +17,27 @@
 
 namespace mainstay::engine::postgres {
 
-// The newest timeline that has a file in the directory `wal` with the byte at `place`: the last 16 digits of
-// its name. 0: there is none.
+// The newest timeline that has the segment `place` (the last 16 digits of a WAL file's name) in the directory
+// `wal`; 0 if there is none.
 uint32_t NewestTimeline(const std::string& wal, absl::string_view place);
 
 enum class LogMatch : uint8_t {
   kSame,
   kOther,  // the same position, another history
-  kGone,   // the leader (or this member) no longer has the log of that position
+  kGone,   // the primary (or this member) no longer has the WAL of that position
 };
 
 class LogMatcher {
  public:
-  // `wal`: the directory with the files of the log here; `segment`: bytes of each.
+  // `wal`: the local pg_wal directory. `segment`: bytes per WAL segment.
   LogMatcher(Connection* leader, const Lineage& line, std::string wal, uint64_t segment)
       : leader_(leader), line_(line), wal_(std::move(wal)), segment_(segment) {}
 
-  // `timeline`: of these data at `position`, which is on the leader's line, too, by the numbers.
+  // `timeline`: the local timeline at `position`. By their numbers, both must be in the primary's history
+  // too.
   absl::StatusOr<LogMatch> Match(uint32_t timeline, uint64_t position, MonoTime deadline);
-  // Is there a complete record here between `from`, where both logs are the same, and `end`? A server that
-  // crashed may have sent the beginning of a record: nobody can have been told that it is written.
+  // Is there a complete local record between `from`, up to which both logs match, and `end`? A server that
+  // crashed may have sent only the beginning of a record, which cannot have been acknowledged.
   bool RecordBetween(uint32_t timeline, uint64_t from, uint64_t end) const;
 
  private:

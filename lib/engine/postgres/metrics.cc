@@ -17,9 +17,9 @@ using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-// The database whose catalogs all have; what is there once is asked in it.
+// Server-wide statements run in this database.
 constexpr char kMaintenance[] = "postgres";
-// Of the server's own statements: they take milliseconds, longer is a server in trouble.
+// Server-wide statements take milliseconds; a server that needs longer is in trouble.
 constexpr Duration kServerTimeout = seconds(5);
 // Prometheus forgets a series without samples after as long.
 constexpr Duration kForgetAfter = minutes(5);
@@ -84,7 +84,7 @@ ConnectOptions PostgresMetrics::Session(const std::string& database) const {
   };
 }
 
-// By SET, not in the startup packet: so pg_settings still knows what everybody else gets.
+// Uses SET instead of the startup packet, so that pg_settings still shows the values that other sessions get.
 std::string PostgresMetrics::Setup(Duration timeout) const {
   return absl::StrCat("SET statement_timeout = ", Millis(timeout),
                       "; SET lock_timeout = 200; SET default_transaction_read_only = on; SET jit = off"
@@ -104,11 +104,11 @@ void PostgresMetrics::TakeSettings() {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!next_.has_value()) return;
     const MetricsSettings next = *std::exchange(next_, std::nullopt);
-    // The file was read again and says the same: what is known stays, also of a database that hangs.
+    // Unchanged settings keep the cached values, including those of a database that hangs.
     if (next == settings_ && !server_jobs_.empty()) return;
     settings_ = next;
   }
-  server_.Close();  // what is prepared may say something else now
+  server_.Close();  // the prepared statements may have changed
   workers_.clear();
   other_jobs_.clear();
   built_for_.clear();
@@ -120,7 +120,7 @@ void PostgresMetrics::BuildServerJobs() {
   for (const MetricCollector& c : MetricCollectors()) {
     if (c.scope != CollectorScope::kServer || c.pace == CollectorPace::kSlow) continue;
     const std::string name = c.name;
-    const bool needed = name == "server" || name == "database";  // tell the collector itself something
+    const bool needed = name == "server" || name == "database";  // the collection itself uses their results
     if (!needed && !Enabled(c)) continue;
     auto job = std::make_shared<Job>();
     job->collector = &c;
@@ -141,7 +141,7 @@ std::vector<std::string> PostgresMetrics::TargetsOf(const UserQuery& query) cons
   return out;
 }
 
-// Jobs that are wanted further on keep their values.
+// Jobs that are still needed keep their values.
 void PostgresMetrics::BuildDatabaseJobs(const std::vector<std::string>& databases) {
   std::vector<JobPtr> next;
   const auto add = [&](const MetricCollector* collector, const UserQuery* query,
@@ -247,7 +247,7 @@ bool PostgresMetrics::Server(MonoTime deadline, std::string* problem) {
   if (server_.busy() && began - server_.busy_since() > kServerTimeout + kGiveUpAfter) server_.Close();
   absl::Status status = server_.Ready(deadline);
   if (status.ok() && server_.busy()) status = server_.Pump(deadline);  // of an earlier scrape
-  // Twice when the parameters changed: the first round tells that.
+  // A second round runs if the first shows that the parameters changed.
   for (int round = 0; status.ok() && round < 2; ++round) {
     std::vector<MetricsSession::Statement> statements;
     for (const JobPtr& job : server_jobs_) {
@@ -288,7 +288,7 @@ metrics::FamiliesPtr PostgresMetrics::OwnFamilies(Duration took) const {
   return std::make_shared<const metrics::FamilyBlock>(out.Take());
 }
 
-// Values of a server that is long gone tell nothing any more.
+// Drops the values of a server that has been down for long.
 void PostgresMetrics::Forget(MonoTime now) {
   if (now - up_at_ < kForgetAfter) return;
   for (const auto* jobs : {&server_jobs_, &other_jobs_}) {

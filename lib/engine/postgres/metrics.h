@@ -1,15 +1,15 @@
-// PostgreSQL's metrics: runs the collectors of metrics_table.h and the
-// queries of people (metrics_queries.h) over sessions of its own, with the
-// agent's least-rights role. The election's reserved session is never used.
+// Collects PostgreSQL's Prometheus metrics, compatible with postgres_exporter. It runs the collectors of
+// metrics_table.h and the custom queries (metrics_queries.h) in sessions of its own, as the agent's
+// least-privilege role. The health probe's session is never used.
 //
 //   auto collector = std::make_shared<PostgresMetrics>(options);
 //   collector->Configure(settings);
 //   metrics::Scraper scraper(collector, {});
 //
-// What makes a scrape cheap: one round trip for all statements of the server, prepared once; parameters are
-// read again only when they can have changed; what walks the disk is asked once in slow_interval. What keeps
-// it from hanging: every wait ends by the deadline; a statement that goes on longer is waited for with the
-// next scrape, its last values are shown meanwhile with their age.
+// A scrape is cheap: all server-wide statements are prepared once and share one round trip, parameters are
+// read again only if they can have changed, and queries that walk the disk run once per slow_interval. A
+// scrape cannot hang: every wait ends by the deadline. The next scrape collects a statement that takes
+// longer; meanwhile its last values are shown with their age.
 //
 // Sessions: one for the server, at most kMaxSessions others (databases, slow statements, own queries); opened
 // by the first scrape, closed by Rest. application_name is mainstay_metrics.
@@ -44,7 +44,7 @@ struct MetricsOptions {
 
 // Can be changed while it runs.
 struct MetricsSettings {
-  std::vector<std::string> collect, omit;  // besides and from what is on by default
+  std::vector<std::string> collect, omit;  // collectors added to and removed from the defaults
   std::vector<std::string> databases;      // patterns; empty: all
   Duration slow_interval = std::chrono::minutes(2);
   Duration query_timeout = std::chrono::seconds(10);
@@ -70,15 +70,15 @@ class PostgresMetrics : public metrics::Collector {
   const char* prefix() const override { return "pg"; }
 
  private:
-  // A session without an answer for this much longer than its statements may take is given up.
+  // A session is closed when it stays silent this much longer than its statement timeout.
   static constexpr Duration kGiveUpAfter = std::chrono::seconds(5);
 
-  // One statement in one database, and what it told last.
+  // One statement in one database, and its last result.
   struct Job {
     const MetricCollector* collector = nullptr;  // null: an own query
     const UserQuery* query = nullptr;
     std::string database;  // of the session it runs in
-    bool shown = true;     // else it runs for what it tells the others
+    bool shown = true;     // false: runs only because other jobs need its result
     bool running = false;
     bool ok = false;
     MonoTime tried;           // when it was last sent
@@ -95,7 +95,7 @@ class PostgresMetrics : public metrics::Collector {
     MonoTime extensions_at;
   };
   using JobPtr = std::shared_ptr<Job>;
-  // Who shares a session: (database, kind).
+  // Jobs with the same (database, kind) share a session.
   enum class Kind : uint8_t { kTables, kSlow, kOwn };
   using Place = std::pair<std::string, Kind>;
 
@@ -141,13 +141,13 @@ class PostgresMetrics : public metrics::Collector {
   bool failed_ = false;  // a collector, in this collection
 };
 
-// Rows of a collector's statement as families (metrics_rows.cc). `server`: value of the label, "" : none.
-// `room`: bytes that they will take, about.
+// Converts a collector's rows to metric families (metrics_rows.cc). `server`: the label's value, "" : no
+// label. `room`: their estimated size in bytes.
 metrics::FamilyBlock ToFamilies(const MetricCollector& collector,
                                 const std::vector<const MetricColumn*>& columns, const Rows& rows,
                                 const std::string& server, size_t room);
-// The same of an own query; `database`: of the label datname,
-// "" : none. False in *ok when a value was no number.
+// The same for a custom query. `database`: the label datname, "" : no label. Clears *ok if a value is no
+// number.
 std::vector<metrics::Family> ToFamilies(const UserQuery& query, const Rows& rows, const std::string& database,
                                         bool* ok);
 

@@ -1,4 +1,4 @@
-// Rows of a statement as families: metrics.h.
+// Converts query results to Prometheus metric families (metrics.h).
 #include <algorithm>
 #include <cmath>
 #include <unordered_set>
@@ -21,7 +21,7 @@ Type TypeOf(MetricUse use) {
                                       : Type::kGauge;
 }
 
-// As PostgreSQL writes numbers and truths -> as Prometheus reads them. Our own statements give nothing else.
+// Converts PostgreSQL's numbers and booleans to Prometheus' syntax. Built-in statements return nothing else.
 absl::string_view ValueText(absl::string_view text) {
   if (text == "t") return "1";
   if (text == "f") return "0";
@@ -30,7 +30,7 @@ absl::string_view ValueText(absl::string_view text) {
   return text;
 }
 
-// Row by row; the second row with the same labels is left out: a family with both cannot be read.
+// Detects rows with duplicate labels, which must be left out: Prometheus rejects such a family.
 class RowLabels {
  public:
   explicit RowLabels(int rows) : several_(rows > 1) {}

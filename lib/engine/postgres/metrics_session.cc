@@ -128,7 +128,7 @@ absl::Status MetricsSession::SendTogether(const std::vector<std::shared_ptr<Stat
   return SendSync() ? absl::OkStatus() : Fail(absl::UnavailableError(PQerrorMessage(connection_.raw())));
 }
 
-// The rollback stands behind a synchronization of its own: it is not skipped when the query fails.
+// The ROLLBACK follows its own pipeline sync, so that it is not skipped when the query fails.
 absl::Status MetricsSession::SendReadOnly(const std::vector<std::shared_ptr<Statement>>& statements) {
   for (const auto& statement : statements) {
     const bool sent = SendCommand("BEGIN TRANSACTION READ ONLY") && SendOne(statement) && SendSync() &&
@@ -153,14 +153,14 @@ absl::Status MetricsSession::Send(std::vector<Statement> statements, Grouping gr
 void MetricsSession::Deliver(Statement* statement, const absl::StatusOr<Rows>& rows) {
   const MonoTime now = BootClock().Now();
   const Duration took = now - std::exchange(last_answer_, now);
-  // Once: a statement whose preparation failed is also told that it did not run.
+  // Deliver only once: a statement that failed to prepare also gets a "pipeline aborted" result.
   if (const Answer answer = std::exchange(statement->answer, nullptr); answer != nullptr) answer(rows, took);
 }
 
 absl::Status MetricsSession::TakeOne(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Wait(deadline));
   PGresult* raw = PQgetResult(connection_.raw());
-  if (raw == nullptr) {  // between two statements, unless there is nobody any more
+  if (raw == nullptr) {  // between two statements, or the connection is lost
     const bool lost = PQstatus(connection_.raw()) == CONNECTION_BAD || ++silent_ > 4;
     return lost ? absl::UnavailableError("the session was ended") : absl::OkStatus();
   }

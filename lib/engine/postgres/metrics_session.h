@@ -1,12 +1,12 @@
-// A session for collecting: statements go out together (libpq's pipeline: one write, one answer to wait for),
-// prepared once, and what is not answered by a deadline is waited for again later.
+// A pipelined libpq session for metrics scrapes. Statements are prepared once and sent together, in one round
+// trip. Results that miss the deadline can be collected later.
 //
 //   MetricsSession session(options, "SET statement_timeout = 5000");
 //   if (session.Ready(deadline).ok()) session.Send({...}, Grouping::kTogether);
 //   session.Pump(deadline);  // DeadlineExceeded: still under way, call it again with the next scrape
 //
-// Thread rules: one thread. Errors: Unavailable, the session is closed then and every statement without an
-// answer has failed; DeadlineExceeded.
+// Errors: DeadlineExceeded, or Unavailable: then the session is closed and all unanswered statements have
+// failed.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_METRICS_SESSION_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_METRICS_SESSION_H_
 
@@ -85,7 +85,7 @@ class MetricsSession {
   std::deque<Expected> expected_;
   std::vector<std::shared_ptr<Statement>> again_;  // did not run because of another's failure
   Grouping grouping_ = Grouping::kTogether;
-  int silent_ = 0;  // answers in a row that were none
+  int silent_ = 0;  // consecutive null results
   MonoTime since_;
   MonoTime last_answer_;
 };

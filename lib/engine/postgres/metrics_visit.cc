@@ -1,4 +1,4 @@
-// Databases, slow statements and own queries: the sessions besides the server's own (metrics.h).
+// Scrapes the per-database collectors, slow statements and custom queries in additional sessions (metrics.h).
 #include <algorithm>
 #include <utility>
 
@@ -26,7 +26,8 @@ bool PostgresMetrics::Due(const Job& job, MonoTime now) const {
   }
   bool slow = job.collector->pace == CollectorPace::kSlow;
   if (job.collector->scope == CollectorScope::kDatabases) {
-    // Sessions are not kept for all of many databases, and a database without tables is not worth a visit.
+    // Use the slow interval if there are too many databases to keep a session each, or the last result was
+    // empty.
     const bool nothing = job.ok && (job.families == nullptr || job.families->empty());
     slow = slow || nothing || databases_.size() + 1 > kMaxSessions;
   }
@@ -155,7 +156,7 @@ void PostgresMetrics::Others(MonoTime deadline) {
     if (!Due(*job, now)) continue;
     due[{job->database, job->query != nullptr ? Kind::kOwn : Kind::kTables}].push_back(job);
   }
-  // Who waited longest goes first; own queries, which may take any time, go last.
+  // The jobs that waited longest go first; custom queries, which may take any time, go last.
   std::vector<std::pair<Place, std::vector<JobPtr>>> order(due.begin(), due.end());
   const auto waited = [](const std::vector<JobPtr>& jobs) { return jobs.front()->tried; };
   std::stable_sort(order.begin(), order.end(), [&](const auto& a, const auto& b) {

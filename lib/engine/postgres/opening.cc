@@ -1,5 +1,5 @@
-// What every database that just opened for writes gets, promoted or reopened: the epoch in its log, the real
-// sync set, then slots and a checkpoint, which nobody waits for.
+// The final steps of a promotion or reopening: writes the epoch into the WAL and applies the synchronous
+// standbys; replication slots and a checkpoint follow in the background.
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
@@ -9,7 +9,7 @@ namespace mainstay::engine::postgres {
 
 using std::chrono::milliseconds;
 
-// In the log itself: which epoch what follows belongs to. Not waited for: the next commit flushes it.
+// Records in the WAL which epoch the following writes belong to. The next commit flushes the record.
 absl::Status PostgresEngine::MarkEpoch(election::Epoch epoch, MonoTime deadline) {
   return control_
       .Sql("SELECT pg_catalog.pg_logical_emit_message(false, 'mainstay', $1)",
@@ -17,8 +17,8 @@ absl::Status PostgresEngine::MarkEpoch(election::Epoch epoch, MonoTime deadline)
       .status();
 }
 
-// pg_rewind on the others needs the new timeline in our pg_control; nobody waits for it. Its session is only
-// looked at again when the next one is needed.
+// pg_rewind on the other members needs the new timeline in our pg_control. The result is not awaited; the
+// session stays open until the next checkpoint is needed.
 void PostgresEngine::CheckpointInBackground() {
   background_.Close();
   const MonoTime deadline = BootClock().Now() + milliseconds(300);
@@ -31,22 +31,22 @@ void PostgresEngine::CheckpointInBackground() {
 void PostgresEngine::SettleAsPrimary(MonoTime deadline) {
   if (!settle_due_) return;
   settle_due_ = false;
-  slots_.Open(deadline);  // what did not work before
+  slots_.Open(deadline);  // retries what failed before the promotion
   if (absl::Status slots = slots_.Keep(peers_.members, true, deadline); !slots.ok()) {
     Log(LogLevel::kWarn, "postgres", "not every member has its slot", {{"error", slots}});
   }
   CheckpointInBackground();
 }
 
-// What Promote and Reopen have in common once the database writes. Names are in the file; nothing depends on
-// what follows but the return of the others.
+// The steps that Promote and Reopen share once the database is writable. The synchronous names are already in
+// the file; only the rejoin of other members depends on the rest.
 absl::StatusOr<LogEnd> PostgresEngine::FinishOpening(const election::EngineRequest& op, uint32_t old_timeline,
                                                      MonoTime deadline) {
   peers_.members = op.peers;
   MAINSTAY_RETURN_IF_ERROR(MarkEpoch(op.epoch, deadline));
   LogEnd end;
   if (old_timeline == 0) {
-    // Reopened under the barrier: the real names with proof.
+    // Reopened under the barrier: now apply the real names, with proof.
     MAINSTAY_ASSIGN_OR_RETURN(end, sync_.Apply(op, deadline));
   } else {
     MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfPrimary(deadline));
@@ -57,8 +57,8 @@ absl::StatusOr<LogEnd> PostgresEngine::FinishOpening(const election::EngineReque
     end = LogEnd{at.offset, at.timeline, false};
   }
   wal_.Remember(end.offset, end.timeline);
-  // Slots and a checkpoint cost tens of milliseconds and nobody waits for them: the next probe sees to both.
-  // Until then wal_keep_size holds what the others need.
+  // Slots and a checkpoint take tens of milliseconds, so they are left to the next probe. Until then
+  // wal_keep_size retains the WAL that the other members need.
   settle_due_ = true;
   return end;
 }

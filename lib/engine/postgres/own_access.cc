@@ -25,12 +25,12 @@ constexpr char kRoles[] =
     "m.roleid WHERE m.member OPERATOR(pg_catalog.=) r.oid AND g.rolname OPERATOR(pg_catalog.=) 'pg_monitor')"
     " FROM pg_catalog.pg_authid r WHERE r.rolname OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.name[])";
 
-// What is not as the sessions of Mainstay need it, each with the statement that mends it:
-// - Rights that are not there by name: what PUBLIC has may be taken away at any time. A right to a function is
-//   of one database alone, so a new database postgres has none.
-// - Settings that a session of these roles cannot ask for itself (session_options.h), and those of pg_rewind
-//   and of the server's own copying of slots, which ask for nothing.
-// - The superuser has to log in, and the database postgres to take connections. The second column tells people.
+// Finds what Mainstay's sessions need but lack, each with the statement that repairs it:
+// - Explicit grants, because PUBLIC's privileges may be revoked at any time. Grants on functions are per
+//   database, so a recreated database postgres has none.
+// - Role settings that these sessions cannot request themselves (session_options.h), and those for
+//   pg_rewind and the server's slot synchronization, which request none.
+// - LOGIN for the superuser, and connections to the database postgres. The second column is the log text.
 constexpr char kMissing[] =
     "SELECT pg_catalog.format('GRANT CONNECT ON DATABASE postgres TO %I', r.rolname), ''"
     " FROM pg_catalog.pg_authid r WHERE r.rolname OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.name[]) AND NOT "
@@ -155,7 +155,8 @@ absl::Status OwnAccess::Keep(const Run& run, const Verify& verify, MonoTime now)
   next_ = now + kEvery;
   absl::StatusOr<Passwords> read = LoadPasswords(*options_);
   if (absl::IsNotFound(read.status())) {
-    // The data of another server were taken over. (Otherwise the others have the file that is missing here.)
+    // If the roles are missing too, these are adopted data: generate passwords. Otherwise the other members
+    // have the file that is missing here.
     MAINSTAY_ASSIGN_OR_RETURN(const Rows own,
                               run(kRoles, {NameArray({options_->agent_role, options_->replication_role})}));
     if (own.size() == 0) MAINSTAY_RETURN_IF_ERROR(EnsurePasswords(*options_));

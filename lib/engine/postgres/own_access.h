@@ -1,6 +1,6 @@
-// What Mainstay itself needs in a database: its roles with their passwords, and their rights by name. People
-// load the roles of another cluster's dump, change passwords and take rights from PUBLIC, and every standby
-// would be locked out at its next start. So the primary compares now and then, and mends what differs.
+// Repairs Mainstay's own roles, their passwords and their explicit grants. Users restore roles from another
+// cluster's dump, change passwords and revoke privileges from PUBLIC, which would lock out every standby at
+// its next start. So the primary checks periodically and corrects what differs.
 //
 //   OwnAccess access(&options, by_password);
 //   access.Keep(run, now);  // after bootstrap and promotion, and with each good probe of a primary
@@ -34,14 +34,12 @@ class OwnAccess {
   using Verify =
       std::function<absl::StatusOr<std::string>(const std::string& role, const std::string& password)>;
 
-  // `by_password`: the superuser logs in with a password, too
-  // (the operating system knows no name for this process).
+  // `by_password`: the superuser needs a password too, because this process's user has no passwd entry.
   OwnAccess(const Options* options, bool by_password) : options_(options), by_password_(by_password) {}
 
   bool Due(MonoTime now) const { return now >= next_; }
-  void Soon() { next_ = MonoTime(); }  // another database, or it was reopened
-  // Compares and mends. An error is that of the first
-  // statement that failed; the others are tried all the same.
+  void Soon() { next_ = MonoTime(); }  // after the database changed or was reopened
+  // Checks and repairs. Returns the first error; the other statements are still tried.
   absl::Status Keep(const Run& run, const Verify& verify, MonoTime now);
 
  private:

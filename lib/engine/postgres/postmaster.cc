@@ -20,7 +20,7 @@ using std::chrono::seconds;
 
 namespace {
 
-// A shim that answers does it within this; after that the database is asked, too.
+// A responsive shim kills within this time; after that the database is also asked to quit.
 constexpr Duration kShimAlone = milliseconds(300);
 
 }  // namespace
@@ -54,7 +54,8 @@ absl::StatusOr<uint32_t> Postmaster::StartAs(shim::StartKind kind, election::Epo
   slots_.Starting();
   closed_starts_ = 0;  // another shim counts from the beginning
   if (kind == shim::StartKind::kStandby) {
-    // Left by an opening that failed, it would stay beside standby.signal until this server restarts as primary.
+    // A failed promotion may have left recovery.signal, which would stay until this server restarts as
+    // primary.
     MAINSTAY_RETURN_IF_ERROR(dir_.SetRecoverySignal(false));
     MAINSTAY_RETURN_IF_ERROR(StandbySlots::Unproven(dir_.path(), dir_.Nonce()));
   }
@@ -64,8 +65,8 @@ absl::StatusOr<uint32_t> Postmaster::StartAs(shim::StartKind kind, election::Epo
   return shim_.Start(kind, epoch, deadline);
 }
 
-// Data that were taken over from a server with wal_level = minimal: PostgreSQL starts no standby with them until
-// it has run once with another level. Nobody else can reach this server.
+// Adopted data written with wal_level = minimal cannot start as a standby until they have run once with a
+// higher level. The server is isolated, so no client can reach it.
 absl::Status Postmaster::RaiseWalLevel(MonoTime deadline) {
   Log(LogLevel::kInfo, "postgres",
       "the data were written with wal_level = minimal: starting once without it");
@@ -96,13 +97,13 @@ absl::Status Postmaster::WaitAccepting(const std::string& directory, uint32_t st
   MonoTime look = BootClock().Now() + milliseconds(50);
   absl::Status last;
   for (;;) {
-    // Its own file first: a connection that is refused costs a process, and a line in the server's log.
+    // Check postmaster.pid first: each refused connection costs a process and a line in the server's log.
     const std::string says = dir_.PostmasterStatus();
     last = says == "starting" || says == "stopping" ? absl::UnavailableError("the database is " + says)
                                                     : control_.ConnectIn(directory, deadline);
     if (last.ok()) guard_.Started();
     if (last.ok() || absl::IsCancelled(last)) return last;
-    // Wrong passwords do not mend themselves by waiting.
+    // Waiting does not fix a wrong password.
     if (absl::IsUnauthenticated(last)) return last;
     const MonoTime now = BootClock().Now();
     if (now >= deadline)
@@ -110,7 +111,7 @@ absl::Status Postmaster::WaitAccepting(const std::string& directory, uint32_t st
           absl::StrCat("the database does not take connections yet: ", last.message()));
     if (now >= look) {
       look = now + milliseconds(50);
-      board_.NoteProgress();  // a wait is no hang
+      board_.NoteProgress();  // waiting for the start is not a hang
       MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
       if (!state.running() || state.starts != starts) {
         return review_.StartEnded(deadline);
@@ -121,7 +122,7 @@ absl::Status Postmaster::WaitAccepting(const std::string& directory, uint32_t st
   }
 }
 
-// Each file of the log that it begins gives as much time again as there was for all.
+// Each WAL segment that the recovery begins restarts the timeout.
 absl::Status Postmaster::AwaitRecovered(uint32_t starts, MonoTime deadline) {
   const Duration patience = deadline - BootClock().Now();
   std::string reached;
@@ -140,7 +141,7 @@ absl::Status Postmaster::AwaitRecovered(uint32_t starts, MonoTime deadline) {
   }
 }
 
-// The volumes that the database writes to, as far as they are full; "" when there is room on all.
+// Describes those of the database's volumes that are full; "" if none is.
 std::string Postmaster::FullDisks() const {
   std::vector<std::string> paths = {dir_.path(), dir_.In("pg_wal")};
   for (const Tablespace& t : LinkedTablespaces(dir_.path()).value_or(std::vector<Tablespace>()))
@@ -148,15 +149,15 @@ std::string Postmaster::FullDisks() const {
   return FullVolumes(paths);
 }
 
-// A server that cannot write ends without a word to its clients.
+// A server that cannot write exits without giving its clients a reason.
 absl::Status Postmaster::WithDisks(absl::Status status) const {
   if (status.ok() || absl::IsCancelled(status)) return status;
   const std::string full = FullDisks();
   return full.empty() ? status : absl::Status(status.code(), absl::StrCat(full, "; ", status.message()));
 }
 
-// A standby that only has much to replay loses little by being taken for one: a restart goes on where its last
-// restartpoint was. Crash recovery has none and would start over, so it is left alone until its end.
+// Mistaking a standby with a long replay for a closed one costs little: a restart resumes at its last
+// restartpoint. Crash recovery has no restartpoints and would start over, so it is never interrupted.
 MonoTime Postmaster::ClosedFrom(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   return now + std::min<Duration>(seconds(5), std::max<Duration>((deadline - now) / 2, Duration(0)));
@@ -170,8 +171,8 @@ absl::Status Postmaster::AwaitStandby(uint32_t starts, MonoTime deadline) {
   return WaitAccepting(options_.socket_dir, starts, until);
 }
 
-// Crash recovery takes no stream. Seen after the server has taken over files without a primary, it proves that
-// none will come.
+// Crash recovery does not stream. If the server is still in it after loading a configuration without an
+// upstream, no stream will start.
 bool Postmaster::NeverStreamed(uint32_t starts, MonoTime deadline) {
   if (closed_starts_ == starts) return true;
   if (SqlState(control_.Connect(deadline)) != kCannotConnectNow) return false;
@@ -180,8 +181,8 @@ bool Postmaster::NeverStreamed(uint32_t starts, MonoTime deadline) {
   return closed_starts_ == starts;
 }
 
-// PostgreSQL waits for archive_command at its end. One that a file of the log has waited for longer than a shutdown
-// may take will not be done in time either: all that matters is that the other members have the whole log.
+// PostgreSQL's shutdown waits for archive_command. If a segment has already waited longer than stop_timeout,
+// archiving will not finish in time either. All that matters then is that the standbys have all WAL.
 bool Postmaster::OnlyArchives(MonoTime deadline) {
   const int64_t long_ago =
       UnixMillis() - std::chrono::duration_cast<milliseconds>(guard_.Active().stop_timeout).count();
@@ -231,14 +232,14 @@ absl::Status Postmaster::Kill(MonoTime deadline) {
   drop_sessions_();
   const absl::Status killed = shim_.Kill(std::min(deadline, BootClock().Now() + kShimAlone));
   if (!absl::IsDeadlineExceeded(killed)) return killed;
-  // A shim that stands still kills nothing, and who waits for it lets the database write on.
+  // A hung shim kills nothing, and waiting for it would let the database keep writing.
   AskToQuit(std::min(deadline, BootClock().Now() + milliseconds(500)));
   return shim_.Kill(deadline);
 }
 
-// The database's own superuser has its postmaster shut down at once, as `pg_ctl stop -m immediate` would: a
-// program of the server signals it. There is no function for that, and the agent may be in another container.
-// Only the shim can tell that it is done.
+// Shuts the postmaster down like `pg_ctl stop -m immediate`: the superuser has the server run a program that
+// signals it. There is no SQL function for that, and the agent may be in another container. Only the shim can
+// confirm that the server has exited.
 void Postmaster::AskToQuit(MonoTime deadline) {
   Connection session(&canceller_);
   absl::Status status =

@@ -1,4 +1,4 @@
-// The server's processes: starts and stops them through the shim, and waits until they take connections.
+// Starts, stops and kills the PostgreSQL server through the shim, and waits until it accepts connections.
 // `starts` is the shim's count of starts, which identifies one run of the server.
 //
 // Thread rules: the engine's worker thread.
@@ -38,30 +38,30 @@ class Postmaster {
              std::function<void()> drop_sessions);
 
   absl::StatusOr<uint32_t> StartAs(shim::StartKind kind, election::Epoch epoch, MonoTime deadline);
-  // As a standby that streams from nobody; accepts connections at the end.
+  // Starts a standby without an upstream and waits until it accepts connections.
   absl::Status StartDetached(MonoTime deadline);
   absl::Status WaitAccepting(const std::string& directory, uint32_t starts, MonoTime deadline);
   absl::Status AwaitRecovered(uint32_t starts, MonoTime deadline);
   std::string IsolatedSocketDir() const;
 
   // A standby that takes no connections is "closed" (closed_standby.cc).
-  static MonoTime ClosedFrom(MonoTime deadline);  // who takes none by then is treated as closed
+  static MonoTime ClosedFrom(MonoTime deadline);  // a standby that still refuses them then is closed
   absl::Status AwaitStandby(uint32_t starts, MonoTime deadline);  // DeadlineExceeded: it is closed
-  bool StillStarting() const;  // by the server's own word; one that hangs, or is full, has let somebody in
-  bool NeverStreamed(uint32_t starts, MonoTime deadline);  // this start, which takes no connections
+  bool StillStarting() const;  // per postmaster.pid; a hung or full server has finished starting
+  bool NeverStreamed(uint32_t starts, MonoTime deadline);  // for a closed standby, since this start
   bool KnownClosed(uint32_t starts) const { return closed_starts_ == starts; }
-  void ForgetClosed() { closed_starts_ = 0; }  // it gets a stream
+  void ForgetClosed() { closed_starts_ = 0; }  // call when it gets an upstream
 
   absl::Status StopClean(MonoTime deadline);  // fast shutdown, then kill
   absl::Status StopIfRunning(MonoTime deadline);
   absl::Status Kill(MonoTime deadline);
 
   std::string FullDisks() const;
-  absl::Status WithDisks(absl::Status status) const;  // and which of them are full
+  absl::Status WithDisks(absl::Status status) const;  // adds the full volumes to an error
 
  private:
   absl::Status RaiseWalLevel(MonoTime deadline);
-  // Archiving is all that is left of the shutdown.
+  // True if the shutdown is only waiting for the archiver.
   bool OnlyArchives(MonoTime deadline);
   void AskToQuit(MonoTime deadline);
 

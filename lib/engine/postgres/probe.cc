@@ -1,9 +1,9 @@
-// What the database is and whether it proves its work: the reserved session writes (on a primary) or answers
-// (on a standby), and now and then a new session shows that clients can still come in.
+// The health probe of PostgreSQL. A long-lived session commits a write (primary) or runs a query (standby),
+// and a periodic new connection shows that clients can still log in.
 //
-// Verdicts of one probe (how long a bad one must last is decided elsewhere): kOk, a proof now; kSaturated, a
-// proof, but late or new sessions are refused or slow; kHung, processes run and there is no proof, or no new
-// session got any answer for Options::login_patience.
+// Verdicts of one probe (lib/health decides how long a bad one must last). kOk: the query succeeded.
+// kSaturated: it was late, or new connections are refused or slow. kHung: the processes run but the query
+// does not succeed, or a new connection got no answer for Options::login_patience.
 #include <algorithm>
 #include <utility>
 
@@ -23,9 +23,9 @@ using std::chrono::seconds;
 
 namespace {
 
-// One statement, one commit: on a primary the transaction's commit is the
-// proof (flushed locally: synchronous_commit=local), and what it writes
-// keeps the stream of the standbys alive; wal_scan.cc recognises the message. Columns: ProbeColumn.
+// One statement, one commit. On a primary the commit proves that it can write (flushed locally:
+// synchronous_commit=local), and its WAL keeps the standbys' streams alive; wal_scan.cc recognizes the
+// message. Columns: ProbeColumn.
 constexpr char kSelf[] =
     "SELECT r.standby, pg_catalog.current_setting('synchronous_standby_names'),"
     " CASE WHEN NOT r.standby THEN pg_catalog.pg_logical_emit_message(true, 'mainstay', '') END,"
@@ -48,8 +48,7 @@ constexpr char kSelf[] =
     " FROM (SELECT pg_catalog.pg_is_in_recovery() AS standby OFFSET 0) r"
     " LEFT JOIN pg_catalog.pg_stat_wal_receiver w ON r.standby";
 
-// The server says that its disk, its file system or its data fail: an answer, but the opposite of a proof
-// that it writes.
+// The SQLSTATE reports a full disk, an I/O error or corruption: the server answers, but cannot write.
 bool IndicatesDamage(const std::string& state) {
   return state == "53100" || absl::StartsWith(state, "58") || absl::StartsWith(state, "XX");
 }
@@ -59,8 +58,8 @@ std::string ShortVersion(const std::string& text) { return text.substr(0, text.f
 
 }  // namespace
 
-// Under a running database only an operation of ours changes what this tells, and each asks for a new look: a
-// probe alone need not open and stat ten files a second.
+// Reports the data directory's identity. While the database runs, only our own operations change it, and each
+// invalidates the cache. That saves the probes ten file operations a second.
 void PostgresEngine::Identify(bool running, DbReport* report) {
   if (!running || report->at >= identity_until_) {
     identity_ = {};
@@ -95,11 +94,10 @@ void PostgresEngine::ProbeStopped(const shim::State& state, DbReport* report) {
   if (control_.connection().open() || probe_.open()) DropSessions();
 }
 
-// The reserved session's answer. `*late`: it belongs to an
-// earlier probe's question, so the database is slow but alive.
+// Runs the health query. Sets `*late` if the result answers an earlier probe: the database is slow but alive.
 absl::StatusOr<Rows> PostgresEngine::ProbeQuery(MonoTime deadline, bool* late) {
-  // What else was asked last, and not answered in time, is
-  // no answer to this: it would make a standby a primary.
+  // First drain any other query that timed out: read as the health query's, its result would make a standby
+  // look like a primary.
   if (probe_.busy() && !self_asked_) {
     const absl::Status other = probe_.Await(deadline).status();
     if (probe_.busy()) return other;
@@ -117,7 +115,7 @@ absl::StatusOr<Rows> PostgresEngine::ProbeQuery(MonoTime deadline, bool* late) {
   return rows;
 }
 
-// A new session, begun by one probe and looked at by the next ones: its time-out is not the probe's.
+// Tests a new connection. One probe starts it and later ones poll it, so it has a timeout of its own.
 Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   if (!login_.connecting()) {
@@ -137,8 +135,8 @@ Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
   if (status.ok()) {
     login_verdict_ = took > milliseconds(500) ? Verdict::kSaturated : Verdict::kOk;
   } else {
-    // Refused with a reason (no slots left, out of memory): it
-    // lives. Refused without one: the queue is full, nobody accepts.
+    // Refused with an SQLSTATE (too many connections, out of memory): the server is alive. Refused without
+    // one: the listen queue is full and nothing accepts.
     if (SqlState(status).empty()) {
       login_verdict_ = login_verdict_ == Verdict::kHung ? Verdict::kHung : Verdict::kSaturated;
     } else {
@@ -149,7 +147,7 @@ Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
   return login_verdict_;
 }
 
-// No answer of the reserved session: is it starting, full, or hung?
+// The health query failed: is the server starting, full or hung?
 void PostgresEngine::ClassifyFailure(const absl::Status& status, uint32_t starts, MonoTime deadline,
                                      DbReport* report) {
   const bool accepted = accepted_starts_ == starts;
@@ -166,8 +164,8 @@ void PostgresEngine::ClassifyFailure(const absl::Status& status, uint32_t starts
     return;
   }
   if (state.empty() || IndicatesDamage(state)) return;
-  // Refused with a reason (no slot is free, no such database or no right to it, a wrong password): it lives,
-  // and that is no reason to fail over. The superuser's session proves the rest.
+  // Refused with a reason (too many connections, no such database, no privilege, wrong password): the server
+  // is alive, so this is no reason to fail over. Run the health query as superuser instead.
   report->state = DbState::kRunning;
   accepted_starts_ = starts;
   static LogLimiter limiter(seconds(30));
@@ -196,8 +194,8 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
     KeepStandbys(report);
     ClassifyFailure(rows.status(), state.starts, deadline, report);
     if (report->verdict == Verdict::kSaturated) {
-      KeepAccounts(*report, deadline);             // its own role may need it
-      if (report->writable) CheckRisks(deadline);  // one that takes no more transactions tells why
+      KeepAccounts(*report, deadline);             // the agent's role may need repair
+      if (report->writable) CheckRisks(deadline);  // explains a transaction ID wraparound
     }
     return;
   }

@@ -1,5 +1,4 @@
-// The columns of what a probe asks of a running PostgreSQL, in the order of its statement (kSelf in probe.cc).
-// For probe.cc and probe_reads.cc.
+// The columns of the health probe's query (kSelf in probe.cc), in order. For probe.cc and probe_reads.cc.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_PROBE_COLUMNS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_PROBE_COLUMNS_H_
 

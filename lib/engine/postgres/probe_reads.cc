@@ -1,4 +1,4 @@
-// What a probe of PostgreSQL reads off the answer.
+// Turns the health probe's results into a report: WAL positions, replication state, standbys and timelines.
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -29,7 +29,7 @@ void PostgresEngine::ReadStandby(const Rows& rows, DbReport* report, Details* de
   const uint64_t replayed = rows.lsn(0, kReplayed);
   report->offset = std::max(rows.lsn(0, kReceived), replayed);
   if (rows.null(0, kReceived)) {
-    // Just started: more may be on disk. When that cannot be read in time, this is the least that it has.
+    // Just started: more WAL may be on disk. If that cannot be read in time, the offset is a lower bound.
     const auto end = wal_.EndOnDisk(replayed, BootClock().Now() + milliseconds(100));
     if (end.ok()) report->offset = std::max(report->offset, end->offset);
   }
@@ -43,7 +43,7 @@ void PostgresEngine::ReadStandby(const Rows& rows, DbReport* report, Details* de
   if (!rows.null(0, kStreamAgeMs))
     report->stream_at = BootClock().Now() - milliseconds(std::max<int64_t>(rows.number(0, kStreamAgeMs), 0));
   if (rows.text(0, kStreamStatus) != "streaming") return;
-  // The name under which it streams tells the epoch of the connection itself, whatever the files say by now.
+  // The stream's application_name gives the epoch of the connection itself, whatever the files say by now.
   const auto id = ParseStandbyName(ConninfoValue(rows.text(0, kStreamConninfo), "application_name"));
   int64_t epoch = 0;
   if (!id.has_value() || id->member != options_.member || id->nonce != report->data_nonce) return;
@@ -72,8 +72,8 @@ void PostgresEngine::ReadReplicas(MonoTime deadline, DbReport* report, Details* 
     if (have == report->standbys.end()) {
       report->standbys.push_back({id->member, streaming, rows->lsn(i, 3)});
     } else if (expected || !have->streaming) {
-      // Two of one name (a stale clone beside the real one): the
-      // data that the record knows go first, then the newer.
+      // Two connections for one member (a stale clone beside the real one): prefer the data nonce in the
+      // record, then the newer connection.
       *have = {id->member, streaming, rows->lsn(i, 3)};
     }
   }
@@ -81,8 +81,8 @@ void PostgresEngine::ReadReplicas(MonoTime deadline, DbReport* report, Details* 
   peers_.standbys_epoch = conf_.role().epoch;
 }
 
-// A primary that does not answer tells nothing of its standbys. "None streams" would take them out of the
-// sync set, and then nobody could take over from it.
+// Repeats the last known standbys when the primary does not answer. Reporting none would remove them from the
+// sync set, and then no standby could take over.
 void PostgresEngine::KeepStandbys(DbReport* report) const {
   if (report->writable && peers_.standbys_epoch == conf_.role().epoch) report->standbys = peers_.standbys;
 }
@@ -93,7 +93,7 @@ void PostgresEngine::ReadPrimary(const Rows& rows, DbReport* report, Details*) {
   report->timeline = TimelineOfWalFile(rows.text(0, kWalFile)).value_or(0);
 }
 
-// The history file of the timeline, once for each: for people. One that is not there yet is looked for again.
+// Reads each timeline's history file once, for display. A file that is still missing is retried.
 void PostgresEngine::ReadTimelines(uint32_t timeline, Details* details) {
   const MonoTime now = BootClock().Now();
   if (timeline != 0 && timeline != history_of_ && now >= next_history_) {

@@ -1,4 +1,5 @@
-// From standby to primary: the names of the sync set first, then the promotion; opening.cc does the rest.
+// Promotes a standby to primary in a failover or switchover: sets the synchronous standbys first, then calls
+// pg_promote. opening.cc does the rest.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -14,7 +15,7 @@ using std::chrono::milliseconds;
 
 constexpr uint64_t kMinBytesToReport = 16 << 20;
 
-// A query of a client may hold replay up for as long as max_standby_streaming_delay allows, or for ever.
+// A recovery conflict can block replay for as long as max_standby_streaming_delay allows, possibly forever.
 absl::Status PostgresEngine::EndConflict(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows rows, control_.Sql("SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type "
@@ -36,8 +37,8 @@ absl::Status PostgresEngine::TriggerPromotion(MonoTime* deadline) {
   return AwaitOpened(deadline);
 }
 
-// The server replays all that it has before it opens, and that takes as long as it takes: each step forward
-// gives as much time again as there was for all.
+// The server replays all its WAL before it opens, however long that takes, so any progress restarts the
+// timeout.
 absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
   const Duration patience = *deadline - BootClock().Now();
   Duration pause = milliseconds(1);
@@ -59,7 +60,7 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
       if (end > at + kMinBytesToReport) board_.Say(absl::StrCat("replaying, ", (end - at) >> 20, " MB left"));
     } else if (now - moved > milliseconds(100)) {
       MAINSTAY_RETURN_IF_ERROR(EndConflict(*deadline));
-      moved = now;  // they need a moment
+      moved = now;  // give the clients a moment to exit
     }
     if (absl::Status slept = canceller_.Sleep(pause, *deadline); !slept.ok()) {
       if (!absl::IsDeadlineExceeded(slept)) return slept;
@@ -84,11 +85,11 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   MAINSTAY_ASSIGN_OR_RETURN(role.sync, SyncNamesValue(op.sync, op.peers, op.epoch));
   MAINSTAY_ASSIGN_OR_RETURN(const Position before, wal_.OfStandby(deadline));
   if (!before.in_recovery) {
-    // Promoted already (an answer was lost): only what is missing.
+    // Already promoted (the earlier answer was lost): do only the remaining steps.
     return FinishOpening(op, conf_.role().primary && conf_.role().epoch == op.epoch ? before.timeline - 1 : 0,
                          deadline);
   }
-  // As a standby it ran under the barrier, so whoever has not read the new names yet acknowledges nothing.
+  // The standby ran under the barrier, so a process that has not read the new names yet acknowledges nothing.
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
   MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("synchronous_standby_names", role.sync, deadline));
@@ -102,7 +103,8 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   return FinishOpening(op, before.timeline, deadline);
 }
 
-// After a failure the election stops the server and releases the lock: ActOpenFailed in lib/election/rows_open.cc.
+// After a failure the election stops the server and releases the lock: ActOpenFailed in
+// lib/election/rows_open.cc.
 absl::StatusOr<LogEnd> PostgresEngine::Promote(const election::EngineRequest& op, MonoTime deadline) {
   absl::StatusOr<LogEnd> end = PromoteStandby(op, deadline);
   if (!end.ok()) return postmaster_.WithDisks(end.status());

@@ -1,5 +1,5 @@
-// Data that cannot simply follow: pg_rewind where it finds the place at which they part from the leader's,
-// else a clone beside them.
+// Rejoins a member whose data diverged from the primary's, such as an old primary after a failover: runs
+// pg_rewind if that can find the divergence point, and otherwise clones. Also implements `mainstay reinit`.
 #include <algorithm>
 #include <functional>
 #include <memory>
@@ -36,7 +36,7 @@ absl::Status Follower::Rewind(Connection* session, const Target& target, LeaderF
                         deadline);
   }
   std::string reason;
-  // pg_rewind needs a client's place, which may take a while to get.
+  // The primary has no free client connection, which pg_rewind needs: retry for longer.
   const bool full = session->walsender();
   for (int attempt = 1; attempt <= (full ? 20 : 3); ++attempt) {
     board_.Say(absl::StrCat("rewinding to ", target.member.name, ", attempt ", attempt));
@@ -57,8 +57,7 @@ absl::Status Follower::Rewind(Connection* session, const Target& target, LeaderF
   return CloneInstead(session, target, facts, reason, deadline);
 }
 
-// The leader is the one that the cluster goes on with, so its
-// data count. These stay beside the clone until it streams.
+// The primary's data are authoritative. The local data stay beside the clone until it streams.
 absl::Status Follower::CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
                                     const std::string& why, MonoTime deadline) {
   const auto later = [&](const std::string& until) {
@@ -70,8 +69,8 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Le
   const auto left = std::chrono::duration_cast<std::chrono::seconds>(next_clone_ - BootClock().Now());
   if (left.count() > 0)
     return later(absl::StrCat("in ", left.count(), " s, because the last clone did not get to stream"));
-  // One member after the other: the first one is back sooner, and the others serve reads meanwhile. Held as
-  // long as this session lasts.
+  // Clone one member at a time: the first is back sooner, and the others serve reads meanwhile. The lock is
+  // held until this session ends.
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows turn,
       session->Query("SELECT pg_catalog.pg_try_advisory_lock(1835101555, 1668050798)", {}, deadline));
@@ -80,7 +79,7 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Le
       {{"why", why}, {"leader", target.member.name}});
   target.why = why;
   absl::Status status = Clone(session, target, facts, deadline);
-  // One that was not possible, or that was given up for something else, cost nothing.
+  // Back off only after a clone that ran; one that was impossible or cancelled cost nothing.
   if (status.ok() || absl::IsInternal(status))
     next_clone_ = BootClock().Now() + std::chrono::minutes(1) * (1 << std::min(clones_++, 6));
   return status;
@@ -121,7 +120,7 @@ absl::Status Follower::Reinit(MonoTime deadline) {
     return absl::FailedPreconditionError(
         "these data were last the primary's: let the member follow another one first, then reinit it");
   }
-  // Files that are no data need no such care, and the election, which tries to follow all the time, would interrupt it.
+  // Unusable files need no such check, and the election's constant attempts to follow would interrupt it.
   const bool useless = !dir_.CheckData().ok() && !last_target_.member.name.empty();
   if (const absl::Status possible = useless ? absl::OkStatus() : CanClone(deadline); !possible.ok()) {
     return absl::Status(possible.code(),
@@ -132,7 +131,7 @@ absl::Status Follower::Reinit(MonoTime deadline) {
   return postmaster_.StopClean(deadline);
 }
 
-// Asks the leader that this member followed last.
+// Checks against the primary that this member followed last.
 absl::Status Follower::CanClone(MonoTime deadline) {
   Target target = last_target_;
   if (target.member.name.empty()) {
@@ -155,7 +154,7 @@ absl::Status Follower::CanClone(MonoTime deadline) {
 }
 
 void Follower::Streaming(MonoTime deadline) {
-  clones_ = 0;  // the last one was of use
+  clones_ = 0;  // the last clone succeeded
   next_clone_ = MonoTime();
   cloner_.RemoveFormerData(deadline);
 }

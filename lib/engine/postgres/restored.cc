@@ -1,4 +1,5 @@
-// Data that `mainstay restore --in-place` recovered to an earlier time beside the present ones take their place.
+// Point-in-time restore in place: swaps in the data that `mainstay restore --in-place` prepared beside the
+// data directory.
 #include <errno.h>
 #include <unistd.h>
 
@@ -54,13 +55,13 @@ absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CheckRestored(deadline));
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   const std::string dir = dir_.Earlier();
-  // Everything that makes it ours before it takes its place, as for a clone.
+  // Write this member's identity and configuration before the swap, as for a clone.
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir).status());
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir, StandbyRole(0)));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Tablespace> tablespaces, LinkedTablespaces(dir_.path()));
   CopyPlan replaced;
   for (const Tablespace& t : tablespaces) replaced.own.push_back(t.folder);
-  // Who removes this file has the directory: another restore does so before it deletes anything.
+  // Removing this file claims the directory: a competing restore also removes it before it deletes anything.
   if (unlink((dir + kRestoredFile).c_str()) != 0) return ErrnoStatus(errno, "removing", dir + kRestoredFile);
   MAINSTAY_RETURN_IF_ERROR(SyncDir(dir));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string former, shim_.SwapDataDir(dir, deadline));

@@ -14,8 +14,8 @@ using std::chrono::seconds;
 
 namespace {
 
-// Replay begins at the last checkpoint that both logs have: "START WAL LOCATION: 0/4000028 (file
-// 000000010000000000000004)". Its file went with the rewind when the leader no longer has it.
+// Replay begins at the last common checkpoint: "START WAL LOCATION: 0/4000028 (file
+// 000000010000000000000004)". pg_rewind has removed that segment if the primary no longer has it.
 bool HasLogToReplay(const DataDir& dir) {
   constexpr absl::string_view kFile = "(file ";
   const std::string text = ReadFile(dir.In("backup_label"), 64 * 1024).value_or("");
@@ -65,7 +65,7 @@ absl::Status Rewinder::RewindOnce(const Target& target, bool* touched, MonoTime 
   if (!result.ok()) return result.status();
   if (!result->ok()) {
     if (!*touched) MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kRewinding, false));
-    // Its last line tells why.
+    // The last line of its output gives the reason.
     const absl::string_view err = absl::StripAsciiWhitespace(result->err);
     const size_t line = err.rfind('\n');
     return absl::InternalError(
@@ -80,8 +80,8 @@ absl::Status Rewinder::RewindOnce(const Target& target, bool* touched, MonoTime 
   if (!HasLogToReplay(dir_))
     return absl::DataLossError(
         absl::StrCat(target.member.name, " no longer has the log from the last common checkpoint on"));
-  // It copied the leader's files over ours: identity and
-  // role are rewritten before the data count as usable.
+  // pg_rewind copied the primary's files over ours: rewrite identity and role before the data count as
+  // usable.
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.path() + kFreshFile));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), StandbyRole(target.epoch)));
   MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir_.path()).status());
@@ -100,7 +100,7 @@ absl::Status Rewinder::AwaitReplayed(MonoTime deadline) {
         "'startup'",
         {}, deadline);
     status = rows.status();
-    // It looks for more only when it has replayed all that is here.
+    // The startup process waits for more WAL only when it has replayed all local WAL.
     if (status.ok() && rows->text(0, 0) == "RecoveryRetrieveRetryInterval") break;
     if (status.ok()) status = canceller_.Sleep(std::chrono::milliseconds(20), deadline);
   }
@@ -108,8 +108,9 @@ absl::Status Rewinder::AwaitReplayed(MonoTime deadline) {
   return status;
 }
 
-// pg_control has the end of a crashed primary's log as soon as all of it is replayed, that of a standby when it is
-// stopped. Unavailable: it gets on, and the next Follow goes on waiting. DeadlineExceeded: it stands still.
+// pg_control shows the end of a crashed primary's WAL once all of it is replayed, but a standby's only after
+// it stops. Unavailable: replay is progressing, and the next Follow waits again. DeadlineExceeded: replay is
+// stuck.
 absl::Status Rewinder::AwaitReplayedOnDisk(uint64_t end, MonoTime deadline) {
   board_.Say("replaying what was received");
   absl::StatusOr<ControlData> control = binaries_.ReadControlData(deadline);

@@ -1,5 +1,5 @@
-// A rewind: all received WAL is replayed, then pg_rewind runs on the stopped data. When to rewind, try again
-// or clone instead: rejoin.cc.
+// Runs pg_rewind on the stopped data, after all received WAL has been replayed. rejoin.cc decides when to
+// rewind, retry or clone instead.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_REWINDER_H_

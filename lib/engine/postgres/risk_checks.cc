@@ -31,7 +31,8 @@ constexpr char kAnyFile[] =
     "SELECT pg_catalog.count(*) FROM pg_catalog.unnest(pg_catalog.string_to_array($1, '|')) AS f(path)"
     " WHERE (pg_catalog.pg_stat_file(f.path, true)).size IS NOT NULL";
 
-// In a file that postgresql.conf includes: Mainstay changes only its own files and that one.
+// Finds settings in files that postgresql.conf includes. Mainstay edits only postgresql.conf and its own
+// files.
 constexpr char kFromFiles[] =
     "SELECT name, sourcefile FROM pg_catalog.pg_settings WHERE sourcefile IS NOT NULL"
     " AND setting OPERATOR(pg_catalog.<>) ALL ('{\"\",0}')";
@@ -51,7 +52,7 @@ constexpr char kSubscriptions[] =
     " JOIN pg_catalog.pg_database d ON d.oid OPERATOR(pg_catalog.=) s.subdbid"
     " WHERE s.subenabled AND s.subsynccommit OPERATOR(pg_catalog.=) ANY ('{off,local}') ORDER BY 1 LIMIT 10";
 
-// Of 2.1 billion. Autovacuum sees to it from 0.2 billion on, so something keeps it from that.
+// Warns at age 1.5 of 2.1 billion. Autovacuum freezes from 0.2 billion on, so something must be blocking it.
 constexpr char kOldest[] =
     "SELECT pg_catalog.concat(datname, ' (', age OPERATOR(pg_catalog./) 1000000, ' million)') FROM"
     " (SELECT datname, GREATEST(pg_catalog.age(datfrozenxid), pg_catalog.mxid_age(datminmxid)) AS age"
@@ -63,7 +64,7 @@ constexpr char kBytes[] =
     "SELECT pg_catalog.encode(pg_catalog.convert_to(n::text, CASE pg_catalog.getdatabaseencoding()"
     " WHEN 'SQL_ASCII' THEN 'SQL_ASCII' ELSE 'UTF8' END), 'hex') FROM (";
 
-// The file may be out of the agent's sight.
+// Read through the server, because the agent may not have access to the file.
 constexpr char kCertificate[] =
     "SELECT CASE WHEN pg_catalog.current_setting('ssl') OPERATOR(pg_catalog.=) 'on'"
     " THEN pg_catalog.pg_read_file(pg_catalog.current_setting('ssl_cert_file')) END";
@@ -86,7 +87,7 @@ absl::Status PostgresEngine::CheckSlots(std::vector<std::string>* problems, Mono
   return absl::OkStatus();
 }
 
-// Also one that was removed from the machine since the server loaded it.
+// Finds missing preload libraries, including those removed since the server loaded them.
 absl::Status PostgresEngine::CheckLibraries(std::vector<std::string>* problems, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kLibraries, {}, deadline));
   std::string value = rows.text(0, 0);
@@ -114,7 +115,8 @@ absl::Status PostgresEngine::CheckLeftovers(std::vector<std::string>* problems, 
   return absl::OkStatus();
 }
 
-// Of 13 and older, moved with pg_dumpall. A configuration with other ways in over the network knows what it does.
+// md5 passwords come from dumps of PostgreSQL 13 and older. No warning if postgresql.hba allows other
+// authentication methods over the network: that is deliberate.
 absl::Status PostgresEngine::CheckOldPasswords(std::vector<std::string>* problems, MonoTime deadline) {
   if (!conf_.role().primary) return absl::OkStatus();
   for (const std::string& line : guard_.Active().hba) {
@@ -140,7 +142,7 @@ absl::StatusOr<std::string> PostgresEngine::ReadNames(const char* sql, MonoTime 
   return absl::StrJoin(names, ", ");
 }
 
-// As guides for logical consumers say. It holds on this member alone.
+// Guides for logical consumers recommend ALTER SYSTEM for wal_level, but that affects only this member.
 absl::Status PostgresEngine::CheckWalLevel(std::vector<std::string>* problems, MonoTime deadline) {
   if (!conf_.role().primary) return absl::OkStatus();
   for (const auto& [name, value] : guard_.Active().parameters)
@@ -153,7 +155,7 @@ absl::Status PostgresEngine::CheckWalLevel(std::vector<std::string>* problems, M
   return absl::OkStatus();
 }
 
-// A subscription confirms what it has written here, unless it is told to wait for the standbys like everybody.
+// Unless its synchronous_commit is on, a subscription confirms rows before a standby has them.
 absl::Status PostgresEngine::CheckSubscriptions(std::vector<std::string>* problems, MonoTime deadline) {
   if (!conf_.role().primary || conf_.role().names.k == 0) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string remedies, ReadNames(kSubscriptions, deadline));
@@ -190,7 +192,7 @@ void PostgresEngine::CheckRisks(MonoTime deadline) {
     std::vector<std::string> seen;
     const absl::Status status = (this->*kChecks[i])(&seen, deadline);
     if (absl::IsCancelled(status)) return;
-    // What one look cannot tell now is as it was; the others tell theirs.
+    // A check that fails keeps its previous findings; the other checks still run.
     if (status.ok()) {
       seen_ahead_[i] = std::move(seen);
     } else {

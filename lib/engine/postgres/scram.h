@@ -1,8 +1,7 @@
 // SCRAM-SHA-256 verifiers as PostgreSQL keeps them in pg_authid.rolpassword:
 // SCRAM-SHA-256$<iterations>:<salt>$<StoredKey>:<ServerKey>, the last three in base64.
 //
-// Thread rules: pure functions, but for MakeVerifier's session. Cost: one comparison is <iterations> rounds
-// of HMAC, 2 ms for the usual 4096.
+// Cost: one comparison is <iterations> rounds of HMAC, 2 ms for the usual 4096.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_SCRAM_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_SCRAM_H_
 
@@ -15,9 +14,9 @@ struct pg_conn;
 namespace mainstay::engine::postgres {
 
 bool IsScramVerifier(const std::string& text);
-// Does `verifier` belong to `password`? Passwords of ASCII exactly; others only as far as SASLprep leaves
-// them as they are (a false "no" costs a needless ALTER ROLE). False for anything that is no such verifier,
-// or one with more than a million iterations.
+// Does `verifier` belong to `password`? Exact for ASCII passwords; others match only if SASLprep leaves them
+// unchanged (a false "no" costs a needless ALTER ROLE). False for an invalid verifier, or one with more than
+// a million iterations.
 bool ScramMatches(const std::string& verifier, const std::string& password);
 // A new verifier. The client hashes: the server, its log and its extensions never see the password.
 absl::StatusOr<std::string> MakeVerifier(pg_conn* session, const std::string& role,

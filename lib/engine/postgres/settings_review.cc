@@ -20,7 +20,7 @@ using std::chrono::seconds;
 
 namespace {
 
-constexpr int kRounds = 8;  // unknown names are told first, then wrong values, then what does not go together
+constexpr int kRounds = 8;  // the server reports unknown names, then bad values, then conflicts
 
 // A parameter that only needs a restart is listed with an error as well.
 constexpr char kRefused[] =
@@ -29,11 +29,11 @@ constexpr char kRefused[] =
     "pg_catalog.lower(f.name)"
     " WHERE f.error IS NOT NULL AND NOT COALESCE(s.pending_restart, false) LIMIT 50";
 constexpr char kWaiting[] = "SELECT name FROM pg_catalog.pg_settings WHERE pending_restart";
-// (restore_command: 13 keeps that of the recovery by which it opened, without effect.)
+// PostgreSQL 13 keeps the restore_command of the recovery that opened it; that has no effect.
 constexpr char kPending[] =
     "SELECT name FROM pg_catalog.pg_settings WHERE pending_restart"
     " AND name OPERATOR(pg_catalog.<>) 'restore_command' LIMIT 50";
-// As the server has them, and whether mainstay.conf says so.
+// The values in force, and whether they come from mainstay.conf.
 constexpr char kMinimums[] =
     "SELECT name, setting, COALESCE(sourcefile, '') OPERATOR(pg_catalog.~~) '%/mainstay.conf'"
     " FROM pg_catalog.pg_settings WHERE name OPERATOR(pg_catalog.=) ANY ('{max_connections,"
@@ -55,7 +55,7 @@ SettingsReview::SettingsReview(const Instance& instance, SettingsGuard& guard, C
       control_(control),
       conf_(conf) {}
 
-// What the server's own parser says of the files in the data directory; "" : nothing against them.
+// Runs `postgres -C` on the data directory and returns its errors; "" if the files are valid.
 absl::StatusOr<std::string> SettingsReview::ServerObjects(const char* question, MonoTime deadline) {
   shim::ToolRequest request;
   request.tool = shim::Tool::kPostgresC;
@@ -91,7 +91,7 @@ absl::Status SettingsReview::TrySettings(shim::StartKind kind, MonoTime deadline
   return asked;
 }
 
-// What the server runs with, beside what it should.
+// Compares the standby minimums in force with the values that the server should have.
 absl::Status SettingsReview::ReadMinimums(Connection* probe, bool standby, bool replay_paused,
                                           MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
@@ -107,7 +107,7 @@ absl::Status SettingsReview::ReadMinimums(Connection* probe, bool standby, bool 
     replay_waits_ = false;
     return absl::OkStatus();
   }
-  // The primary's are asked for only where they can matter.
+  // Read the primary's values from pg_control only when they can matter.
   if (!replay_paused && PrimaryRestartDue(ours, configured, ours).empty()) {
     restart_due_.clear();
     replay_waits_ = false;
@@ -130,7 +130,7 @@ void SettingsReview::CheckMinimums(Connection* probe, bool standby, Details* det
   }
   details->restart_due = restart_due_;
   details->replay_waits = replay_waits_;
-  // Nobody else needs to see to these.
+  // The agent restarts for these by itself, so they are not listed as pending.
   auto& pending = details->pending_restart;
   pending.erase(std::remove_if(pending.begin(), pending.end(),
                                [&](const std::string& name) {
@@ -148,7 +148,7 @@ absl::Status SettingsReview::AskParser(const char* question, MonoTime deadline) 
   for (int round = 0; round < kRounds; ++round) {
     const absl::StatusOr<std::string> words = ServerObjects(question, deadline);
     if (absl::IsCancelled(words.status())) return words.status();
-    if (!words.ok()) break;  // the server itself will tell
+    if (!words.ok()) break;  // the start will report any error
     if (words->empty()) {
       guard_.MarkValidated();
       break;
@@ -165,12 +165,12 @@ absl::Status SettingsReview::StartEnded(MonoTime deadline) {
   const absl::StatusOr<std::string> words =
       ServerObjects(StartQuestion(), std::max(deadline, BootClock().Now() + seconds(1)));
   std::string why = words.value_or("");
-  if (why.empty() && options_.last_error) {  // its log may be on its way
+  if (why.empty() && options_.last_error) {  // the log line may not have arrived yet
     canceller_.Sleep(milliseconds(100), BootClock().Now() + milliseconds(200)).IgnoreError();
     why = options_.last_error();
   }
-  // A library that was removed from the machine keeps it from starting with what it ran with before. (Other
-  // files, certificates above all, come back: their settings stay.)
+  // A removed library prevents a start even with the last working settings, so drop its setting. Other
+  // missing files, above all certificates, come back, so their settings stay.
   const bool library =
       absl::StrContains(why, "could not access file") || absl::StrContains(why, "could not load library");
   const auto conf = ReadFile(dir_.In(kConfName), kMaxConfBytes);
@@ -186,8 +186,8 @@ void SettingsReview::ReportProblems() const {
   for (const std::string& problem : guard_.Problems()) Log(LogLevel::kError, "postgres", problem);
 }
 
-// Writes the files and has the server read them, without taking them over. False: something was refused,
-// others are active now.
+// Writes the files and has the server parse them without applying them. False: a setting was refused, so the
+// active settings have changed.
 absl::StatusOr<bool> SettingsReview::ServerTakes(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(conf_.role()));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows refused, control_.Sql(kRefused, {}, deadline));
@@ -196,7 +196,7 @@ absl::StatusOr<bool> SettingsReview::ServerTakes(MonoTime deadline) {
   for (int i = 0; i < refused.size(); ++i) {
     if (absl::EndsWith(refused.text(i, 2), kConfName)) {
       guard_.RefuseParameter(refused.text(i, 0), refused.text(i, 1));
-    } else {  // written by somebody else
+    } else {  // not Mainstay's file
       Log(LogLevel::kWarn, "postgres", "the database refuses a line of a file that Mainstay does not write",
           {{"file", refused.text(i, 2)}, {"line", refused.number(i, 3)}, {"error", refused.text(i, 1)}});
     }
@@ -216,7 +216,7 @@ absl::StatusOr<bool> SettingsReview::ServerTakes(MonoTime deadline) {
 absl::Status SettingsReview::ReviewSettings(MonoTime deadline) {
   bool taken = false;
   guard_.TryHbaAgain();
-  if (!guard_.judged()) {  // the parser has better words than the view of the running server
+  if (!guard_.judged()) {  // the parser's errors are clearer than pg_file_settings'
     MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(conf_.role()));
     MAINSTAY_RETURN_IF_ERROR(AskParser("port", deadline));
   }
@@ -225,7 +225,7 @@ absl::Status SettingsReview::ReviewSettings(MonoTime deadline) {
   }
   MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
   next_pending_ = MonoTime();
-  // What waits for a restart is told by a session that has read the new files.
+  // pending_restart is set only once the session has read the new files.
   MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(20), deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kWaiting, {}, deadline));
   std::vector<std::string> pending;
@@ -239,7 +239,7 @@ absl::Status SettingsReview::Apply(MonoTime deadline) {
   if (!state.running()) return conf_.SetRole(conf_.role());
   const absl::Status reviewed = ReviewSettings(deadline);
   if (!reviewed.ok() && !absl::IsCancelled(reviewed)) {
-    // What it cannot be asked about may be what keeps it from answering.
+    // Reload anyway: the old settings may be why the server does not answer.
     MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
   }
   MAINSTAY_RETURN_IF_ERROR(reviewed);
@@ -249,7 +249,8 @@ absl::Status SettingsReview::Apply(MonoTime deadline) {
   return absl::InvalidArgumentError(absl::StrCat(absl::StrJoin(problems, "; "), ". All others are in force"));
 }
 
-// An agent that came beside a running database, or a start that went without a part of the configuration.
+// Reviews the settings after the agent adopted a running database, or after a start that omitted some of
+// them.
 void SettingsReview::ReviewIfDue(const election::DbReport& report, MonoTime deadline) {
   if (!guard_.ran() && report.state == election::DbState::kRunning &&
       report.verdict == election::Verdict::kOk && BootClock().Now() >= next_review_) {

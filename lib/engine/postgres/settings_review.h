@@ -1,5 +1,6 @@
-// The configuration's parameters and access rules meet the server: its own parser judges them before a start,
-// a running server before a reload. What it refuses stays out of its files (settings_guard.h).
+// Validates postgresql.parameters and postgresql.hba, with `postgres -C` before a start and with the running
+// server before a reload, and tracks pending restarts. Refused settings stay out of the server's files
+// (settings_guard.h).
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_SETTINGS_REVIEW_H_
@@ -64,7 +65,7 @@ class SettingsReview {
   ConfStore& conf_;
 
   bool wal_minimal_ = false;  // when it was last started as a standby
-  StandbyMinimums held_;      // what this start, as a standby, has instead of less
+  StandbyMinimums held_;      // settings raised for this start as a standby
   std::string restart_due_;   // as Details has it
   bool replay_waits_ = false;
   MonoTime minimums_checked_;

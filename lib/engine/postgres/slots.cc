@@ -71,8 +71,8 @@ absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, 
     if (!known) strangers[name] = since;
     const bool forgotten = std::any_of(peers_.members.begin(), peers_.members.end(),
                                        [&](const election::Member& m) { return SlotName(m.name) == name; });
-    // A newcomer's slot is there before its name is in the record: while we lead, strangers get ten minutes.
-    // Whoever was in the record and is no longer was taken out on purpose.
+    // A new member's slot exists before the record names it, so unknown slots get ten minutes. A member that
+    // has left the record was removed on purpose, so its slot is dropped at once.
     if (lost || (!known && (drop_strangers || forgotten || now - since > std::chrono::minutes(10)))) {
       DropSlot(name, deadline);
       strangers.erase(name);
@@ -99,7 +99,7 @@ void ReplicationSlots::Copy(const election::DbReport& report, uint64_t replayed,
   leader.db_address = AddressIn(conf_.role().primary_conninfo);
   const auto session = leader_.OptionsFor(leader);
   if (!session.ok()) return;
-  DropStale(deadline).IgnoreError();  // that an agent of a former version left; tried again by the next turn
+  DropStale(deadline).IgnoreError();  // left by an older agent; retried next time
   standby_slots_.Step({dir_.path(), report.data_nonce, SlotName(options_.member), SlotName(leader.name),
                        *session, replayed, binaries_.ConfMajor()},
                       deadline);
@@ -109,7 +109,7 @@ void ReplicationSlots::Copy(const election::DbReport& report, uint64_t replayed,
                      BootClock().Now() + std::chrono::seconds(15));
 }
 
-// pg_basebackup and pg_rewind leave no slots, and this member may have to lead as soon as it streams.
+// pg_basebackup and pg_rewind copy no slots, and this member may be promoted as soon as it streams.
 void ReplicationSlots::InheritArchiveSlot(const election::Member& leader, MonoTime deadline) {
   // Both leave a backup_label, which the first start removes. Without one there is nothing to inherit.
   if (!options_.inherit_archive || !Exists(dir_.In("backup_label"))) return;
@@ -140,7 +140,7 @@ absl::Status ReplicationSlots::NoteFormer(MonoTime deadline) {
   return StandbySlots::NoteFormer(dir_.path(), dir_.Nonce());
 }
 
-// Before anything comes from another server: see slot_plan.h.
+// Must run before any WAL arrives from another server: see slot_plan.h.
 absl::Status ReplicationSlots::DropStale(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(
       const std::vector<std::string> gone,
@@ -158,10 +158,10 @@ absl::Status ReplicationSlots::DropStale(MonoTime deadline) {
   return absl::OkStatus();
 }
 
-// For people, before it matters: which consumers lose their place when another member leads.
+// Warns in advance which logical slots a failover would drop.
 void ReplicationSlots::NameThoseWithoutCopies(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
-  // (Where the server does not copy them, the standbys tell it.)
+  // Before PostgreSQL 17 the standbys report this instead.
   if (!CopiesLogicalSlots(binaries_.ConfMajor()) || now < next_slot_note_) return;
   next_slot_note_ = now + std::chrono::seconds(15);
   const auto rows = control_.Sql(kWithoutCopy, {}, deadline);
@@ -169,9 +169,9 @@ void ReplicationSlots::NameThoseWithoutCopies(MonoTime deadline) {
   board_.SetFailoverDrops(names, names.empty() ? now : now + std::chrono::seconds(30));
 }
 
-// A clean shutdown waits until every consumer has confirmed everything, and
-// one of a logical slot may take as long as it likes. It goes on where it
-// was, at this server or the next. The members' standbys get everything.
+// A clean shutdown waits until every consumer has confirmed all WAL, and a logical consumer may take
+// arbitrarily long. So those are disconnected; they resume on this server or the next primary. The standbys
+// still get all WAL.
 void ReplicationSlots::CutOffConsumers(MonoTime deadline) {
   // A server that does not answer now is stopped all the same.
   control_

@@ -61,7 +61,7 @@ class ReplicationSlots {
   LeaderClient& leader_;
 
   StandbySlots standby_slots_;
-  std::map<std::string, MonoTime> stranger_since_;  // slots of nobody, first seen idle
+  std::map<std::string, MonoTime> stranger_since_;  // unknown members' slots: when first seen idle
   MonoTime next_slot_note_;
 };
 

@@ -1,4 +1,4 @@
-// What the engine tells other threads: its activity, its problems, the details of the last probe.
+// Publishes the engine's activity, problems and last probe details to other threads, for `mainstay status`.
 //
 // Thread rules: the engine's worker writes; Read and progress from any thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_STATUS_BOARD_H_
@@ -44,11 +44,11 @@ class StatusBoard {
   std::mutex mutex_;  // guards what follows
   Details details_;
   std::string activity_;
-  std::string problem_;             // of the last operation, as far as people can help
-  std::vector<std::string> ahead_;  // what the next start would meet
+  std::string problem_;             // of the last operation, if an operator can fix it
+  std::vector<std::string> ahead_;  // problems that the next start would hit
   std::string server_certificate_;
   std::string failover_drops_;  // logical slots
-  std::string slot_note_;       // for people, for a while
+  std::string slot_note_;       // shown until slot_note_until_
   MonoTime slot_note_until_;
   std::string data_problem_;  // why the data directory is not used
   std::string full_disks_;

@@ -32,13 +32,13 @@ absl::Status SyncSet::AwaitWalsenders(const std::vector<std::string>& names, Mon
     for (int i = 0; i < rows.size(); ++i) {
       const auto it = std::find(names.begin(), names.end(), rows.text(i, 1));
       const int64_t priority = rows.number(i, 2);
-      // 0: it releases nobody, and once it reads on it reads the barrier or what comes after it.
-      // 2 and more: this barrier or an earlier one. 1: the old names.
+      // Priority 0 releases no commit, and the walsender's next reload gives it the barrier or something
+      // later. 2 or more is this barrier or an earlier one. 1 is the old names.
       const bool read = priority != 1;
       if (read) continue;
       absl::StrAppend(&waiting, waiting.empty() ? "" : ", ", rows.text(i, 1));
-      // Dropped ones go at once, those that do not read (stuck
-      // in a send to a dead peer) after a while. They come back.
+      // Terminate the walsenders of removed standbys at once, and those that do not reload (stuck sending to
+      // a dead peer) after a while. Standbys reconnect.
       const bool dropped = it == names.end();
       if (dropped || BootClock().Now() > patience) {
         MAINSTAY_RETURN_IF_ERROR(
@@ -72,8 +72,8 @@ absl::Status SyncSet::AwaitSentinel(Connection* sentinel, MonoTime deadline) {
                      "pid OPERATOR(pg_catalog.=) $1::int4",
                      {pid}, deadline));
     if (rows.text(0, 0) == "SyncRep") return absl::OkStatus();
-    // Committed without waiting: the checkpointer has not read
-    // yet (it does not during a fast checkpoint). Once more.
+    // If it commits without waiting, the checkpointer has not reloaded yet (it does not during a fast
+    // checkpoint): try again.
     if (const auto done = sentinel->Await(BootClock().Now() + pause);
         !done.ok() && !absl::IsDeadlineExceeded(done.status())) {
       return done.status();
@@ -117,8 +117,8 @@ absl::StatusOr<LogEnd> SyncSet::Apply(const election::EngineRequest& op, MonoTim
       return absl::OkStatus();
     }();
   }
-  // Proven or not, the barrier must not stay: the caller
-  // knows that both the old and the new names are safe now.
+  // Lift the barrier even if the proof failed: the caller knows that both the old and the new names are safe
+  // now.
   const MonoTime soon = std::max(deadline, BootClock().Now() + milliseconds(300));
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(conf_.Reload(soon));
@@ -132,8 +132,8 @@ absl::StatusOr<LogEnd> SyncSet::Apply(const election::EngineRequest& op, MonoTim
   return LogEnd{at.offset, at.timeline, false};
 }
 
-// ALTER SYSTEM can take over what the election keeps. It is
-// taken out again; the files are then read by everybody.
+// ALTER SYSTEM can override the election's value. Rewriting the files removes the override, and a reload
+// applies them.
 void SyncSet::Guard(const std::string& sync_in_force) {
   conf_.LoadRole();
   if (!conf_.role_known() || sync_in_force == conf_.role().sync) return;

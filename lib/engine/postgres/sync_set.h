@@ -1,13 +1,14 @@
-// Changing which standbys acknowledge writes, with proof that the old rule is gone (rule S4).
+// Changes the synchronous standbys (synchronous_standby_names), with proof that the old rule is gone (rule
+// S4).
 //
-// A reload is not an instant. Walsenders release waiting sessions under the names
-// that each has read last; sessions wait at all only once the checkpointer has
-// read that there are names, and it does not read during a fast checkpoint. So:
-//   1. The barrier: the new standbys under FIRST n+1 with one that does not exist. Nothing is acknowledged under it.
-//   2. Proof: every walsender shows the priority that the barrier gives it (2, 3, ...; under any other rule of ours it is 1), or
-//      0, with which it releases nobody. And a commit of ours waits, if sessions might not have waited before.
-//   3. The position is read: everything acknowledged so far lies before it.
-//   4. The new names. Whoever still has the barrier acknowledges nothing, whoever has the new names acknowledges by them.
+// A reload is not atomic. Each walsender releases waiting commits by the names that it read last. Commits
+// wait at all only once the checkpointer has read that there are names, and it does not reload during a fast
+// checkpoint. So:
+//   1. Set the barrier: FIRST n+1 of the n new standbys and one that does not exist. It acknowledges nothing.
+//   2. Prove it: every walsender shows the barrier's priority (2, 3, ...; our other rules give 1), or 0,
+//      with which it releases no commit. If commits might not have waited before, a test commit must wait.
+//   3. Read the WAL position: everything acknowledged so far lies before it.
+//   4. Set the new names. A walsender that still has the barrier acknowledges nothing.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_SYNC_SET_H_
@@ -37,7 +38,7 @@ class SyncSet {
 
   // On a primary. Returns the position of step 3.
   absl::StatusOr<LogEnd> Apply(const election::EngineRequest& op, MonoTime deadline);
-  // With each probe: restores synchronous_standby_names if somebody changed it.
+  // With each probe: restores synchronous_standby_names if it was changed from outside.
   void Guard(const std::string& sync_in_force);
 
   // As a standby it ran under the barrier, so its commits wait from the first one on, if `role` has names.
@@ -54,7 +55,7 @@ class SyncSet {
   ConfStore& conf_;
   WalPosition& wal_;
 
-  bool waits_proven_ = false;  // commits of this start wait for standbys: seen, or so since it started
+  bool waits_proven_ = false;  // commits of this run are known to wait for standbys
 };
 
 }  // namespace mainstay::engine::postgres

@@ -1,5 +1,5 @@
-// What a primary keeps in order beside the probes: the roles and databases of the configuration, Mainstay's
-// own roles and rights, and the database that its sessions need.
+// Maintenance that runs with the probes: password rotation and, on a primary, the configured users and
+// databases, Mainstay's own roles and privileges, and the database postgres.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -22,7 +22,7 @@ absl::Status PostgresEngine::KeepOwnAccess(MonoTime deadline) {
   return own_access_.Keep(run, verify, BootClock().Now());
 }
 
-// Each member its own copy; the primary then gives the roles these passwords (OwnAccess).
+// Each member refreshes its own copy of the password file; the primary then updates the roles (OwnAccess).
 void PostgresEngine::KeepPasswords(MonoTime now) {
   if (now < next_passwords_) return;
   next_passwords_ = now + std::chrono::seconds(5);
@@ -40,8 +40,7 @@ void PostgresEngine::KeepPasswords(MonoTime now) {
         {{"from", options_.password_source}});
 }
 
-// Off every path that anybody waits for: a few milliseconds
-// with each good probe, while there is something to do.
+// Off the critical path: takes a few milliseconds of each successful probe while there is work.
 void PostgresEngine::KeepAccounts(const election::DbReport& report, MonoTime deadline) {
   if (!report.writable || !conf_.role().primary) {
     accounts_.Stop();
@@ -54,7 +53,7 @@ void PostgresEngine::KeepAccounts(const election::DbReport& report, MonoTime dea
     absl::Status kept = control_.Connect(deadline);
     if (kept.ok() && !control_.away_from_home()) kept = KeepOwnAccess(deadline);
     const bool interrupted = absl::IsCancelled(kept) || absl::IsDeadlineExceeded(kept);
-    if (interrupted) own_access_.Soon();  // each statement that was done counts
+    if (interrupted) own_access_.Soon();  // completed statements are not repeated
     static LogLimiter limiter(std::chrono::seconds(30));
     if (uint64_t held = 0; !kept.ok() && !interrupted && limiter.Allow(BootClock().Now(), &held))
       Log(LogLevel::kError, "postgres", "Mainstay's own roles could not be checked", {{"error", kept}});

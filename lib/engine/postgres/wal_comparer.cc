@@ -16,7 +16,7 @@ namespace mainstay::engine::postgres {
 WalComparer::WalComparer(const Instance& instance)
     : dir_(instance.dir), canceller_(instance.canceller), binaries_(instance.binaries) {}
 
-// `leader_end` was asked for after `at`.
+// `leader_end` must have been read after `at`.
 absl::StatusOr<Ancestry> WalComparer::CompareLogs(Connection* session, const Target& target,
                                                   const LeaderFacts& facts, uint64_t leader_end,
                                                   const Position& at, MonoTime deadline) {
@@ -44,8 +44,7 @@ absl::StatusOr<Ancestry> WalComparer::CompareLogs(Connection* session, const Tar
     out = Ancestry{false, absl::StrCat("timeline ", at.timeline, " here and on ", target.member.name,
                                        " have the same number, but not the same content")};
   }
-  // pg_rewind goes by the numbers, too: it may be used only
-  // if both logs are the same where it sees them part.
+  // pg_rewind also relies on timeline numbers, so it is safe only if both logs match at its divergence point.
   const auto history =
       at.timeline == 1
           ? absl::StatusOr<std::string>("")
@@ -61,7 +60,7 @@ absl::StatusOr<Ancestry> WalComparer::CompareLogs(Connection* session, const Tar
   return out;
 }
 
-// Of data that do not run: a server that needs a stream to become consistent, and gets none, waits for ever.
+// Checked before a start: a server that needs a stream to become consistent, and gets none, waits forever.
 bool WalComparer::StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline) {
   const auto control = binaries_.ReadControlData(deadline);
   if (!control.ok()) return false;

@@ -1,5 +1,5 @@
-// Are the data of this member a prefix of the leader's? By the numbers of timelines and positions first, then
-// by the log itself: the numbers alone can be equal by chance.
+// Decides whether this member can follow the primary, needs pg_rewind, or must be cloned. It compares
+// timelines and positions first, then the WAL itself, because the numbers alone can match by chance.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_WAL_COMPARER_H_
@@ -26,7 +26,7 @@ class WalComparer {
 
   absl::StatusOr<Ancestry> CompareLogs(Connection* session, const Target& target, const LeaderFacts& facts,
                                        uint64_t leader_end, const Position& at, MonoTime deadline);
-  // The leader no longer has the WAL that these stopped data need next.
+  // The primary no longer has the WAL that these stopped data need next.
   bool StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline);
 
  private:

@@ -24,7 +24,7 @@ constexpr char kPosition[] =
 WalPosition::WalPosition(const Instance& instance, ControlSession& control)
     : dir_(instance.dir), canceller_(instance.canceller), binaries_(instance.binaries), control_(control) {}
 
-// Once for each start: without a walreceiver nothing is added to it.
+// Read once per start: without a walreceiver the WAL does not grow.
 absl::StatusOr<WalEnd> WalPosition::EndOnDisk(uint64_t replayed, MonoTime deadline) {
   if (wal_end_.has_value()) return *wal_end_;
   absl::StatusOr<WalEnd> end =
@@ -33,17 +33,16 @@ absl::StatusOr<WalEnd> WalPosition::EndOnDisk(uint64_t replayed, MonoTime deadli
   if (!end.ok()) {
     absl::Status later = absl::UnavailableError(absl::StrCat(
         "replaying since the start, and where the log ends could not be read yet: ", end.status().message()));
-    later.SetPayload(kToReplay, absl::Cord("1"));  // how much is not known; asked again soon all the same
+    later.SetPayload(kToReplay, absl::Cord("1"));  // the amount is unknown; retry soon anyway
     return later;
   }
   wal_end_ = *end;
   return end;
 }
 
-// The server asks for a stream only when it has replayed all that is on disk, so what
-// was received since its start tells the end of the log (or begins before it, at the
-// start of a segment or timeline, and then what was replayed does). Until it asked,
-// nothing was received, and what it has replayed is only a part of what it has.
+// The server requests a stream only after replaying all WAL on disk. From then on the WAL ends at the receive
+// position, or at the replay position if streaming restarted earlier (at the start of a segment or timeline).
+// Before that request nothing is received, and the replay position may be short of the end.
 absl::StatusOr<Position> WalPosition::OfStandby(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kPosition, {}, deadline));
   Position out;
@@ -74,7 +73,7 @@ absl::StatusOr<Position> WalPosition::OfPrimary(MonoTime deadline) {
   return out;
 }
 
-// Only of data that receive nothing.
+// Valid only while the server receives no WAL.
 absl::StatusOr<Position> WalPosition::OnDisk(const ControlData& control, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const WalEnd end, FindWalEnd(dir_.In("pg_wal"), control.redo, [&] {
                               return canceller_.Sleep(Duration(0), deadline);
@@ -82,8 +81,8 @@ absl::StatusOr<Position> WalPosition::OnDisk(const ControlData& control, MonoTim
   return Position{end.offset, end.timeline, true, end.offset - control.redo};
 }
 
-// The newest timeline that has a file for the last byte
-// before `offset`. pg_control may lag behind the stream.
+// The newest timeline that has a file for the last byte before `offset`. pg_control may lag behind the
+// stream.
 absl::StatusOr<uint32_t> WalPosition::TimelineAt(uint64_t offset, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows rows,

@@ -1,4 +1,5 @@
-// Where the local WAL ends: asked of the server or read from its files, and remembered for when it does not answer.
+// Finds the end of the local WAL, from the server or from its files, and caches it for when the server does
+// not answer.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_WAL_POSITION_H_
@@ -20,11 +21,11 @@
 
 namespace mainstay::engine::postgres {
 
-struct Position {  // proven: nothing behind it is in the log
+struct Position {  // the proven end of the WAL
   uint64_t offset = 0;
   uint32_t timeline = 0;
   bool in_recovery = false;
-  uint64_t to_replay = 0;  // standby: of the bytes before it
+  uint64_t to_replay = 0;  // standby: bytes not replayed yet
 };
 
 class WalPosition {

@@ -1,5 +1,5 @@
-// From what the configuration specifies and what the database has to the statements that lead from one to the
-// other. Every name is quoted; passwords come as SCRAM verifiers. Nothing is ever dropped or revoked.
+// Plans the SQL that brings users, grants, databases and extensions in line with the configuration. Every
+// name is quoted; passwords come as SCRAM verifiers. Nothing is ever dropped or revoked.
 //
 // Errors: InvalidArgument for a verifier that cannot be quoted.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_ACCOUNT_PLAN_H_

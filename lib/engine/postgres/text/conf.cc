@@ -49,10 +49,10 @@ absl::Status PutLog(std::string* out, absl::string_view prefix) {
   return Put(out, "log_line_prefix", prefix);
 }
 
-// Standbys have copies of logical slots: 17 and later make those of slots with `failover` by themselves, and a
-// consumer gets nothing that a standby of the sync set lacks; before, see logical_slots.h. The primary keeps
-// the rows that the copies need (`hot_standby_feedback`). That holds back its VACUUM, so only where logical
-// slots are possible at all.
+// Lets logical slots survive a failover. PostgreSQL 17 and later copy slots with `failover` to the standbys,
+// and send a consumer nothing that a synchronous standby lacks; for older versions see logical_slots.h.
+// hot_standby_feedback makes the primary keep the rows that the copies need. That holds back VACUUM, so it is
+// set only with wal_level = logical.
 absl::Status PutSlotCopies(std::string* out, const ConfInput& input, const RoleState& role) {
   const auto& parameters = input.settings->parameters;
   const bool logical = std::any_of(parameters.begin(), parameters.end(), [](const auto& p) {
@@ -67,8 +67,8 @@ absl::Status PutSlotCopies(std::string* out, const ConfInput& input, const RoleS
   return Put(out, "synchronized_standby_slots", absl::StrJoin(role.names.names, ",", slot));
 }
 
-// Which blocks changed, for incremental backups (a few KB for each segment of WAL): of the time since the last full
-// one, and of the day that it may have taken.
+// Incremental backups need WAL summaries (a few KB per segment). They are kept since the last full backup,
+// plus a day for that backup's duration.
 absl::Status PutWalSummaries(std::string* out, const ConfInput& input) {
   const Duration since = input.options->incremental_for;
   if (since == Duration::zero() || !input.summarize || !HasIncrementalBackups(input.version))
@@ -78,7 +78,7 @@ absl::Status PutWalSummaries(std::string* out, const ConfInput& input) {
   return Put(out, "wal_summary_keep_time", absl::StrCat(keep.count(), "min"));
 }
 
-// A standby with less than the primary had does not start (standby_minimums.h).
+// A standby does not start with lower values than its primary had (standby_minimums.h).
 absl::Status PutMinimums(std::string* out, const Settings& settings, const StandbyMinimums& minimums) {
   absl::StrAppend(out, "\n# as the primary had them: a standby must not have less\n");
   for (const auto& [name, value] : HeldUp(settings, minimums))
@@ -86,7 +86,7 @@ absl::Status PutMinimums(std::string* out, const Settings& settings, const Stand
   return absl::OkStatus();
 }
 
-// A member that returns needs some connections while clients have all others.
+// Reserves connections for a rejoining member, in case clients hold all others.
 absl::Status PutReserved(std::string* out, const ConfInput& input) {
   const auto& parameters = input.settings->parameters;
   const bool configured = std::any_of(parameters.begin(), parameters.end(), [](const auto& p) {
@@ -116,15 +116,15 @@ absl::StatusOr<std::string> BuildConf(const ConfInput& input, const RoleState& r
   MAINSTAY_RETURN_IF_ERROR(preset("wal_level", "replica"));
   MAINSTAY_RETURN_IF_ERROR(preset("synchronous_commit", "on"));
   const uint64_t cap_mb = std::max<uint64_t>(s.slot_wal_cap_bytes >> 20, 1);
-  // The server keeps that much for slots, too, whatever their cap.
+  // wal_keep_size also retains WAL for slots, whatever their cap.
   MAINSTAY_RETURN_IF_ERROR(preset("wal_keep_size", absl::StrCat(std::min<uint64_t>(cap_mb, 256), "MB")));
   MAINSTAY_RETURN_IF_ERROR(preset("password_encryption", "scram-sha-256"));
   MAINSTAY_RETURN_IF_ERROR(preset("max_slot_wal_keep_size", absl::StrCat(cap_mb, "MB")));
   MAINSTAY_RETURN_IF_ERROR(preset("tcp_keepalives_idle", "10"));
   MAINSTAY_RETURN_IF_ERROR(preset("tcp_keepalives_interval", "5"));
   MAINSTAY_RETURN_IF_ERROR(preset("tcp_keepalives_count", "3"));
-  // After a crash one syncfs instead of an fsync of each file:
-  // a restart in place in half the time (docs/POSTGRES.md).
+  // After a crash one syncfs instead of an fsync of each file: a restart in place in half the time
+  // (docs/POSTGRES.md).
   if (HasSyncfs(input.version)) MAINSTAY_RETURN_IF_ERROR(preset("recovery_init_sync_method", "syncfs"));
   MAINSTAY_RETURN_IF_ERROR(PutSlotCopies(&out, input, role));
   MAINSTAY_RETURN_IF_ERROR(PutWalSummaries(&out, input));
@@ -135,7 +135,7 @@ absl::StatusOr<std::string> BuildConf(const ConfInput& input, const RoleState& r
   if (input.minimums != nullptr && (!role.primary || role.recover))
     MAINSTAY_RETURN_IF_ERROR(PutMinimums(&out, s, *input.minimums));
   absl::StrAppend(&out, "\n# kept by Mainstay\n");
-  // The database is for the copies of logical slots; the stream itself needs none.
+  // Slot synchronization needs a dbname; streaming itself does not.
   const char* database =
       CopiesLogicalSlots(input.version) && !role.primary_conninfo.empty() ? " dbname=postgres" : "";
   const std::pair<const char*, std::string> kept[] = {
@@ -156,7 +156,7 @@ absl::StatusOr<std::string> BuildConf(const ConfInput& input, const RoleState& r
       {"synchronous_standby_names", role.sync},
       {"primary_conninfo", absl::StrCat(role.primary_conninfo, database)},
       {"primary_slot_name", role.primary_slot},
-      // A recovery that is to end needs one. All that there is lies in pg_wal, so it only tells how far it is.
+      // Archive recovery requires this command. All WAL is in pg_wal, so it only records the progress.
       {"restore_command", role.recover ? absl::StrCat("echo %f >", kReplayingName, "; false") : ""},
       {"mainstay.epoch", std::to_string(role.epoch)},
       {"mainstay.leader", role.primary ? o.member : role.leader},
@@ -189,7 +189,7 @@ absl::StatusOr<RoleState> ParseRole(absl::string_view conf) {
 
 std::string WithInclude(absl::string_view text) {
   constexpr absl::string_view kInclude = "include 'mainstay.conf'";
-  std::string out, after;  // after it: what a recovery adds for its time (bootstrap.cc)
+  std::string out, after;  // `after`: a recovery's temporary include (bootstrap.cc)
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
     const absl::string_view bare = absl::StripAsciiWhitespace(line);
     if (bare == kInclude) continue;
@@ -202,7 +202,7 @@ std::string WithInclude(absl::string_view text) {
 
 namespace {
 
-// Without the parameters, in lower case, that `goes` names.
+// Removes the parameters for whose lower-case name `goes` returns true.
 std::string WithoutLines(absl::string_view text, bool (*goes)(absl::string_view name)) {
   std::string out;
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {

@@ -1,5 +1,5 @@
-// The text of the files that Mainstay owns in a data directory: mainstay.conf, pg_hba.conf, pg_ident.conf;
-// and which parameters it keeps for itself.
+// Generates the files that Mainstay owns in a data directory (mainstay.conf, pg_hba.conf, pg_ident.conf), and
+// defines which parameters Mainstay manages itself.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_CONF_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_CONF_H_
 
@@ -18,17 +18,17 @@ namespace mainstay::engine::postgres {
 
 inline constexpr size_t kMaxConfBytes = 4 << 20;  // of one configuration file
 
-// What the database is told of its role; everything of mainstay.conf that is not from the configuration. Kept
-// in the file itself (a comment), so that it is known after a restart of the agent.
+// The database's replication role: the part of mainstay.conf that does not come from the configuration. It is
+// also stored there as a comment, so that a restarted agent can read it back.
 struct RoleState {
   std::string sync;              // synchronous_standby_names; standbys have the barrier
-  std::string primary_conninfo;  // "" : streams from nobody
+  std::string primary_conninfo;  // "" : no upstream
   std::string primary_slot;
   election::Name leader;      // of primary_conninfo
   election::Epoch epoch = 0;  // under which the role was given
   election::SyncNames names;  // what `sync` stands for, on a primary
   bool primary = false;
-  bool recover = false;  // opens by a recovery that ends (closed_standby.cc); not kept in the file
+  bool recover = false;  // promoted by archive recovery (closed_standby.cc); not stored
   friend bool operator==(const RoleState&, const RoleState&) = default;
 };
 
@@ -47,7 +47,7 @@ absl::StatusOr<RoleState> ParseRole(absl::string_view conf);
 
 // What is wrong with a setting and what to do about it; `what` is empty when nothing is.
 struct ConfProblem {
-  std::string what;  // goes on after the name: "is kept by Mainstay, because ..."
+  std::string what;  // follows the name: "is managed by Mainstay, because ..."
   std::string remedy;
 };
 ConfProblem CheckParameter(absl::string_view name, absl::string_view value);
@@ -67,18 +67,17 @@ std::string BuildIdent(const Options& options, const std::string& os_user);
 
 // postgresql.conf with the line that includes mainstay.conf at its end, exactly once.
 std::string WithInclude(absl::string_view postgresql_conf);
-// postgresql.conf of a server that was taken over, without what mainstay.conf could not undo: where a restore
-// once ended, and files that lie elsewhere.
+// An adopted server's postgresql.conf without the settings that mainstay.conf cannot override: old recovery
+// targets, and paths of files elsewhere.
 std::string WithoutLeftovers(absl::string_view postgresql_conf);
-// Such a parameter.
+// True for a parameter that WithoutLeftovers removes.
 bool IsLeftover(absl::string_view name);
-// postgresql.auto.conf (ALTER SYSTEM) without the parameters
-// that Mainstay owns: it is read last and would win.
+// postgresql.auto.conf (ALTER SYSTEM) without the parameters that Mainstay owns: it is read last and would
+// win.
 std::string WithoutProtected(absl::string_view auto_conf);
 
 inline constexpr char kConfName[] = "mainstay.conf";
-inline constexpr char kReplayingName[] =
-    "mainstay.replaying";  // the file of the log that a recovery has come to
+inline constexpr char kReplayingName[] = "mainstay.replaying";  // names the segment that recovery has reached
 
 }  // namespace mainstay::engine::postgres
 

@@ -1,4 +1,4 @@
-// What pg_controldata prints, and what pg_control's first bytes say.
+// Parses the output of pg_controldata, and the system identifier in pg_control.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_CONTROLDATA_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_CONTROLDATA_H_
 
@@ -11,7 +11,7 @@
 
 namespace mainstay::engine::postgres {
 
-// Parameters of which a standby may not have less than the log that it replays was written with.
+// Parameters that must be at least as high on a standby as on the server that wrote the WAL.
 using StandbyMinimums = std::map<std::string, int64_t>;
 
 struct ControlData {
@@ -29,10 +29,10 @@ struct ControlData {
   StandbyMinimums minimums;
 
   bool clean_primary() const { return state == "shut down"; }
-  // Was a standby (or restoring) when it last ran: opening
-  // it without recovery would fork its timeline unseen.
+  // It last ran as a standby or in a restore. Opening it without recovery would diverge without a new
+  // timeline.
   bool in_recovery() const { return state == "shut down in recovery" || state == "in archive recovery"; }
-  // Led when it ended without a shutdown, and has not replayed all of its log since.
+  // It was a primary that ended without a clean shutdown, and has not finished crash recovery since.
   bool crashed() const {
     return state == "in production" || state == "in crash recovery" || state == "shutting down";
   }
@@ -40,8 +40,8 @@ struct ControlData {
   uint64_t CleanEnd() const;
 };
 
-// Understands the output of pg_controldata 13 to 18 in the
-// C locale. InvalidArgument names the missing or odd line.
+// Understands the output of pg_controldata 13 to 18 in the C locale. InvalidArgument names the missing or odd
+// line.
 absl::StatusOr<ControlData> ParseControlData(absl::string_view text);
 
 // The system identifier from the first eight bytes of global/pg_control (the same place in 13 to 18).

@@ -1,4 +1,4 @@
-// CRC-32C (Castagnoli), as PostgreSQL protects its write-ahead log with.
+// CRC-32C (Castagnoli), the checksum of PostgreSQL's WAL records.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_CRC32C_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_CRC32C_H_
 

@@ -31,7 +31,7 @@ namespace {
 constexpr char kNonceFile[] = "/mainstay.nonce";
 constexpr char kUnopenedFile[] = "/mainstay.unopened";
 constexpr char kBootstrapMarkerFile[] = "/mainstay.founding";
-constexpr int64_t kFirstOld = 1'700'000'000;  // before Mainstay; a date like 20261224 is less
+constexpr int64_t kFirstOld = 1'700'000'000;  // predates Mainstay; excludes dates like 20261224
 constexpr char kRecoverySignal[] = "/recovery.signal";
 constexpr char kOurRecovery[] = "Mainstay\n";  // the server reads only whether the file is there
 
@@ -47,7 +47,7 @@ bool AnswersOn(const std::string& socket_path) {
   memcpy(address.sun_path, socket_path.c_str(), socket_path.size());
   const UniqueFd fd(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd.valid()) return false;
-  // EAGAIN: somebody listens, with a full queue.
+  // EAGAIN: a process listens, but its queue is full.
   return connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 ||
          errno == EAGAIN;
 }
@@ -75,7 +75,7 @@ bool IsCluster(const std::string& dir) {
   return Exists(dir + "/PG_VERSION") && Exists(dir + "/global/pg_control");
 }
 
-// People name the folder above the data, which may be two further below ("15/main"); "" : none.
+// Finds a cluster in a subdirectory ("15/main"), because users often configure a parent folder; "" : none.
 std::string ClusterBelow(const std::string& dir, int levels) {
   for (const std::string& name : FilesIn(dir)) {
     const std::string below = absl::StrCat(dir, "/", name);
@@ -122,7 +122,7 @@ absl::Status DataDir::ForgetUnopened() const { return Remove(path_ + kUnopenedFi
 absl::Status DataDir::MarkUnopened(const std::string& dir) { return Touch(dir + kUnopenedFile); }
 bool DataDir::Complete() const { return IsCluster(path_); }
 bool DataDir::HasFiles() const {
-  // (A link to nothing: its volume is not mounted.)
+  // A dangling symlink counts as files: its volume is not mounted.
   return access(path_.c_str(), R_OK | X_OK) == 0 ? !FilesIn(path_).empty() : Exists(path_);
 }
 bool DataDir::Empty() const {
@@ -200,7 +200,7 @@ std::string DataDir::Nonce() const {
 absl::StatusOr<std::string> DataDir::DrawNonce(const std::string& dir) const {
   std::string nonce;
   do nonce = RandomHex(4);
-  while (nonce == "00000000");  // stands for "nobody" in synchronous_standby_names
+  while (nonce == "00000000");  // reserved in synchronous_standby_names for an unknown nonce
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(
       dir + kNonceFile, absl::StrCat(nonce, " ", member_, " ", Inode(dir), "\n"), {.mode = 0600}));
   return nonce;

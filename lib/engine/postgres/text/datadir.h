@@ -1,19 +1,18 @@
-// The data directory and what lies beside it: identity, markers, free space. Files only; no process, no SQL.
+// The data directory and the files beside it: identity, marker files, and checks for empty, foreign or
+// incomplete data.
 //
-//   <data>/mainstay.nonce           identity of this copy of the data: nonce, member, inode. A copy made by any means (clone,
-//                                   cp, snapshot of another member) has another inode or member: its nonce does not count.
-//   <data>/mainstay.founding        the cluster is not complete yet: counts as empty
-//   <data>/mainstay.unopened        made here, never opened for writes: counts for nothing beside another cluster
-//   <data>.new                      a clone being made
-//   <data>.old-<unix seconds>       what was there before, kept until the new one streams
-//   <data>.removed                  one of those, of which a part may be gone already
-//   <data>.earlier                  restored to an earlier time; complete when mainstay.restored is in it
-//   <data>.mainstay.json            the election's persistent state
-//   <data>.mainstay.rewinding       pg_rewind was begun and did not end: the data must not be started
-//   <data>.mainstay.reinit          an administrator asked for a new clone: counts as empty
-//   <data>.mainstay.lock            held while the agent runs: one agent for one data directory
-//
-// Thread rules: one thread.
+//   <data>/mainstay.nonce       identity of this copy: nonce, member, inode. Any copy (clone, cp, another
+//                               member's snapshot) has another inode or member, so its nonce is invalid.
+//   <data>/mainstay.founding    the bootstrap is not complete: counts as empty
+//   <data>/mainstay.unopened    bootstrapped here, never opened for writes: another cluster may replace it
+//   <data>.new                  a clone in progress
+//   <data>.old-<unix seconds>   the previous data, kept until the new ones stream
+//   <data>.removed              previous data that are being deleted
+//   <data>.earlier              a point-in-time restore; complete when it contains mainstay.restored
+//   <data>.mainstay.json        the election's persistent state
+//   <data>.mainstay.rewinding   pg_rewind did not finish: the data must not be started
+//   <data>.mainstay.reinit      an administrator asked for a new clone: counts as empty
+//   <data>.mainstay.lock        held while the agent runs: one agent per data directory
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_DATADIR_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_DATADIR_H_
 
@@ -29,7 +28,8 @@
 namespace mainstay::engine::postgres {
 
 inline constexpr char kRestoredFile[] = "/mainstay.restored";
-// The request for which they were made. It stays when they take their place, and tells a repetition of it.
+// Names the restore request that prepared the data. It survives the swap, so a repeated request is
+// recognized.
 inline constexpr char kPreparedByFile[] = "/mainstay.prepared-by";
 // Cloned or rewound: the data need the primary's stream to become consistent.
 inline constexpr char kFreshFile[] = "/mainstay.fresh";
@@ -48,18 +48,19 @@ class DataDir {
   std::string LockPath() const { return path_ + ".mainstay.lock"; }
   std::string In(absl::string_view file) const;
 
-  // Holds no cluster: nothing there, half bootstrapped, to be cloned again, or a copy of ours that lost files.
+  // Holds no cluster: nothing there, half bootstrapped, to be cloned again, or a copy of ours that lost
+  // files.
   bool Empty() const;
-  bool HasFiles() const;  // of whomever; true also where nobody can look
-  // FailedPrecondition: somebody's files are here that are no complete data, or that cannot be read. Nothing is
-  // made over them: in the end that would delete them.
+  bool HasFiles() const;  // any files; also true if the directory is unreadable
+  // FailedPrecondition: the directory holds files that are unreadable or not a complete cluster. They are
+  // never replaced, because that would eventually delete them.
   absl::Status CheckData() const;
-  // FailedPrecondition: restored by somebody, and the recovery to the time that was wanted is still to come.
-  // Mainstay itself would replay all log that there is.
+  // FailedPrecondition: the data were restored by hand and their point-in-time recovery has not run yet.
+  // Mainstay would replay all WAL, past the target.
   absl::Status CheckRecovered() const;
   bool Bootstrapping() const;
-  // Holds a cluster that this member bootstrapped and that was never opened for writes. The mark goes, durably,
-  // before the first opening and before anything is streamed into these data.
+  // Holds a cluster that this member bootstrapped and that was never opened for writes. The mark goes,
+  // durably, before the first opening and before anything is streamed into these data.
   bool Unopened() const;
   absl::Status ForgetUnopened() const;
   static absl::Status MarkUnopened(const std::string& dir);
@@ -75,17 +76,17 @@ class DataDir {
 
   bool HasStandbySignal() const;
   absl::Status SetStandbySignal(bool on) const;
-  absl::Status SetRecoverySignal(bool on) const;  // recovery that ends and opens; standby.signal comes first
+  absl::Status SetRecoverySignal(bool on) const;  // archive recovery; standby.signal takes precedence
   static absl::Status WriteStandbySignal(const std::string& dir);
 
-  // OK when no postmaster that is not ours uses it (call only while the shim runs none). FailedPrecondition
-  // tells who does.
+  // OK if no foreign postmaster uses the directory; FailedPrecondition names the process. Call only while the
+  // shim runs no server.
   absl::Status CheckUnused() const;
 
-  // What the postmaster itself says of its state; "" when there is nothing to read.
+  // The status in postmaster.pid; "" if there is none.
   std::string PostmasterStatus() const;
 
-  // <data>.old-<unix seconds>, oldest first, as far as Mainstay worked with them: people name folders alike.
+  // The directories <data>.old-<unix seconds>, oldest first. Only Mainstay's own: users choose similar names.
   std::vector<std::string> OldOnes() const;
 
  private:
@@ -99,7 +100,8 @@ class DataDir {
 absl::Status Touch(const std::string& path);
 absl::Status Remove(const std::string& path);
 bool Exists(const std::string& path);
-// A file of the log was to be archived before `unix_ms` and is not yet. `status`: pg_wal/archive_status.
+// True if a WAL segment has been waiting for the archiver since before `unix_ms`. `status`:
+// pg_wal/archive_status.
 bool WaitsForArchive(const std::string& status, int64_t unix_ms);
 
 // Who holds the data directory according to postmaster.pid: for CheckUnused and tests.

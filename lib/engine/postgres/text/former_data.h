@@ -1,4 +1,4 @@
-// Data that others took the place of: <data>.old-<unix seconds>, and what it links to on other volumes.
+// Locates replaced data: <data>.old-<unix seconds>, and its WAL and tablespaces on other volumes.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_FORMER_DATA_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_FORMER_DATA_H_
 
@@ -7,7 +7,7 @@
 
 namespace mainstay::engine::postgres {
 
-// What to delete to be rid of `former`: itself, its log and its tablespaces. Nothing of `data_dir` is in them.
+// The folders to delete to remove `former`: itself, its WAL and its tablespaces. None is used by `data_dir`.
 std::vector<std::string> FoldersOfFormer(const std::string& former, const std::string& data_dir);
 
 }  // namespace mainstay::engine::postgres

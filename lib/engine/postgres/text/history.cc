@@ -52,7 +52,7 @@ bool LeftByRestore(const Lineage& leader, uint32_t timeline) {
   if (leader.ancestors.empty()) return false;
   const auto at = std::find_if(leader.ancestors.begin(), leader.ancestors.end(),
                                [&](const TimelineEnd& a) { return a.timeline == timeline; });
-  // (Of a line that is none of the leader's, it parted where that began.)
+  // For a timeline outside the primary's history, use the primary's last switch.
   const std::string& why = at == leader.ancestors.end() ? leader.ancestors.back().reason : at->reason;
   for (const char* target : {"before 2", "after 2", "at restore point"})  // (a promotion has no target)
     if (absl::StartsWith(why, target)) return true;

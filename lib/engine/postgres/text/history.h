@@ -1,6 +1,6 @@
-// Timelines: a leader's history file, and whether data that end at (timeline, position) are on its line by
-// the numbers. Two servers that were promoted without knowing of each other give the same number: LogMatcher
-// (log_match.h) looks at the log itself.
+// Parses timeline history files and decides, by timeline and position, whether local data have diverged from
+// the primary's. Servers that were promoted independently use the same timeline number, so LogMatcher
+// (log_match.h) also compares the WAL itself.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_HISTORY_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_HISTORY_H_
 
@@ -33,27 +33,26 @@ inline constexpr size_t kMaxHistoryBytes = 256 * 1024;
 // file: text "").
 absl::StatusOr<Lineage> ParseHistory(uint32_t current, absl::string_view text);
 
-// Whether the leader left `timeline` because an administrator had its data restored to an earlier time: what
-// came after that was given up, not lost.
+// Whether the primary left `timeline` through a point-in-time restore. Later writes were then discarded on
+// purpose and do not count as lost.
 bool LeftByRestore(const Lineage& leader, uint32_t timeline);
 
 struct Ancestry {
-  bool ancestor = false;  // the data are a prefix of the leader's: they can simply follow
-  std::string why;        // when not: where they part, for people
-  uint64_t beyond = 0;    // bytes of these data that the leader does not have; 0 also when that is not known
-  bool rewindable = false;  // when not: pg_rewind finds the place where they part
-  bool log_gone = false;    // when not: the leader no longer has the log that these data need next
+  bool ancestor = false;    // the data are a prefix of the primary's: they can simply follow
+  std::string why;          // otherwise: where they diverge, for messages
+  uint64_t beyond = 0;      // local bytes that the primary lacks; 0 also when unknown
+  bool rewindable = false;  // otherwise: pg_rewind can find the divergence point
+  bool log_gone = false;    // otherwise: the primary no longer has the WAL that is needed next
 };
-// Do data on `timeline` that end at `end` lie on the leader's line, whose own log ends at `leader_end`?
-// A log that ends exactly where its timeline was left is a prefix. One that is longer than the leader's own,
-// on the same timeline, is not: the leader lacks something that these data have.
+// Are data that end at `end` on `timeline` a prefix of the primary's history, which ends at `leader_end`? WAL
+// that ends exactly at a switch point is. WAL that is longer than the primary's on the same timeline is not.
 Ancestry Compare(const Lineage& leader, uint64_t leader_end, uint32_t timeline, uint64_t end);
 
-// How far `timeline` is on the leader's line; 0 when it is not.
+// The position up to which `timeline` is part of the primary's history; 0 if it is not.
 uint64_t SharedUntil(const Lineage& leader, uint64_t leader_end, uint32_t timeline);
 
-// Where two lines part in the eyes of pg_rewind, which knows timelines by their number and their beginning.
-// UINT64_MAX: nowhere, they are on the same timeline. 0: not even the first one is shared.
+// The divergence point as pg_rewind computes it, from the numbers and start positions of timelines.
+// UINT64_MAX: both are on the same timeline. 0: not even the first timeline is shared.
 uint64_t PartingPoint(const Lineage& a, const Lineage& b);
 
 }  // namespace mainstay::engine::postgres

@@ -20,7 +20,7 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-// Transaction numbers go round.
+// Transaction IDs wrap around.
 bool NotBefore(uint32_t a, uint32_t b) { return static_cast<int32_t>(a - b) >= 0; }
 
 const LogicalSlot* Find(const std::vector<LogicalSlot>& list, const std::string& name) {
@@ -52,9 +52,9 @@ LogicalSteps PlanLogicalSlots(const LogicalView& view, const LogicalCopies& copi
     if (slot.lost || IsOfTableCopy(slot.name)) continue;
     const auto known = copies.find(slot.name);
     const LogicalSlot* here = Find(view.here, slot.name);
-    if (here != nullptr && known == copies.end()) continue;  // made here by somebody else
+    if (here != nullptr && known == copies.end()) continue;  // a user created it here
     if (here == nullptr || here->lost) {
-      // Without the log that it needs it would be lost at once: the consumer has to come further first.
+      // Without the WAL that it needs, the copy would be lost at once: wait until the consumer has advanced.
       if (slot.file.empty() || view.oldest_log == 0 || slot.restart < view.oldest_log) continue;
       steps.place.emplace_back(slot.name, slot.file);
       steps.copies[slot.name] = {};
@@ -107,7 +107,7 @@ absl::Status PlaceSlotFile(const std::string& data_dir, const std::string& name,
 
 absl::Status RemoveSlotFile(const std::string& data_dir, const std::string& name) {
   const std::string folder = SlotFolder(data_dir, name);
-  // Not in one step: see above.
+  // Rename first: the server does not start with a half-deleted slot.
   if (rename(folder.c_str(), (folder + ".tmp").c_str()) != 0)
     return errno == ENOENT ? absl::OkStatus() : ErrnoStatus(errno, "rename", folder);
   return RemoveAll(folder + ".tmp");

@@ -1,4 +1,5 @@
-// The collectors of databases: metrics_table.h.
+// The metrics collectors for databases: statistics, conflicts, wraparound, vacuum progress, sizes
+// (metrics_table.h).
 #include <iterator>
 
 #include "lib/engine/postgres/text/metrics_parts.h"

@@ -1,4 +1,4 @@
-// The parts that metrics_table.cc puts together; nobody else needs them.
+// The groups of metrics collectors, for metrics_table.cc only.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_METRICS_PARTS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_METRICS_PARTS_H_
 

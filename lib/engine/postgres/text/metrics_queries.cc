@@ -68,7 +68,7 @@ bool IsName(const std::string& s, bool colon) {
   });
 }
 
-// Is there a server that both are for? Ranges change their mind only at their bounds.
+// Does any server version match both ranges? It suffices to test around their bounds.
 bool Meet(const VersionRange& a, const VersionRange& b) {
   std::set<int> candidates = {kFirstMajor * 10000, kLastMajor * 10000};
   for (const VersionRange* range : {&a, &b}) {

@@ -1,4 +1,5 @@
-// Queries of one's own for /metrics: what a file of them says (agent/config/queries.h reads it), checked.
+// Custom queries for /metrics: their definition and validation. agent/config/queries.h reads them from a
+// file.
 //
 // A query is run as `SELECT * FROM (<query>) q LIMIT <n>` in a read-only transaction of its own that is
 // rolled back, with search_path = pg_catalog, pg_temp, as a member of pg_monitor: so it must name schemas
@@ -48,7 +49,7 @@ struct UserQuery {
   bool primary_only = false;
   VersionRange versions;
   std::vector<std::string> databases;  // names, * for any characters; empty: the maintenance database
-  Duration cache{};                    // not asked again before
+  Duration cache{};                    // minimum time between two runs
   std::vector<QueryColumn> columns;
   bool operator==(const UserQuery&) const = default;
 };
@@ -61,7 +62,8 @@ bool IsMetricName(const std::string& s);
 bool IsLabelName(const std::string& s);  // not beginning with "__"
 bool MatchesGlob(const std::string& pattern, const std::string& name);
 
-// What cannot be checked where it is read: names of families that are taken, two of one name, no values.
+// Checks across all queries: metric names that are reserved or duplicated, and queries without a value
+// column.
 absl::Status CheckQueries(const std::vector<UserQuery>& queries);
 
 // "1h2m3.5s", "250ms" (Go's durations) -> milliseconds.

@@ -1,4 +1,5 @@
-// The collectors of the server as a whole: metrics_table.h.
+// The server-wide metrics collectors: replication lag, slots, checkpoints, locks, sessions, settings
+// (metrics_table.h).
 #include <iterator>
 
 #include "lib/engine/postgres/text/metrics_parts.h"
@@ -14,7 +15,7 @@ constexpr char kLag[] =
     " ELSE GREATEST(0, extract(epoch FROM now() - pg_last_xact_replay_timestamp())) END";
 constexpr char kReplayed[] = "GREATEST(0, extract(epoch FROM now() - pg_last_xact_replay_timestamp()))";
 
-// One row of everything that there is once.
+// The server-wide values, in one row.
 constexpr MetricColumn kServer[] = {
     {"conf_load", Use::kHidden, "extract(epoch FROM pg_conf_load_time())"},
     {"standby", Use::kHidden, "r.standby"},
@@ -315,7 +316,7 @@ MetricCollector ServerSettings() {
                     .server_label = true};
   c.source = "pg_settings s";
   c.tail = "WHERE s.vartype IN ('bool', 'integer', 'real')";
-  // What this session set for itself, or its role has (own_access.cc), is not what the server gives others.
+  // Hide the values that this session or its role set (own_access.cc): other sessions do not get them.
   c.columns = {
       {"name", Use::kHidden, "s.name"},
       {"setting", Use::kHidden,

@@ -1,10 +1,9 @@
-// What is collected of a PostgreSQL server: one table of collectors. Each column says the SQL expression, the
-// name, type and help of what it becomes, and for which versions; the statement is put together from it, and
-// docs/METRICS.md is printed from it.
+// The table of PostgreSQL's metrics collectors. Each column gives an SQL expression, the metric's name, type
+// and help, and the server versions that have it. The statements and docs/METRICS.md are generated from it.
 //
-// Names, labels and types are those of postgres_exporter (0.11, Debian's, and
-// later ones where they were renamed: both spellings), so that its dashboards
-// and alerts work unedited. What differs on purpose: Deviations().
+// Names, labels and types are those of postgres_exporter (0.11, Debian's, and later ones where they were
+// renamed: both spellings), so that its dashboards and alerts work unedited. What differs on purpose:
+// Deviations().
 //
 // All statements run with search_path = pg_catalog, pg_temp (of the startup packet), read-only, and as a
 // member of pg_monitor: nothing here needs more.
@@ -52,13 +51,13 @@ struct MetricCollector {
   const char* about = "";  // one sentence
   CollectorScope scope = CollectorScope::kServer;
   CollectorPace pace = CollectorPace::kScrape;
-  bool preset = true;               // collected unless told otherwise
+  bool preset = true;               // collected by default
   bool server_label = false;        // families have the label `server`, as Debian's exporter's
   const char* extension = "";       // needed, in the database collected from; its schema stands for {ext}
   const char* source = "";          // FROM ... of the statement
   const char* source_since17 = "";  // "" : the same
   const char* tail = "";            // WHERE, GROUP BY, ORDER BY
-  bool limited = false;             // as many rows as a family may have samples
+  bool limited = false;             // subject to the row limit
   std::vector<MetricColumn> columns;
 };
 
@@ -72,7 +71,7 @@ std::vector<const MetricColumn*> ColumnsFor(const MetricCollector& collector, in
 std::string StatementFor(const MetricCollector& collector, int major, const std::string& schema,
                          uint32_t limit);
 
-// pg_settings: one family for each parameter that is a number or a truth.
+// pg_settings: one family for each numeric or boolean parameter.
 struct SettingMetric {
   std::string name;  // "pg_settings_shared_buffers_bytes"
   std::string help;
@@ -82,7 +81,7 @@ struct SettingMetric {
 bool ToSettingMetric(const std::string& name, const std::string& setting, const std::string& unit,
                      const std::string& type, SettingMetric* out);
 
-// What the collection says of itself and of the disk: metrics.cc fills them.
+// Metrics about the scrape itself and the disks; metrics.cc fills them.
 enum class OwnMetric : uint8_t { kDuration, kError, kScrapes, kQueriesError, kDiskSize, kDiskAvailable };
 struct OwnMetricText {
   const char* name;

@@ -1,4 +1,4 @@
-// The collectors of tables, indexes and statements: metrics_table.h.
+// The metrics collectors for tables, indexes, bloat and pg_stat_statements (metrics_table.h).
 #include <iterator>
 #include <string>
 
@@ -9,15 +9,15 @@ namespace {
 
 using Use = MetricUse;
 
-// What pg_stat_user_tables and pg_statio_user_tables say, in one pass: asked through the views it is the
-// dearest of all. Objects of users have numbers from 16384 on; the views tell them by the name of the schema.
+// The data of pg_stat_user_tables and pg_statio_user_tables in one pass; through the views this would be the
+// most expensive query. User objects have OIDs from 16384 on; the views filter by schema name instead.
 constexpr char kTables[] =
     "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace CROSS JOIN LATERAL"
     " (SELECT sum(pg_stat_get_numscans(indexrelid)) AS scans,"
     " sum(pg_stat_get_tuples_fetched(indexrelid)) AS fetched,"
     " sum(pg_stat_get_blocks_fetched(indexrelid)) AS blocks, sum(pg_stat_get_blocks_hit(indexrelid)) AS hits"
     " FROM pg_index WHERE indrelid = c.oid) i"
-    // Valid: while it is rebuilt concurrently there are two, and the table would come twice.
+    // indisvalid: during a concurrent rebuild there are two indexes, and the table would appear twice.
     " LEFT JOIN pg_index x ON x.indrelid = c.reltoastrelid AND c.reltoastrelid <> 0 AND x.indisvalid";
 
 constexpr MetricColumn kTableColumns[] = {
@@ -206,7 +206,7 @@ MetricCollector Statements() {
   return c;
 }
 
-// Estimates from column statistics need rights on the tables; the extension pgstattuple needs none and looks.
+// Estimates from column statistics need privileges on the tables; pgstattuple needs none and reads the pages.
 MetricCollector TableBloat() {
   MetricCollector c{.name = "bloat_table",
                     .about = "free and dead space in the fifty largest tables",

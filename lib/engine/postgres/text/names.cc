@@ -86,7 +86,7 @@ absl::StatusOr<std::vector<std::string>> StandbyNames(const election::SyncNames&
   std::vector<std::string> out;
   for (const election::Name& name : sync.names) {
     const election::Member* peer = FindPeer(peers, name);
-    // Nobody has the nonce of a member that never told its own: zeros are never drawn.
+    // A member that never reported its nonce gets zeros, which no real nonce is.
     const std::string nonce =
         peer == nullptr || peer->data_nonce.empty() ? std::string(kNonceDigits, '0') : peer->data_nonce;
     MAINSTAY_ASSIGN_OR_RETURN(std::string full, StandbyName({name, nonce, epoch}));
@@ -103,8 +103,8 @@ absl::StatusOr<std::string> SyncNamesValue(const election::SyncNames& sync,
     return absl::InvalidArgumentError(absl::StrCat(sync.k, " standbys must acknowledge, but none is named"));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> names, StandbyNames(sync, peers, epoch));
-  // More than there are names: PostgreSQL takes it, and
-  // waits until there are enough. That is what strict wants.
+  // k may exceed the number of names: PostgreSQL accepts that and commits wait, as durability `strict`
+  // requires.
   return absl::StrCat("ANY ", sync.k, " (\"", absl::StrJoin(names, "\",\""), "\")");
 }
 

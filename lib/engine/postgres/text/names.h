@@ -1,8 +1,8 @@
-// Names that carry identity into the database, and the quoting of everything that goes into its files.
+// Names of standbys (application_name) and replication slots, values of synchronous_standby_names, and
+// quoting for SQL, configuration files and connection strings.
 //
-// A standby's name (application_name) is "ms_<member>_<data nonce>_<epoch>": neither a stale clone nor a
-// connection made under an older epoch has a name that the primary waits for. A member's slot is "ms_<member
-// with _ for ->".
+// A standby's name is "ms_<member>_<data nonce>_<epoch>", so the primary never waits for a stale clone or a
+// connection from an older epoch. A member's slot is "ms_<member>", with "-" replaced by "_".
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_NAMES_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_NAMES_H_
 
@@ -36,12 +36,12 @@ inline constexpr char kSlotPrefix[] = "ms_";
 inline constexpr char kArchiveSlotPrefix[] =
     "mainstay_archive_";  // keeps WAL that is not archived (lib/backup)
 
-// synchronous_standby_names for k of `names`: `ANY 1 ("ms_b_..","ms_c_..")`; "" when k is 0.
-// A member without a known nonce (never reported) gets a name that nobody has: it can acknowledge nothing.
+// synchronous_standby_names for k of `names`: `ANY 1 ("ms_b_..","ms_c_..")`; "" when k is 0. A member that
+// never reported its nonce gets a name that no standby has, so it cannot acknowledge anything.
 absl::StatusOr<std::string> SyncNamesValue(const election::SyncNames& sync,
                                            const std::vector<election::Member>& peers, election::Epoch epoch);
-// The same standbys under a rule that nobody can fulfil: nothing is acknowledged while it is in force, and
-// the i-th name (from 0) is seen with priority i + 2 by whoever has read it (sync_set.h).
+// The barrier: the same standbys under a rule that cannot be satisfied, so nothing is acknowledged while it
+// is in force. A walsender that has read it shows priority i + 2 for the i-th name, from 0 (sync_set.h).
 std::string BarrierValue(const std::vector<std::string>& standby_names);
 inline constexpr char kBarrierName[] = "mainstay_barrier";
 // The full names in the order of sync.names.
@@ -53,11 +53,11 @@ absl::StatusOr<std::vector<std::string>> StandbyNames(const election::SyncNames&
 absl::StatusOr<std::string> QuoteConf(absl::string_view value);
 // 'value' for a connection string.
 std::string QuoteConninfo(absl::string_view value);
-// "value" for SQL identifiers in text that cannot take
-// parameters (role names in CREATE ROLE), and for pg_hba.conf.
+// "value" for SQL identifiers in text that cannot take parameters (role names in CREATE ROLE), and for
+// pg_hba.conf.
 std::string QuoteIdentifier(absl::string_view value);
-// 'value' for SQL literals where no parameter is possible
-// (CREATE ROLE ... PASSWORD). Refuses backslashes and non-ASCII.
+// 'value' for SQL literals where no parameter is possible (CREATE ROLE ... PASSWORD). Refuses backslashes and
+// non-ASCII.
 absl::StatusOr<std::string> QuoteLiteral(absl::string_view value);
 
 // `sql` with its parameters ($1 to $9) as literals: where the protocol has none.
@@ -71,8 +71,8 @@ struct HostPort {
 // "db-0.svc:5432", "127.0.0.1:5432", "[::1]:5432".
 absl::StatusOr<HostPort> ParseHostPort(absl::string_view text);
 
-// The value of `key` in a connection string as PostgreSQL
-// shows it (pg_stat_wal_receiver.conninfo); "" when absent.
+// The value of `key` in a connection string as PostgreSQL shows it (pg_stat_wal_receiver.conninfo); "" when
+// absent.
 std::string ConninfoValue(absl::string_view conninfo, absl::string_view key);
 // "host:port" of a connection string of ours.
 std::string AddressIn(absl::string_view conninfo);

@@ -1,5 +1,5 @@
-// What the PostgreSQL engine is told once: directories, addresses, roles, bounds. Everything that can be
-// changed while it runs is in Settings.
+// The PostgreSQL engine's configuration. Options is fixed at the start (directories, addresses, roles,
+// timeouts); Settings can be reloaded.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_OPTIONS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_OPTIONS_H_
 
@@ -23,7 +23,7 @@ namespace mainstay::engine::postgres {
 
 class Connection;
 
-// A role that is created and kept as told, never dropped (accounts.h).
+// A role that is created and kept as configured, never dropped (accounts.h).
 struct UserSpec {
   std::string name;
   std::string password_file;  // the password or its SCRAM verifier; "" : the role's password is left alone
@@ -39,9 +39,9 @@ struct UserSpec {
 };
 struct DatabaseSpec {
   std::string name;
-  std::string owner;  // "" : whoever it is
+  std::string owner;  // "" : the owner is left alone
   std::vector<std::string> extensions;
-  std::string encoding, locale;  // when it is made
+  std::string encoding, locale;  // used only at creation
   friend bool operator==(const DatabaseSpec&, const DatabaseSpec&) = default;
 };
 
@@ -60,7 +60,7 @@ struct Settings {
   std::vector<DatabaseSpec> databases;
 };
 
-// Work on the data directory that others may want to know of while it happens: told at its begin and its end.
+// A clone or rewind, reported at its start and at its end.
 struct DataWork {
   std::string action;  // "database.clone", "database.rewind"
   std::string detail;  // "from a at 10.0.0.1:5432"
@@ -79,10 +79,9 @@ struct Options {
   std::string private_socket_dir;  // the shim's --private-socket-dir; "" : the data directory's parent
   uint16_t port = 5432;
   std::string listen_addresses = "127.0.0.1";
-  std::string password_file;    // pgpass format, 0600; the same content on all
-                                // members; made at bootstrap when missing
-  std::string password_source;  // what password_file is a copy of, such as a Secret's file, whose modes libpq
-                                // refuses; "" : of nothing
+  std::string password_file;  // pgpass format, 0600; the same on all members; created at bootstrap if missing
+  // The file that password_file is copied from, such as a Secret whose mode libpq refuses; "" : none.
+  std::string password_source;
   std::string superuser = "postgres";
   std::string agent_role = "mainstay_agent";
   std::string replication_role = "mainstay_repl";
@@ -91,30 +90,30 @@ struct Options {
       std::chrono::seconds(3);  // of one connection, also bounded by the operation's deadline
   Duration login_interval = std::chrono::seconds(1);  // how often a probe tries a new connection
   Duration login_patience =
-      std::chrono::seconds(1);  // a new connection without any answer for this long: no proof
-  // log_line_prefix, so that the log can be parsed
-  // (lib/audit/pg_stderr.h); "" : the log's settings are left alone.
+      std::chrono::seconds(1);  // a new connection unanswered for this long counts as hung
+  // log_line_prefix, so that the log can be parsed (lib/audit/pg_stderr.h); "" : the log's settings are left
+  // alone.
   std::string log_prefix;
-  // Clients find the primary by a Service of Kubernetes, not by asking: those that it still leads here when
-  // another member leads are cut until it has moved.
+  // Clients reach the primary through a Kubernetes Service. After a demotion, clients that the Service still
+  // routes here are disconnected until it has moved.
   bool behind_services = false;
-  // An agent ran in this pod before, so clients may know its address from when it led.
+  // An agent ran in this pod before, so clients may know this address as the primary's.
   bool known_address = false;
-  // Takes the place of initdb when a cluster is bootstrapped: makes a data directory whose server recovers with the
-  // returned settings and opens; empty: initdb. `major`: of the server.
+  // Replaces initdb at bootstrap: restores a data directory and returns the settings for its recovery. Empty:
+  // use initdb. `major`: the server's version.
   std::function<absl::StatusOr<std::string>(const std::string& dir, int major,
                                             const std::function<void(std::string)>& say)>
       restore;
-  std::function<void()> restored;  // it has opened; may be empty
-  // WAL is archived: without, slots that were kept for it are dropped.
+  std::function<void()> restored;  // called once the restored data have opened; may be empty
+  // WAL is archived. If false, the archive's replication slots are dropped.
   bool archives = false;
-  // Gives cloned or rewound data, before their first start, what the leader keeps for the archive; may be empty.
+  // Copies the primary's unarchived WAL into cloned or rewound data before their first start; may be empty.
   std::function<absl::Status(Connection* leader, MonoTime deadline)> inherit_archive;
-  // So old may a backup be of which another one has only what changed since; 0: all have everything.
+  // The maximum age of the backup that an incremental backup builds on; 0: only full backups.
   Duration incremental_for{};
-  std::shared_ptr<RefusedWrites> refused_writes;  // as the log tells; may be null
+  std::shared_ptr<RefusedWrites> refused_writes;  // filled from the server's log; may be null
   std::function<void(const DataWork&)> told;      // on the engine's worker; may be empty
-  std::function<std::string()> last_error;        // that the server's log told; may be empty
+  std::function<std::string()> last_error;        // from the server's log; may be empty
   Settings settings;
 };
 

@@ -20,8 +20,8 @@ namespace {
 
 constexpr int kMaxDepth = 10;  // as the server's
 
-// Presets that fit most servers. The others have a setting of their own (postgresql.slot_wal_cap), or Mainstay
-// depends on them (the log).
+// The presets that postgresql.conf may override. The others have their own setting (postgresql.slot_wal_cap),
+// or Mainstay depends on them (logging).
 constexpr const char* kOpen[] = {"max_connections",
                                  "max_worker_processes",
                                  "max_wal_senders",

@@ -1,5 +1,5 @@
-// postgresql.conf as people left it in a data directory that was taken over: mainstay.conf is included at its end
-// and would win.
+// Reads the user's postgresql.conf in an adopted data directory, so that its settings are kept: mainstay.conf
+// is included last and would override them.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_OWN_CONF_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_OWN_CONF_H_
 
@@ -14,8 +14,8 @@ namespace mainstay::engine::postgres {
 // mainstay.conf.
 std::map<std::string, std::string> ReadOwnConf(const std::string& data_dir);
 
-// Adds what postgresql.conf sets, and the configuration does not, where Mainstay would only preset something
-// else. Values that it would refuse in the configuration do not count.
+// Adds the values from postgresql.conf that only a preset would override, unless the configuration sets them.
+// Values that the configuration would refuse are ignored.
 void AddOwnSettings(const std::string& data_dir, std::map<std::string, std::string>* parameters);
 
 // Without lines that include a file or a folder that is not there: no server starts with them.

@@ -60,12 +60,12 @@ constexpr Protected kProtected[] = {
     {"include_if_exists", "mainstay.conf holds everything"},
 };
 
-// What Mainstay sets itself: a configuration that says the same, in any of the server's words, is not wrong.
+// Booleans that Mainstay sets itself. The configuration may repeat the same value, in any spelling.
 constexpr std::pair<const char*, bool> kSwitches[] = {
     {"hot_standby", true}, {"wal_log_hints", true},        {"full_page_writes", true},
     {"fsync", true},       {"restart_after_crash", false}, {"allow_alter_system", false}};
 
-// As the server reads a switch: whole words or their beginnings.
+// Parses a boolean as the server does: whole words or unique prefixes.
 std::optional<bool> Switch(absl::string_view value) {
   for (const auto& [word, on] : {std::pair<absl::string_view, bool>{"on", true},
                                  {"off", false},

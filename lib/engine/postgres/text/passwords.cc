@@ -38,8 +38,7 @@ std::vector<std::string> Fields(absl::string_view line) {
 }  // namespace
 
 absl::StatusOr<Passwords> ParsePasswords(absl::string_view text, const Options& o) {
-  // libpq reads the same file, and takes these bytes for
-  // a part of the first field or for the end of the text.
+  // libpq reads the same file: it takes a byte order mark as part of the first field, and a NUL as the end.
   if (absl::StartsWith(text, "\xEF\xBB\xBF") || text.find('\0') != absl::string_view::npos) {
     return absl::FailedPreconditionError(
         absl::StrCat("the password file ", o.password_file,

@@ -1,6 +1,4 @@
-// What pg_basebackup and pg_rewind print while they work (-P).
-//
-// Thread rules: pure functions; ProgressReader is a plain value.
+// Parses the progress output of pg_basebackup and pg_rewind (-P).
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_PROGRESS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_PROGRESS_H_
 

@@ -1,5 +1,5 @@
-// What will hurt at the next restart or failover of a database that is well now, as sentences for people
-// (`mainstay status --check`).
+// Helpers for the warnings of `mainstay status --check` about the next restart or failover: missing preload
+// libraries, and replication slots that are lost or nearly lost.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_RISKS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_RISKS_H_
 
@@ -14,7 +14,7 @@ namespace mainstay::engine::postgres {
 
 // The libraries of a value of shared_preload_libraries.
 std::vector<std::string> LibraryNames(absl::string_view value);
-// The files of which the server takes the first that is there. `search`: dynamic_library_path.
+// The paths that the server tries for a library, in order. `search`: dynamic_library_path.
 std::vector<std::string> LibraryFiles(absl::string_view name, absl::string_view search,
                                       absl::string_view libdir);
 
@@ -27,7 +27,7 @@ struct SlotFacts {
 // "" : there is enough room. `cap`: postgresql.slot_wal_cap.
 std::string SlotRisk(const SlotFacts& slot, uint64_t cap);
 
-// A name of the database as text for people: bytes that are not UTF-8 as \xfc.
+// Makes a name from the database printable: bytes that are not UTF-8 become \xfc.
 std::string Readable(absl::string_view bytes);
 
 }  // namespace mainstay::engine::postgres

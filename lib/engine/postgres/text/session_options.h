@@ -1,6 +1,6 @@
-// What every session of Mainstay fixes for itself, as `options` of its startup packet. There it is stronger
-// than ALTER DATABASE ... SET, ALTER ROLE ... SET and postgresql.parameters: what people set for their
-// applications must not keep Mainstay from its work (on a standby, for one, serializable transactions fail).
+// The settings that every Mainstay session pins in the `options` of its startup packet. They override ALTER
+// DATABASE ... SET, ALTER ROLE ... SET and postgresql.parameters, so that settings meant for applications
+// cannot break Mainstay (serializable transactions, for example, fail on a standby).
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_SESSION_OPTIONS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_SESSION_OPTIONS_H_
 

@@ -21,7 +21,7 @@ namespace {
 constexpr size_t kMaxSettingsBytes = 4 << 20;
 constexpr char kNobody[] = "host all all all reject";
 
-// A line of pg_hba.conf for people, without the passwords that it may hold.
+// A line of pg_hba.conf for messages, with its passwords redacted.
 std::string Shown(absl::string_view line) {
   std::string out;
   for (const absl::string_view word : absl::StrSplit(line, ' ', absl::SkipEmpty())) {
@@ -129,7 +129,7 @@ void SettingsGuard::Configure(Settings configured) {
 
 void SettingsGuard::Take() {
   const std::lock_guard<std::mutex> guard(mutex_);
-  // A server that started with them proves them, also before it was asked.
+  // A successful start proves the settings, even if Ran() has not been called yet.
   if (std::exchange(start_, Start::kNone) == Start::kDone)
     accepted_ = Accepted{active_.parameters, active_.hba};
   if (next_.has_value()) configured_ = *std::exchange(next_, std::nullopt);

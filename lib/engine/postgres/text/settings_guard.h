@@ -1,14 +1,15 @@
-// Which parameters and lines of pg_hba.conf the database is given: what the configuration asks for, but
-// nothing that the server refuses. A typing error then costs a warning, never a member that does not start.
+// Falls back to the last working value of any parameter, or to the last working pg_hba.conf, that PostgreSQL
+// refuses. A typo in the configuration then causes a warning, never a member that does not start.
 //
 //   SettingsGuard guard(path, settings);
-//   ... before a start: while (!guard.judged()) ask the server's own parser, guard.Refuse(its words, mainstay.conf)
-//   ... it ended while it started: guard.StartFailed(its words): from now on those that a server ran with last
-//   ... it runs and complains of nothing: guard.Ran(): kept on disk for every later start
+//   // Before a start, until guard.judged(): run the server's parser and pass on its errors.
+//   guard.Refuse(errors, mainstay_conf);
+//   guard.StartFailed(errors);  // the server exited while starting: use the last working settings
+//   guard.Ran();                // it runs without complaint: save the settings for later starts
 //
-// What is refused stays in Problems() until the configuration is another one. A refused parameter keeps the
-// value that a server ran with last, or its default. Of pg_hba.conf the former lines stay as a whole: leaving
-// one out could let somebody in. Without former ones nobody comes in over the network.
+// A refused setting stays in Problems() until the configuration changes. A refused parameter keeps its last
+// working value, or its default. pg_hba.conf falls back as a whole, because omitting one line could grant
+// access. Without a working version, only the members can connect over the network.
 //
 // Thread rules: any thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_SETTINGS_GUARD_H_
@@ -31,34 +32,34 @@ class SettingsGuard {
   // `path`: where the accepted settings are kept. One that cannot be read counts as missing.
   SettingsGuard(std::string path, Settings configured);
 
-  // Of the configuration; in force at the next Take. Any thread.
+  // Stores new settings, which become active at the next Take.
   void Configure(Settings configured);
   void Take();
 
   Settings Active() const;  // for the server's files
   std::vector<std::string> Problems()
-      const;  // one line each: name, value, the server's words, what is in force
+      const;  // one line each: name, value, the server's error, the value in force
 
-  bool judged() const;  // the server's parser takes the active ones, or a server ran with them
-  bool ran() const;     // a server runs with the active ones and complains of nothing
+  bool judged() const;  // the server's parser accepts the active settings, or a server ran with them
+  bool ran() const;     // a server runs with the active settings without complaint
 
-  // The parser's words about a file with this text. False:
-  // they tell nothing about a parameter of the configuration.
+  // Refuses the parameters blamed by `words`, the parser's errors for the file `conf`. False: the errors name
+  // no configured parameter.
   bool Refuse(absl::string_view words, absl::string_view conf);
   void RefuseParameter(const std::string& name, absl::string_view words);
   void RefuseHba(absl::string_view line, absl::string_view words);
   void MarkValidated();
-  // False: the settings are not what kept it from starting, a server ran with them.
+  // Falls back to the last working settings. False: the settings cannot be the cause of the failed start.
   bool StartFailed(absl::string_view words);
-  // Its words as one sentence, for people: without the secrets among the parameters.
+  // The server's errors as one line, without secret parameter values.
   std::string Summarize(absl::string_view words) const;
-  // After such a start: the configured lines of pg_hba.conf again, so that the running server can tell
-  // whether they were it.
+  // After a failed start, reactivates the configured pg_hba.conf lines, so that the running server can show
+  // whether they were the cause.
   void TryHbaAgain();
-  // Except for `pending`, which the running server takes at its next start.
+  // Saves the active settings as working, except the `pending` ones, which wait for a restart.
   absl::Status Ran(const std::vector<std::string>& pending = {});
-  void Starting();  // another server is about to run with them
-  void Started();   // it does
+  void Starting();  // a server is about to start with the active settings
+  void Started();   // that server accepts connections
 
  private:
   struct Accepted {
@@ -86,7 +87,7 @@ class SettingsGuard {
     kDone
   } start_ = Start::kNone;  // of a server with the active ones
   std::vector<std::string> problems_;
-  // Before a start that failed; kept until it is known what was to blame.
+  // The state before a failed start, kept until the cause is known.
   struct Blame {
     std::map<std::string, std::string> parameters;
     std::vector<std::string> problems;
@@ -94,11 +95,11 @@ class SettingsGuard {
   std::optional<Blame> before_failure_;
 };
 
-// The server's own sentences, without time, process and level in front of them.
+// The server's messages on one line, without their time, process and level prefixes.
 std::string Sentence(absl::string_view words);
 
-// The parameters of the configuration that the server's words are about: by the number of a line of
-// mainstay.conf, by name, or by a quoted word of a value ("could not access file "x"").
+// The configured parameters that the server's errors refer to: by a line number of mainstay.conf, by name, or
+// by a quoted part of a value ("could not access file "x"").
 std::vector<std::string> BlamedParameters(absl::string_view words, absl::string_view conf,
                                           const std::map<std::string, std::string>& parameters);
 

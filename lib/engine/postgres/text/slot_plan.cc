@@ -19,8 +19,8 @@ namespace {
 
 constexpr char kNotesFile[] = "/mainstay.slots";
 constexpr uint32_t kSlotMagic = 0x1051CA1;
-// Magic, checksum, version, length; then the name, the database's number, which physical slots do not have, three
-// words, and where the log begins that is kept.
+// The file's layout: magic, checksum, version, length, name, database OID (0 for physical slots), three
+// words, restart_lsn.
 constexpr size_t kNameAt = 16, kNameSize = 64, kDatabaseAt = kNameAt + kNameSize,
                  kRestartAt = kDatabaseAt + 16;
 

@@ -1,7 +1,7 @@
-// The five settings of which a standby may not have less than its primary: PostgreSQL does not start it with
-// less, and stops replay when the primary gets more. So they are raised on standbys first and lowered on the
-// primary first, whatever order the members are restarted in. Who has another value than the configured one
-// because of that restarts once more, by itself.
+// Handles max_connections and the four other settings that must not be lower on a standby than on its
+// primary: PostgreSQL refuses to start such a standby, and stops replay when the primary raises one. So they
+// are raised on the standbys first and lowered on the primary first, in whatever order the members restart. A
+// member that therefore runs with another value than configured restarts once more, automatically.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_STANDBY_MINIMUMS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_STANDBY_MINIMUMS_H_
 
@@ -15,25 +15,24 @@ namespace mainstay::engine::postgres {
 
 // What the configuration asks for, or the preset.
 StandbyMinimums ConfiguredMinimums(const Settings& settings);
-// The configured values that are less than `least`, with what a standby gets instead.
+// The settings that are configured below `least`, with the value that a standby gets instead.
 StandbyMinimums HeldUp(const Settings& settings, const StandbyMinimums& least);
 
-// Replay stands still until this standby is started again.
+// True if replay is paused until this standby restarts with higher values.
 bool TooLittle(const StandbyMinimums& running, const StandbyMinimums& least);
 
-// Why a server that runs with `running` has to start once more; "" : it has not.
-//   Standby: `least` is what its primary has, by the log that was replayed.
+// Why a standby that runs with `running` needs another restart; "" if it does not. `least`: the primary's
+// values according to the replayed WAL.
 std::string StandbyRestartDue(const StandbyMinimums& running, const StandbyMinimums& configured,
                               const StandbyMinimums& least);
-//   Primary: `held` was kept up when this server was started, as a standby.
+// The same for a primary. `held`: the settings that were raised when it started as a standby.
 std::string PrimaryRestartDue(const StandbyMinimums& running, const StandbyMinimums& configured,
                               const StandbyMinimums& held);
 
-// postgresql.auto.conf counts more than mainstay.conf: without its lines that give a standby too little.
+// Removes the lines with values below `least` from postgresql.auto.conf, which overrides mainstay.conf.
 std::string WithoutLess(absl::string_view text, const StandbyMinimums& least);
 
-// Lines of a configuration with which a server can replay a log that was written with `least`: `text` with what it
-// lacks.
+// `text` with the settings raised to `least`, so that a server can replay WAL written with those values.
 std::string AtLeast(absl::string_view text, const StandbyMinimums& least);
 
 }  // namespace mainstay::engine::postgres

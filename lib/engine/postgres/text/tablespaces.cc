@@ -41,7 +41,7 @@ bool IsLinked(const std::vector<Tablespace>& present, const std::string& folder)
   return std::any_of(present.begin(), present.end(), [&](const Tablespace& t) { return t.folder == folder; });
 }
 
-// Never follows a link: what is behind one belongs to somebody else.
+// Never follows a symlink: its target is not ours to delete.
 absl::Status RemoveTree(int parent, const std::string& name, const std::string& path, MonoTime deadline,
                         int depth) {
   if (BootClock().Now() >= deadline) return absl::DeadlineExceededError(absl::StrCat("removing ", path));
@@ -117,7 +117,7 @@ absl::StatusOr<std::string> CopyFolders::Choose(const std::string& at_leader,
   const std::string common = CommonFolder(at_leader);
   const auto names = Names(common);
   if (absl::IsNotFound(names.status())) {
-    // Only the database may see it (another container), or it is still to be made.
+    // The folder does not exist yet, or only the database's container can see it.
     if (!IsLinked(present, common)) return common;
     return absl::FailedPreconditionError(absl::StrCat(
         "the present copy has a tablespace in ", common,

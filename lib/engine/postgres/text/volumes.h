@@ -1,4 +1,4 @@
-// Room on the volumes that a database's files lie on: is there enough for a copy, is one of them full?
+// Disk space checks: is there enough free space for a clone or restore, and is a volume full?
 //
 // Paths need not exist: the nearest directory above counts. Several paths may lie on one volume; what they
 // need is added up.
@@ -27,8 +27,8 @@ struct RoomNeeded {
   std::string path;
   uint64_t bytes = 0;
 };
-// ResourceExhausted names each volume that is too small, with what is needed, free and missing. A volume that
-// cannot be looked at is no obstacle: who writes to it will tell.
+// ResourceExhausted names each volume that is too small, with the space needed, free and missing. A volume
+// that cannot be inspected is skipped: writing to it will report any error.
 absl::Status CheckRoom(const std::vector<RoomNeeded>& needs, const VolumeFn& volume_of = VolumeOf);
 
 // "disk full: 2 of 900 MB are free for /x/pg_wal" for each volume that has no room for another segment

@@ -76,7 +76,7 @@ class WalFiles {
   const std::function<absl::Status()>& go_on_;
   uint64_t segment_ = 0;
   size_t block_ = 8192;
-  uint16_t magic_ = 0;                               // tells the server's version: one in all pages
+  uint16_t magic_ = 0;                               // depends on the server's version; same in all pages
   std::map<uint64_t, std::vector<uint32_t>> files_;  // number of a segment -> its timelines
   std::map<uint64_t, uint32_t> chosen_;              // ... -> the one that recovery reads
   UniqueFd fd_;
@@ -114,8 +114,7 @@ absl::Status WalFiles::List() {
   return absl::OkStatus();
 }
 
-// Recycled files wait under the names of later ones with
-// what they held before: their pages have other addresses.
+// A recycled segment has a future name but its old content, so its pages carry other addresses.
 std::optional<WalPage> WalFiles::Parse(uint64_t address, const char* bytes) const {
   WalPage page;
   page.address = address;
@@ -178,7 +177,7 @@ std::optional<WalPage> WalFiles::PageAt(uint64_t address) {
   return Parse(address, buffer_.data() + (address - buffered_));
 }
 
-// Where the first record begins that begins in this segment.
+// The position of the first record that starts in this segment.
 std::optional<uint64_t> WalFiles::FirstRecord(uint64_t number) {
   for (uint64_t address = number * segment_; address < (number + 1) * segment_; address += block_) {
     const auto page = PageAt(address);
@@ -189,7 +188,7 @@ std::optional<uint64_t> WalFiles::FirstRecord(uint64_t number) {
   return std::nullopt;
 }
 
-// One record further; false: none that is whole begins at `*at`.
+// Advances by one record; false if no complete record starts at `*at`.
 bool WalFiles::Step(uint64_t* at) {
   uint64_t address = *at / block_ * block_;
   auto page = PageAt(address);
@@ -238,7 +237,7 @@ absl::StatusOr<WalEnd> WalFiles::End(uint64_t replayed) {
     return absl::NotFoundError(absl::StrCat("no file in ", directory_, " holds ", FormatLsn(replayed)));
   uint64_t last = before;
   while (Choose(last + 1, chosen_[last])) ++last;
-  // A record may go on from the last but one file into the last, and end nowhere.
+  // Start in the last but one segment: a record may continue from there into the last and be incomplete.
   uint64_t at = replayed;
   for (uint64_t number = last; number > before + 1;) {
     if (const auto first = FirstRecord(--number); first.has_value()) {

@@ -1,16 +1,15 @@
-// Where the write-ahead log in a directory ends, read from its files: what recovery will have replayed when
-// it comes to its end, told before it gets there.
+// Finds the end of the WAL by reading the files in pg_wal: the position that recovery will reach, known
+// before it gets there.
 //
-// Why not ask the server: after a start pg_last_wal_receive_lsn() is NULL
-// until a walreceiver was started, and pg_last_wal_replay_lsn() tells how far
-// replay has come; what lies behind it on disk may hold acknowledged writes.
+// The server cannot answer this: after a start pg_last_wal_receive_lsn() is NULL until a walreceiver has
+// started, and pg_last_wal_replay_lsn() shows only the progress of replay. The WAL after it may hold
+// acknowledged writes.
 //
-// Reads like the server's own reader (xlogreader.c): page headers, each record's length, link to the one
-// before and CRC. Of a long log only the last files: a segment is flushed before the next one is begun, by a
-// primary and by a walreceiver alike. Those formats are the same in 13 to 18.
+// Validates like the server's xlogreader.c: page headers, and each record's length, back link and CRC. Only
+// the last segments are read, because both a primary and a walreceiver flush a segment before they begin the
+// next. The formats are the same in 13 to 18.
 //
-// Thread rules: a pure function of the files. They may grow or be recycled meanwhile; the answer is the end
-// at some moment of the call.
+// The files may grow or be recycled during the call; the result is the end at some moment of it.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_END_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_END_H_
 
@@ -28,8 +27,8 @@ struct WalEnd {
   uint32_t timeline = 0;  // of the file that holds the last byte before it
 };
 
-// `directory` is pg_wal; `replayed` the end of a record that was replayed. `go_on` is asked now and then: its
-// error ends the search. NotFound: no file holds `replayed`.
+// `directory` is pg_wal; `replayed` is the end of a replayed record. `go_on` is called periodically, and its
+// error aborts the search. NotFound: no file holds `replayed`.
 absl::StatusOr<WalEnd> FindWalEnd(const std::string& directory, uint64_t replayed,
                                   const std::function<absl::Status()>& go_on);
 

@@ -1,7 +1,6 @@
-// Records of PostgreSQL's write-ahead log, read from the bytes of its files: only as much of them as tells
-// whether two logs are the same one.
+// Parses just enough of PostgreSQL's WAL records to decide whether two servers have the same WAL.
 //
-// The format is that of PostgreSQL 13 to 18 with its default page of 8 KiB. Pure functions.
+// The format is that of PostgreSQL 13 to 18 with the default page size of 8 KiB.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_RECORDS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_RECORDS_H_
 
@@ -24,9 +23,8 @@ struct WalRecords {
   // recovery): no other server can have written the same record at the same place.
   bool timed = false;
 };
-// `bytes` are the log from `start`, the beginning of a page. Records count that begin in it and end at
-// `limit` or before. Nothing when a page is not the log's page of that place (a file that was never written
-// or is being used again).
+// Reads the records that begin in `bytes` and end by `limit`. `bytes` is the WAL from `start`, a page
+// boundary. nullopt if a page has the wrong address (a segment that is unwritten or recycled).
 std::optional<WalRecords> ReadWalRecords(uint64_t start, absl::string_view bytes, uint64_t limit,
                                          uint64_t segment);
 

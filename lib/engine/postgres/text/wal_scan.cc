@@ -12,8 +12,8 @@ namespace mainstay::engine::postgres {
 namespace {
 
 constexpr size_t kScanHeader = 24, kTransactionAt = 4, kPreviousAt = 8, kOperationAt = 16, kManagerAt = 17;
-constexpr size_t kHead = 64;                // the time stands within
-constexpr size_t kLongHead = kHead + 1024;  // and a tablespace's folder within this
+constexpr size_t kHead = 64;                // enough for a commit's timestamp
+constexpr size_t kLongHead = kHead + 1024;  // enough for a tablespace's folder
 constexpr uint8_t kTablespaceManager = 5;
 constexpr int64_t kEpochMs = 946'684'800'000;  // 2000-01-01
 
@@ -26,7 +26,7 @@ T ScanNumber(absl::string_view bytes, size_t at) {
 
 size_t NextRecord(size_t at) { return (at + 7) & ~size_t{7}; }
 
-// Where the record's own data begin. Short parts may stand before them: an origin, the transaction above.
+// The offset of the record's main data. A replication origin and a top-level transaction ID may precede it.
 std::optional<size_t> DataAt(absl::string_view head) {
   for (size_t at = kScanHeader; at < head.size();) {
     const auto part = static_cast<uint8_t>(head[at]);

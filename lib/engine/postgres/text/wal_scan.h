@@ -1,12 +1,13 @@
-// What a recovery needs, read from the write-ahead log while it is copied: how much of the log, as a recovery to a
-// time stops at the first transaction that ended later; and settings with which the log was written.
+// Scans WAL while it is copied, for point-in-time recovery: finds how much WAL is needed (recovery stops at
+// the first transaction that ended after the target) and the settings that it was written with. Also detects
+// an idle server.
 //
 //   WalScan scan(segment_bytes, backup_end, target_ms);
 //   for each piece, in order: scan.Write(position, bytes);
 //   if (scan.passed()) ...                // the rest of the log is not needed
 //
-// The format is that of PostgreSQL 13 to 18 with its default page of 8 KiB. What makes no sense is passed over until
-// the next page.
+// The format is that of PostgreSQL 13 to 18 with the default page size of 8 KiB. Invalid data are skipped up
+// to the next page.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_SCAN_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_SCAN_H_
 
@@ -25,26 +26,26 @@ class WalScan {
   WalScan(uint64_t segment, uint64_t from, int64_t target_ms)
       : segment_(segment), from_(from), target_ms_(target_ms) {}
 
-  // The log from `position` on. Bytes that were there already are passed over; after a gap it starts over.
+  // Feeds the WAL from `position` on. Bytes seen before are skipped; after a gap the scan starts over.
   void Write(uint64_t position, absl::string_view bytes);
-  // The log ends there.
+  // Call at the end of the WAL.
   void Finish();
 
-  bool passed() const { return passed_; }           // one ended after the target
-  int64_t newest_ms() const { return newest_ms_; }  // the last end of all; 0: none
-  // Behind the record that ended the last file early; 0: it was not.
+  bool passed() const { return passed_; }           // a transaction ended after the target
+  int64_t newest_ms() const { return newest_ms_; }  // latest commit or abort; 0: none
+  // The end of the last record if that is a WAL switch; otherwise 0.
   uint64_t switched() const { return switched_; }
-  // The most that any server had that wrote this log; of those whose settings changed within.
+  // The highest value of each setting among the parameter changes in this WAL.
   const StandbyMinimums& minimums() const { return minimums_; }
   // The folders of CREATE TABLESPACE until the target, each with where its last record begins.
   const std::map<std::string, uint64_t>& tablespaces() const { return tablespaces_; }
-  // The log ends with a record at `to`, and from `from` on it is what a server without clients writes: the agent's
-  // probes, checkpoints, lists of running transactions, empty pages for the status of transactions.
+  // True if the WAL ends with a record at `to` and, from `from` on, holds only what an idle server writes:
+  // the agent's probes, checkpoints, lists of running transactions, new pages of transaction status.
   bool OnlyProbes(uint64_t from, uint64_t to) const;
 
  private:
   void ReadPage();
-  // As much of the record as begins at `*at` in the page; `*at` is then behind it.
+  // Reads the part of the record that is on this page, and moves `*at` past it.
   void ReadPart(size_t* at);
   void ReadRecord(uint64_t end);
   void TrackProbes(bool continues, uint64_t end);
@@ -55,7 +56,7 @@ class WalScan {
   std::string page_;
   uint64_t page_at_ = 0;
   // The record that is being read.
-  bool known_ = false;                        // where records begin
+  bool known_ = false;                        // record boundaries are known
   uint64_t begin_ = 0;                        // of the record
   uint64_t before_ = 0;                       // of the one before it; 0: not known
   uint32_t left_ = 0;                         // bytes that follow on later pages

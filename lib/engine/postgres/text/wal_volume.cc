@@ -19,10 +19,10 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-// With a number: one is in use while another is filled.
+// Folders are numbered, because one is in use while another is filled.
 constexpr absl::string_view kNumbered = ".mainstay-";
 
-// "/x/wal" of that and of "/x/wal.mainstay-2".
+// Returns "/x/wal" for both "/x/wal" and "/x/wal.mainstay-2".
 absl::string_view WithoutNumber(absl::string_view folder) {
   absl::string_view rest = folder.substr(0, folder.find_last_not_of("0123456789") + 1);
   return rest.size() < folder.size() && absl::ConsumeSuffix(&rest, kNumbered) ? rest : folder;

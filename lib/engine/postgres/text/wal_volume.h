@@ -1,4 +1,5 @@
-// pg_wal on a volume of its own: a link in the data directory. Another copy's log goes beside it.
+// Handles a pg_wal that is a symlink to a separate WAL volume: a clone or restore puts its WAL beside the
+// current one.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_VOLUME_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_VOLUME_H_
 
@@ -14,9 +15,9 @@ namespace mainstay::engine::postgres {
 // The folder that pg_wal links to; "" : it is no link, or leads nowhere.
 std::string LinkedWal(const std::string& data_dir);
 
-// A free folder for the log of another copy, on the same volume; "" : pg_wal is no link. FailedPrecondition: there
-// is no place beside the present one. Removes what an interrupted copy left, but not the log of the data
-// directories in `kept`.
+// A free folder for the log of another copy, on the same volume; "" : pg_wal is no link. FailedPrecondition:
+// there is no place beside the present one. Removes what an interrupted copy left, but not the log of the
+// data directories in `kept`.
 absl::StatusOr<std::string> WalFolderForCopy(const std::string& data_dir, MonoTime deadline,
                                              const std::vector<std::string>& kept = {});
 
