@@ -253,7 +253,7 @@ absl::StatusOr<LogEnd> FakeEngine::Promote(const election::EngineRequest& op, Mo
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
   if (absl::Status s = Refused(db, EngineOp::kPromote); !s.ok()) return s;
-  if (db.state != DbState::kRunning) return absl::FailedPreconditionError("the database does not run");
+  if (db.state != DbState::kRunning) return absl::FailedPreconditionError("the database is not running");
   db.memory = op.memory;
   db.upstream.clear();
   db.sync = op.sync;
@@ -321,7 +321,7 @@ absl::Status FakeEngine::Reload(MonoTime) { return absl::OkStatus(); }
 absl::Status FakeEngine::Restart(MonoTime) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
-  if (db.state != DbState::kRunning) return absl::FailedPreconditionError("the database does not run");
+  if (db.state != DbState::kRunning) return absl::FailedPreconditionError("the database is not running");
   return absl::OkStatus();
 }
 

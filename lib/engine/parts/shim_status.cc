@@ -11,7 +11,7 @@ absl::StatusOr<shim::State> ShimStatus::Ask(shim::Client* shim, MonoTime deadlin
   const MonoTime now = BootClock().Now();
   absl::StatusOr<shim::State> state = shim->GetState(std::min(deadline, now + kPatience));
   if (state.ok()) {
-    if (std::exchange(silent_, false)) Log(LogLevel::kInfo, "shim", "it answers again");
+    if (std::exchange(silent_, false)) Log(LogLevel::kInfo, "shim", "the shim answers again");
     last_ = *state;
     return state;
   }
@@ -19,7 +19,7 @@ absl::StatusOr<shim::State> ShimStatus::Ask(shim::Client* shim, MonoTime deadlin
   silent_ = true;
   if (uint64_t held = 0; limiter_.Allow(now, &held)) {
     Log(LogLevel::kError, "shim",
-        "it does not answer: only the lock and the standbys can fence this database now",
+        "the shim does not answer: only the lock and the replicas can fence this database now",
         {{"error", state.status()}});
   }
   return *last_;

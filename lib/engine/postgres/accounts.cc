@@ -48,7 +48,8 @@ absl::StatusOr<std::string> ReadPassword(const std::string& path) {
     return absl::FailedPreconditionError(absl::StrCat(path, " is empty: write the password into it"));
   if (std::any_of(text.begin(), text.end(),
                   [](char c) { return absl::ascii_iscntrl(static_cast<unsigned char>(c)); }))
-    return absl::FailedPreconditionError(absl::StrCat(path, " holds a control character or a second line"));
+    return absl::FailedPreconditionError(
+        absl::StrCat(path, " holds a control character or a second line: write only the password into it"));
   return text;
 }
 

@@ -68,8 +68,7 @@ absl::StatusOr<CopyPlan> Cloner::PlanClone(Connection* session, const std::strin
 
 // Half-rewound data can never be started again, so they may be removed first if the clone needs their space.
 absl::Status Cloner::RemoveUseless(MonoTime deadline) {
-  Log(LogLevel::kWarn, "postgres",
-      "no room for a clone beside the data that a rewind left half done: removing those first",
+  Log(LogLevel::kWarn, "postgres", "not enough disk space for a clone: removing the half-rewound data first",
       {{"directory", dir_.path()}});
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   if (rename(dir_.path().c_str(), dir_.New().c_str()) != 0)
@@ -102,7 +101,8 @@ absl::Status Cloner::RemoveFormer(const std::string& old, MonoTime deadline) {
   }
   if (const std::string wal = LinkedWal(old); !wal.empty() && wal != LinkedWal(dir_.path()))
     MAINSTAY_RETURN_IF_ERROR(RemoveWal(wal, deadline));
-  Log(LogLevel::kInfo, "postgres", "the new data stream: removing the former ones", {{"directory", old}});
+  Log(LogLevel::kInfo, "postgres", "the new copy is streaming: removing the former data",
+      {{"directory", old}});
   if (rename(old.c_str(), dir_.Removed().c_str()) != 0) return ErrnoStatus(errno, "renaming", old);
   MAINSTAY_RETURN_IF_ERROR(SyncDir(DirName(old)));
   return shim_.RemoveStale(dir_.Removed(), deadline);
@@ -194,7 +194,9 @@ absl::Status Cloner::KeepPresent(const absl::Status& why) {
   const bool impossible = absl::IsResourceExhausted(why) || absl::IsFailedPrecondition(why);
   if (!impossible || !dir_.Has(Marker::kReinit)) return why;
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, false));
-  Log(LogLevel::kError, "postgres", "the reinit is given up, the present data go on", {{"why", why}});
+  Log(LogLevel::kError, "postgres",
+      "reinit aborted; the existing data stay in use. Fix the cause and run `mainstay reinit` again",
+      {{"why", why}});
   return why;
 }
 
@@ -210,7 +212,8 @@ void Cloner::RemoveFormerData(MonoTime deadline) {
   if (!status.ok() && !absl::IsDeadlineExceeded(status) && !absl::IsCancelled(status)) {
     static LogLimiter limiter(std::chrono::hours(1));
     if (uint64_t held = 0; limiter.Allow(now, &held))
-      Log(LogLevel::kWarn, "postgres", "former data could not be removed", {{"error", status}});
+      Log(LogLevel::kWarn, "postgres",
+          "former data could not be removed: check the error, or delete them by hand", {{"error", status}});
   }
 }
 

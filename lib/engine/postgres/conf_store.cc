@@ -172,7 +172,7 @@ void ConfStore::KeepSummaries(const election::DbReport& report, MonoTime deadlin
     if (!behind.ok() || *behind <= guard_.Active().slot_wal_cap_bytes) return;
     next_summaries_ = now + kSummarizeAgain;
     Log(LogLevel::kError, "postgres",
-        "the server keeps more WAL than postgresql.slot_wal_cap because it does not summarize it: "
+        "WAL that is not summarized yet exceeds postgresql.slot_wal_cap: "
         "summarize_wal is "
         "off for 6 hours, and base backups are full ones",
         {{"bytes", *behind}});

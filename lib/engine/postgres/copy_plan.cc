@@ -110,7 +110,7 @@ absl::StatusOr<CopyPlan> PlanCopy(Connection* leader, const std::string& data_di
       plan.own.push_back(t.folder);
     } else {
       Log(LogLevel::kWarn, "postgres",
-          "a folder of a tablespace is not certain to be this member's alone: its files will stay",
+          "a tablespace folder may be shared with another member: its old files will not be removed",
           {{"folder", t.folder}, {"error", alone.status()}});
     }
   }

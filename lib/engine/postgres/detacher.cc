@@ -74,7 +74,7 @@ absl::Status Detacher::UnblockReplay(MonoTime began, int* stage, MonoTime deadli
   if (*stage > 0 || BootClock().Now() - began < milliseconds(100)) return absl::OkStatus();
   *stage = 1;
   Log(LogLevel::kWarn, "postgres",
-      "the startup process is busy while freezing: ending the clients of this standby");
+      "replay keeps the WAL stream from stopping: disconnecting the clients of this standby");
   return control_.EndClients(deadline);
 }
 

@@ -27,19 +27,19 @@ std::string OsUser() {
 
 absl::Status CheckOptions(const Options& o) {
   const auto wrong = [](absl::string_view what) { return absl::InvalidArgumentError(std::string(what)); };
-  if (!IsMemberName(o.member)) return wrong("the member's name: want [a-z0-9-], 1 to 40 characters");
+  if (!IsMemberName(o.member)) return wrong("the member's name: expected [a-z0-9-], 1 to 40 characters");
   for (const auto& [name, path] : {std::pair("postgresql.data_dir", &o.data_dir),
                                    {"postgresql.socket_dir", &o.socket_dir},
                                    {"postgresql.password_file", &o.password_file},
                                    {"shim.socket", &o.shim_socket}}) {
     if (path->empty() || path->front() != '/')
-      return wrong(absl::StrCat(name, " = '", *path, "': want an absolute path"));
+      return wrong(absl::StrCat(name, " = '", *path, "': expected an absolute path"));
   }
   if (o.socket_dir.find(',') != std::string::npos)
     return wrong("postgresql.socket_dir: one directory, without a comma");
   if (o.socket_dir.size() + 20 > 107)
     return wrong("postgresql.socket_dir: longer than a unix socket's name can be (107 bytes)");
-  if (o.port == 0) return wrong("postgresql.port: want 1 to 65535");
+  if (o.port == 0) return wrong("postgresql.port: expected 1 to 65535");
   MAINSTAY_RETURN_IF_ERROR(BuildHba(o, o.settings, "x").status());
   const RoleState role;
   return BuildConf({&o, &o.settings, 15}, role).status();
@@ -150,7 +150,8 @@ absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op
   if (standby) return absl::FailedPreconditionError("this database is a standby: it has no synchronous set");
   // Before peers_ changes: the slots are compared with it.
   if (absl::Status slots = slots_.Keep(op.peers, false, deadline); !slots.ok()) {
-    Log(LogLevel::kWarn, "postgres", "not every member has its slot", {{"error", slots}});
+    Log(LogLevel::kWarn, "postgres", "could not create a replication slot for every member",
+        {{"error", slots}});
   }
   peers_.members = op.peers;
   return sync_.Apply(op, deadline);

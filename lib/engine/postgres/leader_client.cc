@@ -81,17 +81,17 @@ absl::StatusOr<LeaderFacts> LeaderClient::Ask(Connection* session, const Target&
                      ": it is of another cluster; correct the address of ", name));
   }
   if (const std::string member = rows.text(0, 6); !member.empty() && member != name) {
-    return absl::FailedPreconditionError(absl::StrCat("the database at ", target.member.db_address,
-                                                      " is that of member ", member, ", not of ", name,
-                                                      ": two members have the same address"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the database at ", target.member.db_address, " is that of member ", member, ", not of ",
+                     name, ": two members have the same address; give each its own"));
   }
   if (rows.truth(0, 1))
     return absl::UnavailableError(
-        absl::StrCat("the leader ", name, " is in recovery: it is not open yet, or no longer"));
+        absl::StrCat("the primary ", name, " is in recovery: it is not open yet, or no longer"));
   int64_t epoch = 0;
   if (absl::SimpleAtoi(rows.text(0, 5), &epoch) && epoch != target.epoch) {
     return absl::UnavailableError(
-        absl::StrCat("the leader ", name, " is open under epoch ", epoch, ", not ", target.epoch));
+        absl::StrCat("the primary ", name, " is open under epoch ", epoch, ", not ", target.epoch));
   }
   facts.end = rows.lsn(0, 2);
   facts.timeline = TimelineOfWalFile(rows.text(0, 3)).value_or(0);

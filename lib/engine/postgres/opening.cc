@@ -33,7 +33,8 @@ void PostgresEngine::SettleAsPrimary(MonoTime deadline) {
   settle_due_ = false;
   slots_.Open(deadline);  // retries what failed before the promotion
   if (absl::Status slots = slots_.Keep(peers_.members, true, deadline); !slots.ok()) {
-    Log(LogLevel::kWarn, "postgres", "not every member has its slot", {{"error", slots}});
+    Log(LogLevel::kWarn, "postgres", "could not create a replication slot for every member",
+        {{"error", slots}});
   }
   CheckpointInBackground();
 }

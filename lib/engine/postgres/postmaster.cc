@@ -108,7 +108,7 @@ absl::Status Postmaster::WaitAccepting(const std::string& directory, uint32_t st
     const MonoTime now = BootClock().Now();
     if (now >= deadline)
       return absl::DeadlineExceededError(
-          absl::StrCat("the database does not take connections yet: ", last.message()));
+          absl::StrCat("the database does not accept connections yet: ", last.message()));
     if (now >= look) {
       look = now + milliseconds(50);
       board_.NoteProgress();  // waiting for the start is not a hang
@@ -245,7 +245,7 @@ void Postmaster::AskToQuit(MonoTime deadline) {
   absl::Status status =
       session.Connect(control_.Local(options_.superuser, options_.socket_dir, 1000), deadline);
   if (status.ok()) {
-    Log(LogLevel::kError, "postgres", "the shim does not answer: the database is told to quit by itself");
+    Log(LogLevel::kError, "postgres", "the shim does not answer: stopping the database directly");
     // (Its working directory is the data directory.)
     status = session
                  .Query("COPY (SELECT 1) TO PROGRAM 'read -r pid < postmaster.pid && kill -QUIT \"$pid\"'",
@@ -254,7 +254,8 @@ void Postmaster::AskToQuit(MonoTime deadline) {
     if (absl::IsUnavailable(status)) return;  // it cut us off: done
   }
   if (!status.ok())
-    Log(LogLevel::kWarn, "postgres", "the database could not be told to quit", {{"error", status}});
+    Log(LogLevel::kWarn, "postgres", "could not stop the database directly: check that it has stopped",
+        {{"error", status}});
 }
 
 std::string Postmaster::IsolatedSocketDir() const {

@@ -170,7 +170,9 @@ void PostgresEngine::ClassifyFailure(const absl::Status& status, uint32_t starts
   accepted_starts_ = starts;
   static LogLimiter limiter(seconds(30));
   if (uint64_t held = 0; state != "53300" && limiter.Allow(BootClock().Now(), &held))
-    Log(LogLevel::kError, "postgres", "the agent's role is refused by the database", {{"error", status}});
+    Log(LogLevel::kError, "postgres",
+        "the agent's role is refused by the database: check postgresql.password_file and the server's log",
+        {{"error", status}});
   const auto rows = control_.Sql(kSelf, {}, deadline);
   const std::string second = SqlState(rows.status());
   if (rows.ok() || (!second.empty() && !IndicatesDamage(second))) report->verdict = Verdict::kSaturated;

@@ -25,7 +25,7 @@ absl::Status PostgresEngine::EndConflict(MonoTime deadline) {
                                     {}, deadline));
   if (rows.size() == 0) return absl::OkStatus();
   Log(LogLevel::kWarn, "postgres",
-      "a client's query holds up the promotion: ending the clients of this standby",
+      "a client's query blocks the promotion: disconnecting the clients of this standby",
       {{"startup_process", rows.text(0, 0)}});
   return control_.EndClients(deadline);
 }

@@ -16,7 +16,7 @@ namespace mainstay::engine::postgres {
 absl::Status Follower::Rejoin(Connection* session, const Target& target, LeaderFacts facts,
                               const Ancestry& ancestry, MonoTime deadline) {
   if (!ancestry.rewindable) return CloneInstead(session, target, facts, ancestry.why, deadline);
-  Log(LogLevel::kWarn, "postgres", "these data parted from the leader's: rewinding",
+  Log(LogLevel::kWarn, "postgres", "the local data diverged from the primary's: rewinding",
       {{"why", ancestry.why}, {"leader", target.member.name}});
   const absl::Status replayed =
       rewinder_.AwaitReplayed(std::min(deadline, BootClock().Now() + std::chrono::minutes(5)));
@@ -68,14 +68,14 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Le
   };
   const auto left = std::chrono::duration_cast<std::chrono::seconds>(next_clone_ - BootClock().Now());
   if (left.count() > 0)
-    return later(absl::StrCat("in ", left.count(), " s, because the last clone did not get to stream"));
+    return later(absl::StrCat("in ", left.count(), " s, because the last clone never started streaming"));
   // Clone one member at a time: the first is back sooner, and the others serve reads meanwhile. The lock is
   // held until this session ends.
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows turn,
       session->Query("SELECT pg_catalog.pg_try_advisory_lock(1835101555, 1668050798)", {}, deadline));
   if (!turn.truth(0, 0)) return later("once another member's clone is complete");
-  Log(LogLevel::kWarn, "postgres", "these data cannot follow the leader: cloning again",
+  Log(LogLevel::kWarn, "postgres", "these data cannot follow the primary: cloning again",
       {{"why", why}, {"leader", target.member.name}});
   target.why = why;
   absl::Status status = Clone(session, target, facts, deadline);
@@ -124,7 +124,7 @@ absl::Status Follower::Reinit(MonoTime deadline) {
   const bool useless = !dir_.CheckData().ok() && !last_target_.member.name.empty();
   if (const absl::Status possible = useless ? absl::OkStatus() : CanClone(deadline); !possible.ok()) {
     return absl::Status(possible.code(),
-                        absl::StrCat("not begun, the present data are kept: ", possible.message()));
+                        absl::StrCat("reinit not started, the existing data are kept: ", possible.message()));
   }
   // From here on it counts as empty; the old data stay until the new ones stream.
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, true));
@@ -140,7 +140,7 @@ absl::Status Follower::CanClone(MonoTime deadline) {
     target.epoch = conf_.role().epoch;
   }
   if (target.member.name.empty())
-    return absl::UnavailableError("no primary is known to clone from; `mainstay why` tells more");
+    return absl::UnavailableError("no primary is known to clone from; run `mainstay why` for the reason");
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session,
                             leader_.Connect(target.member, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const LeaderFacts facts, leader_.Ask(session.get(), target, deadline));

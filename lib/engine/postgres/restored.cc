@@ -68,9 +68,9 @@ absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   Cloner::NoteOwnFolders(former, replaced);
   conf_.ForgetRole();
   wal_.Remember(0, 0);
-  Log(LogLevel::kWarn, "postgres", "the data of an earlier time are in place",
+  Log(LogLevel::kWarn, "postgres", "point-in-time restore applied",
       {{"former data", absl::StrJoin(FoldersOfFormer(former, dir_.path()), " ")},
-       {"remove them", "when nobody needs them"}});
+       {"remove them", "when they are no longer needed"}});
   return absl::OkStatus();
 }
 

@@ -130,7 +130,7 @@ absl::Status Rewinder::AwaitReplayedOnDisk(uint64_t end, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(BootClock().Now() + seconds(30)));
   MAINSTAY_ASSIGN_OR_RETURN(control, binaries_.ReadControlData(BootClock().Now() + seconds(5)));
   if (control->min_recovery >= end) return absl::OkStatus();
-  return absl::DeadlineExceededError("replay stands still");
+  return absl::DeadlineExceededError("WAL replay is stuck");
 }
 
 }  // namespace mainstay::engine::postgres

@@ -99,7 +99,7 @@ absl::Status PostgresEngine::CheckLibraries(std::vector<std::string>* problems, 
     if (there.number(0, 0) == 0)
       problems->push_back(absl::StrCat(
           "postgresql.parameters.shared_preload_libraries: there is no ", library, " in ", rows.text(0, 2),
-          ": the next start goes without this setting. Install it, or take it out"));
+          ": the next start will omit this setting. Install the library, or remove it from the setting"));
   }
   return absl::OkStatus();
 }
@@ -110,7 +110,8 @@ absl::Status PostgresEngine::CheckLeftovers(std::vector<std::string>* problems, 
     const std::string name = rows.text(i, 0);
     const char* reason = IsLeftover(name) ? ReasonOfProtected(name) : nullptr;
     if (reason != nullptr)
-      problems->push_back(absl::StrCat(rows.text(i, 1), " sets ", name, ", but ", reason, ": take it out"));
+      problems->push_back(
+          absl::StrCat(rows.text(i, 1), " sets ", name, ", but ", reason, ": remove the setting"));
   }
   return absl::OkStatus();
 }

@@ -257,7 +257,7 @@ void SettingsReview::ReviewIfDue(const election::DbReport& report, MonoTime dead
     next_review_ = BootClock().Now() + std::chrono::seconds(10);
     const absl::Status reviewed = ReviewSettings(deadline);
     if (!reviewed.ok())
-      Log(LogLevel::kWarn, "postgres", "the database could not be asked about its configuration",
+      Log(LogLevel::kWarn, "postgres", "could not check the configuration with the database",
           {{"error", reviewed}});
     ReportProblems();
   }

@@ -130,7 +130,7 @@ void ReplicationSlots::Open(MonoTime deadline) {
   const absl::Status status = standby_slots_.Open(dir_.path(), dir_.Nonce(), deadline);
   if (!status.ok())
     Log(LogLevel::kError, "postgres",
-        "copies of logical slots are not checked: drop those whose consumers fail", {{"error", status}});
+        "could not check the copies of logical slots: drop those whose consumers fail", {{"error", status}});
 }
 
 absl::Status ReplicationSlots::NoteFormer(MonoTime deadline) {

@@ -50,7 +50,7 @@ absl::Status SyncSet::AwaitWalsenders(const std::vector<std::string>& names, Mon
     absl::Status slept = canceller_.Sleep(pause, deadline);
     if (absl::IsDeadlineExceeded(slept)) {
       return absl::DeadlineExceededError(
-          absl::StrCat("walsenders have not read the new synchronous names: ", waiting));
+          absl::StrCat("walsenders have not loaded the new synchronous_standby_names: ", waiting));
     }
     MAINSTAY_RETURN_IF_ERROR(slept);
     pause = std::min<Duration>(pause * 2, milliseconds(4));
@@ -146,7 +146,8 @@ void SyncSet::Guard(const std::string& sync_in_force) {
   const MonoTime soon = BootClock().Now() + milliseconds(200);
   absl::Status status = conf_.SetRole(conf_.role());
   if (status.ok()) status = conf_.Reload(soon);
-  if (!status.ok()) Log(LogLevel::kWarn, "postgres", "could not set it", {{"error", status}});
+  if (!status.ok())
+    Log(LogLevel::kWarn, "postgres", "could not restore synchronous_standby_names", {{"error", status}});
 }
 
 }  // namespace mainstay::engine::postgres

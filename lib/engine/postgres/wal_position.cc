@@ -31,8 +31,8 @@ absl::StatusOr<WalEnd> WalPosition::EndOnDisk(uint64_t replayed, MonoTime deadli
       FindWalEnd(dir_.In("pg_wal"), replayed, [&] { return canceller_.Sleep(Duration(0), deadline); });
   if (absl::IsCancelled(end.status())) return end;
   if (!end.ok()) {
-    absl::Status later = absl::UnavailableError(absl::StrCat(
-        "replaying since the start, and where the log ends could not be read yet: ", end.status().message()));
+    absl::Status later = absl::UnavailableError(
+        absl::StrCat("still in recovery; the end of WAL is not known yet: ", end.status().message()));
     later.SetPayload(kToReplay, absl::Cord("1"));  // the amount is unknown; retry soon anyway
     return later;
   }

@@ -82,7 +82,7 @@ TEST_F(Copies, AReinitThatCannotBeDoneChangesNothing) {
   ASSERT_OK(a_.engine->Kill(In(seconds(5))));
   const absl::Status away = b_.engine->Reinit(In(seconds(10)));
   EXPECT_TRUE(absl::IsUnavailable(away)) << away;
-  EXPECT_EQ(away.message().substr(0, 40), "not begun, the present data are kept: th") << away;
+  EXPECT_EQ(away.message().substr(0, 50), "reinit not started, the existing data are kept: th") << away;
   const auto still = b_.Probe();
   EXPECT_FALSE(still.empty);
   EXPECT_EQ(still.state, election::DbState::kRunning);

@@ -81,7 +81,7 @@ TEST(Queries, ProblemsSayWhereAndWhatToDo) {
       HasSubstr("is not a valid Prometheus name"));
   EXPECT_THAT(
       FirstProblem("a:\n  query: SELECT 1\n  runonserver: newest\n  metrics: [{v: {usage: GAUGE}}]\n"),
-      HasSubstr("a.runonserver 'newest' is no version"));
+      HasSubstr("a.runonserver 'newest' is not a version"));
   EXPECT_THAT(
       FirstProblem("pg_stat_archiver:\n  query: SELECT 1\n  metrics: [{failed_count: {usage: COUNTER}}]\n"),
       HasSubstr("pg_stat_archiver_failed_count is made by Mainstay itself"));

@@ -31,7 +31,7 @@ TEST(Risks, SlotsAreNamedBeforeTheyAreLostAndAfter) {
   const uint64_t cap = 100 * kMegabyte;
   EXPECT_EQ(SlotRisk({"cdc", "reserved", 90 * kMegabyte, ""}, cap), "");
   EXPECT_EQ(SlotRisk({"cdc", "reserved", std::nullopt, ""}, cap), "") << "no limit";
-  EXPECT_THAT(SlotRisk({"cdc", "extended", 10 * kMegabyte, ""}, cap), HasSubstr("cdc is 10 MB of log away"));
+  EXPECT_THAT(SlotRisk({"cdc", "extended", 10 * kMegabyte, ""}, cap), HasSubstr("cdc is 10 MB of WAL away"));
   EXPECT_THAT(SlotRisk({"cdc", "lost", std::nullopt, ""}, cap), HasSubstr("cdc is lost"));
   EXPECT_THAT(SlotRisk({"ms_b", "unreserved", 0, "b"}, cap), HasSubstr("the member b is 0 MB"));
   EXPECT_EQ(SlotRisk({"ms_b", "lost", std::nullopt, "b"}, cap), "");

@@ -29,7 +29,7 @@ ConfProblem CheckHbaLine(absl::string_view line) {
         w.erase(std::remove(w.begin(), w.end(), '"'), w.end());
         return absl::EqualsIgnoreCase(w, "trust");
       })) {
-    return {"lets anybody in over the network", "use scram-sha-256"};
+    return {"allows network connections without a password", "use scram-sha-256"};
   }
   if (!words.empty() && absl::StartsWith(words[0], "include"))
     return {"includes a file that cannot be checked", "list the lines here"};
@@ -40,7 +40,7 @@ absl::StatusOr<std::string> BuildHba(const Options& o, const Settings& s, const 
   for (const std::string* role : {&o.superuser, &o.agent_role, &o.replication_role}) {
     if (!IsSimpleRole(*role)) {
       return absl::InvalidArgumentError(
-          absl::StrCat("role '", *role, "': want letters, digits, _ and -, at most 63"));
+          absl::StrCat("role '", *role, "': expected letters, digits, _ and -, at most 63"));
     }
   }
   const std::string own = absl::StrCat(QuoteIdentifier(o.superuser), ",", QuoteIdentifier(o.agent_role));

@@ -31,8 +31,8 @@ absl::StatusOr<Lineage> ParseHistory(uint32_t current, absl::string_view text) {
     std::optional<uint64_t> end = fields.size() >= 2 ? ParseLsn(fields[1]) : std::nullopt;
     if (!end.has_value() || !absl::SimpleAtoi(fields[0], &entry.timeline) || entry.timeline == 0) {
       return absl::InvalidArgumentError(absl::StrCat("the history of timeline ", current, ", line ", number,
-                                                     ": want a timeline and a position, got '", Cut(line, 80),
-                                                     "'"));
+                                                     ": expected a timeline and a position, got '",
+                                                     Cut(line, 80), "'"));
     }
     entry.end = *end;
     if (fields.size() > 2) entry.reason = Cut(absl::StripAsciiWhitespace(fields[2]), kMaxReason);
@@ -64,19 +64,19 @@ Ancestry Compare(const Lineage& leader, uint64_t leader_end, uint32_t timeline, 
     if (end <= leader_end) return {true, ""};
     return {false,
             absl::StrCat("these data end at ", FormatLsn(end), " on timeline ", timeline,
-                         ", the leader's at ", FormatLsn(leader_end)),
+                         ", the primary's at ", FormatLsn(leader_end)),
             end - leader_end};
   }
   for (const TimelineEnd& a : leader.ancestors) {
     if (a.timeline != timeline) continue;
     if (end <= a.end) return {true, ""};
     return {false,
-            absl::StrCat("the leader left timeline ", timeline, " at ", FormatLsn(a.end),
-                         ", these data go on to ", FormatLsn(end)),
+            absl::StrCat("the primary left timeline ", timeline, " at ", FormatLsn(a.end),
+                         ", these data continue to ", FormatLsn(end)),
             end - a.end};
   }
   return {false, absl::StrCat("timeline ", timeline,
-                              " of these data is not among the ancestors of the leader's timeline ",
+                              " of these data is not among the ancestors of the primary's timeline ",
                               leader.current)};
 }
 

@@ -25,7 +25,7 @@ absl::Status ParseVersion(absl::string_view text, int* out) {
   for (size_t i = 0; i < parts.size(); ++i) {
     if (i >= 3 || parts[i].size() > 4 || !absl::SimpleAtoi(parts[i], &numbers[i]) || numbers[i] < 0) {
       return absl::InvalidArgumentError(
-          absl::StrCat("'", Cut(text, 40), "' is no version; write 15 or 15.4.0"));
+          absl::StrCat("'", Cut(text, 40), "' is not a version; write 15 or 15.4.0"));
     }
   }
   *out = numbers[0] * 10000 + numbers[1];

@@ -37,14 +37,14 @@ bool IsMemberName(absl::string_view name) {
 absl::StatusOr<std::string> StandbyName(const StandbyId& id) {
   if (!IsMemberName(id.member)) {
     return absl::InvalidArgumentError(
-        absl::StrCat("member name '", id.member, "': want [a-z0-9-], 1 to 40 characters"));
+        absl::StrCat("member name '", id.member, "': expected [a-z0-9-], 1 to 40 characters"));
   }
   if (!IsNonce(id.nonce)) {
     return absl::InvalidArgumentError(
-        absl::StrCat("data nonce '", id.nonce, "' of ", id.member, ": want 8 hexadecimal digits"));
+        absl::StrCat("data nonce '", id.nonce, "' of ", id.member, ": expected 8 hexadecimal digits"));
   }
   if (id.epoch <= 0)
-    return absl::InvalidArgumentError(absl::StrCat("epoch ", id.epoch, ": want a positive number"));
+    return absl::InvalidArgumentError(absl::StrCat("epoch ", id.epoch, ": expected a positive number"));
   std::string name = absl::StrCat("ms_", id.member, "_", id.nonce, "_", id.epoch);
   if (name.size() > kMaxNameBytes) {
     return absl::InvalidArgumentError(absl::StrCat("the standby name ", name, " has ", name.size(),
@@ -178,8 +178,8 @@ absl::StatusOr<std::string> WithLiterals(absl::string_view sql, const std::vecto
 
 absl::StatusOr<HostPort> ParseHostPort(absl::string_view text) {
   const auto wrong = [&] {
-    return absl::InvalidArgumentError(
-        absl::StrCat("database address '", text, "': want host:port, for example db-0:5432 or [::1]:5432"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "database address '", text, "': expected host:port, for example db-0:5432 or [::1]:5432"));
   };
   const size_t colon = text.rfind(':');
   if (colon == absl::string_view::npos || colon == 0) return wrong();

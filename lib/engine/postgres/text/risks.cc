@@ -52,10 +52,11 @@ std::string SlotRisk(const SlotFacts& slot, uint64_t cap) {
   }
   const bool near = slot.safe_wal.has_value() && *slot.safe_wal < cap / kNearlyLost;
   if (slot.wal_status != "unreserved" && !near) return "";
-  const std::string left = absl::StrCat(slot.safe_wal.value_or(0) >> 20, " MB of log away from ", limit);
+  const std::string left = absl::StrCat(slot.safe_wal.value_or(0) >> 20, " MB of WAL away from ", limit);
   if (!slot.member.empty())
-    return absl::StrCat("the member ", slot.member, " is ", left,
-                        ": after that it can only be cloned. Bring it back, or forget it");
+    return absl::StrCat(
+        "the member ", slot.member, " is ", left,
+        ": after that it can only be cloned. Bring it back, or remove it with `mainstay forget`");
   return absl::StrCat("the replication slot ", slot.name, " is ", left,
                       ", where it is lost: let its consumer read, or raise that limit");
 }
