@@ -156,7 +156,7 @@ absl::Status PostgresEngine::CheckWalLevel(std::vector<std::string>* problems, M
   return absl::OkStatus();
 }
 
-// Unless its synchronous_commit is on, a subscription confirms rows before a standby has them.
+// With synchronous_commit off or local, a subscription confirms rows before a standby has them.
 absl::Status PostgresEngine::CheckSubscriptions(std::vector<std::string>* problems, MonoTime deadline) {
   if (!conf_.role().primary || conf_.role().names.k == 0) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string remedies, ReadNames(kSubscriptions, deadline));

@@ -1,8 +1,8 @@
 // Failover of logical replication slots on PostgreSQL 13 to 16: a standby keeps copies of the primary's
 // slots, so that consumers resume where they were. (17 and later make such copies themselves.)
 //
-// A copy is not created by SQL: it begins as the primary's slot file, which the standby loads at its next
-// start, and is then advanced with the primary's slot.
+// PostgreSQL 13 to 15 cannot create a logical slot during recovery. So a copy (on 16 too) begins as the
+// primary's slot file, which the standby loads at its next start, and then advances with the primary's slot.
 //
 // A copy is usable only if no catalog row that it needs can have been removed. The primary keeps the rows
 // that its own slot needs, and those that this standby requests through its physical slot

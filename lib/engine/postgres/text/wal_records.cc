@@ -26,7 +26,7 @@ uint64_t FirstRecord(uint64_t page, absl::string_view bytes, uint64_t segment) {
   return left == 0 ? page + PageHeader(page, segment) : RecordEnd(page, left, segment);
 }
 
-// Whether the record holds a timestamp, by its resource manager and operation. They may be on the next page.
+// Whether the record holds an exact time, by its resource manager and operation (maybe on the next page).
 std::optional<bool> IsTimed(uint64_t start, uint64_t at, absl::string_view bytes, uint64_t segment) {
   constexpr uint64_t kInfo = 16;
   const uint64_t next = (at / kWalPage + 1) * kWalPage;
