@@ -26,7 +26,7 @@ bool FakeWorld::Streams(const Name& standby, const Db& db) const {
          !up->second.hung && Linked(standby, db.upstream);
 }
 
-// A standby takes over all that its leader has, if it is on the same log.
+// Copies the primary's new writes to a replica, unless their logs have diverged.
 void FakeWorld::Pull(const Name& standby) {
   Db& db = Of(standby);
   if (!Streams(standby, db)) return;
@@ -253,7 +253,7 @@ absl::StatusOr<LogEnd> FakeEngine::Promote(const election::EngineRequest& op, Mo
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
   if (absl::Status s = Refused(db, EngineOp::kPromote); !s.ok()) return s;
-  if (db.state != DbState::kRunning) return absl::FailedPreconditionError("the database does not run");
+  if (db.state != DbState::kRunning) return absl::FailedPreconditionError("the database is not running");
   db.memory = op.memory;
   db.upstream.clear();
   db.sync = op.sync;
@@ -291,7 +291,7 @@ absl::StatusOr<LogEnd> FakeEngine::Stop(MonoTime) {
   FakeWorld::Db& db = world_->Of(name_);
   if (absl::Status s = Refused(db, EngineOp::kStop); !s.ok()) return s;
   const bool clean = db.state == DbState::kRunning;
-  // A clean stop sends everything to the standbys first.
+  // A clean stop sends everything to the replicas first.
   for (auto& [other, standby] : world_->dbs_) {
     if (clean && standby.upstream == name_) world_->Pull(other);
   }
@@ -321,7 +321,7 @@ absl::Status FakeEngine::Reload(MonoTime) { return absl::OkStatus(); }
 absl::Status FakeEngine::Restart(MonoTime) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
-  if (db.state != DbState::kRunning) return absl::FailedPreconditionError("the database does not run");
+  if (db.state != DbState::kRunning) return absl::FailedPreconditionError("the database is not running");
   return absl::OkStatus();
 }
 

@@ -16,8 +16,7 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-// The server's peer authentication asks the same question:
-// without an entry in the user database it cannot work.
+// The server's peer authentication does the same lookup, so it cannot work without a passwd entry.
 std::string OsUser() {
   passwd entry{};
   passwd* found = nullptr;
@@ -28,19 +27,19 @@ std::string OsUser() {
 
 absl::Status CheckOptions(const Options& o) {
   const auto wrong = [](absl::string_view what) { return absl::InvalidArgumentError(std::string(what)); };
-  if (!IsMemberName(o.member)) return wrong("the member's name: want [a-z0-9-], 1 to 40 characters");
+  if (!IsMemberName(o.member)) return wrong("the member's name: expected [a-z0-9-], 1 to 40 characters");
   for (const auto& [name, path] : {std::pair("postgresql.data_dir", &o.data_dir),
                                    {"postgresql.socket_dir", &o.socket_dir},
                                    {"postgresql.password_file", &o.password_file},
                                    {"shim.socket", &o.shim_socket}}) {
     if (path->empty() || path->front() != '/')
-      return wrong(absl::StrCat(name, " = '", *path, "': want an absolute path"));
+      return wrong(absl::StrCat(name, " = '", *path, "': expected an absolute path"));
   }
   if (o.socket_dir.find(',') != std::string::npos)
     return wrong("postgresql.socket_dir: one directory, without a comma");
   if (o.socket_dir.size() + 20 > 107)
     return wrong("postgresql.socket_dir: longer than a unix socket's name can be (107 bytes)");
-  if (o.port == 0) return wrong("postgresql.port: want 1 to 65535");
+  if (o.port == 0) return wrong("postgresql.port: expected 1 to 65535");
   MAINSTAY_RETURN_IF_ERROR(BuildHba(o, o.settings, "x").status());
   const RoleState role;
   return BuildConf({&o, &o.settings, 15}, role).status();
@@ -152,7 +151,8 @@ absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op
   if (standby) return absl::FailedPreconditionError("this database is a standby: it has no synchronous set");
   // Before peers_ changes: the slots are compared with it.
   if (absl::Status slots = slots_.Keep(op.peers, false, deadline); !slots.ok()) {
-    Log(LogLevel::kWarn, "postgres", "not every member has its slot", {{"error", slots}});
+    Log(LogLevel::kWarn, "postgres", "could not create a replication slot for every member",
+        {{"error", slots}});
   }
   peers_.members = op.peers;
   return sync_.Apply(op, deadline);
@@ -168,7 +168,7 @@ absl::Status PostgresEngine::Follow(const election::Member& leader, election::Ep
                                     const std::string& cluster_id, MonoTime deadline) {
   BeginOperation();
   conf_.LoadRole();
-  // An agent that was restarted did not see it lead.
+  // A restarted agent did not see this member as primary, but clients may still be routed here.
   if (conf_.role().primary && options_.known_address) former_primary_.Leads();
   return follower_.Follow(leader, epoch, cluster_id, deadline);
 }

@@ -58,7 +58,7 @@ absl::StatusOr<std::unique_ptr<Connection>> LeaderClient::Connect(const election
   absl::Status status =
       session->Connect(options, std::min(deadline, BootClock().Now() + options_.connect_timeout));
   if (SqlState(status) == kTooManyConnections) {
-    // Clients have every place, and with a sync set their writes may be waiting for this very member.
+    // Clients hold every connection, and their commits may be waiting for this very standby: use a walsender.
     options.push_back({"replication", "database"});
     status = session->Connect(options, std::min(deadline, BootClock().Now() + options_.connect_timeout));
   }
@@ -81,17 +81,17 @@ absl::StatusOr<LeaderFacts> LeaderClient::Ask(Connection* session, const Target&
                      ": it is of another cluster; correct the address of ", name));
   }
   if (const std::string member = rows.text(0, 6); !member.empty() && member != name) {
-    return absl::FailedPreconditionError(absl::StrCat("the database at ", target.member.db_address,
-                                                      " is that of member ", member, ", not of ", name,
-                                                      ": two members have the same address"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the database at ", target.member.db_address, " is that of member ", member, ", not of ",
+                     name, ": two members have the same address; give each its own"));
   }
   if (rows.truth(0, 1))
     return absl::UnavailableError(
-        absl::StrCat("the leader ", name, " is in recovery: it is not open yet, or no longer"));
+        absl::StrCat("the primary ", name, " is in recovery: it is not open yet, or no longer"));
   int64_t epoch = 0;
   if (absl::SimpleAtoi(rows.text(0, 5), &epoch) && epoch != target.epoch) {
     return absl::UnavailableError(
-        absl::StrCat("the leader ", name, " is open under epoch ", epoch, ", not ", target.epoch));
+        absl::StrCat("the primary ", name, " is open under epoch ", epoch, ", not ", target.epoch));
   }
   facts.end = rows.lsn(0, 2);
   facts.timeline = TimelineOfWalFile(rows.text(0, 3)).value_or(0);
@@ -128,7 +128,7 @@ absl::Status LeaderClient::AwaitCheckpoint(Connection* session, const Target& ta
   return absl::OkStatus();
 }
 
-// The slot before the first byte: WAL that this member needs stays. One that was capped (lost) is recreated.
+// Creates the slot before anything is copied, so that the primary retains the WAL. A lost slot is recreated.
 absl::Status LeaderClient::EnsureSlot(Connection* session, MonoTime deadline) {
   const std::string slot = SlotName(options_.member);
   MAINSTAY_ASSIGN_OR_RETURN(

@@ -1,5 +1,5 @@
-// Data that cannot simply follow: pg_rewind where it finds the place at which they part from the leader's,
-// else a clone beside them.
+// Rejoins a member whose data diverged from the primary's, such as an old primary after a failover: runs
+// pg_rewind if that can find the divergence point, and otherwise clones. Also implements `mainstay reinit`.
 #include <algorithm>
 #include <functional>
 #include <memory>
@@ -16,7 +16,7 @@ namespace mainstay::engine::postgres {
 absl::Status Follower::Rejoin(Connection* session, const Target& target, LeaderFacts facts,
                               const Ancestry& ancestry, MonoTime deadline) {
   if (!ancestry.rewindable) return CloneInstead(session, target, facts, ancestry.why, deadline);
-  Log(LogLevel::kWarn, "postgres", "these data parted from the leader's: rewinding",
+  Log(LogLevel::kWarn, "postgres", "the local data diverged from the primary's: rewinding",
       {{"why", ancestry.why}, {"leader", target.member.name}});
   const absl::Status replayed =
       rewinder_.AwaitReplayed(std::min(deadline, BootClock().Now() + std::chrono::minutes(5)));
@@ -36,7 +36,7 @@ absl::Status Follower::Rewind(Connection* session, const Target& target, LeaderF
                         deadline);
   }
   std::string reason;
-  // pg_rewind needs a client's place, which may take a while to get.
+  // The primary has no free client connection, which pg_rewind needs: retry for longer.
   const bool full = session->walsender();
   for (int attempt = 1; attempt <= (full ? 20 : 3); ++attempt) {
     board_.Say(absl::StrCat("rewinding to ", target.member.name, ", attempt ", attempt));
@@ -57,8 +57,7 @@ absl::Status Follower::Rewind(Connection* session, const Target& target, LeaderF
   return CloneInstead(session, target, facts, reason, deadline);
 }
 
-// The leader is the one that the cluster goes on with, so its
-// data count. These stay beside the clone until it streams.
+// The primary's data are authoritative. The local data stay beside the clone until it streams.
 absl::Status Follower::CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
                                     const std::string& why, MonoTime deadline) {
   const auto later = [&](const std::string& until) {
@@ -69,18 +68,18 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Le
   };
   const auto left = std::chrono::duration_cast<std::chrono::seconds>(next_clone_ - BootClock().Now());
   if (left.count() > 0)
-    return later(absl::StrCat("in ", left.count(), " s, because the last clone did not get to stream"));
-  // One member after the other: the first one is back sooner, and the others serve reads meanwhile. Held as
-  // long as this session lasts.
+    return later(absl::StrCat("in ", left.count(), " s, because the last clone never started streaming"));
+  // Clone one member at a time: the first is back sooner, and the others serve reads meanwhile. The lock is
+  // held until this session ends.
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows turn,
       session->Query("SELECT pg_catalog.pg_try_advisory_lock(1835101555, 1668050798)", {}, deadline));
   if (!turn.truth(0, 0)) return later("once another member's clone is complete");
-  Log(LogLevel::kWarn, "postgres", "these data cannot follow the leader: cloning again",
+  Log(LogLevel::kWarn, "postgres", "these data cannot follow the primary: cloning again",
       {{"why", why}, {"leader", target.member.name}});
   target.why = why;
   absl::Status status = Clone(session, target, facts, deadline);
-  // One that was not possible, or that was given up for something else, cost nothing.
+  // Back off only after a clone that ran; one that was impossible or cancelled cost nothing.
   if (status.ok() || absl::IsInternal(status))
     next_clone_ = BootClock().Now() + std::chrono::minutes(1) * (1 << std::min(clones_++, 6));
   return status;
@@ -121,18 +120,18 @@ absl::Status Follower::Reinit(MonoTime deadline) {
     return absl::FailedPreconditionError(
         "these data were last the primary's: let the member follow another one first, then reinit it");
   }
-  // Files that are no data need no such care, and the election, which tries to follow all the time, would interrupt it.
+  // Unusable files need no such check, and the election's constant attempts to follow would interrupt it.
   const bool useless = !dir_.CheckData().ok() && !last_target_.member.name.empty();
   if (const absl::Status possible = useless ? absl::OkStatus() : CanClone(deadline); !possible.ok()) {
     return absl::Status(possible.code(),
-                        absl::StrCat("not begun, the present data are kept: ", possible.message()));
+                        absl::StrCat("reinit not started, the existing data are kept: ", possible.message()));
   }
   // From here on it counts as empty; the old data stay until the new ones stream.
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, true));
   return postmaster_.StopClean(deadline);
 }
 
-// Asks the leader that this member followed last.
+// Checks against the primary that this member followed last.
 absl::Status Follower::CanClone(MonoTime deadline) {
   Target target = last_target_;
   if (target.member.name.empty()) {
@@ -141,7 +140,7 @@ absl::Status Follower::CanClone(MonoTime deadline) {
     target.epoch = conf_.role().epoch;
   }
   if (target.member.name.empty())
-    return absl::UnavailableError("no primary is known to clone from; `mainstay why` tells more");
+    return absl::UnavailableError("no primary is known to clone from; run `mainstay why` for the reason");
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session,
                             leader_.Connect(target.member, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const LeaderFacts facts, leader_.Ask(session.get(), target, deadline));
@@ -155,7 +154,7 @@ absl::Status Follower::CanClone(MonoTime deadline) {
 }
 
 void Follower::Streaming(MonoTime deadline) {
-  clones_ = 0;  // the last one was of use
+  clones_ = 0;  // the last clone succeeded
   next_clone_ = MonoTime();
   cloner_.RemoveFormerData(deadline);
 }

@@ -25,7 +25,7 @@ absl::Status ParseVersion(absl::string_view text, int* out) {
   for (size_t i = 0; i < parts.size(); ++i) {
     if (i >= 3 || parts[i].size() > 4 || !absl::SimpleAtoi(parts[i], &numbers[i]) || numbers[i] < 0) {
       return absl::InvalidArgumentError(
-          absl::StrCat("'", Cut(text, 40), "' is no version; write 15 or 15.4.0"));
+          absl::StrCat("'", Cut(text, 40), "' is not a version; write 15 or 15.4.0"));
     }
   }
   *out = numbers[0] * 10000 + numbers[1];
@@ -68,7 +68,7 @@ bool IsName(const std::string& s, bool colon) {
   });
 }
 
-// Is there a server that both are for? Ranges change their mind only at their bounds.
+// Does any server version match both ranges? It suffices to test around their bounds.
 bool Meet(const VersionRange& a, const VersionRange& b) {
   std::set<int> candidates = {kFirstMajor * 10000, kLastMajor * 10000};
   for (const VersionRange* range : {&a, &b}) {
