@@ -32,7 +32,7 @@ class Log::Impl {
     return id;
   }
 
-  // ---- the database's lines: of threads that may wait ----
+  // ---- the database's log, written by threads that may wait ----
 
   bool Offer(const std::function<std::string(const Identity&, uint64_t, int64_t)>& format) {
     const std::lock_guard lock(database_mu_);
@@ -70,7 +70,7 @@ class Log::Impl {
     written_.fetch_add(1);
   }
 
-  // When the reader reads again, or before the next line, once that does not push it out.
+  // Reports dropped lines once the queue has drained, or before the next line if there is room for both.
   void ReportDropped() {
     std::lock_guard lock(mu_);
     ReportDroppedLocked();
@@ -84,7 +84,7 @@ class Log::Impl {
     }
   }
 
-  // A line of its own about lines that are missing before it.
+  // The audit line that reports how many lines were dropped before it.
   std::string DroppedLine() {
     Event e;
     e.level = "warn";
@@ -103,7 +103,7 @@ class Log::Impl {
   uint64_t unreported_ = 0;
   std::mutex database_mu_;
   uint64_t database_seq_ = 0;
-  Output out_;  // the last: its thread calls us
+  Output out_;  // declared last, because its thread calls back into this object
 };
 
 Log::Log(int fd, Identity who) : impl_(std::make_unique<Impl>(fd, std::move(who))) {}

@@ -1,5 +1,6 @@
-// The audit log: who did what to this database, one JSON object a line (schema mainstay.audit/v1,
-// docs/AUDIT.md), one write(2) a line, at most 8 KiB, UTF-8, nothing from outside unescaped, secrets taken out.
+// The audit log: who did what to this database, as one JSON object per line (schema mainstay.audit/v1,
+// docs/AUDIT.md). A line is one write(2) of at most 8 KiB of UTF-8, with outside text escaped and secrets
+// redacted.
 //
 //   audit::Log log(STDOUT_FILENO, {.engine = "postgresql", .cluster = "pg", .member = "pg-0", .boot = nonce});
 //   Event e{.stage = Stage::kStarted, .action = "role.promote", .msg = "..."};
@@ -7,9 +8,11 @@
 //   e.stage = Stage::kCompleted;
 //   log.Write(e);                  // afterwards, with the same id
 //
-// Write never blocks: what the pipe does not take at once waits in a queue of at most kMaxQueueBytes for a
-// writer thread (started only then); what does not fit is counted, and the next line that fits says how many
-// are missing. `seq` counts them all, so a gap shows. Thread rules: any thread.
+// Write never blocks. Lines that the pipe does not take at once wait in a queue of at most kMaxQueueBytes for
+// a writer thread, started on demand. Lines that do not fit are dropped, and a later line reports how many.
+// `seq` counts dropped lines too, so gaps are visible.
+//
+// Thread rules: any thread.
 #ifndef MAINSTAY_LIB_AUDIT_AUDIT_H_
 #define MAINSTAY_LIB_AUDIT_AUDIT_H_
 
@@ -38,7 +41,7 @@ struct Actor {
   std::string name;            // certificate's name; "" when not known
   std::string ip;
   std::string authn;  // mtls | token | local
-  std::string agent;  // program, as it says
+  std::string agent;  // the client program, as it names itself
 };
 // Role and position before or after, as far as known.
 struct RoleState {
@@ -63,7 +66,7 @@ struct Problem {
   std::string message;
 };
 
-// Writes that a failover left behind. What is not known stays empty and is named under `unknown`.
+// Writes that a failover lost. Unknown values stay empty and are listed under the key `unknown`.
 struct LossFacts {
   std::string found;  // takeover | rejoin
   election::Epoch epoch = 0;
@@ -76,7 +79,7 @@ struct LossFacts {
 };
 
 struct Event {
-  // Of both lines of a pair: what Write returned for the started one. "" : a new one.
+  // Links the two lines of a pair: set it to what Write returned for the started line. "": generate a new id.
   std::string id;
   Stage stage = Stage::kCompleted;
   std::string level = "info";  // info | warn | error
@@ -95,7 +98,7 @@ struct Event {
   std::optional<uint64_t> dropped;  // lines that are missing before this one
 };
 
-// Whose log it is; the same in every line.
+// The member that writes the log; the same in every line.
 struct Identity {
   std::string engine;
   std::string cluster;
@@ -106,8 +109,7 @@ struct Identity {
   std::string boot;  // identity of this run of the agent
 };
 
-// The line, with its '\n'. Long texts are shortened (ending
-// in "...") until the line fits. Pure: for tests and Log.
+// Returns the line, with its '\n'. Long texts are shortened (ending in "...") until the line fits.
 std::string Format(const Event& event, const Identity& who, uint64_t seq, int64_t unix_us,
                    const std::string& uuid);
 class Log {
@@ -120,26 +122,26 @@ class Log {
   // Returns the line's id.
   std::string Write(const Event& event);
 
-  // A line of another stream on the same output (the database's log), with numbers of its own. False: not
-  // now, the reader does not keep up or audit lines wait: WaitRoom, and offer it again. `format` gets the
+  // Writes a line of the database's log, which shares the output but has its own sequence numbers. Returns
+  // false if the reader is behind or audit lines are queued: call WaitRoom and retry. `format` receives the
   // identity, the line's number and the time (Unix microseconds).
   bool Offer(const std::function<std::string(const Identity&, uint64_t, int64_t)>& format);
   void WaitRoom(Duration most);
-  // Counters of that stream: written ones count by themselves. Any thread.
+  // Counters of the database's log. Offer counts written lines; CountMissing adds the others.
   struct DatabaseLines {
     uint64_t written = 0;
-    uint64_t limited = 0;     // over the rate
+    uint64_t limited = 0;     // dropped by the rate limit
     uint64_t overflowed = 0;  // line breaks in what the shim dropped
   };
   void CountMissing(uint64_t limited, uint64_t overflowed);
   DatabaseLines database_lines() const;
 
-  // Waits until everything is written, at most until `deadline`. False: not all.
+  // Waits until everything is written. Returns false if `deadline` came first.
   bool Flush(MonoTime deadline);
   uint64_t written() const;
   uint64_t dropped() const;
   const Identity& who() const;
-  const Tail& tail() const;  // the last audit lines, also those that the reader of the log did not take
+  const Tail& tail() const;  // the last audit lines, including those dropped from the output
 
  private:
   class Impl;

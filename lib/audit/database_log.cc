@@ -59,7 +59,7 @@ std::vector<std::string> SplitCsv(absl::string_view text, size_t most) {
   return out;
 }
 
-// What is told of who and what, and the texts besides the message.
+// Appends the "record" object: session, user, and all texts other than the message.
 void AppendRecord(JsonObject& out, const DatabaseLine& l) {
   const auto text = [](JsonObject& o, absl::string_view key, absl::string_view value) {
     if (!value.empty()) o.Text(key, Redact(value));
@@ -188,8 +188,8 @@ LogClass ClassOf(const DatabaseLine& line) {
   const std::string& text = line.message.head();
   const std::string& code = line.sqlstate;
   const bool plain = code.empty() || code == "00000";
-  // A function of a client's can RAISE a message that looks like pgaudit's, but not without a CONTEXT, which
-  // pgaudit never has.
+  // A client's function can RAISE a message that looks like pgaudit's, but it then has a CONTEXT, which
+  // pgaudit's messages never have.
   if (absl::StartsWith(text, kAuditMark) && (plain || code == "01000") && line.context.size() == 0 &&
       ParsePgAudit(text).has_value()) {
     return LogClass::kAudit;

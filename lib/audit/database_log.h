@@ -1,13 +1,14 @@
-// A line of the database's own log, as it is told on the agent's standard output: schema mainstay.log/v1 (docs/AUDIT.md).
+// The database's own log as JSON lines on the agent's standard output (schema mainstay.log/v1,
+// docs/AUDIT.md): the common record, its classes (slow query, pgaudit, denied login) and the parsers'
+// interface.
 //
 //   bytes of the database --LogParser--> DatabaseLine --Format--> one JSON object
 //
 // A parser is incremental and bounded: it keeps the first kMaxLogText bytes of each text and counts the rest,
-// so that a statement of 10 MB costs what one of 6 KB costs. Nothing that a client of the database can choose
-// (its name, its statements, its application's name) makes a line of its own or of another's.
+// so that a statement of 10 MB costs what one of 6 KB costs. No text that a database client chooses (user
+// name, statement, application name) can forge a log line.
 //
-// Thread rules: plain values; a parser belongs to one thread.
-// Errors: none; what is not understood is a line without fields.
+// Errors: none; unrecognized input becomes a line without fields.
 #ifndef MAINSTAY_LIB_AUDIT_DATABASE_LOG_H_
 #define MAINSTAY_LIB_AUDIT_DATABASE_LOG_H_
 
@@ -35,7 +36,7 @@ class HeadText {
     const size_t room = kMaxLogText - std::min(kMaxLogText, head_.size());
     head_.append(more.data(), std::min(room, more.size()));
   }
-  // Bytes that were there and are not kept.
+  // Counts bytes that are not kept.
   void Skip(uint64_t bytes) { size_ += bytes; }
   const std::string& head() const { return head_; }
   uint64_t size() const { return size_; }
@@ -50,13 +51,13 @@ enum class LogClass : uint8_t {
   kLog,
   kAudit,  // pgaudit
   kSlowQuery,
-  kDenied,   // an attempt that the server refused: a login, a right
+  kDenied,   // a refused login or missing permission
   kLatency,  // an event that took long (Redis' latency monitor)
   kKill,     // connections that were cut
 };
 const char* ToString(LogClass c);  // "slow_query"
 
-// In order of weight.
+// In order of severity.
 enum class LogWeight : uint8_t { kDebug, kInfo, kWarn, kError };
 const char* ToString(LogWeight w);  // "info"
 
@@ -74,28 +75,28 @@ struct PgAudit {
   std::optional<int64_t> rows;
 };
 
-// An entry of a ring that the server keeps (slow log, ACL
-// log, latency monitor) and that is read now and then.
+// An entry of a bounded log that the agent polls from Redis: slow log, ACL log or latency monitor.
 struct RingFacts {
-  int64_t id = -1;                      // the ring's own number; -1: it has none
-  int64_t count = 1;                    // of equal ones that the ring merged
+  int64_t id = -1;                      // the server's id of the entry; -1: none
+  int64_t count = 1;                    // equal entries that the server merged
   std::string reason, context, object;  // "auth", "toplevel", "set"
   const char* completeness = "full";    // full | gapped (entries are missing before this one) | sampled
 };
 
-// What a broker tells of itself as an event (RabbitMQ's event exchange).
+// An event from RabbitMQ's event exchange.
 struct BrokerEvent {
   std::string name;                                         // "user.created"
   std::vector<std::pair<std::string, std::string>> fields;  // as it came
 };
 
 struct DatabaseLine {
-  std::optional<LogClass> clazz;  // told by who made the line; else it follows from the text
+  std::optional<LogClass> clazz;  // if unset, ClassOf derives it from the text
   std::optional<double> duration_ms;
   std::optional<RingFacts> ring;
   std::optional<BrokerEvent> event;
-  int64_t unix_us = 0;   // 0: not told
-  std::string severity;  // as the server wrote it (it may be translated); "" : not a line of its own making
+  int64_t unix_us = 0;  // 0: not reported
+  // As the server wrote it, possibly translated; "": not a record of the server's logger.
+  std::string severity;
   std::string sqlstate;
   int64_t pid = 0;
   std::string session;
@@ -117,9 +118,9 @@ struct DatabaseLine {
 // By severity, or by SQLSTATE where that is translated.
 LogWeight WeightOf(const DatabaseLine& line);
 LogClass ClassOf(const DatabaseLine& line);
-// Of "duration: 12.345 ms ...".
+// Parses "duration: 12.345 ms ...".
 std::optional<double> DurationMs(absl::string_view message);
-// Of "AUDIT: SESSION,1,1,..."; none when it is not pgaudit's. A line that was cut gives what is there.
+// Parses "AUDIT: SESSION,1,1,..."; nullopt if it is not pgaudit's. A truncated line yields the fields it has.
 std::optional<PgAudit> ParsePgAudit(absl::string_view message);
 
 // Why lines are missing.
@@ -130,7 +131,7 @@ struct DroppedLines {
   std::string msg;
 };
 
-// The JSON line with its '\n': at most kMaxLineBytes, secrets taken out. Pure.
+// Returns the JSON line with its '\n': at most kMaxLineBytes, secrets redacted.
 std::string Format(const DatabaseLine& line, const Identity& who, uint64_t seq, int64_t now_unix_us);
 std::string Format(const DroppedLines& dropped, const Identity& who, uint64_t seq, int64_t now_unix_us);
 
@@ -139,14 +140,14 @@ class LogParser {
   using Sink = std::function<void(const DatabaseLine&)>;
   virtual ~LogParser() = default;
   virtual void Feed(absl::string_view bytes, const Sink& sink) = 0;
-  // Bytes are missing here: what was begun ends, what follows starts at the next line.
+  // Signals lost input: ends the current record, and resumes at the next line.
   virtual void Gap(const Sink& sink) = 0;
-  // Bytes without a line break are missing here. True: they belong to the line that is coming in, whose size
-  // they count for. False: a Gap.
+  // Signals lost input without a line break. Returns true if the bytes were added to the size of the current
+  // line; if false, the caller must call Gap.
   virtual bool Miss(uint64_t /*bytes*/) { return false; }
-  // Nothing came for a while: what is complete is given out.
+  // Emits the pending complete record; called when the input has been idle for a while.
   virtual void Flush(const Sink& sink) = 0;
-  // Flush has something to do.
+  // Whether Flush has something to do.
   virtual bool pending() const = 0;
 };
 

@@ -1,12 +1,12 @@
-// One object of JSON on one line, read byte by byte with a bound: names and values of its own level, values
-// that are arrays or objects left out. For logs, whose lines may be of any length and may be cut anywhere.
+// A streaming parser for JSON log lines, which may be of any length or truncated anywhere. It reads one
+// object byte by byte in bounded memory and yields the top-level names and values, skipping arrays and nested
+// objects.
 //
 //   FlatJson json;
 //   for (char c : line) json.Byte(c, [&](const std::string& name, HeadText& value) { ... });
 //   if (json.inside()) json.Break(...);        // the line ended in the middle of a value
 //
-// Errors: none; what is no JSON gives names and values of no meaning,
-// never more than kMaxLogText bytes each.
+// Errors: none; invalid JSON yields meaningless names and values of at most kMaxLogText bytes each.
 #ifndef MAINSTAY_LIB_AUDIT_FLAT_JSON_H_
 #define MAINSTAY_LIB_AUDIT_FLAT_JSON_H_
 
@@ -24,7 +24,7 @@ class FlatJson {
 
   void Byte(char c, FieldFn found);
   bool inside() const { return at_ != At::kOutside; }
-  // Gives what there is of the value that was begun.
+  // Emits the partial value that is being read.
   void Break(FieldFn found);
   // The next byte begins another object.
   void Restart() { at_ = At::kOutside; }
@@ -38,11 +38,11 @@ class FlatJson {
   enum class At : uint8_t { kOutside, kKey, kColon, kString, kBare, kNested };
   At at_ = At::kOutside;
   bool escape_ = false;
-  bool quoted_ = false;  // in a string of what is nested
+  bool quoted_ = false;  // inside a string within a nested value
   int depth_ = 0;
   int hex_left_ = 0;  // digits of \uXXXX still to come
   uint32_t hex_ = 0;
-  uint32_t surrogate_ = 0;  // a high one that waits for its low one
+  uint32_t surrogate_ = 0;  // a high surrogate that waits for its low one
   std::string name_;
   HeadText value_;
 };

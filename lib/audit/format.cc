@@ -1,4 +1,5 @@
-// The audit line itself. Keys come in a fixed order and keep their types for ever: a collector maps each once.
+// Formats an audit event as a JSON line. Keys have a fixed order and never change their types, because log
+// collectors map each key once.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -64,7 +65,7 @@ void AppendRequest(JsonObject& line, const Request& r) {
   o.Text("id", r.id);
   JsonObject params = o.Open("params");
   for (size_t i = 0; i < r.params.size() && i < kMaxParams; ++i) {
-    // A key is ours, but it is cheap to be sure that it cannot break the line.
+    // Keys come from our own code, but escaping them is cheap.
     std::string key;
     AppendText(&key, r.params[i].first, 32);
     params.Text(key.substr(1, key.size() - 2), Redact(r.params[i].second));
@@ -108,7 +109,7 @@ void AppendLoss(JsonObject& line, const LossFacts& l) {
   number("changes_at_most", l.changes);
   number("keys_here", l.keys_here);
   number("keys_there", l.keys_there);
-  unknown.emplace_back("key_names");  // no engine tells them
+  unknown.emplace_back("key_names");  // no engine reports them
   o.List("unknown", unknown);
   o.Close();
 }
@@ -160,8 +161,8 @@ std::string FormatCapped(const Event& e, const Identity& who, uint64_t seq, int6
 std::string Format(const Event& event, const Identity& who, uint64_t seq, int64_t unix_us,
                    const std::string& uuid) {
   std::string line;
-  // A control character takes six bytes: with 40 the longest possible line (some 45 texts of 240 bytes) may
-  // still be too long, with 16 never.
+  // An escaped control character takes six bytes. With a cap of 40 the longest possible line (about 45 texts
+  // of 240 bytes) may still be too long; with 16 it always fits.
   for (size_t cap : {size_t{2048}, size_t{512}, size_t{160}, size_t{64}, size_t{16}}) {
     line = FormatCapped(event, who, seq, unix_us, uuid, std::max(cap, size_t{16}));
     if (line.size() <= kMaxLineBytes) break;

@@ -1,4 +1,4 @@
-// How lib/audit writes its JSON lines: keys in a fixed order, texts cut, nothing from outside unescaped.
+// The JSON writer for audit and database log lines: keys in a fixed order, texts truncated and escaped.
 // Internal to lib/audit.
 //
 //   std::string out;
@@ -38,7 +38,7 @@ class JsonObject {
     Key(key);
     AppendText(out_, value, cap_);
   }
-  // Our own words: never cut.
+  // For Mainstay's own short values: the limit is 64 bytes, whatever the cap.
   void Fixed(absl::string_view key, absl::string_view value) {
     Key(key);
     AppendText(out_, value, 64);
@@ -49,7 +49,7 @@ class JsonObject {
   void Number(absl::string_view key, int64_t value);
   void Real(absl::string_view key, double value);  // finite, three digits after the point
   void Bool(absl::string_view key, bool value);
-  void List(absl::string_view key, const std::vector<std::string>& values);  // our own words
+  void List(absl::string_view key, const std::vector<std::string>& values);  // values as for Fixed
   JsonObject Open(absl::string_view key) {
     Key(key);
     return JsonObject(out_, cap_);
@@ -62,7 +62,7 @@ class JsonObject {
   bool first_ = true;
 };
 
-// The key "object": whose line it is.
+// Appends the key "object", which identifies the member that wrote the line.
 void AppendIdentity(JsonObject& line, const Identity& who);
 
 }  // namespace mainstay::audit

@@ -1,7 +1,5 @@
-// Cuts a stream of bytes that comes in pieces into lines, of each of which only a head is kept: what the
-// parsers of a database's log stand on. A line of any length costs no more memory than `room`.
-//
-// Errors: none; what is not a line yet waits for its rest.
+// Splits a byte stream into lines for the database log parsers, keeping only the first `room` bytes of each,
+// so that long lines cost no extra memory. An incomplete line waits for more input.
 #ifndef MAINSTAY_LIB_AUDIT_LINE_CUTTER_H_
 #define MAINSTAY_LIB_AUDIT_LINE_CUTTER_H_
 
@@ -18,8 +16,8 @@ class LineCutter {
  public:
   explicit LineCutter(size_t room) : room_(room) {}
 
-  // Calls `end` at each end of a line that is not skipped; what it does not Clear() stays, and the next line
-  // is appended to it.
+  // Calls `end` at the end of each line that is not skipped. Unless `end` calls Clear(), the next line is
+  // appended to the text.
   void Feed(absl::string_view bytes, absl::FunctionRef<void()> end);
 
   const std::string& text() const { return text_; }  // the head of the line that is coming in
@@ -29,9 +27,9 @@ class LineCutter {
 
   void Append(char c);  // as if it had come in
   void Clear();
-  // Nothing is a line before its next end: its begin was lost.
+  // Skips input up to the next line break, because the start of the line was lost.
   void SkipRest();
-  // `bytes` of the line were never read. False: that matters, they would have been kept.
+  // Counts `bytes` of the line as lost. Returns false unless they lie beyond the kept head.
   bool Miss(uint64_t bytes);
 
  private:

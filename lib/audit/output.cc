@@ -64,8 +64,8 @@ void Output::WaitRoom(Duration most) const {
     return;
   }
   if (poll(&p, 1, static_cast<int>(us / 1000)) != 1) return;
-  // Writable, and yet it was not taken: a longer line than there is room for, or others come first. Or the
-  // reader is gone for good.
+  // The output is writable but refused the line: the line is longer than the free space, or queued lines go
+  // first, or the reader is gone. Sleep, so that the caller does not spin.
   usleep((p.revents & (POLLERR | POLLHUP | POLLNVAL)) != 0 ? static_cast<useconds_t>(us) : 2000);
 }
 
@@ -106,8 +106,7 @@ ssize_t Output::WriteSome(const char* data, size_t size) const {
   return n;
 }
 
-// Writes when that cannot block: into a file, into an empty
-// pipe, or at most one page into a pipe that has room.
+// Writes only if that cannot block: to a file, to an empty pipe, or at most one page to a pipe that has room.
 bool Output::TryNow(const std::string& line) {
   if (kind_ == Kind::kPipe) {
     struct pollfd p = {fd_, POLLOUT, 0};
@@ -131,7 +130,7 @@ void Output::Run() {
   std::unique_lock lock(mu_);
   for (;;) {
     wake_.wait(lock, [&] { return stop_ || !queue_.empty(); });
-    if (stop_) return;  // Flush has had its time
+    if (stop_) return;  // the destructor's Flush has already waited
     std::string line = std::move(queue_.front());
     queue_.pop_front();
     queued_bytes_ -= line.size();

@@ -1,14 +1,15 @@
-// Standard output, shared by the audit log and the database's log: whole lines, one write(2) each where the
-// kernel permits, and a reader that does not read blocks nobody.
+// Non-blocking standard output, shared by the audit log and the database's log. It writes whole lines, with
+// one write(2) each where the kernel permits, and a stalled reader blocks no caller.
 //
 //   Output out(STDOUT_FILENO);
-//   out.Put(line);               // never blocks: written, queued (1 MiB at most) or false
-//   while (!out.Offer(line)) out.WaitRoom(100ms);   // a thread that may wait: without a queue of its own
+//   out.Write(line);                               // never blocks: written, queued (1 MiB at most) or refused
+//   while (!out.Offer(line)) out.WaitRoom(100ms);  // for a thread that may wait; does not queue
 //
-// Put goes first: while something of it waits, Offer takes nothing. Bounds are separate, so one stream cannot
-// use up what the other may hold. A regular file takes a line at once or refuses it (a full disk), and is
-// appended to, whoever truncates it (logrotate's copytruncate: nothing is rotated here). Thread rules: any thread.
-// Internal to lib/audit.
+// Write has priority: Offer refuses lines while any are queued. The bounds are separate, so one stream cannot
+// use up the other's. A regular file takes a line at once or refuses it (full disk). It is always appended
+// to, so logrotate's copytruncate works; nothing is rotated here.
+//
+// Thread rules: any thread. Internal to lib/audit.
 #ifndef MAINSTAY_LIB_AUDIT_OUTPUT_H_
 #define MAINSTAY_LIB_AUDIT_OUTPUT_H_
 
@@ -26,8 +27,8 @@ namespace mainstay::audit {
 
 class Output {
  public:
-  // Does not own `fd`. `drained` (may be empty) is told, on
-  // a thread of its own, when what was queued is through.
+  // Does not own `fd`. `drained` (may be empty) is called on the writer thread when the queue has been
+  // written.
   explicit Output(int fd, std::function<void()> drained = nullptr);
   ~Output();  // waits for what is queued, at most a second
   Output(const Output&) = delete;
@@ -64,8 +65,8 @@ class Output {
   size_t queued_bytes_ = 0;
   uint64_t failed_ = 0;
   bool writing_ = false;
-  bool rest_ = false;  // the first in the queue is the end of a line
-  bool torn_ = false;  // what was written last is no whole line, and its end is lost
+  bool rest_ = false;  // the first queue entry is the rest of a partly written line
+  bool torn_ = false;  // the last line was written only in part, and its rest is lost
   bool stop_ = false;
   std::thread writer_;
 };

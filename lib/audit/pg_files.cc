@@ -58,7 +58,7 @@ void PgCsvParser::Feed(absl::string_view bytes, const Sink& sink) {
 }
 
 void PgCsvParser::Byte(char c, const Sink& sink) {
-  if (skip_) {  // inside or outside of quotes, nobody knows: the next line that begins like a record
+  if (skip_) {  // after a gap the quoting state is unknown: skip to a line that begins like a record
     if (c == '\n') {
       count_ = 0;
       fields_[0] = HeadText();
@@ -136,7 +136,7 @@ void PgCsvParser::Gap(const Sink&) {
   fields_.fill(HeadText());
   count_ = 0;
   quoted_ = quote_ = any_ = false;
-  fields_[0].Append("?");  // not at the begin of a line
+  fields_[0].Append("?");  // not at the start of a line
   skip_ = true;
 }
 
@@ -191,7 +191,7 @@ void PgJsonParser::Field(const std::string& name, HeadText& value) {
 }
 
 void PgJsonParser::EndOfLine(const Sink& sink) {
-  if (json_.inside()) {  // it ends in the middle
+  if (json_.inside()) {  // the line is truncated
     json_.Break([this](const std::string& name, HeadText& value) { Field(name, value); });
     record_.broken = true;
   }

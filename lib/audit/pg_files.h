@@ -1,6 +1,4 @@
-// PostgreSQL's log as its logging collector writes it: csvlog and jsonlog (docs/AUDIT.md tells when).
-//
-// Thread rules: one thread.
+// Parses PostgreSQL's csvlog and jsonlog, as its logging collector writes them (docs/AUDIT.md says when).
 #ifndef MAINSTAY_LIB_AUDIT_PG_FILES_H_
 #define MAINSTAY_LIB_AUDIT_PG_FILES_H_
 
@@ -30,9 +28,9 @@ class PgCsvParser : public LogParser {
 
   static constexpr size_t kMost = 30;
   std::array<HeadText, kMost> fields_;
-  size_t count_ = 0;     // of the field that is coming in
+  size_t count_ = 0;     // index of the current field
   bool quoted_ = false;  // inside quotes
-  bool quote_ = false;   // the last byte was a quote inside quotes: an end or half a pair
+  bool quote_ = false;   // the last byte was a quote inside quotes: the closing one, or half of ""
   bool any_ = false;     // the record has begun
   bool skip_ = false;    // resynchronizing after a gap
 };

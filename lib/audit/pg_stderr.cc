@@ -17,7 +17,7 @@ constexpr size_t kColumn = 63;    // NAMEDATALEN - 1
 constexpr size_t kMaxHead = 512;  // of the prefix in front of the columns
 constexpr size_t kLineRoom = kMaxHead + 3 * kColumn + kMaxLogText + 64;
 
-// What stands in front of the columns. False: it is not there (or not whole).
+// The fields of the prefix that precede the fixed-width columns.
 struct Head {
   DatabaseLine fields;
   size_t columns_at = 0;
@@ -82,7 +82,7 @@ bool TakeKeyword(absl::string_view* rest, absl::string_view* keyword) {
   return true;
 }
 
-// Where the text of such a line goes; null: it begins a record.
+// The field that a line with this keyword fills; null: the line begins a new record.
 HeadText* FieldOf(absl::string_view keyword, DatabaseLine* l) {
   if (keyword == "DETAIL") return &l->detail;
   if (keyword == "HINT") return &l->hint;
@@ -111,7 +111,7 @@ void PgStderrParser::EndOfLine(const Sink& sink) {
   if (absl::StartsWith(line_.text(), "\t")) {
     Continuation();
   } else if (absl::StartsWith(line_.text(), kMark)) {
-    if (!Prefixed(sink)) return;  // the line break stands in a name: there is more to come
+    if (!Prefixed(sink)) return;  // the line break is inside a name; more follows
   } else {
     Foreign(sink);
   }
@@ -119,7 +119,7 @@ void PgStderrParser::EndOfLine(const Sink& sink) {
 }
 
 void PgStderrParser::Continuation() {
-  if (!have_ || field_ == nullptr) return;  // of what was lost
+  if (!have_ || field_ == nullptr) return;  // it continues a lost record
   field_->Append("\n");
   field_->Append(absl::string_view(line_.text()).substr(1));
   field_->Skip(line_.beyond());
@@ -134,7 +134,7 @@ bool PgStderrParser::Prefixed(const Sink& sink) {
   }
   const size_t text_at = head.columns_at + 3 * kColumn + 1;
   if (line_.text().size() < text_at) {
-    if (line_.beyond() > 0) return Foreign(sink), true;  // cannot be: the room is larger
+    if (line_.beyond() > 0) return Foreign(sink), true;  // impossible: kLineRoom is larger
     line_.Append('\n');
     return false;
   }
@@ -200,11 +200,12 @@ void PgStderrParser::Emit(const Sink& sink) {
   record_ = DatabaseLine();
 }
 
-// Only where the head is whole already: what follows a hole must not be taken for its neighbour.
+// Tolerates lost bytes only beyond the kept head, so that text after a hole is never joined to text before
+// it.
 bool PgStderrParser::Miss(uint64_t bytes) { return line_.Miss(bytes); }
 
 void PgStderrParser::Gap(const Sink& sink) {
-  if (!line_.empty() && !line_.skipping()) EndOfLine(sink);  // what came of the line counts
+  if (!line_.empty() && !line_.skipping()) EndOfLine(sink);  // keep the partial line
   line_.Clear();
   if (have_) record_.broken = true;
   Emit(sink);

@@ -1,15 +1,15 @@
-// PostgreSQL's log as it comes on standard error, with the prefix that Mainstay gives it:
+// Parses PostgreSQL's log on standard error, with the log_line_prefix that Mainstay sets:
 //
 //   @mainstay 2026-11-24 17:00:00.123 UTC 1764003600.123 4711 69248f10.1267 3 00000|0|2/17|client backend|
 //   127.0.0.1(40000)|<application, 63 bytes><user, 63 bytes><database, 63 bytes> LOG:  statement: select 1
 //
 // Why this and not csvlog or jsonlog: those exist only as files that PostgreSQL's logging collector writes,
 // one more process and one more thing that can fill a disk or, over a FIFO, block every session. Standard
-// error is a pipe whose reader is the shim. What is client-made stands in columns of a fixed width or behind
-// a TAB, so no name and no statement can begin a line that looks like another's.
+// error is a pipe that the shim reads. Text that clients choose is in fixed-width columns or follows a TAB,
+// so no name or statement can forge a log line.
 //
-// Text without the prefix (a server before it has read its configuration, archive_command, libraries) becomes
-// lines with what can be guessed. Thread rules: one thread.
+// Text without the prefix (from a server that has not read its configuration yet, archive_command, libraries)
+// becomes lines with whatever fields can be guessed.
 #ifndef MAINSTAY_LIB_AUDIT_PG_STDERR_H_
 #define MAINSTAY_LIB_AUDIT_PG_STDERR_H_
 

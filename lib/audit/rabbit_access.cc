@@ -35,14 +35,14 @@ DatabaseLine PlainAccess(absl::string_view text) {
   return line;
 }
 
-// What follows the length: "REFERER" "AGENT". Both are the client's words; the agent's stands last.
+// Extracts the user agent from `"REFERER" "AGENT"`. The client chooses both, so search from the end.
 std::string AgentOf(absl::string_view rest) {
   if (!absl::ConsumeSuffix(&rest, "\"")) return "";
   const size_t begin = rest.rfind(" \"");
   return begin == absl::string_view::npos ? "" : std::string(rest.substr(begin + 2, kShortAccess));
 }
 
-// Where " [TIME] \"" begins, from `from` on. A user's name has no colon, so it is none.
+// Finds " [TIME] \"" at or after `from`. A user name has no colon, so it cannot imitate a time.
 size_t FindTime(absl::string_view text, size_t from) {
   for (size_t at = text.find(" [", from); at != absl::string_view::npos; at = text.find(" [", at + 1)) {
     if (absl::StartsWith(text.substr(std::min(at + 2 + kTime, text.size())), "] \"") &&
@@ -70,8 +70,8 @@ int64_t ParseAccessTime(absl::string_view text) {
     return 0;
   tm.tm_mon = static_cast<int>(month - std::begin(kAccessMonths));
   tm.tm_year -= 1900;
-  // Until 4.2 RabbitMQ writes hundredths of an hour: +0550 is five and a half. Zones differ by quarters, so
-  // that none is both.
+  // Until 4.2 RabbitMQ writes hundredths of an hour: +0550 is five and a half. Zones are multiples of a
+  // quarter hour, so the two notations never collide.
   const int part = zone % 100;
   const bool hundredths = part == 25 || part == 50 || part == 75;
   const int64_t offset = int64_t{3600} * (zone / 100) + int64_t{hundredths ? 36 : 60} * part;

@@ -1,10 +1,11 @@
-// A line of the HTTP access log of RabbitMQ's management (management.http_log_dir) as a line of the database's log:
+// Parses the HTTP access log of RabbitMQ's management plugin (management.http_log_dir) into database log
+// lines:
 //
 //   10.0.0.7 - bob [18/Dec/2026:21:15:02 +0000] "PUT /api/users/eve HTTP/1.1" 201 0 "" "curl/7.88"
 //
-// The user is whom the request says it is of (401: it was not believed). A client chooses it, path, referer
-// and program: none of them makes a field of another. A user's name may hold a line break: what is no record
-// is the beginning of the next line's.
+// The user is the one that the request claims (status 401: authentication failed). The client chooses user,
+// path, referer and user agent; none of them can forge another field. A user name may contain a line break,
+// so text that is not a record may be the start of the next line's record.
 #ifndef MAINSTAY_LIB_AUDIT_RABBIT_ACCESS_H_
 #define MAINSTAY_LIB_AUDIT_RABBIT_ACCESS_H_
 
@@ -15,13 +16,13 @@
 
 namespace mainstay::audit {
 
-// Class: denied (401, 403), audit (whatever may change something), log (reads). What
-// is no such line is one of class log with the text as it came.
+// The class is denied (401, 403), audit (requests that may change something) or log (reads). Unparsable text
+// becomes a line of class log, unchanged.
 DatabaseLine RabbitAccessLine(absl::string_view text);
-// The agent's own way to the metrics: told by nobody.
+// Whether this is the agent's own metrics scrape, which is not logged.
 bool IsOwnScrape(const DatabaseLine& line);
 
-// "18/Dec/2026:21:15:02 +0100" -> microseconds since 1970; 0: not that.
+// "18/Dec/2026:21:15:02 +0100" -> microseconds since 1970; 0: invalid.
 int64_t ParseAccessTime(absl::string_view text);
 
 }  // namespace mainstay::audit

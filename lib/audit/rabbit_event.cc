@@ -25,7 +25,7 @@ std::string Find(const Headers& headers, std::initializer_list<const char*> name
   return "";
 }
 
-// What it happened to: "queue orders", "user bob".
+// The object of the event: "queue orders", "user bob".
 std::string Subject(absl::string_view key, const Headers& headers) {
   const absl::string_view kind = key.substr(0, key.find('.'));
   if (kind == "user" || kind == "permission" || kind == "topic")
@@ -45,8 +45,8 @@ bool Failed(absl::string_view key) { return absl::EndsWith(key, ".failure"); }
 }  // namespace
 
 const std::vector<std::string>& RabbitEventKeys() {
-  // Not `#`: of what one node sends half is statistics (node.node.stats). Channels and consumers come and go
-  // by the thousand and are not who did what.
+  // Not `#`: half of a node's events are statistics (node.node.stats). Channels and consumers come and go by
+  // the thousand and are of no use for auditing.
   static const std::vector<std::string> keys = {
       "queue.created",         "queue.deleted",      "queue.policy.*",    "exchange.created",
       "exchange.deleted",      "binding.created",    "binding.deleted",   "connection.created",
@@ -68,7 +68,7 @@ std::string RabbitEventName(absl::string_view key) {
     const absl::string_view stem = absl::string_view(pattern).substr(0, pattern.size() - 1);
     if (!absl::StartsWith(key, stem)) continue;
     const absl::string_view rest = key.substr(stem.size());
-    // One of a closed list, so that a count has few names.
+    // Return the pattern's stem, not the key, to keep the label's cardinality low.
     if (!rest.empty() && rest.size() <= 24 && (many || rest.find('.') == absl::string_view::npos) &&
         std::all_of(rest.begin(), rest.end(), [](char c) { return (c >= 'a' && c <= 'z') || c == '.'; }))
       return std::string(stem.substr(0, stem.size() - 1));
@@ -97,7 +97,7 @@ DatabaseLine RabbitEventLine(absl::string_view key, const Headers& headers) {
   int64_t ms = 0;
   if (absl::SimpleAtoi(Find(headers, {"timestamp_in_ms"}), &ms) && ms > 0 && ms < (int64_t{1} << 45))
     line.unix_us = ms * 1000;
-  // Who did it; of a login and a connection, whose it is.
+  // The acting user; for a login or a connection, the user that it belongs to.
   line.user = Find(headers, {"user_who_performed_action"});
   if (absl::StartsWith(key, "user.authentication.")) line.user = Find(headers, {"name"});
   if (absl::StartsWith(key, "connection.") && line.user.empty()) line.user = Find(headers, {"user"});
@@ -107,7 +107,7 @@ DatabaseLine RabbitEventLine(absl::string_view key, const Headers& headers) {
     absl::StrAppend(&line.remote, "(", port, ")");
   line.message.Append(absl::StrCat(key, ": ", Subject(key, headers)));
   line.event = BrokerEvent{std::string(key), {}};
-  // RabbitMQ tells some things twice (tags of vhost.created): a name is one field.
+  // RabbitMQ repeats some headers (tags of vhost.created): keep the first.
   for (const auto& [name, value] : headers) {
     const bool told = std::any_of(line.event->fields.begin(), line.event->fields.end(),
                                   [&name = name](const auto& f) { return f.first == name; });

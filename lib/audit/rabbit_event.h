@@ -3,7 +3,7 @@
 //
 //   DatabaseLine line = RabbitEventLine("user.created", headers);
 //
-// The holes of that source are told in docs/AUDIT.md.
+// docs/AUDIT.md lists what these events do not cover.
 #ifndef MAINSTAY_LIB_AUDIT_RABBIT_EVENT_H_
 #define MAINSTAY_LIB_AUDIT_RABBIT_EVENT_H_
 
@@ -16,9 +16,9 @@
 
 namespace mainstay::audit {
 
-// Patterns to bind by: all that is worth a line. What is left out is noise by the second (statistics).
+// The routing patterns to bind: all events worth logging, without the frequent statistics.
 const std::vector<std::string>& RabbitEventKeys();
-// The pattern that a key falls under, for a count with few names; "other" for what is none of them.
+// The pattern that matches `key`, as a metric label of low cardinality; "other" if none does.
 std::string RabbitEventName(absl::string_view key);
 
 DatabaseLine RabbitEventLine(absl::string_view key,

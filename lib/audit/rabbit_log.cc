@@ -11,7 +11,7 @@
 namespace mainstay::audit {
 namespace {
 
-constexpr size_t kShort = 256;  // of a field that is no message
+constexpr size_t kShort = 256;  // limit for fields other than the message
 
 bool Digits(absl::string_view text, size_t at, size_t n, int* out) {
   if (text.size() < at + n) return false;
@@ -38,8 +38,8 @@ std::string Between(absl::string_view text, absl::string_view begin, absl::strin
   return to == absl::string_view::npos ? "" : std::string(rest.substr(0, to));
 }
 
-// Who was refused, as far as the message tells: "... (127.0.0.1:40000 -> 127.0.0.1:5672, state: starting):
-// PLAIN login refused: user 'bob' - invalid credentials". What a client can choose stands behind its address.
+// Extracts address and user from "... (127.0.0.1:40000 -> 127.0.0.1:5672, state: starting): PLAIN login
+// refused: user 'bob' - invalid credentials". Text that the client chooses comes after its address.
 void ReadRefused(absl::string_view text, DatabaseLine* line) {
   line->clazz = LogClass::kDenied;
   line->remote = Between(text, "(", " -> ");

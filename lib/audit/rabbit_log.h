@@ -1,13 +1,12 @@
-// RabbitMQ's own log as it comes on the console, with log.console.formatter = json:
+// Parses RabbitMQ's console log, with log.console.formatter = json:
 //
 //   {"time":"2026-12-01 04:00:00.123456+00:00","level":"warning","msg":"...","pid":"<0.222.0>",
 //    "domain":"rabbitmq.connection","file":"rabbit_reader.erl","line":1234,...}
 //
-// Lines without that stay what they are: the banner, what is said before the log is configured, a crash of
-// the virtual machine; the first record is glued to such a line ("Starting broker...{...}") and is taken off
-// it. A client can choose words in a message (names of users, queues, connections), never a line or a field.
-//
-// Thread rules: one thread.
+// Other lines pass through as plain text: the banner, output before logging is configured, a crash of the
+// Erlang VM. The first record is appended to such a line ("Starting broker...{...}") and is split off. A
+// client can choose words in a message (names of users, queues, connections), but cannot forge a line or a
+// field.
 #ifndef MAINSTAY_LIB_AUDIT_RABBIT_LOG_H_
 #define MAINSTAY_LIB_AUDIT_RABBIT_LOG_H_
 
@@ -23,7 +22,7 @@ class RabbitLogParser : public LogParser {
   void Feed(absl::string_view bytes, const Sink& sink) override;
   void Gap(const Sink& sink) override;
   void Flush(const Sink&) override {}
-  bool pending() const override { return false; }  // a line is told as soon as it is whole
+  bool pending() const override { return false; }  // a line is emitted as soon as it is complete
 
  private:
   void Byte(char c);
@@ -34,13 +33,13 @@ class RabbitLogParser : public LogParser {
   HeadText plain_;      // what stands before a record
   bool brace_ = false;  // the last byte of it was a brace
   bool record_ = false;
-  HeadText raw_;  // of the record, for one that is none
+  HeadText raw_;  // the record's raw text, in case it turns out not to be a record
   FlatJson json_;
   DatabaseLine line_;
-  bool skip_ = false;  // the line's begin was lost
+  bool skip_ = false;  // the start of the line was lost
 };
 
-// "2026-12-01 04:00:00.123456+01:00" -> microseconds since 1970; 0: not that.
+// "2026-12-01 04:00:00.123456+01:00" -> microseconds since 1970; 0: invalid.
 int64_t ParseRabbitTime(absl::string_view text);
 
 }  // namespace mainstay::audit

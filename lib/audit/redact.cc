@@ -38,7 +38,7 @@ class Redactor {
           Copy(std::min(in_.find('\'', at_ + 1), in_.size() - 1) + 1 - at_);  // VALID UNTIL '...'
         }
       } else if (in_[at_] == '\'' && Quotes(out_)) {
-        Literal(false);  // of a message: syntax error at or near "'geheim'"
+        Literal(false);  // quoted in a message: syntax error at or near "'geheim'"
       } else if (IsWord(in_[at_])) {
         Word();
       } else if (Rest("://")) {
@@ -52,7 +52,7 @@ class Redactor {
   }
 
  private:
-  // CREATE or ALTER, then ROLE, USER or GROUP: every literal from there on counts, also behind PASWORD.
+  // After CREATE or ALTER with ROLE, USER or GROUP every literal is redacted, even after a typo like PASWORD.
   enum class Role : uint8_t { kNo, kVerb, kYes };
   void TrackRoles(absl::string_view word) {
     until_ = absl::EqualsIgnoreCase(word, "until");
@@ -73,7 +73,7 @@ class Redactor {
     if (at_ > 0 && IsWord(in_[at_ - 1])) return false;
     return ((c == 'e' || c == 'n') && next == '\'') || (c == 'u' && next == '&' && Peek(2) == '\'');
   }
-  // A quote of a message stands at the end of what was written.
+  // Whether the output ends with a quotation mark, as server messages use in any language.
   static bool Quotes(const std::string& out) {
     for (absl::string_view q : {"\"", "\xc2\xbb", "\xc2\xab", "\xe2\x80\x9e", "\xe2\x80\x9c"}) {
       if (absl::EndsWith(out, q)) return true;
@@ -107,7 +107,7 @@ class Redactor {
     }
   }
 
-  // What stands in a comment may be a secret as well. One without an end is none.
+  // Copies an SQL comment, redacting its content too. An unterminated /* is not treated as a comment.
   bool Comment() {
     size_t end = at_;
     if (Rest("--")) {
@@ -151,7 +151,7 @@ class Redactor {
     Hide();
   }
 
-  // Behind a word that announces one.
+  // Redacts the value after a word that announces a secret.
   void Secret(Need need) {
     if (Rest("\\\"")) {
       Copy(2);
@@ -235,7 +235,7 @@ class Redactor {
         if (escapes) {
           ++i;
         } else if (i + 1 < in_.size() && in_[i + 1] == '\'') {
-          break;  // an end, or not (standard_conforming_strings): nobody knows from here
+          break;  // may or may not end the literal (standard_conforming_strings): hide the rest
         }
       } else if (in_[i] == '\'') {
         if (i + 1 < in_.size() && in_[i + 1] == '\'') {
@@ -296,7 +296,7 @@ class Redactor {
     for (; i < in_.size(); ++i) {
       const char c = in_[i];
       if (IsSpace(c) || c == '\'' || c == '"') break;
-      // After a port; a password may have them by mistake.
+      // These characters end the host and port, but a password may contain them unescaped.
       const bool port = colon == absl::string_view::npos || digits;
       if ((c == '/' || c == '?' || c == '#') && (port || sign != absl::string_view::npos)) break;
       if (c == '@') sign = i;
@@ -315,11 +315,11 @@ class Redactor {
   const absl::string_view in_;
   size_t at_ = 0;
   Role role_ = Role::kNo;
-  bool until_ = false;  // of VALID UNTIL: the word before
+  bool until_ = false;  // the previous word was UNTIL (VALID UNTIL)
   std::string out_;
 };
 
-// Whether any of it can be there at all: most lines have none.
+// A quick check whether the text may contain a secret; most lines do not.
 bool Suspicious(absl::string_view text) {
   for (size_t i = 0; i + 2 < text.size(); ++i) {
     if (text[i + 1] == '\'' && text[i] != ' ' && !IsWord(text[i])) return true;  // "'

@@ -74,7 +74,7 @@ bool Time(absl::string_view day, absl::string_view month, absl::string_view year
   return true;
 }
 
-// The rest of the line behind its head; false: it has none.
+// Parses the line's prefix into `out` and removes it. Returns false if there is none.
 bool TakeHead(absl::string_view* line, DatabaseLine* out) {
   const std::vector<absl::string_view> words =
       absl::StrSplit(line->substr(0, 80), absl::MaxSplits(' ', 6));  // head, and the rest

@@ -1,13 +1,11 @@
-// Redis' own log as it comes on standard output:
+// Parses Redis' server log on standard output:
 //
 //   4711:M 30 Nov 2026 20:20:00.123 * Background saving started by pid 4712
 //
-// process, what it is (M primary, S replica, C child that saves, X sentinel), its local time, level (. debug,
-// - verbose, * notice, # warning), message. Lines without that (the banner, a crash report, an error in
-// redis.conf) become lines without fields. A script of a client can write a line of any look
-// (redis.log): unlike PostgreSQL's, these lines prove nothing about who wrote them.
-//
-// Thread rules: one thread.
+// The fields are process id, role (M primary, S replica, C saving child, X sentinel), local time, level (.
+// debug, - verbose, * notice, # warning) and message. Other lines (the banner, a crash report, an error in
+// redis.conf) become lines without fields. A client's script can forge any line (redis.log), so unlike
+// PostgreSQL's these lines do not prove who wrote them.
 #ifndef MAINSTAY_LIB_AUDIT_REDIS_LOG_H_
 #define MAINSTAY_LIB_AUDIT_REDIS_LOG_H_
 
@@ -23,7 +21,7 @@ class RedisLogParser : public LogParser {
   void Gap(const Sink& sink) override;
   bool Miss(uint64_t bytes) override;
   void Flush(const Sink&) override {}
-  bool pending() const override { return false; }  // a line is told as soon as it is whole
+  bool pending() const override { return false; }  // a line is emitted as soon as it is complete
 
  private:
   void EndOfLine(bool broken, const Sink& sink);

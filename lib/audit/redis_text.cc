@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kMaxWord = 128;  // as the slow log itself
 
-// Commands with secrets, and how many of their words say what they do. -1: of any such container command.
+// Commands that may carry secrets, and how many leading words are shown (99: all). The first match wins.
 struct Sensitive {
   absl::string_view command, sub;  // sub "" : any
   size_t shown;
@@ -88,7 +88,7 @@ std::string RedisCommandText(const std::vector<std::string>& words) {
 }
 
 std::string RedisLogText(absl::string_view text) {
-  // A line of redis.conf that it could not read.
+  // Redis echoes a line of redis.conf that it could not parse.
   if (absl::StartsWith(text, ">>> '")) {
     const size_t end = std::min(text.find(' ', 5), text.size());
     return end == text.size() ? absl::StrCat(">>> '", kStars)

@@ -1,13 +1,13 @@
-// Secrets out of what Redis tells: commands of its slow log, and lines of its own log.
+// Redacts passwords in the commands of Redis' slow log and in the lines of its server log.
 //
 //   RedisCommandText({"AUTH", "bob", "geheim"})                 -> "AUTH ***"
 //   RedisCommandText({"ACL", "SETUSER", "bob", ">geheim"})      -> "ACL SETUSER bob ***"
 //   RedisCommandText({"CONFIG", "SET", "masterauth", "geheim"}) -> "CONFIG SET masterauth ***"
 //   RedisLogText(">>> 'user bob on >geheim'")                   -> ">>> 'user ***"
 //
-// The server itself blanks most of this in its slow log; that is not relied on. Commands that carry secrets
-// keep the words that say what they do and lose all others; of other commands every word that follows one
-// like AUTH or PASSWORD goes, and what Redact (redact.h) knows. Better a word too many than one too few.
+// The server blanks most secrets in its slow log, but we do not rely on that. Commands that carry secrets
+// keep only the words that name the operation. In other commands, the word after AUTH, PASSWORD and the like
+// is redacted, as is everything that Redact (redact.h) finds. When in doubt it redacts.
 #ifndef MAINSTAY_LIB_AUDIT_REDIS_TEXT_H_
 #define MAINSTAY_LIB_AUDIT_REDIS_TEXT_H_
 

@@ -1,5 +1,5 @@
-// The last audit lines of this run, for people who ask (`mainstay logs`). Kept as they were written; the
-// oldest go when there are more than kMaxTailBytes of them.
+// Keeps the latest audit lines of this run in memory, for `mainstay logs`. The oldest are dropped beyond
+// kMaxTailBytes.
 //
 //   tail.Add(line, unix_us);
 //   for (const Tail::Line& l : tail.After(0, 100)) ...      // the newest 100, oldest first

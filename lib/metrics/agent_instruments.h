@@ -1,4 +1,5 @@
-// What the agent counts and times itself: the driver observes, agent/http writes it into /metrics.
+// The agent's own Prometheus counters and histograms (lease renewal, failover phases, role changes). The
+// driver updates them, and agent/http writes them to /metrics.
 //
 // Thread rules: loop only.
 #ifndef MAINSTAY_LIB_METRICS_AGENT_INSTRUMENTS_H_
@@ -23,7 +24,7 @@ struct AgentInstruments {
   Histogram switchover_seconds{{0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10}};
   Histogram probe_seconds{{0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1, 5}};
   CounterBy engine_operations{{"operation", "outcome"}};
-  // What a failover is made of: how long the state machine was in each phase, and each operation took.
+  // The breakdown of a failover: the time spent in each phase of the state machine, and in each operation.
   HistogramBy phase_seconds{"phase", {0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30}};
   HistogramBy operation_seconds{"operation", {0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30}};
   CounterBy decisions{{"row"}};

@@ -12,7 +12,7 @@ double Seconds(Duration d) { return std::chrono::duration<double>(d).count(); }
 
 constexpr size_t kLongestLabel = 1000;
 constexpr absl::string_view kHelp = "# HELP ";
-// What WriteSnapshot adds of its own, about; and for each collector.
+// Estimated bytes that WriteSnapshot adds: once, and for each collector.
 constexpr size_t kOwnBytes = 2 * 1024;
 constexpr size_t kCollectorBytes = 320;
 
@@ -40,7 +40,7 @@ bool IsAscii(absl::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < 0x80; });
 }
 
-// One byte that is no text (a database in SQL_ASCII) would make the whole answer unreadable.
+// Replaces invalid UTF-8 (a database in SQL_ASCII): one such byte would make the whole page unreadable.
 std::string OnlyText(absl::string_view text) {
   std::string out;
   while (!text.empty() && out.size() < kLongestLabel) {
@@ -70,7 +70,7 @@ class Merger {
     const FamilyBlock* block = nullptr;
     uint32_t at = 0;
     uint32_t next = kNone;  // another part of the same family
-    uint32_t last = 0;      // of its parts, in the first
+    uint32_t last = 0;      // in a family's first part: index of its last part
     bool first = true;
     FamilyBlock::View family() const { return block->at(at); }
   };
@@ -108,10 +108,11 @@ class Merger {
   }
 
   std::vector<One> all_;
-  std::vector<uint32_t> slots_;  // half of them empty
+  std::vector<uint32_t> slots_;  // hash table, at most half full
 };
 
-// Writes families within their bounds; what stands whole and side by side in a block is copied at once.
+// Writes families within their bounds. Complete families that are adjacent in a block are copied in one
+// piece.
 class PageWriter {
  public:
   PageWriter(const Bounds& bounds, Writer& w) : bounds_(bounds), w_(w) {}

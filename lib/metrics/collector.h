@@ -1,6 +1,6 @@
-// What a database tells of itself, as data that knows no engine: families that are text already, so that a
-// scrape copies bytes, values that could not be refreshed cost nothing, and both formats share them.
-// PostgreSQL, Redis and RabbitMQ add a Collector and nothing else.
+// The engine-neutral interface for a database's Prometheus metrics; PostgreSQL, Redis and RabbitMQ each
+// implement a Collector. Families are stored as finished text, so a scrape only copies bytes, stale values
+// cost nothing, and both exposition formats share them.
 //
 //   LabelText row;  row.Add("datname", "app");
 //   FamilyBlock block;
@@ -8,8 +8,7 @@
 //   block.Add(row.text(), "7713583");
 //   snapshot.families.push_back(std::make_shared<const FamilyBlock>(std::move(block)));
 //
-// Units: those of the names. Thread rules: values; a Snapshot is immutable once it was handed out. A
-// Collector is called on one thread (Scraper's).
+// Thread rules: a Snapshot is immutable once it is returned. A Collector is called on the Scraper's thread.
 #ifndef MAINSTAY_LIB_METRICS_COLLECTOR_H_
 #define MAINSTAY_LIB_METRICS_COLLECTOR_H_
 
@@ -43,7 +42,7 @@ struct Family {
   std::string lines;  // samples, one a line, each complete
   uint32_t samples = 0;
 
-  // `value` as it shall stand there: a number, NaN, +Inf, -Inf. `suffix`: "_bucket" and the like.
+  // `value`: the sample's text (a number, NaN, +Inf, -Inf). `suffix`: "_bucket" and the like.
   void Add(const LabelText& labels, absl::string_view value, absl::string_view suffix = "");
   void AddNumber(const LabelText& labels, double value, absl::string_view suffix = "");
 };
@@ -53,7 +52,7 @@ class FamilyList {
  public:
   // The family of that name, begun when it is not there yet.
   Family& Begin(absl::string_view name, Type type, absl::string_view help);
-  // One that is known to be new; quick also among hundreds.
+  // Like Begin, for a name that is known to be new: skips the search.
   Family& Append(absl::string_view name, Type type, absl::string_view help);
   std::vector<Family> Take() { return std::move(families_); }
   const std::vector<Family>& families() const { return families_; }
@@ -62,30 +61,30 @@ class FamilyList {
   std::vector<Family> families_;
 };
 
-// Families one behind the other in one text, as the text format has them: what most scrapes copy as a whole.
+// Consecutive families in one buffer, in Prometheus' text format, so that most scrapes copy it whole.
 class FamilyBlock {
  public:
-  // Good while the block lives.
+  // Valid while the block lives.
   struct View {
-    absl::string_view name, help, lines;  // help: escaped, but for quotes
+    absl::string_view name, help, lines;  // help is escaped, except for quotes
     Type type = Type::kGauge;
     uint32_t samples = 0;
     absl::string_view whole;  // with HELP and TYPE
   };
 
   FamilyBlock() = default;
-  // `room`: bytes that it will take, about.
+  // `room`: the expected size in bytes.
   explicit FamilyBlock(size_t room) { text_.reserve(room); }
   explicit FamilyBlock(const std::vector<Family>& families);
 
   void Reserve(size_t more) { text_.reserve(text_.size() + more); }
   void Add(const Family& family);
   void Begin(absl::string_view name, Type type, absl::string_view help);
-  // The family `i` of `made` again, without its samples: cheaper than to make its text at each scrape.
+  // Copies the header of family `i` of `made`, which is cheaper than formatting it at each scrape.
   void Begin(const FamilyBlock& made, size_t i);
   // A sample of the family that was begun last; `labels` as LabelText has them.
   void Add(absl::string_view labels, absl::string_view value);
-  // Takes the family that was begun last away again if it has no sample.
+  // Removes the last family if it has no sample.
   void DropEmpty();
 
   size_t size() const { return parts_.size(); }
@@ -97,7 +96,7 @@ class FamilyBlock {
 
  private:
   struct Part {
-    uint32_t begin = 0, help = 0, lines = 0;  // where they are; the name stands 7 behind the beginning
+    uint32_t begin = 0, help = 0, lines = 0;  // offsets in text_; the name follows "# HELP "
     uint32_t name_size = 0, help_size = 0, samples = 0;
     size_t hash = 0;
     Type type = Type::kGauge;
@@ -117,14 +116,14 @@ struct CollectorState {
 };
 
 struct Snapshot {
-  bool up = false;      // it answered in this collection
+  bool up = false;      // the database answered in this collection
   std::string problem;  // why not
   MonoTime began;
   Duration took{};
   std::vector<FamiliesPtr> families;  // several may hold the same name: they are one family
   std::vector<CollectorState> collectors;
-  // What the database's own exporter said: Prometheus' text, whole lines, of other families than those above.
-  // Written as it is, and not counted by Bounds.
+  // Whole lines of Prometheus text from the database's own exporter, with families other than those above.
+  // Written unchanged, and not counted against Bounds.
   std::shared_ptr<const std::string> text;
 };
 using SnapshotPtr = std::shared_ptr<const Snapshot>;
@@ -132,13 +131,14 @@ using SnapshotPtr = std::shared_ptr<const Snapshot>;
 class Collector {
  public:
   virtual ~Collector() = default;
-  // Everything that can be had by `deadline`; values that could not be renewed are the last ones. Never null.
+  // Collects what it can by `deadline`, and keeps the last values for the rest. Never returns null.
   virtual SnapshotPtr Collect(MonoTime deadline) = 0;
-  // Nobody asked for a while: gives connections and memory back.
+  // Called after a while without scrapes: releases connections and memory.
   virtual void Rest() = 0;
   // "pg": names <prefix>_up, <prefix>_scrape_collector_success, ...
   virtual const char* prefix() const = 0;
-  // Its snapshots have a text: the page is Prometheus' text, whatever the scraper would rather have.
+  // True if snapshots carry `text`: the page is then in Prometheus' text format, whatever the scraper
+  // accepts.
   virtual bool text_only() const { return false; }
   // What is shown when a collection does not end in time; null: the last one, marked as such. Any thread.
   virtual SnapshotPtr Late() const { return nullptr; }

@@ -1,11 +1,9 @@
-// Counters and histograms by label, kept by prometheus-cpp and written by our Writer: its Registry leaves out
-// families without samples, and its serializer knows no OpenMetrics.
+// Prometheus counters and histograms by label. prometheus-cpp keeps the values, but our Writer prints them,
+// because its Registry omits families without samples and its serializer lacks OpenMetrics.
 //
 //   CounterBy requests({"verb", "outcome"});
 //   requests.Add({"update", "ok"});
 //   requests.Write(writer, "mainstay_api_requests_total", "Requests to the store of the lock.");
-//
-// Thread rules: none inside; the agent uses them on the loop only.
 #ifndef MAINSTAY_LIB_METRICS_INSTRUMENTS_H_
 #define MAINSTAY_LIB_METRICS_INSTRUMENTS_H_
 

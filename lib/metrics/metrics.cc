@@ -10,7 +10,7 @@
 namespace mainstay::metrics {
 namespace {
 
-// OpenMetrics wants the unit said, when the name has one.
+// OpenMetrics expects a UNIT line if the name ends in a unit.
 void AppendUnit(std::string* out, absl::string_view family) {
   for (const absl::string_view unit : {"seconds", "bytes"}) {
     if (family.size() > unit.size() && absl::EndsWith(family, unit) &&
@@ -130,7 +130,7 @@ void Writer::Buckets(Labels labels, absl::Span<const double> bounds, absl::Span<
   absl::StrAppend(&out_, name_, "_bucket");
   AppendLabels(labels);
   absl::StrAppend(&out_, labels.empty() ? "{" : ",", "le=\"");
-  const std::string head = out_.substr(begin);  // of all lines
+  const std::string head = out_.substr(begin);  // common prefix of all bucket lines
   out_.resize(begin);
   for (size_t i = 0; i < bounds.size(); ++i) {
     out_ += head;

@@ -1,4 +1,5 @@
-// Writes Prometheus' text format and OpenMetrics: one line after the other, without a copy of the values in between.
+// Writes the /metrics page in Prometheus' text format or OpenMetrics, line by line, without copying the
+// values.
 //
 //   Writer w;
 //   w.Family("mainstay_role", Type::kGauge, "Role of this member; 1 for the current one.");
@@ -19,7 +20,7 @@ namespace mainstay::metrics {
 
 enum class Type : uint8_t { kCounter, kGauge, kHistogram, kSummary, kUntyped };
 using Label = std::pair<absl::string_view, absl::string_view>;
-using Labels = absl::Span<const Label>;  // only looked at: {{"role", "primary"}} copies nothing
+using Labels = absl::Span<const Label>;  // a view: {{"role", "primary"}} copies nothing
 
 enum class Format : uint8_t { kText, kOpenMetrics };
 // By the Accept header of a scrape.
@@ -39,7 +40,7 @@ class Writer {
   explicit Writer(Format format = Format::kText) : format_(format) {}
   // Begins a family; its samples follow. A family may be begun once.
   void Family(absl::string_view name, Type type, absl::string_view help);
-  // The same of a help that is escaped as the text format wants it.
+  // Like Family, for a help text that is already escaped for the text format.
   void FamilyOfText(absl::string_view name, Type type, absl::string_view help);
   void Sample(Labels labels, double value) { SampleWithSuffix("", labels, value); }
   void Sample(double value) { SampleWithSuffix("", {}, value); }
@@ -49,7 +50,7 @@ class Writer {
   void Buckets(Labels labels, absl::Span<const double> bounds, absl::Span<const uint64_t> counts);
   // Lines of samples that are text already (collector.h); of the family that was begun last.
   void Raw(absl::string_view lines) { out_.append(lines.data(), lines.size()); }
-  // What follows is this long: one piece of memory instead of ever larger ones.
+  // Reserves room for `bytes` more, to avoid repeated reallocation.
   void Reserve(size_t bytes) { out_.reserve(out_.size() + bytes); }
   // The whole answer; the writer is empty afterwards.
   std::string Finish();

@@ -38,7 +38,7 @@ struct Scraper::Shared {
   mutable std::mutex mutex;
   std::condition_variable changed;
   std::vector<Done> waiting;
-  MonoTime deadline;  // of the one that waits first
+  MonoTime deadline;  // of the first waiting scrape
   SnapshotPtr last;
   Counters counters;
   bool stop = false;
@@ -59,14 +59,14 @@ void Scraper::Shared::Run() {
     if (!asked) {
       collector->Rest();
       lock.lock();
-      if (waiting.empty()) break;  // else somebody came while it lay down
+      if (waiting.empty()) break;  // otherwise a scrape arrived during Rest()
       continue;
     }
     SnapshotPtr snapshot = collector->Collect(until);
     lock.lock();
     ++counters.collections;
     last = snapshot;
-    const std::vector<Done> answer = std::exchange(waiting, {});  // also who came meanwhile
+    const std::vector<Done> answer = std::exchange(waiting, {});  // includes scrapes that arrived meanwhile
     lock.unlock();
     for (const Done& done : answer) done(snapshot);
     lock.lock();
@@ -91,7 +91,7 @@ void Scraper::Scrape(MonoTime deadline, Done done) {
   }
   shared_->running = true;
   lock.unlock();
-  thread_.Join();  // it has ended: it said so under the lock
+  thread_.Join();  // returns at once: the thread cleared `running` under the lock
   thread_ = BoundedThread("metrics", [shared = shared_] { shared->Run(); });
 }
 

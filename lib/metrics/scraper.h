@@ -1,13 +1,13 @@
-// Runs a Collector for scrapes, on one thread that exists only while somebody scrapes.
+// Runs a Collector for Prometheus scrapes, with a timeout, on a thread that exists only while scrapes arrive.
 //
 //   Scraper scraper(std::make_shared<MyCollector>(options), {});
 //   scraper.Scrape(deadline, [](SnapshotPtr s) { ...on the scraper's thread... });
 //
-// - Who asks while a collection runs gets its result: two scrapers cost one collection.
-// - A collection ends by its deadline, if the collector keeps its word. Who cannot rely on that (a disk that
-//   hangs) sets a timer of its own and takes last().
-// - After `rest_after` without a scrape the collector is told to rest and the thread ends: nothing runs and
-//   nothing is kept when nobody asks.
+// - A scrape that arrives during a collection shares its result: two scrapers cost one collection.
+// - A collection ends by its deadline only if the collector honours it. A caller that cannot rely on that
+//   (a hung disk) sets its own timer and takes last().
+// - After `rest_after` without a scrape, Collector::Rest is called and the thread ends, so an agent that is
+//   not scraped keeps no thread and no values.
 //
 // Thread rules: Scrape and Stop on the thread that owns it; last, late and counters on any.
 #ifndef MAINSTAY_LIB_METRICS_SCRAPER_H_
@@ -47,7 +47,7 @@ class Scraper {
 
   // `done` is called once, on the scraper's thread; or never, when Stop comes first.
   void Scrape(MonoTime deadline, Done done);
-  SnapshotPtr last() const;  // null: none, or given back
+  SnapshotPtr last() const;  // null: none yet, or released after rest_after
   SnapshotPtr late() const;  // what the collector shows when it is late, else last()
   bool text_only() const;
   Counters counters() const;

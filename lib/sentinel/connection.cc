@@ -15,16 +15,16 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-// Answers are put together up to here, then written, then one goes on.
+// Replies are buffered up to this size and written before more requests are served.
 constexpr size_t kHighWater = 32 * 1024;
 
-// A subscriber is silent for days; one whose machine is gone must be found all the same.
+// A subscriber may be silent for days, so TCP keep-alive must detect one whose machine is gone.
 void KeepAlive(int fd) {
   const int on = 1;
   const int idle = 60;
   const int interval = 15;
   const int probes = 4;
-  (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);  // of a unix socket: refused, not needed
+  (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);  // fails harmlessly on a unix socket
   (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof idle);
   (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
   (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
@@ -96,7 +96,7 @@ void Connection::Read() {
   });
 }
 
-// Answers what has come, as far as there is room for answers.
+// Answers the buffered requests while the output buffer has room.
 void Connection::Serve() {
   while (!session_.closing && waiting() < kHighWater) {
     absl::StatusOr<std::optional<Words>> request = reader_.Next();
@@ -111,7 +111,7 @@ void Connection::Serve() {
     ++shared_->counters.requests;
     const bool was = session_.authenticated;
     out_ += shared_->answers.Answer(**request, &session_);
-    // Who only tries passwords does not stay by trying.
+    // Failed logins do not extend the login timeout.
     const bool counts = shared_->options.identity.passwords == nullptr || session_.authenticated || was;
     if (counts) last_request_ = BootClock().Now();
     bytes_since_ = MonoTime::Never();

@@ -1,7 +1,9 @@
-// One client of the port. Of this library alone.
+// One client connection to the Sentinel port, with its timeouts. Internal to lib/sentinel.
 //
-// Reading stands still while an answer is being written, so a client that does not read its answers waits
-// instead of filling memory. Thread rules: loop only.
+// Reading pauses while a reply is being written, so a client that does not read its replies cannot fill
+// memory.
+//
+// Thread rules: loop only.
 #ifndef MAINSTAY_LIB_SENTINEL_CONNECTION_H_
 #define MAINSTAY_LIB_SENTINEL_CONNECTION_H_
 
@@ -19,7 +21,7 @@ namespace mainstay::sentinel {
 
 class Connection;
 
-// What the connections of a server share; outlives it while handlers are under way.
+// State shared by a server's connections. It outlives the server while handlers are pending.
 struct Shared {
   explicit Shared(Server::Options o);
 
@@ -37,10 +39,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   void Start();
   void Deliver(const Message& message);
-  // Says `line` and goes.
+  // Sends `line` and closes the connection.
   void Refuse(const std::string& line);
   void Close();
-  // Too slow or too silent for its bounds.
+  // Whether the request, write, login or idle timeout has expired.
   bool Overdue(MonoTime now) const;
   bool subscribed() const { return session_.subscribed(); }
   MonoTime last_request() const { return last_request_; }
@@ -61,7 +63,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool reading_ = false;
   bool closed_ = false;
   MonoTime last_request_;
-  MonoTime bytes_since_;  // of a request that is not whole; Never: there is none
+  MonoTime bytes_since_;  // start of an incomplete request; Never: there is none
   MonoTime write_since_;  // Never: nothing is being written
 };
 

@@ -55,7 +55,7 @@ class ServerImpl : public Server {
   size_t connections() const override { return shared_->open.size(); }
 
  private:
-  // A copy: who is closed leaves the list.
+  // Returns a copy, because closing a connection removes it from the map.
   std::vector<std::shared_ptr<Connection>> All() const {
     std::vector<std::shared_ptr<Connection>> all;
     for (const auto& [id, c] : shared_->open) all.push_back(c);
@@ -65,7 +65,7 @@ class ServerImpl : public Server {
   void Accept() {
     acceptor_.async_accept(loop_, [this, shared = shared_](error_code e, http::Generic::socket socket) {
       if (shared->stopped) return;
-      if (e) {  // out of descriptors, most likely: later, instead of spinning
+      if (e) {  // probably out of descriptors: retry later instead of spinning
         retry_.expires_after(kRetry);
         retry_.async_wait([this, shared](error_code cancelled) {
           if (!cancelled && !shared->stopped) Accept();
@@ -80,7 +80,7 @@ class ServerImpl : public Server {
   void Welcome(http::Generic::socket socket) {
     if (shared_->open.size() >= shared_->options.max_connections) Evict();
     if (shared_->open.size() >= shared_->options.max_connections + 16) {
-      ++shared_->counters.refused;  // not even an answer
+      ++shared_->counters.refused;  // closed without a reply
       return;
     }
     const bool room = shared_->open.size() < shared_->options.max_connections;
@@ -107,7 +107,7 @@ class ServerImpl : public Server {
     oldest->Close();
   }
 
-  // Only while there is somebody: an agent without such clients has no timer of this.
+  // Closes overdue connections. The timer runs only while there are connections.
   void Sweep() {
     sweeping_ = true;
     sweep_.expires_after(kSweep);

@@ -1,17 +1,18 @@
-// Answers clients that find their Redis through Sentinel: a port that speaks as much of Sentinel's protocol
-// as they need, out of what the agent knows. It decides nothing and changes nothing.
+// Emulates Redis Sentinel for clients that discover the primary through it. The port speaks as much of
+// Sentinel's protocol as clients need and answers from the agent's view. It decides nothing and changes
+// nothing.
 //
 //   auto server = sentinel::Server::Start(loop, {.address = "0.0.0.0:26379", .identity = {...}});
 //   (*server)->Publish(view);  // whenever it changes; subscribers hear of a new primary
 //
-// What strangers can do to it is bounded:
-//   connections   512. For a newcomer the one that has waited longest without a subscription is closed; when
-//                 all are subscribers it is told so and closed.
-//   a request     128 words, 16 KiB, whole within 10 s of its first byte.
-//   an answer     read within 10 s; a subscriber for whom more than 128 KiB wait is cut.
+// Limits for untrusted clients:
+//   connections   512. A new one evicts the non-subscriber that has been idle longest; if all are
+//                 subscribers, the new one gets an error and is closed.
+//   a request     128 words, 16 KiB, complete within 10 s of its first byte.
+//   a reply       read within 10 s; a subscriber with more than 128 KiB pending is disconnected.
 //   idleness      5 minutes without a request, 10 s without a login where one is needed; subscribers may be
 //                 silent (keep-alive finds the dead ones).
-//   logins        after five refused ones the connection is closed.
+//   logins        after five failures the connection is closed.
 //
 // Thread rules: everything on the loop's thread. Errors: those of http::Listen, each says what to do.
 #ifndef MAINSTAY_LIB_SENTINEL_SERVER_H_
@@ -31,12 +32,12 @@ namespace mainstay::sentinel {
 
 struct Counters {
   uint64_t connections = 0;  // accepted
-  uint64_t refused = 0;      // all were subscribers
+  uint64_t refused = 0;      // at the limit, and all connections were subscribers
   uint64_t evicted = 0;      // closed for a newcomer
-  uint64_t cut = 0;          // too slow, too silent, not the protocol, too many logins
+  uint64_t cut = 0;          // closed for a timeout, a protocol error or too much unread output
   uint64_t requests = 0;
   uint64_t messages = 0;  // delivered
-  uint64_t switches = 0;  // times that another primary was told
+  uint64_t switches = 0;  // +switch-master messages published
 };
 
 class Server {

@@ -13,14 +13,14 @@
 namespace mainstay::engine::redis {
 namespace {
 
-// Write by themselves or by what they run.
+// Commands that may write through the commands that they run.
 bool RunsOthers(const std::string& command) {
   for (const char* one : {"exec", "eval", "evalsha", "fcall"})
     if (command == one) return true;
   return false;
 }
 
-// Of one entry of COMMAND INFO: name, arity, flags, ...
+// Whether an entry of COMMAND INFO (name, arity, flags, ...) has the flag "write".
 bool Writes(const Reply& told) {
   return told.items.size() > 2 && std::any_of(told.items[2].items.begin(), told.items[2].items.end(),
                                               [](const Reply& flag) { return flag.text == "write"; });
@@ -28,7 +28,7 @@ bool Writes(const Reply& told) {
 
 }  // namespace
 
-// Subscribers stay attached to a server that is no primary any more, and blocked writers wait on it: all go.
+// Disconnects all clients: subscribers and blocked writers would otherwise stay on a demoted primary.
 absl::Status RedisEngine::CutClients(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Control(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies,
@@ -37,7 +37,7 @@ absl::Status RedisEngine::CutClients(MonoTime deadline) {
                                              deadline));
   if (options_.own_kills != nullptr) *options_.own_kills += static_cast<int64_t>(replies.size());
   for (const Reply& reply : replies) MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
-  probe_.Close();  // it was among them
+  probe_.Close();  // the probe's connection was killed too
   if (options_.cut) options_.cut(replies[0].integer, replies[1].integer);
   return absl::OkStatus();
 }
@@ -49,12 +49,12 @@ absl::StatusOr<int64_t> RedisEngine::CutSessions(const std::vector<int64_t>& ids
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, control_.CallAll(commands, deadline));
   if (options_.own_kills != nullptr) *options_.own_kills += static_cast<int64_t>(ids.size());
   int64_t cut = 0;
-  for (const Reply& reply : replies) cut += reply.integer;  // one that left meanwhile counts nothing
+  for (const Reply& reply : replies) cut += reply.integer;  // 0 for a client that already left
   if (cut > 0 && options_.cut) options_.cut(cut, 0);
   return cut;
 }
 
-// Whoever came since this server stopped being the primary was led here by a Service that had not moved yet.
+// Disconnects clients that connected after the demotion: a Service that had not switched yet sent them here.
 absl::StatusOr<int64_t> RedisEngine::CutNewcomers(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Reply list, Ask({"CLIENT", "LIST"}, deadline));
   std::vector<int64_t> ids;
@@ -63,7 +63,7 @@ absl::StatusOr<int64_t> RedisEngine::CutNewcomers(MonoTime deadline) {
   return CutSessions(ids, deadline);
 }
 
-// Who tries to write at a replica came for the primary, whenever and however that happened.
+// Disconnects clients whose last command was a write: they took this replica for the primary.
 absl::Status RedisEngine::CutWriters(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Reply list, Ask({"CLIENT", "LIST"}, deadline));
   const std::vector<ClientSession> sessions = ParseClientList(list.text);
@@ -86,8 +86,8 @@ absl::Status RedisEngine::CutWriters(MonoTime deadline) {
   return CutSessions(ids, deadline).status();
 }
 
-// After each look at a server that does not lead. A client with an ordinary pool would keep its session here
-// for ever, and all its writes would be refused.
+// Runs after each probe of a replica. A client with an ordinary connection pool would otherwise stay
+// connected for ever, and all its writes would be refused.
 void RedisEngine::SendClientsAway(const Info& info, MonoTime deadline) {
   if (!options_.behind_services) return;
   const auto counted = info.errors.find("READONLY");

@@ -61,7 +61,7 @@ absl::Status Connection::Broken(const char* doing) {
 absl::Status Connection::Wait(bool to_write, MonoTime deadline) {
   for (;;) {
     if (canceller_ != nullptr && canceller_->cancelled()) {
-      Close();  // what was asked may still be answered: the session is of no use any more
+      Close();  // a pending reply may still arrive, so the connection cannot be reused
       return absl::CancelledError("redis: the operation was cancelled");
     }
     pollfd fds[2] = {{context_->fd, static_cast<short>(to_write ? POLLOUT : POLLIN), 0},
@@ -70,7 +70,7 @@ absl::Status Connection::Wait(bool to_write, MonoTime deadline) {
     if (n < 0 && errno != EINTR) return Broken("poll");
     if (n > 0 && fds[0].revents != 0) return absl::OkStatus();
     if (BootClock().Now() >= deadline) {
-      if (to_write) Close();  // nobody could go on in the middle of a command
+      if (to_write) Close();  // a half-sent command cannot be resumed
       return absl::DeadlineExceededError(absl::StrCat("redis at ", name_, ": no answer in time"));
     }
   }
@@ -91,7 +91,7 @@ absl::Status Connection::Open(redisContext* context, MonoTime deadline) {
   return absl::OkStatus();
 }
 
-// (hiredis would look a name up without a deadline.)
+// Resolves the name here, because hiredis would do it without a deadline.
 absl::Status Connection::OpenByName(const Endpoint& e, MonoTime deadline) {
   std::vector<net::Address> found;
   const net::IoStatus looked_up = net::Resolve(e.host, e.port, deadline, &found);
@@ -176,7 +176,7 @@ absl::StatusOr<std::vector<Reply>> Connection::CallAll(const std::vector<Command
                                                        MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Send(commands, deadline));
   absl::StatusOr<std::vector<Reply>> replies = Receive(deadline);
-  if (!replies.ok()) Close();  // a late answer would be taken for the next one's
+  if (!replies.ok()) Close();  // a late reply would be mistaken for the next command's
   return replies;
 }
 

@@ -1,11 +1,10 @@
-// One session with a Redis server over hiredis (0.14 and 1.x), never blocking past its deadline: connects,
-// sends and reads with poll(2). A server that is stopped (SIGSTOP), busy or gone costs a call its deadline
-// and no more. After any error of the session itself it is closed; Connect makes a new one.
+// A connection to a Redis server over hiredis (0.14 and 1.x). It connects, sends and reads with poll(2), so
+// no call blocks past its deadline, even if the server is stopped (SIGSTOP), busy or gone. A connection error
+// closes it; Connect reopens it.
 //
-// Thread rules: one thread at a time.
-// Errors: Cancelled, DeadlineExceeded (no answer in time: unknown whether it was done), Unavailable
-// (connection lost, or refused). An error that the server answered is FailedPrecondition (Unauthenticated for
-// a refused login) with the server's text; RedisCode(status) gives its first word.
+// Errors: Cancelled, DeadlineExceeded (the command may or may not have run), Unavailable (connection lost or
+// refused). An error reply becomes FailedPrecondition (Unauthenticated for a refused login) with the server's
+// text; RedisCode(status) returns its first word.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_CONNECTION_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_CONNECTION_H_
 
@@ -50,13 +49,13 @@ class Connection {
 
   // One command and its answer; an error that the server answered becomes a status.
   absl::StatusOr<Reply> Call(const Command& command, MonoTime deadline);
-  // All in one go; the answers in order, errors of the server among them as replies.
+  // Pipelines the commands and returns their replies in order, error replies included.
   absl::StatusOr<std::vector<Reply>> CallAll(const std::vector<Command>& commands, MonoTime deadline);
 
-  // The same in two steps. Answers that Receive() does not get in time can be received later.
+  // CallAll in two steps. Replies that Receive() does not get in time can be received later.
   absl::Status Send(const std::vector<Command>& commands, MonoTime deadline);
   absl::StatusOr<std::vector<Reply>> Receive(MonoTime deadline);
-  size_t owed() const { return context_ == nullptr ? 0 : owed_; }  // answers that are still to come
+  size_t owed() const { return context_ == nullptr ? 0 : owed_; }  // outstanding replies
 
  private:
   absl::Status Open(redisContext* context, MonoTime deadline);

@@ -1,6 +1,7 @@
-// Files with which the server does not start, while this member copies the primary in their place. Until the
-// copy is complete they may be the only data that are left: the member goes on telling of them, and a freeze
-// puts them back. They lie in the folder `damaged` of the data directory, beside a note of what was known of them.
+// Recovery from a corrupt AOF or RDB file: the files are moved aside while this member resynchronizes from
+// the primary. Until the resync is complete they may be the only data left, so the member keeps reporting
+// them and a freeze moves them back. They are kept in the folder `damaged` of the data directory, with their
+// DataState.
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -17,7 +18,7 @@ constexpr size_t kMaxNote = 64 * 1024;
 
 std::string NotePath(const Options& o) { return absl::StrCat(o.data_dir, "/", kDamagedFolder, "/held.json"); }
 
-// One that was killed, as by the kernel when memory is short, tells nothing of its files.
+// Whether the server failed by itself. A SIGKILL, such as the OOM killer's, says nothing about its files.
 bool EndedByItself(const shim::State& state) {
   const std::optional<shim::Exited>& exit = state.last_exit;
   if (!exit.has_value() || exit->starts != state.starts || exit->cause != shim::Cause::kUnasked) return false;
@@ -26,14 +27,14 @@ bool EndedByItself(const shim::State& state) {
 
 }  // namespace
 
-// What an agent before this one left.
+// Picks up the damaged files that a previous agent moved aside.
 absl::Status RedisEngine::FindDamaged() {
   const auto text = ReadFile(NotePath(options_), kMaxNote);
   const auto note = text.ok() ? DecodeDataState(*text) : absl::StatusOr<DataState>(text.status());
   if (!note.ok() || data_.cluster_id.empty()) return absl::OkStatus();
   if (data_.reinit) {
     damaged_ = *note;
-  } else if (data_.nonce == note->nonce) {  // it ended while it moved them
+  } else if (data_.nonce == note->nonce) {  // the agent died while moving the files
     return PutBack(kDamagedFolder);
   } else {  // the copy is complete
     RemoveFolder(kDamagedFolder);
@@ -41,15 +42,15 @@ absl::Status RedisEngine::FindDamaged() {
   return absl::OkStatus();
 }
 
-// A crash at any step leaves what FindDamaged() understands.
+// FindDamaged() can recover from a crash at any step.
 absl::Status RedisEngine::PutDamagedAside() {
-  // Nothing was ever acknowledged in these; or they are a copy that does not load either, and what it was to
-  // replace is there already.
+  // Nothing to keep: either no write was ever acknowledged in these files, or they are a fresh copy that does
+  // not load either and the original files are aside already.
   if (data_.reinit || data_.unopened) {
     RemoveData();
     return absl::OkStatus();
   }
-  RemoveFolder(kDamagedFolder);  // of an earlier time
+  RemoveFolder(kDamagedFolder);  // left from an earlier incident
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(absl::StrCat(options_.data_dir, "/", kDamagedFolder), 0700));
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(NotePath(options_), EncodeDataState(data_), {.mode = 0600}));
   if (const absl::Status moved = PutAside(kDamagedFolder); !moved.ok()) {
@@ -68,7 +69,7 @@ absl::Status RedisEngine::TakeDamagedBack(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   control_.Close();
   probe_.Close();
-  if (state.running()) MAINSTAY_RETURN_IF_ERROR(shim_.Kill(deadline));  // it has nothing that counts
+  if (state.running()) MAINSTAY_RETURN_IF_ERROR(shim_.Kill(deadline));  // it holds no data worth keeping
   if (data_.reinit) {
     RemoveData();
     MAINSTAY_RETURN_IF_ERROR(SaveDataState(*damaged_));
@@ -86,7 +87,7 @@ void RedisEngine::DropDamaged() {
   RescanFolders();
 }
 
-// An administrator gave this member's data up. The files stay until somebody deletes them.
+// An administrator gave up this member's data (reinit). The files stay until they are deleted by hand.
 void RedisEngine::ForgetDamaged() {
   if (!damaged_.has_value()) return;
   damaged_.reset();
@@ -94,7 +95,7 @@ void RedisEngine::ForgetDamaged() {
   RescanFolders();
 }
 
-// Files with which the server would not start are of no use beside a primary that has the data.
+// Moves visibly damaged files aside, but only once a primary with the data is reachable.
 absl::Status RedisEngine::ReplaceDamaged(const Target& target, MonoTime deadline) {
   const std::string problem = InspectFiles().choice.problem;
   const bool foreign = data_.cluster_id != target.cluster_id && !data_.unopened;
@@ -105,7 +106,8 @@ absl::Status RedisEngine::ReplaceDamaged(const Target& target, MonoTime deadline
   return PutDamagedAside();
 }
 
-// Only the server sees damage in the middle of a file, and ends. It is the files when it starts without them.
+// Damage in the middle of a file shows only when the server exits while loading it. The files are to blame if
+// the server starts without them.
 absl::Status RedisEngine::StartForCopy(const Target& target, MonoTime deadline) {
   const absl::Status started = EnsureStarted(deadline);
   if (!absl::IsInternal(started) || data_.cluster_id != target.cluster_id) return started;

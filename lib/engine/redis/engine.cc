@@ -88,7 +88,7 @@ bool RedisEngine::Alone() const {
                      [this](const election::Member& m) { return m.name == options_.member; });
 }
 
-// Servers know each other by address only.
+// Redis reports its replicas by address only.
 election::Name RedisEngine::NameOf(const std::string& host, int64_t port) {
   const std::lock_guard<std::mutex> guard(mutex_);
   for (const election::Member& m : peers_) {
@@ -116,7 +116,7 @@ Details RedisEngine::LastDetails() {
   return out;
 }
 
-// ---- memory ----
+// ---- the election's persistent state ----
 
 absl::StatusOr<election::PersistentState> RedisEngine::LoadPersistentState() {
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());

@@ -1,11 +1,12 @@
-// Redis 6.2 and later (and Valkey) as an engine: sessions over the unix socket, the process through
-// mainstay-shim, files beside the data directory (docs/REDIS.md tells the how and why of every operation).
+// The engine for Redis 6.2 and later and Valkey: failover, switchover, replication and health probes. It
+// talks to the server over the unix socket, controls the process through mainstay-shim and keeps its state in
+// files beside the data directory. docs/REDIS.md explains every operation.
 //
 //   absl::StatusOr<std::unique_ptr<RedisEngine>> engine = RedisEngine::Create(options);
 //
-// The server always starts closed (a replica of nobody that answers no client); only Promote and Reopen open
-// it, under an armed fence, and only for the process whose data the election judged. Replicas log in as the
-// user of the epoch that they follow, which exists in the primary of that epoch alone (names.h).
+// The server always starts closed: a replica without a primary that serves no client. Only Promote and Reopen
+// open it, under an armed fence, and only the process whose data the election compared. Replicas log in as
+// the user of the epoch that they follow, which exists only on the primary of that epoch (names.h).
 //
 // Thread rules: as engine.h: one thread, except Cancel, LastDetails, Members and Configure.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_ENGINE_H_
@@ -44,8 +45,8 @@ class RedisEngine : public Engine {
   static absl::StatusOr<std::unique_ptr<RedisEngine>> Create(Options options);
   ~RedisEngine() override;
 
-  // Takes effect at the next Reload, without what the server refuses (Details.problems). Any thread.
-  // InvalidArgument names what Mainstay itself refuses; nothing is taken then.
+  // Takes effect at the next Reload, except for settings that the server refuses (Details.problems). Any
+  // thread. InvalidArgument names the settings that Mainstay itself refuses; nothing changes then.
   absl::Status Configure(Settings settings);
 
   election::DbReport Probe(MonoTime deadline) override;
@@ -69,7 +70,7 @@ class RedisEngine : public Engine {
   void Cancel() override;
 
  private:
-  struct Target {  // whom to follow
+  struct Target {  // the primary to follow
     election::Name name;
     HostPort address;
     std::string address_text;
@@ -79,9 +80,9 @@ class RedisEngine : public Engine {
 
   explicit RedisEngine(Options options);
 
-  // engine.cc: the frame of an operation
+  // engine.cc: helpers for all operations
   void BeginOperation();
-  void Say(std::string activity);  // "" : nothing runs
+  void Say(std::string activity);  // shown in status; "": idle
   Settings ActiveSettings();
   std::string ServerCertificate();
   Details Describe(const Info& info, const Reply& written);
@@ -90,36 +91,36 @@ class RedisEngine : public Engine {
   election::Name NameOf(const std::string& host, int64_t port);
 
   // files.cc
-  absl::Status LoadDataState();  // once; what is damaged stays an error
+  absl::Status LoadDataState();  // reads the file once; a damaged file stays an error
   absl::Status SaveDataState(const DataState& held);
-  struct DiskContent {  // what lies in the data directory
+  struct DiskContent {  // the files in the data directory
     FileChoice choice;
     Reach reach;  // of the chosen file, at least
     AofFiles aof;
   };
   DiskContent InspectFiles();
   absl::Status CheckWriter();
-  // For a start. Without the clients' users they are told to the running server.
+  // Prepares a start. Unless `with_users`, the clients' users are created later, on the running server.
   absl::Status PrepareFiles(const DiskContent& saved, bool with_users);
   absl::Status WriteUsers(AclUsers users);
   void CleanUp();
   std::vector<std::string> DataFiles();  // names in the data directory
   void RemoveData();
-  // Into a folder in the data directory, and out of it again. Only while no server runs.
+  // Moves the data files into a subfolder of the data directory, and back. Only while no server runs.
   absl::Status PutAside(const std::string& folder);
   absl::Status PutBack(const std::string& folder);
   void RemoveFolder(const std::string& folder);
 
-  // damaged_files.cc: those with which the server does not start, while a copy takes their place
+  // damaged_files.cc: files that the server cannot load, kept until a resync has replaced them
   absl::Status FindDamaged();
   absl::Status PutDamagedAside();
   absl::Status TakeDamagedBack(MonoTime deadline);
   void DropDamaged();    // the copy is complete
-  void ForgetDamaged();  // they count no more, but stay
+  void ForgetDamaged();  // stops reporting them, but keeps the files
   absl::Status ReplaceDamaged(const Target& target, MonoTime deadline);
   absl::Status StartForCopy(const Target& target, MonoTime deadline);
 
-  // prior_data.cc: data that were here before the cluster
+  // prior_data.cc: data that existed before this member joined a cluster
   void SeePriorData(bool running);
   std::string PriorHistory() const;
   absl::Status PutPriorAside();
@@ -127,9 +128,9 @@ class RedisEngine : public Engine {
   void SeeOldFolders();
   void RescanFolders();
 
-  // server.cc: the own server
+  // server.cc: the local server
   absl::StatusOr<Endpoint> Own() const;
-  absl::Status Control(MonoTime deadline);  // control_ is connected
+  absl::Status Control(MonoTime deadline);  // connects control_ if necessary
   absl::StatusOr<std::vector<Reply>> AskAll(const std::vector<Command>& commands, MonoTime deadline);
   absl::StatusOr<Reply> Ask(const Command& command, MonoTime deadline);
   absl::StatusOr<Info> Facts(MonoTime deadline, const char* section = nullptr);
@@ -137,8 +138,8 @@ class RedisEngine : public Engine {
   absl::Status Start(MonoTime deadline);
   absl::Status StartOnce(bool with_users, MonoTime deadline);
   absl::Status EnsureStarted(MonoTime deadline);
-  absl::Status Detach(MonoTime deadline);                                      // a replica of nobody
-  absl::Status KeepReplicationUser(election::Epoch epoch, MonoTime deadline);  // 0: none at all
+  absl::Status Detach(MonoTime deadline);  // makes it a replica without a primary
+  absl::Status KeepReplicationUser(election::Epoch epoch, MonoTime deadline);  // 0: delete all of them
   absl::StatusOr<std::string> SyncRule(MonoTime deadline);
   absl::Status UpdateSyncRule(MonoTime deadline);
   absl::Status Disarm(MonoTime deadline);
@@ -190,30 +191,31 @@ class RedisEngine : public Engine {
   void KeepReachOfFiles(const Info& info);
   void KeepAof(const Info& info, MonoTime deadline);
   AofAge AgeOfFiles(const Info& info);
-  void NoteFiles(const Info& info, DataState* next);  // how far they reach now
+  void NoteFiles(const Info& info, DataState* next);  // records the AOF's current position
   void Identify(election::DbReport* report) const;
-  Verdict AssessSaved(const Info& info) const;  // with what was appended to the file since it was noted
+  // Includes what was appended to the AOF since its position was recorded.
+  Verdict AssessSaved(const Info& info) const;
   Verdict Assess(const Info& info) const;
 
-  // settings.cc: what the configuration asks for, without what the server refuses
+  // settings.cc: applies parameters and ACL users, except those that the server refuses
   struct Users {
     AclUsers wanted;
-    // By name: where the line is, and its rules as they are typed.
+    // By user name: the location of its line, and its rules as written.
     std::map<std::string, std::pair<std::string, AclRules>> typed;
     std::vector<std::string> problems;
   };
-  absl::Status TrySettings(MonoTime deadline);  // by the server's parser, before a start
+  absl::Status TrySettings(MonoTime deadline);  // validates them with the server's parser
   absl::Status ApplySettings(MonoTime deadline);
   Exposure ExposureOf(const Settings& settings, const ServerVersion& server) const;
   Users WantedUsers(const AclUsers& former, const ServerVersion& server) const;
-  AclUsers AcceptedUsers() const;  // with the rules that a server took last
+  AclUsers AcceptedUsers() const;  // with the rules that a server last accepted
   AclUsers ProvenUsers() const;
   absl::Status ApplyUsers(MonoTime deadline);
   absl::Status SetParameter(const std::string& name, const std::string& value, MonoTime deadline);
   absl::Status ReviewSettings(MonoTime deadline);
-  void KeepSettings(MonoTime deadline);       // the same, where it is due
-  std::vector<std::string> Refused() const;   // of the configuration, by the server
-  std::vector<std::string> Problems() const;  // those, and what does harm
+  void KeepSettings(MonoTime deadline);       // ReviewSettings, if it is due
+  std::vector<std::string> Refused() const;   // settings that the server refused
+  std::vector<std::string> Problems() const;  // Refused(), plus harmful settings
 
   // lifecycle.cc
   absl::StatusOr<Info> FactsWithoutScripts(MonoTime deadline);
@@ -224,57 +226,58 @@ class RedisEngine : public Engine {
   std::optional<FileLock> lock_;
   Canceller canceller_;
   shim::Client shim_;
-  Connection control_;                                           // actions
-  Connection probe_;                                             // the reserved one
-  std::map<std::string, std::unique_ptr<Connection>> replicas_;  // dialled for a handover, "host:port"
+  Connection control_;                                           // for operations
+  Connection probe_;                                             // reserved for probes
+  std::map<std::string, std::unique_ptr<Connection>> replicas_;  // for a handover, by "host:port"
 
   DataState data_;
   bool data_known_ = false;
-  std::optional<DataState> damaged_;  // what the files in kDamagedFolder are, while a copy is to replace them
-  uint64_t replicas_had_ = 0;         // the most that one acknowledged in this term
-  std::string frozen_run_;            // the process whose position the last Freeze told
+  std::optional<DataState> damaged_;  // state of the files in kDamagedFolder, while a resync replaces them
+  uint64_t replicas_had_ = 0;         // highest position that a replica acknowledged in this term
+  std::string frozen_run_;            // run_id of the process whose position the last Freeze returned
   FenceGuard standing_;
   ShimStatus shim_status_;
   SettingsGuard guard_;
   ServerVersion server_version_;  // of the program that is started next
   ServerVersion running_;         // of the server that answered last
-  bool reviewed_ = false;         // the running server has the configuration, but what it refuses
+  bool reviewed_ = false;         // the configuration was applied to the running server
   MonoTime next_review_;
-  bool answered_ = false;                                       // the process that was started last
-  std::optional<AclUsers> users_;                               // as last told to the server
-  std::optional<std::map<std::string, std::string>> in_force_;  // parameters, the same
-  bool silent_ = false;                                         // at the last probe
-  uint32_t accepted_starts_ = 0;                                // the last start of which a session was had
-  election::DbReport last_;                                     // of the last probe that was answered
-  uint64_t floor_seen_ = 0;                                     // a position, and when it was seen
-  std::optional<AofMark> aof_seen_;  // nothing: the append-only file did not have it
-  std::optional<LocatedMark> mark_;  // the last one in the append-only file of a server that is down,
-  int64_t mark_looked_for_ = -1;     // and the file's time then
-  int64_t changes_at_mark_ = -1;     // since the last save, as of the last mark that was written here
-  std::optional<std::pair<int64_t, Reach>> before_save_;  // time of the last save, what there was since
+  bool answered_ = false;          // the process that was started last has answered
+  std::optional<AclUsers> users_;  // as last sent to the server
+  std::optional<std::map<std::string, std::string>> in_force_;  // parameters, as last sent to the server
+  bool silent_ = false;                                         // the last probe got no answer
+  uint32_t accepted_starts_ = 0;     // the shim's start count when a probe was last answered
+  election::DbReport last_;          // of the last probe that was answered
+  uint64_t floor_seen_ = 0;          // candidate for the next DataState::floor
+  std::optional<AofMark> aof_seen_;  // the AOF's length at floor_seen_; nullopt: the AOF was not current
+  std::optional<LocatedMark> mark_;  // last position mark in the AOF of a stopped server
+  int64_t mark_looked_for_ = -1;     // the AOF's mtime when mark_ was searched
+  int64_t changes_at_mark_ = -1;     // rdb_changes_since_last_save after the last mark written here
+  // Time of the last save, and the position seen since.
+  std::optional<std::pair<int64_t, Reach>> before_save_;
   MonoTime floor_seen_at_;
   int64_t floor_seen_ms_ = 0;
   bool floor_keys_ = false;
   MonoTime keys_noted_at_;
-  LostWrites lost_writes_;    // of the last term here, until what it lost was told
-  bool handed_over_ = false;  // the last term here was closed in good order
+  LostWrites lost_writes_;    // of this member's last term, until its loss is reported
+  bool handed_over_ = false;  // this member's last term ended in a clean handover
   struct Closed {
     uint64_t at = 0;
     bool handed_over = false;
   };
-  std::optional<Closed> closed_;  // of that term, until it is noted
-  std::string counted_;           // the end of other data whose loss was told last
+  std::optional<Closed> closed_;  // the end of that term, until NoteClosed() saves it
+  std::string counted_;           // "replid:offset" of the last reported loss, to report it only once
   LossHistory losses_;
   FormerPrimary former_primary_;
   MonoTime next_old_look_;
-  int64_t refused_writes_ = 0;  // READONLY, as the server counted them at the last look
+  int64_t refused_writes_ = 0;  // the server's count of READONLY errors at the last probe
 
   mutable std::mutex mutex_;  // guards what follows
   std::vector<std::string> user_problems_;
-  std::string alone_;                     // why other machines' members cannot join, if there were any
+  std::string alone_;                     // why members on other machines could not join
   std::string exposed_;                   // WhyExposed()
-  std::string prior_data_;                // a sentence; "" : there are none
-  std::vector<std::string> old_folders_;  // the same of each folder with former data
+  std::string prior_data_;                // warning about pre-existing data; "": there are none
+  std::vector<std::string> old_folders_;  // a warning for each folder of old or damaged data
   std::vector<election::Member> peers_;
   Details details_;
   std::vector<std::string> pending_restart_;

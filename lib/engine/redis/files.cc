@@ -1,4 +1,5 @@
-// Files beside the data directory: what is held, configuration, users; and what is tidied in it.
+// The engine's files: loads and saves the data state, writes redis.conf and the ACL file before a start,
+// detects files of a newer version (downgrade), and cleans up the data directory.
 #include <dirent.h>
 #include <unistd.h>
 
@@ -17,7 +18,7 @@
 namespace mainstay::engine::redis {
 namespace {
 
-// Names of a directory's entries that fit; none when it cannot be read.
+// Names of the directory's entries that match `fits`; none if it cannot be read.
 template <typename Fits>
 std::vector<std::string> Entries(const std::string& dir, Fits fits) {
   std::vector<std::string> out;
@@ -63,15 +64,15 @@ absl::Status RedisEngine::SaveDataState(const DataState& data) {
   return absl::OkStatus();
 }
 
-// Redis loads nothing but the append-only file when appendonly is on, and nothing but dump.rdb when it is
-// off: right after it was switched on, or off, it would start with old data or none.
+// Chooses the file with the newest data. Redis loads only the AOF if appendonly is on and only dump.rdb if it
+// is off, so right after that setting changed it would start with old data or none.
 RedisEngine::DiskContent RedisEngine::InspectFiles() {
   const Settings settings = ActiveSettings();
   const std::string& dir = options_.data_dir;
   DiskContent out;
   out.aof = ReadAofFiles(dir, AofName(settings));
   const RdbFile rdb = ReadRdbFile(dir);
-  if (mark_looked_for_ != out.aof.changed_ns) {  // asked for at each probe of a server that is down
+  if (mark_looked_for_ != out.aof.changed_ns) {  // cached: each probe of a stopped server gets here
     mark_ = FindMark(out.aof.appended);
     mark_looked_for_ = out.aof.changed_ns;
   }
@@ -82,7 +83,7 @@ RedisEngine::DiskContent RedisEngine::InspectFiles() {
   return out;
 }
 
-// After a start that failed: has another version saved what was to be loaded?
+// After a failed start: fails if the file was saved by a version that this server cannot read.
 absl::Status RedisEngine::CheckWriter() {
   const DiskContent saved = InspectFiles();
   const SavedBy by =
@@ -97,7 +98,8 @@ absl::Status RedisEngine::CheckWriter() {
                    options_.member));
 }
 
-// Notes what is loaded, because a process that loaded an append-only file does not tell how far it reaches.
+// Records which file is loaded and its position, because a server that loaded an AOF reports no usable
+// offset.
 absl::Status RedisEngine::PrepareFiles(const DiskContent& saved, bool with_users) {
   const SavedFile file = saved.choice.file;
   if (!saved.choice.problem.empty()) {
@@ -107,10 +109,10 @@ absl::Status RedisEngine::PrepareFiles(const DiskContent& saved, bool with_users
                      "data, have this one copied again: mainstay reinit ",
                      options_.member));
   }
-  // A manifest that cannot be read ends the server whatever it is to load.
+  // An unreadable AOF manifest makes the server exit even if it is to load dump.rdb.
   if (file == SavedFile::kRdb && saved.aof.state == FileState::kDamaged)
     Remove(options_.data_dir + "/appendonlydir");
-  // (One that is not loaded keeps its time, by which a later start may have to choose.)
+  // An AOF that is not loaded keeps its mtime, which a later start may need to choose between the files.
   if (file != SavedFile::kRdb) MAINSTAY_RETURN_IF_ERROR(CutZeros(saved.aof));
   CleanUp();
   aof_seen_.reset();
@@ -122,7 +124,7 @@ absl::Status RedisEngine::PrepareFiles(const DiskContent& saved, bool with_users
     next.aof = MarkAof(options_.data_dir);
     next.copy_reach = {};
     next.copy = {};
-    // The server cuts off what is behind the last whole command: that was not counted.
+    // The server truncates the file after the last complete command, and the position excludes that tail.
     if (mark_.has_value()) next.aof.size = std::min(next.aof.size, mark_->end);
   }
   MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
@@ -146,7 +148,7 @@ absl::Status RedisEngine::WriteUsers(AclUsers users) {
   return AtomicWriteFile(AclPath(options_), FormatAcl(users), {.mode = 0600});
 }
 
-// What crashes in the middle of a save or a full resync leave: in a loop of crashes the disk would fill.
+// Removes temporary files left by a crash during a save or full resync; a crash loop would fill the disk.
 void RedisEngine::CleanUp() {
   const auto stale = Entries(options_.data_dir, [](absl::string_view name) {
     return (absl::StartsWith(name, "temp-") && absl::EndsWith(name, ".rdb")) ||
@@ -159,7 +161,7 @@ void RedisEngine::CleanUp() {
     Remove(absl::StrCat(aof, "/", name));
 }
 
-// Only files that Redis makes; the last one is Redis 6's.
+// Only files that Redis creates; the last one is the AOF of Redis 6.
 std::vector<std::string> RedisEngine::DataFiles() {
   return {"dump.rdb", "appendonlydir", AofName(ActiveSettings())};
 }
@@ -194,7 +196,7 @@ void RedisEngine::RemoveFolder(const std::string& folder) {
   if (access(path.c_str(), F_OK) == 0) Remove(path);
 }
 
-// For a new copy.
+// Deletes the data files before a full resync.
 void RedisEngine::RemoveData() {
   CleanUp();
   for (const std::string& name : DataFiles()) Remove(absl::StrCat(options_.data_dir, "/", name));

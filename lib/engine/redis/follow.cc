@@ -1,4 +1,4 @@
-// Following: becoming a replica of the primary of an epoch, and of nobody else.
+// Replication: makes the server a replica of one epoch's primary, and waits for the partial or full resync.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -14,7 +14,7 @@ namespace mainstay::engine::redis {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// The process' data are the election's from now on: as `change` and INFO tell.
+// Records that this process holds the cluster's data, with the state from `info` as modified by `change`.
 absl::Status RedisEngine::Commit(const Info& info, const std::function<void(DataState*)>& change) {
   DataState next = data_;
   if (info.server.has_value()) next.run_id = info.server->run_id;
@@ -29,14 +29,14 @@ absl::Status RedisEngine::Commit(const Info& info, const std::function<void(Data
   closed_.reset();
   if (next.nonce.empty()) next.nonce = RandomHex(8);
   if (change) change(&next);
-  // From here on these data are of the term that is followed, or led: what is loaded from before is not.
+  // From this position on the data belong to the current term; an older file that is loaded later does not.
   const int64_t term = next.following != 0 ? next.following : next.epoch;
   if (next.term != term) {
     next.term = term;
     next.term_from = next.floor;
   }
   if (info.replication.has_value()) AddHistory(&next, info.replication->replid);
-  // The floor alone moves all the time: KeepFloor sees to it.
+  // The floor moves all the time and is no reason to save here: KeepFloor saves it.
   DataState same = next;
   same.floor = data_.floor;
   same.floor_ms = data_.floor_ms;
@@ -55,7 +55,7 @@ absl::Status RedisEngine::Commit(const Info& info, const std::function<void(Data
   return absl::OkStatus();
 }
 
-// The server itself tells as whom it logged in; its link may be of an earlier agent's time.
+// Asks the server for its replication user, because a previous agent may have set up the link.
 bool RedisEngine::AttachedTo(const Target& target, const Info& info, MonoTime deadline) {
   const ReplicationFacts& r = *info.replication;
   if (r.role != Role::kReplica || r.primary_host != target.address.host ||
@@ -69,7 +69,7 @@ bool RedisEngine::AttachedTo(const Target& target, const Info& info, MonoTime de
 absl::Status RedisEngine::Attach(const Target& target, MonoTime deadline) {
   if (!reviewed_) MAINSTAY_RETURN_IF_ERROR(ApplyUsers(deadline));  // WhileLoading()'s rules end here
   MAINSTAY_ASSIGN_OR_RETURN(const std::string password, LoadPassword(options_.replication_password_file));
-  // The link of an earlier term ends before its user's name changes: a link is always that of its name.
+  // End the old link before changing masteruser, so that a link always belongs to the configured user.
   MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
   MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(0, deadline));
   // (Redis 6.2 takes one parameter at a time.)
@@ -84,8 +84,8 @@ absl::Status RedisEngine::Attach(const Target& target, MonoTime deadline) {
   return Ask({"REPLICAOF", target.address.host, absl::StrCat(target.address.port)}, deadline).status();
 }
 
-// The primary has it in its list before its copy begins: it gathers replicas for repl-diskless-sync-delay, or
-// another save runs there. Reconnecting would restart the wait.
+// Whether the primary lists this replica before its full resync has begun. The primary is then waiting for
+// repl-diskless-sync-delay or for another save; reconnecting would restart the wait.
 bool RedisEngine::WaitsAt(const Target& target, MonoTime deadline) {
   const std::optional<HostPort> self = ParseHostPort(options_.db_address);
   const absl::StatusOr<Info> theirs = AskMember(target.address, deadline);
@@ -95,8 +95,8 @@ bool RedisEngine::WaitsAt(const Target& target, MonoTime deadline) {
                      [&](const ReplicaFacts& r) { return r.ip == self->host && r.port == self->port; });
 }
 
-// A member that had data is on its way when its link is up;
-// one that has none is nothing before a full resync has ended.
+// Waits until the link is up and no resync or load is running. A member without data counts as empty until
+// then.
 absl::Status RedisEngine::AwaitSync(const Target& target, bool had_data, MonoTime deadline) {
   MonoTime patience = BootClock().Now() + seconds(5);
   for (;;) {
@@ -132,7 +132,8 @@ absl::Status RedisEngine::AwaitSync(const Target& target, bool had_data, MonoTim
   }
 }
 
-// The agent was restarted since this member led: what it saw of that is gone, but not that it was so.
+// If the agent restarted since this member was primary, its samples of that term are gone. Rebuilds one from
+// the data state, so that lost writes are still reported.
 void RedisEngine::NoteLastTerm() {
   if (!lost_writes_.empty() || handed_over_ || data_.handed_over || data_.following != 0 ||
       data_.epoch == 0 || data_.unopened || data_.replids.empty())
@@ -145,7 +146,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
                                  const std::string& cluster_id, MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
-  // An agent that was restarted did not see it lead.
+  // A restarted agent did not see that this member was primary.
   if (options_.known_address && data_.epoch != 0 && data_.following == 0 && !data_.unopened)
     former_primary_.Leads();
   if (leader.name == options_.member) return absl::InvalidArgumentError("a member cannot follow itself");
@@ -155,7 +156,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
                                                    "' as its database's address: want host:port"));
   if (cluster_id.empty()) return absl::UnavailableError("the record does not name its cluster yet");
   const Target target{leader.name, *address, leader.db_address, epoch, cluster_id};
-  if (damaged_.has_value() && damaged_->cluster_id != cluster_id)  // no copy of this one replaces them
+  if (damaged_.has_value() && damaged_->cluster_id != cluster_id)  // this cluster cannot replace them
     MAINSTAY_RETURN_IF_ERROR(TakeDamagedBack(deadline));
   MAINSTAY_RETURN_IF_ERROR(ClearForCopy(target, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
@@ -165,7 +166,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
   MAINSTAY_ASSIGN_OR_RETURN(Info info, Facts(deadline));
   if (info.replication->role == Role::kPrimary) {
     MAINSTAY_RETURN_IF_ERROR(Fence(deadline));
-    MAINSTAY_ASSIGN_OR_RETURN(info, Facts(deadline));  // what was written until then counts
+    MAINSTAY_ASSIGN_OR_RETURN(info, Facts(deadline));  // include the writes up to the fence
   }
   NoteLastTerm();
   const bool had_data = !AssessData(data_, info).empty && !data_.unopened;
@@ -176,7 +177,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
                      ". Move the directory and the files beside it away to copy from the primary"));
   DataState next = data_;
   if (!had_data) {
-    // What was here is nothing of this cluster: it counts as empty until the copy is there.
+    // The member has no data of this cluster: it counts as empty until the resync is complete.
     next = DataState{};
     next.reinit = next.cleared = true;
     next.cluster_id = cluster_id;
@@ -187,7 +188,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
   next.following = epoch;
   next.unopened = false;
   MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
-  // (A copy that is under way would start over.)
+  // Do not attach again: a running resync would start over.
   if (AttachedTo(target, info, deadline) &&
       (info.replication->link_up || info.replication->syncing || WaitsAt(target, deadline)))
     return AwaitSync(target, had_data, deadline);

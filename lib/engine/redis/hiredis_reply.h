@@ -1,4 +1,4 @@
-// From the client library's replies to ours.
+// Converts hiredis replies to our Reply type.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_HIREDIS_REPLY_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_HIREDIS_REPLY_H_
 
@@ -8,7 +8,7 @@ struct redisReply;
 
 namespace mainstay::engine::redis {
 
-// hiredis 0.14 reads nothing nested deeper than 7, so neither is the result. Null becomes nil.
+// hiredis 0.14 limits nesting to 7 levels, which bounds the result too. A null pointer becomes nil.
 Reply FromHiredis(const ::redisReply* reply);
 
 }  // namespace mainstay::engine::redis

@@ -1,4 +1,5 @@
-// Other members' servers, over TCP: is the leader the one that was named, and have the replicas everything?
+// Queries to other members' Redis servers: verifies the primary before following it, counts the writes lost
+// in a failover, and waits for the replicas to catch up in a switchover.
 #include <algorithm>
 #include <utility>
 
@@ -14,8 +15,9 @@ namespace mainstay::engine::redis {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// Its user of this epoch is there as soon as it is about to be opened. A replica that was sent before would
-// try again only after a second; and one that is sent to another server might be wiped by it.
+// Waits until the target accepts the replication user of this epoch, which it gets when it is promoted. A
+// replica that connects too early retries only after a second; one that connects to the wrong server could be
+// wiped.
 absl::Status RedisEngine::AwaitLeader(const Target& target, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string password, LoadPassword(options_.replication_password_file));
   const Endpoint at{"", target.address.host, target.address.port,
@@ -52,15 +54,16 @@ absl::StatusOr<Info> RedisEngine::AskMember(const HostPort& address, MonoTime de
 }
 
 namespace {
-// A primary that loaded its dump.rdb goes on with the offset in it, but forgets of which history that was as soon
-// as a replica comes: its backlog begins there.
+// Whether the primary started from a dump.rdb that reaches at least `offset`. Such a primary continues at the
+// file's offset, where its backlog begins, but forgets the file's replication id once a replica connects.
 bool BeganWith(const ReplicationFacts& leader, int64_t offset) {
   return leader.replid2.empty() && leader.backlog_active && offset < leader.backlog_first;
 }
 }  // namespace
 
-// What was written here after the new primary's history left ours is thrown away by the resync. Redis does
-// not tell; both offsets do. Once for the same end, however often a resync is tried again.
+// Reports the writes that the resync will discard: those after the point where the new primary's history
+// forked from ours. Redis does not report them, but the offsets show them. Retries of a resync report a loss
+// only once.
 void RedisEngine::CountLost(const Target& target, const Info& own, bool had_data, MonoTime deadline) {
   if (!own.replication.has_value() || (lost_writes_.empty() && (!had_data || own.keys.value_or(0) == 0)))
     return;
@@ -77,7 +80,7 @@ void RedisEngine::CountLost(const Target& target, const Info& own, bool had_data
     } else if (data_.closed_at != 0 && data_.run_id == lost_writes_.run_id()) {
       end = LostWrites::Moment{data_.floor_ms, static_cast<int64_t>(data_.closed_at) - 1, -1};
     }
-    // It has another id since its first replica came, which no probe may have seen.
+    // The replication id changes when the first replica connects, and no probe may have seen that.
     if (same && mine.replid != lost_writes_.replid()) {
       lost_writes_.Saw(lost_writes_.epoch(), mine.replid, lost_writes_.run_id(), *end);
       lost_writes_.Ended(end->unix_ms);
@@ -89,8 +92,8 @@ void RedisEngine::CountLost(const Target& target, const Info& own, bool had_data
     return;
   }
   if (mine.replid == leader.replid || BeganWith(leader, mine.offset)) return;
-  // An append-only file does not tell of which history it is: every member would report a loss after a stop of
-  // all. What a replica had it had from a primary, which tells itself what it had more.
+  // An AOF has no replication id, so every member would report a loss after a full shutdown. Skipping loses
+  // nothing: a replica's data came from a primary, which reports its own loss.
   if (std::find(data_.replids.begin(), data_.replids.end(), mine.replid) == data_.replids.end()) return;
   if (mine.replid == leader.replid2 && mine.offset < leader.second_offset) return;
   const std::string end = absl::StrCat(mine.replid, ":", mine.offset);
@@ -105,7 +108,7 @@ void RedisEngine::CountLost(const Target& target, const Info& own, bool had_data
 void RedisEngine::ReportLoss(Loss loss, const Target& target, const Info& own, const Info& theirs) {
   loss.found_ms = UnixMillis();
   loss.leader = target.name;
-  if (!loss.at_least) loss.keys_here = own.keys;  // (another process has what was saved)
+  if (!loss.at_least) loss.keys_here = own.keys;  // a restarted process has only the saved keys
   loss.keys_there = theirs.keys;
   Log(LogLevel::kWarn, "redis",
       loss.bytes.has_value() ? "discarding writes that the new primary does not have"
@@ -114,13 +117,13 @@ void RedisEngine::ReportLoss(Loss loss, const Target& target, const Info& own, c
   losses_.Add(std::move(loss));
 }
 
-// Sessions with the replicas that are online, so that a handover need not wait for them to be made.
+// Connects to the online replicas in advance, so that the handover does not wait for connections.
 void RedisEngine::DialReplicas(const ReplicationFacts& facts, MonoTime deadline) {
   replicas_.clear();
   const auto password = LoadPassword(options_.replication_password_file);
   if (!password.ok()) return;
   for (const ReplicaFacts& replica : facts.replicas) {
-    // One that has been silent is not waited for.
+    // Do not wait for a replica that has stopped acknowledging.
     if (!replica.online() || replica.lag > 2 || replica.port <= 0 || replica.port > 65535) continue;
     auto session = std::make_unique<Connection>(&canceller_);
     const MonoTime until = std::min(deadline, BootClock().Now() + milliseconds(300));
@@ -131,8 +134,8 @@ void RedisEngine::DialReplicas(const ReplicationFacts& facts, MonoTime deadline)
   }
 }
 
-// Until every replica that streams has `offset`. Asked directly: what they acknowledge by themselves comes
-// once a second. One that cannot be asked counts by that.
+// Waits until every streaming replica has reached `offset`. Replicas are queried directly, because they
+// acknowledge only once a second; the acknowledged offset is the fallback for one that cannot be queried.
 absl::Status RedisEngine::AwaitReplicas(uint64_t offset, MonoTime deadline) {
   for (;;) {
     bool all = true;

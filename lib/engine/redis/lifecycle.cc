@@ -17,8 +17,8 @@ using std::chrono::seconds;
 
 namespace {
 
-constexpr Duration kPause = seconds(3);                 // writes wait at most so long in a handover
-constexpr Duration kReplicasWait = milliseconds(1500);  // for the replicas to have everything
+constexpr Duration kPause = seconds(3);                 // longest pause of writes in a handover
+constexpr Duration kReplicasWait = milliseconds(1500);  // for the replicas to catch up
 
 }  // namespace
 
@@ -26,7 +26,7 @@ constexpr Duration kReplicasWait = milliseconds(1500);  // for the replicas to h
 
 absl::Status RedisEngine::Checkpoint(MonoTime deadline) {
   BeginOperation();
-  // Nothing need be written for a handover; but who receives it is asked for its position in it.
+  // Redis needs no checkpoint. Use the time to connect to the replicas, whose offsets the handover reads.
   const absl::StatusOr<Info> info = Facts(deadline, "replication");
   if (RedisCode(info.status()) == "BUSY")
     return absl::FailedPreconditionError(
@@ -37,8 +37,8 @@ absl::Status RedisEngine::Checkpoint(MonoTime deadline) {
   return absl::OkStatus();
 }
 
-// Writes wait, the replicas get all that was written, then this server gives up: from there on it answers
-// READONLY, its end is known, and it goes on as a replica of nobody. Never two that write, at no step.
+// Pauses writes, waits for the replicas to catch up, then demotes this server to a replica without a primary.
+// From then on it answers READONLY and its final position is known. At no step do two servers accept writes.
 absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Control(deadline));
   const std::string pause = absl::StrCat(std::chrono::duration_cast<milliseconds>(kPause).count());
@@ -59,9 +59,9 @@ absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
   const uint64_t last = ToPosition(info.replication->offset);
   handed_over_ = all.ok();
   if (handed_over_) lost_writes_.Clear();
-  // (Replicas that end at the same time cannot be asked, but have told.)
+  // Replicas that shut down at the same time cannot be queried, but their last acknowledgement counts.
   closed_ = Closed{last, handed_over_ && (!replicas_.empty() || replicas_had_ >= last)};
-  // Everything that follows is no longer between the old primary's last write and the new one's first.
+  // The server accepts no more writes; the rest is cleanup.
   MAINSTAY_RETURN_IF_ERROR(Disarm(deadline));
   const absl::Status tidied = Fence(deadline);
   if (!tidied.ok())
@@ -70,8 +70,8 @@ absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
   return LogEnd{last, 0, true};
 }
 
-// A script that runs would end with the process, and all that was written with it. One that has written
-// nothing yet can be ended alone.
+// Returns INFO, after trying SCRIPT KILL on a running script. Otherwise the process would have to be killed,
+// and its data lost. SCRIPT KILL works only on a script that has not written yet.
 absl::StatusOr<Info> RedisEngine::FactsWithoutScripts(MonoTime deadline) {
   absl::StatusOr<Info> info = Facts(deadline);
   while (RedisCode(info.status()) == "BUSY") {
@@ -82,7 +82,7 @@ absl::StatusOr<Info> RedisEngine::FactsWithoutScripts(MonoTime deadline) {
   return info;
 }
 
-// Later than the handover: the disk's time would be time without a primary.
+// Saves the end of the term after the handover, because a disk write during it would prolong the outage.
 void RedisEngine::NoteClosed() {
   if (!closed_.has_value()) return;
   DataState next = data_;
@@ -107,7 +107,7 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
     if (end.ok() || absl::IsCancelled(end.status())) return end;
     Log(LogLevel::kWarn, "redis", "no clean handover: ending the process", {{"error", end.status()}});
   }
-  // Where it is fenced by an administrator, the process itself shall be gone.
+  // Stop the process too: `mainstay fence` requires that it is gone.
   if (info.ok() && info->replication.has_value()) {
     DataState next = data_;
     next.floor = std::max(next.floor, AssessSaved(*info).position);
@@ -126,8 +126,8 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
 absl::Status RedisEngine::Kill(MonoTime deadline) {
   BeginOperation();
   control_.Close();
-  // The server is asked first, whether the shim answers or not: a shim that stands still kills nothing, and
-  // who waits for it lets the server write on.
+  // Demote the server before calling the shim: a hung shim kills nothing, and the server would keep accepting
+  // writes while we wait for it.
   absl::Status fenced = LoadDataState();
   if (fenced.ok()) fenced = Fence(std::min(deadline, BootClock().Now() + milliseconds(300)));
   if (fenced.ok()) return fenced;
@@ -170,7 +170,7 @@ absl::Status RedisEngine::Reinit(MonoTime deadline) {
     if (info.replication.has_value() && info.replication->role == Role::kPrimary)
       return absl::FailedPreconditionError("this member is the primary: switch over first, then reinit it");
   }
-  if (data_.prior) {  // whatever cluster begins, it is not to begin with these data
+  if (data_.prior) {  // no new cluster may be bootstrapped from these data
     if (state.running()) MAINSTAY_RETURN_IF_ERROR(StopProcess(deadline));
     MAINSTAY_RETURN_IF_ERROR(PutPriorAside());
     return SaveDataState(DataState{});

@@ -18,11 +18,11 @@ namespace {
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-// A session without an answer for this long is given up: the server may have lost it.
+// A connection without a reply for this long is closed: the server may have lost it.
 constexpr Duration kGiveUpAfter = seconds(30);
-// Prometheus forgets a series without samples after as long.
+// Prometheus also treats a series as stale after this long.
 constexpr Duration kForgetAfter = minutes(5);
-// The server counts through all buckets of all commands: as much work as for the rest of a scrape.
+// LATENCY HISTOGRAM walks all buckets of all commands, which costs as much as the rest of a scrape.
 constexpr Duration kHistogramsEvery = minutes(1);
 
 double ToSeconds(Duration d) { return std::chrono::duration<double>(d).count(); }
@@ -70,7 +70,7 @@ std::vector<MetricsSession::Words> RedisMetrics::Commands(MonoTime now) {
   out.insert(out.end(), {{"SLOWLOG", "LEN"}, {"SLOWLOG", "GET", "1"}});
   asked_.insert(asked_.end(), {kSlowlog, kSlowlog});
   if (now - config_asked_at_ >= settings_.slow_interval) {
-    for (const char* name : kConfigNames) {  // one each: several at a time are new in 7.0
+    for (const char* name : kConfigNames) {  // one by one: CONFIG GET takes several only since 7.0
       out.push_back({"CONFIG", "GET", name});
       asked_.push_back(kConfig);
     }
@@ -100,7 +100,7 @@ void RedisMetrics::TakeConfig(const std::vector<Reply>& replies, size_t from) {
   if (from >= replies.size()) return;
   if (databases > 0) databases_ = databases;
   Keep(kConfig, ok, &out);
-  config_asked_at_ = asked_at_;  // also when it was refused: asked again at its pace, not with each scrape
+  config_asked_at_ = asked_at_;  // even if refused: retry after slow_interval, not at each scrape
 }
 
 absl::Status RedisMetrics::Answered(const std::vector<Reply>& replies) {
@@ -136,7 +136,7 @@ absl::Status RedisMetrics::Answered(const std::vector<Reply>& replies) {
   if (const size_t at = first(kHistograms); at < replies.size()) {
     Families histograms;
     AddHistograms(replies[at], summary, &histograms);
-    // Redis 6.2 has none: nothing is refused then.
+    // Redis 6.2 has no histograms, which is not a failure.
     const bool unknown = absl::StrContains(replies[at].text, "nknown subcommand");
     Keep(kHistograms, !replies[at].is_error() || unknown, &histograms);
     histograms_asked_at_ = asked_at_;
@@ -157,20 +157,20 @@ absl::StatusOr<std::vector<Reply>> RedisMetrics::RoundTrip(MonoTime now, MonoTim
 absl::Status RedisMetrics::Ask(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   if (session_.busy() && now - session_.busy_since() >= kGiveUpAfter) session_.Close();
-  // What an earlier scrape left: its answers are old by now, and are only taken out of the way.
+  // Drain and discard the stale replies to an earlier scrape.
   if (session_.ready() && session_.busy()) {
     const absl::Status status = session_.Take(deadline).status();
     if (!status.ok() && !absl::IsUnavailable(status)) return status;
   }
   const bool kept = session_.ready();
   absl::StatusOr<std::vector<Reply>> replies = RoundTrip(now, deadline);
-  // The server was restarted, or cut the session, since the last scrape: that is no trouble of this one.
+  // The server restarted or closed the connection since the last scrape: reconnect instead of failing.
   if (kept && absl::IsUnavailable(replies.status())) replies = RoundTrip(now, deadline);
   MAINSTAY_RETURN_IF_ERROR(replies.status());
   return Answered(*replies);
 }
 
-// Values of a server that is long gone tell nothing any more.
+// Drops the cached values once the server has been down for kForgetAfter.
 void RedisMetrics::Forget(MonoTime now) {
   if (now - up_at_ < kForgetAfter) return;
   for (PartState& part : parts_) part = PartState();

@@ -1,19 +1,20 @@
-// Redis' metrics: what INFO, LATENCY, SLOWLOG and a few parameters tell, over a session of its own with the
-// agent's least-rights user. The session that probes and acts is never used.
+// Prometheus metrics of Redis, compatible with redis_exporter: collects INFO, LATENCY, SLOWLOG and a few
+// parameters. It uses its own connection as the agent's least-privilege user, never the engine's connections.
 //
 //   auto collector = std::make_shared<RedisMetrics>(login);
 //   collector->Configure(settings);
 //   metrics::Scraper scraper(collector, {});
 //
-// What makes a scrape cheap: one round trip; the session is kept; parameters are asked for
-// again only when the server was restarted, INFO shows that they changed, or after
-// slow_interval (CONFIG GET * would cost the server more than INFO ALL); histograms once a
-// minute, or in slow_interval if that is shorter (LATENCY HISTOGRAM costs the server as much
-// as INFO ALL). What keeps it from hanging: every wait ends by the deadline; an answer that
-// comes later is taken by the next scrape, the last values are shown meanwhile with their age.
+// A scrape is cheap: it takes one round trip on a persistent connection. Parameters are read again only after
+// a restart, when INFO shows a change, or after slow_interval (CONFIG GET * would cost the server more than
+// INFO ALL). Histograms are read once a minute, or every slow_interval if that is shorter (LATENCY HISTOGRAM
+// costs as much as INFO ALL).
 //
-// Commands that the user needs: INFO, LATENCY, SLOWLOG, CONFIG|GET, CLIENT|SETNAME. What is refused is left
-// out and told by redis_scrape_collector_success.
+// A scrape never hangs: every wait ends at the deadline. The next scrape drains a late reply; meanwhile the
+// last values are shown with their age.
+//
+// The user needs INFO, LATENCY, SLOWLOG, CONFIG|GET and CLIENT|SETNAME. Metrics of a refused command are left
+// out, which redis_scrape_collector_success shows.
 //
 // Thread rules: Collect and Rest on one thread; Configure from any.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_METRICS_H_
@@ -32,11 +33,11 @@
 
 namespace mainstay::engine::redis {
 
-// Can be changed while it runs.
+// Settings that can change at run time.
 struct RedisMetricsSettings {
   Duration slow_interval = std::chrono::minutes(2);
   bool histograms = true;  // LATENCY HISTOGRAM: redis_commands_latencies_usec
-  size_t commands = 200;   // shown of each family that has a sample for each command
+  size_t commands = 200;   // most commands shown in a per-command family
 };
 
 class RedisMetrics : public metrics::Collector {
@@ -50,7 +51,7 @@ class RedisMetrics : public metrics::Collector {
   const char* prefix() const override { return "redis"; }
 
  private:
-  // What is asked for together and fares by itself.
+  // A group of commands that succeeds or fails on its own.
   enum Part : uint8_t { kInfo, kLatency, kHistograms, kSlowlog, kConfig, kParts };
   struct PartState {
     metrics::FamiliesPtr families;
@@ -74,7 +75,7 @@ class RedisMetrics : public metrics::Collector {
 
   RedisMetricsSettings settings_;
   MetricsSession session_;
-  std::vector<Part> asked_;  // one for each answer that is under way
+  std::vector<Part> asked_;  // one for each outstanding reply
   PartState parts_[kParts];
   std::map<std::string, uint64_t> dropped_;
   std::string config_run_id_;   // of INFO when the parameters were last compared

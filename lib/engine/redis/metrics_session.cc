@@ -34,7 +34,7 @@ absl::Status MetricsSession::Connect() {
     commands.push_back(login_.user.empty() ? Words{"AUTH", password} : Words{"AUTH", login_.user, password});
   }
   commands.push_back({"CLIENT", "SETNAME", "mainstay_metrics"});
-  // A unix socket connects at once, or says at once that its queue is full.
+  // Connecting to a unix socket never blocks: it succeeds, or fails at once if the backlog is full.
   context_ = redisConnectUnixNonBlock(login_.socket.c_str());
   if (context_ == nullptr || context_->err != 0) return Broken("connecting to");
   return Send(commands);
@@ -44,7 +44,7 @@ absl::Status MetricsSession::Ready(MonoTime deadline) {
   if (ready_) return absl::OkStatus();
   if (context_ == nullptr) MAINSTAY_RETURN_IF_ERROR(Connect());
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, Take(deadline));
-  // The name is a courtesy; the login is not.
+  // A failed CLIENT SETNAME is ignored; a failed AUTH is not.
   if (login_.password != nullptr && replies.front().is_error()) {
     const std::string why = Cut(replies.front().text, 200);
     Close();
@@ -73,7 +73,7 @@ absl::Status MetricsSession::Send(const std::vector<Words>& commands) {
   return absl::OkStatus();
 }
 
-// Until something was written or read.
+// Writes pending output, then waits once for the socket and reads what has arrived.
 absl::Status MetricsSession::Wait(MonoTime deadline) {
   int all_written = 0;
   if (redisBufferWrite(context_, &all_written) != REDIS_OK) return Broken("writing to");

@@ -1,17 +1,16 @@
-// A session for collecting: commands go out in one write, their answers are waited for until a deadline, and
-// what is not answered by then is waited for again later instead of being asked once more: a server that
-// hangs has one request of ours in its queue, however many scrapes come.
+// The metrics collector's connection to Redis. Commands are pipelined and their replies awaited until a
+// deadline. After a timeout the same replies are awaited again instead of resending, so a hung server has
+// only one of our requests queued, however many scrapes arrive.
 //
 //   MetricsSession session(login);
 //   MAINSTAY_RETURN_IF_ERROR(session.Ready(deadline));
 //   MAINSTAY_RETURN_IF_ERROR(session.Send({{"INFO", "ALL"}, {"SLOWLOG", "LEN"}}));
 //   auto replies = session.Take(deadline);  // DeadlineExceeded: still under way, call Take again
 //
-// The program ignores SIGPIPE (agent/main.cc does): hiredis 0.14 writes without MSG_NOSIGNAL.
+// The program must ignore SIGPIPE (agent/main.cc does): hiredis 0.14 writes without MSG_NOSIGNAL.
 //
-// Thread rules: one thread. Errors: DeadlineExceeded (nothing is lost); Unavailable (the session is closed);
-// PermissionDenied (the login was refused, the session is closed). What the server answers to a command, also
-// an error, is a Reply.
+// Errors: DeadlineExceeded (nothing is lost); Unavailable (the connection is closed); PermissionDenied (the
+// login was refused, the connection is closed). An error that the server answers to a command is a Reply.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_METRICS_SESSION_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_METRICS_SESSION_H_
 
@@ -32,8 +31,8 @@ namespace mainstay::engine::redis {
 
 struct MetricsLogin {
   std::string socket;                                     // unix socket of the server
-  std::string user;                                       // "" : none is named
-  std::function<absl::StatusOr<std::string>()> password;  // asked for each session; null: no login
+  std::string user;                                       // "": AUTH without a user name
+  std::function<absl::StatusOr<std::string>()> password;  // called for each connection; null: no login
 };
 
 class MetricsSession {
@@ -45,7 +44,7 @@ class MetricsSession {
   MetricsSession(const MetricsSession&) = delete;
   MetricsSession& operator=(const MetricsSession&) = delete;
 
-  // Connected and logged in. DeadlineExceeded: not yet, may be called again.
+  // Connects and logs in. After DeadlineExceeded it may be called again.
   absl::Status Ready(MonoTime deadline);
   absl::Status Send(const std::vector<Words>& commands);  // not while busy()
   absl::StatusOr<std::vector<Reply>> Take(MonoTime deadline);
@@ -64,7 +63,7 @@ class MetricsSession {
   const MetricsLogin login_;
   ::redisContext* context_ = nullptr;
   bool ready_ = false;
-  size_t expected_ = 0;  // answers that are under way
+  size_t expected_ = 0;  // outstanding replies
   std::vector<Reply> replies_;
   MonoTime since_;
   Duration connect_took_{};

@@ -39,7 +39,7 @@ absl::StatusOr<std::string> EnsurePassword(const std::string& path) {
   if (!absl::IsNotFound(have.status())) return have;
   const std::string mine = absl::StrCat(path, ".", RandomHex(4), ".new");
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(mine, RandomHex(24) + "\n", {.mode = 0600}));
-  // link(2) does not replace: of two makers at the same moment one wins.
+  // link(2) never replaces a file, so only one of two racing callers wins.
   const int rc = link(mine.c_str(), path.c_str());
   const int error = errno;
   unlink(mine.c_str());

@@ -1,5 +1,6 @@
-// The two passwords that Mainstay makes: the agent's own, of this member alone, and the one that the members
-// share for replication. Files hold the password and nothing else, mode 0600; nothing else ever shows them.
+// Reads and generates Mainstay's two Redis passwords: the agent's, which is local to this member, and the
+// replication password that all members share. Each file holds only the password and has mode 0600; no
+// message shows a password.
 //
 // Errors: NotFound, FailedPrecondition (mode, empty) with the remedy.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_PASSWORDS_H_
@@ -11,9 +12,9 @@
 
 namespace mainstay::engine::redis {
 
-// Follows symbolic links (volumes of Secrets have them); the first line without blanks around it.
+// Returns the first line, trimmed. Follows symbolic links, which Secret volumes use.
 absl::StatusOr<std::string> LoadPassword(const std::string& path);
-// The same, making the file first when it is missing; of two makers at the same moment one wins.
+// Like LoadPassword, but creates a missing file first. If two callers race, both get the winner's password.
 absl::StatusOr<std::string> EnsurePassword(const std::string& path);
 
 }  // namespace mainstay::engine::redis

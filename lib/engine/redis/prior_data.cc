@@ -1,6 +1,6 @@
-// Data that were here before this member was ever in a cluster: of a server without Mainstay, or a backup that
-// was put in place. A cluster begins with them where only one member has some; nothing overwrites them, a
-// member that copies another one first puts them aside.
+// Pre-existing data: files from a server that ran without Mainstay (migration), or from a restored backup. A
+// new cluster is bootstrapped from them if only one member has any. They are never overwritten: a member
+// moves them aside before its first resync.
 #include <algorithm>
 #include <filesystem>
 
@@ -19,7 +19,7 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr char kOld[] = "old-";  // and the time in seconds: a folder in the data directory
+constexpr char kOld[] = "old-";  // prefix of a folder in the data directory; Unix time follows
 constexpr char kDelete[] = "delete it when it is no longer needed";
 
 bool IsOld(absl::string_view name) {
@@ -30,7 +30,7 @@ bool IsOld(absl::string_view name) {
 
 }  // namespace
 
-// At each probe of a member that was in no cluster yet: people may put files there, or take them away.
+// Runs at each probe until the member joins a cluster, because an operator may add or remove files.
 void RedisEngine::SeePriorData(bool running) {
   const bool never = data_.cluster_id.empty() && !data_.reinit;
   if (!never && !data_.prior) {
@@ -50,7 +50,7 @@ void RedisEngine::SeePriorData(bool running) {
     if (never) next.nonce = RandomHex(8);
     next.replids.clear();
     next.terms.clear();
-    // An append-only file does not tell of which history it is.
+    // An AOF has no replication id.
     const bool tells = aof.state == FileState::kMissing && !rdb.replid.empty();
     if (tells) AddHistory(&next, rdb.replid);
     told = absl::StrCat(options_.data_dir, " has pre-existing data, last written at ",
@@ -61,7 +61,7 @@ void RedisEngine::SeePriorData(bool running) {
   prior_data_ = std::move(told);
 }
 
-// The history by which members compare such data; one of its own where nothing tells.
+// The id by which members compare pre-existing data: their replication id, or else this copy's nonce.
 std::string RedisEngine::PriorHistory() const {
   if (!data_.prior) return "";
   return data_.replids.empty() ? data_.nonce : data_.replids.back();
@@ -76,8 +76,8 @@ absl::Status RedisEngine::PutPriorAside() {
   return absl::OkStatus();
 }
 
-// A member's first copy of another one. What an agent of 0.1.0 had only begun to copy may still lie beside what
-// was here before.
+// Moves pre-existing data aside before the member's first resync. They may also still be here if an agent of
+// 0.1.0 had begun that resync.
 absl::Status RedisEngine::ClearForCopy(const Target& target, MonoTime deadline) {
   const bool copying = data_.reinit && data_.nonce.empty() && !data_.cleared;
   if (!data_.prior && !copying) return absl::OkStatus();

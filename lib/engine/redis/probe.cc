@@ -1,11 +1,13 @@
-// The health probe of Redis: its role, its position, and whether it accepts a write. One round over the
-// reserved session: INFO, whom it logs in as, and the deletion of a key that never exists: that passes every
-// check that a client's write passes (READONLY, MISCONF, NOREPLICAS, a busy script) and changes nothing.
+// The health probe of Redis: its role, its position, and whether it accepts writes. One round trip on the
+// reserved connection sends INFO, reads the replication user and deletes a key that never exists. That DEL
+// passes every check that a client's write does (READONLY, MISCONF, NOREPLICAS, a busy script) and changes
+// nothing.
 //
-// Verdicts of one probe (how long a bad one must last is decided elsewhere): kOk, a write was taken;
-// kSaturated, the server answers but refuses writes for now (a script runs, the disk is full, too few
-// replicas): its data are the best there are, and another member would most likely be no better off; kHung,
-// it runs and does not answer.
+// Verdicts of one probe (lib/health decides how long a bad one must last):
+// - kOk: the server answered and, if it is the primary, accepted the write.
+// - kSaturated: it answers but refuses writes for now (a running script, a full disk, too few replicas).
+//   No failover: it has the newest data, and another member would most likely fare no better.
+// - kHung: it runs but does not answer.
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
@@ -42,7 +44,7 @@ void RedisEngine::Identify(DbReport* report) const {
   report->system_id = data.cluster_id;
 }
 
-// Without a process there are no data in memory: what is in files may be older than what was acknowledged.
+// The in-memory data died with the process, and the files may lack acknowledged writes.
 void RedisEngine::ProbeStopped(const shim::State& state, DbReport* report) {
   report->state = DbState::kStopped;
   if (state.last_exit.has_value() && state.last_exit->starts == state.starts &&
@@ -67,8 +69,8 @@ Verdict RedisEngine::AssessSaved(const Info& info) const {
 Verdict RedisEngine::Assess(const Info& info) const {
   Verdict v = AssessSaved(info);
   if (info.server.has_value() && !frozen_run_.empty() && info.server->run_id == frozen_run_)
-    v.rolled_back = false;  // judged as it is
-  // How far the files reach that a copy was to replace only a freeze can tell.
+    v.rolled_back = false;  // the election compared this process's data as they are
+  // Only a freeze can determine the position of damaged files that were moved aside.
   if (v.empty && damaged_.has_value())
     v = Verdict{.empty = false, .rolled_back = true, .term = 1, .position = 1};
   return v;
@@ -80,14 +82,14 @@ void RedisEngine::ReportNoAnswer(const absl::Status& status, const shim::State& 
   report->verdict =
       accepted && !absl::IsCancelled(status) ? election::Verdict::kHung : election::Verdict::kUnknown;
   if (absl::IsUnauthenticated(status)) {
-    // It lives; somebody changed our user. Loud, but no reason to fail over.
+    // The server is alive, but our ACL user was changed. Log an error, but do not fail over.
     report->state = DbState::kRunning;
     report->verdict = election::Verdict::kSaturated;
     static LogLimiter limiter(seconds(30));
     if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
       Log(LogLevel::kError, "redis", "the agent's user cannot log in", {{"error", status}});
   }
-  // What was known of this process holds until it answers again.
+  // The last report on this process stays valid until it answers again.
   if (!accepted) {
     report->rolled_back = !report->empty && !data_.unopened;
     return;
@@ -118,7 +120,7 @@ void RedisEngine::ReadPrimary(const Info& info, const Reply& written, DbReport* 
     if (seen.name.empty()) seen.name = absl::StrCat(r.ip, ":", r.port);
     details->replicas.push_back(std::move(seen));
   }
-  // Opened by an agent that ended before it could note the new history.
+  // The agent that promoted this server may have died before it saved the new replication id.
   const bool ours = info.server.has_value() && info.server->run_id == data_.run_id && data_.following == 0;
   if (!ours) return;
   handed_over_ = false;
@@ -133,7 +135,7 @@ void RedisEngine::ReadReplica(const Info& info, const Reply& user, DbReport* rep
   const ReplicationFacts& r = *info.replication;
   report->verdict = election::Verdict::kOk;
   if (!r.link_up || r.syncing || user.items.size() != 2) return;
-  // As whom it logged in tells the epoch of the link itself, whatever the files say by now.
+  // The replication user gives the epoch of the link itself, whatever the data state says by now.
   const auto as = ParseReplicationUser(user.items[1].text);
   const auto leader = ParseHostPort(data_.leader_address);
   if (!as.has_value() || as->cluster_id != data_.cluster_id || as->epoch != data_.following ||
@@ -146,7 +148,7 @@ void RedisEngine::ReadReplica(const Info& info, const Reply& user, DbReport* rep
     Log(LogLevel::kWarn, "redis", "the data state could not be saved", {{"error", kept}});
 }
 
-// Its data are the best there are, and it will write again by itself.
+// No failover: the server has the newest data and will accept writes again by itself.
 void RedisEngine::ReportBlockedClients(const char* why, DbReport* report) {
   report->verdict = election::Verdict::kSaturated;
   static LogLimiter limiter(seconds(30));
@@ -156,8 +158,9 @@ void RedisEngine::ReportBlockedClients(const char* why, DbReport* report) {
   details_.problems = {why};
 }
 
-// A server that is busy with long commands answers a new session only after three rounds of them, an open one
-// after two at most: the session stays when time is up. `late`: what an earlier probe asked is answered now.
+// Keeps the connection after a timeout: a server busy with long commands answers a new connection only after
+// three rounds of them, an open one after at most two. Sets `late` if the replies to an earlier probe arrive
+// now.
 absl::StatusOr<std::vector<Reply>> RedisEngine::AskProbe(MonoTime deadline, bool* late) {
   const bool fresh = !probe_.open();
   if (fresh) {
@@ -181,10 +184,10 @@ absl::StatusOr<std::vector<Reply>> RedisEngine::AskProbe(MonoTime deadline, bool
   return probe_.Receive(deadline);
 }
 
-// Without them the report tells what is known all the same.
+// Returns the probe's replies. If there are none, fills `report` with what is known anyway.
 absl::StatusOr<std::vector<Reply>> RedisEngine::ProbeReplies(const shim::State& state, MonoTime deadline,
                                                              DbReport* report) {
-  // CLIENT PAUSE holds back every command that there is, but one that there is not is refused at once.
+  // Detects CLIENT PAUSE: it blocks every known command, but an unknown one is refused at once.
   Connection other(&canceller_);
   if (silent_ && other.Connect({options_.socket, "", 0, "", ""}, deadline).ok())
     static_cast<void>(other.Send({{"mainstay"}}, deadline));
@@ -211,16 +214,16 @@ void RedisEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbRe
   const Reply& told = (*replies)[0];
   const absl::StatusOr<Info> info = told.is_error() ? ToStatus(told) : ParseInfo(told.text);
   if (!info.ok() || !info->replication.has_value()) {
-    // It answers, but not this: a script or function runs (BUSY).
+    // The server answers, but refuses INFO: a script or function is running (BUSY).
     ReportNoAnswer(info.status(), state, report);
     report->verdict = election::Verdict::kSaturated;
     return;
   }
-  // (While it loads it calls itself a primary at offset 0.)
+  // While loading, the server reports itself as a primary at offset 0.
   if (info->persistence.value_or(PersistenceFacts{}).loading) {
     report->state = DbState::kStarting;
     report->rolled_back = !report->empty && !data_.unopened;
-    // The same process loads: a copy of its primary, which the append-only file does not have.
+    // If the known process is loading, this is a full resync, whose data the AOF does not have yet.
     DataState next = data_;
     next.aof_age = AofAge::kOutdated;
     if (info->server.has_value() && info->server->run_id == data_.run_id) Keep(next);
@@ -244,25 +247,25 @@ void RedisEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbRe
   report->term = report->writable ? 0 : verdict.term;
   report->offset = verdict.position;
   KeepAof(*info, deadline);
-  // (What a new process loaded does not tell by its offset how far it reaches: the note stays.)
+  // A new process's offset does not show how far its loaded data reach, so keep the recorded position.
   if (!report->empty && info->server.has_value() && info->server->run_id == data_.run_id) KeepFloor(*info);
-  if (report->empty) {  // of no cluster any more
+  if (report->empty) {  // the data belong to no cluster any more
     report->system_id.clear();
     report->data_nonce.clear();
   }
-  // Left over from a term of this server that is over.
+  // Disarm a fence left over from a past term of this server.
   if (!report->writable && state.armed.has_value() && state.armed->epoch <= data_.epoch)
     static_cast<void>(shim_.Disarm(state.armed->epoch, deadline));
   last_ = *report;
   const int64_t started = UnixMillis() - info->server.value_or(ServerFacts{}).uptime * 1000;
   const std::lock_guard<std::mutex> guard(mutex_);
-  // Told in whole seconds: it must not move with each probe.
+  // Uptime comes in whole seconds; keep the start time from jittering between probes.
   const bool same = std::abs(started - details_.start_unix_ms) < 2000;
   details.start_unix_ms = same ? details_.start_unix_ms : started;
   details_ = std::move(details);
 }
 
-// Where the agent sees the file, too.
+// Returns the server's TLS certificate, if the agent can read that file too.
 std::string RedisEngine::ServerCertificate() {
   const MonoTime now = BootClock().Now();
   if (now < next_certificate_) return certificate_;
@@ -274,7 +277,7 @@ std::string RedisEngine::ServerCertificate() {
   return certificate_;
 }
 
-// What people are told of it, in whatever role. `written`: its answer to a write.
+// The details that `mainstay status` shows, for any role. `written`: the reply to the probe's write.
 Details RedisEngine::Describe(const Info& info, const Reply& written) {
   Details out;
   out.version = info.server.value_or(ServerFacts{}).version;

@@ -1,4 +1,4 @@
-// Freeze, bootstrap and promotion of a Redis server.
+// Failover of Redis: freeze and promotion of a replica, and bootstrap of a new cluster.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -16,15 +16,15 @@ using std::chrono::seconds;
 absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
-  // A copy that never came left nothing of the cluster here. (Where a reinit was only asked for, the data
-  // that are to be thrown away are still there.)
+  // A first resync that never completed left no cluster data here. After a reinit that was only requested,
+  // the data to be discarded are still here.
   const bool copying = data_.reinit && data_.nonce.empty();
   if (data_.reinit && !copying)
     return absl::FailedPreconditionError(
         "a reinit of this member was requested: it will copy another member, not create a cluster");
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!data_.cluster_id.empty() && !copying) {
-    // Unless all of it is gone: the process that runs has nothing.
+    // Refuse, unless the running server has lost all of its data.
     const absl::StatusOr<Info> info = state.running() ? Facts(deadline) : absl::UnavailableError("");
     if (!info.ok() || !AssessData(data_, *info).empty)
       return absl::FailedPreconditionError(
@@ -36,7 +36,7 @@ absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
         absl::StrCat(options_.data_dir, " has pre-existing data: refusing to create a new cluster there"));
   MAINSTAY_RETURN_IF_ERROR(EnsurePassword(options_.replication_password_file).status());
   if (state.running()) MAINSTAY_RETURN_IF_ERROR(StopProcess(deadline));
-  // A file without a byte, with which the server would not start.
+  // An empty dump.rdb would keep the server from starting.
   if (data_.cluster_id.empty() && rdb.state == FileState::kDamaged) RemoveData();
   DataState data;
   data.cluster_id = RandomHex(8);
@@ -46,8 +46,8 @@ absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   return data.cluster_id;
 }
 
-// What is under way between the socket and the data set when the link ends is lost for this member: a moment
-// is given to it while it still flows.
+// Gives a replica up to 20 ms to apply the stream that is still arriving: whatever is not applied when the
+// link ends is lost to this member.
 absl::StatusOr<uint64_t> RedisEngine::Drain(MonoTime deadline) {
   const MonoTime until = std::min(deadline, BootClock().Now() + milliseconds(20));
   uint64_t before = UINT64_MAX;
@@ -71,7 +71,7 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
     return absl::FailedPreconditionError("there are no data: nothing to freeze");
   }
-  if (data_.prior)  // a cluster may begin here
+  if (data_.prior)  // a cluster may be bootstrapped from these data
     MAINSTAY_RETURN_IF_ERROR(EnsurePassword(options_.replication_password_file).status());
   MAINSTAY_RETURN_IF_ERROR(EnsureStarted(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Info before, Facts(deadline));
@@ -83,12 +83,12 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Ready(deadline));
   const Verdict verdict = AssessSaved(info);
-  if (verdict.empty) return LogEnd{};  // the promise stands, but there is nothing that could be used
+  if (verdict.empty) return LogEnd{};  // the promise stands, but there are no usable data
   frozen_run_ = info.server.has_value() ? info.server->run_id : "";
   return LogEnd{verdict.position, 0, false, verdict.term};
 }
 
-// The server writes. Nobody waits for what is done here but the election itself.
+// Records the promotion. The server already accepts writes, so only the election waits for this.
 absl::StatusOr<LogEnd> RedisEngine::Opened(election::Epoch epoch, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
   if (!info.replication.has_value() || info.replication->role != Role::kPrimary)
@@ -106,13 +106,13 @@ absl::Status RedisEngine::KeepMinReplicas(MonoTime deadline) {
       .status();
 }
 
-// From its answer on clients' writes are taken. All in one go: the first of them comes behind the mark, so
-// that every append-only file tells that it is of this term (position_marks.h).
+// Makes the server accept writes. The commands are pipelined so that the position mark precedes the first
+// client write, and every AOF shows that it belongs to this term (position_marks.h).
 absl::Status RedisEngine::OpenForWrites(election::Epoch epoch, MonoTime deadline) {
   const Settings settings = ActiveSettings();
   std::vector<Command> commands = {{"REPLICAOF", "NO", "ONE"}};
   if (WantsAof(settings)) {
-    // Replicas come later: until then the server would refuse the mark, too.
+    // No replica is connected yet, so min-replicas-to-write would refuse the mark too.
     const auto least = [](int32_t n) {
       return Command{"CONFIG", "SET", "min-replicas-to-write", absl::StrCat(n)};
     };
@@ -141,7 +141,7 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Ready(deadline));
   const std::string run = info.server.has_value() ? info.server->run_id : "";
   if (info.replication->role == Role::kPrimary) {
-    // Promoted already (an answer was lost): only what is missing.
+    // Already promoted (a reply was lost): do only the remaining steps.
     MAINSTAY_RETURN_IF_ERROR(KeepMinReplicas(deadline));
     MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(op.epoch, deadline));
     return Opened(op.epoch, deadline);
@@ -159,19 +159,21 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
   next.run_id = run;
   next.epoch = op.epoch;
   next.following = 0;
-  // What is known already is noted once it is open: the disk's time is time without a primary.
+  // Save now only if the process or cluster is new. Otherwise Opened() saves: a disk write here prolongs the
+  // outage.
   if (data_.unopened || data_.run_id != run) MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
   if (!reviewed_) MAINSTAY_RETURN_IF_ERROR(ApplyUsers(deadline));  // WhileLoading()'s rules end here
   MAINSTAY_RETURN_IF_ERROR(KeepMinReplicas(deadline));
   MAINSTAY_RETURN_IF_ERROR(standing_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(5), deadline));
   MAINSTAY_RETURN_IF_ERROR(OpenForWrites(op.epoch, deadline));
-  // Not before: a replica that is refused because this is no primary yet would try again a second later.
+  // Create the user only now: a replica that is refused because this is no primary yet retries only after a
+  // second.
   MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(op.epoch, deadline));
   return Opened(op.epoch, deadline);
 }
 
-// Only a cluster that was bootstrapped here and never opened is opened from a stop: all other data died with their
-// process, and what was saved of them must be compared with the other members' first.
+// A stopped server is reopened only if its cluster was bootstrapped here and never opened. Otherwise its
+// in-memory data are lost, and the saved files must first be compared with the other members' data.
 absl::StatusOr<LogEnd> RedisEngine::Reopen(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
@@ -187,7 +189,7 @@ absl::StatusOr<LogEnd> RedisEngine::Reopen(const election::EngineRequest& op, Mo
   return Promote(op, deadline);
 }
 
-// Asked for when a member came and when the term got a higher epoch: replicas log in by that from then on.
+// Called when a member joins and when the term's epoch rises; replicas then log in as the new epoch's user.
 absl::StatusOr<LogEnd> RedisEngine::SetSync(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());

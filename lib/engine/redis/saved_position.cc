@@ -8,14 +8,14 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr Duration kFloorAge =
-    seconds(5);  // what was acknowledged so long ago is in the files (everysec, twice)
+// Writes that are this old are on disk, even with appendfsync everysec and a delayed fsync.
+constexpr Duration kFloorAge = seconds(5);
 constexpr Duration kFloorIdle = seconds(60);
 constexpr uint64_t kFloorStep = 4096;
 
 }  // namespace
 
-// A note that is not kept is an older one: less is claimed after a restart than there is.
+// If saving fails, the older state stays: after a restart the member claims less than it has, which is safe.
 void RedisEngine::Keep(const DataState& next) {
   if (const absl::Status kept = SaveDataState(next); !kept.ok())
     Log(LogLevel::kWarn, "redis", "the data's position could not be saved", {{"error", kept}});
@@ -38,12 +38,13 @@ void RedisEngine::NoteFiles(const Info& info, DataState* next) {
 
 void RedisEngine::KeepReachOfFiles(const Info& info) {
   DataState next = data_;
-  // At once: the data in memory may have just been replaced, or the file of new ones be complete.
+  // Record a change at once: a resync may just have replaced the data, or their new AOF may be complete.
   if (const AofAge age = AgeOfFiles(info); age != AofAge::kUnknown && age != data_.aof_age) {
     NoteFiles(info, &next);
     aof_seen_.reset();
   }
-  // The dump.rdb of a primary that has had no replica tells nothing. It has what was there before the save.
+  // The dump.rdb of a primary that never had a replica has no offset. It holds at least what we saw before
+  // the save.
   const PersistenceFacts facts = info.persistence.value_or(PersistenceFacts{});
   if (info.replication->role == Role::kPrimary && !info.replication->backlog_active &&
       !facts.bgsave_running) {
@@ -51,8 +52,8 @@ void RedisEngine::KeepReachOfFiles(const Info& info) {
       next.rdb_reach = before_save_->second;
     before_save_ = {facts.last_save, Reach{data_.term, ToPosition(info.replication->offset)}};
   }
-  // Whether an empty server lost its data is told by this: who flushes a cache must not wait to lose power. (A
-  // queue is empty now and then: once a second will do.)
+  // `keys` decides whether an empty server has lost its data, so record a flush promptly: power may fail
+  // right after it. At most once a second, because a queue is empty now and then.
   const ReplicationFacts& r = *info.replication;
   const bool keys = info.keys.value_or(0) > 0;
   const bool in_step = r.role == Role::kPrimary || (r.link_up && !r.syncing);
@@ -63,8 +64,7 @@ void RedisEngine::KeepReachOfFiles(const Info& info) {
   Keep(next);
 }
 
-// An append-only file does not tell how far it reaches. What
-// was reached a while ago is in it: noted now and then.
+// An AOF holds no replication offset. Periodically records a position that is old enough to be on disk.
 void RedisEngine::KeepFloor(const Info& info) {
   KeepReachOfFiles(info);
   const MonoTime now = BootClock().Now();
@@ -89,7 +89,7 @@ void RedisEngine::KeepFloor(const Info& info) {
     next.keys = floor_keys_;
     Keep(next);
   } else if (!first && floor_seen_ != data_.floor) {
-    return;  // the same moment gets older
+    return;  // keep the candidate and let it age
   }
   floor_seen_ = at;
   aof_seen_.reset();
@@ -99,7 +99,7 @@ void RedisEngine::KeepFloor(const Info& info) {
   floor_seen_at_ = now;
 }
 
-// Only after a write: a server in which nothing changes has nothing to save either.
+// Writes a position mark, but only after other writes: an idle server should have nothing to save.
 void RedisEngine::KeepMarks(const Info& info, MonoTime deadline) {
   const PersistenceFacts facts = info.persistence.value_or(PersistenceFacts{});
   const int64_t changes = facts.changes_since_save;
@@ -108,7 +108,7 @@ void RedisEngine::KeepMarks(const Info& info, MonoTime deadline) {
   const auto reply = probe_.Call(MarkPosition(data_.epoch), deadline);
   constexpr int kOwnChanges = 2;  // SET and DEL
   if (reply.ok()) changes_at_mark_ = changes + kOwnChanges;
-  // Its users are of an agent that wrote no marks.
+  // The ACL user was created by an older agent that wrote no marks.
   if (RedisCode(reply.status()) == "NOPERM")
     static_cast<void>(Ask({"ACL", "SETUSER", kAgentUser, "+eval", "+set"}, deadline));
 }

@@ -35,7 +35,7 @@ absl::StatusOr<std::vector<Reply>> RedisEngine::AskAll(const std::vector<Command
   const bool kept = control_.open();
   MAINSTAY_RETURN_IF_ERROR(Control(deadline));
   absl::StatusOr<std::vector<Reply>> replies = control_.CallAll(commands, deadline);
-  // A session of an earlier process ends at the first use. (Every command here may be given twice.)
+  // A connection to an earlier process fails at first use: retry. All commands sent here are idempotent.
   if (kept && absl::IsUnavailable(replies.status())) {
     MAINSTAY_RETURN_IF_ERROR(Control(deadline));
     replies = control_.CallAll(commands, deadline);
@@ -65,7 +65,8 @@ absl::StatusOr<Info> RedisEngine::Ready(MonoTime deadline) {
     if (info.ok() && info->persistence.has_value() && info->replication.has_value() &&
         !info->persistence->loading)
       return info;
-    // It listens a moment after it was started; what it refuses stays refused.
+    // Unavailable is retried, because the server listens only a moment after its start. Other errors are
+    // final.
     if (!info.ok() && !absl::IsUnavailable(info.status())) return info.status();
     answered_ = answered_ || info.ok();
     if (info.ok()) {
@@ -85,17 +86,18 @@ absl::StatusOr<Info> RedisEngine::Ready(MonoTime deadline) {
   }
 }
 
-// Its parser judged the parameters. A library or a certificate that is missing, or a user whose rules another
-// version took, still ends it before it answers: it starts without them then, and status names them.
+// The parser has validated the parameters, but a missing module or certificate, or ACL rules that only
+// another version accepts, can still make the server exit at startup. It is then started without them; status
+// names them.
 absl::Status RedisEngine::Start(MonoTime deadline) {
-  guard_.MarkUnchecked();  // it may be another version
+  guard_.MarkUnchecked();  // the server may be another version now
   absl::Status started;
   for (int tries = 0; tries < kStarts; ++tries) {
     MAINSTAY_RETURN_IF_ERROR(TrySettings(deadline));
     started = StartOnce(tries == 0, deadline);
     if (!absl::IsInternal(started) || answered_) break;
     MAINSTAY_RETURN_IF_ERROR(CheckWriter());
-    if (options_.last_error)  // its log may be on its way
+    if (options_.last_error)  // give its last log lines time to arrive
       MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(100), deadline));
     const std::string words = options_.last_error ? options_.last_error() : "";
     if (!words.empty())
@@ -124,7 +126,7 @@ absl::Status RedisEngine::StartOnce(bool with_users, MonoTime deadline) {
   const absl::StatusOr<Info> ready = Ready(until);
   Say("");
   MAINSTAY_RETURN_IF_ERROR(ready.status());
-  // The cluster's own file was loaded, and no key is left at its end (FLUSHALL): nothing is missing.
+  // The cluster's own AOF was loaded and ends without keys (FLUSHALL), so no data are missing.
   if (data_.loaded == SavedFile::kAof && mark_.has_value() && ready->keys.value_or(0) == 0) {
     DataState next = data_;
     next.keys = false;
@@ -134,13 +136,13 @@ absl::Status RedisEngine::StartOnce(bool with_users, MonoTime deadline) {
   return absl::OkStatus();
 }
 
-// The server starts with the setting under which it loads the newest file, and gets the wanted one then.
-// Looked after at each probe: this agent may end before it was told, or the server not be able to yet.
+// Restores the configured appendonly: the server starts with whichever value loads the newest file. Runs at
+// each probe, because the agent may die before setting it, or the server may refuse it for now.
 void RedisEngine::KeepAof(const Info& info, MonoTime deadline) {
   const PersistenceFacts facts = info.persistence.value_or(PersistenceFacts{});
   const ReplicationFacts replication = info.replication.value_or(ReplicationFacts{});
   const bool wanted = WantsAof(ActiveSettings());
-  // (It is off while a copy of the primary is loaded, and comes back by itself.)
+  // Redis turns the AOF off during a full resync, and back on by itself.
   if (!info.persistence.has_value() || facts.aof == wanted || facts.loading || replication.syncing) return;
   const absl::Status set = SetParameter("appendonly", wanted ? "yes" : "no", deadline);
   static LogLimiter limiter(seconds(30));
@@ -157,27 +159,27 @@ absl::Status RedisEngine::EnsureStarted(MonoTime deadline) {
   Say("");
   if (ready.ok()) KeepSettings(deadline);
   if (ready.ok()) return absl::OkStatus();
-  // It was on its way out (saving, perhaps) when we came: that is no failed start.
+  // The previous process was still shutting down (perhaps saving), which is not a failed start.
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State now, shim_.GetState(deadline));
   return now.running() ? ready.status() : Start(deadline);
 }
 
-// Writes are refused from the answer on; replication id and
-// offset stay, so that it can go on with a partial resync.
+// Makes the server a replica without a primary, so it refuses writes. It keeps its replication id and offset,
+// which allows a partial resync later.
 absl::Status RedisEngine::Detach(MonoTime deadline) {
   std::vector<Command> commands = {{"REPLICAOF", "127.0.0.1", "1"}};
-  // Together: nobody else is answered between them.
+  // Pipelined, so that no replica can log in between the two commands.
   if (CutsItsReplicas(running_))
     commands.push_back({"ACL", "DELUSER", FormatReplicationUser({data_.cluster_id, data_.epoch})});
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, AskAll(commands, deadline));
   const absl::Status detached = ToStatus(replies[0]);
   if (detached.ok() || !absl::StrContains(detached.message(), "failing over")) return detached;
-  // Somebody's FAILOVER is under way.
+  // A FAILOVER command from another client is in progress.
   MAINSTAY_RETURN_IF_ERROR(Ask({"FAILOVER", "ABORT"}, deadline).status());
   return Ask({"REPLICAOF", "127.0.0.1", "1"}, deadline).status();
 }
 
-// Taking a user away ends its sessions: those of replicas that still follow an earlier term.
+// Keeps only the replication user of `epoch`. Deleting the others disconnects replicas of earlier terms.
 absl::Status RedisEngine::KeepReplicationUser(election::Epoch epoch, MonoTime deadline) {
   const std::string keep = epoch == 0 ? "" : FormatReplicationUser({data_.cluster_id, epoch});
   MAINSTAY_ASSIGN_OR_RETURN(const Reply users, Ask({"ACL", "USERS"}, deadline));
@@ -213,8 +215,8 @@ absl::Status RedisEngine::UpdateSyncRule(MonoTime deadline) {
   return absl::OkStatus();
 }
 
-// The deadline that was to end this server's writing is over once it cannot write. Under the epoch of its own
-// term only: a later one's fence stands.
+// Cancels the shim's deadline once the server cannot write. Only for this server's own term: the fence of a
+// later epoch stays armed.
 absl::Status RedisEngine::Disarm(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!state.armed.has_value() || state.armed->epoch > data_.epoch) return absl::OkStatus();
@@ -229,12 +231,12 @@ absl::Status RedisEngine::StopProcess(MonoTime deadline) {
   const MonoTime until = std::max(clean_until, std::min(deadline, BootClock().Now() + milliseconds(200)));
   const absl::StatusOr<shim::Exited> exited = shim_.Stop(until);
   if (exited.ok() || absl::IsCancelled(exited.status())) return exited.status();
-  // With a full disk redis-server refuses to end, because it could not save.
+  // With a full disk redis-server refuses to exit, because it cannot save.
   Log(LogLevel::kWarn, "redis", "no clean shutdown in time: killing", {{"error", exited.status()}});
   return shim_.Kill(std::max(deadline, BootClock().Now() + seconds(2)));
 }
 
-// The mild way to the same as a kill: nothing can be acknowledged any more, and the data stay in memory.
+// Fences the server without killing it: it can acknowledge no more writes, and its data stay in memory.
 absl::Status RedisEngine::Fence(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline, "replication"));
@@ -244,7 +246,7 @@ absl::Status RedisEngine::Fence(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Ask({"CLIENT", "UNPAUSE"}, deadline).status());
   MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(0, deadline));
   MAINSTAY_RETURN_IF_ERROR(CutClients(deadline));
-  // (A shim that does not answer keeps its deadline: it can only end a server that writes no more.)
+  // If the shim does not answer, its deadline stays; at worst it kills a server that no longer writes.
   if (const absl::Status disarmed = Disarm(deadline); !disarmed.ok())
     Log(LogLevel::kWarn, "redis", "the shim still holds the deadline of a past term", {{"error", disarmed}});
   return absl::OkStatus();

@@ -1,6 +1,6 @@
-// The configuration's parameters and users meet the server: its own parser judges the parameters before a
-// start, a running server whatever is new, and each user for itself. What it refuses never gets into its
-// files (settings_guard.h), so that it cannot keep a server from starting.
+// Applies and reloads Redis parameters and ACL users. The server's own parser validates the parameters before
+// a start; a running server validates changed parameters and each user separately. Refused settings are never
+// written to the server's files (settings_guard.h), so they cannot keep it from starting.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -23,13 +23,13 @@ using std::chrono::seconds;
 
 namespace {
 
-constexpr int kRounds = 300;  // the parser tells one line at a time
+constexpr int kRounds = 300;  // the parser reports one bad line per run
 
 absl::StatusOr<std::string> ReadUsersFile(const std::string& path) {
   return ReadTextFile(path, kMaxUsersFile);
 }
 
-// It is read once, right away: a power cut may take it.
+// No fsync: the file is read once, right away.
 absl::Status WriteTrial(const std::string& path, const std::string& text) {
   unlink(path.c_str());
   const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
@@ -37,7 +37,7 @@ absl::Status WriteTrial(const std::string& path, const std::string& text) {
   return WriteFd(fd.get(), text, path);
 }
 
-// What only the file can say: it waits for a restart. (Its value was judged by the parser.)
+// Whether CONFIG SET failed only because the parameter can be set in redis.conf alone, and needs a restart.
 bool NeedsRestart(const absl::Status& refused) {
   for (const char* words : {"immutable", "protected", "Unknown option", "Unsupported CONFIG"})
     if (absl::StrContains(refused.message(), words)) return true;
@@ -48,8 +48,8 @@ bool NeedsRestart(const absl::Status& refused) {
 
 // ---- parameters ----
 
-// Costs some 20 ms of a process that ends before it opens
-// anything, and as much for each line that is refused.
+// Runs the server's parser on a trial redis.conf; the process exits before it opens anything. Costs about 20
+// ms, and as much again for each refused line.
 absl::Status RedisEngine::TrySettings(MonoTime deadline) {
   const std::string path = TrialPath(options_);
   absl::Status status = absl::OkStatus();
@@ -62,14 +62,14 @@ absl::Status RedisEngine::TrySettings(MonoTime deadline) {
         shim_.RunTool({shim::Tool::kRedisCheck, {path, "--mainstay-check"}, "", false}, nullptr,
                       std::min(deadline, BootClock().Now() + seconds(5)));
     const std::optional<Trial> trial = result.ok() ? ReadTrial(result->err) : std::nullopt;
-    // An earlier shim does not have this tool: the server itself will tell.
+    // An older shim lacks this tool; the server then reports bad settings when it starts.
     if (!trial.has_value()) {
       if (absl::IsCancelled(result.status())) status = result.status();
       break;
     }
     server_version_ = trial->server;
     const std::vector<std::string> lines = absl::StrSplit(conf, '\n');
-    if (static_cast<size_t>(trial->line) >= lines.size()) {  // it came to the end
+    if (static_cast<size_t>(trial->line) >= lines.size()) {  // the parser accepted every line
       const bool old_aof = !HasAofFolder(server_version_) && WantsAof(settings);
       if (old_aof &&
           guard_.Refuse("appendonly", "Mainstay supports append-only files only from Redis 7.0 on"))
@@ -92,8 +92,8 @@ absl::Status RedisEngine::SetParameter(const std::string& name, const std::strin
   const Command set = {"CONFIG", "SET", name, value};
   if (name != "appendonly" || value != "yes" || data_.aof_age != AofAge::kOutdated)
     return Ask(set, deadline).status();
-  // The new append-only file begins with what there is at this moment, and nothing else will tell how far that
-  // reaches until it has a mark: both in one go.
+  // The new AOF starts with the current data, and has no position until its first mark. So read the offset in
+  // the same pipeline.
   MAINSTAY_RETURN_IF_ERROR(Control(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies,
                             control_.CallAll({{"INFO", "replication"}, set}, deadline));
@@ -107,25 +107,25 @@ absl::Status RedisEngine::SetParameter(const std::string& name, const std::strin
   return ToStatus(replies[1]);
 }
 
-// One by one, so that a refusal names its parameter. What the server takes only from its file waits for a
-// restart, and what is not set any more: its default is known to the server alone.
+// Sets parameters one by one, so that a refusal names its parameter. A restart is pending for parameters that
+// only redis.conf can set, and for removed ones, whose defaults only the server knows.
 absl::Status RedisEngine::ApplySettings(MonoTime deadline) {
   if (!in_force_.has_value()) {
     const std::optional<Parameters> accepted = guard_.Accepted();
-    in_force_ = accepted.value_or(guard_.Active().parameters);  // it ran before this agent did
-    // An agent of 0.1.0 told the server what the configuration says, not what is in force in its place.
+    in_force_ = accepted.value_or(guard_.Active().parameters);  // the server predates this agent
+    // An agent of 0.1.0 sent the configured values, not their substitutes.
     for (auto it = in_force_->begin(); it != in_force_->end();)
       it = !accepted.has_value() && MayBeReplaced(it->first) ? in_force_->erase(it) : std::next(it);
-    in_force_->erase("save");  // (of the file of an agent of 0.1.0 Redis 6.2 passed over it)
+    in_force_->erase("save");  // Redis 6.2 ignored the `save` line that an agent of 0.1.0 wrote
   }
   const auto holds = [this](const std::string& name, const std::string& value) {
     const auto now = in_force_->find(name);
     return now != in_force_->end() && now->second == value;
   };
-  for (bool again = true; again;) {  // what is refused gives way to its former value
+  for (bool again = true; again;) {  // a refused parameter falls back to its former value
     again = false;
     for (const auto& [name, value] : guard_.Active().parameters) {
-      // What is in a certificate's file may be new: told again, the server reads it again.
+      // Always set TLS file parameters again: that makes the server reload a renewed certificate.
       const bool file = absl::StartsWith(name, "tls-") && absl::EndsWith(name, "-file");
       if (holds(name, value) && !file) continue;
       const absl::Status set = SetParameter(name, value, deadline);
@@ -158,8 +158,7 @@ Exposure RedisEngine::ExposureOf(const Settings& settings, const ServerVersion& 
   return {options_.db_address, options_.bind, &settings.parameters, server};
 }
 
-// What the configuration asks for, and what is wrong with
-// it. A user with a problem keeps the rules of before.
+// Returns the configured users and their problems. A user with a problem keeps its former rules.
 RedisEngine::Users RedisEngine::WantedUsers(const AclUsers& former, const ServerVersion& server) const {
   const Settings settings = guard_.Active();
   const std::string& path = settings.users_file;
@@ -197,9 +196,9 @@ AclUsers RedisEngine::AcceptedUsers() const {
   return text.ok() ? ReadAcl(*text) : AclUsers{};
 }
 
-// For the file that the server starts with: the rules that a server took before, else the ones that are
-// Mainstay's own. The others are told to the running server, which judges each alone: one that it refuses in
-// its file ends it.
+// The users for the ACL file that the server starts with: only rules that a server accepted before, or
+// Mainstay's defaults, because one bad rule in that file makes the server exit. New rules are sent to the
+// running server, which validates each user separately.
 AclUsers RedisEngine::ProvenUsers() const {
   const AclUsers accepted = AcceptedUsers();
   const AclUsers wanted = WantedUsers(accepted, server_version_).wanted;
@@ -210,13 +209,13 @@ AclUsers RedisEngine::ProvenUsers() const {
   return ClientUsers(out, true);
 }
 
-// Users that went are deleted (which ends their sessions), the others are recreated from their rules:
-// sessions of users that stay go on.
+// Deletes removed users, which closes their connections, and resets changed users to their new rules, which
+// keeps their connections open.
 absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
   if (running_.major == 0) MAINSTAY_RETURN_IF_ERROR(Facts(deadline, "server").status());
   const AclUsers accepted = AcceptedUsers();
   Users users = WantedUsers(accepted, running_);
-  // After a restart of the agent it is not known what the server was told: everything is told again.
+  // A restarted agent does not know which users the server has, so it sends all of them again.
   const AclUsers before = users_.value_or(AclUsers{});
   AclUsers next;
   for (const auto& [name, rules] : users.wanted) {
@@ -232,7 +231,7 @@ absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
       continue;
     }
     if (RedisCode(told).empty()) return told;
-    // (Nothing of a refused command is done: the server still has the former rules.)
+    // A refused ACL SETUSER changes nothing: the server still has the former rules.
     const AclRules* former = FindUser(accepted, name);
     const auto& [where, typed] = users.typed[name];
     users.problems.push_back(
@@ -258,7 +257,7 @@ absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
   return next == accepted && next == before ? absl::OkStatus() : WriteUsers(next);
 }
 
-// ---- when ----
+// ---- reload and status ----
 
 absl::Status RedisEngine::ReviewSettings(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(TrySettings(deadline));
@@ -270,8 +269,8 @@ absl::Status RedisEngine::ReviewSettings(MonoTime deadline) {
   return absl::OkStatus();
 }
 
-// An agent that came beside a running server, or a server
-// that was started without what nobody had judged yet.
+// Applies the configuration if that is still due: after the agent adopted a running server, or after a start
+// without the settings that were not validated yet.
 void RedisEngine::KeepSettings(MonoTime deadline) {
   if (reviewed_ || BootClock().Now() < next_review_) return;
   next_review_ = BootClock().Now() + seconds(10);

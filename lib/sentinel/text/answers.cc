@@ -22,7 +22,7 @@ void WrongNumber(const std::string& command, ReplyWriter* out) {
 
 bool SamePassword(absl::string_view given, absl::string_view right) {
   if (right.empty()) return false;
-  // As many steps as the stranger's own text is long: what he learns from the time he knew.
+  // The number of steps depends only on the length of the client's input, so timing reveals nothing.
   volatile unsigned char differs = given.size() == right.size() ? 0 : 1;
   for (size_t i = 0; i < given.size(); ++i)
     differs = static_cast<unsigned char>(differs | (given[i] ^ right[i % right.size()]));
@@ -55,7 +55,7 @@ bool Answers::Login(const std::string& user, const std::string& password, const 
   if (passwords.ok() && user == "default") {
     for (const std::string& right : *passwords) good = SamePassword(password, right) || good;
   }
-  if (good) call.session->authenticated = true;  // a refused one takes nothing away, as in Redis
+  if (good) call.session->authenticated = true;  // as in Redis, a failed AUTH keeps an earlier login
   if (!good) {
     call.out->Error("WRONGPASS invalid username-password pair or user is disabled.");
     call.session->closing = ++call.session->refused_logins >= kMaxRefusedLogins;

@@ -1,7 +1,8 @@
-// What is answered to each request, and what is published when the view changes. Pure.
+// The replies of the Sentinel emulation, and the messages (+switch-master, +sdown) that it publishes when the
+// view changes. It does no I/O.
 //
 // Answered: PING, ECHO, AUTH, HELLO (2 and 3), QUIT, CLIENT SETNAME | GETNAME | SETINFO | ID, COMMAND
-// (empty), INFO [section], ROLE, SUBSCRIBE and PSUBSCRIBE with their ends, SENTINEL GET-MASTER-ADDR-BY-NAME |
+// (empty), INFO [section], ROLE, (P)SUBSCRIBE, (P)UNSUBSCRIBE, SENTINEL GET-MASTER-ADDR-BY-NAME |
 // MASTERS | MASTER | REPLICAS | SLAVES | SENTINELS | CKQUORUM | MYID | PENDING-SCRIPTS. Everything else is an
 // error: nothing can be changed here (docs/SENTINEL.md).
 #ifndef MAINSTAY_LIB_SENTINEL_TEXT_ANSWERS_H_
@@ -20,14 +21,14 @@
 
 namespace mainstay::sentinel {
 
-// What stays the same while it runs.
+// Settings that are fixed while the server runs.
 struct Identity {
-  std::string id;                  // IdOf the own member
+  std::string id;                  // IdOf this member
   std::vector<std::string> names;  // under which clients ask for the cluster; the first is the cluster's own
-  std::string version = "7.0.15";  // of the Redis that this talks like
-  uint16_t port = 0;               // of INFO
-  // Any of these lets a client in; a function: asked for at each AUTH, so a rotation needs no restart. Null:
-  // no password is needed. An error refuses everybody.
+  std::string version = "7.0.15";  // the Redis version to report
+  uint16_t port = 0;               // reported by INFO
+  // Returns the valid passwords. It is called at each AUTH, so a rotation needs no restart. Null: no password
+  // is needed. If it fails, every login is refused.
   std::function<absl::StatusOr<std::vector<std::string>>()> passwords;
 };
 
@@ -36,7 +37,7 @@ struct Session {
   int proto = 2;
   bool authenticated = false;
   int refused_logins = 0;
-  bool closing = false;  // to be closed once what was answered is written
+  bool closing = false;  // close once the pending replies are written
   std::string name;
   std::set<std::string> channels, patterns;
   bool subscribed() const { return !channels.empty() || !patterns.empty(); }
@@ -56,10 +57,11 @@ class Answers {
   Answers(Identity identity, std::function<int64_t()> uptime_seconds)
       : identity_(std::move(identity)), uptime_(std::move(uptime_seconds)) {}
 
-  // The new view; what has to be published because of it, in order.
+  // Stores the new view and returns the messages to publish, in order.
   std::vector<Message> Update(View view);
   std::string Answer(const Words& request, Session* session) const;
-  // A message as that session hears it: once for its channels, once for each pattern that matches. "" : not.
+  // Encodes a message for a session: once if it subscribes to the channel, and once for each matching
+  // pattern. Returns "" if nothing matches.
   static std::string Deliver(const Message& message, const Session& session);
   const View& view() const { return view_; }
   void set_port(uint16_t port) { identity_.port = port; }
@@ -70,7 +72,7 @@ class Answers {
     Session* session;
     ReplyWriter* out;
   };
-  bool Before(const Call& call) const;  // login, HELLO, QUIT: true when it was one of those
+  bool Before(const Call& call) const;  // handles AUTH, HELLO, QUIT and a missing login; true if it replied
   void Hello(const Call& call) const;
   bool Login(const std::string& user, const std::string& password, const Call& call) const;
   void Client(const Call& call) const;
@@ -91,12 +93,12 @@ class Answers {
   Identity identity_;
   const std::function<int64_t()> uptime_;
   View view_;
-  // The latest that there was: what is told of a primary that is down, and what a switch comes from.
+  // The last known primary: reported while it is down, and as the old address in +switch-master.
   std::optional<Address> last_primary_;
   bool reported_down_ = false;
 };
 
-// Equal, in a time that does not depend on where they differ.
+// Compares in a time that does not depend on where the passwords differ.
 bool SamePassword(absl::string_view given, absl::string_view right);
 
 }  // namespace mainstay::sentinel

@@ -22,7 +22,7 @@ void Unsubscribe(const std::string& command, const Words& request, std::set<std:
                  Session* session, ReplyWriter* out) {
   Words names(request.begin() + 1, request.end());
   if (names.empty()) names.assign(from->begin(), from->end());
-  if (names.empty()) {  // there was none: one answer all the same
+  if (names.empty()) {  // no subscriptions: still reply once
     out->Push(3).Bulk(command).Nil().Integer(static_cast<int64_t>(Count(*session)));
     return;
   }
@@ -53,7 +53,7 @@ void PubSub(const std::string& command, const Words& request, Session* session, 
   for (size_t i = 1; i < request.size(); ++i) Subscribe(command, request[i], set, session, out);
 }
 
-// A subscriber of RESP2 gets it in the form of a message.
+// A RESP2 subscriber gets the reply in the form of a message.
 void Ping(const Words& request, const Session& session, ReplyWriter* out) {
   if (request.size() > 2) {
     out->Error("ERR wrong number of arguments for 'ping' command");

@@ -1,4 +1,4 @@
-// Subscriptions of a session. Pure; of this library alone.
+// SUBSCRIBE, UNSUBSCRIBE and PING on the Sentinel port. Internal to lib/sentinel.
 #ifndef MAINSTAY_LIB_SENTINEL_TEXT_PUBSUB_H_
 #define MAINSTAY_LIB_SENTINEL_TEXT_PUBSUB_H_
 

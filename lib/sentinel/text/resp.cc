@@ -27,7 +27,7 @@ bool Length(absl::string_view text, int64_t* out) {
 
 }  // namespace
 
-// Without its end; nothing: it has not come whole.
+// Returns the line without its terminator; nullopt if it is incomplete.
 absl::StatusOr<std::optional<absl::string_view>> RequestReader::Line(size_t* at) const {
   const absl::string_view rest = absl::string_view(buffer_).substr(*at);
   const size_t end = rest.find('\n');
@@ -64,7 +64,7 @@ absl::StatusOr<RequestReader::Step> RequestReader::One(Words* out) {
   size_t at = 0;
   MAINSTAY_ASSIGN_OR_RETURN(const std::optional<absl::string_view> head, Line(&at));
   if (!head.has_value()) return Step::kMore;
-  if (head->empty() || (*head)[0] != '*') {  // inline, as people type it
+  if (head->empty() || (*head)[0] != '*') {  // an inline command, as typed into telnet
     for (const absl::string_view word : absl::StrSplit(*head, absl::ByAnyChar(" \t"), absl::SkipEmpty())) {
       if (out->size() >= kMaxWords) return Bad("too many words");
       out->emplace_back(word);
@@ -73,7 +73,7 @@ absl::StatusOr<RequestReader::Step> RequestReader::One(Words* out) {
     return Step::kDone;
   }
   int64_t words = 0;
-  // A negative number of words is an empty request, as Redis has it.
+  // As in Redis, a count of -1 is an empty request.
   if (*head != "*-1" && (!Length(head->substr(1), &words) || words > static_cast<int64_t>(kMaxWords))) {
     return Bad("invalid multibulk length");
   }
@@ -182,7 +182,7 @@ bool MatchesOne(absl::string_view pattern, size_t* at, char c) {
 
 }  // namespace
 
-// With one place to come back to, the last star: never more than |pattern| * |text| steps.
+// Backtracks only to the last star, so it takes at most |pattern| * |text| steps.
 bool MatchesPattern(absl::string_view pattern, absl::string_view text) {
   size_t p = 0;
   size_t t = 0;

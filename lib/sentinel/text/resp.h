@@ -1,16 +1,16 @@
-// Redis' protocol from the server's side: requests out of bytes, replies into bytes. Pure, so that tests and
-// fuzzers reach it.
+// The server side of Redis' protocol (RESP2, RESP3): parses requests and encodes replies. It does no I/O, so
+// that tests and fuzzers can call it.
 //
 //   RequestReader reader;
 //   reader.Feed(bytes);
 //   while (true) {
 //     absl::StatusOr<std::optional<Words>> request = reader.Next();
-//     ...                         // an error: say it and close; nothing: wait for more bytes
+//     ...                         // error: send it and close; nullopt: wait for more bytes
 //   }
 //
-// Bounds: a request has at most kMaxWords words and kMaxRequestBytes bytes, whatever it announces; nothing is
-// reserved before it came. Errors: InvalidArgument with the text that a Redis says
-// ("Protocol error: ...").
+// Bounds: a request has at most kMaxWords words and kMaxRequestBytes bytes, whatever it announces; no memory
+// is reserved before the bytes arrive.
+// Errors: InvalidArgument with the text that Redis uses ("Protocol error: ...").
 #ifndef MAINSTAY_LIB_SENTINEL_TEXT_RESP_H_
 #define MAINSTAY_LIB_SENTINEL_TEXT_RESP_H_
 
@@ -31,8 +31,8 @@ inline constexpr size_t kMaxRequestBytes = 16 * 1024;
 class RequestReader {
  public:
   void Feed(absl::string_view bytes) { buffer_.append(bytes.data(), bytes.size()); }
-  // The next whole request; nothing: more bytes are needed. An empty line is passed over. After an error the
-  // reader is of no use any more.
+  // Returns the next complete request, or nullopt if more bytes are needed. Skips empty lines. After an error
+  // the reader is unusable.
   absl::StatusOr<std::optional<Words>> Next();
   size_t buffered() const { return buffer_.size(); }
 
@@ -45,7 +45,7 @@ class RequestReader {
   std::string buffer_;
 };
 
-// Builds replies; `proto` 2 or 3 decides how maps and pushes are told.
+// Builds replies; `proto` (2 or 3) decides how maps and pushes are encoded.
 class ReplyWriter {
  public:
   explicit ReplyWriter(int proto) : proto_(proto) {}
@@ -65,7 +65,7 @@ class ReplyWriter {
   std::string out_;
 };
 
-// Redis' patterns: * ? [a-c] [^a] and a backslash before what stands for itself.
+// Redis' glob patterns: * ? [a-c] [^a], and a backslash to escape a character.
 bool MatchesPattern(absl::string_view pattern, absl::string_view text);
 
 }  // namespace mainstay::sentinel

@@ -1,4 +1,5 @@
-// SENTINEL ...: what is told of the cluster, in Sentinel's words.
+// The SENTINEL command (get-master-addr-by-name, masters, replicas, ckquorum), and the events that a failover
+// publishes (+switch-master, +sdown), in Sentinel's format.
 #include <algorithm>
 #include <utility>
 
@@ -21,10 +22,10 @@ std::string Flags(const char* kind, bool down, bool objectively) {
   return absl::StrCat(kind, down ? ",s_down" : "", objectively ? ",o_down" : "");
 }
 
-// Periods of a Sentinel that has none: its defaults, so that who computes with them gets something sane.
+// The agent has no such timeouts; report plausible values for clients that compute with them.
 constexpr char kDownAfter[] = "5000";
 constexpr char kFailoverTimeout[] = "180000";
-// For clients that judge a member by these: an answer just now, or one that is long gone.
+// Milliseconds since the last reply, for clients that judge a member by it: just now, or an hour ago.
 const char* Since(bool reachable) { return reachable ? "0" : "3600000"; }
 
 void AddLink(bool reachable, Fields* to) {
@@ -119,7 +120,7 @@ void Answers::OfName(const std::string& subcommand, const Call& call) const {
     return;
   }
   const std::string& name = call.words[2];
-  // Of a name that nobody knows Sentinel says nil here and an error elsewhere.
+  // For an unknown name Sentinel replies nil to this subcommand, and an error to the others.
   if (subcommand == "get-master-addr-by-name") {
     if (KnowsName(name) && view_.primary.has_value()) {
       out->Array(2).Bulk(view_.primary->host).Bulk(std::to_string(view_.primary->port));
@@ -164,7 +165,7 @@ void Answers::Sentinel(const Call& call) const {
   }
 }
 
-// A replica that is new, lost or back since the view that is in force.
+// Adds the events for a replica that is new, down or back since the current view.
 void Answers::Announce(const ReplicaView& now, std::vector<Message>* out) const {
   if (!last_primary_.has_value()) return;
   const auto was = std::find_if(view_.replicas.begin(), view_.replicas.end(),
@@ -182,7 +183,7 @@ void Answers::Announce(const ReplicaView& now, std::vector<Message>* out) const 
   if (now.reachable && !fresh && !was->reachable) told("-sdown");
 }
 
-// In Sentinel's order: a primary that is not certain is down first; then the switch; then who follows.
+// Publishes in Sentinel's order: the primary is down, then the switch, then the replicas' events.
 std::vector<Message> Answers::Update(View view) {
   std::vector<Message> out;
   const std::optional<Address> before = last_primary_;

@@ -1,6 +1,5 @@
-// What a Sentinel would know of a cluster, as its owner sees it: pushed into the Server whenever it changes.
-//
-// Bounded by the owner (members of a cluster).
+// The cluster as the Sentinel port reports it: primary, replicas and other sentinels. The agent passes a new
+// view to the Server at each change. Its size is bounded by the number of members.
 #ifndef MAINSTAY_LIB_SENTINEL_TEXT_VIEW_H_
 #define MAINSTAY_LIB_SENTINEL_TEXT_VIEW_H_
 
@@ -20,14 +19,14 @@ struct Address {
 struct ReplicaView {
   Address address;
   std::string run_id;      // 40 digits; "" : not known
-  bool reachable = false;  // it answers its agent, and that is heard of
+  bool reachable = false;  // the server answers its agent, and that agent's reports arrive
   bool link_up = false;    // follows the primary
   int64_t offset = 0;
   int64_t priority = 100;
   friend bool operator==(const ReplicaView&, const ReplicaView&) = default;
 };
 
-// Another member's port of this protocol.
+// Another member's Sentinel port.
 struct PeerView {
   std::string id;  // 40 hexadecimal digits (IdOf)
   Address address;
@@ -36,18 +35,18 @@ struct PeerView {
 };
 
 struct View {
-  // Whom clients shall write to: absent from the moment it is not certain any more until the next one is.
+  // Where clients should write. Absent from when the primary is in doubt until the next one is certain.
   std::optional<Address> primary;
   std::string primary_run_id;
   uint64_t epoch = 0;
   std::vector<ReplicaView> replicas;
   std::vector<PeerView> peers;
   int voters = 1;         // members that take part, with this one
-  bool can_elect = true;  // a failover would find who it needs
+  bool can_elect = true;  // enough members are available for a failover
   friend bool operator==(const View&, const View&) = default;
 };
 
-// The 40 digits under which a member is known here: the same in each start, another for each name.
+// A member's Sentinel id: 40 hex digits, stable across restarts and different for each name.
 std::string IdOf(const std::string& cluster, const std::string& member);
 
 }  // namespace mainstay::sentinel

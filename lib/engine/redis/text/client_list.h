@@ -1,4 +1,4 @@
-// What CLIENT LIST tells of each session, as far as it decides who is cut.
+// Parses CLIENT LIST, as far as needed to decide which clients to disconnect from a former primary.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_CLIENT_LIST_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_CLIENT_LIST_H_
 
@@ -14,13 +14,13 @@ struct ClientSession {
   int64_t id = 0;
   bool remote = false;  // over the network: no unix socket, no loopback
   std::string user;
-  std::string command;  // the last one, in small letters: "set", "config|get"
+  std::string command;  // the last one, in lower case: "set", "config|get"
 };
 
-// Lines without an id are passed over. Redis 6.2 to 8, Valkey.
+// Skips lines without an id. Supports Redis 6.2 to 8 and Valkey.
 std::vector<ClientSession> ParseClientList(absl::string_view text);
 
-// Came over the network and is nobody of Mainstay's.
+// Whether the client is remote and not logged in as one of Mainstay's users.
 bool IsForeign(const ClientSession& session);
 
 }  // namespace mainstay::engine::redis

@@ -97,7 +97,7 @@ bool Fits(absl::string_view pattern, absl::string_view value) {
   return pattern == value;
 }
 
-// What is set unless the user sets it.
+// Mainstay's defaults, which users may override.
 constexpr std::pair<const char*, const char*> kPresets[] = {
     {"repl-diskless-sync", "yes"}, {"repl-diskless-sync-delay", "0"},
     {"repl-backlog-size", "64mb"}, {"repl-backlog-ttl", "0"},
@@ -106,7 +106,7 @@ constexpr std::pair<const char*, const char*> kPresets[] = {
     {"slowlog-max-len", "1024"},   {"acllog-max-len", "1024"},
 };
 
-// Redis 6.2 wants a line for each group of arguments: it passes over `save 900 1 300 10`.
+// Redis 6.2 needs a line for each group of arguments: it ignores `save 900 1 300 10`.
 constexpr std::pair<const char*, size_t> kGroups[] = {{"save", 2}, {"client-output-buffer-limit", 4}};
 
 // One argument of redis.conf. Inside double quotes only \ and " need a backslash.
@@ -119,7 +119,7 @@ std::string Quote(absl::string_view text) {
   return out + "\"";
 }
 
-// Those that take several arguments; the server itself splits the others' since 7.0, where it wants that.
+// Parameters that take several arguments. Since 7.0 the server itself splits the values of others as needed.
 constexpr const char* kSeveral[] = {"save",
                                     "client-output-buffer-limit",
                                     "oom-score-adj-values",
@@ -187,7 +187,7 @@ void CapBusyThreshold(Duration hung_after, std::map<std::string, std::string>* p
   constexpr int64_t kDefault = 5000;  // of the server
   auto it = parameters->find(kBusyThreshold);
   if (it == parameters->end()) it = parameters->emplace(kLuaTimeLimit, "").first;
-  int64_t value = it->second.empty() ? kDefault : 0;  // (0 and less: never)
+  int64_t value = it->second.empty() ? kDefault : 0;  // 0 or less means never
   if (!it->second.empty() && !absl::SimpleAtoi(it->second, &value)) return;
   it->second = absl::StrCat(value <= 0 ? most : std::min(value, most));
 }

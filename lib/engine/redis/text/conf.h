@@ -1,7 +1,7 @@
-// redis.conf, as Mainstay writes it before each start, and what of it users may set.
+// Generates redis.conf before each start, and checks which parameters users may set.
 //
-// The server always starts closed: a replica of nobody that answers no client. That and whatever keeps the
-// election's promises is not for users; each refusal says why (docs/REDIS.md lists them).
+// The server always starts closed: a replica without a primary that serves no client. Users cannot override
+// that, nor any parameter that the election relies on; each refusal says why (docs/REDIS.md lists them).
 //
 // Errors: InvalidArgument that names every parameter or line that is refused.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_CONF_H_
@@ -19,22 +19,22 @@
 namespace mainstay::engine::redis {
 
 struct ConfProblem {
-  std::string what;  // goes on after the name: "is kept by Mainstay: ..."; "" : nothing is wrong
+  std::string what;  // follows the name: "is managed by Mainstay: ..."; "": no problem
   std::string remedy;
 };
 ConfProblem CheckParameter(absl::string_view name, absl::string_view value);
-// The reason why Mainstay keeps this parameter for itself; null when it does not.
+// Why Mainstay reserves this parameter; null if it does not.
 const char* ReasonOfProtected(absl::string_view name);
-// What is in force in the place of a value that does harm here, though the server takes it.
+// The value used instead of one that the server accepts but that is harmful under Mainstay.
 struct Substitute {
   std::string value;
-  std::string why;  // "" : nobody need know
+  std::string why;  // the reason, for the warning
 };
 std::optional<Substitute> SubstituteFor(absl::string_view name, absl::string_view value);
-// Whether there is a value for which something else would be in force: by SubstituteFor, or by CapBusyThreshold.
+// Whether SubstituteFor or CapBusyThreshold may replace a value of this parameter.
 bool MayBeReplaced(absl::string_view name);
-// A script that runs for so long makes the server answer BUSY; until then it is silent, as one that hangs. 0 of
-// `hung_after`: not known.
+// Caps busy-reply-threshold at half of `hung_after` (0: unknown, no cap). Until a script has run that long
+// the server does not answer BUSY, and looks hung.
 void CapBusyThreshold(Duration hung_after, std::map<std::string, std::string>* parameters);
 // Every problem of the configuration's parameters; "" when there is none.
 std::string CheckParameters(const std::map<std::string, std::string>& parameters);
@@ -42,16 +42,16 @@ std::string CheckParameters(const std::map<std::string, std::string>& parameters
 struct ConfInput {
   const Options* options = nullptr;
   const Settings* settings = nullptr;
-  // In the place of the settings' appendonly and appendfilename, so that the server loads the file that has
-  // the newest data: "yes" or "no", and a name. "": as the settings say.
+  // Override the configured appendonly ("yes" or "no") and appendfilename, so that the server loads the file
+  // with the newest data. "": as configured.
   std::string appendonly = {};
   std::string appendfilename = {};
   const std::set<std::string>* unknown = nullptr;  // presets of Mainstay that this server does not know
 };
 absl::StatusOr<std::string> BuildConf(const ConfInput& input);
-// In redis.conf: a line, or several.
+// Formats a parameter as one or more lines of redis.conf.
 std::string ConfLine(absl::string_view name, absl::string_view value);
-// A value as it is meant: without blanks around it, and without the quotes that redis.conf wants around some.
+// Strips surrounding whitespace, and the quotes that some values need in redis.conf.
 std::string PlainValue(absl::string_view value);
 bool IsPreset(absl::string_view name);
 bool WantsAof(const Settings& settings);

@@ -23,7 +23,7 @@ absl::Status ReadTexts(const JsonView& view, DataState* out) {
   return absl::OkStatus();
 }
 
-// Agents of an earlier version write less of this, and the mark together with the floor.
+// Older agents write fewer of these fields, and record the AOF's length together with the floor.
 absl::Status ReadOnDisk(const JsonView& view, DataState* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->aof.seq, view.IntOr("aof_seq", 0, INT64_MAX, 0));
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t aof_size, view.IntOr("aof_size", 0, INT64_MAX, 0));
@@ -81,16 +81,17 @@ bool Knows(const DataState& data, const std::string& replid) {
   return !replid.empty() && std::find(data.replids.begin(), data.replids.end(), replid) != data.replids.end();
 }
 
-// Of data that tell their replication id and their position. (Epoch 1 is the least that there is: it loses
-// against every term that anybody can tell.)
+// The term of data with this replication id and position. Falls back to 1, the lowest epoch, which loses
+// against every known term.
 int64_t TermOf(const DataState& data, const std::string& replid, uint64_t position) {
   for (size_t i = 0; i < std::min(data.replids.size(), data.terms.size()); ++i)
     if (data.replids[i] == replid && data.terms[i] != 0) return data.terms[i];
   return position < data.term_from ? 1 : data.term;
 }
 
-// A full resync has thrown the old data away and did not bring new ones. Without a cached primary (offset 0
-// or 1) a resync was begun, or the process is new; data that were there and are not any more were flushed.
+// Whether a full resync discarded the old data and brought no new ones. Offset 0 or 1 means that there is no
+// cached primary: a resync began, or the process is new. If there were keys and now are none, they were
+// flushed.
 bool LostToResync(const DataState& data, const ReplicationFacts& r, int64_t keys) {
   return r.role == Role::kReplica && !r.link_up && r.applied_offset <= 1 && keys == 0 && data.keys;
 }
@@ -171,14 +172,14 @@ bool AddHistory(DataState* data, const std::string& replid) {
 AofAge AgeOfAof(const PersistenceFacts& facts, const std::function<bool()>& first_rewrite) {
   if (!facts.aof) return AofAge::kOutdated;
   if ((facts.aof_rewriting || facts.aof_rewrite_scheduled) && first_rewrite()) return AofAge::kOutdated;
-  // Before a rewrite that waits it cannot be told whether it is the first.
+  // While a rewrite is only scheduled, we cannot tell whether it is the first.
   return facts.aof_rewrite_scheduled || !facts.aof_write_ok ? AofAge::kUnknown : AofAge::kCurrent;
 }
 
 void NoteCopy(const ReplicationFacts& r, const AofMark& newest, DataState* data) {
   data->copy_reach = {};
   data->copy = {};
-  // A replica's backlog begins with the copy. Once it is full its begin moves.
+  // A replica's backlog starts at the resync's offset, until it is full and its start moves.
   const bool whole = r.role == Role::kReplica && r.backlog_active && r.backlog_length < r.backlog_size &&
                      r.backlog_first + r.backlog_length == r.offset + 1;
   const int64_t seq = newest.seq + (data->aof_age == AofAge::kOutdated ? 1 : 0);
@@ -189,11 +190,11 @@ void NoteCopy(const ReplicationFacts& r, const AofMark& newest, DataState* data)
 
 Reach ReachOfAof(const DataState& data, const std::optional<LocatedMark>& mark, int64_t grown,
                  int64_t since_copy) {
-  // A mark of an earlier term than the noted one: of a primary that writes none (an agent of 0.1.0's), or
-  // the end of the file was lost, and with it what the note is about.
+  // A mark older than the recorded term means that the primary writes no marks (an agent of 0.1.0), or that
+  // the file lost its end, including the recorded position. Use such a mark only in the second case.
   if (mark.has_value() && (mark->epoch >= data.aof_reach.term || grown < 0))
     return {mark->epoch, ToPosition(mark->offset) + mark->since};
-  // (From the lost end's length alone more would be claimed than there is: PING and GETACK were in the offset.)
+  // Subtracting the lost bytes would overstate the position: the offset also counted PING and GETACK.
   const bool noted = grown >= 0 && data.aof_age != AofAge::kOutdated;
   if (!noted && data.copy_reach.term != 0 && since_copy >= 0)
     return {data.copy_reach.term, data.copy_reach.position + static_cast<uint64_t>(since_copy)};
@@ -232,7 +233,7 @@ FileChoice ChooseFile(const DataState& data, const AofFiles& aof, const Reach& r
   return {take_aof ? SavedFile::kAof : SavedFile::kRdb, take_aof ? aof.problem : rdb.problem};
 }
 
-// ---- a process ----
+// ---- a running server ----
 
 Verdict AssessData(const DataState& data, const Info& info, int64_t grown) {
   Verdict v;
@@ -244,16 +245,16 @@ Verdict AssessData(const DataState& data, const Info& info, int64_t grown) {
   if (data.cluster_id.empty() || data.reinit) {
     v.empty = true;
   } else if (data.unopened) {
-    // Bootstrapped here: nothing was acknowledged in it yet. Data of before the cluster are more than none.
+    // Bootstrapped here, so no write was acknowledged yet. Pre-existing data rank above no data.
     if (data.prior) v.position = std::max<uint64_t>(v.position, 2);
   } else if (same) {
     v.empty = LostToResync(data, r, keys);
   } else if (Knows(data, r.replid)) {
-    v.rolled_back = true;  // an RDB file: it tells where in the history it was taken
+    v.rolled_back = true;  // loaded from an RDB file, which holds its replication id and offset
     v.term = TermOf(data, r.replid, v.position);
   } else if (keys > 0 || !data.keys) {
-    // An append-only file, or an RDB file of a primary that had no replica: it does not say how far it
-    // reaches. What was noted of the files is in them.
+    // Loaded from an AOF, or from the RDB file of a primary without replicas. Neither holds an offset, so use
+    // the position that was recorded for the file.
     v.rolled_back = true;
     const Reach reach =
         data.loaded == SavedFile::kRdb ? ReachOfRdb(data, RdbFile()) : ReachOfAof(data, {}, grown);

@@ -1,12 +1,12 @@
-// What the engine keeps beside the data of one member, and what can be said of data that came back with a new
-// process. A data set of Redis lives in its process: the file tells which process holds the data that the
-// election knows, and what an earlier one left.
+// Decides whether a restarted Redis has all, older or none of its data, and whether to load the AOF or
+// dump.rdb. Redis' data live in its process, so a state file beside the data records which process holds the
+// data that the election knows, and what earlier processes left on disk.
 //
-//   const Verdict v = AssessData(data, info);       // empty, older than they were, or as they were, and how far
-//   const FileChoice c = ChooseFile(data, ...);  // which file the next process is to load
+//   const Verdict v = AssessData(data, info);    // empty, rolled back or intact, and at which position
+//   const FileChoice c = ChooseFile(data, ...);  // which file the next process loads
 //
-// What is in memory and what is on disk are noted apart: a replica that was copied as a whole has the new
-// data in memory long before its append-only file has them.
+// Memory and disk are tracked separately: after a full resync a replica has the new data in memory long
+// before its AOF has them.
 //
 // Errors: DataLoss for a damaged file, with the remedy.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_DATA_STATE_H_
@@ -30,8 +30,8 @@ namespace mainstay::engine::redis {
 inline constexpr size_t kMaxHistories = 16;
 inline constexpr char kDamagedFolder[] = "damaged";  // in the data directory (damaged_files.cc)
 
-// How far data reach: the later term goes first, within it the larger position, as a Raft log's last term
-// and index do. Term 0: not known.
+// A position in the data's history, ordered by term and then by position, like a Raft log's last term and
+// index. Term 0: unknown.
 struct Reach {
   int64_t term = 0;
   uint64_t position = 0;
@@ -44,8 +44,9 @@ enum class AofAge : uint8_t {
   kCurrent,   // each change is appended to it
   kOutdated,  // appendonly is off, or the file of the present data is still being written for the first time
 };
-// What the server says of itself. `first_rewrite`: asked only when it rewrites the file; whether it does so
-// for the first time since these data came, so that the file on disk has others.
+// Derives the AOF's state from INFO. `first_rewrite` is called only if a rewrite is running or scheduled. It
+// returns whether this is the first rewrite of the current data, so that the file on disk still has other
+// data.
 AofAge AgeOfAof(const PersistenceFacts& facts, const std::function<bool()>& first_rewrite);
 
 enum class SavedFile : uint8_t { kNone, kRdb, kAof };  // kNone: nothing, or not known which
@@ -55,33 +56,33 @@ struct DataState {
   std::string nonce;                 // identity of this copy
   bool unopened = false;             // bootstrapped here, never opened for writes
   bool prior = false;                // `unopened`, with data that were here before any cluster
-  bool cleared = false;              // whatever was here before the first copy is out of its way
-  bool reinit = false;               // an administrator asked for a new copy: counts as empty
+  bool cleared = false;              // pre-existing data were moved aside for the first resync
+  bool reinit = false;               // waits for a full resync: counts as empty
   std::string run_id;                // of the process that holds the data as the election knows them
   std::vector<std::string> replids;  // replication ids whose history these data are of, newest last
-  std::vector<int64_t> terms;        // for each of them the last term in which it was seen; 0: not known
-  uint64_t floor = 0;                // in memory the data reached at least so far a while before the end
-  int64_t floor_ms = 0;              // when they were seen to (Unix time, for people)
+  std::vector<int64_t> terms;        // for each replid, the last term in which it was seen; 0: unknown
+  uint64_t floor = 0;                // a position that the in-memory data are known to have reached
+  int64_t floor_ms = 0;              // when they reached it (Unix time, for display)
   bool keys = false;                 // there were keys then
   int64_t epoch = 0;                 // under which they were last opened for writes here
-  std::string leader;                // whom the last Follow was told to follow,
-  std::string leader_address;        // where,
-  int64_t following = 0;             // and under which epoch
-  int64_t term = 0;                  // the last epoch that was followed or led,
-  uint64_t term_from = 0;            // and the position from which on these data are of it
-  // The last term here was closed in good order: where it ended, and whether a replica had all of it then.
+  std::string leader;                // name of the primary of the last Follow
+  std::string leader_address;        // its address
+  int64_t following = 0;             // its epoch
+  int64_t term = 0;                  // the last epoch as replica or primary
+  uint64_t term_from = 0;            // the position at which the data entered that term
+  // After a handover: the final position of this member's term, and whether a replica had reached it.
   uint64_t closed_at = 0;
   bool handed_over = false;
   // On disk:
   AofAge aof_age = AofAge::kUnknown;
-  Reach aof_reach;  // what the append-only file had at least
-  AofMark aof;      // when it was so long
-  // Where a copy of the primary began, and the file of commands that begins with it. As soon as there is that
-  // file, this is on disk for sure, while the note above may be of what a power cut takes, or of the data
-  // before the copy. Kept until a note is old enough; term 0: none.
+  Reach aof_reach;  // the AOF had reached at least this position
+  AofMark aof;      // the AOF's length at aof_reach
+  // The position at which a full resync began, and the incremental AOF file that starts there. Once that file
+  // exists, this position is certainly on disk, whereas aof_reach may describe writes that a power cut loses,
+  // or the data before the resync. Kept until aof_reach is old enough; term 0: none.
   Reach copy_reach;
   AofMark copy;
-  Reach rdb_reach;  // what dump.rdb has at least; only for one that does not tell by itself
+  Reach rdb_reach;                      // lower bound for a dump.rdb that holds no offset
   SavedFile loaded = SavedFile::kNone;  // what the last process was started from
   friend bool operator==(const DataState&, const DataState&) = default;
 };
@@ -91,36 +92,37 @@ absl::StatusOr<DataState> DecodeDataState(absl::string_view text);
 // Adds a replication id as the newest, of the present term; true when that changed something.
 bool AddHistory(DataState* data, const std::string& replid);
 
-// How far the files reach at least. `mark`: the last one in the append-only file; `grown`: what was appended
-// to it since `data.aof`; `since_copy`: since `data.copy`.
+// A lower bound of the AOF's position. `mark`: its last position mark; `grown`: bytes appended since
+// `data.aof`; `since_copy`: bytes appended since `data.copy`.
 Reach ReachOfAof(const DataState& data, const std::optional<LocatedMark>& mark, int64_t grown,
                  int64_t since_copy = -1);
-// Sets data->copy of a replica. `newest`: of the files now; data->aof_age tells whether it is the copy's.
+// Sets data->copy on a replica. `newest`: the newest AOF file; data->aof_age says whether it has the resync's
+// data.
 void NoteCopy(const ReplicationFacts& replication, const AofMark& newest, DataState* data);
 Reach ReachOfRdb(const DataState& data, const RdbFile& rdb);
 
-// A server writes one after the other, never both: an append-only file that was begun after the last save has
-// all that the save has, whatever was noted.
+// Whether the AOF was begun after the last save, and so holds all of dump.rdb whatever the data state says.
+// The server never writes both at once.
 bool HasAllOf(const AofFiles& aof, const RdbFile& rdb);
 
 struct FileChoice {
   SavedFile file = SavedFile::kNone;  // none: there is nothing to load
   std::string problem;                // the newest file is damaged, and how; Redis would not start with it
 };
-// The file with the newest data. `reach`: of the append-only file. `appendonly`: as the settings want it, for
-// files of which nothing is known.
+// Chooses the file with the newest data. `reach`: the AOF's position. `appendonly`: the configured value,
+// used if nothing is known about the files.
 FileChoice ChooseFile(const DataState& data, const AofFiles& aof, const Reach& reach, const RdbFile& rdb,
                       bool appendonly);
 
 struct Verdict {
   bool empty = false;        // holds nothing of the cluster
-  bool rolled_back = false;  // another process' data, as far as they were saved
-  int64_t term = 0;          // whose history they are of; 1: of a term that cannot be told; 0: not known
+  bool rolled_back = false;  // a new process loaded saved data, which may lack writes
+  int64_t term = 0;          // the data's term; 1: cannot be determined; 0: unknown
   uint64_t position = 0;     // how far they reach; never 0 when there are data
 };
-// Of a process that does not load and whose INFO has all sections. Positions
-// are replication offsets plus one, because a primary that never had a replica
-// stands at offset 0. `grown`: of the append-only file since data.aof.
+// Assesses a server that has finished loading; `info` must have all sections. Positions are replication
+// offsets plus one, because a primary that never had a replica stays at offset 0. `grown`: bytes appended to
+// the AOF since data.aof.
 Verdict AssessData(const DataState& data, const Info& info, int64_t grown = 0);
 
 inline uint64_t ToPosition(int64_t offset) { return offset < 0 ? 1 : static_cast<uint64_t>(offset) + 1; }

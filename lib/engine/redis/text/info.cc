@@ -25,7 +25,7 @@ absl::Status Missing(absl::string_view key) {
   return absl::InvalidArgumentError(absl::StrCat("INFO: '", key, "' is missing", kRemedy));
 }
 
-// What a line's value is read as; the place in the section's facts that it goes to.
+// Maps a key of INFO to the struct member that receives its value; the member's kind decides the parsing.
 template <typename Facts>
 struct Place {
   const char* key;
@@ -240,7 +240,7 @@ absl::Status ReadError(const InfoLine& line, Info* out) {
   return absl::OkStatus();
 }
 
-// Sections that have facts come into being with their headline: an empty keyspace is one too.
+// A section's header creates its struct, so that an empty section (Keyspace) is present too.
 void BeginSection(absl::string_view name, Info* out) {
   if (name == "Server") out->server.emplace();
   if (name == "Clients") out->clients.emplace();
@@ -275,7 +275,7 @@ bool IsReplid(absl::string_view text) {
          });
 }
 
-// The facts that decisions are made of must be there.
+// Checks the fields that the election's decisions depend on.
 absl::Status CheckReplication(ReplicationFacts* r) {
   if (r->role == Role::kUnknown) return Missing("role");
   if (r->replid.empty()) return Missing("master_replid");

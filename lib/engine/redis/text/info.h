@@ -1,11 +1,10 @@
-// What INFO and ROLE of a Redis (6.2 to 8) or Valkey (7.2 to 9) tell, as facts.
+// Parses the replies to INFO and ROLE of Redis (6.2 to 8) and Valkey (7.2 to 9).
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(const Info info, ParseInfo(text));
 //   if (info.replication.has_value() && info.replication->role == Role::kReplica) ...
 //
-// A section that was not asked for (INFO replication) is absent; a line that is not known is passed over, so
-// a newer server can be read. A line that is known and makes no sense is an error that names it: half a fact
-// about replication would be worse than none.
+// A section that was not requested is absent. Unknown lines are skipped, so that newer servers work. A known
+// line with an invalid value is an error that names it: partial replication state would be worse than none.
 //
 // Units: bytes, seconds, Unix time in seconds, microseconds where the name says so; -1 where the server says
 // "none". Offsets are positions in the replication stream.
@@ -13,7 +12,7 @@
 //
 // Facts that are easily misread (the server's source, 7.0.15):
 // - `applied_offset` (slave_repl_offset) is 0 or 1 as soon as a full resync began, although the data may
-//   still be there; `offset` (master_repl_offset) then still tells how far they reach.
+//   still be there; `offset` (master_repl_offset) then still gives their position.
 // - While the data set loads, INFO says role:master and offset 0, whatever the server was before.
 // - `replid2` is valid up to `second_offset` only.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_INFO_H_
@@ -45,11 +44,11 @@ struct ServerFacts {
   std::string version;  // "7.0.15"; Valkey's own, not the one that it claims for old clients
   bool valkey = false;
   std::string mode;    // "standalone", "cluster", "sentinel"
-  std::string run_id;  // another one after each start
+  std::string run_id;  // changes at each start
   int64_t process_id = 0;
   int64_t tcp_port = 0;
   int64_t uptime = 0;
-  int64_t server_time_usec = 0;  // Unix time; 0: not told
+  int64_t server_time_usec = 0;  // Unix time; 0: not reported
   std::string config_file;       // "" : started without one
 };
 
@@ -75,8 +74,7 @@ struct PersistenceFacts {
   int64_t loading_total = 0, loading_loaded = 0, loading_eta = -1;
   int64_t changes_since_save = 0;
   bool bgsave_running = false;
-  bool bgsave_ok =
-      true;  // the last one; with stop-writes-on-bgsave-error a failure refuses writes (-MISCONF)
+  bool bgsave_ok = true;  // false: with stop-writes-on-bgsave-error, writes are refused (-MISCONF)
   int64_t last_save = 0;
   int64_t bgsave_seconds = -1;  // of the one that runs
   bool aof = false;
@@ -88,8 +86,8 @@ struct PersistenceFacts {
   int64_t aof_pending_fsync = 0;
   int64_t aof_delayed_fsync = 0;
 };
-// What people have to see to before writes fail, or a restart brings old data back. `refusal`: a primary's
-// answer to a write; "" : it was taken.
+// Warnings about persistence: problems that make writes fail, or a restart bring back old data. `refusal`:
+// the primary's error reply to a write; "": it was accepted.
 std::vector<std::string> DataProblems(const PersistenceFacts& facts, absl::string_view refusal);
 
 struct StatsFacts {
@@ -100,7 +98,7 @@ struct StatsFacts {
   int64_t full_resyncs = 0, partial_resyncs = 0, refused_partial_resyncs = 0;
   int64_t expired_keys = 0, evicted_keys = 0;
   int64_t net_input = 0, net_output = 0, net_repl_input = 0, net_repl_output = 0;
-  int64_t fork_usec = 0;  // the latest: how long everything stood still
+  int64_t fork_usec = 0;  // how long the latest fork blocked the server
   int64_t errors = 0;
 };
 
@@ -170,15 +168,15 @@ struct InfoLine {
   absl::string_view section;  // "Replication"; "" before the first
   absl::string_view key, value;
 };
-// Each `key:value` line in its order. What is no such line is passed over.
+// Calls `each` for every `key:value` line, in order; skips other lines.
 absl::Status ForEachInfoLine(absl::string_view text, absl::FunctionRef<void(const InfoLine& line)> each);
 // "keys=3,expires=0": the value of one field, nothing when it is not there.
 std::optional<absl::string_view> InfoField(absl::string_view fields, absl::string_view name);
 
-// How far the link of a replica is (ROLE), from the worst to the best.
+// State of a replica's link (ROLE), from worst to best.
 enum class Link : uint8_t { kUnknown, kNone, kConnect, kConnecting, kHandshake, kSync, kConnected };
 
-// ROLE: two microseconds of the server where INFO replication takes two hundred.
+// The reply to ROLE, which costs the server 2 microseconds where INFO replication costs 200.
 struct RoleFacts {
   Role role = Role::kUnknown;
   int64_t offset = 0;  // primary: end of its stream; replica: received, -1 while not connected

@@ -50,14 +50,14 @@ std::optional<Loss> LostWrites::Assess(const std::optional<Moment>& end,
   const Entry* last = entries_.empty() ? nullptr : &entries_.back();
   if (exact) {
     loss.bytes = static_cast<uint64_t>(end->offset - fork);
-    // Nothing was written any more after it was first seen at its end.
+    // Writes had stopped by the time a probe first saw the final offset.
     if (last != nullptr && last->offset == end->offset) loss.until_ms = last->first_ms;
   } else {
     loss.at_least = true;
     if (known && last != nullptr && last->offset > fork)
       loss.bytes = static_cast<uint64_t>(last->offset - fork);
   }
-  // The leader's history is another one altogether: from where on is not known.
+  // If the new primary has an unrelated history, the start of the loss is unknown.
   const Entry* kept = known ? LastKept(fork) : nullptr;
   if (kept == nullptr) return loss;
   loss.since_ms = kept->last_ms;

@@ -1,11 +1,11 @@
-// The end of a term as its own member saw it: how far the primary had written at which moment. When the
-// cluster went on from an earlier point, this tells what was lost: bytes, the window in time, key changes.
+// Counts the writes that a Redis failover lost. The primary's agent samples the offset over time; if the new
+// primary continued from an earlier offset, the samples give the lost bytes, time window and key changes.
 //
-//   lost.Saw(7, replid, run_id, {now_ms, offset, changes});   // each probe of an open primary
-//   lost.Ended(now_ms);                                       // the first probe that found it closed or dead
-//   std::optional<Loss> loss = lost.Assess(end, leader);       // when it joins the leader that came after
+//   lost.Saw(7, replid, run_id, {now_ms, offset, changes});  // each probe of an open primary
+//   lost.Ended(now_ms);                                      // the first probe that finds it closed or dead
+//   std::optional<Loss> loss = lost.Assess(end, leader);     // when it follows the new primary
 //
-// Times are Unix milliseconds, of this machine alone, for people.
+// Times are Unix milliseconds by this machine's clock, for display only.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_LOST_WRITES_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_LOST_WRITES_H_
 
@@ -21,7 +21,7 @@ namespace mainstay::engine::redis {
 
 class LostWrites {
  public:
-  static constexpr size_t kKept = 256;  // moments at which something had been written
+  static constexpr size_t kKept = 256;  // samples, each with a different offset
 
   struct Moment {
     int64_t unix_ms = 0;
@@ -38,13 +38,13 @@ class LostWrites {
   const std::string& run_id() const { return run_id_; }
   const std::string& replid() const { return replid_; }
 
-  // `end` is what the process of this term tells of itself by now; none: that process is gone. Nothing: the
-  // leader has all that was written.
+  // `end`: the final offset of this term's process; nullopt if it is unknown because the process is gone.
+  // Returns nullopt if the new primary has every write.
   std::optional<Loss> Assess(const std::optional<Moment>& end, const ReplicationFacts& leader) const;
 
  private:
   struct Entry {
-    int64_t first_ms = 0, last_ms = 0;  // when it was seen to stand there
+    int64_t first_ms = 0, last_ms = 0;  // first and last probe that saw this offset
     int64_t offset = 0, changes = -1;
   };
   const Entry* LastKept(int64_t fork) const;

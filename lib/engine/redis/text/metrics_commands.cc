@@ -1,4 +1,5 @@
-// Per-command metrics of Redis (metrics_parts.h).
+// Redis metrics for each command (calls, latency percentiles, histograms), and metrics from LATENCY LATEST,
+// SLOWLOG and CONFIG GET.
 #include <algorithm>
 
 #include "absl/strings/numbers.h"
@@ -12,7 +13,7 @@ namespace {
 
 using metrics::LabelText;
 
-// Commands are few hundred; a module may bring more.
+// Redis has a few hundred commands; modules may add more.
 constexpr size_t kMostRows = 4096;
 
 // Samples that differ in their last label alone, whose value needs no escape: written without a LabelText for
@@ -35,7 +36,7 @@ bool Number(absl::string_view fields, absl::string_view name, int64_t* out) {
   return absl::SimpleAtoi(InfoField(fields, name).value_or(""), out);
 }
 
-// Of flat pairs in a list: "histogram_usec" -> the list behind it.
+// Looks up `name` in a flat list of names and values.
 const Reply* ValueOf(const Reply& pairs, absl::string_view name) {
   for (size_t i = 0; i + 1 < pairs.items.size(); i += 2) {
     if (pairs.items[i].text == name) return &pairs.items[i + 1];
@@ -43,7 +44,7 @@ const Reply* ValueOf(const Reply& pairs, absl::string_view name) {
   return nullptr;
 }
 
-// What a command took, with its subcommands.
+// Microseconds spent in a command, including its subcommands.
 double UsecOf(const InfoSummary& summary, const std::string& command) {
   double sum = 0;
   for (auto at = summary.usec.lower_bound(command); at != summary.usec.end(); ++at) {
@@ -120,7 +121,7 @@ void AddSpikes(const Reply& reply, Families* out) {
     labels.Add("event_name", one.items[0].text);
     out->Add(FamilyId::kSpikeLast, labels, absl::StrCat(one.items[1].integer));
     out->At(FamilyId::kSpikeSeconds).AddNumber(labels, static_cast<double>(one.items[2].integer) / 1e3);
-    if (out->At(FamilyId::kSpikeLast).samples >= 100) break;  // of the server's own, some twenty
+    if (out->At(FamilyId::kSpikeLast).samples >= 100) break;  // the server itself has about twenty events
   }
 }
 

@@ -21,21 +21,21 @@ using metrics::LabelText;
 constexpr int64_t kMostEmptyDatabases = 64;
 constexpr size_t kPageBytes = size_t{64} * 1024;  // about what all families take
 
-// The digits at *at and behind it; how many there were.
+// Skips the digits at *at and returns their number.
 size_t Digits(absl::string_view text, size_t* at) {
   const size_t begin = *at;
   while (*at < text.size() && text[*at] >= '0' && text[*at] <= '9') ++*at;
   return *at - begin;
 }
 
-// As it shall stand in a sample; "" when it is no number.
+// Returns the value as a sample's text; "" if it is not a number.
 absl::string_view ToNumber(absl::string_view value) {
   if (value == "ok" || value == "true") return "1";
   if (value == "err" || value == "fail" || value == "false") return "0";
   return IsNumber(value) ? value : absl::string_view();
 }
 
-// What a line cannot be shown without knowing the others.
+// Values that are needed to build the samples of other lines.
 struct InfoContext {
   std::string master_host, master_port, read_only, role;
   std::map<std::string, std::string, std::less<>> labels;  // of redis_instance_info
@@ -67,7 +67,7 @@ class InfoReader {
   CommandRows commands_;
   LabelText of_primary_;
   size_t errors_ = 0;
-  // A server tells each of its things once; twice would make the whole page unreadable.
+  // Guards against repeated fields: a duplicate series would make Prometheus reject the whole page.
   std::bitset<kMaxInfoMetrics> seen_;
   std::set<std::string> told_;      // fields of the cluster
   std::set<std::string> replicas_;  // labels: two replicas may stand behind one address
@@ -318,7 +318,7 @@ metrics::FamiliesPtr Families::Take() {
 
 InfoSummary AddInfo(absl::string_view text, const InfoOptions& options, Families* out) {
   InfoReader reader(options, out);
-  // Too long a text shows nothing but what it is made of without one: the caller sees it fail before.
+  // An oversized text is ignored here; the caller has rejected it before.
   (void)ForEachInfoLine(text, [&](const InfoLine& line) { reader.Line(line); });
   return reader.Finish();
 }

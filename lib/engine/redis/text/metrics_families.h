@@ -1,15 +1,14 @@
-// From what a Redis answered to families of metrics: pure, so that tests and fuzzers reach it.
+// Converts Redis' replies (INFO, LATENCY, SLOWLOG, CONFIG GET) to Prometheus metric families. It does no I/O,
+// so that tests and fuzzers can call it.
 //
 //   Families out;
 //   AddInfo(text, options, &out);
 //   AddSlowlog(length_reply, newest_reply, &out);
 //   snapshot.families.push_back(out.Take());
 //
-// A field that is no number is left out, so is a reply that is an error (a right that the user has not, a
-// command that the server does not know): the rest is shown all the same. What is one family with a sample
-// for each command, error or replica is bounded; what was left out is counted.
-//
-// Units: those of the names.
+// Non-numeric fields and error replies (a missing permission, an unknown command) are skipped; the rest is
+// still shown. Families with a sample per command, error or replica are bounded, and dropped series are
+// counted.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_METRICS_FAMILIES_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_METRICS_FAMILIES_H_
 
@@ -36,9 +35,9 @@ class Families {
   // Families with one sample; the caller adds none twice.
   void AddPlain(const InfoMetric& metric, absl::string_view value);
   void AddPlain(absl::string_view name, metrics::Type type, absl::string_view help, absl::string_view value);
-  // Series that were left out, by family; over the life of whoever keeps the count.
+  // Number of dropped series, by family.
   std::map<std::string, uint64_t>& dropped() { return dropped_; }
-  // Those that have samples.
+  // Returns the families that have samples.
   metrics::FamiliesPtr Take();
 
  private:
@@ -48,15 +47,15 @@ class Families {
 };
 
 struct InfoOptions {
-  size_t commands = 200;      // of a family with a sample for each: those with the most calls
-  size_t errors = 100;        // the first that are told
-  size_t replicas = 100;      // the first that are told
+  size_t commands = 200;      // limit; keeps the commands with the most calls
+  size_t errors = 100;        // limit; keeps the first ones
+  size_t replicas = 100;      // limit; keeps the first ones
   int64_t databases = 16;     // parameter `databases`: empty ones have zeros, at most 64 of them
-  int64_t now_unix_usec = 0;  // for a server that does not tell its time (6.2)
+  int64_t now_unix_usec = 0;  // for a server that does not report its time (6.2)
   bool usec = true;           // InfoSummary::usec is wanted
 };
 
-// What the collector itself wants to know of an INFO that it shows.
+// The values of INFO that the collector itself needs.
 struct InfoSummary {
   std::string run_id;
   int64_t maxclients = -1, maxmemory = -1;
@@ -72,8 +71,8 @@ void AddSpikes(const Reply& reply, Families* out);
 void AddHistograms(const Reply& reply, const InfoSummary& summary, Families* out);
 // SLOWLOG LEN and SLOWLOG GET 1
 void AddSlowlog(const Reply& length, const Reply& newest, Families* out);
-// CONFIG GET: names and values of any of the parameters
-// that kConfigNames has. Returns `databases`, 0: not told.
+// CONFIG GET of any parameters in kConfigNames. Returns the value of `databases`; 0 if it is not in the
+// reply.
 int64_t AddConfig(const Reply& reply, Families* out);
 inline constexpr const char* kConfigNames[] = {
     "databases", "io-threads", "maxclients", "maxmemory", "repl-backlog-size", "client-output-buffer-limit"};

@@ -1,6 +1,6 @@
-// Parts of metrics_families that stand in files of their own; of this library alone.
+// Internal helpers of metrics_families.h: checks of names and numbers, and the per-command rows.
 //
-// Thread rules: plain values; texts of INFO must outlive the rows.
+// The text of INFO must outlive CommandRows.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_METRICS_PARTS_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_METRICS_PARTS_H_
 
@@ -18,9 +18,10 @@
 
 namespace mainstay::engine::redis {
 
-// May stand in the name of a metric.
+// Whether `text` may be part of a metric name.
 bool IsMetricName(absl::string_view text);
-// -12.5e-07 and what is simpler: of a page with a thousand samples, so without reading the number itself.
+// Whether `text` is a number such as -12.5e-07. Checks only the syntax, because a page has a thousand
+// samples.
 bool IsNumber(absl::string_view text);
 
 // Sections Commandstats and Latencystats: a row for each command that was called.
@@ -29,7 +30,7 @@ class CommandRows {
   explicit CommandRows(const InfoOptions& options) : limit_(options.commands) {}
   void Stat(const InfoLine& line);
   void Percentiles(const InfoLine& line);
-  // The commands with the most calls; `usec`, unless null: what each took, in microseconds.
+  // Writes the commands with the most calls. `usec`, unless null, receives the microseconds spent in each.
   void Write(std::map<std::string, int64_t, std::less<>>* usec, Families* out);
 
  private:

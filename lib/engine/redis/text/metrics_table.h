@@ -1,5 +1,5 @@
-// What is shown of a Redis: which field of INFO becomes which family, and the families that are made of more
-// than one field. docs/REDIS_METRICS.md is printed from it.
+// The table of Redis' Prometheus metrics: which field of INFO becomes which family, and the families that are
+// built from several fields. docs/REDIS_METRICS.md is generated from it.
 //
 // Names, labels and types are those of redis_exporter (1.45, Debian's, and what 1.88 added to them), so that
 // its dashboards and alerts work unedited. What differs on purpose: RedisDeviations().
@@ -25,11 +25,11 @@ struct InfoMetric {
 };
 const InfoMetric* FindInfoMetric(absl::string_view key);  // null: there is none
 absl::Span<const InfoMetric> InfoMetrics();               // the whole table
-// Its place in the table.
 inline constexpr size_t kMaxInfoMetrics = 256;
+// The metric's index in the table.
 size_t IndexOf(const InfoMetric& metric);
 
-// Families with labels, or of something else than one field of INFO.
+// Families that have labels, or that do not come from a single field of INFO.
 enum class FamilyId : uint8_t {
   kInstanceInfo,
   kSlaveInfo,
@@ -83,7 +83,7 @@ enum class FamilyId : uint8_t {
 struct FamilyText {
   const char* name;
   metrics::Type type;
-  const char* labels;  // for the page
+  const char* labels;  // for docs/REDIS_METRICS.md
   const char* help;
   bool added = false;
 };

@@ -1,13 +1,12 @@
 // Names of Mainstay's own users in a Redis server.
 //
 //   mainstay-agent                    the agent, over the unix socket
-//   mainstay-peer                     agents of other members: reads where this server stands, nothing else
+//   mainstay-peer                     agents of other members: may only read this server's status
 //   mainstay-repl-<cluster>-<epoch>   replicas: exists only in the primary of that epoch of that cluster
 //
-// The last one is the fence between terms: a replica logs in by the cluster and epoch that it was told to
-// follow, so it can never stream from (nor be wiped by a full resync of) a server that does not lead them: a
-// reborn empty primary, one of another cluster behind a reused address, one that was deposed. Redis itself
-// has no such check.
+// The replication user fences terms from each other. A replica logs in with the cluster and epoch that it
+// follows, so it can never stream from, or be wiped by, the wrong server: a primary that restarted empty, a
+// server of another cluster at a reused address, or a deposed primary. Redis itself has no such check.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_NAMES_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_NAMES_H_
 
@@ -22,9 +21,9 @@ namespace mainstay::engine::redis {
 inline constexpr char kAgentUser[] = "mainstay-agent";
 inline constexpr char kPeerUser[] = "mainstay-peer";
 inline constexpr char kReplicationPrefix[] = "mainstay-repl-";
-inline constexpr char kReserved[] = "mainstay-";  // of users
-inline constexpr char kProbeKey[] =
-    "mainstay:probe";  // never exists: deleting it proves that writes are taken
+inline constexpr char kReserved[] = "mainstay-";  // prefix of user names
+// This key never exists; deleting it proves that the server accepts writes.
+inline constexpr char kProbeKey[] = "mainstay:probe";
 
 struct ReplicationUser {
   std::string cluster_id;  // [0-9a-f]{1,32}

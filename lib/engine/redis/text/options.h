@@ -1,5 +1,5 @@
-// What the Redis engine is told once: directories, addresses, bounds. Everything that can be changed while it
-// runs is in Settings.
+// Configuration of the Redis engine: Options are fixed at start (directories, addresses, timeouts), Settings
+// can be reloaded.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_OPTIONS_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_OPTIONS_H_
 
@@ -18,8 +18,8 @@ namespace mainstay::engine::redis {
 
 // Can be changed while the engine runs (RedisEngine::Configure, in force at the next Reload).
 struct Settings {
-  std::map<std::string, std::string>
-      parameters;            // of redis.conf; those that Mainstay owns are refused (docs/REDIS.md)
+  // Parameters of redis.conf; those that Mainstay owns are refused (docs/REDIS.md).
+  std::map<std::string, std::string> parameters;
   std::string users_file;    // ACL users of the clients; "" : the default user, without administration
   int32_t min_replicas = 0;  // min-replicas-to-write
   Duration hung_after{};     // probe.hung_after; 0: not known
@@ -28,12 +28,12 @@ struct Settings {
   Duration sync_timeout = std::chrono::hours(1);     // a full resync
 };
 
-// Work on the data that others may want to know of while it happens: told at its begin and its end.
+// A long operation on the data, such as a full resync. It is reported at its start and at its end.
 struct DataWork {
   std::string action;  // "database.clone"
   std::string detail;  // "from a at 10.0.0.1:6379"
   bool ended = false;
-  absl::Status status;  // of its end
+  absl::Status status;  // the result, once ended
   Duration took{};
 };
 
@@ -46,17 +46,17 @@ struct Options {
   std::string socket;    // unix socket of the server; its directory must exist
   uint16_t port = 6379;
   std::string bind = "127.0.0.1";
-  std::string replication_password_file;  // 0600, the same on all members; made by the founder when missing
+  std::string replication_password_file;  // 0600, the same on all members; created at bootstrap if missing
   Duration connect_timeout = std::chrono::seconds(1);  // of one connection, also bounded by the operation
-  // Clients find the primary by a Service of Kubernetes, not by asking: those that it still leads here when
-  // another member leads are cut until it has moved.
+  // Clients find the primary through a Kubernetes Service. After a failover, clients that the Service still
+  // sends here are disconnected until it has switched.
   bool behind_services = false;
-  // An agent ran in this pod before, so clients may know its address from when it led.
+  // An agent ran in this pod before, so clients may know its address from when it was primary.
   bool known_address = false;
-  std::function<void(const DataWork&)> told;                     // on the engine's worker; may be empty
-  std::function<void(int64_t normal, int64_t subscribers)> cut;  // clients were; as `told`
+  std::function<void(const DataWork&)> told;  // called on the engine's thread; may be empty
+  std::function<void(int64_t normal, int64_t subscribers)> cut;  // reports disconnected clients; like `told`
   std::shared_ptr<std::atomic<int64_t>> own_kills;               // counts calls of CLIENT KILL; may be null
-  std::function<std::string()> last_error;                       // that the server's log told; may be empty
+  std::function<std::string()> last_error;  // the last error in the server's log; may be empty
   Settings settings;
 };
 

@@ -31,7 +31,7 @@ std::string BeginOfMark() {
   return absl::StrCat("*3\r\n$3\r\nSET\r\n$", sizeof kProbeKey - 1, "\r\n", kProbeKey, "\r\n");
 }
 
-// Reads forward through a window; what lies in long values is skipped.
+// Reads forward through a buffer, skipping over long values.
 class Reader {
  public:
   Reader(const Commands& file, uint64_t at) : file_(file), at_(at) {}
@@ -90,20 +90,20 @@ ScanResult Argument(const Commands& file, Reader* in, std::string* word) {
 }
 
 struct CommandCount {
-  bool commands = true;  // false: there is something else among them
+  bool commands = true;  // false: the file holds something that is not a command
   bool closed = true;    // no transaction is open at the end
   uint64_t bytes = 0;    // of writes that would be loaded
-  uint64_t end = 0;      // behind the last of them
+  uint64_t end = 0;      // file offset after the last of them
 };
 
-// From the begin of a command on. `open`: in the middle of a transaction, whose own bytes do not count.
+// Counts from the command at `from`. `open`: it is inside a mark's transaction, whose bytes do not count.
 CommandCount Count(const Commands& file, uint64_t from, bool open) {
   CommandCount out;
   out.end = from;
   Reader in(file, from);
   uint64_t pending = 0;
   bool mark = open;
-  while (!in.ended() && in.Peek(1)[0] != '\0') {  // zeros at the end: the system had not written them yet
+  while (!in.ended() && in.Peek(1)[0] != '\0') {  // trailing zeros: data that never reached the disk
     const uint64_t begin = in.at();
     if (in.Peek(1)[0] == '#') {  // aof-timestamp-enabled
       const size_t end = in.Peek(64).find('\n');
@@ -135,7 +135,7 @@ CommandCount Count(const Commands& file, uint64_t from, bool open) {
   return out;
 }
 
-// What begins at `at` with BeginOfMark().
+// Parses the mark at `at`, where the text of BeginOfMark() was found.
 std::optional<LocatedMark> ReadMark(const Commands& file, uint64_t at) {
   Reader in(file, at + BeginOfMark().size());
   std::string value;
@@ -145,8 +145,8 @@ std::optional<LocatedMark> ReadMark(const Commands& file, uint64_t at) {
   if (words.size() != 2 || !absl::SimpleAtoi(words[0], &out.epoch) ||
       !absl::SimpleAtoi(words[1], &out.offset) || out.epoch <= 0 || out.offset < 0)
     return std::nullopt;
-  // Text like this in a client's value is followed by something that is no command. A transaction that was
-  // cut short is not loaded.
+  // Reject look-alikes inside a client's value, which are not followed by valid commands, and a truncated
+  // transaction, which Redis does not load.
   const CommandCount counted = Count(file, in.at(), true);
   if (!counted.commands || counted.end <= in.at()) return std::nullopt;
   out.since = counted.bytes;
@@ -159,7 +159,7 @@ std::optional<LocatedMark> FindIn(const Commands& file, uint64_t* budget) {
   uint64_t end = file.size;
   while (end > 0 && *budget > 0) {
     const uint64_t at = end > kChunk ? end - kChunk : 0;
-    // What lies across the border belongs to the part in which it begins.
+    // Chunks overlap, so that a mark across a boundary is found in the chunk where it begins.
     std::string part(static_cast<size_t>(std::min(end - at + begin.size() - 1, file.size - at)), '\0');
     part.resize(file.read(at, part.data(), part.size()));
     for (size_t hit = part.rfind(begin); hit != std::string::npos;

@@ -1,19 +1,18 @@
-// How far an append-only file reaches, told by the file itself.
+// Position marks: they record the replication offset inside the append-only file (AOF), so that the election
+// can compare members after a restart.
 //
-// Redis notes no replication offset in it, and bytes cannot be counted from an offset seen earlier: the
-// stream also carries PING and REPLCONF GETACK, one for each WAIT, which no file has. Of two replicas the one
-// with less could so claim more. A primary therefore writes a mark now and then, first of all when it opens:
+// Redis stores no offset in the AOF, and counting bytes from an earlier offset is not exact: the stream also
+// carries PING and REPLCONF GETACK (one for each WAIT), which no file has. The replica with less data could
+// then claim more. So a primary writes a mark when it opens, and periodically afterwards:
 //
 //   MULTI, SET mainstay:probe "<epoch> <offset>", DEL mainstay:probe, EXEC
 //
 // No client ever sees the key. The mark reaches the append-only file of each member at the same place between
 // the same writes, so what follows it there compares byte by byte.
 //
-//   connection.CallAll({MarkPosition(epoch)}, deadline);               // on a primary
-//   const auto found = FindMark(files.appended);                       // beside a server that is down
-//   found->epoch, found->offset + found->since;                        // less than or equal to its offset
-//
-// Thread rules: pure functions, except FindMark, which reads files.
+//   connection.CallAll({MarkPosition(epoch)}, deadline);  // on a primary
+//   const auto found = FindMark(files.appended);          // reads the files of a stopped server
+//   found->epoch, found->offset + found->since;           // at most the server's last offset
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_POSITION_MARKS_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_POSITION_MARKS_H_
 
@@ -25,14 +24,14 @@
 
 namespace mainstay::engine::redis {
 
-// The command that writes one. Its answer is the offset, or an error: then there is none.
+// Returns the command that writes a mark. Its reply is the offset, or an error if no mark was written.
 std::vector<std::string> MarkPosition(int64_t epoch);
 
 struct LocatedMark {
   int64_t epoch = 0;   // under which it was written
-  int64_t offset = 0;  // the primary's then
-  uint64_t since = 0;  // bytes of the writes behind it, without SELECT: each file chooses its databases again
-  uint64_t end = 0;    // of the last whole command or transaction: what is behind it is never loaded
+  int64_t offset = 0;  // the primary's offset at the mark
+  uint64_t since = 0;  // bytes of writes after the mark, without SELECT, which differs between files
+  uint64_t end = 0;    // end of the last complete command or transaction; the rest is never loaded
   friend bool operator==(const LocatedMark&, const LocatedMark&) = default;
 };
 
@@ -42,7 +41,7 @@ struct Commands {
   uint64_t size = 0;
   ReadAt read;
 };
-// The last mark of files that continue each other, oldest first. Nothing: none in the last 256 MiB.
+// Finds the last mark in consecutive files, given oldest first. nullopt: none in the last 256 MiB.
 std::optional<LocatedMark> FindMark(const std::vector<Commands>& files);
 std::optional<LocatedMark> FindMark(const std::vector<std::string>& paths);
 

@@ -1,6 +1,5 @@
-// A reply of Redis as a plain value, so that what reads it needs no client library.
-//
-// Who fills it bounds it (the client library has a limit of its own).
+// A Redis reply as a plain value, so that parsers need no client library. The code that fills it must bound
+// its size (hiredis has its own limit).
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_REPLY_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_REPLY_H_
 

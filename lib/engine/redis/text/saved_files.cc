@@ -54,7 +54,7 @@ std::vector<std::string> Names(const std::string& dir) {
   return out;
 }
 
-// How many bytes of a file of commands are zeros behind the last command, or what there is of it.
+// The number of zero bytes at the end of an AOF, after its last (possibly partial) command.
 uint64_t ZerosAtEnd(const std::string& path, uint64_t size) {
   constexpr uint64_t kStep = 4096;
   const UniqueFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC));
@@ -69,7 +69,7 @@ uint64_t ZerosAtEnd(const std::string& path, uint64_t size) {
     last = part.find_last_not_of('\0');
     if (last != std::string::npos) end += last + 1;
   }
-  // One that begins with an RDB file may end with its checksum, which may hold zeros.
+  // An AOF with an RDB preamble may end with the RDB checksum, which may contain zeros.
   char first = '*';
   if (end < size && pread(fd.get(), &first, 1, 0) != 1) return 0;
   return first == '*' || first == '#' || first == '\0' ? size - end : 0;
@@ -105,7 +105,7 @@ class RdbHeader {
     return Text(name) && Text(value);
   }
 
-  // Behind the last field: nothing but the end. (A module may have put something of its own there.)
+  // Whether the end marker follows the last field, so that the file has no keys and no module data.
   bool Ends() const {
     constexpr char kEnd = '\xff';
     return !bytes_.empty() && bytes_[0] == kEnd;
@@ -119,7 +119,7 @@ class RdbHeader {
     return true;
   }
 
-  // A short text with its length, or a number of 8, 16 or 32 bits (the lowest first).
+  // Reads a short length-prefixed string, or a little-endian integer of 8, 16 or 32 bits.
   bool Text(std::string* out) {
     absl::string_view part;
     if (!Take(1, &part)) return false;
@@ -159,7 +159,7 @@ std::string ReadHead(int fd) {
 void Damage(AofFiles* out, absl::string_view what) {
   if (out->state != FileState::kDamaged) out->problem = absl::StrCat(kFolder, "/", what);
   out->state = FileState::kDamaged;
-  out->empty = false;  // nobody knows
+  out->empty = false;  // unknown, so assume data
 }
 
 void CheckListed(const std::string& dir, absl::string_view line, AofFiles* out) {
@@ -179,7 +179,7 @@ void CheckListed(const std::string& dir, absl::string_view line, AofFiles* out) 
   if (file[0] == '"') return;
   const auto st = StatFile(absl::StrCat(dir, "/", file));
   if (!st.has_value()) return Damage(out, absl::StrCat(file, " is missing"));
-  // (A base of commands, aof-use-rdb-preamble no, begins without a byte.)
+  // With aof-use-rdb-preamble no, an empty base file is valid.
   if (type == "b" && st->size == 0 && absl::EndsWith(file, ".rdb"))
     return Damage(out, absl::StrCat(file, " is empty"));
   SavedBy by;
@@ -206,7 +206,7 @@ AofFiles ReadAofFiles(const std::string& data_dir, const std::string& name) {
   }
   const std::string manifest = out.name + kManifest;
   if (!has(manifest)) {
-    // Redis 6's, which Redis 7 takes over.
+    // The single AOF of Redis 6, which Redis 7 also loads.
     const std::string path = absl::StrCat(data_dir, "/", out.name);
     if (const auto st = StatFile(path); st.has_value() && st->size > 0) {
       out.appended = {path};
@@ -234,7 +234,7 @@ absl::Status CutZeros(const AofFiles& files) {
   const auto st = last.empty() ? std::nullopt : StatFile(last);
   const uint64_t zeros = st.has_value() ? ZerosAtEnd(last, st->size) : 0;
   if (zeros == 0) return absl::OkStatus();
-  // Logged first: after the cut nothing tells an agent that was killed in between that there were any.
+  // Log first: if the agent is killed after truncating, no trace of the zeros is left.
   Log(LogLevel::kWarn, "redis",
       "the append-only file ends with zero bytes, as after a power cut: they are cut off",
       {{"path", last}, {"bytes", zeros}});
@@ -305,7 +305,7 @@ AofMark MarkAof(const std::string& data_dir) {
 int64_t GrownSince(const AofMark& mark, const std::string& data_dir) {
   if (mark.seq == 0) return 0;
   const std::map<int64_t, uint64_t> files = Increments(data_dir);
-  // Neither that file nor a later one: somebody put other files in its place.
+  // Neither that file nor a later one exists: the files were replaced from outside.
   if (files.empty() || files.rbegin()->first < mark.seq) return std::numeric_limits<int64_t>::min();
   int64_t grown = 0;
   for (const auto& [seq, size] : files) {

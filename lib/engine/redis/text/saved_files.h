@@ -1,11 +1,12 @@
-// What a member's data directory holds, and how far it reaches: read before a server is started, because
-// Redis picks its file by the settings alone, not by which one is newest or complete.
+// Inspects the AOF and dump.rdb in the data directory: whether they are complete, and their position. This
+// runs before a start, because Redis picks its file by the settings alone, not by which one is newest or
+// complete.
 //
 //   const AofFiles aof = ReadAofFiles(data_dir, "appendonly.aof");
-//   const RdbFile rdb = ReadRdbFile(data_dir);            // its header tells the replication offset
+//   const RdbFile rdb = ReadRdbFile(data_dir);            // its header holds the replication offset
 //
-// How far an append-only file reaches is told by the marks in it (position_marks.h). Until there is one, by
-// an offset that was noted together with the file's length then, plus what was appended since:
+// An AOF's position comes from the marks in it (position_marks.h). Without a mark, it is an offset that was
+// recorded together with the file's length, plus the bytes appended since:
 //
 //   const AofMark mark = MarkAof(data_dir);               // when an offset is noted
 //   offset + GrownSince(mark, data_dir);                  // what the file reaches at least
@@ -16,8 +17,8 @@
 // and CutZeros() removes them before a start.
 //
 // Redis 7 and later keep the append-only file as several files and a manifest in appendonlydir, Redis 6 as
-// one file. Only CutZeros() waits, for the disk. A file that this agent may not read counts as whole: the
-// server will tell.
+// one file. Only CutZeros() waits for the disk. A file that the agent may not read counts as intact: the
+// server will report any damage.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_SAVED_FILES_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_SAVED_FILES_H_
 
@@ -37,15 +38,15 @@ struct AofFiles {
   std::string name;                       // the appendfilename under which they were written
   std::string problem;                    // of kDamaged: "appendonlydir/x is missing"
   int64_t changed_ns = 0;                 // when something was last appended; this machine's clock
-  // The server was writing new files from other data when it ended, so these were out of date already: it
-  // had copied its primary as a whole, or appendonly had just been switched on.
+  // The server died while writing a new AOF from other data (after a full resync, or after appendonly was
+  // switched on), so these files are out of date.
   bool outdated = false;
-  int64_t begun = 0;   // when its first part was begun, as that tells (Unix time); 0: not known
-  bool empty = false;  // whole, and nothing was ever written into them
-  std::string base;    // path of the file that they begin with; "": none, or not known
+  int64_t begun = 0;                  // creation time in the base file's header (Unix time); 0: unknown
+  bool empty = false;                 // whole, and nothing was ever written into them
+  std::string base;                   // path of the file that they begin with; "": none, or not known
   std::vector<std::string> appended;  // paths of the files of commands, oldest first; "": not known
 };
-// `name`: appendfilename of the settings. When only files of another name are there, those.
+// `name`: the configured appendfilename. If only files of another name exist, reads those.
 AofFiles ReadAofFiles(const std::string& data_dir, const std::string& name);
 
 // Removes the zero bytes at the end of the last file, and logs how many. Only while no server runs.
@@ -55,7 +56,7 @@ struct RdbFile {
   FileState state = FileState::kMissing;
   std::string problem;
   int64_t changed_ns = 0;
-  // Of which replication history it is, and how far it reaches. "": a primary wrote it that had no replica.
+  // Replication id and offset of the snapshot. "": written by a primary that had no replica.
   std::string replid;
   int64_t offset = -1;
   int64_t begun = 0;   // as AofFiles::begun
@@ -63,10 +64,10 @@ struct RdbFile {
 };
 RdbFile ReadRdbFile(const std::string& data_dir);
 
-// Whether there are data. What cannot be read counts as some.
+// Whether the files hold any data. Unreadable files count as data.
 bool HoldData(const AofFiles& aof, const RdbFile& rdb);
 
-// Of a whole one, or of the base of an append-only file.
+// Reads the header of an RDB file: dump.rdb, or the base of an AOF.
 SavedBy ReadSavedBy(const std::string& path);
 
 struct AofMark {
@@ -75,7 +76,7 @@ struct AofMark {
   friend bool operator==(const AofMark&, const AofMark&) = default;
 };
 AofMark MarkAof(const std::string& data_dir);
-// Negative when the end was lost: a power cut before the system had written it.
+// Bytes appended since `mark`. Negative if the file lost its end, as in a power cut.
 int64_t GrownSince(const AofMark& mark, const std::string& data_dir);
 
 }  // namespace mainstay::engine::redis

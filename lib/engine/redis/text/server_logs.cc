@@ -11,8 +11,8 @@
 namespace mainstay::engine::redis {
 namespace {
 
-constexpr int64_t kSame = 60;             // ms: two readings of one entry's age
-constexpr int64_t kMergeWithin = 60'000;  // ms: equal entries are one for so long
+constexpr int64_t kSame = 60;             // ms: tolerance between two readings of one entry's age
+constexpr int64_t kMergeWithin = 60'000;  // ms: Redis merges equal entries within this time
 constexpr size_t kMostHistories = 8;
 constexpr size_t kLatencyKept = 160;  // samples that the server keeps of an event
 constexpr size_t kMostEvents = 64;
@@ -88,7 +88,7 @@ Want SlowReader::Read(const std::string& run_id, size_t asked, bool last_step, c
   std::reverse(fresh.begin(), fresh.end());
   const bool all_new = fresh.size() >= asked && fresh.front().id > last_ + 1;
   if (all_new && !last_step) return Want::kMore;
-  // What was there before the agent came is not missed.
+  // Entries from before the agent started do not count as missing.
   const auto missing = static_cast<uint64_t>(fresh.front().id - last_ - 1);
   if (missing > 0 && begun_) {
     out->missing += missing;
@@ -140,7 +140,8 @@ Want DeniedReader::Read(const std::string& run_id, size_t asked, bool last_step,
   std::reverse(fresh.begin(), fresh.end());
   int64_t told = 0;
   for (const RingEvent& e : fresh) told += e.count;
-  // The counters are read first: what comes in between is told now and counted the next time.
+  // The counters are read before the log, so an entry in between is reported now and counted at the next
+  // poll.
   if (refused_ >= 0 && refused >= refused_) {
     ahead_ += told - (refused - refused_);
     if (ahead_ < 0) {
@@ -158,7 +159,7 @@ Want DeniedReader::Read(const std::string& run_id, size_t asked, bool last_step,
 
 std::vector<std::string> LatencyReader::Changed(const std::string& run_id, const Reply& latest) {
   if (run_id != run_id_) {
-    first_ = run_id_.empty();  // what was there before the agent came is not told
+    first_ = run_id_.empty();  // samples from before the agent started are not reported
     run_id_ = run_id;
     told_.clear();
   }
@@ -216,7 +217,7 @@ void KillReader::Read(const std::string& run_id, const Counters& now, int64_t ow
     out->events.push_back(std::move(e));
     *told = count;
   };
-  // Own ones may be counted before the server's counters were read again: then the sum is right a turn later.
+  // own_kills may be ahead of the server's counter; the difference is then right at the next poll.
   tell(now.kill_calls - (own_kills - own_), &told_.kill_calls, "CLIENT KILL");
   tell(now.evicted, &told_.evicted, "maxmemory-clients");
 }

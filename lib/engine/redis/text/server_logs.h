@@ -1,11 +1,12 @@
-// What Redis remembers for a while and forgets: slow log, ACL log, latency monitor, counts of kills. Readers
-// that turn "the newest n entries", asked for now and then, into each entry once, and say how many were
-// missed: the slow log numbers its entries, the ACL log of 7.2 too; before that the counters of errors tell.
+// Reads Redis' slow log, ACL log, latency monitor and counters of killed clients. The server keeps only the
+// newest entries; these readers turn periodic polls into each entry exactly once, and count missed entries.
+// Gaps show in the entry ids of the slow log and of the ACL log (since 7.2), and otherwise in the error
+// counters.
 //
 //   SlowReader slow;
 //   do reply = call({"SLOWLOG", "GET", n}); while (slow.Read(run_id, n, reply, &turn) == Want::kMore);
 //
-// Thread rules: plain values, no I/O. What is not as expected is passed over.
+// The readers do no I/O and skip malformed entries.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_SERVER_LOGS_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_SERVER_LOGS_H_
 
@@ -19,19 +20,19 @@
 
 namespace mainstay::engine::redis {
 
-// Asked for one after the other until an entry is among them that is known already. More than the last are
-// not read in one turn: what is between is missing, and said to be.
+// Numbers of entries to request, in turn, until the reply includes a known entry. Entries beyond the largest
+// step are reported as missing.
 inline constexpr int kRingSteps[] = {1, 16, 256};
 
 struct RingEvent {
   enum class Kind : uint8_t { kSlow, kDenied, kLatency, kKill };
   Kind kind = Kind::kSlow;
-  int64_t unix_ms = 0;  // 0: not told
-  int64_t id = -1;      // -1: the ring has none
+  int64_t unix_ms = 0;  // 0: not reported
+  int64_t id = -1;      // -1: this log has no ids
   int64_t count = 1;
   double took_ms = 0;                   // kSlow, kLatency
   std::vector<std::string> words;       // kSlow: the command, as far as the server kept it
-  std::string reason, context, object;  // kDenied; kLatency and kKill: `object` says what
+  std::string reason, context, object;  // kDenied; kLatency and kKill use only `object`
   std::string user, address, name;      // of the client
   bool gapped = false;                  // entries are missing directly before this one
 };
@@ -45,7 +46,7 @@ enum class Want : uint8_t { kNothing, kMore };
 
 class SlowReader {
  public:
-  // `last_step`: there is no larger question.
+  // `last_step`: `asked` is the largest of kRingSteps.
   Want Read(const std::string& run_id, size_t asked, bool last_step, const Reply& reply, RingTurn* out);
 
  private:
@@ -69,32 +70,32 @@ class DeniedReader {
 
   std::string run_id_;
   std::map<std::string, LastEntry> seen_;
-  int64_t ahead_ = 0;  // told, and not yet in the counters that were read
+  int64_t ahead_ = 0;  // entries that were reported but are not yet in the error counters
   int64_t refused_ = -1;
 };
 
 class LatencyReader {
  public:
-  // Of LATENCY LATEST: the events whose history is worth asking for, at most eight.
+  // Returns the events of LATENCY LATEST that have new samples, at most eight.
   std::vector<std::string> Changed(const std::string& run_id, const Reply& latest);
-  // Of LATENCY HISTORY of one of them. Seconds that are not over yet wait for the next turn.
+  // Reads one event's LATENCY HISTORY. The sample of the current second waits for the next poll.
   void Read(const std::string& event, int64_t now_ms, const Reply& history, RingTurn* out);
 
  private:
   std::string run_id_;
   bool first_ = true;
-  std::map<std::string, int64_t> told_;  // event -> second of the last sample that was told
+  std::map<std::string, int64_t> told_;  // event -> second of its last reported sample
 };
 
-// What INFO's counters say of connections that were cut; who asked for it is told nowhere.
+// Reports killed connections from INFO's counters. Redis does not record who killed them.
 class KillReader {
  public:
   struct Counters {
     int64_t kill_calls = 0;  // cmdstat_client|kill
     int64_t evicted = 0;     // evicted_clients
   };
-  // `own_kills`: calls of CLIENT KILL by the agent itself,
-  // so far, which its audit log tells; read after `now` was.
+  // `own_kills`: the agent's own calls of CLIENT KILL so far, which are in the audit log already. Read it
+  // after `now`.
   void Read(const std::string& run_id, const Counters& now, int64_t own_kills, RingTurn* out);
 
  private:

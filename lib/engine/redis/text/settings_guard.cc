@@ -41,7 +41,7 @@ std::string AsYesOrNo(const std::string& value, absl::string_view words) {
   return truth ? "yes" : "no";
 }
 
-// Words about a file that is missing, a library or a certificate, name it.
+// Whether the error names a path in `value`, as errors about a missing module or certificate do.
 bool IsAbout(absl::string_view words, const std::string& value) {
   for (const absl::string_view word : absl::StrSplit(value, ' ', absl::SkipEmpty()))
     if (absl::StartsWith(word, "/") && word.size() > 1 && absl::StrContains(words, word)) return true;
@@ -64,7 +64,7 @@ std::optional<Trial> ReadTrial(absl::string_view output) {
   for (size_t i = 1; i < lines.size(); ++i) {
     if (out.line == 0) {
       out.line = NumberAfter(lines[i], "at line ");
-    } else if (!absl::StartsWith(lines[i], ">>>")) {  // (that is the line itself)
+    } else if (!absl::StartsWith(lines[i], ">>>")) {  // ">>>" echoes the refused line
       absl::StrAppend(&out.words, out.words.empty() ? "" : "; ", absl::StripAsciiWhitespace(lines[i]));
     }
   }
@@ -158,8 +158,8 @@ void SettingsGuard::MarkUnchecked() {
   KeepDatabases();
 }
 
-// A server with fewer databases than the data were written with does not start, or, of what is replayed to it,
-// puts keys of a database that it does not have into another one.
+// Refuses to lower `databases`. A server with fewer databases than its data use fails to start, or replays
+// keys of a missing database into another one.
 void SettingsGuard::KeepDatabases() {
   if (!accepted_.has_value()) return;
   constexpr char kName[] = "databases";
@@ -220,7 +220,7 @@ std::string SettingsGuard::RedactLocked(absl::string_view words) const {
 
 bool SettingsGuard::StartFailed(absl::string_view words) {
   const std::lock_guard<std::mutex> guard(mutex_);
-  if (before_failure_.has_value()) {  // neither does it start without them
+  if (before_failure_.has_value()) {  // the start failed without the suspects too
     active_.parameters = std::move(before_failure_->parameters);
     problems_ = std::move(before_failure_->problems);
     before_failure_.reset();

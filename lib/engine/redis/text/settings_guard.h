@@ -1,15 +1,14 @@
-// Which parameters redis-server is given: what the configuration asks for, but nothing that the server
-// refuses. A typing error then costs a warning, never a member that does not start.
+// Keeps invalid parameters away from redis-server: a refused parameter falls back to its last working value.
+// A typo in the configuration then causes a warning, never a member that does not start.
 //
 //   SettingsGuard guard(path, settings);
-//   ... before a start: until guard.checked() ask the server's own parser (ReadTrial), guard.Refuse what it refuses
-//   ... the running server refuses one: guard.Refuse(name, its words)
-//   ... it ended while it started: guard.StartFailed(its words); true: others are active now, try again
-//   ... it runs: guard.Ran(those that it has): kept on disk for every later start
+//   ... before a start, until guard.checked(): run the server's parser (ReadTrial), guard.Refuse a bad line
+//   ... the running server refuses a parameter: guard.Refuse(name, error)
+//   ... the server exits at startup: guard.StartFailed(error); if true, the active settings changed: retry
+//   ... the server runs: guard.Ran(parameters in force) saves them for later starts
 //
-// What is refused stays in Problems() until the configuration is another one. Such a parameter keeps the
-// value that a server ran with last, or the server's default. Users are guarded elsewhere (files.cc): the
-// server judges each.
+// A refused parameter stays in Problems() until the configuration is reloaded. It keeps the value that a
+// server last ran with, or the server's default. ACL users are validated elsewhere (../settings.cc).
 //
 // Thread rules: any thread.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_SETTINGS_GUARD_H_
@@ -31,7 +30,7 @@ namespace mainstay::engine::redis {
 
 using Parameters = std::map<std::string, std::string>;
 
-// What the parser of redis-server says of a file before it ends at the first line that it refuses.
+// The error with which redis-server's parser exits at the first line that it refuses.
 struct Trial {
   int line = 0;
   std::string words;
@@ -44,31 +43,31 @@ class SettingsGuard {
   // `path`: where the accepted parameters are kept. One that cannot be read counts as missing.
   SettingsGuard(std::string path, Settings configured);
 
-  void Configure(Settings configured);  // of the configuration; in force at the next Take
+  void Configure(Settings configured);  // takes effect at the next Take
   void Take();
 
   Settings Active() const;                     // for the server's file
   std::set<std::string> Unknown() const;       // presets of Mainstay that this server does not know
-  std::optional<Parameters> Accepted() const;  // that a server ran with last, as far as known
-  std::vector<std::string> Problems()
-      const;  // one line each: name, value, the server's words, what is in force
+  std::optional<Parameters> Accepted() const;  // the parameters that a server last ran with, if known
+  // One line for each refused parameter: name, value, the server's error, and the value in force.
+  std::vector<std::string> Problems() const;
 
-  std::vector<std::string> Harmful() const;  // the same of what the server takes, but does harm here
+  std::vector<std::string> Harmful() const;  // likewise for values that the server accepts but are harmful
 
-  bool checked() const;  // the server's parser takes the active ones
-  void MarkUnchecked();  // perhaps another server's parser
+  bool checked() const;  // the server's parser accepts the active parameters
+  void MarkUnchecked();  // the next server may be another version
   void MarkChecked();
   // False: `name` is neither a parameter of the configuration nor a preset.
   bool Refuse(const std::string& name, absl::string_view words);
-  // False: the parameters are not what kept it from starting, as far as can be known.
+  // Returns false if, as far as is known, the parameters did not cause the failure.
   bool StartFailed(absl::string_view words);
-  // Its words for people: without the secrets among the parameters.
+  // Removes the values of secret parameters from the server's message.
   std::string Redact(absl::string_view words) const;
   absl::Status Ran(const Parameters& in_force);
 
  private:
   static std::optional<Parameters> Load(const std::string& path);
-  // As they are meant, without what does harm; `told`: a sentence for each of those.
+  // Unquotes the values and replaces harmful ones; `told` receives a warning for each replacement.
   static Settings Plain(Settings settings, std::vector<std::string>* told);
   const std::string* Former(const std::string& name) const;  // its accepted value; null: none
   void KeepDatabases();
@@ -84,7 +83,7 @@ class SettingsGuard {
   bool checked_ = false;
   std::vector<std::string> problems_;
   std::vector<std::string> harmful_;  // in `configured_`
-  // Before a start without all that no server ran with; kept until it is known whether that was to blame.
+  // The state before a retry without the unproven parameters; restored if that start fails too.
   struct Suspects {
     Parameters parameters;
     std::vector<std::string> problems;

@@ -35,7 +35,7 @@ bool CutsItsReplicas(const ServerVersion& server) { return server.major != 0 && 
 bool HasProtectedMode(const ServerVersion& server) { return server.major == 0 || server.major >= 7; }
 
 bool CanRead(const ServerVersion& server, const SavedBy& saved) {
-  if (server.major == 0 || saved.format == 0) return true;  // it will tell itself
+  if (server.major == 0 || saved.format == 0) return true;  // unknown: let the server try
   if (saved.valkey_format) return server.valkey && server.major >= 9;
   if (server.valkey) return saved.format <= kLastCommonFormat;
   if (server.valkey != saved.writer.valkey) return AtLeast(server, 7, 2);

@@ -1,5 +1,5 @@
-// What differs between versions of Redis and Valkey, and where that is written down. docs/VERSIONS.md lists
-// those that users notice.
+// Differences between versions of Redis and Valkey, each with its source, and which version can load which
+// RDB file (upgrade, downgrade). docs/VERSIONS.md lists those that users notice.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_TRAITS_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_TRAITS_H_
 
@@ -20,18 +20,18 @@ struct ServerVersion {
 };
 ServerVersion ParseVersion(bool valkey, absl::string_view text);
 
-// 7.0 made several files and a manifest of the append-only file (Redis' release notes 7.0: "Multi Part AOF").
+// Since 7.0 the AOF is several files and a manifest (Redis' release notes 7.0: "Multi Part AOF").
 bool HasAofFolder(const ServerVersion& server);
 
-// REPLICAOF ends the links of the server's own replicas (replicationSetMaster in replication.c until 6.2). They
-// come back at once, and lose their backlog when they are told anything but that their login is refused.
+// Until 6.2, REPLICAOF disconnects the server's own replicas (replicationSetMaster in replication.c). They
+// reconnect at once, and lose their backlog on any answer other than a refused login.
 bool CutsItsReplicas(const ServerVersion& server);
 
-// protected-mode keeps a user default without a password to this machine. Until 6.2 not where `bind` is set
-// (acceptCommonHandler in networking.c), and Mainstay always sets it.
+// protected-mode limits a passwordless default user to local connections. Until 6.2 it has no effect if
+// `bind` is set (acceptCommonHandler in networking.c), and Mainstay always sets it.
 bool HasProtectedMode(const ServerVersion& server);
 
-// Who wrote an RDB file, as its first bytes tell.
+// The header of an RDB file: its format, and the server that wrote it.
 struct SavedBy {
   bool valkey_format = false;  // "VALKEY080" of Valkey 9; "REDIS0011" otherwise
   int format = 0;              // 0: not known

@@ -32,7 +32,7 @@ bool IsRelative(absl::string_view rule) {
   return absl::StartsWith(rule, kPasswordsRule) && !absl::StartsWith(PasswordFileOf(rule), "/");
 }
 
-// "" : the line is a password. What stands in an ACL file must be visible and without blanks.
+// Why `line` is not a valid password; "": it is. An ACL file allows only visible characters without spaces.
 std::string WrongPassword(absl::string_view line) {
   if (line.size() > kMaxUserPassword) return absl::StrCat("is longer than ", kMaxUserPassword, " characters");
   for (const char c : line) {
@@ -65,7 +65,7 @@ absl::StatusOr<AclRules> PasswordRules(absl::string_view text) {
   return out;
 }
 
-// "" : nothing is wrong with a line of these words.
+// The problem with this line of the users file; "": none.
 std::string WrongLine(absl::string_view line, const std::vector<std::string>& words) {
   if (std::any_of(line.begin(), line.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20; }))
     return "has a control character; separate by spaces";
@@ -104,7 +104,7 @@ UsersFile ReadUsers(absl::string_view text) {
       out.problems.push_back({Cut(name, 80), number, std::move(wrong)});
     }
   }
-  // Which of two lines is meant is not known.
+  // Drop users that are defined twice: we cannot know which line is meant.
   out.users.erase(std::remove_if(out.users.begin(), out.users.end(),
                                  [&](const auto& user) { return twice.count(user.first) > 0; }),
                   out.users.end());
@@ -172,7 +172,7 @@ ParsedUsers ReadAllOf(const std::string& path, absl::string_view text, const Rea
 
 namespace {
 bool IsOfThisMachine(absl::string_view host) {
-  absl::ConsumePrefix(&host, "-");  // (of `bind`: no error without it)
+  absl::ConsumePrefix(&host, "-");  // in `bind`, "-" marks an optional address
   return host == "localhost" || host == "::1" || absl::StartsWith(host, "127.");
 }
 
@@ -241,7 +241,7 @@ AclUsers ClientUsers(const AclUsers& from_file, bool have_file) {
 }
 
 namespace {
-// Nobody types "all keys" twice: by that the addition is known again.
+// "~*" and "allkeys" mean the same, so no user writes both; ReadAcl recognizes the grant by that.
 const AclRules& Everything() {
   static const auto* const rules = new AclRules{"~*", "allkeys", "&*", "+@all", "-@admin"};
   return *rules;
@@ -254,7 +254,7 @@ AclUsers WhileLoading(AclUsers users) {
   return users;
 }
 
-// The least that worked on 7.0.15; no key can be read, and none but the probe's be written.
+// The least privileges that worked on 7.0.15: no key can be read, and only the probe's key written.
 AclRules AgentRules(const std::string& password) {
   std::vector<std::string> out = {
       "on",    absl::StrCat(">", password), "resetkeys", absl::StrCat("~", kProbeKey), "resetchannels",
@@ -308,7 +308,7 @@ std::string WhyRefused(absl::string_view answer, const AclRules& typed) {
     return "is refused by Redis";
   const absl::string_view rule = answer.substr(from + 1, to - from - 1);
   const auto at = std::find(typed.begin(), typed.end(), rule);
-  // After a password with a blank the next "rule" is its other half.
+  // If a password contains a space, the next "rule" is its second half.
   const bool secret = std::any_of(typed.begin(), typed.end(), [](const std::string& r) {
     return absl::StartsWith(r, ">") || absl::StartsWith(r, "<");
   });

@@ -1,7 +1,7 @@
-// Users of a Redis server: lines `user NAME RULE...` as in an ACL file, those of the clients and Mainstay's own.
+// Redis ACL users and their passwords: parses the users file (lines of `user NAME RULE...`), defines
+// Mainstay's own users, and warns of passwordless access.
 //
-// A file is never refused as a whole: what is wrong costs the one user whom the line is about. No message
-// holds a password.
+// A file is never refused as a whole: a bad line affects only its user. No message contains a password.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TEXT_USERS_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_USERS_H_
 
@@ -22,7 +22,7 @@ using AclUsers = std::vector<std::pair<std::string, AclRules>>;
 inline constexpr size_t kMaxUsersFile = 256 * 1024;  // bytes; the same for a file of passwords
 
 struct UserProblem {
-  std::string user;  // as far as the line tells
+  std::string user;  // if the line names one
   int line = 0;
   std::string what;  // with the remedy
 };
@@ -31,49 +31,49 @@ struct UsersFile {
   std::map<std::string, int> lines;  // where each is
   std::vector<UserProblem> problems;
 };
-// Blank lines and # are passed over. Names of Mainstay's own are a problem.
+// Skips blank lines and # comments. Mainstay's reserved user names are reported as problems.
 UsersFile ReadUsers(absl::string_view text);
 // The same, but the first problem is an error: "line 3: ...".
 absl::StatusOr<AclUsers> ParseUsers(absl::string_view text);
 
-// A rule of Mainstay's own is `passwords=/PATH`: each line of that file is a password that lets in. The files
-// that the users name; and a user's rules, or all users, with the passwords in the rules' place, as `read`
-// gives the files' texts.
+// Mainstay adds the rule `passwords=/PATH`: each line of that file is a valid password. PasswordFiles lists
+// these files. WithPasswords replaces such rules by the passwords, reading the files through `read`.
 using ReadText = std::function<absl::StatusOr<std::string>(const std::string& path)>;
 std::vector<std::string> PasswordFiles(const AclUsers& users);
 absl::StatusOr<AclRules> WithPasswords(const std::string& user, const AclRules& rules, const ReadText& read);
 absl::StatusOr<AclUsers> WithPasswords(AclUsers users, const ReadText& read);
-// A whole file with the passwords of others.
+// A parsed users file, with its password files resolved.
 struct ParsedUsers {
   AclUsers users;  // without those that have a problem
-  // By name: where the line is ("/s/users line 3"), and its rules as they are typed.
+  // By user name: the location of its line ("/s/users line 3"), and its rules as written.
   std::map<std::string, std::pair<std::string, AclRules>> typed;
   std::vector<std::pair<std::string, std::string>> problems;  // user, sentence
 };
 ParsedUsers ReadAllOf(const std::string& path, absl::string_view text, const ReadText& read);
-// What the configuration's users are: those of the file, and the default user (off when the file has others
-// only; without a file everything but administration).
+// The file's users plus, unless the file defines it, the user `default`: off if there is a file, otherwise
+// allowed everything but administration.
 AclUsers ClientUsers(const AclUsers& from_file, bool have_file);
-// Why the servers of members on other machines cannot copy this one: it listens here only, or its user default
-// has no password, and then Redis answers this machine alone (protected-mode). "" : they can, or `address`,
-// host:port, is of this machine.
+// What decides who can reach the server.
 struct Exposure {
   absl::string_view address, bind;
   const std::map<std::string, std::string>* parameters = nullptr;
   ServerVersion server = {};
 };
+// Why members on other machines cannot replicate from this one: it binds to loopback only, or `default` has
+// no password, so that protected-mode admits only local clients. "": they can, or `address` (host:port) is
+// local.
 std::string WhyAlone(const AclUsers& clients, const Exposure& exposure);
-// Whether the server lets every machine in as the user default, if that has no password, though nobody asked
-// for that (HasProtectedMode). Then only a file makes it a user.
+// Whether a passwordless `default` would be open to every machine although protected-mode is on
+// (HasProtectedMode). In that case `default` is enabled only by a users file.
 bool LetsAllIn(const Exposure& exposure);
-std::string WhyExposed(const AclUsers& clients, bool have_file,
-                       const Exposure& exposure);  // what to do then; "": nothing
+// The warning for that case, with its remedy; "": none.
+std::string WhyExposed(const AclUsers& clients, bool have_file, const Exposure& exposure);
 const AclRules* FindUser(const AclUsers& users, absl::string_view name);
 
-// A server runs the transactions of its append-only file as the user default, and drops without an error to
-// anybody what that user may not do (until Redis 8.6 and Valkey 9.2): with `default off` all transactions, and
-// what scripts wrote. So default may do everything until the file is loaded; nobody but the agent reaches data
-// before. Who may log in stays as it is. ReadAcl() leaves the addition out.
+// Grants `default` all data commands while the AOF loads. Until Redis 8.6 and Valkey 9.2 the server replays
+// transactions as that user and silently drops what it may not do: with `default off`, all transactions and
+// script writes. Only the agent can reach the data meanwhile, and logins do not change. ReadAcl() strips the
+// grant.
 AclUsers WhileLoading(AclUsers users);
 
 // Mainstay's own rules.
@@ -82,11 +82,11 @@ AclRules PeerRules(const std::string& password);
 AclRules ReplicationRules(const std::string& password);
 
 std::string FormatAcl(const AclUsers& users);
-// The clients' users of a file that FormatAcl made.
+// Reads the clients' users back from a file written by FormatAcl.
 AclUsers ReadAcl(absl::string_view text);
 
-// "has the rule '+gett' that Redis refuses (...)", of the server's answer to ACL SETUSER; `typed` : the
-// line's rules. Only the number of the rule where it may be a part of a password.
+// Turns the server's error for ACL SETUSER into "has the rule '+gett' that Redis refuses (...)". `typed`: the
+// line's rules. A rule that may be part of a password is named only by its number.
 std::string WhyRefused(absl::string_view answer, const AclRules& typed);
 
 }  // namespace mainstay::engine::redis
