@@ -2,7 +2,7 @@
 // docs/AUDIT.md). A line is one write(2) of at most 8 KiB of UTF-8, with outside text escaped and secrets
 // redacted.
 //
-//   audit::Log log(STDOUT_FILENO, {.engine = "postgresql", .cluster = "pg", .member = "pg-0", .boot = nonce});
+//   audit::Log log(STDOUT_FILENO, {.engine = "postgresql", .cluster = "pg", .member = "pg-0", .boot = id});
 //   Event e{.stage = Stage::kStarted, .action = "role.promote", .msg = "..."};
 //   e.id = log.Write(e);           // before acting
 //   e.stage = Stage::kCompleted;

@@ -2,7 +2,7 @@
 // one write(2) each where the kernel permits, and a stalled reader blocks no caller.
 //
 //   Output out(STDOUT_FILENO);
-//   out.Write(line);                               // never blocks: written, queued (1 MiB at most) or refused
+//   out.Write(line);                               // never blocks: written, queued (up to 1 MiB) or refused
 //   while (!out.Offer(line)) out.WaitRoom(100ms);  // for a thread that may wait; does not queue
 //
 // Write has priority: Offer refuses lines while any are queued. The bounds are separate, so one stream cannot

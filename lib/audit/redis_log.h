@@ -2,8 +2,8 @@
 //
 //   4711:M 30 Nov 2026 20:20:00.123 * Background saving started by pid 4712
 //
-// The fields are process id, role (M primary, S replica, C saving child, X sentinel), local time, level (.
-// debug, - verbose, * notice, # warning) and message. Other lines (the banner, a crash report, an error in
+// The fields are process id, role (M primary, S replica, C saving child, X sentinel), local time, level
+// (. debug, - verbose, * notice, # warning) and message. Other lines (the banner, a crash report, an error in
 // redis.conf) become lines without fields. A client's script can forge any line (redis.log), so unlike
 // PostgreSQL's these lines do not prove who wrote them.
 #ifndef MAINSTAY_LIB_AUDIT_REDIS_LOG_H_
