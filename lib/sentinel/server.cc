@@ -139,7 +139,7 @@ class ServerImpl : public Server {
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(asio::io_context& loop, Options options) {
   if (options.identity.names.empty() || options.identity.id.size() != 40)
-    return absl::InvalidArgumentError("sentinel: a name of the cluster and an id of 40 digits are needed");
+    return absl::InvalidArgumentError("sentinel: expected a cluster name and an id of 40 digits");
   absl::StatusOr<http::Listener> listening = http::Listen(loop, options.address);
   if (!listening.ok()) return listening.status();
   auto shared = std::make_shared<Shared>(std::move(options));

@@ -101,7 +101,7 @@ absl::Status RedisEngine::ReplaceDamaged(const Target& target, MonoTime deadline
   const bool foreign = data_.cluster_id != target.cluster_id && !data_.unopened;
   if (problem.empty() || data_.cluster_id.empty() || foreign) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(AwaitLeader(target, deadline));
-  Log(LogLevel::kWarn, "redis", "the saved data are damaged: they are copied again",
+  Log(LogLevel::kWarn, "redis", "the saved data are damaged: resynchronizing from the primary",
       {{"problem", problem}, {"from", target.name}});
   return PutDamagedAside();
 }
@@ -120,7 +120,7 @@ absl::Status RedisEngine::StartForCopy(const Target& target, MonoTime deadline) 
     MAINSTAY_RETURN_IF_ERROR(TakeDamagedBack(deadline));
     return started;
   }
-  Log(LogLevel::kWarn, "redis", "the server does not start with the saved data: they are copied again",
+  Log(LogLevel::kWarn, "redis", "Redis cannot load its files: resynchronizing from the primary",
       {{"problem", started}, {"from", target.name}});
   return absl::OkStatus();
 }

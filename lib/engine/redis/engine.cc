@@ -18,11 +18,11 @@ absl::Status CheckOptions(const Options& o) {
                                    {"redis.replication_password_file", &o.replication_password_file},
                                    {"shim.socket", &o.shim_socket}}) {
     if (path->empty() || path->front() != '/')
-      return absl::InvalidArgumentError(absl::StrCat(name, " = '", *path, "': want an absolute path"));
+      return absl::InvalidArgumentError(absl::StrCat(name, " = '", *path, "': expected an absolute path"));
   }
   if (o.socket.size() > kMaxSocket)
     return absl::InvalidArgumentError("redis.socket: longer than a unix socket's name can be (107 bytes)");
-  if (o.port == 0) return absl::InvalidArgumentError("redis.port: want 1 to 65535");
+  if (o.port == 0) return absl::InvalidArgumentError("redis.port: expected 1 to 65535");
   return BuildConf({&o, &o.settings}).status();
 }
 

@@ -35,7 +35,8 @@ void Remove(const std::string& path) {
   std::error_code error;
   std::filesystem::remove_all(path, error);
   if (error)
-    Log(LogLevel::kWarn, "redis", "could not be removed", {{"path", path}, {"error", error.message()}});
+    Log(LogLevel::kWarn, "redis", "a file or folder could not be removed: delete it by hand",
+        {{"path", path}, {"error", error.message()}});
 }
 
 }  // namespace

@@ -118,7 +118,7 @@ absl::Status RedisEngine::AwaitSync(const Target& target, bool had_data, MonoTim
     }
     if (now >= patience && WaitsAt(target, deadline)) {
       patience = BootClock().Now() + seconds(5);
-      Say(absl::StrCat("full resync from ", target.name, ": waits for its turn"));
+      Say(absl::StrCat("full resync from ", target.name, ": waiting for the primary to start it"));
     } else if (now >= patience) {
       Say("");
       return absl::UnavailableError(absl::StrCat("no link to ", target.name, " at ", target.address_text,
@@ -153,7 +153,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
   const std::optional<HostPort> address = ParseHostPort(leader.db_address);
   if (!address.has_value())
     return absl::InvalidArgumentError(absl::StrCat(leader.name, " reports '", leader.db_address,
-                                                   "' as its database's address: want host:port"));
+                                                   "' as its database's address: expected host:port"));
   if (cluster_id.empty()) return absl::UnavailableError("the record does not name its cluster yet");
   const Target target{leader.name, *address, leader.db_address, epoch, cluster_id};
   if (damaged_.has_value() && damaged_->cluster_id != cluster_id)  // this cluster cannot replace them

@@ -65,7 +65,7 @@ absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Disarm(deadline));
   const absl::Status tidied = Fence(deadline);
   if (!tidied.ok())
-    Log(LogLevel::kWarn, "redis", "clients may be left on the old primary", {{"error", tidied}});
+    Log(LogLevel::kWarn, "redis", "clients may still be connected to the old primary", {{"error", tidied}});
   replicas_.clear();
   return LogEnd{last, 0, true};
 }
@@ -114,7 +114,8 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
     next.floor_ms = UnixMillis();
     if (info->server.has_value() && info->server->run_id == data_.run_id) NoteFiles(*info, &next);
     if (absl::Status saved = SaveDataState(next); !saved.ok())
-      Log(LogLevel::kWarn, "redis", "the final position could not be saved", {{"error", saved}});
+      Log(LogLevel::kWarn, "redis", "the final position could not be saved: check the data volume",
+          {{"error", saved}});
   }
   Say("stopping");
   const absl::Status stopped = StopProcess(deadline);

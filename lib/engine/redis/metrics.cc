@@ -212,7 +212,7 @@ metrics::SnapshotPtr RedisMetrics::Collect(MonoTime deadline) {
     Forget(began);
     static LogLimiter limiter(minutes(1));
     if (uint64_t held = 0; limiter.Allow(began, &held))
-      Log(LogLevel::kWarn, "metrics", "the metrics were not answered",
+      Log(LogLevel::kWarn, "metrics", "Redis' metrics could not be collected",
           {{"error", status}, {"held_back", held}});
   }
   out->took = BootClock().Now() - began;

@@ -48,7 +48,7 @@ absl::Status MetricsSession::Ready(MonoTime deadline) {
   if (login_.password != nullptr && replies.front().is_error()) {
     const std::string why = Cut(replies.front().text, 200);
     Close();
-    return absl::PermissionDeniedError(absl::StrCat("the login of the metrics was refused: ", why));
+    return absl::PermissionDeniedError(absl::StrCat("Redis refused the metrics collector's login: ", why));
   }
   connect_took_ = BootClock().Now() - since_;
   ready_ = true;

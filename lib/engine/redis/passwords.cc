@@ -29,8 +29,9 @@ absl::StatusOr<std::string> LoadPassword(const std::string& path) {
   const bool plain = std::all_of(line.begin(), line.end(),
                                  [](char c) { return absl::ascii_isgraph(static_cast<unsigned char>(c)); });
   if (line.empty() || line.size() > kMaxPassword || !plain)
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the password file ", path, ": want one line of 1 to 512 visible ASCII characters without spaces"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the password file ", path,
+                     ": expected one line of 1 to 512 visible ASCII characters without spaces"));
   return std::string(line);
 }
 

@@ -87,7 +87,10 @@ void RedisEngine::ReportNoAnswer(const absl::Status& status, const shim::State& 
     report->verdict = election::Verdict::kSaturated;
     static LogLimiter limiter(seconds(30));
     if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
-      Log(LogLevel::kError, "redis", "the agent's user cannot log in", {{"error", status}});
+      Log(LogLevel::kError, "redis",
+          "the agent cannot log in to Redis: undo the change to the ACL user mainstay-agent or its password "
+          "file",
+          {{"error", status}});
   }
   // The last report on this process stays valid until it answers again.
   if (!accepted) {
@@ -128,7 +131,8 @@ void RedisEngine::ReadPrimary(const Info& info, const Reply& written, DbReport* 
                    {UnixMillis(), info.replication->offset,
                     info.persistence.value_or(PersistenceFacts{}).changes_since_save});
   if (const absl::Status kept = Commit(info, nullptr); !kept.ok())
-    Log(LogLevel::kWarn, "redis", "the data state could not be saved", {{"error", kept}});
+    Log(LogLevel::kWarn, "redis", "the data state could not be saved: check the data volume",
+        {{"error", kept}});
 }
 
 void RedisEngine::ReadReplica(const Info& info, const Reply& user, DbReport* report) {
@@ -145,7 +149,8 @@ void RedisEngine::ReadReplica(const Info& info, const Reply& user, DbReport* rep
   report->streaming_epoch = as->epoch;
   report->stream_at = BootClock().Now() - seconds(std::max<int64_t>(r.last_io_seconds, 0));
   if (const absl::Status kept = Commit(info, nullptr); !kept.ok())
-    Log(LogLevel::kWarn, "redis", "the data state could not be saved", {{"error", kept}});
+    Log(LogLevel::kWarn, "redis", "the data state could not be saved: check the data volume",
+        {{"error", kept}});
 }
 
 // No failover: the server has the newest data and will accept writes again by itself.
@@ -153,7 +158,7 @@ void RedisEngine::ReportBlockedClients(const char* why, DbReport* report) {
   report->verdict = election::Verdict::kSaturated;
   static LogLimiter limiter(seconds(30));
   if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
-    Log(LogLevel::kWarn, "redis", "the server keeps its clients waiting", {{"remedy", why}});
+    Log(LogLevel::kWarn, "redis", "Redis is blocking its clients", {{"remedy", why}});
   const std::lock_guard<std::mutex> guard(mutex_);
   details_.problems = {why};
 }

@@ -126,7 +126,8 @@ absl::Status RedisEngine::OpenForWrites(election::Epoch epoch, MonoTime deadline
     const absl::Status status = ToStatus(replies[i]);
     if (commands[i][0] != "EVAL") MAINSTAY_RETURN_IF_ERROR(status);
     if (!status.ok())
-      Log(LogLevel::kWarn, "redis", "no mark was written into the append-only file", {{"error", status}});
+      Log(LogLevel::kWarn, "redis", "the position mark could not be written to the append-only file",
+          {{"error", status}});
   }
   changes_at_mark_ = -1;
   replicas_had_ = 0;
@@ -195,7 +196,7 @@ absl::StatusOr<LogEnd> RedisEngine::SetSync(const election::EngineRequest& op, M
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
   if (!op.sync.names.empty() || op.sync.k != 0)
     return absl::UnimplementedError(
-        "Redis has no synchronous replication: set durability async (docs/REDIS.md tells what it promises)");
+        "Redis has no synchronous replication: set durability async (see docs/REDIS.md for its guarantees)");
   Members(op.peers);
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
   if (!info.replication.has_value() || info.replication->role != Role::kPrimary)

@@ -15,10 +15,11 @@ constexpr uint64_t kFloorStep = 4096;
 
 }  // namespace
 
-// If saving fails, the older state stays: after a restart the member claims less than it has, which is safe.
+// If saving fails, the older state stays: after a restart the member claims less than it has.
 void RedisEngine::Keep(const DataState& next) {
   if (const absl::Status kept = SaveDataState(next); !kept.ok())
-    Log(LogLevel::kWarn, "redis", "the data's position could not be saved", {{"error", kept}});
+    Log(LogLevel::kWarn, "redis", "the data's position could not be saved: check the data volume",
+        {{"error", kept}});
 }
 
 AofAge RedisEngine::AgeOfFiles(const Info& info) {

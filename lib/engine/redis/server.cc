@@ -81,7 +81,7 @@ absl::StatusOr<Info> RedisEngine::Ready(MonoTime deadline) {
     MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
     if (!state.running()) {
       Say("");
-      return absl::InternalError(options_.program + " ended while it started; its log says why");
+      return absl::InternalError(options_.program + " exited during startup; its log says why");
     }
   }
 }
@@ -102,7 +102,7 @@ absl::Status RedisEngine::Start(MonoTime deadline) {
     const std::string words = options_.last_error ? options_.last_error() : "";
     if (!words.empty())
       started = absl::InternalError(
-          absl::StrCat(options_.program, " ended while it started: ", guard_.Redact(words)));
+          absl::StrCat(options_.program, " exited during startup: ", guard_.Redact(words)));
     if (tries > 0 && !guard_.StartFailed(words.empty() ? "its log says why" : words)) break;
   }
   MAINSTAY_RETURN_IF_ERROR(started);
@@ -248,7 +248,9 @@ absl::Status RedisEngine::Fence(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CutClients(deadline));
   // If the shim does not answer, its deadline stays; at worst it kills a server that no longer writes.
   if (const absl::Status disarmed = Disarm(deadline); !disarmed.ok())
-    Log(LogLevel::kWarn, "redis", "the shim still holds the deadline of a past term", {{"error", disarmed}});
+    Log(LogLevel::kWarn, "redis",
+        "the shim's deadline from a past term could not be cancelled: it may kill this replica",
+        {{"error", disarmed}});
   return absl::OkStatus();
 }
 

@@ -48,8 +48,8 @@ bool NeedsRestart(const absl::Status& refused) {
 
 // ---- parameters ----
 
-// Runs the server's parser on a trial redis.conf; the process exits before it opens anything. Costs about 20
-// ms, and as much again for each refused line.
+// Runs the server's parser on a trial redis.conf; the process exits before it opens anything. Costs about
+// 20 ms, and as much again for each refused line.
 absl::Status RedisEngine::TrySettings(MonoTime deadline) {
   const std::string path = TrialPath(options_);
   absl::Status status = absl::OkStatus();
@@ -178,7 +178,7 @@ RedisEngine::Users RedisEngine::WantedUsers(const AclUsers& former, const Server
   if (!text.ok()) {
     out.problems.push_back(
         absl::StrCat("redis.users_file: ", text.status().message(),
-                     former.empty() ? ". Nobody can log in" : ". The former users stay in force",
+                     former.empty() ? ". No client can log in" : ". The former users stay in force",
                      " until it is corrected"));
     out.wanted = ClientUsers(former, true);
     return out;

@@ -217,7 +217,7 @@ std::string Answers::Answer(const Words& request, Session* session) const {
     Sentinel(call);
   } else {
     out.Error(absl::StrCat("ERR unknown command '", Cut(request[0], 60),
-                           "': this port answers what clients ask a Sentinel, no more"));
+                           "': this port supports only Sentinel's discovery commands"));
   }
   return out.Take();
 }

@@ -160,7 +160,7 @@ void Answers::Sentinel(const Call& call) const {
     call.out->Array(0);
   } else {
     call.out->Error(absl::StrCat("ERR 'SENTINEL ", Cut(what, 60),
-                                 "' is not answered: nothing is changed here; use `mainstay switchover`, "
+                                 "' is not supported: this port is read-only; use `mainstay switchover`, "
                                  "`mainstay pause` and the configuration"));
   }
 }

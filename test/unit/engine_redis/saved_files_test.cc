@@ -260,7 +260,7 @@ TEST_F(Rdb, TellsWhoWroteIt) {
 TEST_F(Rdb, WithoutItsEndIsDamaged) {
   for (const std::string& bytes :
        {std::string(), std::string("REDIS0010"), "REDIS0010" + std::string(300, 'x')})
-    EXPECT_EQ(Read(bytes).problem, "dump.rdb has no end: it was cut short") << bytes.size();
+    EXPECT_EQ(Read(bytes).problem, "dump.rdb is truncated: its end marker is missing") << bytes.size();
 }
 
 // ---- is there anything? ----

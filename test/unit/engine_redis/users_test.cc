@@ -25,10 +25,10 @@ TEST(UsersFile, OneMistakeCostsOneUser) {
   std::string told;
   for (const UserProblem& p : file.problems) absl::StrAppend(&told, p.line, " ", p.user, " ", p.what, "\n");
   EXPECT_EQ(told,
-            "2 ops want: user NAME RULE RULE\n"
+            "2 ops expected: user NAME RULE RULE\n"
             "3 web has a control character; separate by spaces\n"
             "5 two the user is defined twice; put all its rules on one line\n"
-            "6 pasted has a no-break space (U+00A0); type a blank\n");
+            "6 pasted has a no-break space (U+00A0); replace it with a plain space\n");
 }
 
 TEST(UsersFile, APasswordFileTellsItsLineAndNothingOfThePassword) {
@@ -39,8 +39,8 @@ TEST(UsersFile, APasswordFileTellsItsLineAndNothingOfThePassword) {
   };
   EXPECT_EQ(why("good\n"), "");
   EXPECT_EQ(why("good\ntwo words\n"),
-            "the password file /s/app of user app: line 2 has a space in it; want passwords of 1 to 512 "
-            "visible ASCII characters without spaces, a line each");
+            "the password file /s/app of user app: line 2 has a space in it; expected passwords of 1 to 512 "
+            "visible ASCII characters without spaces, one per line");
   EXPECT_TRUE(absl::StrContains(why("caf\xC3\xA9"), "line 1 has a letter that is not ASCII in it"));
   EXPECT_TRUE(
       absl::StrContains(why("\xE2\x80\x9Csecret\xE2\x80\x9D"), "has a typographic quote (U+201C) in it"));

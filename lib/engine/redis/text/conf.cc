@@ -59,12 +59,12 @@ constexpr ReservedSetting kReservedSettings[] = {
     {"logfile", kProcess},
     {"include", "included files cannot be checked: put their settings into redis.parameters"},
     {"rename-command", kRename},
-    {"cluster-enabled", "Redis Cluster elects by itself"},
+    {"cluster-enabled", "Redis Cluster has its own failover"},
     {"shutdown-on-sigterm", "mainstay-shim stops the server by SIGTERM"},
     {"aof-timestamp-enabled",
      "the position is derived from the length of the append-only file, which timestamps would distort"},
     {"enable-debug-command", "DEBUG can change the data behind the election's back"},
-    {"enable-protected-configs", "protected settings are the agent's"},
+    {"enable-protected-configs", "only the agent may change protected settings"},
 };
 
 struct HarmfulSetting {
@@ -249,7 +249,7 @@ absl::StatusOr<std::string> BuildConf(const ConfInput& input) {
   const std::optional<HostPort> announced = ParseHostPort(o.db_address);
   if (!announced.has_value())
     return absl::InvalidArgumentError(
-        absl::StrCat("advertise.database = '", o.db_address, "': want host:port"));
+        absl::StrCat("advertise.database = '", o.db_address, "': expected host:port"));
   std::string out =
       "# Written by Mainstay before each start: changes are lost. Settings belong into the section redis of "
       "its configuration.\n";

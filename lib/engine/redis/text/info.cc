@@ -369,7 +369,9 @@ std::vector<std::string> DataProblems(const PersistenceFacts& facts, absl::strin
         "may be refused. Check free disk space, memory for the fork, and Redis' log");
   }
   if (!facts.aof_rewrite_ok)
-    out.push_back("the last rewrite of the append-only file failed: it grows until one succeeds");
+    out.push_back(
+        "the last rewrite of the append-only file failed: it grows until one succeeds. Check free disk space "
+        "and Redis' log");
   if (!refusal.empty() && facts.aof_write_ok)
     out.push_back(absl::StrCat("the primary refuses writes: ", Cut(refusal, 300)));
   return out;

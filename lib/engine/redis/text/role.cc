@@ -16,7 +16,7 @@ absl::Status Odd(absl::string_view what, const Reply& reply) {
                                 ? absl::StrCat("a list of ", reply.items.size())
                                 : std::string("nothing");
   return absl::InvalidArgumentError(
-      absl::StrCat("ROLE: odd ", what, ": ", value, "; is this Redis 6.2 to 8 or Valkey 7.2 to 9?"));
+      absl::StrCat("ROLE: unexpected ", what, ": ", value, "; is this Redis 6.2 to 8 or Valkey 7.2 to 9?"));
 }
 
 // Ports and offsets of replicas come as text.

@@ -282,7 +282,7 @@ RdbFile ReadRdbFile(const std::string& data_dir) {
   char end = 0;
   if (head.empty() || pread(fd.get(), &end, 1, static_cast<off_t>(st->size) - kEnd) != 1 || end != kEndMark) {
     out.state = FileState::kDamaged;
-    out.problem = "dump.rdb has no end: it was cut short";
+    out.problem = "dump.rdb is truncated: its end marker is missing";
     return out;
   }
   RdbHeader header(absl::string_view(head).substr(kMagic));

@@ -54,14 +54,14 @@ absl::StatusOr<AclRules> PasswordRules(absl::string_view text) {
     line = absl::StripAsciiWhitespace(line);
     if (line.empty()) continue;
     if (const std::string wrong = WrongPassword(line); !wrong.empty())
-      return absl::FailedPreconditionError(
-          absl::StrCat("line ", number, " ", wrong,
-                       "; want passwords of 1 to 512 visible ASCII characters without spaces, a line each"));
+      return absl::FailedPreconditionError(absl::StrCat(
+          "line ", number, " ", wrong,
+          "; expected passwords of 1 to 512 visible ASCII characters without spaces, one per line"));
     out.push_back(absl::StrCat(">", line));
   }
   if (out.empty() || out.size() > kMaxUserPasswords)
     return absl::FailedPreconditionError(
-        absl::StrCat("want 1 to ", kMaxUserPasswords, " passwords, a line each"));
+        absl::StrCat("expected 1 to ", kMaxUserPasswords, " passwords, one per line"));
   return out;
 }
 
@@ -70,13 +70,13 @@ std::string WrongLine(absl::string_view line, const std::vector<std::string>& wo
   if (std::any_of(line.begin(), line.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20; }))
     return "has a control character; separate by spaces";
   if (const std::string like = LookAlike(line, false); !like.empty())
-    return absl::StrCat("has ", like, "; type a blank");
-  if (words.size() < 2 || words[0] != "user") return "want: user NAME RULE RULE";
+    return absl::StrCat("has ", like, "; replace it with a plain space");
+  if (words.size() < 2 || words[0] != "user") return "expected: user NAME RULE RULE";
   if (absl::StartsWith(words[1], kReserved))
     return "names that begin with mainstay- are Mainstay's own; choose another";
   if (words.size() > kMaxRules) return "too many rules";
   if (std::any_of(words.begin() + 2, words.end(), IsRelative))
-    return "passwords= names no absolute path of a file";
+    return "passwords= needs the absolute path of a file";
   return "";
 }
 
@@ -205,8 +205,7 @@ std::string WhyAlone(const AclUsers& clients, const Exposure& exposure) {
                         "': members on other machines cannot join; write '* -::*'");
   if (!IsProtected(exposure) || LetsAllIn(exposure) || !DefaultIsOpen(clients)) return "";
   return "redis.users_file: the user default has no password, so Redis answers this machine only, and "
-         "members on "
-         "other machines cannot join; write the clients' users there, with passwords";
+         "members on other machines cannot join; write the clients' users there, with passwords";
 }
 
 bool LetsAllIn(const Exposure& exposure) {
