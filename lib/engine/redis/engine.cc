@@ -18,11 +18,11 @@ absl::Status CheckOptions(const Options& o) {
                                    {"redis.replication_password_file", &o.replication_password_file},
                                    {"shim.socket", &o.shim_socket}}) {
     if (path->empty() || path->front() != '/')
-      return absl::InvalidArgumentError(absl::StrCat(name, " = '", *path, "': want an absolute path"));
+      return absl::InvalidArgumentError(absl::StrCat(name, " = '", *path, "': expected an absolute path"));
   }
   if (o.socket.size() > kMaxSocket)
     return absl::InvalidArgumentError("redis.socket: longer than a unix socket's name can be (107 bytes)");
-  if (o.port == 0) return absl::InvalidArgumentError("redis.port: want 1 to 65535");
+  if (o.port == 0) return absl::InvalidArgumentError("redis.port: expected 1 to 65535");
   return BuildConf({&o, &o.settings}).status();
 }
 
@@ -88,7 +88,7 @@ bool RedisEngine::Alone() const {
                      [this](const election::Member& m) { return m.name == options_.member; });
 }
 
-// Servers know each other by address only.
+// Redis reports its replicas by address only.
 election::Name RedisEngine::NameOf(const std::string& host, int64_t port) {
   const std::lock_guard<std::mutex> guard(mutex_);
   for (const election::Member& m : peers_) {
@@ -116,7 +116,7 @@ Details RedisEngine::LastDetails() {
   return out;
 }
 
-// ---- memory ----
+// ---- the election's persistent state ----
 
 absl::StatusOr<election::PersistentState> RedisEngine::LoadPersistentState() {
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());

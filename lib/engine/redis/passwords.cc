@@ -29,8 +29,9 @@ absl::StatusOr<std::string> LoadPassword(const std::string& path) {
   const bool plain = std::all_of(line.begin(), line.end(),
                                  [](char c) { return absl::ascii_isgraph(static_cast<unsigned char>(c)); });
   if (line.empty() || line.size() > kMaxPassword || !plain)
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the password file ", path, ": want one line of 1 to 512 visible ASCII characters without spaces"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the password file ", path,
+                     ": expected one line of 1 to 512 visible ASCII characters without spaces"));
   return std::string(line);
 }
 
@@ -39,7 +40,7 @@ absl::StatusOr<std::string> EnsurePassword(const std::string& path) {
   if (!absl::IsNotFound(have.status())) return have;
   const std::string mine = absl::StrCat(path, ".", RandomHex(4), ".new");
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(mine, RandomHex(24) + "\n", {.mode = 0600}));
-  // link(2) does not replace: of two makers at the same moment one wins.
+  // link(2) never replaces a file, so only one of two racing callers wins.
   const int rc = link(mine.c_str(), path.c_str());
   const int error = errno;
   unlink(mine.c_str());

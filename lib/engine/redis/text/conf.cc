@@ -59,12 +59,12 @@ constexpr ReservedSetting kReservedSettings[] = {
     {"logfile", kProcess},
     {"include", "included files cannot be checked: put their settings into redis.parameters"},
     {"rename-command", kRename},
-    {"cluster-enabled", "Redis Cluster elects by itself"},
+    {"cluster-enabled", "Redis Cluster has its own failover"},
     {"shutdown-on-sigterm", "mainstay-shim stops the server by SIGTERM"},
     {"aof-timestamp-enabled",
      "the position is derived from the length of the append-only file, which timestamps would distort"},
     {"enable-debug-command", "DEBUG can change the data behind the election's back"},
-    {"enable-protected-configs", "protected settings are the agent's"},
+    {"enable-protected-configs", "only the agent may change protected settings"},
 };
 
 struct HarmfulSetting {
@@ -97,7 +97,7 @@ bool Fits(absl::string_view pattern, absl::string_view value) {
   return pattern == value;
 }
 
-// What is set unless the user sets it.
+// Mainstay's defaults, which users may override.
 constexpr std::pair<const char*, const char*> kPresets[] = {
     {"repl-diskless-sync", "yes"}, {"repl-diskless-sync-delay", "0"},
     {"repl-backlog-size", "64mb"}, {"repl-backlog-ttl", "0"},
@@ -106,7 +106,7 @@ constexpr std::pair<const char*, const char*> kPresets[] = {
     {"slowlog-max-len", "1024"},   {"acllog-max-len", "1024"},
 };
 
-// Redis 6.2 wants a line for each group of arguments: it passes over `save 900 1 300 10`.
+// Redis 6.2 needs a line for each group of arguments: it ignores `save 900 1 300 10`.
 constexpr std::pair<const char*, size_t> kGroups[] = {{"save", 2}, {"client-output-buffer-limit", 4}};
 
 // One argument of redis.conf. Inside double quotes only \ and " need a backslash.
@@ -119,7 +119,7 @@ std::string Quote(absl::string_view text) {
   return out + "\"";
 }
 
-// Those that take several arguments; the server itself splits the others' since 7.0, where it wants that.
+// Parameters that take several arguments. Since 7.0 the server itself splits the values of others as needed.
 constexpr const char* kSeveral[] = {"save",
                                     "client-output-buffer-limit",
                                     "oom-score-adj-values",
@@ -187,7 +187,7 @@ void CapBusyThreshold(Duration hung_after, std::map<std::string, std::string>* p
   constexpr int64_t kDefault = 5000;  // of the server
   auto it = parameters->find(kBusyThreshold);
   if (it == parameters->end()) it = parameters->emplace(kLuaTimeLimit, "").first;
-  int64_t value = it->second.empty() ? kDefault : 0;  // (0 and less: never)
+  int64_t value = it->second.empty() ? kDefault : 0;  // 0 or less means never
   if (!it->second.empty() && !absl::SimpleAtoi(it->second, &value)) return;
   it->second = absl::StrCat(value <= 0 ? most : std::min(value, most));
 }
@@ -249,7 +249,7 @@ absl::StatusOr<std::string> BuildConf(const ConfInput& input) {
   const std::optional<HostPort> announced = ParseHostPort(o.db_address);
   if (!announced.has_value())
     return absl::InvalidArgumentError(
-        absl::StrCat("advertise.database = '", o.db_address, "': want host:port"));
+        absl::StrCat("advertise.database = '", o.db_address, "': expected host:port"));
   std::string out =
       "# Written by Mainstay before each start: changes are lost. Settings belong into the section redis of "
       "its configuration.\n";
