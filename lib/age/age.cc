@@ -73,7 +73,7 @@ std::string SealPiece(const std::string& key, const std::string& nonce, absl::st
   return out;
 }
 
-// Nothing: another key, or another text than was sealed.
+// nullopt: wrong key, or the ciphertext was modified.
 std::optional<std::string> OpenPiece(const std::string& key, const std::string& nonce,
                                      absl::string_view sealed) {
   if (sealed.size() < kTag) return std::nullopt;
@@ -123,7 +123,7 @@ std::string Sha256Stream::Finish() {
   return out;
 }
 
-// ---- out ----
+// ---- encryption ----
 
 Encryptor::Encryptor(std::vector<AgeRecipient> recipients, Sink sink, std::optional<AgeMark> mark)
     : recipients_(std::move(recipients)), sink_(std::move(sink)), mark_(std::move(mark)) {}
@@ -173,7 +173,7 @@ absl::Status Encryptor::Finish() {
   return Seal(true);
 }
 
-// ---- in ----
+// ---- decryption ----
 
 Decryptor::Decryptor(std::vector<AgeIdentity> identities, Sink sink)
     : identities_(std::move(identities)), sink_(std::move(sink)) {}

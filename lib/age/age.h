@@ -1,14 +1,14 @@
-// Streams in and out of the age format (age-encryption.org/v1), piece by piece: X25519 and ChaCha20-Poly1305.
-// The program `age` reads what this writes, and the other way round.
+// Backup encryption: encrypts and decrypts streams in the age format (age-encryption.org/v1; X25519 and
+// ChaCha20-Poly1305). Compatible with the `age` program in both directions.
 //
 //   Encryptor out(recipients, sink);
 //   MAINSTAY_RETURN_IF_ERROR(out.Write(piece));  // as often as needed
 //   MAINSTAY_RETURN_IF_ERROR(out.Finish());
 //
-// Each stream has a key of its own, sealed for each recipient. Only whole and authentic pieces of 64 KiB reach a
-// Decryptor's sink; that nothing is missing at the end is known after Finish.
+// Each stream has its own key, encrypted for each recipient. A Decryptor's sink receives only complete,
+// authenticated chunks of 64 KiB; truncation is detected only by Finish.
 //
-// Errors: of the sink; DataLoss (damaged, or it ends in the middle); FailedPrecondition (no identity fits).
+// Errors: those of the sink; DataLoss (damaged or truncated); FailedPrecondition (no private key matches).
 #ifndef MAINSTAY_LIB_AGE_AGE_H_
 #define MAINSTAY_LIB_AGE_AGE_H_
 
@@ -33,8 +33,8 @@ using Sink = std::function<absl::Status(absl::string_view)>;
 inline constexpr char kAgeSuffix[] = ".age";  // of objects that are encrypted
 inline constexpr size_t kMaxAgeHeader = 64 * 1024;
 
-// What the header tells everybody about the content, so that somebody who has the same content can see that it is
-// the same, without a private key: a salted digest.
+// A salted digest of the plaintext, readable in the header. It lets a holder of the same plaintext recognize
+// the object without a private key.
 struct AgeMark {
   std::string salt;    // 16 bytes
   std::string digest;  // SHA-256 of salt and content
@@ -71,11 +71,11 @@ class Decryptor {
   const std::vector<AgeIdentity> identities_;
   const Sink sink_;
   std::string key_;     // of the payload; "": the header is not complete yet
-  std::string buffer_;  // not yet understood
+  std::string buffer_;  // input not yet decrypted
   uint64_t count_ = 0;
 };
 
-// A digest of pieces.
+// Incremental SHA-256.
 class Sha256Stream {
  public:
   Sha256Stream();
@@ -100,7 +100,7 @@ struct AgeHeader {
   size_t size = 0;     // bytes of the whole header
   size_t mac_end = 0;  // what the MAC covers
 };
-// Nothing: it is not complete. DataLoss: it is no header.
+// nullopt: the header is incomplete. DataLoss: `text` is not an age header.
 absl::StatusOr<std::optional<AgeHeader>> ParseAgeHeader(absl::string_view text);
 std::optional<AgeMark> MarkOf(const AgeHeader& header);
 

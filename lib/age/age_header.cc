@@ -1,4 +1,4 @@
-// The text before an encrypted stream.
+// Parses the header of an age-encrypted backup object: recipient stanzas, content mark and MAC.
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
@@ -12,7 +12,7 @@ constexpr absl::string_view kFirst = "age-encryption.org/v1\n";
 constexpr size_t kColumns = 64;  // of a body's lines; a shorter one is the last
 constexpr char kMark[] = "mainstay-content";
 
-// Without padding, and only as it is written. Nothing: it is no base64.
+// Accepts only canonical base64 without padding; otherwise nullopt.
 std::optional<std::string> Decode(absl::string_view text) {
   std::string out;
   if (absl::StrContains(text, '=') || !absl::Base64Unescape(text, &out)) return std::nullopt;
@@ -21,7 +21,7 @@ std::optional<std::string> Decode(absl::string_view text) {
              : std::nullopt;
 }
 
-// The next line, which is taken out of *text. Nothing: it has no end yet.
+// Removes the next line from *text and returns it. nullopt: the line is incomplete.
 std::optional<absl::string_view> Line(absl::string_view* text) {
   const size_t end = text->find('\n');
   if (end == absl::string_view::npos) return std::nullopt;

@@ -35,7 +35,7 @@ uint32_t Polymod(const std::vector<uint8_t>& values) {
   return sum;
 }
 
-// The bytes of a Bech32 text (BIP 173) with this prefix; "" when it is none.
+// Decodes Bech32 (BIP 173) with this prefix; "" if `text` is invalid.
 std::string DecodeBech32(absl::string_view text, absl::string_view prefix) {
   const std::string lower = absl::AsciiStrToLower(text);
   if (lower != text && absl::AsciiStrToUpper(text) != text) return "";
@@ -95,7 +95,7 @@ std::string SharedSecret(const std::string& private_key, const std::string& publ
                                                                        &EVP_PKEY_CTX_free);
   std::string out(kKeyBytes, '\0');
   size_t size = out.size();
-  // (It refuses a public key that would make the secret zero.)
+  // OpenSSL refuses a public key that would make the secret zero.
   const bool good = own != nullptr && other != nullptr && EVP_PKEY_derive_init(context.get()) == 1 &&
                     EVP_PKEY_derive_set_peer(context.get(), other.get()) == 1 &&
                     EVP_PKEY_derive(context.get(), reinterpret_cast<unsigned char*>(out.data()), &size) == 1;

@@ -1,9 +1,10 @@
-// Keys of the age format (age-encryption.org/v1), X25519: a recipient is public, an identity private.
+// Parses the keys for backup encryption (age-encryption.org/v1, X25519). A recipient is a public key, an
+// identity a private key.
 //
 //   age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p        what `age-keygen` prints
 //   AGE-SECRET-KEY-1...                                                   what it writes into its file
 //
-// Errors: InvalidArgument, without the key when it is private.
+// Errors: InvalidArgument; text that is recognized as a private key is not quoted.
 #ifndef MAINSTAY_LIB_AGE_AGE_KEYS_H_
 #define MAINSTAY_LIB_AGE_AGE_KEYS_H_
 
@@ -27,10 +28,10 @@ absl::StatusOr<AgeRecipient> ParseRecipient(absl::string_view text);
 absl::StatusOr<std::vector<AgeRecipient>> ParseRecipients(const std::vector<std::string>& texts);
 // A file of identities as `age-keygen` writes it: one a line, with comments (#).
 absl::StatusOr<std::vector<AgeIdentity>> ParseIdentities(absl::string_view text);
-// The same, of a file that nobody else may read.
+// Reads and parses such a file, which other users must not be able to read.
 absl::StatusOr<std::vector<AgeIdentity>> ReadIdentities(const std::string& path);
 
-// X25519: what both sides of a pair of keys know. "" when the public key is none.
+// The X25519 shared secret; "" if a key is invalid.
 std::string SharedSecret(const std::string& private_key, const std::string& public_key);
 std::string PublicKeyOf(const std::string& private_key);
 

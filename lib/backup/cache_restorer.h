@@ -1,10 +1,10 @@
-// Keeps a backup from pushing the database's pages out of the kernel's cache: what only the backup has read is
-// dropped again, what was cached before stays.
+// Keeps a backup from evicting the database's pages from the kernel's page cache: pages that only the backup
+// read are dropped again, and pages that were cached before stay.
 //
 //   CacheRestorer cache(fd, size);
 //   after each read, from the beginning to the end: cache.ReadUpTo(offset);
 //
-// Errors: none; where the kernel does not tell what is cached, everything stays.
+// Errors: none. If the kernel does not report what is cached, nothing is dropped.
 #ifndef MAINSTAY_LIB_BACKUP_CACHE_RESTORER_H_
 #define MAINSTAY_LIB_BACKUP_CACHE_RESTORER_H_
 
@@ -25,7 +25,7 @@ class CacheRestorer {
   const int fd_;
   const uint64_t size_;
   const std::vector<unsigned char> cached_;  // before the first read: later, read-ahead would count
-  uint64_t next_ = 0;                        // the first page that is not looked at yet
+  uint64_t next_ = 0;                        // the first page not yet processed
 };
 
 }  // namespace mainstay::backup

@@ -13,18 +13,19 @@ namespace {
 using store::ObjectInfo;
 using store::ObjectStore;
 
-// Where WAL is missing, what is before and after that can be restored all the same.
+// Splits the archive at gaps in the WAL: the times before and after a gap can still be restored.
 absl::Status FindStretches(WalIndex* wal, ArchiveEntry* out) {
   for (size_t i = 0; i < out->backups.size(); ++i) {
     const BackupInfo& backup = out->backups[i];
     MAINSTAY_ASSIGN_OR_RETURN(const uint64_t left, wal->LeftAt(backup.timeline));
-    if (backup.start >= left) continue;  // of a primary that was none any more
+    if (backup.start >= left) continue;  // taken on a deposed primary
     Stretch* const last = out->stretches.empty() ? nullptr : &out->stretches.back();
     if (last != nullptr && backup.start >= out->backups[last->first].start && backup.end <= last->end) {
       last->last = i;
       continue;
     }
-    // The gap before it is older than it is: where an archive was copied, its files tell later times.
+    // The gap precedes this backup. Cap the time, because the files of a copied archive have later
+    // timestamps.
     if (last != nullptr && !last->missing.empty())
       last->complete_ms = std::min(last->complete_ms, backup.ended_ms);
     MAINSTAY_ASSIGN_OR_RETURN(const WalChain chain, wal->From(backup.start, backup.timeline, 0));
@@ -35,7 +36,7 @@ absl::Status FindStretches(WalIndex* wal, ArchiveEntry* out) {
   return absl::OkStatus();
 }
 
-// By what its WAL is read: the oldest.
+// The backup whose WAL starts first; the WAL is listed from there.
 const BackupInfo& OldestStart(const std::vector<BackupInfo>& backups) {
   return *std::min_element(backups.begin(), backups.end(), [](const BackupInfo& a, const BackupInfo& b) {
     return std::tie(a.timeline, a.start) < std::tie(b.timeline, b.start);
@@ -73,7 +74,7 @@ absl::StatusOr<std::vector<std::string>> ListBelow(ObjectStore* store, const std
                                                    MonoTime deadline) {
   std::vector<std::string> out;
   std::string after;
-  for (;;) {  // one request for each: what lies in it is jumped over
+  for (;;) {  // one request per folder; its content is skipped
     MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> found, store->List({folder, after, 1}, deadline));
     if (found.empty()) return out;
     const std::string name =
@@ -118,7 +119,7 @@ absl::StatusOr<std::vector<BackupInfo>> ReadBackups(ObjectStore* store, const st
       object = absl::StrCat(folder, id, "/increment/done.json");
       done = store::GetText(store, object, kMaxInfo, deadline);
     }
-    if (absl::IsNotFound(done.status())) continue;  // being made, or it was given up
+    if (absl::IsNotFound(done.status())) continue;  // in progress, or abandoned
     if (!done.ok() && !IsDamage(done.status())) return done.status();
     absl::StatusOr<BackupInfo> info = done.ok() ? ParseBackupInfo(*done) : done.status();
     if (!info.ok()) {

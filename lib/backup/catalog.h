@@ -1,9 +1,10 @@
-// What a storage has of a cluster: its archives, their base backups, and from when to when any second can be
-// restored.
+// The backup catalog: a cluster's archives on the storage, their base backups, and the time ranges available
+// for point-in-time recovery.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(Catalog catalog, ReadCatalog(store, "pg", deadline));
 //
-// Reads names and small objects only. One that is damaged hides nothing else. Errors: of the storage.
+// Reads only names and small objects. A damaged object does not hide the others.
+// Errors: those of the storage.
 #ifndef MAINSTAY_LIB_BACKUP_CATALOG_H_
 #define MAINSTAY_LIB_BACKUP_CATALOG_H_
 
@@ -34,8 +35,8 @@ inline constexpr char kManifest[] = "backup_manifest";
 inline constexpr char kFileList[] = "file_list";
 std::string PartName(const BackupStream& stream, uint32_t part);
 
-// What done.json tells. An incremental backup ("increment") has only what changed since another one of the same
-// archive. It lies in a folder of its own, where versions of Mainstay that do not know of increments see none.
+// The content of done.json. An incremental backup ("increment") holds only what changed since another backup
+// of the same archive. It has its own folder, so versions of Mainstay without increments do not see it.
 struct BackupInfo {
   std::string id, archive;
   uint64_t start = 0, end = 0;  // WAL that restoring needs in any case
@@ -45,7 +46,7 @@ struct BackupInfo {
   int server_version = 0;
   bool from_standby = false;
   std::vector<BackupStream> streams;
-  BackupStream file_list;                    // file_list.h; without parts: none can build on this one
+  BackupStream file_list;                    // see file_list.h; no parts: no increment can build on it
   std::string builds_on;                     // the backup that an increment needs; "": this is a full one
   uint32_t block_bytes = 0;                  // of an increment: of the server's files
   std::shared_ptr<const BackupInfo> former;  // `builds_on`, as ReadBackups found it
@@ -54,25 +55,26 @@ struct BackupInfo {
   uint64_t stored_bytes() const;
   std::string Folder(const ArchiveInfo& info) const { return info.Folder() + "base/" + FolderInBase(); }
   std::string FolderInBase() const { return id + (builds_on.empty() ? "/" : "/increment/"); }
-  // What restoring it needs: a full one, and the increments up to itself.
+  // The backups that a restore needs: the full one, then the increments up to this one.
   std::vector<const BackupInfo*> Chain() const;
   uint64_t chain_stored_bytes() const;
   uint64_t data_bytes() const;  // of all files, when it is restored
-  // What a restore takes on the disks, by the streams' names, and in all.
+  // Disk space that a restore needs, by stream name and in total.
   std::map<std::string, uint64_t> RoomNeeded() const;
   uint64_t AllRoomNeeded() const;
 };
-// So many increments follow each other at most: with each one more there is more to copy, and to lose.
+// The longest chain of increments. Each one adds data to copy, and objects whose loss breaks the chain.
 inline constexpr size_t kMaxIncrements = 30;
 std::string ToJson(const BackupInfo& info);
 absl::StatusOr<BackupInfo> ParseBackupInfo(absl::string_view text);
 
-// WAL without a gap, and the backups in it: any second from the end of the first one on can be restored.
+// A recovery window: WAL without a gap, and the base backups in it. Any second after the end of the first
+// backup can be restored.
 struct Stretch {
-  size_t first = 0, last = 0;  // of ArchiveEntry::backups
+  size_t first = 0, last = 0;  // indexes into ArchiveEntry::backups
   uint64_t end = 0;            // of the WAL
-  int64_t complete_ms = 0;     // what was acknowledged until then is in it
-  std::string missing;         // what ends it although there is WAL after that; "" : nothing
+  int64_t complete_ms = 0;     // it holds all writes acknowledged until then
+  std::string missing;         // the missing WAL that ends it, if later WAL exists; else ""
 };
 // A recovery to a time ends at the first commit after it, and the agent's probe commits every second.
 inline constexpr int64_t kAfterTargetMs = 2000;
@@ -82,33 +84,34 @@ struct ArchiveEntry {
   ArchiveInfo info;
   std::vector<BackupInfo> backups;  // complete ones, oldest first
   std::vector<Stretch> stretches;   // oldest first
-  std::string missing;              // the first WAL that is not there although later WAL is; "" : none
+  std::string missing;              // the first gap in the WAL; "": none
   uint64_t wal_stored_bytes = 0;
-  int64_t last_ms = 0;  // of what was written last
+  int64_t last_ms = 0;  // time of the last write
 };
 // Whether the WAL of `backups[i]` is there.
 bool IsRestorable(const ArchiveEntry& archive, size_t i);
 struct Catalog {
   std::vector<ArchiveEntry> archives;  // oldest first
-  std::vector<std::string> damaged;  // objects that cannot be read, and why: what they tell of is not listed
+  std::vector<std::string> damaged;    // unreadable objects, and why; what they describe is not listed
 };
 absl::StatusOr<Catalog> ReadCatalog(store::ObjectStore* store, const std::string& cluster, MonoTime deadline);
 
-// What lies below `folder` and has the name of an archive, a backup or a dump, in order.
+// The ids of the archives, backups or dumps directly below `folder`, in order.
 absl::StatusOr<std::vector<std::string>> ListBelow(store::ObjectStore* store, const std::string& folder,
                                                    MonoTime deadline);
 
-// What archive.json says of the archive `id`; DataLoss: it is damaged. A copy of a cluster's folder under another
-// name is as good.
+// Reads archive.json of the archive `id`; DataLoss if it is damaged. Also works on a copy of a cluster's
+// folder under another name.
 absl::StatusOr<ArchiveInfo> ReadArchiveInfo(store::ObjectStore* store, const std::string& cluster,
                                             const std::string& id, MonoTime deadline);
 // The ids of a cluster's archives, oldest first.
 absl::StatusOr<std::vector<std::string>> ListArchives(store::ObjectStore* store, const std::string& cluster,
                                                       MonoTime deadline);
-// Whether a small object is there but damaged: cut, empty, changed. Nothing else suffers from that.
+// Whether `status` means that a small object exists but is truncated, empty or modified. Other objects are
+// unaffected.
 bool IsDamage(const absl::Status& status);
-// The complete base backups of an archive, oldest first. Increments that lack a backup which they need are none.
-// `damaged`: those whose done.json cannot be read, or that build on such a one: what is wrong, by their ids.
+// The complete base backups of an archive, oldest first, without increments whose chain is broken.
+// `damaged` receives id -> problem for backups whose done.json is unreadable, or that build on such a one.
 absl::StatusOr<std::vector<BackupInfo>> ReadBackups(store::ObjectStore* store,
                                                     const std::string& archive_folder, MonoTime deadline,
                                                     std::map<std::string, std::string>* damaged = nullptr);

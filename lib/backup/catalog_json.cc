@@ -1,4 +1,4 @@
-// done.json of a base backup.
+// Reads and writes done.json, the metadata of a base backup, and computes the disk space for its restore.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -56,7 +56,7 @@ OrderedJson StreamJson(const BackupStream& s) {
 absl::Status ReadIncrement(const JsonView& view, BackupInfo* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->builds_on, view.StringOr("builds_on", 64, ""));
   if (out->builds_on.empty()) return absl::OkStatus();
-  // (An earlier one: so no chain is a circle.)
+  // Requiring an earlier id rules out cycles.
   if (!IsId(out->builds_on) || out->builds_on >= out->id)
     return view.Wrong("builds_on", "the name of an earlier backup");
   MAINSTAY_ASSIGN_OR_RETURN(const uint64_t block, view.Uint("block_bytes", kMaxBlockBytes));
@@ -99,7 +99,7 @@ std::map<std::string, uint64_t> BackupInfo::RoomNeeded() const {
   std::map<std::string, uint64_t> have, most;
   for (const BackupInfo* b : Chain()) {
     for (const BackupStream& s : b->streams) {
-      // What an increment has comes beside the former files, of which some then go.
+      // An increment is unpacked beside the previous files; only afterwards are some of those deleted.
       most[s.name] = std::max(most[s.name], have[s.name] + s.bytes);
       have[s.name] = std::max(s.bytes, s.data_bytes);
     }

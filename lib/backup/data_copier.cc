@@ -23,11 +23,11 @@ namespace {
 
 constexpr char kControlFile[] = "global/pg_control";
 constexpr size_t kReadStep = 16 * kPageBytes;  // stays in the CPU's cache for both checksums
-// A read can see half of a write. The pauses double: two seconds in all.
+// A read can see a torn page, so it is repeated. The pauses double, to two seconds in total.
 constexpr Duration kFirstReread = std::chrono::milliseconds(1);
 constexpr Duration kLastReread = std::chrono::milliseconds(1024);
 
-// Zeros behind the end of a file that was truncated meanwhile: the WAL truncates the copy, too.
+// Pads with zeros if the file was truncated meanwhile: WAL replay truncates the copy too.
 absl::Status ReadPadded(int fd, uint64_t at, char* to, size_t size, const std::string& path) {
   size_t have = 0;
   while (have < size) {
@@ -41,7 +41,7 @@ absl::Status ReadPadded(int fd, uint64_t at, char* to, size_t size, const std::s
   return absl::OkStatus();
 }
 
-// What is deleted meanwhile is not missed: the WAL would delete it anyway.
+// A file deleted during the backup is not needed: WAL replay would delete it anyway.
 absl::Status OkIfDeleted(int error, const std::string& path) {
   return error == ENOENT ? absl::OkStatus() : ErrnoStatus(error, "reading", path);
 }
@@ -160,7 +160,7 @@ absl::Status DataCopier::Copy() {
   MAINSTAY_RETURN_IF_ERROR(BeginEntry("pg_wal/archive_status", top_));
   if (engine::postgres::HasIncrementalBackups(options_.major))
     MAINSTAY_RETURN_IF_ERROR(BeginEntry("pg_wal/summaries", top_));
-  // After all others: a standby's tells recovery how much WAL makes the copied files consistent.
+  // Read pg_control last: on a standby it says how much WAL makes the copied files consistent.
   return ReadControlFile();
 }
 

@@ -1,4 +1,5 @@
-// Copies the data directory of a running server into a tar and its manifest, and verifies the pages' checksums.
+// Copies the data directory of a running server into a tar and its manifest, and verifies the pages'
+// checksums.
 //
 //   ... pg_backup_start()
 //   DataCopier copier(options, &manifest, tar);
@@ -6,8 +7,8 @@
 //   ... pg_backup_stop()
 //   MAINSTAY_RETURN_IF_ERROR(copier.Finish(label));
 //
-// Files may change, grow, shrink and vanish meanwhile. Tablespaces are not copied. Memory does not depend on the
-// size or number of files. Errors: of files and sinks; DataLoss names a damaged page.
+// Files may change, grow, shrink and vanish meanwhile. Tablespaces are not copied. Memory does not depend on
+// the size or number of files. Errors: those of files and sinks; DataLoss names a damaged page.
 #ifndef MAINSTAY_LIB_BACKUP_DATA_COPIER_H_
 #define MAINSTAY_LIB_BACKUP_DATA_COPIER_H_
 
@@ -29,8 +30,8 @@ class DataCopier {
     std::string dir;
     int major = 0;
     bool checksums = false;                       // data_checksums
-    uint64_t segment_pages = 0;                   // of a full file
-    uint64_t start = 0;                           // of the backup, in the WAL
+    uint64_t segment_pages = 0;                   // pages in a full relation file
+    uint64_t start = 0;                           // the backup's start LSN
     std::function<absl::Status(Duration)> sleep;  // before a page is read again
   };
   DataCopier(Options options, ManifestWriter* manifest, Sink tar)
@@ -41,7 +42,7 @@ class DataCopier {
 
  private:
   std::string PathOf(const std::string& name) const;
-  // `directories`: found, and still to be copied.
+  // `directories` collects the subdirectories that remain to be copied.
   absl::Status CopyDirectory(const std::string& name, std::vector<std::string>* directories);
   absl::Status CopyEntry(const std::string& name, std::vector<std::string>* directories);
   absl::Status CopyFile(const std::string& name);

@@ -29,7 +29,7 @@ bool ConsumeDigits(absl::string_view* text) {
   return digits > 0;
 }
 
-// Leaves the name of the file.
+// Strips "base/OID/", leaving the file name.
 bool ConsumeDatabase(absl::string_view* path) {
   return absl::ConsumePrefix(path, "base/") && ConsumeDigits(path) && absl::ConsumePrefix(path, "/");
 }
@@ -68,7 +68,7 @@ InBackup WhatIsBackedUp(absl::string_view path) {
       IsOneOf(path, {"postmaster.pid", "postmaster.opts", "postgresql.auto.conf.tmp", "current_logfiles.tmp",
                      "backup_label", "tablespace_map", "backup_manifest", "lost+found"}))
     return InBackup::kNothing;
-  // pg_tblspc: the WAL makes a tablespace again that is created during the backup.
+  // pg_tblspc: WAL replay recreates a tablespace that is created during the backup.
   if (IsOneOf(path, {"pg_wal", "pg_tblspc", "pg_replslot", "pg_dynshmem", "pg_notify", "pg_serial",
                      "pg_snapshots", "pg_stat_tmp", "pg_subtrans"}))
     return InBackup::kEmptyDirectory;

@@ -1,5 +1,6 @@
-// Which files of a data directory belong in a backup, and whether what was read of them is intact. The rules are
-// those of PostgreSQL's manual ("Backing Up the Data Directory"). Paths are relative: "base/5/16384". No I/O.
+// Which files of a data directory belong in a backup, and whether what was read of them is intact. The rules
+// are those of PostgreSQL's manual ("Backing Up the Data Directory"). Paths are relative: "base/5/16384".
+// No I/O.
 #ifndef MAINSTAY_LIB_BACKUP_DATA_FILES_H_
 #define MAINSTAY_LIB_BACKUP_DATA_FILES_H_
 
@@ -19,7 +20,7 @@ inline constexpr size_t kPageBytes = 8192;
 
 enum class InBackup : uint8_t { kAll, kEmptyDirectory, kNothing };
 InBackup WhatIsBackedUp(absl::string_view path);
-// Whether the databases are incomplete without it.
+// Whether the databases would be incomplete without `path`.
 bool HoldsData(absl::string_view path);
 
 struct RelationFile {
@@ -27,10 +28,11 @@ struct RelationFile {
   bool init_fork = false;
   uint32_t segment = 0;
 };
-// Nothing: not a file of pages.
+// nullopt: not a relation file.
 std::optional<RelationFile> ParseRelationFile(absl::string_view path);
 
-// Its checksum is right, or it changed since the backup began, so that the WAL has all of it.
+// True if the page's checksum is right, or the page changed after the backup began, so that the WAL has a
+// full image of it.
 bool IsPageRestorable(char* page, uint32_t block, uint64_t backup_start);
 bool IsControlFileWhole(absl::string_view content);
 

@@ -1,5 +1,5 @@
-// A storage whose encrypted objects (NAME.age) read as if they were not: for restores and verification, by
-// whoever has a private key. All else passes through.
+// Decrypts backups for restore and verification: wraps a storage so that its encrypted objects (NAME.age)
+// read as plaintext. Everything else passes through.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(store, ReadEncrypted(std::move(store), "/keys/identity"));
 #ifndef MAINSTAY_LIB_BACKUP_DECRYPTING_STORE_H_
@@ -13,8 +13,8 @@
 
 namespace mainstay::backup {
 
-// `identity_file`: private keys, as `age-keygen` writes them; "": none, and reading an encrypted object fails
-// with what to do. Errors: of the file.
+// `identity_file`: private keys, as `age-keygen` writes them. If it is "", reading an encrypted object fails
+// with advice. Errors: those of reading the file.
 absl::StatusOr<std::unique_ptr<store::ObjectStore>> ReadEncrypted(std::unique_ptr<store::ObjectStore> store,
                                                                   const std::string& identity_file);
 

@@ -17,7 +17,7 @@ namespace {
 
 constexpr size_t kPageOfDrills = 1000;
 constexpr size_t kMaxProblem = 4096;
-constexpr int kMostRead = 100;  // back from the last one, until one is good
+constexpr int kMostRead = 100;  // results to read backwards in search of a good one
 
 std::string FolderOfDrills(const std::string& cluster) { return cluster + "/drills/"; }
 
@@ -106,7 +106,7 @@ absl::StatusOr<DrillResult> ParseDrillResult(absl::string_view text) {
 absl::Status WriteDrill(store::ObjectStore* store, const std::string& cluster, const DrillResult& result,
                         MonoTime deadline) {
   DrillResult cut = result;
-  cut.problem = Cut(cut.problem, kMaxProblem / 4);  // what is no UTF-8 grows when it is written
+  cut.problem = Cut(cut.problem, kMaxProblem / 4);  // invalid UTF-8 grows when it is written
   const std::string text = ToJson(cut);
   return store->PutNew(absl::StrCat(FolderOfDrills(cluster), result.id, ".json"),
                        store::Content::OfText(text), deadline);
@@ -121,7 +121,7 @@ absl::Status RefreshDrills(store::ObjectStore* store, const std::string& cluster
   int left = kMostRead;
   for (auto id = ids.rbegin(); id != ids.rend() && left-- > 0; ++id) {
     const absl::StatusOr<DrillResult> read = ReadDrill(store, cluster, *id, deadline);
-    // Deleted meanwhile, or nobody can say what it found.
+    // Skip a result that was deleted meanwhile or is unreadable.
     if (absl::IsNotFound(read.status()) || absl::IsInvalidArgument(read.status())) continue;
     if (IsDamage(read.status())) continue;
     if (!read.ok()) return read.status();

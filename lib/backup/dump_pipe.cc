@@ -17,9 +17,9 @@
 namespace mainstay::backup {
 namespace {
 
-constexpr int kPipeBytes = 1 << 20;  // fewer changes between the two processes
+constexpr int kPipeBytes = 1 << 20;  // fewer context switches between the two processes
 
-// A lock on it tells that somebody reads.
+// Removes pipes left by killed processes. A live reader holds a lock on its pipe.
 void RemoveLeftOver(const std::string& prefix) {
   const std::string dir = DirName(prefix);
   const std::unique_ptr<DIR, int (*)(DIR*)> d(opendir(dir.c_str()), &closedir);
@@ -43,7 +43,7 @@ absl::StatusOr<DumpPipe> DumpPipe::Make(const std::string& data_dir) {
   UniqueFd fd(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW));
   if (!fd.valid() || flock(fd.get(), LOCK_EX | LOCK_NB) != 0)
     return ErrnoStatus(errno, "opening the pipe", path);
-  fcntl(fd.get(), F_SETPIPE_SZ, kPipeBytes);  // as large as it may be
+  fcntl(fd.get(), F_SETPIPE_SZ, kPipeBytes);  // best effort
   return DumpPipe(std::move(path), std::move(fd));
 }
 

@@ -1,10 +1,12 @@
-// A named pipe beside the data directory, which another container writes to: both have the volume.
+// The named pipe through which pg_dump sends a logical dump for upload. It lies beside the data directory,
+// on the volume that both containers share.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(DumpPipe pipe, DumpPipe::Make(data_dir));
-//   ... somebody opens pipe.path() and writes ...
-//   MAINSTAY_ASSIGN_OR_RETURN(size_t n, pipe.Read(buffer, size));  // 0: nobody has it open
+//   ... pg_dump opens pipe.path() and writes ...
+//   MAINSTAY_ASSIGN_OR_RETURN(size_t n, pipe.Read(buffer, size, patience));  // 0: no writer
 //
-// It goes with this object; one that a killed process left goes with the next Make. Errors: of the file system.
+// The destructor removes the pipe; the next Make removes one left by a killed process.
+// Errors: those of the file system.
 #ifndef MAINSTAY_LIB_BACKUP_DUMP_PIPE_H_
 #define MAINSTAY_LIB_BACKUP_DUMP_PIPE_H_
 
@@ -24,7 +26,7 @@ class DumpPipe {
   ~DumpPipe();
 
   const std::string& path() const { return path_; }
-  // Waits a moment for something to read. DeadlineExceeded: nothing came. 0: nobody has it open for writing.
+  // Waits up to `patience` for data. DeadlineExceeded: none came. 0: no writer has the pipe open.
   absl::StatusOr<size_t> Read(char* buffer, size_t size, Duration patience);
 
  private:

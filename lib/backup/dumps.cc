@@ -61,7 +61,7 @@ absl::StatusOr<DumpInfo::File> ReadFileInfo(const JsonView& view) {
   return out;
 }
 
-// From the list first, so an end at any moment leaves nothing that looks complete and is not.
+// Deletes done.json first, so an interruption never leaves a partial dump that looks complete.
 absl::Status DeleteDump(store::ObjectStore* store, const std::string& folder) {
   MAINSTAY_RETURN_IF_ERROR(store->Delete(folder + "done.json", PartUntil()));
   std::vector<std::string> names;
@@ -167,7 +167,7 @@ std::string DumpPartName(const BackupStream& stream, uint32_t part) {
 }
 
 std::string DumpStreamName(const std::string& database, uint32_t oid) {
-  // One that is called as others are by their number would stand in their way.
+  // A database named "db_..." could collide with the numbered name of another.
   const bool numbered = absl::StartsWith(database, "db_");
   return IsPlain(database) && database != kGlobals && !numbered ? database : absl::StrCat("db_", oid);
 }
@@ -181,7 +181,7 @@ absl::StatusOr<std::vector<DumpInfo>> ReadDumps(store::ObjectStore* store, const
   for (const std::string& id : ids) {
     const std::string object = DumpFolder(cluster, id) + "done.json";
     const auto done = store::GetText(store, object, kMaxInfo, deadline);
-    if (absl::IsNotFound(done.status())) continue;  // being made, or it was given up
+    if (absl::IsNotFound(done.status())) continue;  // in progress, or abandoned
     if (!done.ok() && !IsDamage(done.status())) return done.status();
     absl::StatusOr<DumpInfo> info = done.ok() ? ParseDumpInfo(*done) : done.status();
     if (info.ok()) {
@@ -197,7 +197,7 @@ absl::StatusOr<std::vector<DumpInfo>> ReadDumps(store::ObjectStore* store, const
 std::vector<DumpInfo> OwnDumps(const std::vector<DumpInfo>& all, const std::string& system_id) {
   const auto other = [&](const DumpInfo& d) { return !d.system_id.empty() && d.system_id != system_id; };
   if (std::none_of(all.begin(), all.end(), other)) return all;
-  std::vector<DumpInfo> out;  // nobody knows whose the others are
+  std::vector<DumpInfo> out;  // dumps without an identifier may be another cluster's
   std::copy_if(all.begin(), all.end(), std::back_inserter(out),
                [&](const DumpInfo& d) { return d.system_id == system_id; });
   return out;

@@ -1,11 +1,11 @@
-// Logical dumps on the storage, beside the archives of a cluster:
+// Lists, downloads and expires logical dumps (pg_dump), which are stored beside a cluster's archives:
 //
 //   CLUSTER/dumps/DUMP/globals-000001.sql.zst ...   roles and tablespaces, for psql
 //   CLUSTER/dumps/DUMP/app-000001.dump.zst ...      a database, for pg_restore
 //   CLUSTER/dumps/DUMP/done.json                    written last: without it, it is no dump
 //   NAME.age                                        the same, encrypted
 //
-// Errors: of the storage and the file system.
+// Errors: those of the storage and the file system.
 #ifndef MAINSTAY_LIB_BACKUP_DUMPS_H_
 #define MAINSTAY_LIB_BACKUP_DUMPS_H_
 
@@ -23,14 +23,14 @@ namespace mainstay::backup {
 
 inline constexpr char kGlobals[] = "globals";
 
-// What done.json tells.
+// The content of done.json.
 struct DumpInfo {
   struct File {
-    std::string database;  // "" : the globals
-    BackupStream stream;   // its name is good for an object's
+    std::string database;  // "": the globals
+    BackupStream stream;   // its name is valid in an object name
   };
   std::string id;
-  std::string system_id;  // of the cluster; "" : of a version of Mainstay that did not tell
+  std::string system_id;  // of the cluster; "": written by an older version of Mainstay
   int64_t started_ms = 0, ended_ms = 0;
   int server_version = 0;  // 150020
   bool from_standby = false;
@@ -45,23 +45,23 @@ std::string DumpFolder(const std::string& cluster, const std::string& id);
 // "app.dump", and "app-000001.dump.zst" of its parts.
 std::string DumpFileName(const BackupStream& stream);
 std::string DumpPartName(const BackupStream& stream, uint32_t part);
-// What a database's file is called: by its name where that is plain, else by its number.
+// The name of a database's dump file: the database's name if that is plain, else its OID.
 std::string DumpStreamName(const std::string& database, uint32_t oid);
 
-// The complete ones, oldest first. `damaged`: those whose done.json cannot be read, and why, by their ids.
+// The complete dumps, oldest first. `damaged` receives id -> problem for each unreadable done.json.
 absl::StatusOr<std::vector<DumpInfo>> ReadDumps(store::ObjectStore* store, const std::string& cluster,
                                                 MonoTime deadline,
                                                 std::map<std::string, std::string>* damaged = nullptr);
 
-// Those of the cluster with that system identifier: others may write to the same place.
+// The dumps of the cluster with that system identifier: other clusters may write to the same place.
 std::vector<DumpInfo> OwnDumps(const std::vector<DumpInfo>& all, const std::string& system_id);
 
-// Deletes all but the newest `keep` complete ones of that cluster, and what is left of those that were begun a day ago
-// and never completed. Only objects with names of ours are touched.
+// Deletes all but the newest `keep` complete dumps of that cluster, and incomplete dumps older than a day.
+// Touches only objects that Mainstay named.
 absl::Status ExpireDumps(store::ObjectStore* store, const std::string& cluster, const std::string& system_id,
                          size_t keep, int64_t now_ms);
 
-// Writes its files, decompressed, into `dir`, which is made. Nothing that is there is overwritten.
+// Creates `dir` and writes the dump's files into it, decompressed. Never overwrites a file.
 absl::Status FetchDump(store::ObjectStore* store, const std::string& cluster, const DumpInfo& dump,
                        const std::string& dir, const ProgressCallback& tell);
 

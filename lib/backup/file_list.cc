@@ -12,12 +12,12 @@
 namespace mainstay::backup {
 namespace {
 
-constexpr Duration kPatience = std::chrono::minutes(10);  // with one part
+constexpr Duration kPatience = std::chrono::minutes(10);  // per part
 constexpr size_t kMaxLine = 64 * 1024;                    // a path has at most 1024 bytes
 constexpr absl::string_view kPath = "{ \"Path\": \"";
 constexpr absl::string_view kChecksum = "\"Manifest-Checksum\": ";
 
-// Nothing else is passed on: it might tell more than it should.
+// Only these lines are copied: others might reveal too much in an unencrypted object.
 constexpr absl::string_view kPlain[] = {"{ \"PostgreSQL-Backup-Manifest-Version\": ",
                                         "\"System-Identifier\": ",
                                         "\"Files\": [",
@@ -25,7 +25,7 @@ constexpr absl::string_view kPlain[] = {"{ \"PostgreSQL-Backup-Manifest-Version\
                                         "{ \"Timeline\": ",
                                         "]"};
 
-// Any other file comes as a whole in each backup.
+// Every backup contains all other files in full.
 bool IsOfTable(absl::string_view path) {
   return absl::StartsWith(path, "base/") || absl::StartsWith(path, "global/") ||
          absl::StartsWith(path, "pg_tblspc/");

@@ -1,13 +1,13 @@
-// What a server must be told of a base backup before it sends only what changed since (UPLOAD_MANIFEST): the backup's
-// manifest, without the checksums, times and other files that the server does not look at. It is stored without
-// encryption, so that the cluster can read it back, and tells no more than the numbers and sizes of the tables' files
-// and which WAL the backup needs.
+// The file list for incremental backups, which the server needs (UPLOAD_MANIFEST) to send only what changed.
+// It is the previous backup's manifest without the checksums, times and other files that the server ignores.
+// It is stored unencrypted so that the cluster can read it back, and reveals only the numbers and sizes of
+// relation files and which WAL the backup needs.
 //
 //   FileList list(sink);
 //   ... MAINSTAY_RETURN_IF_ERROR(list.Write(piece));  // of the server's manifest
-//   if (!list.complete()) ...  // not a manifest as PostgreSQL 17 and 18 write it: no backup can build on this one
+//   if (!list.complete()) ...  // not a manifest as PostgreSQL 17 and 18 write it: no increment can follow
 //
-// Memory: a line. Errors: of the sink.
+// Memory: a line. Errors: those of the sink.
 #ifndef MAINSTAY_LIB_BACKUP_FILE_LIST_H_
 #define MAINSTAY_LIB_BACKUP_FILE_LIST_H_
 
@@ -32,14 +32,14 @@ class FileList {
   absl::Status Put(absl::string_view text);
 
   const Sink sink_;
-  std::string line_;  // as far as it has come
+  std::string line_;  // the incomplete current line
   bool too_long_ = false;
   Sha256Stream digest_;
   bool after_file_ = false;  // the last line was a file's, and has no end yet
   bool ended_ = false;
 };
 
-// The list that a backup has. Errors: of the storage; DataLoss.
+// Streams a backup's file list into `sink`. Errors: those of the storage; DataLoss.
 absl::Status ReadFileList(store::ObjectStore* store, const std::string& folder, const BackupStream& list,
                           const Sink& sink);
 

@@ -1,11 +1,11 @@
-// While an increment is unpacked, the files of the backup before it lie in a folder inside of its directory: on the same
-// file system, also where the directory is a volume's.
+// Restore of an incremental backup: moves the previous backup's files aside while the increment is unpacked.
+// They go to a subfolder, which is on the same file system even if the directory is a mount point.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(const std::string former, SetAside(dir));
 //   ... TarReader tar(dir, {.dir = former, ...}) ...
 //   MAINSTAY_RETURN_IF_ERROR(DeleteTree(former));  // what the increment does not have
 //
-// Errors: of files.
+// Errors: those of files.
 #ifndef MAINSTAY_LIB_BACKUP_FORMER_FILES_H_
 #define MAINSTAY_LIB_BACKUP_FORMER_FILES_H_
 
@@ -20,7 +20,8 @@ absl::StatusOr<std::string> SetAside(const std::string& dir);
 bool HasSetAside(const std::string& dir);
 absl::Status DeleteTree(const std::string& path);
 
-// backup_label of a data directory that is complete: with the lines of an increment the server refuses to start on it.
+// Removes the INCREMENTAL lines from backup_label once the data directory is complete: the server refuses to
+// start with them.
 absl::Status CompleteLabel(const std::string& dir);
 
 }  // namespace mainstay::backup

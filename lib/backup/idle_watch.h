@@ -1,5 +1,5 @@
-// Tells when an upload of WAL can wait. The agent's probe commits every second, so WAL never stands still,
-// and storages charge for each request.
+// Detects an idle cluster, whose WAL uploads can wait (backup.idle_interval). The agent's probe commits every
+// second, so WAL never stands still, and storages charge for each request.
 //
 //   watch.Scan(flushed, segment_bytes, open_segment);
 //   if (!watch.UploadCanWait(stored)) { upload; watch.Uploaded(); }
@@ -21,12 +21,13 @@ class IdleWatch {
  public:
   using OpenSegment = absl::FunctionRef<absl::StatusOr<UniqueFd>(uint64_t start)>;
 
-  // A cluster is idle once no client has written for `interval`, and then uploads that often. 0: it never is.
+  // A cluster is idle once no client has written for `interval`; it then uploads once per `interval`.
+  // 0: never idle.
   IdleWatch(Duration interval, const Clock* clock) : interval_(interval), clock_(clock) {}
 
   // Reads the WAL between the last call and `flushed`.
   void Scan(uint64_t flushed, uint64_t segment, OpenSegment open);
-  // Another archive or timeline: what was scanned says nothing about it.
+  // Call when the archive or timeline changes: earlier scans no longer apply.
   void Reset() { scanned_ = 0; }
   void Uploaded() { next_upload_ = clock_->Now() + interval_; }
 
@@ -40,7 +41,7 @@ class IdleWatch {
   const Duration interval_;
   const Clock* const clock_;
   uint64_t scanned_ = 0;
-  uint64_t writes_end_ = 0;  // no client has written behind this position
+  uint64_t writes_end_ = 0;  // no client has written after this position
   MonoTime idle_at_ = MonoTime::Never();
   MonoTime next_upload_;
 };

@@ -19,7 +19,7 @@ constexpr size_t kNumber = 4;
 constexpr size_t kFixed = 3 * kNumber;
 constexpr absl::string_view kPrefix = "INCREMENTAL.";
 
-// In the byte order of the server's machine: all that PostgreSQL's images are made for are little-endian.
+// The server writes in its own byte order; all platforms of PostgreSQL's images are little-endian.
 uint32_t NumberAt(absl::string_view text, size_t at) {
   uint32_t out = 0;
   for (size_t i = kNumber; i-- > 0;) out = out << 8 | static_cast<unsigned char>(text[at + i]);
@@ -63,7 +63,7 @@ std::optional<std::string> NameOfIncrement(absl::string_view name, bool tablespa
   const size_t file = name.rfind('/') + 1;  // npos + 1 is 0
   if (!absl::StartsWith(name.substr(file), kPrefix) || name.size() == file + kPrefix.size())
     return std::nullopt;
-  // Elsewhere it is a file of somebody's with such a name.
+  // Outside the relation folders, it is a user's file that happens to have such a name.
   const absl::string_view folder = name.substr(0, file);
   if (!tablespace && folder != "global/" && !absl::StartsWith(folder, "base/") &&
       !absl::StartsWith(folder, "pg_tblspc/"))
@@ -71,7 +71,7 @@ std::optional<std::string> NameOfIncrement(absl::string_view name, bool tablespa
   return absl::StrCat(folder, name.substr(file + kPrefix.size()));
 }
 
-// Blocks from `kept` on are gone; those that the server has added since, and nobody wrote, are zeros.
+// Drops the blocks from `kept` on. Blocks that the server added since but never wrote become zeros.
 absl::Status IncrementWriter::SetLength() const {
   for (const uint64_t blocks : {uint64_t{header_->kept}, header_->Length()}) {
     if (ftruncate(fd_, static_cast<off_t>(blocks * block_bytes_)) != 0)

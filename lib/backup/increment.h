@@ -1,8 +1,10 @@
-// A file of an incremental base backup, as PostgreSQL 17 and later send it (basebackup_incremental.c): the blocks
-// that changed, to be written over the same file of the backup before.
+// Restores one file of an incremental base backup, in the format of PostgreSQL 17 and later
+// (basebackup_incremental.c): writes the changed blocks over the same file of the previous backup.
 //
-//   numbers of 4 bytes: 0xd3ae1f0d, how many blocks follow, how many blocks of the former file stay (counted from
-//   its beginning), the number of each block; zeros up to a whole block when any follow; the blocks
+//   header    4-byte numbers: 0xd3ae1f0d, the count of changed blocks, how many leading blocks of the
+//             previous file stay, then the number of each changed block
+//   padding   zeros up to a block boundary, if any blocks follow
+//   blocks
 //
 //   IncrementWriter changes(fd, path, 8192, size);
 //   ... MAINSTAY_RETURN_IF_ERROR(changes.Write(piece));
@@ -23,7 +25,7 @@
 
 namespace mainstay::backup {
 
-// In the server's file, so the largest that it can have is 32 GB with blocks of 8 KB (--with-segsize; 1 GB is usual).
+// The most blocks in a relation file: 32 GB with blocks of 8 KB (--with-segsize; 1 GB is usual).
 inline constexpr uint32_t kMaxFileBlocks = 1 << 22;
 
 struct IncrementHeader {
@@ -32,17 +34,18 @@ struct IncrementHeader {
   uint64_t size = 0;             // of this header
   uint64_t Length() const;       // of the result, in blocks
 };
-// `file_bytes`: of the whole file. Nothing: `text` is too short.
+// `file_bytes`: the size of the whole incremental file. nullopt: `text` is too short.
 absl::StatusOr<std::optional<IncrementHeader>> ParseIncrementHeader(absl::string_view text,
                                                                     uint32_t block_bytes,
                                                                     uint64_t file_bytes);
 
-// "base/5/INCREMENTAL.16384" -> "base/5/16384". Nothing: a plain file. `tablespace`: `name` is of one.
+// "base/5/INCREMENTAL.16384" -> "base/5/16384"; nullopt for an ordinary file.
+// `tablespace`: `name` is relative to a tablespace.
 std::optional<std::string> NameOfIncrement(absl::string_view name, bool tablespace);
 
 class IncrementWriter {
  public:
-  // `fd`: of the former file; it stays the caller's.
+  // `fd`: the previous backup's file; the caller keeps ownership.
   IncrementWriter(int fd, std::string path, uint32_t block_bytes, uint64_t file_bytes)
       : fd_(fd), path_(std::move(path)), block_bytes_(block_bytes), file_bytes_(file_bytes) {}
   absl::Status Write(absl::string_view piece);
@@ -56,10 +59,10 @@ class IncrementWriter {
   const std::string path_;
   const uint32_t block_bytes_;
   const uint64_t file_bytes_;
-  std::string begun_;  // of the header, as far as it has come
+  std::string begun_;  // the header bytes received so far
   std::optional<IncrementHeader> header_;
   uint64_t padding_ = 0;  // zeros between header and blocks that are still to come
-  uint64_t done_ = 0;     // bytes of blocks
+  uint64_t done_ = 0;     // block bytes written so far
 };
 
 }  // namespace mainstay::backup

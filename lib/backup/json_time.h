@@ -1,4 +1,4 @@
-// Times in the small JSON objects of an archive.
+// Parses the timestamps in a backup's JSON metadata.
 //
 // Errors: as JsonView's.
 #ifndef MAINSTAY_LIB_BACKUP_JSON_TIME_H_

@@ -62,7 +62,7 @@ absl::Status CopySegment(Primary* leader, const std::string& file, uint64_t star
     uint64_t address = 0;
     if (piece.size() >= kAddressAt + sizeof address)
       memcpy(&address, piece.data() + kAddressAt, sizeof address);
-    // Once its WAL is archived the leader uses a file again.
+    // The primary recycles a file once its WAL is archived.
     if (piece.empty() || (at == 0 && address != start))
       return absl::NotFoundError(absl::StrCat("the leader no longer has ", file));
     MAINSTAY_RETURN_IF_ERROR(WriteFd(fd.get(), piece, unfinished));
@@ -73,8 +73,8 @@ absl::Status CopySegment(Primary* leader, const std::string& file, uint64_t star
   return SyncDir(DirName(to));
 }
 
-// The segments from `from` to `to` that the leader has; `kept`: its ListUnarchivedWal. The newest first: no hole is left in
-// pg_wal, and the oldest may be archived meanwhile.
+// Copies the segments from `from` to `to` that the primary still has; `kept` is its ListUnarchivedWal. Newest
+// first, so that pg_wal never has a hole; the oldest may be archived meanwhile.
 absl::Status CopyWal(Primary* leader, const PrimaryFacts& facts, const std::vector<std::string>& kept,
                      uint64_t from, uint64_t to, const std::string& dir, const Deadline& deadline) {
   if (from >= to) return absl::OkStatus();
@@ -87,7 +87,7 @@ absl::Status CopyWal(Primary* leader, const PrimaryFacts& facts, const std::vect
     if (access(absl::StrCat(dir, "/", file).c_str(), F_OK) != 0) missing.emplace_back(at, std::move(file));
   }
   if (missing.empty()) return absl::OkStatus();
-  // As much again stays free: the database itself needs room more than the archive does.
+  // Leave as much space free as the WAL takes: the database needs it more than the archive does.
   MAINSTAY_RETURN_IF_ERROR(
       engine::postgres::CheckRoom({{dir, missing.size() * facts.segment + (to - from)}}));
   if (access(dir.c_str(), F_OK) != 0) MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir, 0700));
@@ -101,7 +101,8 @@ absl::Status CopyWal(Primary* leader, const PrimaryFacts& facts, const std::vect
     if (!copied.ok()) unlink((path + kUnfinished).c_str());
     if (absl::IsNotFound(copied)) continue;  // archived: a slot may be behind the storage
     MAINSTAY_RETURN_IF_ERROR(copied);
-    // As pg_basebackup does: a user's archive_command gets the file from the leader, not once more from here.
+    // Mark the file done, as pg_basebackup does: a user's archive_command gets it from the primary, not again
+    // from here.
     if (access(statuses.c_str(), F_OK) == 0)
       MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(absl::StrCat(statuses, file, ".done"), "", {.mode = 0600}));
   }
@@ -110,7 +111,7 @@ absl::Status CopyWal(Primary* leader, const PrimaryFacts& facts, const std::vect
   return absl::OkStatus();
 }
 
-// 0: these data were started before.
+// Returns 0 if a server has already run on these data.
 uint64_t ReplayStart(const std::string& data_dir) {
   return ParseBackupLabel(ReadFile(data_dir + "/backup_label", kMaxBackupLabelBytes).value_or("")).start_lsn;
 }
@@ -146,11 +147,11 @@ absl::StatusOr<uint64_t> KeepWal(const std::string& dir, const Slot& own, Primar
       std::find_if(facts.slots.begin(), facts.slots.end(), [&](const Slot& s) { return s.name == own.name; });
   if (!facts.writable || slot == facts.slots.end())
     return absl::UnavailableError("the leader has no such place in an archive");
-  // A leader that was a clone itself has WAL from before its slot in the same way.
+  // A primary that was cloned itself may also hold WAL from before its slot.
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> kept,
                             leader->ListUnarchivedWal(BootClock().Now() + patience));
   const uint64_t from = Oldest(kept, slot->restart - slot->restart % facts.segment, facts.segment);
-  // The copy follows the leader's slot, which may be ahead of the archive in the same way.
+  // The standby's slot follows the primary's, which may likewise be ahead of the archive.
   const uint64_t keeps = std::max(own.restart, slot->restart), to = keeps - keeps % facts.segment;
   if (slot->lost || from >= to) {
     RemoveUnarchivedWal(dir);

@@ -1,13 +1,13 @@
-// WAL that is not archived yet and that a standby does not have, since it was cloned or rewound later. Without
-// copies of the leader's files a failover would end the archive, as nobody else has that WAL. What is before the
-// standby's slot lies in pg_wal/unarchived: the server passes that folder over, and a base backup does not have it.
+// Copies unarchived WAL from the primary to a standby that lacks it because it was cloned or rewound later.
+// Without the copy, a failover would leave a gap in the archive, as no other member has that WAL. WAL older
+// than the standby's replication slot goes to pg_wal/unarchived, which the server and base backups ignore.
 //
 //   before the first start: InheritSlot(data_dir, &leader, deadline)
 //   on a standby: KeepWal(UnarchivedWalDir(data_dir), own_slot, &leader, patience)
 //   on a primary: WalArchiver reads the folder (Options::kept_dir) and removes it once all of it is stored
 //
-// Errors: of the leader and the file system; ResourceExhausted: no room. What is complete stays, so another call
-// goes on.
+// Errors: those of the primary and the file system; ResourceExhausted: the disk is too full. Completed files
+// stay, so another call resumes.
 #ifndef MAINSTAY_LIB_BACKUP_KEPT_WAL_H_
 #define MAINSTAY_LIB_BACKUP_KEPT_WAL_H_
 
@@ -21,12 +21,13 @@ namespace mainstay::backup {
 inline constexpr char kUnarchivedWalFolder[] = "unarchived";  // in pg_wal
 std::string UnarchivedWalDir(const std::string& data_dir);
 
-// For data that pg_basebackup or pg_rewind has just made: the leader's slot, and the WAL from there to where replay
-// begins. Only as a file can a slot be that far back. After an error there is no slot, and KeepWal does the work.
+// For data fresh from pg_basebackup or pg_rewind: copies the primary's archive slot, and the WAL from the
+// slot to the start of replay. The slot is copied as a file, the only way to place it that far back. After an
+// error there is no slot, and KeepWal does the work.
 absl::Status InheritSlot(const std::string& data_dir, Primary* leader, MonoTime deadline);
 
-// `own`: the standby's copy of the archive's slot. Returns from where on its server keeps WAL itself, which
-// holds until another member leads. `patience`: with one request.
+// `own`: the standby's copy of the archive slot. Returns the position from which the standby's server retains
+// WAL itself, valid until the primary changes. `patience`: the timeout per request.
 absl::StatusOr<uint64_t> KeepWal(const std::string& dir, const Slot& own, Primary* leader, Duration patience);
 
 // Removes the files and the folder.

@@ -36,7 +36,7 @@ absl::StatusOr<std::vector<Stretch>> ReadStretches(const JsonView& view,
       if (!out.empty()) out.back().last = std::max<size_t>(read.first, 1) - 1;
       out.push_back(std::move(read));
     }
-  } else if (view.Has("restorable_to")) {  // of an agent that knows only one
+  } else if (view.Has("restorable_to")) {  // from an older agent, which reports one range
     MAINSTAY_ASSIGN_OR_RETURN(Stretch read, ReadStretch(view, "restorable_from", "restorable_to", backups));
     out.push_back(std::move(read));
   }

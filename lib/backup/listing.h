@@ -1,7 +1,7 @@
-// What `mainstay backup list` tells, as JSON: also the way from a member, which reads the storage, to whoever asked
-// a coordinator.
+// The output of `mainstay backup list` as JSON. A member, which reads the storage, also sends it in this form
+// to a coordinator's client.
 //
-// Errors: InvalidArgument, DataLoss: what is wrong with it.
+// Errors: InvalidArgument or DataLoss for a malformed listing.
 #ifndef MAINSTAY_LIB_BACKUP_LISTING_H_
 #define MAINSTAY_LIB_BACKUP_LISTING_H_
 
@@ -24,7 +24,7 @@ struct Listing {
 };
 OrderedJson ListingJson(const Listing& listing);
 
-// The same by zstd: a thousand backups take some ten kilobytes.
+// The JSON compressed with zstd: a thousand backups take some ten kilobytes.
 absl::StatusOr<std::string> PackListing(const Listing& listing);
 absl::StatusOr<Listing> UnpackListing(absl::string_view packed);
 

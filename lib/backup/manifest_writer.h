@@ -1,5 +1,5 @@
 // Writes a backup_manifest line for line as PostgreSQL does, for pg_verifybackup and for incremental backups.
-// Begin, Add for each file, Finish. Memory: a line. Errors: of the sink.
+// Begin, Add for each file, Finish. Memory: a line. Errors: those of the sink.
 #ifndef MAINSTAY_LIB_BACKUP_MANIFEST_WRITER_H_
 #define MAINSTAY_LIB_BACKUP_MANIFEST_WRITER_H_
 
@@ -21,7 +21,7 @@ struct WalRange {
   uint64_t start = 0, end = 0;
   friend bool operator==(const WalRange&, const WalRange&) = default;
 };
-// Splits `whole`, which names the timeline of its start, where the timeline changes. Oldest first.
+// Splits `whole` at each timeline switch, oldest first. whole.timeline is the timeline at its start.
 std::vector<WalRange> WalRanges(const engine::postgres::Lineage& lineage, WalRange whole);
 
 class ManifestWriter {

@@ -1,5 +1,5 @@
-// Whether an encrypted object has a certain content, for somebody who has the content and no private key: by the
-// mark in its header (age.h).
+// Checks without a private key whether an encrypted WAL object has a given content, using the digest in its
+// header (AgeMark in age.h).
 #ifndef MAINSTAY_LIB_BACKUP_MARKED_OBJECT_H_
 #define MAINSTAY_LIB_BACKUP_MARKED_OBJECT_H_
 
@@ -11,9 +11,9 @@
 
 namespace mainstay::backup {
 
-// Only for content that nobody can guess, such as a whole segment of WAL with the times of its commits.
+// Use only for content that cannot be guessed, such as a whole WAL segment with its commit times.
 absl::StatusOr<AgeMark> MarkOfContent(const store::Content& content);
-// AlreadyExists: it has another content, or does not tell.
+// AlreadyExists: the object has other content, or no mark.
 absl::Status HasContent(store::ObjectStore* store, const std::string& object, const store::Content& content,
                         MonoTime deadline);
 

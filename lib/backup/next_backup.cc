@@ -6,7 +6,8 @@
 
 namespace mainstay::backup {
 
-// The server itself refuses what it cannot do, and the timeline is compared when it tells the new backup's.
+// Not checked here: the server refuses increments that it cannot make, and BaseBackup::Run compares the
+// timelines once the server reports the new backup's.
 NextBackup PlanNextBackup(const std::vector<BackupInfo>& complete, const ServerBuild& server, int64_t now_ms,
                           Duration full_interval) {
   const int major = server.version / 10000;

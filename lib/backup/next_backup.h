@@ -1,4 +1,5 @@
-// Whether the next base backup can have only what changed, and since which one. Pure.
+// Decides whether the next base backup is full or incremental (backup.full_interval), and which backup an
+// increment builds on.
 #ifndef MAINSTAY_LIB_BACKUP_NEXT_BACKUP_H_
 #define MAINSTAY_LIB_BACKUP_NEXT_BACKUP_H_
 
@@ -14,14 +15,15 @@ namespace mainstay::backup {
 struct ServerBuild {
   int version = 0;           // 170004
   uint64_t block_bytes = 0;  // of its files
-  uint64_t file_blocks = 0;  // that a file has at most
+  uint64_t file_blocks = 0;  // the most blocks in one file
 };
 
 struct NextBackup {
   const BackupInfo* builds_on = nullptr;  // null: a full one
-  std::string why_full;                   // "": nobody expects anything else
+  std::string why_full;                   // "": it is incremental, or increments are off or unsupported
 };
-// `complete`: of the archive that is written to, oldest first. `full_interval`: between two full ones; 0: all are.
+// `complete`: the backups of the current archive, oldest first.
+// `full_interval`: the time between full backups; 0: every backup is full.
 NextBackup PlanNextBackup(const std::vector<BackupInfo>& complete, const ServerBuild& server, int64_t now_ms,
                           Duration full_interval);
 

@@ -1,7 +1,6 @@
-// What an archive does to bytes on their way to the storage: zstd, and age when there are recipients.
+// Compresses WAL for upload (zstd), and encrypts it (age) if there are recipients.
 //
 //   Packer out(recipients, sink);  // Write and Finish as with Compressor
-//   name + out.Suffix()
 #ifndef MAINSTAY_LIB_BACKUP_PACKER_H_
 #define MAINSTAY_LIB_BACKUP_PACKER_H_
 

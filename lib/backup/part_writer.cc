@@ -8,7 +8,7 @@
 namespace mainstay::backup {
 namespace {
 
-constexpr size_t kLargerParts = 5;  // times: then a stream holds 17 TB
+constexpr size_t kLargerParts = 5;  // size factor; lets a stream hold 17 TB
 
 }  // namespace
 
@@ -37,7 +37,7 @@ size_t PartWriter::PartBytes() const {
 
 absl::Status PartWriter::Append(absl::string_view piece) {
   const size_t room = PartBytes() + 2 * kLongFrame;
-  if (part_.capacity() < room) part_.reserve(room);  // or it would double
+  if (part_.capacity() < room) part_.reserve(room);  // growth by append would double it
   part_.append(piece.data(), piece.size());
   return absl::OkStatus();
 }

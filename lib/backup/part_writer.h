@@ -1,10 +1,11 @@
-// Stores streams whose length nobody knows yet: compressed, in parts of a bounded size, each encrypted for itself.
+// Uploads the streams of a base backup or dump, whose length is not known in advance: compressed, in parts of
+// bounded size, each encrypted separately.
 //
 //   PartWriter writer(store, folder, PartName, {.recipients = ...}, tell);
 //   writer.Begin({"base", location}); writer.Data(piece); ... writer.End();
 //   ... MAINSTAY_RETURN_IF_ERROR(CheckParts(store, folder, PartName, writer.streams()));
 //
-// Memory: two parts. Errors: of the storage; OutOfRange: too many parts. Thread rules: one thread.
+// Memory: two parts. Errors: those of the storage; OutOfRange: too many parts.
 #ifndef MAINSTAY_LIB_BACKUP_PART_WRITER_H_
 #define MAINSTAY_LIB_BACKUP_PART_WRITER_H_
 
@@ -30,16 +31,17 @@ struct BackupProgress {
 };
 using ProgressCallback = std::function<void(const BackupProgress&)>;
 
-inline constexpr Duration kPartPatience = std::chrono::minutes(10);  // with one of them
+inline constexpr Duration kPartPatience = std::chrono::minutes(10);  // timeout per part
 
 class PartWriter {
  public:
   using Namer = std::string (*)(const BackupStream& stream, uint32_t part);
   struct Options {
-    // Compressed. Each is sent in one burst, for which commits wait if they share a link or a disk with it.
+    // The size after compression. A part is sent in one burst, which delays commits that share its link or
+    // disk.
     size_t part_bytes = 4 << 20;
     std::vector<AgeRecipient> recipients;  // none: not encrypted
-    uint32_t max_parts = kMaxParts;        // of a stream; after a tenth of them they are larger
+    uint32_t max_parts = kMaxParts;        // per stream; parts grow after a tenth of them
   };
   PartWriter(store::ObjectStore* store, std::string folder, Namer name_of, Options options,
              ProgressCallback tell)
@@ -72,7 +74,8 @@ class PartWriter {
   BackupProgress progress_;
 };
 
-// Somebody may have deleted a part since: a rule of the storage, or who took this for one that was given up.
+// Checks that all parts still exist. A lifecycle rule may have deleted one, or retention may have taken the
+// backup for abandoned.
 absl::Status CheckParts(store::ObjectStore* store, const std::string& folder, PartWriter::Namer name_of,
                         const std::vector<BackupStream>& streams);
 

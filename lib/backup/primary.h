@@ -1,6 +1,6 @@
-// What the archiver needs of the database beside it, so that tests can bring their own.
+// The interface through which the WAL archiver reaches PostgreSQL, so that tests can fake the server.
 //
-// Errors: absl::Status; Unavailable and DeadlineExceeded pass. Thread rules: one thread.
+// Errors: Unavailable and DeadlineExceeded are transient.
 #ifndef MAINSTAY_LIB_BACKUP_PRIMARY_H_
 #define MAINSTAY_LIB_BACKUP_PRIMARY_H_
 
@@ -22,11 +22,11 @@ struct Slot {
 };
 
 struct PrimaryFacts {
-  bool writable = false;  // nothing below is known of a standby
+  bool writable = false;  // false on a standby, where the other fields are not set
   uint32_t timeline = 0;
   uint64_t flushed = 0;  // the log is on disk, and final, up to here
   uint64_t redo = 0;     // where its last checkpoint began: a new slot keeps the log from there on
-  int64_t unix_ms = 0;  // the server's clock just before: what it acknowledged until then is before `flushed`
+  int64_t unix_ms = 0;   // server time; writes acknowledged until then precede `flushed`
   uint64_t segment = 16 << 20;
   std::string system_id;
   int server_version = 0;   // 150020

@@ -131,7 +131,7 @@ absl::Status Restore::FetchBackup(const BackupInfo& backup) {
   for (const BackupStream& stream : backup.streams) {
     if (stream.name != kManifest) {
       MAINSTAY_RETURN_IF_ERROR(Unpack(backup, stream, stream.name == kBase ? dir_ : FolderOf(stream)));
-    } else if (plan_.backup.builds_on.empty()) {  // that of an increment lists other files
+    } else if (plan_.backup.builds_on.empty()) {  // an increment's manifest lists other files
       MAINSTAY_RETURN_IF_ERROR(CopyManifest(stream));
     }
   }
@@ -146,7 +146,7 @@ absl::Status Restore::CopyManifest(const BackupStream& stream) {
                    [&](absl::string_view piece) { return WriteFd(fd.get(), piece, path); });
 }
 
-// The server makes its links from this file when the recovery begins.
+// The server creates the tablespace links from tablespace_map when recovery begins.
 absl::Status Restore::MoveTablespaces() const {
   std::string map;
   for (const BackupStream& stream : plan_.backup.streams) {
@@ -178,7 +178,7 @@ absl::Status Restore::FetchPiece(const WalObject& piece, int fd) {
   return at == end ? absl::OkStatus() : absl::DataLossError(object + " is shorter than its name says");
 }
 
-// As much as the recovery needs: what is behind the first transaction after the time may even be damaged.
+// Downloads only the WAL that recovery needs: WAL beyond the first commit after the target may be damaged.
 absl::Status Restore::FetchWal() {
   for (const std::string& history : plan_.wal.histories) {
     const std::string object = plan_.archive.Folder() + history;
@@ -212,16 +212,16 @@ absl::Status Restore::FetchWal() {
 }
 
 std::string Restore::Settings() const {
-  // A single % would be a placeholder of the server's.
+  // The server would take a single % for a placeholder.
   const std::string wal_dir = absl::StrReplaceAll(ShellQuoted(WalDir()), {{"%", "%%"}});
   std::string out =
       absl::StrCat("\n# Of the restore from ", store_->Describe(), "/", plan_.backup.Folder(plan_.archive),
                    "\nrestore_command = ", QuoteSetting(absl::StrCat("cp ", wal_dir, "/%f \"%p\"")),
                    "\nrecovery_target_timeline = 'latest'\nrecovery_target_action = 'promote'\n");
-  // Raised since the backup: the server would end where the log tells of it.
+  // Limits such as max_connections may have been raised since the backup; replay would stop at that record.
   if (scan_) absl::StrAppend(&out, engine::postgres::AtLeast("", scan_->minimums()));
   if (plan_.target_ms == 0) return out;
-  // The server takes a zone only as numbers here.
+  // The server accepts only a numeric time zone here.
   const std::string target =
       absl::StrReplaceAll(FormatUtcMillis(plan_.target_ms), {{"T", " "}, {"Z", "+00"}});
   absl::StrAppend(&out, "recovery_target_time = ", QuoteSetting(target), "\n");
@@ -229,13 +229,13 @@ std::string Restore::Settings() const {
 }
 
 absl::Status Restore::WriteSettings() const {
-  // The cluster that it comes from is not this one's.
+  // Clear the replication settings: they belong to the cluster that was backed up.
   MAINSTAY_RETURN_IF_ERROR(AddSettings(
       dir_, Settings() + "primary_conninfo = ''\nprimary_slot_name = ''\nsynchronous_standby_names = ''\n"));
   return AtomicWriteFile(dir_ + "/recovery.signal", "", {.mode = 0600});
 }
 
-// Before hours of copying.
+// Fails early, before hours of copying.
 absl::Status Restore::CheckRoom() const {
   std::vector<engine::postgres::RoomNeeded> needs = {{WalDir(), LeastWalBytes(plan_)}};
   for (const auto& [stream, bytes] : plan_.backup.RoomNeeded()) {

@@ -1,14 +1,15 @@
-// Makes a data directory out of an archive: unpacks the base backup, lays the WAL beside it, and tells the
-// server how far to recover. The server does the rest when it is started.
+// Point-in-time restore: builds a data directory from an archive. Unpacks the base backup, downloads the WAL
+// beside it and writes the recovery target. The server replays the WAL when it starts.
 //
 //   DIR                  the data, with recovery.signal, and the recovery's settings in postgresql.auto.conf
 //   DIR.wal              the WAL; may be deleted once the server has opened
 //   DIR.tablespaces/OID  tablespaces
 //
-// An incremental backup is written over the ones that it builds on, oldest first: no file is there twice.
+// An incremental backup is applied over the backups that it builds on, oldest first, so no file exists twice.
 //
-// Errors: FailedPrecondition when one of them is there already; ResourceExhausted: no room, nothing was begun;
-// DataLoss (an object is damaged); of storage and files. What was begun stays for a look, and is refused the next time. Thread rules: one thread.
+// Errors: FailedPrecondition (one of these directories is not empty); ResourceExhausted (no room); DataLoss
+// (a damaged object); those of the storage and files. A failed restore leaves its files for inspection, and
+// the next one refuses to overwrite them.
 #ifndef MAINSTAY_LIB_BACKUP_RESTORE_H_
 #define MAINSTAY_LIB_BACKUP_RESTORE_H_
 
@@ -34,7 +35,7 @@ struct RestoreProgress {
 
 class Restore {
  public:
-  // `beside`: the path before ".wal" and ".tablespaces"; "" : `dir`. `folders`: where tablespaces go, by their
+  // `beside`: the path before ".wal" and ".tablespaces"; "": `dir`. `folders`: where tablespaces go, by their
   // numbers; the others go below TablespaceDir().
   Restore(RestorePlan plan, const std::string& dir, store::ObjectStore* store, const std::string& beside = "",
           std::map<std::string, std::string> folders = {})
@@ -43,10 +44,10 @@ class Restore {
         beside_(beside.empty() ? dir_ : beside),
         folders_(std::move(folders)),
         store_(store) {}
-  // So much the WAL leaves free on its volume, where a server lives, too.
+  // Downloading WAL leaves this much free on the volume, which a running server shares.
   void KeepFree(uint64_t bytes) { keep_free_ = bytes; }
   absl::Status Run(const std::function<void(const RestoreProgress&)>& tell);
-  // Only the data and the WAL: Settings() and recovery.signal are the caller's to write.
+  // Downloads only the data and the WAL; the caller writes Settings() and recovery.signal.
   absl::Status Fetch(const std::function<void(const RestoreProgress&)>& tell);
   // Lines of a configuration file: where the WAL is, and how far to recover.
   std::string Settings() const;
@@ -87,10 +88,10 @@ absl::Status AddSettings(const std::string& dir, const std::string& lines);
 // 'value' in a configuration file, where a backslash escapes.
 std::string QuoteSetting(const std::string& text);
 
-// Everything that was written to the file system of `dir` outlasts a power cut.
+// Makes all writes to the file system of `dir` durable.
 absl::Status SyncFileSystem(const std::string& dir);
 
-// DataLoss unless `bytes`, as read, are as many as were written.
+// DataLoss unless `bytes`, the length that was read, equals the stream's recorded length.
 absl::Status CheckLength(const BackupInfo& backup, const BackupStream& stream, uint64_t bytes);
 
 }  // namespace mainstay::backup

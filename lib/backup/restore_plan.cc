@@ -17,8 +17,8 @@ constexpr int kMostReplaced = 100;
 constexpr int64_t kAliveMs = 2 * 3600 * 1000;
 constexpr int64_t kClocksMs = 10 * 60'000;  // what the clocks of two members may differ by
 
-// For each archive the one that it goes on after, or kNone. Nobody has two that go on: of two copies of a cluster the
-// later one starts a new chain.
+// The index of each archive's predecessor, or kNone. An archive has at most one successor: of two copies of a
+// cluster, the later one starts a new chain.
 std::vector<size_t> Formers(const std::vector<ArchiveEntry>& all) {
   std::vector<size_t> out(all.size(), kNone);
   std::vector<bool> taken(all.size());
@@ -52,7 +52,7 @@ Choice ChooseIn(const ArchiveEntry& archive, int64_t target_ms) {
   return {};
 }
 
-// One for each cluster that has this time: of its archives the last one, which has the data that were served then.
+// One choice per cluster that covers this time: its newest such archive, which has the data served then.
 std::vector<Choice> Choices(const Catalog& catalog, int64_t target_ms) {
   std::vector<Choice> out;
   const std::vector<size_t> formers = Formers(catalog.archives);
@@ -78,8 +78,8 @@ std::string Ranges(const Catalog& catalog) {
   return out.empty() ? "" : absl::StrCat("there is every second of ", absl::StrJoin(out, ", "));
 }
 
-// Where the log had certainly passed `target_ms`: the second backup that was begun afterwards, since one of a
-// standby may be a little behind.
+// A WAL position certainly after `target_ms`: the end of the second backup begun after it, since a standby's
+// backup may lag a little.
 uint64_t EnoughFor(int64_t target_ms, const ArchiveEntry& entry) {
   int later = 0;
   for (const BackupInfo& backup : entry.backups)
@@ -227,7 +227,7 @@ absl::Status CheckNoRecentLoss(store::ObjectStore* store, const Catalog& catalog
   if (!newest.wal.missing.empty())
     return absl::DataLossError(
         absl::StrCat("the newest state cannot be restored: WAL is missing, ", newest.wal.missing));
-  // Each begins with the object's name, and names sort by time.
+  // Each entry begins with the object's name, and names sort by time.
   for (const std::string& damage : catalog.damaged) {
     if (damage > newest.backup.Folder(newest.archive))
       return absl::DataLossError(
@@ -268,7 +268,7 @@ absl::Status ForEachWal(const RestorePlan& plan, store::ObjectStore* store,
     MAINSTAY_ASSIGN_OR_RETURN(
         now, ReadWal(store, plan.archive, piece.start, piece.timeline, BootClock().Now() + kObjectPatience));
     left = &now.segments;
-    i = SIZE_MAX;  // from the first on
+    i = SIZE_MAX;  // restart at index 0
   }
   return absl::OkStatus();
 }

@@ -1,13 +1,14 @@
-// Which backup, and which WAL, for which second.
+// Plans a point-in-time restore: picks the archive, the base backup and the WAL for a target time.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(store, catalog, target_ms, deadline));
 //
-// Several clusters may have written below one name: two namespaces with the same release name, or an empty cluster
-// that was bootstrapped where restore.cluster was forgotten. Their archives are told apart by the system identifier,
-// and copies of one cluster by their times: an archive goes on after another one that had ended when it began.
+// Several clusters may have written under one name: two namespaces with the same release name, or an empty
+// cluster that was bootstrapped because restore.cluster was forgotten. The system identifier distinguishes
+// their archives. Copies of one cluster are distinguished by time: an archive succeeds another only if that
+// one had ended when it began.
 //
-// Errors: of the storage; NotFound, OutOfRange and DataLoss say what is missing and what can be had instead;
-// FailedPrecondition names the clusters when several have that time.
+// Errors: those of the storage; NotFound, OutOfRange and DataLoss say what is missing and what can be
+// restored instead; FailedPrecondition names the clusters if several cover the target time.
 #ifndef MAINSTAY_LIB_BACKUP_RESTORE_PLAN_H_
 #define MAINSTAY_LIB_BACKUP_RESTORE_PLAN_H_
 
@@ -22,26 +23,26 @@
 
 namespace mainstay::backup {
 
-// "pg", or "pg/20261224t001500z_7f3a": only that archive, and what it goes on after.
+// "pg", or "pg/20261224t001500z_7f3a" for only that archive and its predecessors.
 struct ArchiveName {
   std::string cluster, archive;
 };
 absl::StatusOr<ArchiveName> ParseArchiveName(absl::string_view text);
 
-// The archive `id` and those before it, of the same cluster. One that was written to after `before_ms` may still
-// be somebody else's.
+// The archive `id` and its predecessors. Stops at a predecessor written to after `before_ms`, which may
+// belong to another live cluster.
 Catalog HistoryOf(const Catalog& catalog, const std::string& id, int64_t before_ms = INT64_MAX);
-// Only the archives of the cluster that goes on writing, where just one does: all others are dead.
+// If exactly one cluster is still writing, only its archives; otherwise the whole catalog.
 Catalog Living(const Catalog& catalog, int64_t now_ms);
-// The last archive of each cluster that has written there, by their positions.
+// The index of each cluster's newest archive.
 std::vector<size_t> LastArchives(const Catalog& catalog);
-// What tells an archive from those of other clusters, for people.
+// A human-readable description that distinguishes an archive from those of other clusters.
 std::string DescribeArchive(const ArchiveEntry& archive);
 
-// Leaves the backup `id` as if there were no other. NotFound: there is none.
+// Removes all backups but `id` from the catalog. NotFound: there is no such backup.
 absl::Status KeepOnly(const std::string& id, Catalog* catalog);
 
-// ReadCatalog of what `name` means. NotFound: there is no such archive.
+// ReadCatalog, limited to `name`. NotFound: there is no such archive.
 absl::StatusOr<Catalog> ReadCatalogOf(store::ObjectStore* store, const ArchiveName& name, MonoTime deadline);
 
 struct RestorePlan {
@@ -59,22 +60,22 @@ absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog
 absl::Status CheckNoRecentLoss(store::ObjectStore* store, const Catalog& catalog, int64_t since_ms,
                                MonoTime deadline);
 
-// What replaying it takes on a disk at most, and at least: where the wanted time is only the WAL itself tells.
+// Upper and lower bound of the disk space for the plan's WAL: only the WAL itself shows where the target is.
 uint64_t WalBytes(const RestorePlan& plan);
 uint64_t LeastWalBytes(const RestorePlan& plan);
 
 // ---- reading what a plan needs ----
 
-inline constexpr Duration kObjectPatience = std::chrono::minutes(10);  // with one object
+inline constexpr Duration kObjectPatience = std::chrono::minutes(10);  // timeout per object
 
-// Calls `each` for all WAL of a plan. Of an archive that is written to, the last pieces may have been replaced by a
-// longer one meanwhile (NotFound): then for those that are there now, from the beginning of their segment on.
+// Calls `each` for all WAL of a plan. In a live archive, a longer tail piece may have replaced the last ones
+// (NotFound); it then continues with the current pieces, from the start of their segment.
 absl::Status ForEachWal(const RestorePlan& plan, store::ObjectStore* store,
                         const std::function<absl::Status(const WalObject&)>& each);
 
-// Of an object that must be there.
+// Turns NotFound into DataLoss, for an object that must exist.
 absl::Status Needed(const absl::Status& status);
-// Names the object, where `status` does not.
+// Prefixes the message with the object's name, unless it contains the name already.
 absl::Status Named(const absl::Status& status, const std::string& object);
 
 }  // namespace mainstay::backup

@@ -21,7 +21,8 @@ constexpr int kMostRefused = 10;  // in a row
 
 MonoTime Until() { return BootClock().Now() + kDeletePatience; }
 
-// What follows BACKUP/ or BACKUP/increment/: "done.json", "base-000001.tar.zst", "backup_manifest-000001.zst".
+// What follows BACKUP/ or BACKUP/increment/: "done.json", "base-000001.tar.zst",
+// "backup_manifest-000001.zst".
 bool IsOfBackup(absl::string_view name) {
   name = absl::StripPrefix(name, "increment/");
   if (name == "done.json") return true;
@@ -41,8 +42,8 @@ bool IsOfAnyBackup(absl::string_view name) {
          IsOfBackup(name.substr(slash + 1));
 }
 
-// Where the storage refuses a deletion (object lock, no right to delete), the rest goes all the same. Backups go
-// on, and the agent tries again after each one (Copied in agent/sidecar/backup_schedule.cc).
+// If the storage refuses a deletion (object lock, missing permission), the others still happen. Backups
+// continue, and the agent retries after each one (Copied in agent/sidecar/backup_schedule.cc).
 class Deleter {
  public:
   explicit Deleter(store::ObjectStore* store) : store_(store) {}
@@ -57,8 +58,8 @@ class Deleter {
     return false;
   }
 
-  // The objects below `folder` that `wanted` picks by what follows it. Gives up after some refusals in a row:
-  // locks end in the order of the objects.
+  // Deletes the objects below `folder` whose relative name `wanted` accepts. Stops after several refusals in
+  // a row, since object locks expire in the order of the objects.
   absl::Status DeleteBelow(const std::string& folder, const std::function<bool(absl::string_view)>& wanted) {
     std::string after;
     for (int in_a_row = 0;;) {
@@ -75,7 +76,7 @@ class Deleter {
     }
   }
 
-  // Takes it off the list first: it is no backup any more. False: it still is one.
+  // Deletes done.json first, which unlists the backup. False: that was refused, and the backup remains.
   absl::StatusOr<bool> DeleteBackup(const std::string& folder) {
     MAINSTAY_ASSIGN_OR_RETURN(const bool increment, Delete(folder + "increment/done.json"));
     if (!increment) return false;
@@ -103,7 +104,7 @@ absl::Status DeleteArchive(Deleter* deleter, const Expiry::Archive& archive) {
   for (const Expiry::Backup& backup : archive.backups) {
     MAINSTAY_ASSIGN_OR_RETURN(const bool deleted,
                               deleter->DeleteBackup(absl::StrCat(folder, "base/", backup.id, "/")));
-    if (!deleted) return absl::OkStatus();  // it needs the rest
+    if (!deleted) return absl::OkStatus();  // the remaining backup needs the rest
   }
   MAINSTAY_RETURN_IF_ERROR(deleter->DeleteBelow(folder + "base/", IsOfAnyBackup));
   MAINSTAY_RETURN_IF_ERROR(deleter->DeleteBelow(folder + "wal/", [&](absl::string_view name) {
@@ -112,9 +113,9 @@ absl::Status DeleteArchive(Deleter* deleter, const Expiry::Archive& archive) {
   return deleter->Delete(folder + "archive.json").status();
 }
 
-// Backups that were begun before `limit`, an id, and are not complete, or lack one that they build on: an older
-// version of Mainstay, which sees no increments, may have deleted that. Nobody knows whether one is complete whose
-// done.json is damaged: it goes when it is older than `oldest`.
+// Deletes backups begun before the id `limit` that are incomplete or whose chain is broken (an older version
+// of Mainstay, which sees no increments, may have deleted their base). A backup with a damaged done.json may
+// be complete, so it is deleted only if it is older than `oldest`.
 absl::Status DeleteUnfinished(store::ObjectStore* store, Deleter* deleter, const std::string& archive_folder,
                               const std::string& oldest, const std::string& limit) {
   const std::string folder = archive_folder + "base/";
@@ -133,8 +134,8 @@ absl::Status DeleteUnfinished(store::ObjectStore* store, Deleter* deleter, const
   return absl::OkStatus();
 }
 
-// Deletes the backups that nobody needs. What the storage keeps stays whole: also what it builds on, and its WAL
-// from `wal_before` on.
+// Deletes the expired backups. One that the storage refuses to delete stays restorable: the backups that it
+// builds on are kept, and `wal_before` is lowered to its start.
 absl::Status DeleteBackups(Deleter* deleter, const Expiry::Archive& archive, uint64_t* wal_before) {
   std::set<std::string> stay;
   for (const Expiry::Backup& backup : archive.backups) {
@@ -165,7 +166,7 @@ Expiry::Backup Old(const BackupInfo& backup) { return {backup.id, backup.builds_
 
 Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms) {
   Expiry plan;
-  // Where backups have failed for so long that none is of that time, the old ones are all there is.
+  // If no backup succeeded within the retention period, keep the old ones: there are no others.
   int64_t newest_ms = 0;
   for (const ArchiveEntry& entry : catalog.archives)
     if (!entry.stretches.empty())
@@ -183,7 +184,7 @@ Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms) {
     }
     if (entry->stretches.empty()) continue;
     later_has_backup = true;
-    // The last one before that time is the one that its seconds are restored from.
+    // Keep the last backup before `since_ms`: the start of the period is restored from it.
     size_t first = 0;
     for (size_t i = 0; i < entry->backups.size(); ++i)
       if (entry->backups[i].ended_ms <= since_ms && IsRestorable(*entry, i)) first = i;
@@ -212,7 +213,7 @@ absl::Status Expire(store::ObjectStore* store, const Expiry& plan, int64_t now_m
         DeleteUnfinished(store, &deleter, folder, archive.oldest, DrawId(now_ms - kUnfinishedMs)));
     MAINSTAY_RETURN_IF_ERROR(deleter.DeleteBelow(folder + "wal/", [&](absl::string_view name) {
       const auto wal = ParseWalObject(absl::StrCat("wal/", name), archive.info.segment);
-      // The last one before stays: by it the next primary sees where the archive goes on (wal_archiver.cc).
+      // Keep one more segment: it shows the next primary where to resume (wal_archiver_resume.cc).
       return wal && wal->kind != WalObject::Kind::kHistory &&
              wal->start + 2 * archive.info.segment <= wal_before;
     }));

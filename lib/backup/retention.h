@@ -1,13 +1,15 @@
-// What an archive no longer needs: everything that is not needed to restore any second since some time.
+// Backup retention: deletes the base backups, WAL and archives that are not needed to restore any second of
+// the retention period.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(Catalog all, ReadCatalog(store, cluster, deadline));
 //   const Catalog own = HistoryOf(all, archive, now_ms - kQuietMs);
 //   MAINSTAY_RETURN_IF_ERROR(Expire(store, PlanExpiry(own, now_ms - keep_ms), now_ms));
 //
-// The newest backup that can be restored always stays, with all WAL after it, and everything does while none is newer
-// than that time. With an increment stays what it builds on. A backup is taken off the list first (done.json) and then
-// deleted, the newest first, so an end at any moment leaves nothing that looks complete and is not. Only objects
-// with names of ours are touched, and only archives of the own cluster. One deleter at a time: who leads.
+// The newest restorable backup always stays, with all later WAL. Nothing is deleted unless a backup ended
+// within the period. An increment keeps the backups that it builds on. Backups are deleted newest first, each
+// starting with its done.json, so an interruption never leaves a partial backup that looks complete. Only
+// objects that Mainstay named are touched, and only in this cluster's archives.
+// Only one process should delete at a time, normally on the primary.
 #ifndef MAINSTAY_LIB_BACKUP_RETENTION_H_
 #define MAINSTAY_LIB_BACKUP_RETENTION_H_
 
@@ -21,10 +23,11 @@
 
 namespace mainstay::backup {
 
-// So old is what was begun and is not complete before it counts as given up.
+// An incomplete backup or dump of this age counts as abandoned.
 inline constexpr int64_t kUnfinishedMs = 24LL * 3600 * 1000;
 
-// What was written to since then may be the archive of another cluster that is alive: a copy has the same data.
+// An archive written to this recently may belong to another live cluster: a copy has the same system
+// identifier.
 inline constexpr int64_t kQuietMs = 2 * 3600 * 1000;
 
 struct Expiry {
@@ -35,8 +38,8 @@ struct Expiry {
   struct Archive {
     ArchiveInfo info;
     bool whole = false;           // nothing of it is needed
-    std::vector<Backup> backups;  // these are not, newest first
-    uint64_t wal_before = 0;      // nor is WAL before this
+    std::vector<Backup> backups;  // expired backups, newest first
+    uint64_t wal_before = 0;      // WAL before this position has expired
     std::string oldest;           // the first backup that is needed
   };
   std::vector<Archive> archives;
@@ -44,9 +47,9 @@ struct Expiry {
 // `since_ms`: every second from then on stays restorable, as far as it is now.
 Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms);
 
-// Deletes what the plan says, and what is left of backups that were begun a day ago and never completed. Those whose
-// done.json is damaged stay as long as they would otherwise. When the storage refuses some deletions, the others are
-// made all the same, and the error tells of the first.
+// Deletes what the plan lists, and incomplete backups older than a day. Backups with a damaged done.json
+// expire at the usual time. If the storage refuses some deletions (object lock), the others still happen, and
+// the error reports the first refusal.
 absl::Status Expire(store::ObjectStore* store, const Expiry& plan, int64_t now_ms);
 
 // Deletes what there is of a backup that failed, as far as possible.

@@ -32,7 +32,8 @@ absl::Status RefreshSummary(store::ObjectStore* store, const std::string& cluste
                             bool again, MonoTime deadline, ArchiveSummary* known) {
   const std::string folder = absl::StrCat(cluster, "/", archive, "/base/");
   if (known->info.id == archive && !again) {
-    // "0" is the character after "/": whatever follows belongs to a newer backup, perhaps one that is being made.
+    // "0" is the character after "/": whatever follows belongs to a newer backup, perhaps one that is being
+    // made.
     const std::string after = known->newest.id.empty() ? "" : absl::StrCat(folder, known->newest.id, "0");
     MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> newer,
                               store->List({folder, after, 1}, deadline));

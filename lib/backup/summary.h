@@ -1,10 +1,10 @@
-// What people want to know of an archive at any time: its base backups, and what lies between it and the one
-// before. A few requests, most times one.
+// The state of an archive for status and metrics: its oldest and newest base backup, and the gap after the
+// previous archive. A refresh takes a few requests, usually one.
 //
 //   ArchiveSummary known;
-//   every few minutes: MAINSTAY_RETURN_IF_ERROR(RefreshSummary(store, "pg", archive_id, deadline, &known));
+//   periodically: MAINSTAY_RETURN_IF_ERROR(RefreshSummary(store, "pg", archive_id, false, deadline, &known));
 //
-// Errors: of the storage; `known` stays as it was.
+// Errors: those of the storage; `known` stays as it was.
 #ifndef MAINSTAY_LIB_BACKUP_SUMMARY_H_
 #define MAINSTAY_LIB_BACKUP_SUMMARY_H_
 
@@ -27,12 +27,12 @@ struct ArchiveSummary {
   int64_t former_complete_ms = 0;
 };
 
-// `archive`: the id. Reads all when it is another one than before or `again` is set, else only whether there
-// are newer backups.
+// `archive`: the id. Reads everything if the archive changed or `again` is set; otherwise only if there are
+// newer backups.
 absl::Status RefreshSummary(store::ObjectStore* store, const std::string& cluster, const std::string& archive,
                             bool again, MonoTime deadline, ArchiveSummary* known);
 
-// An archive that began after `archive`, which is written to: another cluster's, for people. "" : there is none.
+// Describes an archive that began after the current one, `archive`, and so is another cluster's. "": none.
 absl::StatusOr<std::string> FindOtherCluster(store::ObjectStore* store, const std::string& cluster,
                                              const std::string& archive, MonoTime deadline);
 

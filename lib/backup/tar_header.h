@@ -1,4 +1,4 @@
-// Writes the header of a file or a directory in a tar (ustar).
+// Writes the tar (ustar) header of a file or directory in a base backup.
 #ifndef MAINSTAY_LIB_BACKUP_TAR_HEADER_H_
 #define MAINSTAY_LIB_BACKUP_TAR_HEADER_H_
 

@@ -50,7 +50,7 @@ bool ChecksumFits(absl::string_view block) {
   return written.ok() && *written == sum;
 }
 
-// A link that stands in the way of later names would lead them elsewhere.
+// Refuses a path through a symbolic link, which could redirect the write out of `dir`.
 absl::Status BehindNoLink(const std::string& dir, const std::string& name) {
   for (size_t slash = name.find('/'); slash != std::string::npos; slash = name.find('/', slash + 1)) {
     struct stat st {};
@@ -114,7 +114,7 @@ absl::Status TarReader::Open(const TarEntry& entry) {
 absl::Status TarReader::OpenFile(const TarEntry& entry) {
   file_.reset(open(path_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
   if (!file_.valid()) return ErrnoStatus(errno, "creating", path_);
-  // All of it comes again: its place on the disk is free at once.
+  // The increment has the whole file, so free the previous copy's disk space now.
   if (former_.dir.empty() || !BehindNoLink(former_.dir, entry.name).ok()) return absl::OkStatus();
   const std::string before = absl::StrCat(former_.dir, "/", entry.name);
   if (unlink(before.c_str()) != 0 && errno != ENOENT && errno != ENOTDIR && errno != EISDIR)
@@ -155,7 +155,7 @@ absl::Status TarReader::Write(absl::string_view piece) {
       const absl::string_view mine =
           piece.substr(0, static_cast<size_t>(std::min<uint64_t>(left_, piece.size())));
       MAINSTAY_RETURN_IF_ERROR(changes_ ? changes_->Write(mine) : WriteFd(file_.get(), mine, path_));
-      // The disk works meanwhile. One flush of everything at the end would also stall a server beside it.
+      // Start writeback now. One large flush at the end would also stall a server on the same disk.
       if (left_ / kWriteBack != (left_ - mine.size()) / kWriteBack)
         sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
       left_ -= mine.size();

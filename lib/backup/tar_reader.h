@@ -5,15 +5,14 @@
 //   ... MAINSTAY_RETURN_IF_ERROR(tar.Write(piece));
 //   MAINSTAY_RETURN_IF_ERROR(tar.Finish());
 //
-// Of an incremental backup (increment.h), files that changed in part are taken out of the backup before it, which
-// was unpacked to a directory on the same file system: moved, not copied. What is then left there, the later backup
-// does not have.
+// For an incremental backup (increment.h), partly changed files are moved, not copied, from the previous
+// backup, which was unpacked on the same file system. Files that remain there are not part of the increment.
 //
 //   TarReader tar("/data/new", {.dir = "/data/former", .block_bytes = 8192});
 //
-// Names that lead out of the directory are refused, and nothing is written through a symbolic link. Files
-// belong to us, with mode 0600, directories 0700. Errors: DataLoss (no tar, or it ends in the middle), those
-// of files.
+// Paths that leave the directory are refused, and nothing is written through a symbolic link. Files belong to
+// the current user, with mode 0600; directories have 0700.
+// Errors: DataLoss (not a tar, or truncated); those of files.
 #ifndef MAINSTAY_LIB_BACKUP_TAR_READER_H_
 #define MAINSTAY_LIB_BACKUP_TAR_READER_H_
 
@@ -37,13 +36,13 @@ struct TarEntry {
   uint64_t size = 0;
 };
 inline constexpr size_t kTarBlock = 512;
-// DataLoss: not a header of ours.
+// DataLoss: a damaged or unsupported header.
 absl::StatusOr<TarEntry> ParseTarHeader(absl::string_view block);
 
 struct FormerBackup {
   std::string dir;  // "": a full backup is unpacked
   uint32_t block_bytes = 0;
-  bool tablespace = false;  // of one, not of the data directory
+  bool tablespace = false;  // the tar holds a tablespace, not the data directory
 };
 
 class TarReader {
@@ -62,9 +61,9 @@ class TarReader {
 
   const std::string dir_;
   const FormerBackup former_;
-  std::string block_;  // of a header, as far as it has come
+  std::string block_;  // the header bytes received so far
   UniqueFd file_;
-  std::optional<IncrementWriter> changes_;  // of file_, when only what changed comes
+  std::optional<IncrementWriter> changes_;  // set if file_ is an incremental file
   std::string path_;                        // of file_
   uint64_t left_ = 0;                       // of its content
   uint64_t padding_ = 0;                    // after it

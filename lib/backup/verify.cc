@@ -27,7 +27,7 @@ class Verifier {
     for (const std::string& history : plan_.wal.histories) MAINSTAY_RETURN_IF_ERROR(Note(OfHistory(history)));
     MAINSTAY_RETURN_IF_ERROR(ForEachWal(plan_, store_, [this](const WalObject& piece) {
       const absl::Status status = OfWal(piece);
-      // Pieces are replaced while this reads.
+      // The archiver may replace tail pieces meanwhile; ForEachWal handles that NotFound.
       const bool tail = piece.kind == WalObject::Kind::kTail;
       return absl::IsNotFound(status) && tail ? status : Note(Needed(status));
     }));
@@ -39,7 +39,7 @@ class Verifier {
   }
 
  private:
-  // Ok: damage is remembered, and the rest read all the same.
+  // Records DataLoss and returns Ok, so that the remaining objects are still read.
   absl::Status Note(const absl::Status& status) {
     if (!absl::IsDataLoss(status)) return status;
     if (++damaged_ <= kMostNamed) names_.emplace_back(status.message());
@@ -79,7 +79,7 @@ class Verifier {
     return CheckLength(backup, stream, bytes);
   }
 
-  // The plan has read only the newest; a restore copies all.
+  // Planning read only the newest history file, but a restore copies all of them.
   absl::Status OfHistory(const std::string& name) {
     const std::string object = plan_.archive.Folder() + name;
     const absl::StatusOr<std::string> text = store::GetText(

@@ -1,6 +1,6 @@
-// Reads every object that a restore would need, and compares its checksums.
+// `mainstay backup verify`: reads every object that a restore would need and verifies its checksums.
 //
-// Errors: DataLoss names all that is damaged or missing; of the storage. Thread rules: one thread.
+// Errors: DataLoss lists the damaged or missing objects; those of the storage.
 #ifndef MAINSTAY_LIB_BACKUP_VERIFY_H_
 #define MAINSTAY_LIB_BACKUP_VERIFY_H_
 

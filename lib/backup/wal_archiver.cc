@@ -29,13 +29,13 @@ constexpr Duration kMostPatience = std::chrono::minutes(10);
 constexpr uint64_t kSpoolMargin = 1 << 20;
 constexpr uint64_t kMaxSpoolNeed = 64 << 20;  // with this much room, the disk is a better bet than memory
 
-// A file without a name; in memory when the disk has no room for `bytes`, as then WAL has to leave more than ever.
+// Opens an unnamed spool file; in memory if the disk has no room for `bytes`, when archiving matters most.
 UniqueFd OpenSpool(const std::string& dir, uint64_t bytes) {
   UniqueFd fd(open(dir.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
   struct statvfs disk {};
   const bool room = fd.valid() && fstatvfs(fd.get(), &disk) == 0 &&
                     disk.f_bavail * disk.f_frsize >= std::min(bytes, kMaxSpoolNeed) + kSpoolMargin;
-  // A quota shows only when blocks are taken.
+  // A quota shows only when blocks are allocated.
   if (room && posix_fallocate(fd.get(), 0, kSpoolMargin) == 0 && ftruncate(fd.get(), 0) == 0) return fd;
   return UniqueFd(memfd_create("mainstay-wal", MFD_CLOEXEC));
 }
@@ -101,7 +101,7 @@ absl::StatusOr<bool> WalArchiver::Turn() {
   if (BootClock().Now() >= next_info_check_) MAINSTAY_RETURN_IF_ERROR(CheckInfo(Until()));
   idle_.Scan(facts.flushed, info_.segment, [this](uint64_t start) { return OpenSegment(start); });
   for (int i = 0; next_ + info_.segment <= facts.flushed; ++i) {
-    if (i == kSegmentsATurn) return false;  // look again whether this member still leads
+    if (i == kSegmentsATurn) return false;  // recheck that this is still the primary
     MAINSTAY_RETURN_IF_ERROR(StoreSegment(Until()));
   }
   const bool waits = idle_.UploadCanWait(next_ + tail_);
@@ -122,7 +122,7 @@ std::string WalArchiver::FileOf(uint64_t segment_start) const {
   return engine::postgres::WalFileName(timeline, segment_start, info_.segment);
 }
 
-// NotFound: the file is not there, or is one that waits to be used again.
+// NotFound: the file is missing, or is a recycled one with stale content.
 absl::StatusOr<UniqueFd> WalArchiver::OpenSegment(uint64_t start) const {
   absl::Status missing;
   for (const std::string& dir : {options_.wal_dir, options_.kept_dir}) {
@@ -158,7 +158,7 @@ absl::StatusOr<UniqueFd> WalArchiver::Compress(int segment_fd, uint64_t start, u
     MAINSTAY_RETURN_IF_ERROR(out.Write(piece));
   }
   MAINSTAY_RETURN_IF_ERROR(out.Finish());
-  // The slot keeps the file. Had it been lost meanwhile, the file might have been used again.
+  // The slot retains the file, but if the slot was lost meanwhile, the server may have recycled it.
   if (!HasPage(segment_fd, 0, start)) return absl::AbortedError("the segment was removed while it was read");
   return spool;
 }
@@ -181,8 +181,8 @@ absl::Status WalArchiver::SameContent(const std::string& object, int segment_fd,
   return at == info_.segment ? absl::OkStatus() : absl::AlreadyExistsError("it is shorter");
 }
 
-// A copy of the slot that a standby made while the storage was away may be ahead: the server refuses to move
-// it back.
+// Advances the slot. A copy that a standby made during a storage outage may be ahead already, and the server
+// refuses to move a slot back.
 absl::Status WalArchiver::Confirm(uint64_t to, MonoTime deadline) {
   if (to <= slot_at_) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(primary_->AdvanceSlot(slot_, to, deadline));
@@ -196,7 +196,7 @@ absl::Status WalArchiver::StoreSegment(MonoTime deadline) {
   const std::string file = FileOf(next_);
   absl::StatusOr<UniqueFd> segment = OpenSegment(next_);
   if (absl::IsNotFound(segment.status())) {
-    // A slot that the server has read from its file is as old as a checkpoint.
+    // After a restart the slot is at its last checkpointed position, so this segment may be stored already.
     MAINSTAY_ASSIGN_OR_RETURN(const std::optional<uint64_t> stored, FirstStored(next_, deadline));
     if (!stored)
       return GiveUp(absl::StrCat(file, " is no longer on this member's disk and was not stored"), deadline);
@@ -232,8 +232,8 @@ absl::Status WalArchiver::FinishSegment(MonoTime deadline) {
 
 // ---- the segment that is being written ----
 
-// Each byte is sent a few times at most, and a few objects are enough to read all: two pieces that stand for
-// equally many are replaced by one, as in a binary counter.
+// Merges two pieces of the same level into one, like a binary counter. So each byte is uploaded only a few
+// times, and a few objects hold the whole tail.
 absl::Status WalArchiver::StoreTail(const PrimaryFacts& facts, MonoTime deadline) {
   const uint64_t to = facts.flushed - next_;
   Tail tail{tail_, 0, ""};
@@ -254,14 +254,14 @@ absl::Status WalArchiver::StoreTail(const PrimaryFacts& facts, MonoTime deadline
   tail_ = to;
   idle_.Uploaded();
   for (size_t i = kept; i < tails_.size(); ++i)
-    store_->Delete(tails_[i].object, deadline)
-        .IgnoreError();  // where that is forbidden it stays, and does no harm
+    store_->Delete(tails_[i].object, deadline).IgnoreError();  // an undeletable piece does no harm
   tails_.resize(kept);
   tails_.push_back(std::move(tail));
   return Confirm(facts.flushed, deadline);
 }
 
-// Only once a later tail is there: the newest one tells until when the archive is complete.
+// Deletes the tails of completed segments, but only once a later tail exists: the newest tail records until
+// when the archive is complete.
 void WalArchiver::CleanTails(MonoTime deadline) {
   if (tail_ == 0) return;
   for (const std::string& folder : old_tails_) {

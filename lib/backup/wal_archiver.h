@@ -1,19 +1,19 @@
-// Copies the write-ahead log of a primary to the storage, from its files in pg_wal: whole segments, and every
-// few seconds what there is of the one that is being written.
+// WAL archiving: uploads the primary's WAL from pg_wal to the storage. It uploads whole segments and, every
+// few seconds, the written part ("tail") of the current one.
 //
 //   WalArchiver archiver({.cluster = "pg", .wal_dir = ...}, primary, store);
 //   every few seconds: archiver.Step();
 //
-// A replication slot keeps the WAL that is not stored yet, and moves only after the storage has confirmed.
-// The members copy their leader's slots (lib/engine/postgres/standby_slots.h), so after a failover the next
-// primary still has what is missing, and its archiver goes on there. All that has to be remembered is in the
-// slot and on the storage: an agent may end at any moment.
+// A replication slot retains unarchived WAL and advances only after the storage has confirmed an upload.
+// Standbys copy the primary's slots (lib/engine/postgres/standby_slots.h), so after a failover the new
+// primary still has the missing WAL and resumes there. All state is in the slot and on the storage, so the
+// agent may be killed at any moment.
 //
-// The server never waits for the archive. When it has given up WAL that was not stored, or another object is
-// in the way, a new archive begins (layout.h).
+// The server never waits for the archive. If it has removed unarchived WAL, or a conflicting object exists, a
+// new archive begins (layout.h).
 //
-// Errors: what the database or the storage says; the next Step tries again. Thread rules: one thread;
-// `status` from any.
+// Errors: those of the database and the storage; the next Step retries.
+// Thread rules: one thread; `status` from any.
 #ifndef MAINSTAY_LIB_BACKUP_WAL_ARCHIVER_H_
 #define MAINSTAY_LIB_BACKUP_WAL_ARCHIVER_H_
 
@@ -37,14 +37,14 @@ struct ArchiveStatus {
   bool active = false;      // this member is the primary and knows its archive
   std::string archive;      // its id
   uint64_t stored = 0;      // all WAL up to here is stored
-  uint64_t flushed = 0;     // and there was so much at the last look
-  int64_t complete_ms = 0;  // what was acknowledged until this time (Unix) is stored; 0: none yet
+  uint64_t flushed = 0;     // the server's flush position at the last probe
+  int64_t complete_ms = 0;  // writes acknowledged until then (Unix) are stored; 0: none yet
   int64_t uploaded_ms = 0;  // the latest restorable time: earlier than complete_ms while `idle`
   bool idle = false;        // no client writes, so uploads are rare
-  bool overwrites = false;  // the storage ignores "only if new": two writers at once are not kept apart
+  bool overwrites = false;  // the storage ignores conditional writes, so two writers can collide
   int64_t started_ms = 0;   // when this member began to archive (Unix)
   uint64_t begun = 0;       // archives that began since the agent started
-  std::string problem;      // of the last step; "" : it went well
+  std::string problem;      // of the last step; "": it went well
   int64_t failing_ms = 0;   // since when no step has gone well (Unix); 0: the last one did
 };
 
@@ -52,15 +52,14 @@ class WalArchiver {
  public:
   struct Options {
     std::string cluster;
-    std::string wal_dir;  // pg_wal
-    std::string
-        spool_dir;  // where a compressed segment lies while it is sent: no name, gone with its descriptor
-    std::string kept_dir;  // of kept_wal.h; "" : there is none
-    // With one request of the database or the storage, so that a storage that does not answer shows soon; a
-    // segment that takes longer gets more with each try.
+    std::string wal_dir;    // pg_wal
+    std::string spool_dir;  // holds the unnamed temporary file of a segment during its upload
+    std::string kept_dir;   // of kept_wal.h; "": there is none
+    // Timeout per request to the database or the storage; short, so that an unresponsive storage is noticed
+    // soon. It grows with each retry for a segment that takes longer.
     Duration patience = std::chrono::seconds(30);
-    Duration info_every = std::chrono::minutes(10);  // whether the storage still has the archive
-    Duration away = std::chrono::hours(1);           // so long WAL waits for a volume that may not be mounted
+    Duration info_every = std::chrono::minutes(10);  // how often to check that the archive exists
+    Duration away = std::chrono::hours(1);           // how long to wait for an unmounted volume
     std::vector<AgeRecipient> recipients;            // none: not encrypted
     Duration idle_interval{};                        // of idle_watch.h
     const Clock* idle_clock = &BootClock();
@@ -82,33 +81,34 @@ class WalArchiver {
  private:
   struct Tail {
     uint64_t from = 0;  // offset in the segment
-    int level = 0;      // it stands for 2^level pieces
+    int level = 0;      // it replaces 2^level uploads
     std::string object;
   };
 
   void Publish(const absl::Status& status, int64_t began_ms);
-  absl::StatusOr<bool> Turn();  // all is stored
+  absl::StatusOr<bool> Turn();  // true: everything is stored
   MonoTime Until() const { return BootClock().Now() + patience_; }
-  // Knows the archive and where to go on.
+  // Determines the archive and the position at which to resume; starts a new archive if necessary.
   absl::Status Settle(const PrimaryFacts& facts, MonoTime deadline);
   absl::Status Begin(const PrimaryFacts& facts, const std::string& reason, MonoTime deadline);
   absl::Status Open(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);
-  // The former primary's archive, if this member can continue it without a slot; "" : there is none.
+  // The former primary's archive, if this member can continue it without a slot; "": there is none.
   absl::StatusOr<std::string> FindContinuable(const PrimaryFacts& facts, MonoTime deadline);
-  // Writes archive.json of a new one.
+  // Writes archive.json of a new archive.
   absl::StatusOr<ArchiveInfo> MakeInfo(const PrimaryFacts& facts, MonoTime deadline);
   absl::Status ReadInfo(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);
   absl::Status CheckInfo(MonoTime deadline);
-  // archive.json is not on the storage.
+  // Handles a missing archive.json: waits for an unmounted volume, or ends the archive.
   absl::Status Gone(MonoTime deadline);
   absl::Status Recheck(const absl::Status& bad, MonoTime deadline);
-  // What was written to a volume is there, and not below the place where it was mounted.
+  // Checks that `object` reached the volume, not the directory beneath an unmounted mount point.
   absl::Status CheckPlace(const std::string& object, MonoTime deadline);
   absl::StatusOr<std::string> FindFormer(const std::string& id, MonoTime deadline);
   absl::StatusOr<bool> IsStored(uint64_t segment_start, MonoTime deadline);
-  // The first stored segment at `from` or later. They are stored in order: all before it are stored, or expired.
+  // The first stored segment at or after `from`. Segments are stored in order, so all earlier ones are stored
+  // or expired.
   absl::StatusOr<std::optional<uint64_t>> FirstStored(uint64_t from, MonoTime deadline);
-  // The WAL that comes next cannot be had: this archive ends.
+  // Ends this archive, because its next WAL cannot be stored.
   absl::Status GiveUp(const std::string& why, MonoTime deadline);
 
   std::string FileOf(uint64_t segment_start) const;
@@ -131,8 +131,8 @@ class WalArchiver {
 
   IdleWatch idle_;
   Duration patience_;
-  std::string slot_;      // "" : not settled
-  uint64_t slot_at_ = 0;  // what the server keeps for it begins there
+  std::string slot_;      // "": not settled
+  uint64_t slot_at_ = 0;  // the slot's restart position
   MonoTime next_info_check_;
   MonoTime away_since_ = MonoTime::Never();
   std::string system_id_;
@@ -141,7 +141,7 @@ class WalArchiver {
   engine::postgres::Lineage lineage_;
   uint64_t next_ = 0;                   // where the segment begins that is stored next
   uint64_t tail_ = 0;                   // how much of it is stored, in bytes
-  std::vector<Tail> tails_;             // what that consists of
+  std::vector<Tail> tails_;             // the objects that hold those bytes
   std::vector<std::string> old_tails_;  // folders of segments that are stored whole
   bool kept_ = true;                    // there may be WAL in kept_dir
   bool was_standby_ = false;            // and has had no slot since

@@ -1,4 +1,5 @@
-// Which archive the WAL goes to, and from where on: the storage may have lost it, or be away.
+// Resumes WAL archiving after a restart or failover, and starts a new archive after a gap. Also distinguishes
+// a storage that lost the archive from one that is only unavailable.
 #include <string.h>
 
 #include <algorithm>
@@ -21,7 +22,7 @@ using engine::postgres::FormatLsn;
 absl::Status WalArchiver::Settle(const PrimaryFacts& facts, MonoTime deadline) {
   std::vector<Slot> slots = facts.slots;
   std::sort(slots.begin(), slots.end(), [](const Slot& a, const Slot& b) { return a.name > b.name; });
-  // Names begin with their time: the newest counts, older ones would only keep WAL.
+  // Slot names begin with their time. Keep the newest; older ones would only retain WAL.
   for (size_t i = 0; i < slots.size(); ++i) {
     if (i > 0 || slots[i].lost) MAINSTAY_RETURN_IF_ERROR(primary_->DropSlot(slots[i].name, deadline));
   }
@@ -67,7 +68,8 @@ absl::StatusOr<std::string> WalArchiver::FindContinuable(const PrimaryFacts& fac
   return joins ? id : "";
 }
 
-// archive.json comes first: so when there is a slot and no archive.json, the storage has lost it, or is another one.
+// archive.json is written before the slot is created. So a slot without archive.json means that the storage
+// lost it or was replaced.
 absl::Status WalArchiver::Begin(const PrimaryFacts& facts, const std::string& reason, MonoTime deadline) {
   slot_.clear();
   if (ended_because_.empty()) ended_because_ = reason;
@@ -103,8 +105,8 @@ absl::StatusOr<ArchiveInfo> WalArchiver::MakeInfo(const PrimaryFacts& facts, Mon
   info.server_version = facts.server_version;
   info.segment = facts.segment;
   info.begin = facts.redo - facts.redo % facts.segment;
-  // Whoever held the place in the archive before may have taken it along: to its end, or with its data. And the one
-  // that ended here may be on another storage.
+  // The predecessor may be unknown here, if the slot vanished with the former primary or its data. And the
+  // archive that ended here may be on another storage. In both cases, search the storage.
   info.former = ended_;
   const bool known = !ended_.empty() && ReadArchiveInfo(store_, options_.cluster, ended_, deadline).ok();
   if (!known) {
@@ -117,11 +119,11 @@ absl::StatusOr<ArchiveInfo> WalArchiver::MakeInfo(const PrimaryFacts& facts, Mon
   return info;
 }
 
-// The newest other archive of the same data that anything was written to; "" : there is none.
+// The newest other archive of the same data that anything was written to; "": there is none.
 absl::StatusOr<std::string> WalArchiver::FindFormer(const std::string& id, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(std::vector<std::string> ids, ListArchives(store_, options_.cluster, deadline));
   for (; !ids.empty(); ids.pop_back()) {
-    if (ids.back() == id) continue;  // of two in one second any may be the greater
+    if (ids.back() == id) continue;  // ids of the same second sort randomly
     const absl::StatusOr<ArchiveInfo> info = ReadArchiveInfo(store_, options_.cluster, ids.back(), deadline);
     if (info.ok() && info->system_id == system_id_) {
       MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> written,
@@ -154,8 +156,8 @@ absl::Status WalArchiver::ReadInfo(const PrimaryFacts& facts, const Slot& slot, 
   return problem;
 }
 
-// A proxy in front of a storage that is away says "not found", or sends a page of its own: the archive is whole. Only
-// of a storage that lists its objects it is believed that one is gone or damaged.
+// A proxy in front of an unavailable storage may answer "not found" or send its own page although the archive
+// is intact. So believe that archive.json is missing or damaged only if listing works.
 absl::Status WalArchiver::Recheck(const absl::Status& bad, MonoTime deadline) {
   if (store_->MayComeBack() || !(absl::IsNotFound(bad) || IsDamage(bad))) return bad;
   const auto listed = ListArchives(store_, options_.cluster, deadline);
@@ -184,8 +186,8 @@ absl::Status WalArchiver::Gone(MonoTime deadline) {
                 deadline);
 }
 
-// Whoever empties a storage, or lets it delete old objects, would otherwise have an archive that nobody can
-// read.
+// Checks that archive.json still exists. Otherwise an emptied storage or a lifecycle rule would leave the
+// archive unreadable without notice.
 absl::Status WalArchiver::CheckInfo(MonoTime deadline) {
   const absl::Status there =
       Recheck(ReadArchiveInfo(store_, options_.cluster, info_.id, deadline).status(), deadline);
@@ -236,7 +238,7 @@ absl::Status WalArchiver::Open(const PrimaryFacts& facts, const Slot& slot, Mono
   next_ = std::max(info_.begin, slot.restart - slot.restart % info_.segment);
   absl::StatusOr<engine::postgres::Lineage> lineage =
       StoreHistories(store_, info_, options_.wal_dir, facts.timeline, deadline);
-  if (absl::IsAlreadyExists(lineage.status())) {  // two members were opened, and both took the same number
+  if (absl::IsAlreadyExists(lineage.status())) {  // two promotions chose the same timeline
     slot_ = slot.name;
     return GiveUp(std::string(lineage.status().message()), deadline);
   }
@@ -256,7 +258,7 @@ absl::Status WalArchiver::Open(const PrimaryFacts& facts, const Slot& slot, Mono
   tail_ = 0;
   tails_.clear();
   idle_.Reset();
-  old_tails_ = {TailFolder(FileOf(next_))};  // of another agent, or of our life before
+  old_tails_ = {TailFolder(FileOf(next_))};  // left by another agent, or before a restart
   slot_ = slot.name;
   slot_at_ = slot.restart;
   Log(LogLevel::kInfo, "backup", "archiving goes on",

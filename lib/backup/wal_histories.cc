@@ -21,7 +21,7 @@ absl::StatusOr<std::string> ReadHistoryFile(const std::string& wal_dir, uint32_t
   return ReadFile(absl::StrCat(wal_dir, object.substr(object.rfind('/'))), kMaxHistoryBytes);
 }
 
-// What the server would have written of an earlier timeline: a member that was cloned later has no such file.
+// Reconstructs the history file of an earlier timeline, which a member cloned later does not have.
 std::string HistoryBefore(const Lineage& lineage, uint32_t timeline) {
   std::string out;
   for (const TimelineEnd& former : lineage.ancestors) {
@@ -42,7 +42,7 @@ absl::StatusOr<bool> HasHistory(store::ObjectStore* store, const ArchiveInfo& in
   const std::vector<TimelineEnd>& ours = lineage.ancestors;
   const auto at =
       std::find_if(ours.begin(), ours.end(), [&](const TimelineEnd& a) { return a.timeline == timeline; });
-  if (at == ours.end()) return true;  // nobody went on from it
+  if (at == ours.end()) return true;  // an abandoned timeline
   const auto same = [](const TimelineEnd& a, const TimelineEnd& b) {
     return a.timeline == b.timeline && a.end == b.end;
   };
@@ -57,7 +57,7 @@ absl::StatusOr<Lineage> StoreHistories(store::ObjectStore* store, const ArchiveI
   if (timeline == 1) return Lineage{1, {}};
   MAINSTAY_ASSIGN_OR_RETURN(const std::string own, ReadHistoryFile(wal_dir, timeline));
   MAINSTAY_ASSIGN_OR_RETURN(Lineage lineage, engine::postgres::ParseHistory(timeline, own));
-  // They are stored in their order: when one is there, all before it are.
+  // History files are stored in order: if one exists, all earlier ones do.
   const uint32_t first = std::max<uint32_t>(2, TimelineOfSegment(lineage, info.begin, info.segment));
   uint32_t next = timeline;
   for (; next > first; --next) {

@@ -1,5 +1,5 @@
-// The histories of timelines in an archive: after each that it finds a server that recovers looks for the next
-// number, so none may be missing in between, nor one from which nobody went on.
+// Archives the timeline history files. A recovering server looks for them by consecutive numbers, so none may
+// be missing, not even that of an abandoned timeline.
 #ifndef MAINSTAY_LIB_BACKUP_WAL_HISTORIES_H_
 #define MAINSTAY_LIB_BACKUP_WAL_HISTORIES_H_
 
@@ -13,8 +13,8 @@
 
 namespace mainstay::backup {
 
-// Stores what is missing of `timeline`, the primary's, and of all before it. Returns its lineage.
-// AlreadyExists: the archive has another timeline of the same number.
+// Stores the missing history files of the primary's `timeline` and all earlier ones. Returns its lineage.
+// AlreadyExists: the archive has another timeline with the same number.
 absl::StatusOr<engine::postgres::Lineage> StoreHistories(store::ObjectStore* store, const ArchiveInfo& info,
                                                          const std::string& wal_dir, uint32_t timeline,
                                                          MonoTime deadline);

@@ -15,7 +15,7 @@ namespace {
 using engine::postgres::Lineage;
 
 constexpr size_t kPieces = 64;  // of the last segment, about
-// So long after a segment was full it is stored, as long as the storage keeps up.
+// A full segment is stored within this time, as long as the storage keeps up.
 constexpr int64_t kStoredWithinMs = 60'000;
 
 // The pieces that cover most of a segment from its beginning on, each as long as can be.
@@ -59,14 +59,15 @@ void WalIndex::Add(const WalObject& object, const store::ObjectInfo& info) {
       return;
     }
   }
-  runs_.try_emplace(place, Run{object, {stored}});  // (One may be there twice, encrypted and not.)
+  runs_.try_emplace(place, Run{object, {stored}});  // it may exist both encrypted and plain
 }
 
 absl::StatusOr<WalIndex> WalIndex::Read(store::ObjectStore* store, const ArchiveInfo& info, uint64_t start,
                                         uint32_t timeline, MonoTime deadline) {
   WalIndex out(store, info, deadline);
   const std::string folder = info.Folder();
-  // The history stands before all segments of its timeline: with it alone, those before `start` are jumped over.
+  // The history file sorts before all segments of its timeline. Listing it separately lets the main listing
+  // skip the segments before `start`.
   const std::string history = folder + HistoryObject(timeline);
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> own,
                             store->List({history, "", 1}, deadline));
@@ -90,12 +91,12 @@ bool WalIndex::HasLog(uint32_t timeline) const {
   return in(runs_) || in(tails_);
 }
 
-// The newest timeline is the one that the server will find: the next number for as long as there is one.
+// Finds the newest timeline as the server does: by counting up while a history file exists.
 std::vector<uint32_t> WalIndex::Later(uint32_t timeline) const {
   std::vector<uint32_t> out;
   for (const uint32_t next : histories_)
     if (next == timeline || next == (out.empty() ? timeline : out.back()) + 1) out.push_back(next);
-  // One of which nothing is stored yet would hide the end of the one before.
+  // A timeline without stored WAL would hide the end of the previous one.
   while (!out.empty() && out.back() != timeline && !HasLog(out.back())) out.pop_back();
   return out;
 }
@@ -184,7 +185,8 @@ absl::StatusOr<WalChain> WalIndex::From(uint64_t start, uint32_t timeline, uint6
   if (!more && HasLog(lineage->current + 1))
     chain.missing = HistoryObject(lineage->current + 1).substr(strlen("wal/"));
   if (!chain.missing.empty() || chain.complete_ms == 0) {
-    // The pieces that told the time are deleted once a segment is whole.
+    // Tail pieces carry the time but are deleted once a segment is complete, so estimate it from upload
+    // times.
     chain.complete_ms = std::max({chain.complete_ms, before_s * 1000, last_s * 1000 - kStoredWithinMs});
   }
   return chain;

@@ -1,9 +1,10 @@
-// What a storage has of an archive's WAL: the names of all its objects as numbers, a few bytes for each segment.
+// An in-memory index of an archive's WAL objects, a few bytes per segment. Finds the WAL that a restore
+// needs, and gaps in it.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(WalIndex wal, WalIndex::Read(store, info, start, timeline, deadline));
 //   MAINSTAY_ASSIGN_OR_RETURN(WalChain chain, wal.From(start, timeline));
 //
-// Errors: of the storage; DataLoss names a timeline's history that cannot be read. Thread rules: one thread.
+// Errors: those of the storage; DataLoss names an unreadable timeline history file.
 #ifndef MAINSTAY_LIB_BACKUP_WAL_INDEX_H_
 #define MAINSTAY_LIB_BACKUP_WAL_INDEX_H_
 
@@ -22,28 +23,29 @@ namespace mainstay::backup {
 
 // The WAL from one position on, without a gap, along the newest timeline.
 struct WalChain {
-  std::vector<std::string> histories;  // objects, with the folder of the archive
+  std::vector<std::string> histories;  // object names, relative to the archive's folder
   std::vector<WalObject> segments;     // whole ones, then the pieces of the last, in order
   uint64_t stored_bytes = 0;           // of `segments`
   uint64_t end = 0;
-  int64_t complete_ms = 0;  // what was acknowledged until then is in it; 0: not known
-  std::string missing;      // a segment that is not there although later ones are; "" : none
+  int64_t complete_ms = 0;  // it holds all writes acknowledged until then; 0: unknown
+  std::string missing;      // a segment that is not there although later ones are; "": none
 };
 
 class WalIndex {
  public:
-  // What concerns the log from `start` on, of `timeline` or a later one.
+  // Lists the WAL from `start` on, of `timeline` and later timelines.
   static absl::StatusOr<WalIndex> Read(store::ObjectStore* store, const ArchiveInfo& info, uint64_t start,
                                        uint32_t timeline, MonoTime deadline);
 
   // `start` and `timeline`: those of Read or later. WalChain::segments has only what begins before `until`.
   absl::StatusOr<WalChain> From(uint64_t start, uint32_t timeline, uint64_t until = UINT64_MAX);
 
-  // Where the newest timeline parts from `timeline`; UINT64_MAX: it is that, or goes on after its end.
+  // Where the newest timeline branched off `timeline`; UINT64_MAX if `timeline` is the newest or not one of
+  // its ancestors.
   absl::StatusOr<uint64_t> LeftAt(uint32_t timeline);
 
   uint64_t stored_bytes() const { return stored_bytes_; }
-  int64_t last_ms() const { return last_ms_; }  // when the last of it was written, on whatever timeline
+  int64_t last_ms() const { return last_ms_; }  // time of the newest tail, on any timeline
 
  private:
   struct Stored {
@@ -65,7 +67,7 @@ class WalIndex {
   // The histories that lead from `timeline` to the newest one that has WAL.
   std::vector<uint32_t> Later(uint32_t timeline) const;
   absl::StatusOr<const engine::postgres::Lineage*> LineageOf(uint32_t timeline);
-  // The run that has the segment, and how far into it; null: it is not there.
+  // The run that holds the segment, and the index in it; null if the segment is missing.
   std::pair<const Run*, size_t> Find(const Place& place) const;
   void AddPieces(const Place& place, uint64_t until, WalChain* chain) const;
 

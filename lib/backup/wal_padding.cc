@@ -16,7 +16,7 @@ namespace {
 
 using engine::postgres::kWalPage;
 
-// The log goes on to the file's end: what most files are.
+// Whether the WAL reaches the last page of the file, as it usually does.
 bool IsFull(int fd, uint64_t start, uint64_t segment) {
   constexpr size_t kPageHeader = 24;
   const uint64_t at = segment - kWalPage;

@@ -1,6 +1,6 @@
-// What lies behind the last record of a file of WAL that was ended early (pg_switch_wal, archive_timeout, the end of a
-// backup): page headers on the primary, anything on a standby that got no more than the record. Nobody reads it, but
-// members would disagree about the file's content.
+// Zeroes the unused end of a WAL segment that was switched early (pg_switch_wal, archive_timeout, the end of
+// a backup). It holds page headers on the primary and arbitrary bytes on a standby. Recovery never reads it,
+// but members would otherwise archive different content for the same segment.
 #ifndef MAINSTAY_LIB_BACKUP_WAL_PADDING_H_
 #define MAINSTAY_LIB_BACKUP_WAL_PADDING_H_
 
@@ -12,8 +12,8 @@
 
 namespace mainstay::backup {
 
-// `segment_fd`, which has the log from `start` on; or, when it was ended early, a copy in `spool()` with zeros there.
-// Aborted: the server used the file again meanwhile.
+// Returns `segment_fd`, which holds the WAL from `start` on, or, for a segment that was switched early, a
+// zero-padded copy in `spool()`. Aborted: the server recycled the file meanwhile.
 absl::StatusOr<UniqueFd> WithoutPadding(UniqueFd segment_fd, uint64_t start, uint64_t segment,
                                         absl::FunctionRef<UniqueFd()> spool);
 

@@ -11,7 +11,7 @@ namespace mainstay::backup {
 namespace {
 
 constexpr size_t kBuffer = 128 * 1024;  // a block of zstd
-// Frames of others may want more memory; ours never do.
+// Bounds the memory for frames from other programs; Mainstay's own never need more.
 constexpr int kMaxWindowLog = 23;
 
 }  // namespace
@@ -72,7 +72,7 @@ Decompressor::Decompressor(Sink sink) : sink_(std::move(sink)), context_(ZSTD_cr
 
 absl::Status Decompressor::Write(absl::string_view piece) {
   ZSTD_inBuffer in{piece.data(), piece.size(), 0};
-  bool full = false;  // there may be more inside than came out
+  bool full = false;  // zstd may still hold buffered output
   while (in.pos < in.size || full) {
     ZSTD_outBuffer out{buffer_.data(), buffer_.size(), 0};
     const size_t left = ZSTD_decompressStream(context_.get(), &out, &in);

@@ -1,11 +1,11 @@
-// Streams in and out of zstd, piece by piece: memory does not depend on their length.
+// Streaming zstd compression and decompression of backups and WAL, in constant memory.
 //
 //   Compressor out(sink);
 //   MAINSTAY_RETURN_IF_ERROR(out.Write(piece));  // as often as needed
 //   MAINSTAY_RETURN_IF_ERROR(out.Finish());
 //
 // Frames have a checksum. Several frames in a row are one stream, as for `zstd -d`.
-// Errors: of the sink; DataLoss (Decompressor: damaged, or it ends in the middle).
+// Errors: those of the sink; DataLoss (Decompressor: damaged, or it ends in the middle).
 #ifndef MAINSTAY_LIB_BACKUP_ZSTD_H_
 #define MAINSTAY_LIB_BACKUP_ZSTD_H_
 
@@ -24,14 +24,15 @@ namespace mainstay::backup {
 using Sink = std::function<absl::Status(absl::string_view)>;
 
 inline constexpr int kFastLevel = 1;  // 0.6 MB of memory, 300 MB/s and more
-// For what is long: frames of so many bytes take a tenth less time than one stream, and two of them as memory.
+// For long streams: frames of this size take a tenth less time than one stream, and need two frames of
+// memory.
 inline constexpr size_t kLongFrame = 1 << 20;
-// In the agent: no more memory than one stream. Up to 256 KiB zstd would choose slower parameters.
+// For the agent: needs no more memory than one stream. Up to 256 KiB, zstd would choose slower parameters.
 inline constexpr size_t kShortFrame = 384 << 10;
 
 class Compressor {
  public:
-  // `frame`: bytes in each; 0: all of it is one.
+  // `frame`: input bytes per frame; 0: a single frame.
   explicit Compressor(Sink sink, int level = kFastLevel, size_t frame = 0);
   absl::Status Write(absl::string_view piece);
   absl::Status Finish();

@@ -26,7 +26,7 @@ using boost::system::error_code;
 constexpr uint32_t kMaxHeader = 16 * 1024;
 constexpr size_t kReceiveStep = 64 * 1024;
 
-// A body that is kept up to a bound; what comes after it ends the reading.
+// A body that is truncated at a size limit; reading stops there.
 struct CutBody {
   struct value_type {
     std::string text;
@@ -123,7 +123,7 @@ absl::Status Explain(const error_code& ec, absl::string_view who) {
   return absl::InvalidArgumentError(absl::StrCat(who, ": the answer is not HTTP: ", ec.message()));
 }
 
-// Takes what the parser understands off the front of `bytes`. Ok: more is needed, or it is done.
+// Consumes what the parser accepts from the front of `bytes`. Ok: it is done or needs more.
 absl::Status Parse(Parser* parser, std::string* bytes, absl::string_view who) {
   size_t used = 0;
   while (used < bytes->size() && !parser->is_done()) {
@@ -148,7 +148,7 @@ absl::Status Read(int fd, Parser* parser, MonoTime deadline, absl::string_view w
     bytes.resize(have + static_cast<size_t>(std::max<ssize_t>(n, 0)));
     if (n > 0) {
       MAINSTAY_RETURN_IF_ERROR(Parse(parser, &bytes, who));
-      // A server that never stops sending is not waited for, either.
+      // The deadline also applies to a server that never stops sending.
       if (BootClock().Now() >= deadline && !parser->is_done() && !parser->get().body().cut)
         return absl::DeadlineExceededError(absl::StrCat(who, ": the answer did not end in time"));
     } else if (n == 0) {
@@ -186,8 +186,8 @@ absl::StatusOr<GetAnswer> Get(const GetRequest& request, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Send(fd.get(), text, deadline, who));
   Parser parser;
   parser.header_limit(kMaxHeader);
-  // Ours is the one that counts. Not boost::none: Beast 1.81 takes it for 0 when a Content-Length comes, and
-  // tells so only when the header arrives alone.
+  // CutBody enforces the limit. Not boost::none: Beast 1.81 treats that as 0 if there is a Content-Length,
+  // and fails only when the header arrives alone.
   parser.body_limit(std::numeric_limits<uint64_t>::max());
   parser.eager(true);
   parser.get().body().max = request.max_body;

@@ -1,5 +1,5 @@
-// One GET over plaintext HTTP/1.1 from an address of this machine, with a deadline and a bound: for what
-// stands beside us and speaks HTTP (rabbitmq_prometheus). Not for the API server (lib/kube).
+// A plaintext HTTP/1.1 GET with a deadline and a size limit, for scraping a service on this machine
+// (rabbitmq_prometheus). Not for the API server (lib/kube).
 //
 //   auto answer = http::Get({.address = "127.0.0.1", .port = 15692, .target = "/metrics"}, deadline);
 //

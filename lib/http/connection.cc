@@ -16,7 +16,7 @@ namespace asio = boost::asio;
 
 constexpr size_t kReadStep = 2048;
 constexpr size_t kWorthCompressing = 1024;
-constexpr size_t kSmall = 16 * 1024;  // a probe is always answered
+constexpr size_t kSmall = 16 * 1024;  // exempt from max_pending_bytes, so probes are always answered
 constexpr Duration kLinger = std::chrono::seconds(1);
 constexpr unsigned char kTlsHandshake = 0x16;
 
@@ -141,7 +141,7 @@ void Connection::Start() {
   Next(false);
 }
 
-// The first byte tells what it speaks.
+// The first byte distinguishes TLS from plaintext.
 void Connection::Detect() {
   Arm(shared_->options.read_deadline);
   raw_.async_wait(asio::socket_base::wait_read, [self = shared_from_this()](const Error& e) {
@@ -194,7 +194,7 @@ void Connection::Next(bool idle) {
     Arm(shared_->options.read_deadline);
     return Consume();
   }
-  buffer_ = std::string();  // not its room
+  buffer_ = std::string();  // frees its memory
   if (!idle) Arm(shared_->options.read_deadline);
   if (idle) Arm(shared_->options.idle_deadline);
   if (transport_->tls()) return ReadSome(idle);
@@ -314,7 +314,7 @@ void Connection::Written(const Error& e, bool keep) {
   keep ? Next(true) : Finish();
 }
 
-// ---- answers without an end ----
+// ---- streamed responses ----
 
 void Connection::AwaitPiece() {
   held_ = shared_from_this();  // between two pieces nothing else holds the connection
@@ -357,7 +357,7 @@ void Connection::TakePiece(std::optional<std::string> piece, bool more) {
 void Connection::Finish() {
   Wait();
   buffer_ = std::string();
-  // No time-out of anybody: most clients close at once.
+  // Not counted as a timeout; most clients close at once.
   timer_.expires_after(std::chrono::duration_cast<asio::steady_timer::duration>(kLinger));
   timer_.async_wait([weak = weak_from_this(), turn = ++turn_](const Error& e) {
     const auto self = weak.lock();

@@ -1,7 +1,7 @@
 // One connection of the HTTP server: read a request, let the handler answer, write, again. One timer bounds
 // each step. Only for lib/http.
 //
-// Thread rules: loop only. A connection keeps itself alive while something of it is under way.
+// Thread rules: loop only. A connection keeps itself alive while it has a pending operation.
 #ifndef MAINSTAY_LIB_HTTP_CONNECTION_H_
 #define MAINSTAY_LIB_HTTP_CONNECTION_H_
 
@@ -24,7 +24,7 @@ struct Shared {  // between the server and its connections
   Handler handler;
   Counters counters;
   std::unordered_set<Connection*> open;
-  uint64_t born = 0;         // of connections and of their waits: orders them by age
+  uint64_t born = 0;         // sequence number that orders waiting connections by age
   size_t pending_bytes = 0;  // of answers that are being written
   int tls_connections = 0;
   int feeds = 0;
@@ -43,11 +43,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Start();
   void Refuse();  // 503
   void Close();
-  // No whole request of it is being answered: it may go
-  // for a newcomer. `waiting_since` is less for the older.
+  // True if no request is being answered, so the connection may be evicted for a new one. A lower
+  // `waiting_since` is older.
   bool waiting() const { return waiting_; }
   uint64_t waiting_since() const { return waiting_since_; }
-  void Leave();  // is not counted any more, although its last callback may still hold it
+  void Leave();  // stops counting the connection, though a last callback may still hold it
 
  private:
   using Error = boost::system::error_code;
@@ -73,7 +73,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   boost::asio::steady_timer timer_;
   const std::shared_ptr<Shared> shared_;
   const std::string peer_;
-  Transport::Socket raw_;  // until it is known what it speaks
+  Transport::Socket raw_;  // until TLS or plaintext is detected
   std::unique_ptr<Transport> transport_;
   std::shared_ptr<Connection> held_;  // while the handler works nothing else holds the connection
   RequestReader reader_;
@@ -82,14 +82,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::function<void(Piece)> feed_;
   Duration feed_pause_{};
   bool more_ = false;   // of the feed: no pause before the next piece
-  size_t counted_ = 0;  // of them in pending_bytes
+  size_t counted_ = 0;  // this connection's share of pending_bytes
   bool is_tls_ = false;
   bool is_feed_ = false;
   bool no_body_ = false;  // HEAD
   unsigned version_ = 11;
   bool waiting_ = true;
   uint64_t waiting_since_ = 0;
-  uint64_t turn_ = 0;  // a timer or a reply of an earlier step is not of this one
+  uint64_t turn_ = 0;  // step counter; timers and replies of earlier steps are ignored
 };
 
 }  // namespace mainstay::http

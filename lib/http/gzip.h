@@ -1,4 +1,4 @@
-// gzip for answers. Small memory (40 KiB while it works), fast level: a page of metrics shrinks to a tenth.
+// gzip compression of HTTP responses. Uses 40 KiB and a fast level; a page of metrics shrinks to a tenth.
 //
 // Errors: none; what cannot be compressed stays as it is.
 #ifndef MAINSTAY_LIB_HTTP_GZIP_H_
@@ -9,9 +9,9 @@
 
 namespace mainstay::http {
 
-// The header Accept-Encoding takes gzip ("gzip", "*", no "q=0").
+// Whether the Accept-Encoding header allows gzip ("gzip" or "*", without "q=0").
 bool AcceptsGzip(const std::string& accept_encoding);
-// Absent: it would not be shorter.
+// nullopt: the result would not be shorter.
 std::optional<std::string> Gzip(const std::string& plain);
 
 }  // namespace mainstay::http

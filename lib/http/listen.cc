@@ -58,7 +58,7 @@ absl::StatusOr<Endpoint> Resolve(const std::string& address) {
   return out;
 }
 
-// A socket file that nobody listens on any more is a left-over; one that answers is somebody's.
+// Removes a socket file without a listener. False: the path is in use, not a socket, or cannot be removed.
 bool RemoveStaleSocket(asio::io_context& loop, const Generic::endpoint& endpoint, const std::string& path) {
   struct stat st = {};
   if (lstat(path.c_str(), &st) != 0) return true;
@@ -101,7 +101,7 @@ absl::StatusOr<Listener> Listen(asio::io_context& loop, const std::string& addre
   if (endpoint->unix_path.empty()) acceptor.set_option(asio::socket_base::reuse_address(true), e);
   if (endpoint->host == "[::]")
     acceptor.set_option(asio::ip::v6_only(false), e);  // whatever the system's default is
-  const mode_t before = umask(0117);  // the socket is born 0660: no moment at which others may connect
+  const mode_t before = umask(0117);  // create the socket as 0660, so others can never connect
   acceptor.bind(endpoint->generic, e);
   umask(before);
   if (e) return fail("bind", e);

@@ -20,7 +20,7 @@ using Acceptor = boost::asio::basic_socket_acceptor<Generic>;
 struct Listener {
   Acceptor acceptor;
   std::string address;    // with the real port
-  std::string unix_path;  // to be unlinked at the end; "" : none
+  std::string unix_path;  // to be unlinked at the end; "": none
 };
 absl::StatusOr<Listener> Listen(boost::asio::io_context& loop, const std::string& address);
 

@@ -44,8 +44,8 @@ int StatusOf(const beast::error_code& e) {
 struct RequestReader::Impl {
   beast::http::request_parser<beast::http::string_body> parser;
   std::optional<Request> request;
-  bool validated = false;   // the header was looked at
-  bool wants_more = false;  // "Expect: 100-continue", not told yet
+  bool validated = false;   // Validate has run
+  bool wants_more = false;  // "Expect: 100-continue" is not answered yet
 };
 
 RequestReader::RequestReader(Limits limits) : limits_(limits) {}
@@ -60,7 +60,7 @@ RequestReader::Progress RequestReader::Bad(int status, std::string problem) {
   return Progress::kBad;
 }
 
-// The header is there: what can be refused is refused before a byte of the body is taken.
+// Runs once the header is complete, so that a bad request is refused before its body is read.
 RequestReader::Progress RequestReader::Validate() {
   impl_->validated = true;
   const auto& message = impl_->parser.get();

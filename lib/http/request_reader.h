@@ -1,5 +1,4 @@
-// One request after the other out of bytes as they come:
-// no I/O, no clock. For the server and its fuzz target.
+// Parses HTTP requests incrementally, without I/O or a clock. For the server and its fuzz target.
 //
 //   RequestReader reader({.header = 8192, .body = 65536});
 //   switch (reader.Feed(&bytes)) {          // takes what it can use off the front of `bytes`
@@ -8,9 +7,9 @@
 //     case kBad:   reader.status(), reader.problem(); the connection is of no more use
 //   }
 //
-// Strict where leniency was ever exploited: Content-Length beside chunks, two lengths, another transfer
-// coding than `chunked` are refused. Bounds: Limits; `bytes` never needs to be longer than header + one read.
-// Errors: 400, 411 never (that is the handler's), 413, 431, 501. Thread rules: one thread at a time.
+// Strict against request smuggling: refuses Content-Length together with chunks, two lengths, and any
+// transfer coding but `chunked`. Sizes are bounded by Limits; `bytes` never exceeds the header plus one read.
+// Errors: 400, 413, 431, 501, 505; 411 is left to the handler.
 #ifndef MAINSTAY_LIB_HTTP_REQUEST_READER_H_
 #define MAINSTAY_LIB_HTTP_REQUEST_READER_H_
 

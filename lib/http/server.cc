@@ -40,7 +40,7 @@ class ServerImpl : public Server {
   void Accept() {
     acceptor_.async_accept(loop_, [this, shared = shared_](error_code e, Generic::socket socket) {
       if (shared->stopped) return;
-      if (e) {  // out of descriptors, most likely: later, instead of spinning
+      if (e) {  // probably out of descriptors: retry later instead of spinning
         retry_.expires_after(std::chrono::milliseconds(100));
         retry_.async_wait([this, shared](error_code cancelled) {
           if (!cancelled && !shared->stopped) Accept();
@@ -61,7 +61,7 @@ class ServerImpl : public Server {
     } else if (open < 2 * most) {
       std::make_shared<Connection>(std::move(socket), shared_)->Refuse();
     } else {
-      ++shared_->counters.refused_connections;  // not even an answer
+      ++shared_->counters.refused_connections;  // closed without a response
     }
   }
 

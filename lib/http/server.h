@@ -1,25 +1,24 @@
-// A small HTTP/1.1 server on the caller's io_context: probes, metrics, status, and requests that change
-// something. It knows no routes and no rights.
+// A small HTTP/1.1 server with optional TLS, on the caller's io_context, for probes, metrics, status and
+// admin requests. Routing and authorization are the handler's job.
 //
 //   auto server = http::Server::Start(loop, {.address = "127.0.0.1:7401"},
 //       [](const http::Request& request, http::Reply reply) { reply({.status = 200, .body = "ok\n"}); });
 //
-// What strangers can do to it is bounded (test/unit/http, bench/hostile.py):
-//   connections   64, of them 16 by TLS. For a newcomer the one that has waited longest without a whole
-//                 request is closed; only when all are being answered it gets 503. So a thousand idle
-//                 connections keep no probe out.
+// Limits against hostile clients (test/unit/http, bench/hostile.py):
+//   connections   64, of them 16 by TLS. A new connection evicts the one that has waited longest without a
+//                 whole request, and gets 503 only if all are being answered. So a thousand idle
+//                 connections cannot lock out a probe.
 //   a request     8 KiB of header (431), 64 KiB of body (413; chunks are fine, bad ones 400), read within 5 s
-//                 of its first byte however slowly it drips. Pipelined ones are answered one after
-//                 the other.
-//   an answer     4 MiB, written within 5 s; all of more than 16 KiB that wait to be written together 4 MiB
-//                 (more: 503). A handler that never replies is answered for by 504, after 10 s (a request
-//                 that changes something: 2 minutes).
+//                 of its first byte however slowly it arrives. Pipelined requests are answered in order.
+//   an answer     4 MiB, written within 5 s; one over 16 KiB gets 503 if the pending answers would
+//                 exceed 4 MiB in total. If the handler does not reply within 10 s (2 minutes for a request
+//                 that changes something), the client gets 504.
 //   a feed        at most max_feeds at a time (503); each piece is written within 5 s or its connection ends.
 //   TLS           20 handshakes a second; others are dropped.
 //
-// TLS: with Options::tls a connection that begins with a TLS handshake is served by TLS, any other in
-// plaintext, on the same port (the kubelet's probes go on). A client certificate is asked for, not demanded;
-// one that does not verify ends the handshake.
+// TLS: with Options::tls, a connection that begins with a TLS handshake is served by TLS and any other in
+// plaintext, on the same port, so the kubelet's probes keep working. A client certificate is optional, but an
+// invalid one fails the handshake.
 //
 // Thread rules: Start, the destructor and the handler on the loop's thread only; `reply` may be called from
 // any thread, once, and compresses on that thread.
@@ -66,7 +65,7 @@ struct Request {
   std::optional<std::string> Param(const std::string& name) const;
 };
 
-// Takes the next bytes of an answer without an end; "": there is nothing new; absent: that was its end.
+// Receives the next bytes of a streamed response; "": nothing new; nullopt: the end.
 // `more`: ask again without a pause.
 using Piece = std::function<void(std::optional<std::string> bytes, bool more)>;
 
@@ -76,9 +75,9 @@ struct Response {
   std::string body;
   std::vector<std::pair<std::string, std::string>> headers;  // more of them: Allow, Retry-After, ...
   bool compress = false;  // gzip, when the client takes it and the body is worth it
-  // An answer without an end (server-sent events): after `body`, then `feed_pause` after each piece was
-  // written, it is asked for the next one. What a slow reader misses was never asked for: nothing queues up.
-  // Called on the loop; `piece` from any thread, once. Ends with the connection.
+  // A streamed response (server-sent events). The server calls `feed` after writing `body`, then `feed_pause`
+  // after writing each piece. A slow reader causes fewer calls, so nothing queues up. `feed` runs on the
+  // loop; call `piece` once, from any thread. The stream ends with the connection.
   std::function<void(Piece piece)> feed;
   Duration feed_pause = std::chrono::seconds(1);
 };
@@ -95,7 +94,7 @@ struct Counters {
 
 // PEM. The same `generation` means the same texts.
 struct TlsTexts {
-  std::string ca;  // whoever signs clients' certificates
+  std::string ca;  // the CA of client certificates
   std::string cert;
   std::string key;
   uint64_t generation = 0;

@@ -1,4 +1,4 @@
-// The request target: decoded strictly, because what is not understood must not be guessed.
+// Decodes the path and query of an HTTP request. Malformed input is refused, never guessed at.
 #include "lib/http/server.h"
 
 namespace mainstay::http {
@@ -28,7 +28,7 @@ bool Decode(const std::string& in, bool plus, std::string* out) {
     } else if (c == '+' && plus) {
       c = ' ';
     }
-    // A control character has no business in a path or a parameter; it would only end up in somebody's log.
+    // Refuse control characters: no path or parameter needs them, and they could end up in a log.
     if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) return false;
     out->push_back(c);
   }

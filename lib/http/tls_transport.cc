@@ -17,7 +17,7 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-// "" unless there is one and it was verified.
+// The client's certificate as PEM; "" unless it sent one that was verified.
 std::string CertificateOf(SSL* ssl) {
   const std::unique_ptr<X509, decltype(&X509_free)> cert(SSL_get1_peer_certificate(ssl), X509_free);
   if (cert == nullptr || SSL_get_verify_result(ssl) != X509_V_OK) return "";
@@ -78,10 +78,10 @@ absl::StatusOr<std::shared_ptr<asio::ssl::context>> TlsContexts::Get(const TlsTe
   if (e) return fail("private key");
   context->add_certificate_authority(asio::buffer(texts.ca), e);
   if (e) return fail("authorities");
-  context->set_verify_mode(asio::ssl::verify_peer, e);  // asked for, not demanded
+  context->set_verify_mode(asio::ssl::verify_peer, e);  // the client certificate is optional
   SSL_CTX* const native = context->native_handle();
   SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION);
-  // No sessions to resume: a certificate that was withdrawn would live on in them, and they cost memory.
+  // No session resumption: sessions would outlive a withdrawn certificate, and they cost memory.
   SSL_CTX_set_session_cache_mode(native, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_options(native, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_num_tickets(native, 0);

@@ -42,8 +42,8 @@ class PlainTransport : public Transport {
   }
 
  private:
-  // Some of what is still being sent is taken, so that a client with a little too much gets to its answer.
-  // Beyond that nothing is read: the client blocks on its own buffers until the caller's deadline.
+  // Discards some input, so that a client that sent slightly too much can still read the response. Beyond
+  // that nothing is read: the client blocks on its own buffers until the caller's deadline.
   void Discard(Done done) {
     if (discarded_ >= kDiscardMost) {
       socket_.async_wait(asio::socket_base::wait_error,

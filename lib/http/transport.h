@@ -1,4 +1,4 @@
-// The bytes of one connection, plain or by TLS, behind one interface. Only for lib/http.
+// One interface for the I/O of a plaintext or TLS connection of the HTTP server. Only for lib/http.
 //
 // Thread rules: loop only. One operation at a time. Close makes what is under way end with
 // operation_aborted; callbacks run on the loop, never before the call returned, and own what they need: the
@@ -29,12 +29,12 @@ class Transport {
   // Before anything else; plain connections are done at once.
   virtual void Handshake(Done done) = 0;
   virtual void Read(char* data, size_t size, Done done) = 0;
-  // Waits for something to read without a buffer for it. Not by TLS.
+  // Waits until data arrive, without holding a buffer. Plaintext only.
   virtual void WaitReadable(Done) {}
-  // All of both.
+  // Writes all of `head` and `body`.
   virtual void Write(const std::string& head, const std::string& body, Done done) = 0;
-  // "Nothing more comes from here": done when the other end has closed, too, or there is nothing to wait for.
-  // A client that is still sending would otherwise be reset before it has read its answer.
+  // Shuts down the sending side; done when the peer has closed too, or there is nothing to wait for.
+  // Otherwise a client that is still sending would be reset before it has read the response.
   virtual void Finish(Done done) = 0;
   virtual void Close() = 0;
   // PEM of the client's certificate, when it showed one; after the handshake, which verified it.
@@ -44,7 +44,7 @@ class Transport {
 
 std::unique_ptr<Transport> MakePlainTransport(Transport::Socket socket);
 
-// The context for a generation of texts; kept until the next one. InvalidArgument: says which text is bad.
+// Caches the TLS context until the certificates' generation changes. InvalidArgument names the bad PEM text.
 class TlsContexts {
  public:
   absl::StatusOr<std::shared_ptr<boost::asio::ssl::context>> Get(const TlsTexts& texts);

@@ -1,10 +1,8 @@
-// Pauses between tries: each about twice as long as the one before, with chance in it, so that many clients
-// of one server that was away do not come back at the same moment.
+// Exponential backoff with jitter for retries, so that the clients of a recovering server do not all return
+// at once.
 //
 //   Backoff backoff(200ms, 30s);
 //   while (!Try()) Wait(backoff.Next());
-//
-// Thread rules: a value of one thread.
 #ifndef MAINSTAY_LIB_NET_BACKOFF_H_
 #define MAINSTAY_LIB_NET_BACKOFF_H_
 
@@ -15,7 +13,7 @@ namespace mainstay::net {
 class Backoff {
  public:
   Backoff(Duration first, Duration most) : first_(first), most_(most), next_(first) {}
-  // Between a half and the whole of what is due.
+  // A random pause between half of the current delay and all of it.
   Duration Next();
   void Reset() { next_ = first_; }
 

@@ -17,7 +17,7 @@ namespace {
 namespace http = boost::beast::http;
 using boost::system::error_code;
 
-// A body that is a string which its owner may take out while more comes.
+// A string body that its owner may drain while more arrives.
 struct SinkBody {
   struct value_type {
     std::string text;
@@ -69,7 +69,7 @@ absl::Status Explain(const error_code& ec, size_t max_body) {
 
 struct ResponseDecoder::Impl {
   http::response_parser<SinkBody> parser;
-  std::string pending;  // not yet understood
+  std::string pending;  // input not yet parsed
   size_t max_body = 0;
   bool begun = false;
 };
@@ -77,8 +77,8 @@ struct ResponseDecoder::Impl {
 ResponseDecoder::ResponseDecoder(size_t max_body, bool stream) : impl_(std::make_unique<Impl>()) {
   impl_->max_body = max_body;
   impl_->parser.header_limit(static_cast<uint32_t>(kMaxHeaderBytes));
-  // Ours is the limit that counts in both cases; Beast's own would count a stream's whole life. Not
-  // boost::none: Beast 1.81 takes it for 0 when a Content-Length comes (a watch that is refused).
+  // SinkBody enforces the limit in both modes; Beast's own would count all bytes of a stream. Not
+  // boost::none: Beast 1.81 treats that as 0 if there is a Content-Length (a refused watch).
   impl_->parser.body_limit(stream ? std::numeric_limits<uint64_t>::max() : max_body);
   impl_->parser.eager(true);
   impl_->parser.get().body().max = max_body;

@@ -1,4 +1,4 @@
-// HTTP/1.1 answers without a socket, decoded from bytes as they come.
+// Parses HTTP/1.1 responses incrementally, without I/O.
 //
 //   ResponseDecoder decoder(kMaxBodyBytes);
 //   while (!decoder.done()) { MAINSTAY_RETURN_IF_ERROR(decoder.Feed(bytes from the connection)); }
@@ -27,14 +27,14 @@ inline constexpr size_t kMaxBodyBytes = 2 * 1024 * 1024;
 // One answer.
 class ResponseDecoder {
  public:
-  // `max_body`: ResourceExhausted beyond it. `stream`: the body has no end to speak of (a watch): take it out
-  // of body() after each Feed; what is left there is bounded by `max_body`.
+  // A body over `max_body` is ResourceExhausted. With `stream` the body may be endless (a watch): drain
+  // body() after each Feed; `max_body` then bounds only what is left there.
   explicit ResponseDecoder(size_t max_body, bool stream = false);
   ~ResponseDecoder();
   ResponseDecoder(ResponseDecoder&&) noexcept;
   ResponseDecoder& operator=(ResponseDecoder&&) noexcept;
 
-  // The answer to HEAD: a length may be told, no body comes. Before the first Feed.
+  // For a response to HEAD, which may have a Content-Length but no body. Call before the first Feed.
   void ExpectNoBody();
   absl::Status Feed(absl::string_view bytes);
   // The peer closed the connection. Ok only where that is how the body ends.

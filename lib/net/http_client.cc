@@ -12,7 +12,7 @@ namespace mainstay::net {
 namespace {
 
 constexpr size_t kStep = 64 * 1024;
-// Servers and load balancers drop idle connections after some time: an older one is not worth a doubt.
+// Servers and load balancers drop idle connections, so one that was idle for longer is not reused.
 constexpr Duration kMaxIdle = std::chrono::seconds(45);
 
 std::string Head(const HttpRequest& request, const std::string& host) {
@@ -98,7 +98,7 @@ absl::Status HttpClient::OpenTunnel(const Url& proxy, uint16_t port, MonoTime de
   if (io.ok()) io = stream_.Write(Head({.method = "CONNECT", .target = to}, to), until, &sent);
   ResponseDecoder decoder(kMaxBodyBytes);
   decoder.ExpectNoBody();
-  absl::Status decoded;  // the body of a refusal is an error here: then the code counts
+  absl::Status decoded;  // fails on a refusal's body; the status code then takes precedence
   while (io.ok() && decoded.ok() && !decoder.header_done()) {
     std::string bytes;
     io = stream_.Read(&bytes, until);
@@ -156,7 +156,7 @@ absl::Status HttpClient::Read(int stream_code, MonoTime deadline, const Sink& si
       MAINSTAY_RETURN_IF_ERROR(sink(*x->decoder.body()));
       x->decoder.body()->clear();
     }
-    // A server that never stops sending is not waited for, either.
+    // The deadline also applies to a server that never stops sending.
     if (!x->decoder.done() && BootClock().Now() >= deadline) {
       x->io = {Io::kTimeout, "the answer did not end by the deadline"};
       return absl::OkStatus();

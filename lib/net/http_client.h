@@ -5,8 +5,8 @@
 //   HttpRequest request{.method = "PUT", .target = "/bucket/name", .body = Content::OfFile(fd, size)};
 //   MAINSTAY_ASSIGN_OR_RETURN(HttpAnswer answer, client.Send(request, now + 60s));
 //
-// An answer of any code is an answer. Nothing is retried but, once, a request on a kept connection that the
-// server had closed meanwhile. Redirects are not followed.
+// Any HTTP status is a result, not an error. The only retry is one on a kept-alive connection that the server
+// had closed. Redirects are not followed.
 //
 // Errors: Unavailable (refused, closed, reset; also during the handshake), DeadlineExceeded (the deadline, or
 // nothing moved for `stall_timeout`), FailedPrecondition (the server's certificate, a proxy that refuses),
@@ -32,7 +32,7 @@
 
 namespace mainstay::net {
 
-// Bytes to send; can be read again from the beginning. Borrows what it is made of.
+// A request body that can be read repeatedly. Does not own its text or file.
 class Content {
  public:
   Content() = default;
@@ -56,7 +56,7 @@ struct HttpRequest {
   std::string target = "/";  // path and query, encoded
   Headers headers;           // without Host, Content-Length and User-Agent
   Content body;
-  int stream_code = 200;  // the answer whose body goes to the sink; any other's is kept
+  int stream_code = 200;  // only a response with this status streams to the sink
 };
 struct HttpAnswer {
   int code = 0;
@@ -79,7 +79,7 @@ class HttpClient {
 
   // `sink`: where the body of an answer of request.stream_code goes.
   absl::StatusOr<HttpAnswer> Send(const HttpRequest& request, MonoTime deadline, const Sink& sink = nullptr);
-  // What runs and what comes later returns Cancelled.
+  // Makes the running call and all later calls return Cancelled.
   void Interrupt();
   bool interrupted() const { return interrupted_; }
 

@@ -1,5 +1,5 @@
-// Names into addresses, with a deadline: getaddrinfo(3) has none, so it runs on a thread that may be left
-// behind. At most kMaxResolving of them: when name servers hang, further look-ups fail at once.
+// DNS lookup with a deadline. getaddrinfo(3) has none, so it runs on a thread that may be abandoned. There
+// are at most kMaxResolving such threads: when name servers hang, further lookups fail at once.
 //
 // Numeric addresses (the usual case in a pod) need no thread. Thread rules: thread-safe.
 #ifndef MAINSTAY_LIB_NET_RESOLVE_H_

@@ -298,7 +298,7 @@ IoStatus Stream::Read(std::string* out, MonoTime deadline) {
 
 bool Stream::LooksAlive() const {
   if (!socket_.valid() || (ssl_ != nullptr && SSL_pending(ssl_.get()) > 0)) return false;
-  // Nothing is due on an idle connection: bytes are an alert, and a readable end is an end.
+  // An idle connection should have nothing to read: readable means a TLS alert or a close.
   pollfd fd{socket_.get(), POLLIN, 0};
   return poll(&fd, 1, 0) == 0;
 }

@@ -1,9 +1,9 @@
-// One connection, by TLS or plain, whose every step has a deadline and can be interrupted: connect,
-// handshake, write, read.
+// A TCP client connection, with or without TLS. Connect, handshake, write and read each have a deadline and
+// can be interrupted.
 //
 //   Stream stream;
 //   IoStatus s = stream.Connect(target, context, deadline);
-//   if (s.ok()) s = stream.Write(request, deadline);
+//   if (s.ok()) s = stream.Write(request, deadline, &sent);
 //   if (s.ok()) s = stream.Read(&bytes, deadline);
 //
 // Why not Beast's streams: its synchronous operations have no time-outs and Asio's timers run on
@@ -34,13 +34,13 @@ typedef struct ssl_ctx_st SSL_CTX;
 
 namespace mainstay::net {
 
-// A context for clients. `ca` empty: the system's authorities. `cert` and `key`: PEM, both or none.
+// A TLS client context. An empty `ca` means the system's CAs. `cert` and `key`: PEM, both or neither.
 absl::StatusOr<std::shared_ptr<SSL_CTX>> MakeClientContext(const std::string& ca, const std::string& cert,
                                                            const std::string& key);
 // `context` then also trusts the authorities of `system`, a context made without `ca`. The certificates
 // are shared, not copied.
 void AddSystemAuthorities(SSL_CTX* context, SSL_CTX* system);
-// The first of the files that can be read and is not empty; "" when there is none. Apart for its test.
+// The first of the files that is readable and not empty, or "". Exposed for its test.
 std::string FirstBundle(const std::vector<std::string>& paths);
 
 enum class Io : uint8_t {
@@ -54,8 +54,8 @@ enum class Io : uint8_t {
 };
 struct IoStatus {
   Io io = Io::kOk;
-  std::string text;       // for people
-  bool may_pass = false;  // with kTlsFailed: the peer hung up, or reported trouble of its own
+  std::string text;       // human-readable
+  bool may_pass = false;  // with kTlsFailed: transient (the peer hung up or had an internal error)
   bool ok() const { return io == Io::kOk; }
 };
 
@@ -79,13 +79,13 @@ class Stream {
   IoStatus Connect(const StreamTarget& target, const std::shared_ptr<SSL_CTX>& context, MonoTime deadline);
   // TLS on a plain connection that a proxy has made a tunnel to `target`.
   IoStatus StartTls(const StreamTarget& target, const std::shared_ptr<SSL_CTX>& context, MonoTime deadline);
-  // All of `bytes`. *sent: whether any of it may have left.
+  // Writes all of `bytes`. *sent: whether any of them may have been sent.
   IoStatus Write(absl::string_view bytes, MonoTime deadline, bool* sent);
   // While it is on, only full packets leave, not one for each TLS record.
   void Cork(bool on);
   // Appends at least one byte to `out`.
   IoStatus Read(std::string* out, MonoTime deadline);
-  // A connection that was left alone: still open and silent, as far as is known here.
+  // Whether an idle connection is still open and has no unread data, as far as this side knows.
   bool LooksAlive() const;
 
   // The running or the next step returns kInterrupted; once.

@@ -1,4 +1,4 @@
-// Contexts: whom to trust, who we are.
+// TLS client contexts: the trusted CAs (ca.crt or the system's) and the client certificate.
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -32,10 +32,10 @@ Bio Memory(const std::string& text) {
   return Bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-// No terminal: an encrypted key is an error, not a question.
+// Never prompt for a password: an encrypted key is an error.
 int NoPassword(char*, int, int, void*) { return -1; }
 
-// OpenSSL's last words; the queue is empty afterwards.
+// OpenSSL's last error. Clears the error queue.
 std::string Reason() {
   char buffer[160] = "unknown";
   const unsigned long code = ERR_peek_last_error();
@@ -44,7 +44,8 @@ std::string Reason() {
   return buffer;
 }
 
-// A static OpenSSL knows only where the system that built it keeps them. One bundle is enough: they are large.
+// A static OpenSSL knows only the CA path of the system that built it, so the usual paths are tried too. Only
+// one bundle is loaded, as they are large.
 absl::Status LoadSystemAuthorities(SSL_CTX* context) {
   bool good = SSL_CTX_set_default_verify_paths(context) == 1;
   const bool chosen = std::getenv(X509_get_default_cert_file_env()) != nullptr ||
@@ -128,7 +129,7 @@ absl::StatusOr<std::shared_ptr<SSL_CTX>> MakeClientContext(const std::string& ca
                                       SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
   SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
   X509_VERIFY_PARAM* const verify = SSL_CTX_get0_param(context.get());
-  // Whatever ca.crt holds is trusted, also an intermediate, as Go has it; a common name counts for nothing.
+  // As in Go, every certificate in ca.crt is trusted, even an intermediate, and the common name is ignored.
   X509_VERIFY_PARAM_set_flags(verify, X509_V_FLAG_PARTIAL_CHAIN);
   X509_VERIFY_PARAM_set_hostflags(verify,
                                   X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);

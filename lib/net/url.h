@@ -1,4 +1,4 @@
-// URLs of servers and of storages, taken apart: "https://minio.db:9000/base?region=eu".
+// Parses the URLs of servers and storages: "https://minio.db:9000/base?region=eu".
 //
 // Strict, since they come from configuration: no user or password in them (a log would show it), no fragment,
 // no blanks. Errors: InvalidArgument, with the text and what is wrong with it.

@@ -62,7 +62,8 @@ bool ApiClient::Pause(Duration length, MonoTime deadline) {
 
 bool ApiClient::Corrected(const net::HttpAnswer& answer, const StorageError& error, Tries* tries) {
   if (answer.code != 403 && answer.code != 400 && answer.code != 401) return false;
-  // HEAD has no body that says why: an offset of a minute explains nothing by itself, 15 are refused.
+  // A response to HEAD has no error code, so only a large offset counts as clock skew there: the storage
+  // tolerates a minute, and refuses 15.
   const std::optional<int64_t> theirs = ParseHttpDate(answer.header("Date"));
   const int64_t offset = theirs ? *theirs - UnixMillis() : clock_offset_ms_;
   if (std::abs(offset - clock_offset_ms_) > 60'000 && tries->clock++ < kMaxCorrections &&

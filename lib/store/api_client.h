@@ -1,5 +1,5 @@
-// One request to a storage: signs it, sends it, tries again what may pass, and says in our words what became
-// of it. Only for remote_store.cc and the like.
+// Sends one request to an object storage: signs it, retries transient failures, corrects for clock skew, and
+// turns errors into a status with advice. Only for remote_store.cc and the like.
 #ifndef MAINSTAY_LIB_STORE_API_CLIENT_H_
 #define MAINSTAY_LIB_STORE_API_CLIENT_H_
 
@@ -26,7 +26,7 @@ class ApiClient {
  public:
   explicit ApiClient(std::unique_ptr<StorageApi> api);
 
-  // Rebuilds the request for each try, so that a GET can go on where it stopped.
+  // Rebuilds the request for each try, so that a GET can resume where it stopped.
   using Make = std::function<ApiRequest()>;
   using Expected = std::function<bool(const net::HttpAnswer&)>;
   // An answer of 2xx, or one that is `expected`; everything else is an error.
@@ -38,7 +38,7 @@ class ApiClient {
 
  private:
   struct Tries;
-  // Whether a refusal is worth another try at once: another clock, other credentials.
+  // Corrects the clock offset or refreshes the credentials after a refusal. True: retry at once.
   bool Corrected(const net::HttpAnswer& answer, const StorageError& error, Tries* tries);
   absl::Status Explain(const net::HttpAnswer& answer, const StorageError& error,
                        const std::string& what) const;
@@ -47,7 +47,7 @@ class ApiClient {
 
   const std::unique_ptr<StorageApi> api_;
   net::HttpClient http_;
-  int64_t clock_offset_ms_ = 0;  // the storage's clock less ours
+  int64_t clock_offset_ms_ = 0;  // the storage's clock minus ours
   std::mutex mutex_;
   std::condition_variable interrupted_cv_;
   bool interrupted_ = false;

@@ -1,4 +1,4 @@
-// Where Amazon's services are when a storage's URL names no endpoint.
+// The default AWS endpoints (S3, STS), for a storage URL that names none.
 #ifndef MAINSTAY_LIB_STORE_AWS_ADDRESS_H_
 #define MAINSTAY_LIB_STORE_AWS_ADDRESS_H_
 

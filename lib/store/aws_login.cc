@@ -33,7 +33,7 @@ class FileLogin : public S3Login {
   const std::string dir_;
 };
 
-// Keys that a service hands out for a while.
+// Temporary keys, fetched from a service and renewed before they expire.
 class RenewedLogin : public S3Login {
  public:
   RenewedLogin(const net::Url& endpoint, const Route& route) : service_(endpoint, route) {}
@@ -85,7 +85,8 @@ class PodIdentityLogin : public RenewedLogin {
 
  private:
   absl::StatusOr<S3Keys> Fetch(MonoTime deadline, Duration* valid) override {
-    // Not when the storage is opened: a pod that EKS passed over must still run its database.
+    // Checked here, not when the storage is opened: a pod that EKS gave no identity must still run its
+    // database.
     if (service().url().host.empty())
       return absl::FailedPreconditionError(
           "login=pod-identity needs AWS_CONTAINER_CREDENTIALS_FULL_URI: associate the service account with a "

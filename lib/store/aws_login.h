@@ -1,4 +1,5 @@
-// Keys for S3: from files, for a role by the identity of the pod, or from the machine's metadata service.
+// S3 credentials: access keys from files, an IAM role by web identity (IRSA) or EKS Pod Identity, or the
+// instance metadata service.
 #ifndef MAINSTAY_LIB_STORE_AWS_LOGIN_H_
 #define MAINSTAY_LIB_STORE_AWS_LOGIN_H_
 
@@ -20,10 +21,10 @@ class S3Login {
  public:
   virtual ~S3Login() = default;
   virtual absl::StatusOr<S3Keys> Get(MonoTime deadline) = 0;
-  // The storage refused the last ones.
+  // Drops the cached keys, after the storage refused them.
   virtual void Forget() {}
   virtual void Interrupt() {}
-  // Who logs in, for a sentence that goes on "may read and write".
+  // Names the identity, to fit the sentence "check that ... may read, write, list and delete there".
   virtual std::string Describe() const = 0;
 };
 
@@ -49,8 +50,8 @@ std::unique_ptr<S3Login> MakePodIdentityLogin(PodIdentity identity);
 // IMDSv2.
 std::unique_ptr<S3Login> MakeInstanceLogin(const net::Url& endpoint);
 
-// Keys that end, as STS (XML) and the metadata service or EKS Pod Identity (JSON) answer.
-// *valid: from `unix_ms` on.
+// Parses temporary keys from STS (XML), or from the metadata service or EKS Pod Identity (JSON).
+// *valid: their lifetime, counted from `unix_ms`.
 absl::StatusOr<S3Keys> ParseStsKeys(absl::string_view xml, int64_t unix_ms, Duration* valid);
 absl::StatusOr<S3Keys> ParseInstanceKeys(absl::string_view json, int64_t unix_ms, Duration* valid);
 

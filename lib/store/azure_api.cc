@@ -19,7 +19,7 @@ namespace {
 
 constexpr char kVersion[] = "2021-12-02";  // of the API
 
-// What net::PercentEncode made.
+// Reverses net::PercentEncode.
 std::string Decoded(absl::string_view text) {
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {
@@ -69,7 +69,7 @@ bool AzureApi::IsTaken(const net::HttpAnswer& answer) const {
                                 code == "BlobImmutableDueToLegalHold");
 }
 
-// Of a part of a blob, Content-MD5 would be the part's.
+// For a range request, Content-MD5 would cover only the range.
 std::string AzureApi::WrittenMd5(const net::HttpAnswer& answer) const {
   std::string text = answer.header("x-ms-blob-content-md5");
   if (text.empty() && answer.code == 200) text = answer.header("Content-MD5");

@@ -18,8 +18,8 @@ struct AzureOptions {
 };
 std::unique_ptr<ObjectStore> MakeAzureStore(Place place, AzureOptions options);
 
-// The Authorization header by an account's key (base64): "SharedKey ACCOUNT:SIGNATURE". Covers every header
-// that is there. Apart for its test.
+// The Authorization header for an account key (base64): "SharedKey ACCOUNT:SIGNATURE". Signs the headers
+// already set. Exposed for its test.
 absl::StatusOr<std::string> SignAzure(const std::string& account, const std::string& key,
                                       const net::HttpRequest& request);
 

@@ -1,4 +1,4 @@
-// Tokens for Azure: by the identity of the pod, or from the machine's metadata service.
+// Azure credentials: bearer tokens by workload identity, or by managed identity from the metadata service.
 #ifndef MAINSTAY_LIB_STORE_AZURE_LOGIN_H_
 #define MAINSTAY_LIB_STORE_AZURE_LOGIN_H_
 

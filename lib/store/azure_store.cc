@@ -12,7 +12,7 @@ namespace {
 // Azure gives up to 5000, but an entry has about 670 bytes and its name, and an answer at most 2 MiB.
 constexpr size_t kBlobPage = 2000;
 constexpr size_t kMaxBookmarks = 8;
-// What is written before a marker meanwhile is missing in the next page: a listing takes no longer than this.
+// A listing resumed at a marker misses objects written before the marker meanwhile, so bookmarks expire.
 constexpr Duration kBookmarkLife = std::chrono::seconds(30);
 
 // Whether names greater than `after` can be in the folder, which ends with "/".
@@ -50,7 +50,8 @@ absl::Status AzureStore::WalkFolder(const std::string& prefix, Walk* walk) {
     for (const ObjectInfo& entry : page.entries) {
       if (walk->out.size() >= walk->limit) return absl::OkStatus();
       if (entry.name.back() == '/') {
-        // One that cannot have our objects is passed over; so it ends, whatever the storage answers.
+        // Skip folders that cannot hold our objects. This also bounds the recursion, whatever the storage
+        // answers.
         const bool ours = entry.name.size() > prefix.size() && absl::StartsWith(entry.name, prefix) &&
                           IsObjectName(absl::StripSuffix(entry.name, "/"));
         if (ours && Concerns(entry.name, walk->after)) MAINSTAY_RETURN_IF_ERROR(WalkFolder(entry.name, walk));
@@ -79,7 +80,7 @@ absl::StatusOr<std::vector<ObjectInfo>> AzureStore::List(const ListQuery& query,
 absl::Status AzureStore::Delete(const std::string& name, MonoTime deadline) {
   const absl::Status status = DeleteExisting(name, deadline);
   if (!status.ok()) return absl::IsNotFound(status) ? absl::OkStatus() : status;
-  // The blob was there, so what stands above it are folders. Azure refuses to delete one that is not empty.
+  // The blob existed, so its parents are folders. Azure refuses to delete one that is not empty.
   const auto refused = [](const net::HttpAnswer& a) { return a.code / 100 == 4; };
   for (std::string folder = name; hierarchical_ && absl::StrContains(folder, '/');) {
     folder.resize(folder.rfind('/'));

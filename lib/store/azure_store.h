@@ -1,5 +1,6 @@
-// Listings of Azure's Blob service, which cannot begin after a name: it goes by folders, so that whole ones are
-// passed over, and from page to page by the service's markers. All else is remote_store.h. Only for azure_api.cc.
+// Listing and deletion on Azure Blob Storage. Azure cannot start a listing after a name, so this walks folder
+// by folder, skipping whole folders, and pages with Azure's markers. The rest is in remote_store.h. Only for
+// azure_api.cc.
 #ifndef MAINSTAY_LIB_STORE_AZURE_STORE_H_
 #define MAINSTAY_LIB_STORE_AZURE_STORE_H_
 
@@ -16,7 +17,8 @@ class AzureStore : public RemoteStore {
  public:
   explicit AzureStore(std::unique_ptr<StorageApi> api) : RemoteStore(std::move(api)) {}
   absl::StatusOr<std::vector<ObjectInfo>> List(const ListQuery& query, MonoTime deadline) override;
-  // With a hierarchical namespace, also the folders that become empty: each would cost every listing a request.
+  // With a hierarchical namespace, also deletes folders that become empty: each would cost every listing a
+  // request.
   absl::Status Delete(const std::string& name, MonoTime deadline) override;
 
  private:

@@ -29,8 +29,8 @@ struct CloseDir {
 constexpr size_t kMaxNameBytes = 512;
 constexpr size_t kNamesACheck = 1000;
 
-// What is in one directory, in the order of the objects' whole names: a folder's ends with "/". Hundreds of
-// thousands are a few megabytes.
+// The entries of one directory, sorted like full object names (a folder's name ends with "/"). Hundreds of
+// thousands take a few megabytes.
 class Names {
  public:
   void Add(absl::string_view name) {
@@ -49,7 +49,7 @@ class Names {
   std::vector<size_t> begins_;
 };
 
-// Nothing: neither a file nor a directory.
+// nullopt: neither a file nor a directory.
 std::optional<bool> IsFolder(int dir_fd, const dirent& entry) {
   if (entry.d_type == DT_DIR) return true;
   if (entry.d_type == DT_REG) return false;
@@ -76,7 +76,7 @@ class DirectoryStore : public ObjectStore {
   std::string Describe() const override { return absl::StrCat("file://", dir_); }
 
  private:
-  using Visit = std::function<bool(const ObjectInfo&)>;  // false: enough
+  using Visit = std::function<bool(const ObjectInfo&)>;  // false: stop
 
   absl::Status Check(const std::string& name, MonoTime deadline) const;
   std::string PathOf(const std::string& name) const { return absl::StrCat(dir_, "/", name); }
@@ -136,7 +136,7 @@ absl::StatusOr<UniqueFd> DirectoryStore::OpenTemp(std::string* path) {
     *path = absl::StrCat(folder, "/", RandomHex(16));
     UniqueFd fd(open(path->c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
     if (!fd.valid()) return ErrnoStatus(errno, "creating", *path);
-    // Another writer's cleaning may have come between: its name is gone then.
+    // Another writer's cleanup may have unlinked the file before it was locked.
     struct stat st {};
     if (flock(fd.get(), LOCK_EX | LOCK_NB) == 0 && fstat(fd.get(), &st) == 0 && st.st_nlink > 0) return fd;
   }
@@ -155,11 +155,11 @@ absl::Status DirectoryStore::Fill(int fd, const std::string& path, const Content
   return absl::OkStatus();
 }
 
-// AlreadyExists: something has the name.
+// AlreadyExists: the name is taken.
 absl::Status DirectoryStore::Place(const std::string& temp, const std::string& name) const {
   const std::string path = PathOf(name);
   int error = renameat2(AT_FDCWD, temp.c_str(), AT_FDCWD, path.c_str(), RENAME_NOREPLACE) == 0 ? 0 : errno;
-  if (error == EINVAL || error == ENOSYS) {  // a file system that does not know it, such as NFS
+  if (error == EINVAL || error == ENOSYS) {  // no RENAME_NOREPLACE, as on NFS
     error = link(temp.c_str(), path.c_str()) == 0 ? 0 : errno;
     if (error == 0) unlink(temp.c_str());
   }
@@ -186,7 +186,7 @@ absl::Status DirectoryStore::SameAs(const std::string& name, const Content& cont
     MAINSTAY_RETURN_IF_ERROR(there.Read(at, kCopyStep, &theirs));
     if (mine != theirs) return other;
   }
-  return SyncDir(DirName(path));  // whoever wrote it may have been killed before that
+  return SyncDir(DirName(path));  // its writer may have been killed before syncing
 }
 
 absl::Status DirectoryStore::PutNew(const std::string& name, const Content& content, MonoTime deadline) {
@@ -197,7 +197,7 @@ absl::Status DirectoryStore::PutNew(const std::string& name, const Content& cont
   std::string temp;
   MAINSTAY_ASSIGN_OR_RETURN(const UniqueFd fd, OpenTemp(&temp));
   absl::Status status = Fill(fd.get(), temp, content, deadline);
-  // Again when a deletion took the empty directory from under us.
+  // Retry if a concurrent Delete removed the empty parent directory.
   for (int attempt = 0; status.ok() && attempt < 10; ++attempt) {
     status = MakeParents(name);
     if (!status.ok()) break;

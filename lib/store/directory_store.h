@@ -1,9 +1,9 @@
-// Objects as files below a directory: a mounted volume, a network file system, a test.
+// The file:// backup storage: objects as files below a directory, such as a mounted volume or NFS.
 //
-// An object is written into <dir>/.tmp, synced, and renamed to its name, which fails where one is: so an
-// object is there whole or not at all, whatever is killed. The directory itself must be there: a volume that
-// is not mounted would otherwise fill what lies beneath. Left-overs of killed writers are removed by the next
-// one. A file system that hangs makes the caller hang, too: no deadline helps there.
+// An object is written into <dir>/.tmp, synced, and renamed without overwriting, so it exists whole or not at
+// all, even after a crash. The directory itself must exist: otherwise an unmounted volume would fill the file
+// system beneath it. The next writer removes the leftovers of killed ones. If the file system hangs, so does
+// the caller, despite the deadline.
 #ifndef MAINSTAY_LIB_STORE_DIRECTORY_STORE_H_
 #define MAINSTAY_LIB_STORE_DIRECTORY_STORE_H_
 

@@ -1,4 +1,5 @@
-// Google Cloud Storage, by its XML API: the one that has a PUT with an MD5 and a condition in one request.
+// Google Cloud Storage (gs://), through its XML API, which allows a conditional PUT with an MD5 in one
+// request.
 #ifndef MAINSTAY_LIB_STORE_GCS_API_H_
 #define MAINSTAY_LIB_STORE_GCS_API_H_
 

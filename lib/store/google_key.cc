@@ -1,4 +1,4 @@
-// A key file of Google Cloud, and what is signed with it.
+// Parses a Google Cloud credentials file, and signs the JWT with a service account's key.
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -18,7 +18,7 @@ constexpr char kIdentityTypes[] = "service_account or external_account, as gclou
 
 }  // namespace
 
-// The file of an external account says where the token of the pod is, and who takes it.
+// An external account's file names the pod's token file and the service that exchanges the token.
 absl::StatusOr<ExternalAccount> ParseExternalAccount(const JsonView& view) {
   ExternalAccount out;
   MAINSTAY_ASSIGN_OR_RETURN(out.audience, view.String("audience", 1024));

@@ -67,7 +67,7 @@ absl::StatusOr<std::string> GoogleFileLogin::ByKey(const ServiceAccountKey& key,
     const absl::StatusOr<std::string> answer =
         service->Ask(Form({{"grant_type", kJwtGrant}, {"assertion", claim}}), deadline);
     if (answer.ok()) return ParseToken(*answer, valid);
-    // A claim of another time is refused: then the service's clock counts.
+    // The service refuses a JWT from a skewed clock; then retry with the service's time.
     const int64_t offset = service->clock_offset_ms();
     if (attempt > 0 || !absl::IsFailedPrecondition(answer.status()) ||
         std::abs(offset - clock_offset_ms_) < kMaxSkewMs)

@@ -1,5 +1,5 @@
-// Tokens for Google Cloud: by a service account's key, by the identity of the pod (an external account of a
-// workload identity pool), or from the metadata server, which is also how GKE does it.
+// Google Cloud credentials: bearer tokens by a service account's key, by workload identity federation (an
+// external account), or from the metadata server, which GKE also uses.
 #ifndef MAINSTAY_LIB_STORE_GOOGLE_LOGIN_H_
 #define MAINSTAY_LIB_STORE_GOOGLE_LOGIN_H_
 
@@ -23,7 +23,7 @@ inline constexpr char kGoogleScope[] = "https://www.googleapis.com/auth/devstora
 
 struct GoogleOptions {
   std::string credentials_dir;  // with the file GOOGLE_APPLICATION_CREDENTIALS, as gcloud writes it
-  std::string token_endpoint;   // "" : what the file says
+  std::string token_endpoint;   // "": what the file says
   Route route;
 };
 std::unique_ptr<TokenLogin> MakeGoogleFileLogin(GoogleOptions options);
@@ -37,7 +37,7 @@ struct ExternalAccount {
   std::string audience, token_type, token_file, token_url;
   std::string impersonation_url;  // of a service account; "": the pool's own identity has the rights
 };
-// One of them.
+// Exactly one of the two is set.
 struct GoogleKey {
   std::optional<ServiceAccountKey> account;
   std::optional<ExternalAccount> external;

@@ -1,16 +1,16 @@
-// Where backups lie: objects under names, each written once and never changed. One conformance suite
-// (test/store) runs on every implementation.
+// The interface to backup storage (S3, Azure, Google Cloud Storage, a directory): named objects, each written
+// once and never changed. One conformance suite (test/store) runs on every implementation.
 //
-//   MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<ObjectStore> store, OpenObjectStore({.url =
-//   "s3://backups/db"})); MAINSTAY_RETURN_IF_ERROR(store->PutNew("pg/wal/000000010000000000000001.zst",
-//   content, now + 60s));
+//   MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<ObjectStore> store,
+//                             OpenObjectStore({.url = "s3://backups/db"}));
+//   MAINSTAY_RETURN_IF_ERROR(store->PutNew("pg/wal/000000010000000000000001.zst", content, now + 60s));
 //
 // Names: parts of letters, digits and ._- joined by "/", no part begins with a dot; at most 512 bytes.
-// A store tries again by itself what may pass (no connection, 429, 5xx), with pauses, until the deadline.
+// A store retries transient failures (no connection, 429, 5xx) with backoff until the deadline.
 //
-// Errors: AlreadyExists (PutNew: other content stands there), NotFound (Get), DataLoss (what came is not what
-// was written), Unavailable and DeadlineExceeded (may pass), PermissionDenied (credentials, rights),
-// FailedPrecondition (needs somebody: no such bucket, wrong certificate), Cancelled (Interrupt).
+// Errors: AlreadyExists (PutNew: the object has other content), NotFound (Get), DataLoss (checksum mismatch),
+// Unavailable and DeadlineExceeded (transient), PermissionDenied (credentials, permissions),
+// FailedPrecondition (an operator must act: no such bucket, wrong certificate), Cancelled (Interrupt).
 // Thread rules: one thread at a time; Interrupt from any.
 #ifndef MAINSTAY_LIB_STORE_OBJECT_STORE_H_
 #define MAINSTAY_LIB_STORE_OBJECT_STORE_H_
@@ -32,7 +32,7 @@ namespace mainstay::store {
 using net::Content;
 using net::Sink;
 
-inline constexpr size_t kCopyStep = 64 * 1024;  // bytes at a time, of what may be long
+inline constexpr size_t kCopyStep = 64 * 1024;  // chunk size for copying
 
 struct ObjectInfo {
   std::string name;
@@ -59,26 +59,26 @@ class ObjectStore {
   // Ok: the object is there, whole and durable, with this content; also when it had been there before.
   // Never changes an object that is there.
   virtual absl::Status PutNew(const std::string& name, const Content& content, MonoTime deadline) = 0;
-  // Pieces in order into `sink`. A whole object is checked against what was written: the sink has had all of
-  // it when DataLoss comes.
+  // Streams the object into `sink`. A whole object is verified against its stored checksum, so DataLoss comes
+  // only after the sink has received everything.
   virtual absl::Status Get(const std::string& name, const Range& range, const Sink& sink,
                            MonoTime deadline) = 0;
-  // In order of their names. What has other names than ours is left out.
+  // Lists objects in name order, omitting names that Mainstay would not write.
   virtual absl::StatusOr<std::vector<ObjectInfo>> List(const ListQuery& query, MonoTime deadline) = 0;
-  // The same one by one, without a limit: takes as little memory for a million of them.
+  // Like List, but without a limit: calls `each` per object, so a million objects need little memory.
   using Each = std::function<void(const ObjectInfo&)>;
   virtual absl::Status ListAll(const std::string& prefix, const std::string& after, const Each& each,
                                MonoTime deadline);
   // Ok also when nothing is there.
   virtual absl::Status Delete(const std::string& name, MonoTime deadline) = 0;
 
-  // Whether two writers of one name at the same moment cannot both succeed. Found out by trying, once.
+  // Whether the storage guarantees that only one of two concurrent writers of a name succeeds. Probed once.
   virtual absl::StatusOr<bool> RefusesOverwrites(MonoTime deadline) = 0;
 
   // Whether all objects may be away for a while and come back, as with a volume that is not mounted.
   virtual bool MayComeBack() const { return false; }
 
-  // What runs and what comes later returns Cancelled.
+  // Makes the running call and all later calls return Cancelled.
   virtual void Interrupt() = 0;
   virtual std::string Describe() const = 0;  // "s3://backups/db" for log and status; no credentials
 };
@@ -104,8 +104,8 @@ struct StoreOptions {
   //   token-endpoint  default: what the service account's key says
   // All but file:// take proxy=http://HOST:PORT.
   std::string url;
-  // A directory with the credentials' files, such as a mounted Secret. They are read whenever they are needed, so
-  // they may be rotated.
+  // A directory with the credentials' files, such as a mounted Secret. They are read whenever they are
+  // needed, so they may be rotated.
   //   s3     AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, where needed, AWS_SESSION_TOKEN
   //   azure  AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN
   //   gs     GOOGLE_APPLICATION_CREDENTIALS, a service account's key in JSON

@@ -12,7 +12,7 @@
 namespace mainstay::store {
 namespace {
 
-// The same address with Amazon and Azure.
+// AWS and Azure use the same address.
 constexpr char kMetadataService[] = "http://169.254.169.254";
 constexpr char kGoogleMetadata[] = "http://metadata.google.internal";
 // Where the Helm chart puts the token of the pod.

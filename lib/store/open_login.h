@@ -1,5 +1,5 @@
-// Which credentials a storage's URL asks for: login=... and its settings. Keys in files are the default, and no
-// metadata service is ever asked unless login=instance says so. Only for open_store.cc.
+// Which credentials a storage's URL asks for: login=... and its settings. Keys in files are the default, and
+// no metadata service is ever asked unless login=instance says so. Only for open_store.cc.
 #ifndef MAINSTAY_LIB_STORE_OPEN_LOGIN_H_
 #define MAINSTAY_LIB_STORE_OPEN_LOGIN_H_
 

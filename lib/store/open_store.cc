@@ -1,4 +1,5 @@
-// A storage's URL, and what it says about the storage.
+// Opens the backup storage that a URL names (backup.url: s3://, azure://, gs://, file://) and validates the
+// URL's settings.
 #include <algorithm>
 #include <utility>
 

@@ -17,7 +17,7 @@ constexpr size_t kListPage = 1000;
 constexpr size_t kSmallPage = 200;  // so many entries fit into an answer, whatever their names
 constexpr char kProbe[] = "overwrite-probe";
 
-// A digest of pieces.
+// An incremental digest.
 class Hasher {
  public:
   explicit Hasher(const EVP_MD* kind) : context_(EVP_MD_CTX_new()) {
@@ -72,7 +72,7 @@ ApiRequest RemoteStore::ForObject(const char* method, const std::string& name) c
   return request;
 }
 
-// Without the condition.
+// Builds an unconditional PUT.
 absl::StatusOr<ApiRequest> RemoteStore::MakePut(const std::string& name, const Content& content,
                                                 std::string* md5) const {
   const bool sign_body = client_.api().place().server.scheme == "http";
@@ -97,7 +97,7 @@ absl::Status RemoteStore::SameThere(const std::string& name, const Content& cont
   MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer,
                             client_.Run([&] { return ForObject("HEAD", name); }, nullptr, deadline));
   const std::string theirs = client_.api().WrittenMd5(answer);
-  // What others wrote may have an ETag only, which is mostly the MD5.
+  // An object from another tool may have only an ETag, which is usually the MD5.
   const bool same = theirs.empty() ? answer.header("ETag") == absl::StrCat("\"", md5, "\"") : theirs == md5;
   if (same && answer.header("Content-Length") == absl::StrCat(content.size())) return absl::OkStatus();
   return absl::AlreadyExistsError(
@@ -106,7 +106,8 @@ absl::Status RemoteStore::SameThere(const std::string& name, const Content& cont
 
 absl::Status RemoteStore::PutNew(const std::string& name, const Content& content, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CheckName(name));
-  // Keys for one folder, as a drill's, may not write the probe: then both precautions are taken.
+  // Credentials limited to one folder, such as a drill's, cannot write the probe. Then use both precautions:
+  // HEAD first, and a conditional PUT.
   const absl::StatusOr<bool> refuses = RefusesOverwrites(deadline);
   if (!refuses.ok() && !absl::IsPermissionDenied(refuses.status())) return refuses.status();
   std::string md5;
@@ -114,13 +115,13 @@ absl::Status RemoteStore::PutNew(const std::string& name, const Content& content
   if (refuses.value_or(true)) request.http.headers.push_back(client_.api().OnlyNew());
   if (!refuses.value_or(false)) {  // some answer 501 to the condition
     const absl::Status there = SameThere(name, content, md5, deadline);
-    if (!refuses.ok() && absl::IsPermissionDenied(there)) return refuses.status();  // HEAD tells no reason
+    if (!refuses.ok() && absl::IsPermissionDenied(there)) return refuses.status();  // HEAD gives no reason
     if (!absl::IsNotFound(there)) return there;
   }
   const ApiClient::Expected taken = [&](const net::HttpAnswer& a) { return client_.api().IsTaken(a); };
   MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer,
                             client_.Run([&] { return request; }, taken, deadline));
-  // It may also have been a try of our own whose answer was lost.
+  // The existing object may be from an earlier try whose response was lost.
   return taken(answer) ? SameThere(name, content, md5, deadline) : absl::OkStatus();
 }
 
@@ -137,7 +138,7 @@ absl::StatusOr<net::HttpAnswer> RemoteStore::PutProbe(bool only_new, MonoTime de
 }
 
 absl::StatusOr<bool> RemoteStore::RefusesOverwrites(MonoTime deadline) {
-  // From the second time on, one request is enough: the object stays.
+  // The probe object stays, so later runs need only one request.
   bool written = false, rejected = false;
   while (!refuses_) {
     MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer, PutProbe(true, deadline));
@@ -184,7 +185,7 @@ absl::Status RemoteStore::Get(const std::string& name, const Range& range, const
   };
   const auto beyond = [](const net::HttpAnswer& a) { return a.code == 416; };
   MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer, client_.Run(make, beyond, deadline, counted));
-  if (beyond(answer)) return absl::OkStatus();  // the object ends before
+  if (beyond(answer)) return absl::OkStatus();  // the range starts after the object's end
   if (answer.code != code)
     return absl::FailedPreconditionError(absl::StrCat(Describe(), " cannot read a part of an object"));
   const std::string written = client_.api().WrittenMd5(answer);

@@ -1,13 +1,12 @@
-// Objects in a storage that is reached by HTTP: Amazon S3 and others with its API, Azure Blob Storage, Google
-// Cloud Storage.
+// Backup storage over HTTP: uploads, downloads, listings and deletions on Amazon S3 and compatible services,
+// Azure Blob Storage and Google Cloud Storage.
 //
-// - Signed just before sending, with the time of the storage when its clock and ours differ. Keys are read from
+// - Requests are signed just before sending, with the storage's time if the clocks differ. Keys are read from
 //   their files for each request, so a rotation needs no restart.
-// - Every PUT has an MD5, which the storage checks, and a condition, so that it creates and never overwrites. A
-//   storage that overwrites all the same is recognised; then we look before we write.
-// - What a GET brings is compared with the MD5 that the object was written with. One that breaks off goes on
-//   where it stopped.
-// - 429, 5xx and lost connections are tried again with longer and longer pauses, until the deadline.
+// - Every PUT has an MD5, which the storage checks, and a condition that prevents overwriting. If the storage
+//   turns out to ignore the condition, a HEAD request precedes each PUT.
+// - A download is verified against the MD5 stored at upload. An interrupted one resumes where it stopped.
+// - 429, 5xx and lost connections are retried with exponential backoff until the deadline.
 #ifndef MAINSTAY_LIB_STORE_REMOTE_STORE_H_
 #define MAINSTAY_LIB_STORE_REMOTE_STORE_H_
 
@@ -37,13 +36,13 @@ class RemoteStore : public ObjectStore {
   std::string Describe() const override { return client_.api().place().url; }
 
  protected:
-  // The whole name of an object.
+  // The object's full key, including the prefix.
   std::string Key(const std::string& name) const;
-  // Takes an object of a listing into `out` when it is one of ours, by our name.
+  // Appends a listed object to `out`, without the prefix, if its name is one that Mainstay writes.
   void Take(ObjectInfo object, std::vector<ObjectInfo>* out) const;
   // The text of one page, which may have fewer entries than were asked for.
   absl::StatusOr<std::string> FetchPage(PageQuery page, MonoTime deadline);
-  // For a storage that has more entries, but no way to them.
+  // The error for a truncated listing without a usable continuation token.
   absl::Status IncompleteListing() const;
   // NotFound where the storage says that nothing was there.
   absl::Status DeleteExisting(const std::string& name, MonoTime deadline);
@@ -51,7 +50,7 @@ class RemoteStore : public ObjectStore {
   ApiClient& client() { return client_; }
 
  private:
-  // With the condition, or without.
+  // Writes the probe object; `only_new` makes the PUT conditional.
   absl::StatusOr<net::HttpAnswer> PutProbe(bool only_new, MonoTime deadline);
   absl::StatusOr<ApiRequest> MakePut(const std::string& name, const Content& content, std::string* md5) const;
   // Ok: the same content is there. NotFound: nothing is.

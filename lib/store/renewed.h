@@ -1,9 +1,7 @@
-// A credential that somebody hands out for a while: fetched when it is needed first, and again well before it
-// ends. When that fails the old one serves until its end.
+// Caches a temporary credential: fetches it on first use and renews it well before it expires. If the renewal
+// fails, the old one is used until it expires.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(Token token, token_.Get([&](Duration* valid) { return Fetch(valid); }));
-//
-// Thread rules: a value of one thread.
 #ifndef MAINSTAY_LIB_STORE_RENEWED_H_
 #define MAINSTAY_LIB_STORE_RENEWED_H_
 
@@ -33,7 +31,7 @@ class Renewed {
       return value_;
     }
     value_ = *std::move(fetched);
-    // A request that is signed now may be read a while later.
+    // Keep a margin: a request signed now may reach the storage later.
     end_ = now + valid - std::min<Duration>(valid / 10, std::chrono::minutes(1));
     renew_ = now + valid - std::min<Duration>(valid / 4, std::chrono::minutes(10));
     return value_;

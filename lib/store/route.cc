@@ -66,7 +66,7 @@ absl::StatusOr<Route> Routes::ToStorage(const net::Url& server) const {
 absl::StatusOr<Route> Routes::ToTokenService() const {
   MAINSTAY_ASSIGN_OR_RETURN(const std::shared_ptr<SSL_CTX> context, Context());
   if (!ca_file_.empty()) {
-    // Where the system's cannot be read, those of the file still serve.
+    // If the system's CAs cannot be read, those of the file still work.
     if (const auto system = SystemContext(); system.ok())
       net::AddSystemAuthorities(context.get(), system->get());
   }

@@ -1,4 +1,4 @@
-// How a storage and its token services are reached: which authorities count, and through which proxy.
+// The trusted CAs and the HTTP proxy for connections to a backup storage and its token services.
 #ifndef MAINSTAY_LIB_STORE_ROUTE_H_
 #define MAINSTAY_LIB_STORE_ROUTE_H_
 
@@ -26,13 +26,14 @@ class Routes {
 
   // Through the proxy; `ca_file` replaces the system's authorities.
   absl::StatusOr<Route> ToStorage(const net::Url& server) const;
-  // Through the proxy; both count, since a private storage may have a public token service.
+  // Through the proxy. Trusts both `ca_file` and the system's CAs, since a private storage may have a public
+  // token service.
   absl::StatusOr<Route> ToTokenService() const;
   // To an agent on this machine, which no proxy can reach.
   absl::StatusOr<Route> ToLocalService(const net::Url& server) const;
 
  private:
-  // Of `ca_file`, or else the system's.
+  // A TLS context that trusts `ca_file`, or else the system's CAs.
   absl::StatusOr<std::shared_ptr<SSL_CTX>> Context() const;
 
   std::string ca_file_;

@@ -16,7 +16,7 @@ inline constexpr char kUnsignedPayload[] = "UNSIGNED-PAYLOAD";
 
 struct S3Keys {
   std::string id, secret;
-  std::string session_token;  // "" for keys that do not end
+  std::string session_token;  // "" for permanent keys
   friend bool operator==(const S3Keys&, const S3Keys&) = default;
 };
 

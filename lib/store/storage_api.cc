@@ -43,7 +43,7 @@ absl::StatusOr<std::string> ReadOptionalCredential(const std::string& dir, const
   return out;
 }
 
-// Never NotFound: that is an object's.
+// Never returns NotFound, which callers would take for a missing object.
 absl::StatusOr<std::string> ReadCredential(const std::string& dir, const char* name) {
   MAINSTAY_ASSIGN_OR_RETURN(std::string out, ReadOptionalCredential(dir, name));
   if (out.empty())

@@ -1,5 +1,5 @@
-// The HTTP API of one kind of storage: how its requests, answers and credentials look. What all of them have
-// in common is elsewhere: tries, pauses and clocks in api_client.h, what an object is in remote_store.h.
+// The interface for what differs between S3, Azure and Google: requests, responses and credentials. Retries
+// and clock skew are in api_client.h, object semantics in remote_store.h.
 #ifndef MAINSTAY_LIB_STORE_STORAGE_API_H_
 #define MAINSTAY_LIB_STORE_STORAGE_API_H_
 
@@ -25,14 +25,14 @@ struct Place {
   Route route;
   std::string bucket;  // a container, with Azure
   std::string prefix;  // of all names: "" or "a/b"
-  std::string url;     // "s3://bucket/a/b", for people
+  std::string url;     // "s3://bucket/a/b", for messages
 };
 
 // One page of a listing, by whole names.
 struct PageQuery {
   std::string prefix;
   std::string after;  // names greater than this one; Azure has no such thing
-  std::string token;  // of the page before; it counts instead of `after`
+  std::string token;  // continuation token; overrides `after`
   size_t limit = 0;
 };
 
@@ -51,49 +51,48 @@ class StorageApi {
   StorageApi& operator=(const StorageApi&) = delete;
   const Place& place() const { return place_; }
 
-  // Of an object, by its whole name.
+  // The request target for an object's full key.
   virtual std::string Target(const std::string& key) const = 0;
   // Headers of a PUT: the body's MD5 (16 bytes), which the storage compares and keeps.
   virtual net::Headers PutHeaders(const std::string& md5) const = 0;
-  // The header by which a PUT fails where the name is taken, and whether an answer says that it did.
+  // The header that makes a PUT fail if the object exists, and whether a response reports that failure.
   virtual std::pair<std::string, std::string> OnlyNew() const = 0;
   virtual bool IsTaken(const net::HttpAnswer& answer) const { return answer.code == 412; }
-  // The MD5 that an object was written with, in hexadecimal; "": the answer does not tell.
+  // The MD5 stored with the object, in hexadecimal; "" if the response has none.
   virtual std::string WrittenMd5(const net::HttpAnswer& answer) const = 0;
   // ParseListing reads the answer; with Azure, ParseFolderListing.
   virtual std::string ListTarget(const PageQuery& page) const = 0;
 
-  // Adds the credentials, and returns what tells them from others, never to be shown.
+  // Signs the request. Returns a value that identifies the credentials used; it is secret, never log it.
   virtual absl::StatusOr<std::string> Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) = 0;
-  // The storage refused the last ones: those that are kept in memory are fetched again.
+  // Called after the storage refused the credentials: drops the cached ones.
   virtual void Refused() {}
   virtual void Interrupt() {}
   // What to do about a refusal; "": nothing is known about it.
   virtual std::string Advice(const net::HttpAnswer& /*answer*/, const StorageError& /*error*/) const {
     return "";
   }
-  // Where the credentials come from, for people.
+  // Describes the source of the credentials, for error messages.
   virtual std::string Credentials() const = 0;
 
  private:
   const Place place_;
 };
 
-// A credential from a file: one line without blanks. FailedPrecondition, with the file's name, when it is not
-// there or is none.
+// Reads a credential file: one line without blanks. FailedPrecondition names a missing or malformed file.
 absl::StatusOr<std::string> ReadCredential(const std::string& dir, const char* name);
 // The same; "" when there is no such file.
 absl::StatusOr<std::string> ReadOptionalCredential(const std::string& dir, const char* name);
 
 // Printable, without blanks, and not empty: good in a header.
 bool IsCredential(absl::string_view text);
-// The token that Kubernetes puts into a pod for somebody else to trust; read for each login, since it ends soon.
+// Reads the pod's projected service account token. Call it for each login, since the token is short-lived.
 absl::StatusOr<std::string> ReadIdentityToken(const std::string& path);
 
 // https://HOST[:PORT][/PATH], or http://. InvalidArgument names the `setting` that it is of.
 absl::StatusOr<net::Url> ParseEndpoint(absl::string_view text, absl::string_view setting);
 
-// "Thu, 24 Dec 2026 00:15:00 GMT", as in the Date header. Nothing when it is none.
+// "Thu, 24 Dec 2026 00:15:00 GMT", as in the Date header. Parsing returns nullopt for other text.
 std::string FormatHttpDate(int64_t unix_ms);
 std::optional<int64_t> ParseHttpDate(const std::string& text);
 

@@ -35,7 +35,7 @@ std::string Inner(absl::string_view xml, absl::string_view name) {
   return std::string(Element(xml, name, &at).value_or(""));
 }
 
-// A character given by its number; only ASCII, which is all that our names have.
+// Decodes a numeric character reference; only ASCII, which is all that our names use.
 char Numbered(absl::string_view number) {
   uint32_t value = 0;
   const bool hex = !number.empty() && number[0] == 'x';

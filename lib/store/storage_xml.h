@@ -1,5 +1,5 @@
-// What storages answer in XML: listings and errors, which look alike with S3, Google and Azure. Bounded by the
-// text they come in; unknown elements are passed over.
+// Parses the XML listings and errors of S3, Google and Azure, which look alike. Memory is bounded by the
+// input; unknown elements are ignored.
 #ifndef MAINSTAY_LIB_STORE_STORAGE_XML_H_
 #define MAINSTAY_LIB_STORE_STORAGE_XML_H_
 
@@ -33,7 +33,7 @@ std::string XmlText(absl::string_view xml, absl::string_view name);
 
 struct StorageError {
   std::string code;     // "NoSuchKey"; "" when the text is no error of a storage
-  std::string message;  // for people, at most 200 bytes
+  std::string message;  // human-readable, at most 200 bytes
 };
 StorageError ParseError(absl::string_view xml);
 

@@ -1,6 +1,7 @@
-// A service that hands out credentials by HTTP: OAuth's token endpoints, metadata servers.
+// An HTTP client for services that issue storage credentials: OAuth token endpoints, STS, metadata servers.
 //
-// Errors: Unavailable (may pass), FailedPrecondition (it refuses: with its words). Never shows what was sent.
+// Errors: Unavailable (transient), FailedPrecondition (refused, with the service's reason). Messages never
+// include the request.
 // Thread rules: one thread at a time; Interrupt from any.
 #ifndef MAINSTAY_LIB_STORE_TOKEN_SERVICE_H_
 #define MAINSTAY_LIB_STORE_TOKEN_SERVICE_H_
@@ -27,14 +28,14 @@ class TokenService {
 
   struct Question {
     std::string method = "GET";
-    std::string target;  // "" : the path of the service's URL
+    std::string target;  // "": the path of the service's URL
     net::Headers headers;
     std::string body;
   };
   // The body of an answer of 200.
   absl::StatusOr<std::string> Ask(const Question& question, MonoTime deadline);
   void Interrupt() { http_.Interrupt(); }
-  // The service's clock less ours, as of its last answer.
+  // The service's clock minus ours, as of its last response.
   int64_t clock_offset_ms() const { return clock_offset_ms_; }
   const net::Url& url() const { return url_; }
 
@@ -44,7 +45,7 @@ class TokenService {
   int64_t clock_offset_ms_ = 0;
 };
 
-// Services whose addresses stand in files, which may change.
+// Caches clients by URL, for addresses that come from files and may change.
 class TokenServices {
  public:
   explicit TokenServices(Route route) : route_(std::move(route)) {}

@@ -1,5 +1,4 @@
-// The settings of a storage's URL: what stands behind its "?". Each is taken by its name; what is left is a
-// mistake.
+// The query parameters of a storage's URL. Callers take each by name; any that remain are unknown settings.
 #ifndef MAINSTAY_LIB_STORE_URL_SETTINGS_H_
 #define MAINSTAY_LIB_STORE_URL_SETTINGS_H_
 
@@ -21,11 +20,11 @@ class UrlSettings {
 
   bool Has(const std::string& name) const { return query_.count(name) != 0; }
   std::string Take(const std::string& name, absl::string_view otherwise);
-  // The same of a variable of the environment where the URL says nothing, as cloud providers set them in pods.
+  // Like Take, but falls back to an environment variable, such as cloud providers set in pods.
   std::string TakeOrVariable(const std::string& name, const char* variable, absl::string_view otherwise = "");
   // https://HOST[:PORT][/PATH], or http://.
   absl::StatusOr<net::Url> TakeEndpoint(const std::string& name, absl::string_view otherwise);
-  // InvalidArgument, with all names that were asked for, when there are others.
+  // InvalidArgument, listing the known names, if a setting was not taken.
   absl::Status NothingLeft() const;
 
  private:

@@ -79,7 +79,7 @@ absl::Status BaseBackup::Upload(const std::function<absl::Status(const Sink&)>& 
   const Sink put = [&](absl::string_view piece) -> absl::Status {
     if (PQputCopyData(conn, piece.data(), static_cast<int>(piece.size())) != 1)
       return absl::UnavailableError(OneLine(PQerrorMessage(conn)));
-    while (PQflush(conn) > 0) MAINSTAY_RETURN_IF_ERROR(AwaitInput());  // or it would all be in memory
+    while (PQflush(conn) > 0) MAINSTAY_RETURN_IF_ERROR(AwaitInput());  // or libpq buffers it all
     return absl::OkStatus();
   };
   MAINSTAY_RETURN_IF_ERROR(file_list(put));
@@ -92,13 +92,13 @@ absl::Status BaseBackup::Upload(const std::function<absl::Status(const Sink&)>& 
 }
 
 absl::Status BaseBackup::Send(const BaseBackupRequest& request) {
-  // In kilobytes, with bounds of the server's.
+  // MAX_RATE is in kilobytes per second, within the server's limits.
   const uint64_t rate = std::clamp<uint64_t>(request.max_rate / 1024, 32, 1048576);
   const std::string limit = request.max_rate == 0 ? "" : absl::StrCat("MAX_RATE ", rate);
   if (session_.server_version() < kTypedSince)
     return Command(
         absl::StrCat("BASE_BACKUP LABEL 'mainstay' FAST NOWAIT ", limit, " TABLESPACE_MAP MANIFEST 'yes'"));
-  // (PROGRESS: then it tells how large the tablespaces are.)
+  // With PROGRESS the server reports the sizes of the tablespaces.
   return Command(absl::StrCat("BASE_BACKUP (LABEL 'mainstay', CHECKPOINT 'fast', WAIT false,",
                               " TABLESPACE_MAP true, MANIFEST 'yes'", limit.empty() ? "" : ", ", limit,
                               request.file_list ? ", INCREMENTAL true, PROGRESS true" : "", ")"));
@@ -127,7 +127,7 @@ absl::StatusOr<bool> BaseBackup::Copy(absl::string_view* message) {
     }
     if (size == -1) return false;
     if (size == -2) return absl::UnavailableError(OneLine(PQerrorMessage(conn)));
-    // The server is mostly ahead: no need to ask whether it has sent anything.
+    // Data are usually waiting, so try to read before polling.
     if (looked || canceller_->cancelled()) {
       MAINSTAY_RETURN_IF_ERROR(AwaitInput());
     } else if (PQconsumeInput(conn) == 0) {
@@ -151,7 +151,7 @@ absl::Status BaseBackup::ReceiveTyped(BaseBackupReceiver* data, BaseBackupReceiv
       open = true;
       receiver = message[0] == 'm' ? manifest : data;
       std::string name = kManifest, location;
-      if (message[0] == 'n') {  // two texts with a zero byte at their ends
+      if (message[0] == 'n') {  // two NUL-terminated strings
         const size_t zero = rest.find('\0');
         absl::string_view tar = rest.substr(0, zero);
         if (rest.empty() || rest.back() != '\0' || !absl::ConsumeSuffix(&tar, ".tar"))

@@ -1,14 +1,14 @@
-// A base backup as the server sends it (BASE_BACKUP of the replication protocol): tar streams, one for the
-// data directory and one for each tablespace, and the manifest. PostgreSQL 13 to 18, primary or standby.
+// Receives a base backup from the server (BASE_BACKUP of the replication protocol): one tar stream for the
+// data directory, one per tablespace, and the manifest. PostgreSQL 13 to 18, primary or standby.
 //
 //   BaseBackup backup(&canceller);
-//   MAINSTAY_ASSIGN_OR_RETURN(BaseBackupEnds ends, backup.Run(login, {.max_rate = 1 << 20}, &data, &manifest));
+//   MAINSTAY_ASSIGN_OR_RETURN(BaseBackupEnds ends, backup.Run(login, request, &data, &manifest));
 //
-// PostgreSQL 17 and later can send only what changed since a former backup. Whether the server at hand can, it tells
-// before the first stream begins: FailedPrecondition.
+// PostgreSQL 17 and later can send an incremental backup. If this server cannot, Run returns
+// FailedPrecondition before the first stream begins.
 //
-// Errors: of the server; Cancelled; DeadlineExceeded when it is silent for longer than kSilence; what the receiver
-// says ends the backup. Thread rules: blocks the calling thread.
+// Errors: those of the server and the receivers; Cancelled; DeadlineExceeded if the server is silent for
+// longer than kSilence. Blocks the calling thread.
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_BASE_BACKUP_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_BASE_BACKUP_H_
 
@@ -33,8 +33,7 @@ namespace mainstay::backup {
 class BaseBackupReceiver {
  public:
   virtual ~BaseBackupReceiver() = default;
-  // `name`: "base", the number of a tablespace, or "backup_manifest", which is no tar. `location`: of a
-  // tablespace.
+  // `name`: "base", a tablespace's OID, or "backup_manifest" (not a tar). `location`: a tablespace's path.
   virtual absl::Status Begin(const std::string& name, const std::string& location) = 0;
   virtual absl::Status Data(absl::string_view piece) = 0;
   virtual absl::Status End() = 0;
@@ -48,10 +47,10 @@ struct BaseBackupRequest {
 };
 
 struct BaseBackupEnds {
-  uint64_t start = 0, end = 0;  // restoring needs the WAL from and to
+  uint64_t start = 0, end = 0;  // the WAL range that a restore needs
   uint32_t start_timeline = 0, end_timeline = 0;
   int server_version = 0;
-  // Of an incremental one: about how large the files are when they are complete, by the streams' names.
+  // For an incremental backup: the approximate size of the restored files, by stream name.
   std::map<std::string, uint64_t> data_bytes;
 };
 
@@ -75,7 +74,7 @@ class BaseBackup {
   absl::Status Send(const BaseBackupRequest& request);
   // The position and timeline in the first row.
   static absl::Status ReadPosition(const Result& result, uint64_t* lsn, uint32_t* timeline);
-  // The next message, until the one after it; false: this COPY has ended.
+  // Reads the next message, valid until the next call. False: this COPY has ended.
   absl::StatusOr<bool> Copy(absl::string_view* message);
   absl::Status ReceiveTyped(BaseBackupReceiver* data, BaseBackupReceiver* manifest);
   absl::Status ReceivePlain(const std::vector<Tablespace>& tablespaces, BaseBackupReceiver* data,

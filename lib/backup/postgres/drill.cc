@@ -36,8 +36,8 @@ constexpr size_t kMaxServerLog = 16 << 20;
 constexpr int64_t kSecondMs = 1000;
 constexpr char kHba[] = "mainstay.drill.hba";
 
-// Nothing that the database does by itself: its scheduled jobs and subscriptions would reach from this copy into
-// the world, where the real one does the same. Little memory, and no care for a power cut.
+// Disables background work: the copy's scheduled jobs and subscriptions would act on the outside world,
+// duplicating the real database's. Also uses little memory and no fsync.
 constexpr char kQuiet[] =
     "port = 5432\nmax_worker_processes = 0\nmax_logical_replication_workers = 0\nautovacuum = off\n"
     "shared_buffers = '128MB'\nhuge_pages = off\nlogging_collector = off\nlog_destination = 'stderr'\n"
@@ -102,8 +102,8 @@ absl::StatusOr<RestorePlan> Drill::Plan() {
   return PlanRestore(store_, catalog, target_ms, deadline);
 }
 
-// Plan chooses among the seconds that are there, so a restore alone misses a hole. One that a later backup has
-// healed fails one drill only: nobody can fill it.
+// Plan picks only restorable seconds, so a restore alone would miss a gap. A gap that a later backup has
+// bridged fails only one drill, since it can never be filled.
 absl::Status Drill::CheckArchive() {
   const MonoTime deadline = Until(kListing);
   MAINSTAY_ASSIGN_OR_RETURN(const Catalog catalog, OwnCatalog(deadline));
@@ -112,7 +112,7 @@ absl::Status Drill::CheckArchive() {
   return CheckNoRecentLoss(store_, catalog, log.last.started_ms, deadline);
 }
 
-// In a pod it starts at the same time as this.
+// In a pod, the shim starts at the same time as this process.
 absl::Status Drill::AwaitShim() {
   const MonoTime deadline = Until(kAnswerPatience);
   for (;;) {
@@ -157,9 +157,9 @@ absl::Status Drill::CheckPages() {
 
 absl::Status Drill::WriteSettings() {
   const std::string hba = absl::StrCat(options_.data_dir, "/", kHba);
-  // Only the socket is there, in a directory that nobody else may enter.
+  // Trust is safe: the server has only a unix socket, in a private directory.
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(hba, "local all all trust\n", {.mode = 0600}));
-  // Prepared transactions that nobody has ended yet are still there.
+  // The data may still hold prepared transactions, so keep the limits from pg_control.
   MAINSTAY_ASSIGN_OR_RETURN(const postgres::ControlData data, ControlOf(options_.data_dir, &shim_));
   return AddSettings(options_.data_dir,
                      absl::StrCat("\n# Of the restore drill\n", postgres::AtLeast("", data.minimums), kQuiet,
@@ -194,7 +194,7 @@ absl::Status Drill::StartServer() {
 
 absl::Status Drill::Check(const DrillCheck& check) {
   postgres::Connection session(&canceller_);
-  // As the database's own clients: with its search_path and other settings.
+  // Connect like an ordinary client, with the database's search_path and other settings.
   const postgres::ConnectOptions login = {{"host", options_.socket_dir},
                                           {"dbname", check.database},
                                           {"user", options_.superuser},
@@ -285,8 +285,8 @@ DrillResult Drill::Run(const std::function<void(const std::string&)>& tell) {
   if (!status.ok()) result_.problem = status.message().empty() ? "unknown" : std::string(status.message());
   result_.ended_ms = UnixMillis();
   if (!status.ok()) shim_.Kill(Until(kAnswerPatience)).IgnoreError();
-  // A question that cannot be answered, such as a time in the future, says nothing of the backups.
-  // But nobody reads the output of a scheduled drill.
+  // An impossible request, such as a time in the future, says nothing about the backups and is not recorded.
+  // A scheduled drill is always recorded, because its output goes unread.
   const bool record = !result_.backup.empty() || absl::IsDataLoss(status) || options_.again_ms != 0;
   if (absl::IsCancelled(status) || !record) return result_;
   const absl::Status written = WriteDrill(store_, options_.cluster, result_, Until(kListing));

@@ -1,11 +1,12 @@
-// The restore drill: restores a backup to a random second, somewhere else, and looks whether the data are good.
+// The restore drill: tests the backups by restoring to a random second in a separate directory and checking
+// the data.
 //
 //   Drill drill({.data_dir = "/drill/data", .shim_socket = ..., .cluster = "pg"}, store);
-//   const DrillResult result = drill.Run(tell);        // result.problem: what is wrong; "" : proven
+//   const DrillResult result = drill.Run(tell);        // result.problem: what is wrong; "": proven
 //
-// It restores as `restore --in-place` does, checks all pages, starts the server where nobody reaches it, runs the
-// checks, and makes the logical dump of this copy when it is asked to. The shim is one of its own: nothing of a
-// running cluster is touched. What is in the data directory afterwards is the caller's to delete.
+// It restores as `restore --in-place` does, starts an isolated server, runs the SQL checks, optionally makes
+// a logical dump of the copy, and verifies all page checksums. It uses its own shim, so no running cluster is
+// touched. The caller deletes the data directory afterwards.
 //
 // Thread rules: one thread; Cancel from any.
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_DRILL_H_
@@ -38,20 +39,20 @@ class Drill {
     std::string shim_socket;
     std::string socket_dir;  // of the server: the shim's --private-socket-dir
     std::string cluster;
-    std::string archive;  // and what it goes on after; "" : of the cluster that is alive
+    std::string archive;  // with its predecessors; "": the live cluster's archives
     std::string superuser = "postgres";
-    std::string server_log;  // where the shim writes what the server says; "" : somewhere else
+    std::string server_log;  // the server's log file; "": not available
     std::optional<int64_t>
         target_ms;  // a random second after the newest backup by default; 0: the newest state
     std::vector<DrillCheck> checks;
     bool dump = false;
     std::vector<AgeRecipient> recipients;  // of the dump
-    int64_t again_ms = 0;                  // so long after this one another is due
+    int64_t again_ms = 0;                  // interval until the next drill is due
   };
   Drill(Options options, store::ObjectStore* store);
 
-  // The result is on the storage afterwards, unless there was nothing to restore. When it cannot be written there,
-  // that is a problem, too.
+  // Also writes the result to the storage, unless there was nothing to restore. A failed write counts as a
+  // problem.
   DrillResult Run(const std::function<void(const std::string&)>& tell);
   void Cancel();
 
@@ -76,7 +77,7 @@ class Drill {
   DrillResult result_;
 };
 
-// Some second from `from_ms` to `to_ms`.
+// A random whole second from `from_ms` to `to_ms`.
 int64_t RandomSecond(int64_t from_ms, int64_t to_ms);
 
 }  // namespace mainstay::backup

@@ -43,7 +43,7 @@ absl::Status RemoveWhenFree(shim::Client* shim, const std::string& dir) {
 
 absl::StatusOr<Catalog> OwnArchives(const Catalog& all, const std::string& data_dir) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string here, postgres::DataDir(data_dir, "").SystemId());
-  std::string slot;  // that is written to: names begin with their time
+  std::string slot;  // of the current archive: names begin with their time
   for (const postgres::SlotFile& found : postgres::SlotsOnDisk(data_dir))
     if (absl::StartsWith(found.name, kArchiveSlotPrefix)) slot = std::max(slot, found.name);
   Catalog out = HistoryOf(all, std::string(absl::StripPrefix(slot, kArchiveSlotPrefix)));
@@ -87,7 +87,7 @@ absl::Status InPlace::KeepSwapped() const {
   return SyncDir(DirName(old));
 }
 
-// By the present data, and by former ones that nobody has deleted yet.
+// The tablespaces of the present data and of old data directories that still exist.
 absl::StatusOr<std::vector<postgres::Tablespace>> InPlace::TablespacesInUse() const {
   MAINSTAY_ASSIGN_OR_RETURN(std::vector<postgres::Tablespace> out, postgres::LinkedTablespaces(data_.path()));
   for (const std::string& old : data_.OldOnes()) {
@@ -100,7 +100,7 @@ absl::StatusOr<std::vector<postgres::Tablespace>> InPlace::TablespacesInUse() co
 absl::Status InPlace::RemoveLeftovers() {
   MAINSTAY_RETURN_IF_ERROR(Lock());
   shim_.ClearCancel();
-  // First: what is half deleted must not count as complete.
+  // Remove the marker first: half-deleted data must not count as complete.
   MAINSTAY_RETURN_IF_ERROR(postgres::Remove(data_.Earlier() + postgres::kRestoredFile));
   MAINSTAY_RETURN_IF_ERROR(KeepSwapped());
   for (const std::string& left :
@@ -136,7 +136,7 @@ absl::Status InPlace::Check() {
   return CheckRoom();
 }
 
-// Each on the volume where it is, beside the present one.
+// Places each restored tablespace on its present volume, beside the present copy.
 absl::Status InPlace::PlaceTablespaces() {
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> present, TablespacesInUse());
   const postgres::CopyFolders folders(options_.member, plan_.archive.system_id);
@@ -170,7 +170,7 @@ absl::Status InPlace::CheckRoom() const {
                    "into a new cluster with restore.cluster"));
 }
 
-// The new timeline gets a number that no other has: also of those that are not on the storage yet.
+// Copies the history files, so that the new timeline's number also differs from those not yet archived.
 absl::Status InPlace::CopyHistories() const {
   std::error_code error;
   for (const auto& file : std::filesystem::directory_iterator(data_.In("pg_wal"), error)) {

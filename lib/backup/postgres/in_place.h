@@ -1,15 +1,15 @@
-// Recovers a cluster's data to an earlier time beside those of its running primary, so that they can take their
-// place within seconds (election::AdminKind::kRestore).
+// Point-in-time restore in place (`mainstay restore --in-place`): prepares the restored data beside those of
+// the running primary, so that the swap takes only seconds (election::AdminKind::kRestore).
 //
 //   InPlace restore({.data_dir = ..., .shim_socket = ..., .member = "pg-0"}, plan, store);
 //   MAINSTAY_RETURN_IF_ERROR(restore.Check());
 //   MAINSTAY_RETURN_IF_ERROR(restore.Run(tell));
 //
-// Nothing of the running server is touched: when Run fails or is interrupted, all is as before, and the next
-// one starts over. The log is replayed by the server's own program, without a postmaster, through the shim.
+// The running server is not touched: if Run fails or is interrupted, nothing has changed, and the next Run
+// starts over. The shim replays the WAL with postgres in single-user mode.
 //
-// Errors: FailedPrecondition (another cluster's archive, another major version, another restore); ResourceExhausted (no room
-// beside the present data); of the storage, of files, of the server's program. Thread rules: one thread.
+// Errors: FailedPrecondition (another cluster's archive, another major version, another restore running);
+// ResourceExhausted (no room beside the present data); those of the storage, files and postgres.
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_IN_PLACE_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_IN_PLACE_H_
 
@@ -37,13 +37,13 @@ class InPlace {
   };
   InPlace(Options options, RestorePlan plan, store::ObjectStore* store);
 
-  // Whether these data can be restored here, by what can be known beforehand.
+  // Checks, as far as possible in advance, that the backup can be restored here.
   absl::Status Check();
   absl::Status Run(const std::function<void(const RestoreProgress&)>& tell);
   void Cancel();  // ends Run; from any thread
-  // What one that was interrupted, or whose data nobody wants any more, left beside the data directory.
+  // Removes what an interrupted or abandoned restore left beside the data directory.
   absl::Status RemoveLeftovers();
-  // After Check: why pg_wal cannot stay on its own volume; "" : it does, or has none.
+  // After Check: why pg_wal cannot stay on its own volume; "" if it can, or has no such volume.
   const std::string& why_wal_moves() const { return why_wal_moves_; }
 
  private:
@@ -60,12 +60,12 @@ class InPlace {
   const engine::postgres::DataDir data_;
   shim::Client shim_;
   std::map<std::string, std::string> folders_;
-  std::string wal_folder_;  // "" : in the data directory
+  std::string wal_folder_;  // "": in the data directory
   std::string why_wal_moves_;
   std::optional<FileLock> lock_;
 };
 
-// Of the archives those of the cluster whose data are in `data_dir`: others may have written there, too.
+// Selects the archives of the cluster whose data are in `data_dir`: other clusters may use the same place.
 absl::StatusOr<Catalog> OwnArchives(const Catalog& all, const std::string& data_dir);
 
 }  // namespace mainstay::backup

@@ -33,7 +33,8 @@ absl::StatusOr<engine::postgres::Rows> LocalBackup::Ask(const char* sql, Duratio
 bool LocalBackup::Open(const ServerLogin& login, int major) {
   if (!absl::StartsWith(login.host, "/") || major > engine::postgres::kNewestMajor) return false;
   engine::postgres::ConnectOptions options = ConnectTo(login, false);
-  // As a WAL sender: it lasts for hours, and the few connections reserved for superusers are needed.
+  // Connect as a WAL sender: the session lasts for hours and must not take one of the few connections
+  // reserved for superusers.
   options.emplace_back("replication", "database");
   options.emplace_back("options",
                        absl::StrCat(engine::postgres::SessionOptions(major),
@@ -71,7 +72,7 @@ absl::Status LocalBackup::Pace(size_t bytes, uint64_t max_rate) {
     if (ahead_ > Duration::zero()) MAINSTAY_RETURN_IF_ERROR(files_.sleep(ahead_));
   }
   if (now < ask_again_) return absl::OkStatus();
-  // The end would tell of a stop or a promotion, too, but hours later.
+  // Detect a shutdown or promotion now; pg_backup_stop would report it only hours later.
   ask_again_ = now + kAskServerEvery;
   MAINSTAY_ASSIGN_OR_RETURN(const auto rows, Ask("SELECT pg_catalog.pg_is_in_recovery()", kQueryPatience));
   return rows.truth(0, 0) == standby_ ? absl::OkStatus()
@@ -108,7 +109,8 @@ absl::StatusOr<BaseBackupEnds> LocalBackup::Run(uint64_t max_rate, BaseBackupRec
     return data->Data(piece);
   });
   MAINSTAY_RETURN_IF_ERROR(copier.Copy());
-  // Only the session that began it can end it: so the server ran on these files all the time.
+  // Only the session that began the backup can end it, which proves that the server ran on these files
+  // throughout.
   MAINSTAY_ASSIGN_OR_RETURN(const auto stopped,
                             Ask(renamed ? "SELECT * FROM pg_catalog.pg_backup_stop(false)"
                                         : "SELECT * FROM pg_catalog.pg_stop_backup(false, false)",

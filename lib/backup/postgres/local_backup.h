@@ -1,10 +1,11 @@
-// A full base backup read from this member's own files, between pg_backup_start and pg_backup_stop. It yields the
-// same streams as BASE_BACKUP (base_backup.h), but costs the server no CPU and passes no byte through a socket.
+// A full base backup read from this member's own files, between pg_backup_start and pg_backup_stop. It yields
+// the same streams as BASE_BACKUP (base_backup.h), but costs the server no CPU and passes no byte through a
+// socket.
 //
 //   LocalBackup local(&canceller);
 //   if (local.Open(login, major)) return local.Run(max_rate, &data, &manifest);
 //
-// Errors: of the server, files and receivers; Cancelled; Aborted: begin again. Blocks the calling thread.
+// Errors: those of the server, files and receivers; Cancelled; Aborted (retry). Blocks the calling thread.
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_LOCAL_BACKUP_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_LOCAL_BACKUP_H_
 
@@ -20,8 +21,8 @@ class LocalBackup {
  public:
   explicit LocalBackup(const engine::Canceller* canceller) : session_(canceller), canceller_(canceller) {}
 
-  // False, whenever it is not certain that all the server's files are seen and understood here: another machine
-  // or volume, tablespaces, an unknown version or page size. The server must send them then.
+  // Returns false unless this process certainly sees and understands all the server's files. Reasons: another
+  // machine or volume, tablespaces, an unknown version or page size. Use BASE_BACKUP then.
   bool Open(const ServerLogin& login, int major);
   // Both streams are written at the same time. `max_rate`: bytes a second; 0: no limit.
   absl::StatusOr<BaseBackupEnds> Run(uint64_t max_rate, BaseBackupReceiver* data,
@@ -30,7 +31,7 @@ class LocalBackup {
  private:
   absl::StatusOr<engine::postgres::Rows> Ask(const char* sql, Duration patience);
   bool SeesAllFiles();
-  // Before each piece: keeps the rate, and ends a backup that can no longer succeed.
+  // Call before each piece: enforces the rate limit, and aborts a backup that can no longer succeed.
   absl::Status Pace(size_t bytes, uint64_t max_rate);
   absl::StatusOr<std::vector<WalRange>> NeededWal(const WalRange& whole);
 

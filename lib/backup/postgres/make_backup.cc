@@ -46,7 +46,7 @@ void WakeArchiver(const ServerLogin& standby) {
 
 class Receiver : public BaseBackupReceiver {
  public:
-  // `list`: of the files in a manifest, for the next backup; null: none is needed.
+  // `list` receives the manifest's file list, for the next incremental backup; null: not needed.
   Receiver(PartWriter* writer, PartWriter* list) : writer_(writer), list_(list) {}
   absl::Status Begin(const std::string& name, const std::string& location) override {
     writer_->Begin({name, location});
@@ -91,7 +91,7 @@ uint64_t MakeBackup::DataBytes() {
   return *data_bytes_;
 }
 
-// The primary's slot names it, and every member has a copy of that.
+// The name of the primary's archive slot contains the archive's id, and every member has a copy of the slot.
 absl::StatusOr<ArchiveInfo> MakeBackup::FindArchive() {
   const MonoTime until = BootClock().Now() + std::chrono::minutes(1);
   PostgresPrimary server(options_.server);
@@ -117,9 +117,9 @@ absl::StatusOr<ArchiveInfo> MakeBackup::FindArchive() {
 }
 
 absl::Status MakeBackup::CheckArchive(const ArchiveInfo& archive) {
-  if (!options_.archive.empty()) return absl::OkStatus();  // the agent that told it looks itself
+  if (!options_.archive.empty()) return absl::OkStatus();  // the agent that named the archive checks
   const auto slots = PostgresPrimary(options_.server).Slots(BootClock().Now() + std::chrono::seconds(5));
-  if (!slots.ok()) return absl::OkStatus();  // it may come back
+  if (!slots.ok()) return absl::OkStatus();  // the server may come back
   for (const Slot& slot : *slots) {
     const std::string id = slot.name.substr(sizeof kArchiveSlotPrefix - 1);
     if (!slot.lost && id > archive.id)
@@ -129,7 +129,7 @@ absl::Status MakeBackup::CheckArchive(const ArchiveInfo& archive) {
   return absl::OkStatus();
 }
 
-// A backup of a busy database needs thousands of segments: each look goes on where the last one ended.
+// A backup of a busy database needs thousands of segments, so each poll resumes where the last one ended.
 absl::Status MakeBackup::AwaitWal(const ArchiveInfo& archive, const BackupInfo& backup,
                                   const ProgressCallback& tell) {
   const MonoTime until = BootClock().Now() + options_.wal_patience;
@@ -141,7 +141,7 @@ absl::Status MakeBackup::AwaitWal(const ArchiveInfo& archive, const BackupInfo& 
     MAINSTAY_ASSIGN_OR_RETURN(const uint64_t left_at, wal.LeftAt(backup.timeline));
     if (end_timeline_ == backup.timeline && left_at < backup.end)
       return absl::AbortedError("another member became the primary, without the end of this backup's WAL");
-    if (left_at != left) {  // the WAL from there on is another one
+    if (left_at != left) {  // a timeline switch: start over
       left = left_at;
       have = backup.start;
       continue;
@@ -243,7 +243,7 @@ absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, c
   return absl::OkStatus();
 }
 
-// What it needs must be there when it is.
+// Writes done.json, after checking that all parts and all backups that this one builds on still exist.
 absl::Status MakeBackup::Complete(const ArchiveInfo& archive, const BackupInfo& info) {
   const std::string folder = info.Folder(archive);
   MAINSTAY_RETURN_IF_ERROR(CheckParts(store_, folder, PartName, info.streams));
@@ -291,7 +291,7 @@ absl::StatusOr<BackupInfo> MakeBackup::Try(const ProgressCallback& tell) {
   MAINSTAY_RETURN_IF_ERROR(received);
   const absl::Status finished = Finish(archive, info, tell);
   if (finished.ok()) return info;
-  // (Where done.json may have been written, or may yet be, it all stays.)
+  // After these errors done.json may have been written, or may still arrive, so keep the parts.
   if (!absl::IsUnavailable(finished) && !absl::IsDeadlineExceeded(finished)) DeleteGivenUp(store_, folder);
   return finished;
 }

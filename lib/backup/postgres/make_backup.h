@@ -4,10 +4,12 @@
 //   MakeBackup make({.server = login, .cluster = "pg"}, store);
 //   MAINSTAY_ASSIGN_OR_RETURN(BackupInfo info, make.Run([](const BackupProgress& p) { ... }));
 //
-// done.json is written last, so whatever ends before that is no backup, and is deleted as far as possible. With `full_interval`, only what changed since
-// the last one is read where the server can do that, and else everything: never across timelines, since a standby
-// may have summarized WAL that no server replayed. Memory: two parts, whatever the size of the data. Errors: of the server and the storage; FailedPrecondition when nothing archives WAL. Thread
-// rules: one thread; Cancel from any.
+// done.json is written last; a backup that fails earlier does not count and is deleted as far as possible.
+// With `full_interval` the backup is incremental if the server supports that, but never across timelines,
+// since a standby may have summarized WAL that no server replayed.
+// Memory: two parts, whatever the size of the data.
+// Errors: those of the server and the storage; FailedPrecondition if WAL is not being archived.
+// Thread rules: one thread; Cancel from any.
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_MAKE_BACKUP_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_MAKE_BACKUP_H_
 
@@ -28,9 +30,9 @@ class MakeBackup {
   struct Options {
     ServerLogin server;
     std::string cluster;
-    std::string archive;       // "" : the one that the server's slots name
+    std::string archive;       // "": the one that the server's slots name
     uint64_t max_rate = 0;     // bytes a second; 0: no limit
-    Duration full_interval{};  // between two full ones; 0: this one is
+    Duration full_interval{};  // between full backups; 0: make a full one
     PartWriter::Options parts;
     Duration wal_patience = std::chrono::minutes(10);  // until the WAL is archived
   };
@@ -38,20 +40,20 @@ class MakeBackup {
 
   absl::StatusOr<BackupInfo> Run(const ProgressCallback& tell);
   void Cancel();
-  // The size of all databases; 0: the server does not tell it in time.
+  // The size of all databases; 0 if the server does not answer in time.
   uint64_t DataBytes();
-  // Why it is a full backup although others are possible; "": it is none, or nobody expects anything else.
+  // Why a full backup was made instead of an incremental one; "" if it is incremental or none was expected.
   const std::string& why_full() const { return why_full_; }
 
  private:
   absl::StatusOr<BackupInfo> Try(const ProgressCallback& tell);
   absl::StatusOr<ArchiveInfo> FindArchive();
   absl::StatusOr<BackupInfo> Begin(const ArchiveInfo& archive);
-  // Reads the server. `begun`: something was received.
+  // Reads the backup from the server and uploads it. `begun`: some data were received.
   absl::Status Receive(const ArchiveInfo& archive, BackupInfo* info, const ProgressCallback& tell,
                        bool* begun);
   absl::Status Complete(const ArchiveInfo& archive, const BackupInfo& info);
-  // Aborted: WAL is archived somewhere else now, so what this waits for never comes.
+  // Aborted: a new archive has begun, so the awaited WAL will never arrive in this one.
   absl::Status CheckArchive(const ArchiveInfo& archive);
   absl::Status AwaitWal(const ArchiveInfo& archive, const BackupInfo& backup, const ProgressCallback& tell);
   absl::Status Finish(const ArchiveInfo& archive, const BackupInfo& info, const ProgressCallback& tell);

@@ -30,12 +30,12 @@ constexpr char kRole[] =
     " (SELECT pg_catalog.min(application_name) FROM pg_catalog.pg_stat_replication"
     " WHERE state OPERATOR(pg_catalog.=) 'streaming' AND pg_catalog.starts_with(application_name, $1)),"
     " (SELECT system_identifier FROM pg_catalog.pg_control_system())";
-// (-2: a DROP DATABASE was interrupted, and nobody can connect any more.)
+// datconnlimit -2 marks an interrupted DROP DATABASE; such a database accepts no connections.
 constexpr char kDatabases[] =
     "SELECT datname, oid FROM pg_catalog.pg_database WHERE datallowconn AND NOT datistemplate"
     " AND datconnlimit OPERATOR(pg_catalog.<>) -2 ORDER BY datname";
 
-// The shim takes no escapes in a connection string, and nothing in a name that reads as another one.
+// The shim rejects escapes in a connection string, and names that could be read as a connection string.
 bool FitsConninfo(absl::string_view name) {
   return name.find_first_of("'\\=") == absl::string_view::npos && !absl::StrContains(name, "://") &&
          std::none_of(name.begin(), name.end(), [](char c) { return absl::ascii_iscntrl(c) != 0; });
@@ -46,7 +46,7 @@ std::string Conninfo(const ServerLogin& server, const std::string& database) {
                       database, "' application_name='mainstay dump'");
 }
 
-// Everything that is written into the pipe until the program has ended.
+// Copies from the pipe to `writer` until the program has ended.
 absl::Status Copy(DumpPipe* pipe, const std::atomic<bool>& ended, PartWriter* writer) {
   std::string buffer(kBuffer, '\0');
   for (;;) {

@@ -1,13 +1,14 @@
-// Makes a logical dump: roles and tablespaces, then each database. The server's own pg_dumpall and pg_dump run
-// beside it (the shim starts them, docs/SHIM.md) and write into a named pipe on the data's volume, which this
-// process reads: credentials of the storage never come near the database.
+// Makes a logical dump: roles and tablespaces, then each database. The server's own pg_dumpall and pg_dump
+// run beside it (the shim starts them, docs/SHIM.md) and write into a named pipe on the data's volume, which
+// this process reads: credentials of the storage never come near the database.
 //
 //   MakeDump make({.server = ..., .shim_socket = ..., .data_dir = ..., .cluster = "pg"}, store);
 //   MAINSTAY_ASSIGN_OR_RETURN(DumpInfo info, make.Run([](const BackupProgress& p) { ... }));
 //
-// Each database is as at one moment, but not all at the same. done.json is written last, so whatever ends before
-// that is no dump. Errors: of the server, its programs and the storage; FailedPrecondition on a primary that has
-// standbys. Thread rules: one thread; Cancel from any.
+// Each database is a consistent snapshot, but of its own moment. done.json is written last; a dump that fails
+// earlier does not count.
+// Errors: those of the server, its programs and the storage; FailedPrecondition on a primary with standbys.
+// Thread rules: one thread; Cancel from any.
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_MAKE_DUMP_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_MAKE_DUMP_H_
 

@@ -42,7 +42,7 @@ ConnectOptions ConnectTo(const ServerLogin& login, bool replication) {
                         {"dbname", replication ? "replication" : "postgres"},
                         {"user", login.user},
                         {"passfile", login.password_file},
-                        // Never a name that the primary waits for.
+                        // Must not match synchronous_standby_names.
                         {"application_name", "mainstay backup"},
                         {"gssencmode", "disable"},
                         {"client_encoding", "UTF8"}};
@@ -58,13 +58,13 @@ ConnectOptions ConnectTo(const ServerLogin& login, bool replication) {
 absl::StatusOr<Rows> PostgresPrimary::Sql(const char* sql, const std::vector<std::string>& parameters,
                                           MonoTime deadline) {
   if (borrowed_ != nullptr) return borrowed_->Query(sql, parameters, deadline);
-  // A session that the server ended meanwhile is noticed only by using it: once more with a new one.
+  // A session that the server has closed fails only when used; then retry once on a new one.
   for (int attempt = 0;; ++attempt) {
     const bool fresh = !session_.open();
     if (fresh) MAINSTAY_RETURN_IF_ERROR(session_.Connect(ConnectTo(login_, false), deadline));
     absl::StatusOr<Rows> rows = session_.Query(sql, parameters, deadline);
     if (absl::IsDeadlineExceeded(rows.status()))
-      session_.Close();  // its answer would come to the next question
+      session_.Close();  // or the next query would get this one's result
     if (rows.ok() || fresh || attempt > 0 || session_.open() || !absl::IsUnavailable(rows.status()))
       return rows;
   }

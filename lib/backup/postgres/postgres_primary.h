@@ -1,7 +1,8 @@
-// The database beside this agent, asked over its unix socket as its superuser.
+// The SQL behind WAL archiving and backups: WAL position, the archive's replication slot, WAL files. Usually
+// runs on the local server, over its unix socket as superuser.
 //
-// Keeps one session open. Thread rules: one thread; Cancel from any: what runs and what comes later returns
-// Cancelled.
+// Keeps one session open.
+// Thread rules: one thread; Cancel from any. After Cancel, running and later calls return Cancelled.
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_POSTGRES_PRIMARY_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_POSTGRES_PRIMARY_H_
 
@@ -14,7 +15,7 @@
 
 namespace mainstay::backup {
 
-// Where the server's socket is, and who we are.
+// The server's address and the login.
 struct ServerLogin {
   std::string host;  // the socket's directory, or a name or address
   uint16_t port = 5432;
@@ -27,7 +28,7 @@ engine::postgres::ConnectOptions ConnectTo(const ServerLogin& login, bool replic
 class PostgresPrimary : public Primary {
  public:
   explicit PostgresPrimary(ServerLogin login) : login_(std::move(login)), session_(&canceller_) {}
-  // Over a session of the caller, who also cancels it.
+  // Uses the caller's session, which the caller also cancels.
   explicit PostgresPrimary(engine::postgres::Connection* borrowed)
       : session_(&canceller_), borrowed_(borrowed) {}
 
@@ -42,10 +43,10 @@ class PostgresPrimary : public Primary {
   void Cancel() { canceller_.Cancel(); }
 
   absl::StatusOr<bool> InRecovery(MonoTime deadline);
-  // In the database postgres; names are to be qualified, as everywhere.
+  // Runs in the database postgres. Qualify all names with their schema.
   absl::StatusOr<engine::postgres::Rows> Sql(const char* sql, const std::vector<std::string>& parameters,
                                              MonoTime deadline);
-  // Also on a standby, which has copies of the primary's.
+  // The archive slots. Also works on a standby, which has copies of the primary's.
   absl::StatusOr<std::vector<Slot>> Slots(MonoTime deadline);
 
  private:

@@ -23,7 +23,7 @@ constexpr Duration kLockPatience = std::chrono::seconds(1);
 constexpr Duration kShimPatience = std::chrono::seconds(10);
 constexpr Duration kShimPause = std::chrono::milliseconds(20);
 
-// Beside this program, as it is installed; else wherever the user's PATH has it.
+// Prefers the shim installed beside this program; otherwise it is looked up in PATH.
 std::string ShimProgram() {
   std::error_code error;
   const std::filesystem::path self = std::filesystem::read_symlink("/proc/self/exe", error);
@@ -53,7 +53,7 @@ absl::Status PrivateShim::Start(const std::string& space, const std::string& bin
   if (!lock.ok()) return lock.status();
   lock_ = *std::move(lock);
   folder_ = absl::StrCat(at, at.back() == '/' ? "" : "/", "mainstay-drill");
-  std::filesystem::remove_all(folder_, error);  // of one that was killed
+  std::filesystem::remove_all(folder_, error);  // left by a killed drill
   if (error) return ErrnoStatus(error.value(), "deleting", folder_);
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder_, 0700));
   std::string sockets = (std::filesystem::temp_directory_path(error) / "mainstay-drill-XXXXXX").string();

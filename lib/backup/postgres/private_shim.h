@@ -1,8 +1,8 @@
-// A shim of one's own for a restore drill, on a machine that has no other to spare: started beside this program, and
-// gone with it, with all that it runs.
+// Runs a temporary shim for a restore drill on a machine that has no spare one. The shim and its children end
+// with this process.
 //
 //   PrivateShim shim;
-//   MAINSTAY_RETURN_IF_ERROR(shim.Start({.folder = "/space/mainstay-drill", .bin_dir = ...}));
+//   MAINSTAY_RETURN_IF_ERROR(shim.Start("/space", bin_dir));
 //   ... shim.socket(), shim.data_dir() ...
 //
 // Thread rules: one thread; Start before the program has others.
@@ -22,12 +22,12 @@ namespace mainstay::backup {
 class PrivateShim {
  public:
   PrivateShim() = default;
-  ~PrivateShim();  // all that was made goes, too
+  ~PrivateShim();  // also deletes the folders
   PrivateShim(const PrivateShim&) = delete;
   PrivateShim& operator=(const PrivateShim&) = delete;
 
-  // Makes `space`/mainstay-drill, and deletes what is left there of one that was killed. `bin_dir`: of the server's
-  // programs. DeadlineExceeded: another drill runs there.
+  // Creates `space`/mainstay-drill, after deleting what a killed drill left there. `bin_dir` holds the
+  // server's programs. FailedPrecondition: another drill is running there, among other causes.
   absl::Status Start(const std::string& space, const std::string& bin_dir);
   std::string socket() const { return socket_dir_ + "/shim.sock"; }
   std::string socket_dir() const { return socket_dir_; }
@@ -38,7 +38,7 @@ class PrivateShim {
   absl::Status Await();
 
   std::string folder_;
-  std::string socket_dir_;  // elsewhere: a socket's path is short
+  std::string socket_dir_;  // outside folder_: a socket's path must be short
   std::optional<FileLock> lock_;
   pid_t pid_ = -1;
 };

@@ -18,8 +18,8 @@ constexpr Duration kReplayPatience = std::chrono::hours(24 * 7);
 constexpr Duration kControlPatience = std::chrono::minutes(1);
 constexpr size_t kMaxConf = 4 << 20;
 
-// It runs beside another server: little memory of its own, and nothing of what that one has opened. Without
-// hot_standby it may have fewer connections than the server that wrote the log.
+// Recovery runs beside another server, so it uses little memory and none of that server's resources. With
+// hot_standby off, max_connections may be lower than on the server that wrote the WAL.
 constexpr char kAlone[] =
     "hot_standby = off\nshared_buffers = '64MB'\nhuge_pages = off\nlogging_collector = off\n"
     "log_destination = 'stderr'\nlc_messages = 'C'\nlog_min_messages = log\narchive_mode = off\nssl = off\n"
@@ -72,10 +72,10 @@ absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std:
   const absl::StatusOr<std::string> kept = ReadFile(conf, kMaxConf);
   if (!kept.ok() && !absl::IsNotFound(kept.status())) return kept.status();
   const std::string before = kept.value_or("");
-  // Not "latest": that may be the timeline of a former restore, which parted from this log earlier.
+  // Not "latest": that may be the timeline of an earlier restore, which branched off before the target.
   const std::string timeline =
       absl::StrCat("recovery_target_timeline = '", plan.wal.segments.back().timeline, "'\n");
-  // Transactions that were prepared need as much room as they had.
+  // Prepared transactions need the limits that the original server had.
   MAINSTAY_ASSIGN_OR_RETURN(const engine::postgres::ControlData control, ControlOf(dir, shim));
   const std::string settings = engine::postgres::AtLeast(restore.Settings(), control.minimums);
   MAINSTAY_RETURN_IF_ERROR(

@@ -1,11 +1,11 @@
-// Replays the WAL of a restore over its data, beside the database's own: with the server's program, without a
-// postmaster, through the shim.
+// WAL replay for a restore in place or a drill: the shim runs postgres in single-user mode on the restored
+// data, which lie beside the database's own.
 //
 //   MAINSTAY_RETURN_IF_ERROR(restore.Fetch(tell));
 //   MAINSTAY_RETURN_IF_ERROR(Recover(plan, restore, dir, &shim, tell));
 //
-// The data are then as after a clean shutdown of a primary. Errors: of files and of the server's program. Thread
-// rules: blocks the calling thread.
+// Afterwards the data look like those of a cleanly stopped primary.
+// Errors: those of files and of postgres. Blocks the calling thread.
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_RECOVER_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_RECOVER_H_
 
@@ -25,16 +25,16 @@ namespace mainstay::backup {
 absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std::string& dir,
                      shim::Client* shim, const std::function<void(const RestoreProgress&)>& tell);
 
-// The server replays CREATE TABLESPACE with the folder that it had then, and writes over what is there.
-// FailedPrecondition: on this machine that would be another copy's files.
+// Replaying CREATE TABLESPACE uses the original folder and overwrites its content.
+// FailedPrecondition: on this machine, that folder holds another copy's files.
 absl::Status CheckNewTablespaces(const RestorePlan& plan, const Restore& restore);
 
 absl::StatusOr<engine::postgres::ControlData> ControlOf(const std::string& dir, shim::Client* shim);
 
-// The last thing that a server's program wrote, without the time before it; the last FATAL if there is one.
+// The last FATAL message in `log`, without its timestamp, or else the last line.
 std::string LastWords(absl::string_view log);
 
-// What a server beside the restored data needs to go on, or one needs to begin with them.
+// Disk space to leave free for the running server, or for one that starts on the restored data.
 inline constexpr uint64_t kRoomForServer = uint64_t{256} << 20;
 
 }  // namespace mainstay::backup
