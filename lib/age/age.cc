@@ -135,7 +135,8 @@ absl::Status Encryptor::Begin() {
     const std::string own = RandomBytes(32), share = PublicKeyOf(own);
     const std::string secret = SharedSecret(own, recipient.key);
     if (secret.empty())
-      return absl::FailedPreconditionError("a public key of backup.recipients cannot be used");
+      return absl::FailedPreconditionError(
+          "a public key of backup.recipients cannot be used; replace it with one from age-keygen");
     const std::string key = DeriveKey(secret, share + recipient.key, kX25519Info);
     absl::StrAppend(&header, "-> ", kX25519, " ", Base64(share), "\n",
                     Base64(SealPiece(key, std::string(12, '\0'), file_key)), "\n");
@@ -229,7 +230,7 @@ absl::Status Decryptor::Write(absl::string_view piece) {
 }
 
 absl::Status Decryptor::Finish() {
-  if (key_.empty()) return absl::DataLossError("encrypted data end in their header");
+  if (key_.empty()) return absl::DataLossError("encrypted data are truncated in their header");
   return Open(buffer_, true);
 }
 

@@ -50,7 +50,7 @@ absl::Status DecryptingStore::Get(const std::string& name, const store::Range& r
                                   MonoTime deadline) {
   if (!absl::EndsWith(name, kAgeSuffix)) return inner_->Get(name, range, sink, deadline);
   if (range.offset != 0 || range.length != UINT64_MAX)
-    return absl::InvalidArgumentError("an encrypted object is read as a whole");
+    return absl::InvalidArgumentError("an encrypted object can only be read whole");
   if (identities_.empty()) {
     return absl::FailedPreconditionError(absl::StrCat(
         name,

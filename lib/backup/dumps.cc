@@ -94,7 +94,7 @@ absl::Status FetchStream(store::ObjectStore* store, const std::string& folder, c
   MAINSTAY_RETURN_IF_ERROR(plain.Finish());
   const uint64_t bytes = progress->bytes - before;
   if (bytes == stream.bytes) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(folder, DumpFileName(stream), " has ", bytes, " bytes, and ",
+  return absl::DataLossError(absl::StrCat(folder, DumpFileName(stream), " has ", bytes, " bytes, but ",
                                           stream.bytes, " were written"));
 }
 
@@ -147,7 +147,7 @@ absl::StatusOr<DumpInfo> ParseDumpInfo(absl::string_view text) {
   std::set<std::string> names;
   for (const JsonView& file : files) {
     MAINSTAY_ASSIGN_OR_RETURN(DumpInfo::File read, ReadFileInfo(file));
-    if (!names.insert(read.stream.name).second) return file.Wrong("name", "another one than the file before");
+    if (!names.insert(read.stream.name).second) return file.Wrong("name", "a unique name");
     out.files.push_back(std::move(read));
   }
   return out;

@@ -48,7 +48,7 @@ absl::StatusOr<std::optional<IncrementHeader>> ParseIncrementHeader(absl::string
   const uint64_t numbers_end = out.size;
   if (count > 0) out.size = (out.size + block_bytes - 1) / block_bytes * block_bytes;
   if (file_bytes != out.size + uint64_t{count} * block_bytes)
-    return absl::DataLossError("an increment has another length than its header says");
+    return absl::DataLossError("an increment's length does not match its header");
   if (text.size() < numbers_end) return std::nullopt;
   out.blocks.reserve(count);
   for (size_t at = kFixed; at < numbers_end; at += kNumber) {

@@ -64,7 +64,7 @@ absl::Status CopySegment(Primary* leader, const std::string& file, uint64_t star
       memcpy(&address, piece.data() + kAddressAt, sizeof address);
     // The primary recycles a file once its WAL is archived.
     if (piece.empty() || (at == 0 && address != start))
-      return absl::NotFoundError(absl::StrCat("the leader no longer has ", file));
+      return absl::NotFoundError(absl::StrCat("the primary no longer has ", file));
     MAINSTAY_RETURN_IF_ERROR(WriteFd(fd.get(), piece, unfinished));
     at += piece.size();
   }
@@ -106,7 +106,7 @@ absl::Status CopyWal(Primary* leader, const PrimaryFacts& facts, const std::vect
     if (access(statuses.c_str(), F_OK) == 0)
       MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(absl::StrCat(statuses, file, ".done"), "", {.mode = 0600}));
   }
-  Log(LogLevel::kInfo, "backup", "WAL that is not archived yet is kept here, too",
+  Log(LogLevel::kInfo, "backup", "copied unarchived WAL from the primary",
       {{"from", engine::postgres::FormatLsn(from)}, {"to", engine::postgres::FormatLsn(to)}, {"in", dir}});
   return absl::OkStatus();
 }
@@ -146,7 +146,8 @@ absl::StatusOr<uint64_t> KeepWal(const std::string& dir, const Slot& own, Primar
   const auto slot =
       std::find_if(facts.slots.begin(), facts.slots.end(), [&](const Slot& s) { return s.name == own.name; });
   if (!facts.writable || slot == facts.slots.end())
-    return absl::UnavailableError("the leader has no such place in an archive");
+    return absl::UnavailableError(
+        "the server is not the primary, or has no replication slot for the archive");
   // A primary that was cloned itself may also hold WAL from before its slot.
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> kept,
                             leader->ListUnarchivedWal(BootClock().Now() + patience));

@@ -17,13 +17,13 @@ NextBackup PlanNextBackup(const std::vector<BackupInfo>& complete, const ServerB
   const BackupInfo& last = complete.back();
   const std::vector<const BackupInfo*> chain = last.Chain();
   const auto interval_ms = std::chrono::duration_cast<std::chrono::milliseconds>(full_interval).count();
-  if (now_ms - chain.front()->ended_ms >= interval_ms) return {nullptr, "backup.full_interval is over"};
+  if (now_ms - chain.front()->ended_ms >= interval_ms) return {nullptr, "backup.full_interval has passed"};
   if (chain.size() > kMaxIncrements)
-    return {nullptr, absl::StrCat(kMaxIncrements, " incremental ones follow the last full one")};
+    return {nullptr, absl::StrCat(kMaxIncrements, " incremental backups already follow the last full one")};
   if (DrawId(now_ms).substr(0, kIdTime) <= last.id.substr(0, kIdTime))
     return {nullptr, absl::StrCat("the clock was set back since ", last.id)};
   if (last.file_list.parts == 0 || last.server_version / 10000 != major)
-    return {nullptr, absl::StrCat("none can build on ", last.id)};
+    return {nullptr, absl::StrCat("no incremental backup can build on ", last.id)};
   return {&last, ""};
 }
 

@@ -83,7 +83,7 @@ absl::Status CheckParts(store::ObjectStore* store, const std::string& folder, Pa
     if (bytes == stream.stored_bytes) continue;
     return absl::DataLossError(absl::StrCat(
         "parts of the backup in ", folder, " were deleted while it was made (", stream.name, " has ", bytes,
-        " of ", stream.stored_bytes, " bytes); look for a rule of the storage that deletes objects"));
+        " of ", stream.stored_bytes, " bytes); check the storage's lifecycle rules"));
   }
   return absl::OkStatus();
 }

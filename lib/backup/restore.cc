@@ -46,7 +46,7 @@ absl::Status AddSettings(const std::string& dir, const std::string& lines) {
 absl::Status CheckLength(const BackupInfo& backup, const BackupStream& stream, uint64_t bytes) {
   if (bytes == stream.bytes) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(stream.name, " of the backup ", backup.id, " has ", bytes,
-                                          " bytes, and ", stream.bytes, " were written"));
+                                          " bytes, but ", stream.bytes, " were written"));
 }
 
 absl::Status SyncFileSystem(const std::string& dir) {
@@ -127,7 +127,7 @@ absl::Status Restore::DropTablespaces(const BackupInfo& backup) const {
 
 absl::Status Restore::FetchBackup(const BackupInfo& backup) {
   progress_.doing = backup.builds_on.empty() ? "copying the base backup"
-                                             : absl::StrCat("copying what changed until ", backup.id);
+                                             : absl::StrCat("copying the incremental backup ", backup.id);
   for (const BackupStream& stream : backup.streams) {
     if (stream.name != kManifest) {
       MAINSTAY_RETURN_IF_ERROR(Unpack(backup, stream, stream.name == kBase ? dir_ : FolderOf(stream)));

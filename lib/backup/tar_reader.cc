@@ -65,9 +65,9 @@ absl::Status BehindNoLink(const std::string& dir, const std::string& name) {
 
 absl::StatusOr<TarEntry> ParseTarHeader(absl::string_view block) {
   TarEntry out;
-  if (block.size() != kTarBlock) return absl::DataLossError("a tar header is cut");
+  if (block.size() != kTarBlock) return absl::DataLossError("a tar header is truncated");
   if (std::all_of(block.begin(), block.end(), [](char c) { return c == '\0'; })) return out;
-  if (!ChecksumFits(block)) return absl::DataLossError("a tar header is damaged, or this is no tar");
+  if (!ChecksumFits(block)) return absl::DataLossError("a tar header is damaged, or this is not a tar");
   const std::string prefix = Field(block, 345, 155);
   const std::string name = absl::StrCat(prefix, prefix.empty() ? "" : "/", Field(block, 0, 100));
   for (const absl::string_view part : absl::StrSplit(name, '/', absl::SkipEmpty())) {

@@ -131,7 +131,7 @@ absl::StatusOr<UniqueFd> WalArchiver::OpenSegment(uint64_t start) const {
     UniqueFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
     if (!fd.valid() && errno != ENOENT) return ErrnoStatus(errno, "opening", path);
     if (fd.valid() && HasPage(fd.get(), 0, start)) return fd;
-    missing.Update(absl::NotFoundError(absl::StrCat(path, " is not there, or has other WAL in it")));
+    missing.Update(absl::NotFoundError(absl::StrCat(path, " is missing or was recycled")));
   }
   return missing;
 }

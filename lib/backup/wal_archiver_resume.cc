@@ -149,7 +149,9 @@ absl::Status WalArchiver::ReadInfo(const PrimaryFacts& facts, const Slot& slot, 
   }
   slot_ = slot.name;
   absl::Status problem = Recheck(info.status(), deadline);
-  if (problem.ok()) problem = absl::UnavailableError(absl::StrCat(store_->Describe(), " comes back"));
+  if (problem.ok())
+    problem = absl::UnavailableError(
+        absl::StrCat(store_->Describe(), " is reachable again; archiving resumes at the next attempt"));
   if (absl::IsNotFound(problem)) problem = Gone(deadline);
   if (IsDamage(problem) && slot_ == slot.name) problem = GiveUp(std::string(problem.message()), deadline);
   slot_.clear();
@@ -163,7 +165,7 @@ absl::Status WalArchiver::Recheck(const absl::Status& bad, MonoTime deadline) {
   const auto listed = ListArchives(store_, options_.cluster, deadline);
   if (!listed.ok())
     return absl::UnavailableError(
-        absl::StrCat(bad.message(), "; and nothing can be listed: ", listed.status().message()));
+        absl::StrCat(bad.message(), "; listing the storage also failed: ", listed.status().message()));
   return ReadArchiveInfo(store_, options_.cluster, info_.id, deadline).status();
 }
 
@@ -204,8 +206,10 @@ absl::Status WalArchiver::CheckPlace(const std::string& object, MonoTime deadlin
   MAINSTAY_RETURN_IF_ERROR(CheckInfo(deadline));
   const absl::Status there = store_->Get(
       object, {0, 1}, [](absl::string_view) { return absl::OkStatus(); }, deadline);
-  return absl::IsNotFound(there) ? absl::UnavailableError(absl::StrCat(object, " went to another volume"))
-                                 : there;
+  return absl::IsNotFound(there)
+             ? absl::UnavailableError(
+                   absl::StrCat(object, " went to another volume; check that the backup volume is mounted"))
+             : there;
 }
 
 absl::StatusOr<bool> WalArchiver::IsStored(uint64_t segment_start, MonoTime deadline) {
@@ -261,7 +265,7 @@ absl::Status WalArchiver::Open(const PrimaryFacts& facts, const Slot& slot, Mono
   old_tails_ = {TailFolder(FileOf(next_))};  // left by another agent, or before a restart
   slot_ = slot.name;
   slot_at_ = slot.restart;
-  Log(LogLevel::kInfo, "backup", "archiving goes on",
+  Log(LogLevel::kInfo, "backup", "archiving WAL",
       {{"archive", info_.id}, {"from", FormatLsn(next_)}, {"timeline", facts.timeline}});
   return absl::OkStatus();
 }

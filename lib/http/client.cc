@@ -177,7 +177,8 @@ absl::StatusOr<GetAnswer> Get(const GetRequest& request, MonoTime deadline) {
   const bool v6 = request.address.find(':') != std::string::npos;
   const std::string host = absl::StrCat(v6 ? "[" : "", request.address, v6 ? "]" : "", ":", request.port);
   const std::string who = absl::StrCat("http://", host);
-  if (!IsTarget(request.target)) return absl::InvalidArgumentError(absl::StrCat(who, ": no path and query"));
+  if (!IsTarget(request.target))
+    return absl::InvalidArgumentError(absl::StrCat(who, ": invalid path or query"));
   std::string text = absl::StrCat("GET ", request.target, " HTTP/1.1\r\nHost: ", host,
                                   "\r\nUser-Agent: mainstay\r\nConnection: close\r\n");
   for (const auto& [name, value] : request.headers) absl::StrAppend(&text, name, ": ", value, "\r\n");

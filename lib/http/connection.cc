@@ -165,7 +165,8 @@ void Connection::BeginTls() {
   const TlsTexts texts = s.options.tls();
   auto context = s.contexts.Get(texts);
   if (!context.ok()) {
-    Log(LogLevel::kWarn, "http", "no connection by TLS", {{"error", context.status()}});
+    Log(LogLevel::kWarn, "http", "TLS connection refused; check the certificate, key and CA files",
+        {{"error", context.status()}});
     return Close();
   }
   is_tls_ = true;

@@ -92,7 +92,7 @@ absl::StatusOr<Listener> Listen(asio::io_context& loop, const std::string& addre
   if (!endpoint->unix_path.empty() && !RemoveStaleSocket(loop, endpoint->generic, endpoint->unix_path)) {
     return absl::AlreadyExistsError(
         absl::StrCat("HTTP server on ", address,
-                     ": the path exists and is in use or no socket; stop the other agent or remove it"));
+                     ": the path exists and is in use or not a socket; stop the other agent or remove it"));
   }
   error_code e;
   Acceptor acceptor(loop);

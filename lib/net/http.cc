@@ -111,8 +111,7 @@ absl::Status ResponseDecoder::Feed(absl::string_view bytes) {
         absl::StrCat("the answer has a line longer than ", kMaxHeaderBytes, " bytes"));
   }
   if (parser.is_header_done() && parser.get().result_int() < 200)
-    return absl::InvalidArgumentError(
-        absl::StrCat("the answer has code ", parser.get().result_int(), ", which was not asked for"));
+    return absl::InvalidArgumentError(absl::StrCat("unexpected HTTP status ", parser.get().result_int()));
   if (parser.is_done() && !impl_->pending.empty())
     return absl::InvalidArgumentError("bytes follow the end of the answer");
   return absl::OkStatus();

@@ -186,7 +186,8 @@ IoStatus Stream::Handshake(const StreamTarget& target, MonoTime deadline) {
   const int named = numeric ? X509_VERIFY_PARAM_set1_ip_asc(verify, target.server_name.c_str())
                             : X509_VERIFY_PARAM_set1_host(verify, target.server_name.c_str(), 0);
   if (named != 1)
-    return {Io::kTlsFailed, absl::StrCat("\"", target.server_name, "\" is no name that can be verified")};
+    return {Io::kTlsFailed,
+            absl::StrCat("\"", target.server_name, "\" is not a valid name for TLS verification")};
   if (!numeric) SSL_set_tlsext_host_name(ssl_.get(), target.server_name.c_str());
   for (;;) {
     ERR_clear_error();

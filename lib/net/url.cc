@@ -24,7 +24,7 @@ absl::Status Wrong(absl::string_view url, absl::string_view why) {
   const size_t user = url.find('@');  // before it there may be a password
   const std::string shown =
       user == absl::string_view::npos ? std::string(url) : absl::StrCat("***", url.substr(user));
-  return absl::InvalidArgumentError(absl::StrCat("\"", Cut(shown, 200), "\" is no URL to use: ", why));
+  return absl::InvalidArgumentError(absl::StrCat("\"", Cut(shown, 200), "\" is not a valid URL: ", why));
 }
 
 absl::StatusOr<std::string> Decode(absl::string_view text, absl::string_view url) {
@@ -51,7 +51,7 @@ absl::Status ParseAuthority(absl::string_view authority, absl::string_view url, 
     if (end == absl::string_view::npos) return Wrong(url, "the address has no closing bracket");
     out->host = std::string(authority.substr(1, end - 1));
     port = authority.substr(end + 1);
-    if (!port.empty() && port[0] != ':') return Wrong(url, "a colon and a port follow the address");
+    if (!port.empty() && port[0] != ':') return Wrong(url, "expected a colon and a port after the address");
   } else {
     const size_t colon = authority.find(':');
     out->host = std::string(authority.substr(0, colon));
@@ -60,7 +60,7 @@ absl::Status ParseAuthority(absl::string_view authority, absl::string_view url, 
   const bool good = std::all_of(out->host.begin(), out->host.end(), [](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '.' || c == '_' || c == ':';
   });
-  if (!good) return Wrong(url, "the host is no name and no address");
+  if (!good) return Wrong(url, "the host is not a valid name or address");
   if (port.empty()) return absl::OkStatus();
   uint32_t number = 0;
   if (!absl::SimpleAtoi(port.substr(1), &number) || number == 0 || number > 65535)
@@ -84,7 +84,7 @@ absl::StatusOr<Url> ParseUrl(absl::string_view text) {
       return Wrong(text, "it has blanks or control characters; write a blank as %20");
   const size_t colon = text.find("://");
   if (colon == absl::string_view::npos || colon == 0)
-    return Wrong(text, "it begins with a scheme, such as s3://bucket/path or file:///path");
+    return Wrong(text, "it must begin with a scheme, such as s3://bucket/path or file:///path");
   Url out;
   out.scheme = absl::AsciiStrToLower(text.substr(0, colon));
   absl::string_view rest = text.substr(colon + 3);

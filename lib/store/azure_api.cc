@@ -115,7 +115,7 @@ absl::StatusOr<std::string> SignAzure(const std::string& account, const std::str
   std::string secret;
   if (!absl::Base64Unescape(key, &secret) || secret.empty()) {
     return absl::FailedPreconditionError(
-        "AZURE_STORAGE_KEY is no account key, which is base64; copy it again from `az storage account keys "
+        "AZURE_STORAGE_KEY is not a base64 account key; copy it again from `az storage account keys "
         "list`");
   }
   std::map<std::string, std::string> headers;

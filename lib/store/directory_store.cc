@@ -140,7 +140,8 @@ absl::StatusOr<UniqueFd> DirectoryStore::OpenTemp(std::string* path) {
     struct stat st {};
     if (flock(fd.get(), LOCK_EX | LOCK_NB) == 0 && fstat(fd.get(), &st) == 0 && st.st_nlink > 0) return fd;
   }
-  return absl::AbortedError(absl::StrCat("creating a file in ", folder, ": removed by others each time"));
+  return absl::AbortedError(
+      absl::StrCat("creating a file in ", folder, ": another process keeps deleting it; stop that process"));
 }
 
 absl::Status DirectoryStore::Fill(int fd, const std::string& path, const Content& content,
@@ -176,7 +177,7 @@ absl::Status DirectoryStore::SameAs(const std::string& name, const Content& cont
   const UniqueFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
   if (!fd.valid()) return ErrnoStatus(errno, "opening", path);
   struct stat st {};
-  if (fstat(fd.get(), &st) != 0) return ErrnoStatus(errno, "looking at", path);
+  if (fstat(fd.get(), &st) != 0) return ErrnoStatus(errno, "checking", path);
   if (!S_ISREG(st.st_mode) || static_cast<uint64_t>(st.st_size) != content.size()) return other;
   const Content there = Content::OfFile(fd.get(), content.size());
   std::string mine, theirs;

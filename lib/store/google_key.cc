@@ -86,7 +86,7 @@ absl::StatusOr<std::string> SignClaim(const ServiceAccountKey& key, const std::s
   ERR_clear_error();
   if (!good)
     return absl::FailedPreconditionError(
-        "private_key is no RSA key in PEM form; make a new key and copy all of it");
+        "private_key is not an RSA key in PEM form; make a new key and copy all of it");
   return absl::StrCat(text, ".", absl::WebSafeBase64Escape(signature));
 }
 

@@ -187,7 +187,8 @@ absl::Status RemoteStore::Get(const std::string& name, const Range& range, const
   MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer, client_.Run(make, beyond, deadline, counted));
   if (beyond(answer)) return absl::OkStatus();  // the range starts after the object's end
   if (answer.code != code)
-    return absl::FailedPreconditionError(absl::StrCat(Describe(), " cannot read a part of an object"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        Describe(), " does not support range requests; check the storage and any gateway in front of it"));
   const std::string written = client_.api().WrittenMd5(answer);
   if (!checked || written.empty() || written == Hex(md5.Finish())) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(name, " in ", Describe(),

@@ -73,7 +73,7 @@ absl::StatusOr<Listing> ParseListing(absl::string_view xml) {
   const std::optional<absl::string_view> all = Element(xml, "ListBucketResult", &at);
   // An empty listing may be written <ListBucketResult .../>, which no server seen does.
   if (!all)
-    return absl::InvalidArgumentError("the storage's listing is no ListBucketResult; is it an S3 storage?");
+    return absl::InvalidArgumentError("the storage's listing has no ListBucketResult; is it an S3 storage?");
   Listing out;
   at = 0;
   while (const std::optional<absl::string_view> item = Element(*all, "Contents", &at)) {

@@ -63,7 +63,7 @@ absl::StatusOr<std::string> TokenService::Ask(const Question& question, MonoTime
   const std::optional<int64_t> theirs = ParseHttpDate(answer.header("Date"));
   clock_offset_ms_ = theirs ? *theirs - UnixMillis() : 0;
   if (answer.code == 200) return answer.body;
-  const std::string text = absl::StrCat("the service for credentials at ", url_.Authority(), " answers ",
+  const std::string text = absl::StrCat("the credentials service at ", url_.Authority(), " answers ",
                                         answer.code, ": ", Reason(answer.body));
   if (RefusalMayPass(answer)) return absl::UnavailableError(text);
   return absl::FailedPreconditionError(text);

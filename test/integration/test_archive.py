@@ -232,7 +232,7 @@ class Clones(Archive):
             if m is not first:
                 self.c.wait("both standbys are voters", lambda m=m: len((m.status() or {}).get("durability", {}).get("voters", [])) == 2, BOUND)
                 first.ctl("reinit", m.name)
-                self.c.wait(f"{m.name} has what was written before it was cloned", lambda m=m: "is kept here, too" in m.agent_text(), 2 * BOUND, 1)
+                self.c.wait(f"{m.name} has what was written before it was cloned", lambda m=m: "copied unarchived WAL from the primary" in m.agent_text(), 2 * BOUND, 1)
                 self.c.wait_ready(BOUND, self.c.members)
         for _ in range(2):
             old = self.c.wait_primary(BOUND)

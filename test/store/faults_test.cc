@@ -196,13 +196,13 @@ TEST(OpenObjectStore, SaysWhatIsWrong) {
   const auto problem = [](const std::string& url, const std::string& keys = "/keys") {
     return std::string(OpenObjectStore({.url = url, .credentials_dir = keys}).status().message());
   };
-  EXPECT_THAT(problem("backups"), HasSubstr("begins with a scheme"));
+  EXPECT_THAT(problem("backups"), HasSubstr("must begin with a scheme"));
   EXPECT_THAT(problem("ftp://x"), HasSubstr("there are file://, s3://, azure:// and gs://"));
   EXPECT_THAT(problem("file://backups"), HasSubstr("three slashes"));
   EXPECT_THAT(problem("s3:///x"), HasSubstr("names no bucket"));
   EXPECT_THAT(problem("s3://b", ""), HasSubstr("AWS_ACCESS_KEY_ID"));
   EXPECT_THAT(problem("s3://b?regoin=eu"), HasSubstr("regoin"));
-  EXPECT_THAT(problem("s3://b?endpoint=minio:9000"), HasSubstr("begins with a scheme"));
+  EXPECT_THAT(problem("s3://b?endpoint=minio:9000"), HasSubstr("must begin with a scheme"));
   EXPECT_THAT(problem("s3://b?endpoint=http://minio:9000/b"), HasSubstr("has a path"));
   EXPECT_THAT(problem("s3://b?path-style=maybe"), HasSubstr("true or false"));
   EXPECT_THAT(problem("s3://b?sse=yes"), HasSubstr("AES256 or aws:kms"));

@@ -46,8 +46,9 @@ absl::Status BaseBackup::AwaitInput() {
     }
     if (unsent < 0) return absl::UnavailableError(OneLine(PQerrorMessage(conn)));
     if (BootClock().Now() >= until)
-      return absl::DeadlineExceededError(
-          absl::StrCat("the server sent nothing for ", FormatDuration(kSilence), "; the backup is given up"));
+      return absl::DeadlineExceededError(absl::StrCat("the server sent nothing for ",
+                                                      FormatDuration(kSilence),
+                                                      "; backup aborted, check the server log"));
   }
 }
 
@@ -110,7 +111,7 @@ absl::Status BaseBackup::ReadPosition(const Result& result, uint64_t* lsn, uint3
     *lsn = engine::postgres::ParseLsn(PQgetvalue(r, 0, 0)).value_or(0);
     if (*lsn != 0 && absl::SimpleAtoi(PQgetvalue(r, 0, 1), timeline)) return absl::OkStatus();
   }
-  return absl::InternalError("the server does not say where the backup begins or ends");
+  return absl::InternalError("the server did not report the backup's start or end position");
 }
 
 void BaseBackup::FreeMessage::operator()(char* data) const { PQfreemem(data); }
@@ -197,7 +198,8 @@ absl::StatusOr<BaseBackupEnds> BaseBackup::Run(const ServerLogin& login, const B
   MAINSTAY_RETURN_IF_ERROR(ReadPosition(start, &ends.start, &ends.start_timeline));
   if (request.file_list && ends.start_timeline != request.timeline)
     return absl::FailedPreconditionError(absl::StrCat("the server is on timeline ", ends.start_timeline,
-                                                      ", the former backup is of ", request.timeline));
+                                                      ", but the previous backup is on timeline ",
+                                                      request.timeline));
   MAINSTAY_ASSIGN_OR_RETURN(const Result list, Next());
   std::vector<Tablespace> tablespaces;
   for (int i = 0; i < PQntuples(list.raw.get()); ++i) {

@@ -118,7 +118,7 @@ absl::StatusOr<BaseBackupEnds> LocalBackup::Run(uint64_t max_rate, BaseBackupRec
   if (!stopped.view(0, 2).empty()) return absl::AbortedError("a tablespace was created as the backup began");
   const WalRange whole{StartTimeline(stopped.view(0, 1)), files_.start, stopped.lsn(0, 0)};
   if (whole.timeline == 0 || whole.start == 0 || whole.end == 0)
-    return absl::InternalError("the server does not say where the backup begins or ends");
+    return absl::InternalError("the server did not report the backup's start or end position");
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<WalRange> wal, NeededWal(whole));
   const int version = session_.server_version();
   session_.Close();

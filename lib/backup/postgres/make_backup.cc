@@ -124,7 +124,7 @@ absl::Status MakeBackup::CheckArchive(const ArchiveInfo& archive) {
     const std::string id = slot.name.substr(sizeof kArchiveSlotPrefix - 1);
     if (!slot.lost && id > archive.id)
       return absl::AbortedError(
-          absl::StrCat("the archive ", archive.id, " ended meanwhile; ", id, " goes on"));
+          absl::StrCat("the archive ", archive.id, " ended meanwhile; WAL now goes to ", id));
   }
   return absl::OkStatus();
 }
@@ -140,7 +140,7 @@ absl::Status MakeBackup::AwaitWal(const ArchiveInfo& archive, const BackupInfo& 
     MAINSTAY_ASSIGN_OR_RETURN(WalIndex wal, WalIndex::Read(store_, archive, have, backup.timeline, until));
     MAINSTAY_ASSIGN_OR_RETURN(const uint64_t left_at, wal.LeftAt(backup.timeline));
     if (end_timeline_ == backup.timeline && left_at < backup.end)
-      return absl::AbortedError("another member became the primary, without the end of this backup's WAL");
+      return absl::AbortedError("a failover lost the end of this backup's WAL");
     if (left_at != left) {  // a timeline switch: start over
       left = left_at;
       have = backup.start;
@@ -155,7 +155,7 @@ absl::Status MakeBackup::AwaitWal(const ArchiveInfo& archive, const BackupInfo& 
     if (absl::IsCancelled(slept)) return slept;
     if (!slept.ok() || BootClock().Now() + kBackupPollInterval >= until) {
       return absl::FailedPreconditionError(
-          absl::StrCat("the WAL of this backup was not archived in time: there is some up to ",
+          absl::StrCat("the WAL of this backup was not archived in time: the archive ends at ",
                        engine::postgres::FormatLsn(chain.end), ", and ",
                        engine::postgres::FormatLsn(backup.end), " is needed; look at the primary's log"));
     }
@@ -166,7 +166,7 @@ absl::StatusOr<BackupInfo> MakeBackup::Run(const ProgressCallback& tell) {
   for (int attempt = 1;; ++attempt) {
     absl::StatusOr<BackupInfo> made = Try(tell);
     if (!absl::IsAborted(made.status()) || attempt == kAttempts) return made;
-    tell({absl::StrCat("beginning again, as ", made.status().message()), 0, 0});
+    tell({absl::StrCat("starting over because ", made.status().message()), 0, 0});
   }
 }
 

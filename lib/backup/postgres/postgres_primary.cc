@@ -99,7 +99,7 @@ absl::StatusOr<PrimaryFacts> PostgresPrimary::Probe(MonoTime deadline) {
   facts.redo = rows.lsn(0, 6);
   facts.server_version = (borrowed_ != nullptr ? *borrowed_ : session_).server_version();
   if (facts.flushed == 0 || facts.timeline == 0 || facts.segment == 0)
-    return absl::InternalError("the server does not say where its log ends");
+    return absl::InternalError("the server did not report its WAL position");
   MAINSTAY_ASSIGN_OR_RETURN(facts.slots, Slots(deadline));
   return facts;
 }

@@ -49,7 +49,7 @@ absl::Status PrivateShim::Start(const std::string& space, const std::string& bin
   absl::StatusOr<FileLock> lock =
       FileLock::Acquire(absl::StrCat(at, "/.mainstay-drill.lock"), BootClock().Now() + kLockPatience);
   if (absl::IsDeadlineExceeded(lock.status()))
-    return absl::FailedPreconditionError(absl::StrCat("another drill runs in ", at));
+    return absl::FailedPreconditionError(absl::StrCat("another drill runs in ", at, "; wait until it ends"));
   if (!lock.ok()) return lock.status();
   lock_ = *std::move(lock);
   folder_ = absl::StrCat(at, at.back() == '/' ? "" : "/", "mainstay-drill");
@@ -92,7 +92,7 @@ absl::Status PrivateShim::Await() {
         return absl::FailedPreconditionError(
             "mainstay-shim is needed and was not found: install it beside mainstay");
       }
-      return absl::InternalError("mainstay-shim ended; what it printed says why");
+      return absl::InternalError("mainstay-shim exited; see its output for the reason");
     }
     if (BootClock().Now() > deadline) return there;
     std::this_thread::sleep_for(kShimPause);

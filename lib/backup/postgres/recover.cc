@@ -94,7 +94,7 @@ absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std:
                             shim->RunTool(request, hear, BootClock().Now() + kReplayPatience));
   if (!done.ok()) {
     return absl::InternalError(
-        absl::StrCat("the log could not be replayed: ", done.Describe(), ": ", LastWords(done.err)));
+        absl::StrCat("WAL replay failed: ", done.Describe(), ": ", LastWords(done.err)));
   }
   return AtomicWriteFile(conf, before, {.mode = 0600});
 }

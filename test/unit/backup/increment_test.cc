@@ -247,16 +247,16 @@ TEST_F(NextBackupTest, BuildsOnTheNewestForAWeek) {
   Add(true);
   EXPECT_EQ(Next(160004), "full: ") << "that server has none, and nobody expects any";
   EXPECT_EQ(Next(170004, Duration::zero()), "full: ");
-  EXPECT_THAT(Next(180001), HasSubstr("none can build")) << "after an upgrade";
+  EXPECT_THAT(Next(180001), HasSubstr("no incremental backup can build")) << "after an upgrade";
   for (int day = 1; day < 7; ++day) {
     EXPECT_EQ(Next(170004), all_.back().id);
     Add(false);
   }
-  EXPECT_THAT(Next(170004), HasSubstr("full_interval is over"));
+  EXPECT_THAT(Next(170004), HasSubstr("full_interval has passed"));
   Add(true);
   EXPECT_EQ(Next(170004), all_.back().id);
   all_.back().file_list.parts = 0;
-  EXPECT_THAT(Next(170004), HasSubstr("none can build"));
+  EXPECT_THAT(Next(170004), HasSubstr("no incremental backup can build"));
 }
 
 TEST_F(NextBackupTest, AChainHasAnEnd) {
