@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/backup/kept_wal.h"
@@ -61,9 +62,11 @@ void WalArchiver::WasStandby() {
 }
 
 absl::Status WalArchiver::Step() {
-  for (;;) {
+  for (bool retried = false;;) {
     const int64_t began_ms = UnixMillis();
     const absl::StatusOr<bool> all = Turn();
+    // Losing a race with a checkpoint is normal: retry once before reporting a failure.
+    if (absl::IsAborted(all.status()) && !std::exchange(retried, true)) continue;
     if (absl::IsDeadlineExceeded(all.status())) patience_ = std::min(patience_ * 2, kMostPatience);
     Publish(all.status(), began_ms);  // after each turn: with a slow storage the step never ends
     if (!all.ok() || *all) return all.status();
