@@ -73,7 +73,7 @@ std::string SealPiece(const std::string& key, const std::string& nonce, absl::st
   return out;
 }
 
-// Nothing: another key, or another text than was sealed.
+// nullopt: wrong key, or the ciphertext was modified.
 std::optional<std::string> OpenPiece(const std::string& key, const std::string& nonce,
                                      absl::string_view sealed) {
   if (sealed.size() < kTag) return std::nullopt;
@@ -123,7 +123,7 @@ std::string Sha256Stream::Finish() {
   return out;
 }
 
-// ---- out ----
+// ---- encryption ----
 
 Encryptor::Encryptor(std::vector<AgeRecipient> recipients, Sink sink, std::optional<AgeMark> mark)
     : recipients_(std::move(recipients)), sink_(std::move(sink)), mark_(std::move(mark)) {}
@@ -135,7 +135,8 @@ absl::Status Encryptor::Begin() {
     const std::string own = RandomBytes(32), share = PublicKeyOf(own);
     const std::string secret = SharedSecret(own, recipient.key);
     if (secret.empty())
-      return absl::FailedPreconditionError("a public key of backup.recipients cannot be used");
+      return absl::FailedPreconditionError(
+          "a public key of backup.recipients cannot be used; replace it with one from age-keygen");
     const std::string key = DeriveKey(secret, share + recipient.key, kX25519Info);
     absl::StrAppend(&header, "-> ", kX25519, " ", Base64(share), "\n",
                     Base64(SealPiece(key, std::string(12, '\0'), file_key)), "\n");
@@ -173,7 +174,7 @@ absl::Status Encryptor::Finish() {
   return Seal(true);
 }
 
-// ---- in ----
+// ---- decryption ----
 
 Decryptor::Decryptor(std::vector<AgeIdentity> identities, Sink sink)
     : identities_(std::move(identities)), sink_(std::move(sink)) {}
@@ -229,7 +230,7 @@ absl::Status Decryptor::Write(absl::string_view piece) {
 }
 
 absl::Status Decryptor::Finish() {
-  if (key_.empty()) return absl::DataLossError("encrypted data end in their header");
+  if (key_.empty()) return absl::DataLossError("encrypted data are truncated in their header");
   return Open(buffer_, true);
 }
 

@@ -8,7 +8,7 @@
 namespace mainstay::backup {
 namespace {
 
-constexpr size_t kLargerParts = 5;  // times: then a stream holds 17 TB
+constexpr size_t kLargerParts = 5;  // size factor; lets a stream hold 17 TB
 
 }  // namespace
 
@@ -37,7 +37,7 @@ size_t PartWriter::PartBytes() const {
 
 absl::Status PartWriter::Append(absl::string_view piece) {
   const size_t room = PartBytes() + 2 * kLongFrame;
-  if (part_.capacity() < room) part_.reserve(room);  // or it would double
+  if (part_.capacity() < room) part_.reserve(room);  // growth by append would double it
   part_.append(piece.data(), piece.size());
   return absl::OkStatus();
 }
@@ -83,7 +83,7 @@ absl::Status CheckParts(store::ObjectStore* store, const std::string& folder, Pa
     if (bytes == stream.stored_bytes) continue;
     return absl::DataLossError(absl::StrCat(
         "parts of the backup in ", folder, " were deleted while it was made (", stream.name, " has ", bytes,
-        " of ", stream.stored_bytes, " bytes); look for a rule of the storage that deletes objects"));
+        " of ", stream.stored_bytes, " bytes); check the storage's lifecycle rules"));
   }
   return absl::OkStatus();
 }

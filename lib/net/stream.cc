@@ -186,7 +186,8 @@ IoStatus Stream::Handshake(const StreamTarget& target, MonoTime deadline) {
   const int named = numeric ? X509_VERIFY_PARAM_set1_ip_asc(verify, target.server_name.c_str())
                             : X509_VERIFY_PARAM_set1_host(verify, target.server_name.c_str(), 0);
   if (named != 1)
-    return {Io::kTlsFailed, absl::StrCat("\"", target.server_name, "\" is no name that can be verified")};
+    return {Io::kTlsFailed,
+            absl::StrCat("\"", target.server_name, "\" is not a valid name for TLS verification")};
   if (!numeric) SSL_set_tlsext_host_name(ssl_.get(), target.server_name.c_str());
   for (;;) {
     ERR_clear_error();
@@ -298,7 +299,7 @@ IoStatus Stream::Read(std::string* out, MonoTime deadline) {
 
 bool Stream::LooksAlive() const {
   if (!socket_.valid() || (ssl_ != nullptr && SSL_pending(ssl_.get()) > 0)) return false;
-  // Nothing is due on an idle connection: bytes are an alert, and a readable end is an end.
+  // An idle connection should have nothing to read: readable means a TLS alert or a close.
   pollfd fd{socket_.get(), POLLIN, 0};
   return poll(&fd, 1, 0) == 0;
 }

@@ -19,7 +19,7 @@ namespace {
 
 constexpr char kVersion[] = "2021-12-02";  // of the API
 
-// What net::PercentEncode made.
+// Reverses net::PercentEncode.
 std::string Decoded(absl::string_view text) {
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {
@@ -69,7 +69,7 @@ bool AzureApi::IsTaken(const net::HttpAnswer& answer) const {
                                 code == "BlobImmutableDueToLegalHold");
 }
 
-// Of a part of a blob, Content-MD5 would be the part's.
+// For a range request, Content-MD5 would cover only the range.
 std::string AzureApi::WrittenMd5(const net::HttpAnswer& answer) const {
   std::string text = answer.header("x-ms-blob-content-md5");
   if (text.empty() && answer.code == 200) text = answer.header("Content-MD5");
@@ -115,7 +115,7 @@ absl::StatusOr<std::string> SignAzure(const std::string& account, const std::str
   std::string secret;
   if (!absl::Base64Unescape(key, &secret) || secret.empty()) {
     return absl::FailedPreconditionError(
-        "AZURE_STORAGE_KEY is no account key, which is base64; copy it again from `az storage account keys "
+        "AZURE_STORAGE_KEY is not a base64 account key; copy it again from `az storage account keys "
         "list`");
   }
   std::map<std::string, std::string> headers;

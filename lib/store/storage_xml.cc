@@ -35,7 +35,7 @@ std::string Inner(absl::string_view xml, absl::string_view name) {
   return std::string(Element(xml, name, &at).value_or(""));
 }
 
-// A character given by its number; only ASCII, which is all that our names have.
+// Decodes a numeric character reference; only ASCII, which is all that our names use.
 char Numbered(absl::string_view number) {
   uint32_t value = 0;
   const bool hex = !number.empty() && number[0] == 'x';
@@ -73,7 +73,7 @@ absl::StatusOr<Listing> ParseListing(absl::string_view xml) {
   const std::optional<absl::string_view> all = Element(xml, "ListBucketResult", &at);
   // An empty listing may be written <ListBucketResult .../>, which no server seen does.
   if (!all)
-    return absl::InvalidArgumentError("the storage's listing is no ListBucketResult; is it an S3 storage?");
+    return absl::InvalidArgumentError("the storage's listing has no ListBucketResult; is it an S3 storage?");
   Listing out;
   at = 0;
   while (const std::optional<absl::string_view> item = Element(*all, "Contents", &at)) {

@@ -46,8 +46,9 @@ absl::Status BaseBackup::AwaitInput() {
     }
     if (unsent < 0) return absl::UnavailableError(OneLine(PQerrorMessage(conn)));
     if (BootClock().Now() >= until)
-      return absl::DeadlineExceededError(
-          absl::StrCat("the server sent nothing for ", FormatDuration(kSilence), "; the backup is given up"));
+      return absl::DeadlineExceededError(absl::StrCat("the server sent nothing for ",
+                                                      FormatDuration(kSilence),
+                                                      "; backup aborted, check the server log"));
   }
 }
 
@@ -79,7 +80,7 @@ absl::Status BaseBackup::Upload(const std::function<absl::Status(const Sink&)>& 
   const Sink put = [&](absl::string_view piece) -> absl::Status {
     if (PQputCopyData(conn, piece.data(), static_cast<int>(piece.size())) != 1)
       return absl::UnavailableError(OneLine(PQerrorMessage(conn)));
-    while (PQflush(conn) > 0) MAINSTAY_RETURN_IF_ERROR(AwaitInput());  // or it would all be in memory
+    while (PQflush(conn) > 0) MAINSTAY_RETURN_IF_ERROR(AwaitInput());  // or libpq buffers it all
     return absl::OkStatus();
   };
   MAINSTAY_RETURN_IF_ERROR(file_list(put));
@@ -92,13 +93,13 @@ absl::Status BaseBackup::Upload(const std::function<absl::Status(const Sink&)>& 
 }
 
 absl::Status BaseBackup::Send(const BaseBackupRequest& request) {
-  // In kilobytes, with bounds of the server's.
+  // MAX_RATE is in kilobytes per second, within the server's limits.
   const uint64_t rate = std::clamp<uint64_t>(request.max_rate / 1024, 32, 1048576);
   const std::string limit = request.max_rate == 0 ? "" : absl::StrCat("MAX_RATE ", rate);
   if (session_.server_version() < kTypedSince)
     return Command(
         absl::StrCat("BASE_BACKUP LABEL 'mainstay' FAST NOWAIT ", limit, " TABLESPACE_MAP MANIFEST 'yes'"));
-  // (PROGRESS: then it tells how large the tablespaces are.)
+  // With PROGRESS the server reports the sizes of the tablespaces.
   return Command(absl::StrCat("BASE_BACKUP (LABEL 'mainstay', CHECKPOINT 'fast', WAIT false,",
                               " TABLESPACE_MAP true, MANIFEST 'yes'", limit.empty() ? "" : ", ", limit,
                               request.file_list ? ", INCREMENTAL true, PROGRESS true" : "", ")"));
@@ -110,7 +111,7 @@ absl::Status BaseBackup::ReadPosition(const Result& result, uint64_t* lsn, uint3
     *lsn = engine::postgres::ParseLsn(PQgetvalue(r, 0, 0)).value_or(0);
     if (*lsn != 0 && absl::SimpleAtoi(PQgetvalue(r, 0, 1), timeline)) return absl::OkStatus();
   }
-  return absl::InternalError("the server does not say where the backup begins or ends");
+  return absl::InternalError("the server did not report the backup's start or end position");
 }
 
 void BaseBackup::FreeMessage::operator()(char* data) const { PQfreemem(data); }
@@ -127,7 +128,7 @@ absl::StatusOr<bool> BaseBackup::Copy(absl::string_view* message) {
     }
     if (size == -1) return false;
     if (size == -2) return absl::UnavailableError(OneLine(PQerrorMessage(conn)));
-    // The server is mostly ahead: no need to ask whether it has sent anything.
+    // Data are usually waiting, so try to read before polling.
     if (looked || canceller_->cancelled()) {
       MAINSTAY_RETURN_IF_ERROR(AwaitInput());
     } else if (PQconsumeInput(conn) == 0) {
@@ -151,7 +152,7 @@ absl::Status BaseBackup::ReceiveTyped(BaseBackupReceiver* data, BaseBackupReceiv
       open = true;
       receiver = message[0] == 'm' ? manifest : data;
       std::string name = kManifest, location;
-      if (message[0] == 'n') {  // two texts with a zero byte at their ends
+      if (message[0] == 'n') {  // two NUL-terminated strings
         const size_t zero = rest.find('\0');
         absl::string_view tar = rest.substr(0, zero);
         if (rest.empty() || rest.back() != '\0' || !absl::ConsumeSuffix(&tar, ".tar"))
@@ -197,7 +198,8 @@ absl::StatusOr<BaseBackupEnds> BaseBackup::Run(const ServerLogin& login, const B
   MAINSTAY_RETURN_IF_ERROR(ReadPosition(start, &ends.start, &ends.start_timeline));
   if (request.file_list && ends.start_timeline != request.timeline)
     return absl::FailedPreconditionError(absl::StrCat("the server is on timeline ", ends.start_timeline,
-                                                      ", the former backup is of ", request.timeline));
+                                                      ", but the previous backup is on timeline ",
+                                                      request.timeline));
   MAINSTAY_ASSIGN_OR_RETURN(const Result list, Next());
   std::vector<Tablespace> tablespaces;
   for (int i = 0; i < PQntuples(list.raw.get()); ++i) {

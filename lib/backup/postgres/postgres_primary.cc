@@ -42,7 +42,7 @@ ConnectOptions ConnectTo(const ServerLogin& login, bool replication) {
                         {"dbname", replication ? "replication" : "postgres"},
                         {"user", login.user},
                         {"passfile", login.password_file},
-                        // Never a name that the primary waits for.
+                        // Must not match synchronous_standby_names.
                         {"application_name", "mainstay backup"},
                         {"gssencmode", "disable"},
                         {"client_encoding", "UTF8"}};
@@ -58,13 +58,13 @@ ConnectOptions ConnectTo(const ServerLogin& login, bool replication) {
 absl::StatusOr<Rows> PostgresPrimary::Sql(const char* sql, const std::vector<std::string>& parameters,
                                           MonoTime deadline) {
   if (borrowed_ != nullptr) return borrowed_->Query(sql, parameters, deadline);
-  // A session that the server ended meanwhile is noticed only by using it: once more with a new one.
+  // A session that the server has closed fails only when used; then retry once on a new one.
   for (int attempt = 0;; ++attempt) {
     const bool fresh = !session_.open();
     if (fresh) MAINSTAY_RETURN_IF_ERROR(session_.Connect(ConnectTo(login_, false), deadline));
     absl::StatusOr<Rows> rows = session_.Query(sql, parameters, deadline);
     if (absl::IsDeadlineExceeded(rows.status()))
-      session_.Close();  // its answer would come to the next question
+      session_.Close();  // or the next query would get this one's result
     if (rows.ok() || fresh || attempt > 0 || session_.open() || !absl::IsUnavailable(rows.status()))
       return rows;
   }
@@ -99,7 +99,7 @@ absl::StatusOr<PrimaryFacts> PostgresPrimary::Probe(MonoTime deadline) {
   facts.redo = rows.lsn(0, 6);
   facts.server_version = (borrowed_ != nullptr ? *borrowed_ : session_).server_version();
   if (facts.flushed == 0 || facts.timeline == 0 || facts.segment == 0)
-    return absl::InternalError("the server does not say where its log ends");
+    return absl::InternalError("the server did not report its WAL position");
   MAINSTAY_ASSIGN_OR_RETURN(facts.slots, Slots(deadline));
   return facts;
 }
