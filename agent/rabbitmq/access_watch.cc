@@ -52,11 +52,11 @@ struct AccessWatch::Shared : OutputThread {
   LogLimiter limiter{std::chrono::minutes(1)};
 };
 
-// Names without the directory, in the order of time: the hour stands in them; the one without is written now.
+// File names, oldest first. Each contains its hour, except for the file that 4.3 is writing now.
 std::vector<std::string> AccessWatch::Shared::Files() {
   std::vector<std::string> names;
   const std::unique_ptr<DIR, int (*)(DIR*)> d(opendir(options.dir.c_str()), &closedir);
-  if (d == nullptr) return names;  // the management has not begun
+  if (d == nullptr) return names;  // the management plugin has not started yet
   bool for_ever = false;
   while (const dirent* entry = readdir(d.get())) {
     if (absl::StartsWith(entry->d_name, kName)) names.emplace_back(entry->d_name);
@@ -88,15 +88,15 @@ void AccessWatch::Shared::Choose(const std::vector<std::string>& files) {
   offset = 0;
 }
 
-// RabbitMQ looks for its file before each line, and begins another one when it is gone. What it still writes
-// into this one is read like the last lines of an hour.
+// Rotates the single file of 4.3. RabbitMQ checks for its file before each line and creates a new one if it
+// is gone. Late writes to the renamed file are read like the last lines of an hourly file.
 void AccessWatch::Shared::MoveAside() {
   struct stat st = {};
   const std::string from = absl::StrCat(options.dir, "/", kForEver);
   if (file != kForEver || stat(from.c_str(), &st) != 0 ||
       static_cast<uint64_t>(st.st_size) < options.most_bytes)
     return;
-  file = absl::StrCat(kName, "until-", UnixMillis());  // behind all hours
+  file = absl::StrCat(kName, "until-", UnixMillis());  // sorts after all hourly files
   Remember();
   if (rename(from.c_str(), absl::StrCat(options.dir, "/", file).c_str()) == 0) return;
   file = kForEver;
@@ -105,7 +105,7 @@ void AccessWatch::Shared::MoveAside() {
 
 void AccessWatch::Shared::Remember() {
   const UniqueFd fd(open((options.dir + kNote).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  // Without it lines are forwarded twice after the agent's next start.
+  // If this fails, a restarted agent forwards some lines twice.
   if (fd.valid()) WriteFd(fd.get(), absl::StrCat(file, " ", offset), options.dir + kNote).IgnoreError();
 }
 
@@ -115,14 +115,14 @@ absl::StatusOr<std::string> AccessWatch::Shared::ReadOn() {
   const UniqueFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
   if (!fd.valid()) return ErrnoStatus(errno, "cannot read", path);
   struct stat st = {};
-  if (fstat(fd.get(), &st) == 0 && static_cast<uint64_t>(st.st_size) < offset) offset = 0;  // another one
+  if (fstat(fd.get(), &st) == 0 && static_cast<uint64_t>(st.st_size) < offset) offset = 0;  // file replaced
   if (static_cast<uint64_t>(st.st_size) == offset) return std::string();
   std::string lines(kChunk, '\0');
   const ssize_t n = pread(fd.get(), lines.data(), lines.size(), static_cast<off_t>(offset));
   if (n < 0) return ErrnoStatus(errno, "cannot read", path);
   lines.resize(static_cast<size_t>(n));
   const size_t end = lines.rfind('\n');
-  // A line that is still being written; one that fills all of it is none of RabbitMQ's.
+  // Skip an incomplete last line, unless it fills the whole chunk: RabbitMQ writes no line that long.
   if (end != std::string::npos || lines.size() < kChunk) lines.resize(end == std::string::npos ? 0 : end + 1);
   return lines;
 }
@@ -139,7 +139,8 @@ void AccessWatch::Shared::ForwardLine(const audit::DatabaseLine& line) {
   });
 }
 
-// How much of it was forwarded: up to the last whole record, which is all but for a user's name with a line break.
+// Returns the bytes forwarded, up to the last complete record. A record spans several lines only if a user
+// name contains a line break.
 size_t AccessWatch::Shared::ForwardLines(absl::string_view lines) {
   size_t forwarded = 0;
   for (size_t end = lines.find('\n'); end != absl::string_view::npos && !stopping;
@@ -163,7 +164,7 @@ void AccessWatch::Shared::WarnIfMissing() {
     missing = audit::DroppedLines();
 }
 
-// True: there may be more at once.
+// Returns true if more may be ready to read.
 bool AccessWatch::Shared::Turn() {
   std::vector<std::string> files = Files();
   for (; files.size() > options.most_files; files.erase(files.begin())) Remove(files.front());
@@ -184,7 +185,7 @@ bool AccessWatch::Shared::Turn() {
     WarnIfMissing();
     const auto next = std::find(files.begin(), files.end(), file);
     if (next == files.end() || next + 1 == files.end()) return false;
-    // RabbitMQ has gone on to another one.
+    // RabbitMQ has moved on to a newer file.
     Remove(file);
     file = *(next + 1);
     offset = 0;

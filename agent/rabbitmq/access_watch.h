@@ -1,10 +1,9 @@
-// The HTTP access log of RabbitMQ's management on its way into the agent's output: logins and requests there
-// are no events of the broker (docs/AUDIT.md).
+// Forwards the HTTP access log of RabbitMQ's management plugin to the audit log, because the broker emits no
+// events for HTTP logins and requests (docs/AUDIT.md).
 //
-// RabbitMQ writes a file an hour and deletes none; from 4.3 on it writes one for ever. This reads them, forwards
-// each line, and removes what is read; how far it came lies beside them, so that an agent that starts again
-// neither leaves out nor repeats.
-// One thread of its own at a lower priority, which polls every two seconds.
+// RabbitMQ writes one file per hour (from 4.3 on, a single file) and never deletes any. A low-priority thread
+// polls every two seconds, forwards each line and deletes finished files. It saves its read position in the
+// same directory, so a restarted agent neither skips nor repeats lines.
 //
 // Thread rules: Configure from any thread; Start and Stop once, from the loop's.
 #ifndef MAINSTAY_AGENT_RABBITMQ_ACCESS_WATCH_H_
@@ -20,8 +19,8 @@ namespace mainstay::agent {
 struct AccessWatchOptions {
   std::string dir;                              // RabbitMQ's management.http_log_dir
   Duration interval = std::chrono::seconds(2);  // between two polls
-  size_t most_files = 48;                       // hours that are kept for a reader that does not read
-  uint64_t most_bytes = 1024 * 1024;            // of the one file of 4.3: then it becomes one of these
+  size_t most_files = 48;                       // hourly files kept while the output is blocked
+  uint64_t most_bytes = 1024 * 1024;            // size at which the single file of 4.3 is rotated
 };
 
 class AccessWatch {
@@ -31,7 +30,7 @@ class AccessWatch {
   AccessWatch(const AccessWatch&) = delete;
   AccessWatch& operator=(const AccessWatch&) = delete;
 
-  void Configure(const LogRelayOptions& options);  // least weight and rate; only reads are held back
+  void Configure(const LogRelayOptions& options);  // minimum level and rate limit; only reads are limited
   void Start();
   // False: the thread did not end in time and was left behind.
   bool Stop(Duration patience);

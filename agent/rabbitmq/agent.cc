@@ -51,9 +51,9 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr Duration kShowEvery = seconds(10);  // ages of what did not change
+constexpr Duration kShowEvery = seconds(10);  // refreshes ages in an otherwise unchanged status
 constexpr size_t kMaxCertificate = 256 * 1024;
-constexpr size_t kLargestPage = 10 << 20;  // of the plugin's pages of queues, with ours
+constexpr size_t kLargestPage = 10 << 20;  // the plugin's per-queue metrics plus ours
 
 rabbitmq::RelayOptions RelayOf(const Config& config) {
   rabbitmq::RelayOptions o;
@@ -65,7 +65,7 @@ rabbitmq::Settings SettingsOf(const Config& config) {
   return {config.rabbitmq.parameters, config.rabbitmq.plugins};
 }
 
-// All of it. Members are destroyed from the last to the first: what calls others goes before them.
+// Owns all parts of the agent. Members are destroyed in reverse order, so callers are declared after callees.
 class RabbitAgent {
  public:
   explicit RabbitAgent(const SidecarOptions& options)
@@ -100,7 +100,7 @@ class RabbitAgent {
   AsioLoop loop_;
   std::optional<Signals> signals_;
   const std::string nonce_;
-  std::string refused_;                         // problems of the configuration's file; "" : it is in force
+  std::string refused_;                         // why the configuration file was rejected; "": it is active
   std::map<std::string, std::string> origins_;  // where each setting was read
   std::unique_ptr<Outputs> outputs_;
   std::unique_ptr<AgentJournal> journal_;
@@ -112,7 +112,7 @@ class RabbitAgent {
   std::shared_ptr<rabbitmq::SettingsGuard> settings_;
   std::unique_ptr<SettingsAsker> asker_;
   std::shared_ptr<rpc::TlsFiles> tls_;       // null: without TLS
-  ThreadWorker volume_worker_{"volume", 4};  // and for Events
+  ThreadWorker volume_worker_{"volume", 4};  // also posts Kubernetes Events
   std::vector<std::string> dangers_;
   DiskSpace room_;
   std::unique_ptr<RabbitmqApi> port_;
@@ -241,7 +241,7 @@ int RabbitAgent::Run() {
   return Finish();
 }
 
-// ---- what is shown ----
+// ---- status ----
 
 void RabbitAgent::Changed() {
   maintenance_->OnNode(*node_->View());
@@ -278,13 +278,13 @@ void RabbitAgent::Show() {
   port_->Put(std::move(view));
 }
 
-// ---- what people should know ----
+// ---- warnings ----
 
 void RabbitAgent::StartFailed(int times, const std::string& why) {
   const std::string sentence = absl::StrCat(
       "the broker ended ", times == 1 ? "" : absl::StrCat(times, " times "), "before it was ready: ", why);
   journal_->Note("start_failed", sentence, 0);
-  // The first one, and then less and less.
+  // Post an Event for failure 1, 2, 4, 8, ...
   if ((times & (times - 1)) == 0)
     volume_worker_.Run([config = config_, sentence] { PostPodEvent(config, "OperationFailed", sentence); });
 }
@@ -294,7 +294,7 @@ void RabbitAgent::CheckForDangers() {
   const std::string certificate = file == config_.rabbitmq.parameters.end() ? "" : file->second;
   agent::CheckForDangers(&loop_, &volume_worker_,
                          {config_.rabbitmq.data_dir, tls_,
-                          // Where the agent sees the broker's file, too.
+                          // Only if the agent can read the broker's file.
                           [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }},
                          [this](std::vector<std::string> dangers, const DiskSpace& room) {
                            room_ = room;
@@ -303,12 +303,12 @@ void RabbitAgent::CheckForDangers() {
   loop_.At(loop_.Now() + kDangerCheckInterval, [this] { CheckForDangers(); });
 }
 
-// ---- people ----
+// ---- admin requests ----
 
 void RabbitAgent::Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
   if (command.verb == rpc::AdminVerb::kBroker) return definitions_manager_->Submit(command, std::move(done));
   if (command.verb != rpc::AdminVerb::kReload) {
-    // Whoever looks after the answer sees what was asked for.
+    // Publish first, so that a status query after the answer shows the request.
     return maintenance_->Submit(command, [this, done = std::move(done)](rpc::AdminAnswer answer) {
       Show();
       done(std::move(answer));

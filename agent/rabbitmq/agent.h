@@ -1,10 +1,11 @@
-// The agent beside a RabbitMQ node: monitors it, reports its state, starts it. There is no primary here and no
-// fence: a broker is never stopped because an agent lost a lock, or is gone.
+// The main function of the RabbitMQ agent, which starts and monitors one broker, reports its state and
+// reloads the configuration. There is no primary and no fencing: a broker keeps running when its agent loses
+// the lock or dies.
 //
 //   return RunRabbitAgent({.config = loaded.config, .source = source, .environment = environ});
 //
-// Signals, exit codes and thread rules: as RunSidecar
-// (agent/sidecar/sidecar.h). The broker goes on when the agent ends.
+// Signals, exit codes and thread rules: as RunSidecar (agent/sidecar/sidecar.h). The broker keeps running
+// when the agent exits.
 #ifndef MAINSTAY_AGENT_RABBITMQ_AGENT_H_
 #define MAINSTAY_AGENT_RABBITMQ_AGENT_H_
 

@@ -21,11 +21,11 @@ using std::chrono::milliseconds;
 
 namespace {
 
-// One call to the broker may still be under way for so long (lib/rabbitmq/erlang: 3 s).
+// How long a call to the broker may still be in flight (lib/rabbitmq/erlang: 3 s).
 constexpr Duration kAct = milliseconds(3500);
-// A leader of maintenance need not be followed within seconds.
+// A maintenance leader need not be replaced within seconds.
 constexpr Duration kShortestLease = milliseconds(10000);
-// The lock is given up and a call under way ends.
+// Time to release the lock and finish a call in flight.
 constexpr Duration kEnd = std::chrono::seconds(5);
 
 lease::ElectorOptions ElectorOf(const Config& config) {
@@ -73,7 +73,7 @@ const char* StepText(rabbitmq::cluster::RepairStep step) {
   return "";
 }
 
-// Draining and shrinking take turns, so they count as one step.
+// Draining and shrinking alternate, so they count as one step.
 const char* StepText(rabbitmq::cluster::RemovalStep step) {
   using rabbitmq::cluster::RemovalStep;
   switch (step) {
@@ -121,7 +121,7 @@ rabbitmq::cluster::MaintainerOptions ClusteredNode::MakeOptions() {
   o.data_dir = config_.rabbitmq.data_dir;
   o.note = config_.rabbitmq.data_dir + ".mainstay";
   o.elector = ElectorOf(config_);
-  // `loop` outlives the maintainer's thread, which End waits for or leaves behind in a process that ends.
+  // `loop` outlives the maintainer's thread: End joins that thread, or abandons it as the process exits.
   o.log = [this](const char* row, const std::string& sentence) {
     parts_.loop->Post([this, row = std::string(row), sentence] {
       LogMaintenance(parts_.audit, row, sentence);
@@ -140,14 +140,14 @@ void ClusteredNode::Begin(NodePort* node) {
       rabbitmq::cluster::Maintainer::Ports{parts_.stores.lock.get(), parts_.stores.plan_store.get(),
                                            broker_.get(), parts_.peers.get(), &session_});
   if (const absl::Status status = maintainer_->Start(); !status.ok()) {
-    // The volume is not there or the note is damaged: said, and the broker is left as it is.
+    // The volume is missing or the disk metadata are damaged: report it and leave the broker alone.
     Log(LogLevel::kError, "rabbitmq", "the maintenance could not begin", {{"error", status}});
     node_->SetDoing(std::string(status.message()));
     maintainer_.reset();
   }
 }
 
-// Addresses first: a name without one is not asked.
+// Set the addresses first: a member without one cannot be polled.
 void ClusteredNode::Configure(const Config& config) {
   parts_.peers->SetAddresses(ConfiguredPeers(config));
   if (maintainer_ == nullptr) return;
@@ -213,7 +213,7 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
     return done(
         {AdminStatus::kRefused, absl::StrCat(config_.name, " was removed from the cluster: `mainstay reinit ",
                                              config_.name, "` adds it again, without its data")});
-  // A blank member has no data to throw away: it is the cluster that is reinitialized, which the leader decides.
+  // On a blank member, reinit applies to the whole cluster, so the leader decides.
   const bool reinitialize = command.verb == rpc::AdminVerb::kReinit && s.facts.blank;
   if (const char* accepted = reinitialize ? nullptr : OfThisMember(command))
     return done({AdminStatus::kAccepted, accepted});
@@ -254,7 +254,7 @@ void ClusteredNode::FillStatus(rpc::StatusView* view) {
   const MaintainerStatus s = maintainer_->Status();
   view->leader = s.leading ? config_.name : s.leader;
   if (s.cluster_plan) view->epoch = s.cluster_plan->epoch;
-  // The coordinator keeps its plans beside it.
+  // The coordinator stores its plans next to the lock.
   view->lock.where = parts_.stores.lock->Describe();
   view->lock.health = view->leader.empty() ? rpc::LockHealth::kUnknown : rpc::LockHealth::kOk;
   if (view->broker == nullptr) return;
@@ -301,7 +301,7 @@ bool ClusteredNode::End(Duration patience) {
   if (broker_ != nullptr) broker_->Close();
   const std::shared_ptr<rabbitmq::cluster::Maintainer> ends = std::exchange(maintainer_, nullptr);
   if (ends == nullptr) return true;
-  // Left behind: the process ends without its statics and without us.
+  // If the thread is abandoned, the process exits without running destructors.
   return BoundedThread("maintenance-end", [ends] { ends->Stop(); }).Join(std::max(patience, kEnd));
 }
 

@@ -1,5 +1,7 @@
-// The care for a node that is a member of a cluster: lib/rabbitmq/cluster's Maintainer on this agent's shim,
-// stores and peers. It bootstraps, joins, repairs and restarts; losing the lock, the cluster plan or the leader stops no broker.
+// Connects a clustered RabbitMQ node to cluster maintenance (bootstrap, join, repair, rolling restart) and
+// handles `mainstay restart`, `fence`, `reinit`, `forget` and `failover`. Runs lib/rabbitmq/cluster's
+// Maintainer on this agent's shim, stores and peers. Losing the lock, the cluster plan or the leader never
+// stops a broker.
 //
 // Thread rules: made, called and destroyed on the loop; Facts by any thread.
 #ifndef MAINSTAY_AGENT_RABBITMQ_CLUSTERED_NODE_H_
@@ -21,7 +23,7 @@
 
 namespace mainstay::agent {
 
-// The lock and, beside it, the cluster plan; `kube` is null for files.
+// The stores of the lock and the cluster plan; `kube` is null for file stores.
 struct MaintenanceStores {
   std::unique_ptr<kube::Client> kube;
   std::unique_ptr<lease::Store> lock, plan_store;
@@ -54,8 +56,8 @@ class ClusteredNode : public Maintenance {
 
  private:
   rabbitmq::cluster::MaintainerOptions MakeOptions();
-  // What a verb asks of this member's own broker: requested,
-  // with the sentence for the person; null: not such a verb.
+  // Submits a command that concerns this member's own broker and returns the reply text; null for other
+  // commands.
   const char* OfThisMember(const rpc::AdminCommand& command);
   void AskLeader(rabbitmq::cluster::Request request, std::function<void(rpc::AdminAnswer)> done);
 
@@ -65,11 +67,10 @@ class ClusteredNode : public Maintenance {
   std::unique_ptr<ShimBroker> broker_;
   std::shared_ptr<rabbitmq::cluster::Maintainer> maintainer_;
   NodePort* node_ = nullptr;
-  std::function<void()> may_stop_;  // the container was told to end, its broker runs
+  std::function<void()> may_stop_;  // set while the container terminates and its broker still runs
 };
 
-// What is done to the cluster, a sentence each: the repair with its steps, the restart, the removal, what
-// this member is at, what is wrong.
+// Status lines about ongoing maintenance: repair, restart, removal, this member's own step, and problems.
 std::vector<std::string> WorkSentences(const rabbitmq::cluster::MaintainerStatus& status);
 
 }  // namespace mainstay::agent

@@ -20,7 +20,7 @@ constexpr size_t kMaxFile = size_t{64} << 20;
 constexpr size_t kMaxName = 4096;
 constexpr size_t kMaxWarnings = 20;
 constexpr size_t kInEvent = 3;
-constexpr Duration kAgain = std::chrono::seconds(60);  // while something is wrong
+constexpr Duration kAgain = std::chrono::seconds(60);  // retry interval after a problem
 
 std::string NameIn(const std::string& file) {
   if (file.empty()) return "";
@@ -38,7 +38,7 @@ void DefinitionsLoader::Begin() {
     parts_.node->SetLoading(absl::StrCat("the definitions of ", config_.definitions_file, " are loaded"));
 }
 
-// In the thread. `known`: it was served, check whether what was missing is there now.
+// Runs on the worker. If `known` is set, the import is done: only recheck the missing objects.
 DefinitionsLoader::Result DefinitionsLoader::Work(const RabbitmqConfig& config,
                                                   std::optional<rabbitmq::LoadReport> known) {
   Result out;
@@ -51,7 +51,7 @@ DefinitionsLoader::Result DefinitionsLoader::Work(const RabbitmqConfig& config,
     if (kept.ok()) known = *std::move(kept);
   }
   if (known) {
-    // A broker that does not answer now is asked again; they are loaded.
+    // The definitions are loaded; a failed recheck is retried later.
     if (!known->refused.empty()) rabbitmq::Recheck(&declarer, &*known).IgnoreError();
     out.status = absl::OkStatus();
     out.report = std::move(known);
@@ -66,7 +66,7 @@ DefinitionsLoader::Result DefinitionsLoader::Work(const RabbitmqConfig& config,
   if (!report.ok()) return out;
   out.report = *std::move(report);
   out.loaded = true;
-  // Not kept: the next agent loads them once more, which changes nothing.
+  // If this fails, the next agent imports them again, which is harmless.
   rabbitmq::KeepReport(&session, *out.report).IgnoreError();
   return out;
 }
@@ -109,7 +109,7 @@ void DefinitionsLoader::Ended(const Result& result) {
         {{"file", config_.definitions_file}, {"error", result.status}});
   if (result.report) report_ = result.report;
   if (result.loaded) LogLoaded();
-  // Also after a failure: a broker without them is of more use than none.
+  // Become ready even after a failure: a broker without definitions is better than no broker.
   parts_.node->SetLoading("");
   parts_.changed();
 }

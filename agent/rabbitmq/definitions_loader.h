@@ -1,8 +1,7 @@
-// Gives a broker the definitions of rabbitmq.definitions_file, once after each of its starts, and keeps
-// clients away until that is done. What the broker refuses is reported in status, log and audit log; it keeps
-// nothing else out.
+// Imports rabbitmq.definitions_file once after each broker start, and keeps the node not ready until then.
+// Rejected definitions are reported in status, log and audit log; the others are still imported.
 //
-// Each member does it for its own broker, as RabbitMQ's own load_definitions did: quorum queues then find the
+// As with RabbitMQ's load_definitions, each member imports into its own broker, so quorum queues can use the
 // members that have come up since. Costs nothing without the file. Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_RABBITMQ_DEFINITIONS_LOADER_H_
 #define MAINSTAY_AGENT_RABBITMQ_DEFINITIONS_LOADER_H_
@@ -28,16 +27,16 @@ class DefinitionsLoader {
     Loop* loop = nullptr;
     audit::Log* audit = nullptr;  // null: none
     NodePort* node = nullptr;
-    std::function<void()> changed;  // what is shown is another
-    // An Event of the pod, from a thread of ours; may be empty.
+    std::function<void()> changed;  // the status has changed
+    // Posts a Kubernetes Event; called on a worker thread. May be empty.
     std::function<void(const std::string& reason, const std::string& note)> event;
   };
   DefinitionsLoader(const Config& config, Parts parts);
 
   void Begin();
-  // After each poll of the node: begins what is due.
+  // Call after each poll of the node; starts any work that is due.
   void OnNode();
-  // What was refused, and why nothing could be loaded: a sentence each.
+  // One warning per rejected definition, and one if the import failed altogether.
   std::vector<std::string> Warnings() const;
   // False: a thread was left behind.
   bool End(Duration patience);
@@ -46,7 +45,7 @@ class DefinitionsLoader {
   struct Result {
     absl::Status status;
     std::optional<rabbitmq::LoadReport> report;
-    bool loaded = false;  // now, not by an agent before this one
+    bool loaded = false;  // by this call, not by an earlier agent
   };
   static Result Work(const RabbitmqConfig& config, std::optional<rabbitmq::LoadReport> known);
   static std::vector<std::string> Sentences(const RabbitmqConfig& config, const rabbitmq::LoadReport& report,
@@ -56,11 +55,11 @@ class DefinitionsLoader {
 
   const RabbitmqConfig config_;
   const Parts parts_;
-  std::unique_ptr<ThreadWorker> worker_;  // null: nothing is done
+  std::unique_ptr<ThreadWorker> worker_;  // null while idle
   bool ended_ = false;
-  uint64_t run_ = 0;  // NodeView::starts that the rest is about
+  uint64_t run_ = 0;  // the NodeView::starts that the fields below refer to
   MonoTime due_;
-  std::optional<rabbitmq::LoadReport> report_;  // nothing: this run was not served yet
+  std::optional<rabbitmq::LoadReport> report_;  // empty until imported for this broker run
   std::string problem_;
 };
 

@@ -53,7 +53,7 @@ rpc::AdminAnswer Answer(const absl::Status& status) {
 
 }  // namespace
 
-// All that a thread needs: it touches nothing of ours.
+// A copy of everything the worker needs, so that it shares no state with the manager.
 struct DefinitionsManager::Job {
   BrokerTask task = BrokerTask::kTopology;
   bool by_schedule = false;
@@ -138,7 +138,7 @@ DefinitionsManager::Result DefinitionsManager::OfBackup(const Job& job) {
   Result out;
   const RabbitmqConfig& c = job.config;
   if (job.by_schedule) {
-    // A new leader continues the schedule of what lies in its directory.
+    // A new leader resumes the schedule from the newest backup in its directory.
     const auto there = rabbitmq::ListBackups(c.backup_dir);
     const int64_t now = UnixMillis(),
                   interval = std::chrono::duration_cast<std::chrono::milliseconds>(c.backup_interval).count();
@@ -225,7 +225,7 @@ void DefinitionsManager::OnNode() {
   }
 }
 
-// What another member does now is for that one to report.
+// Clears all results: the new leader reports its own.
 void DefinitionsManager::Forget() {
   check_due_ = backup_due_ = MonoTime();
   drift_.reset();
@@ -249,7 +249,7 @@ void DefinitionsManager::Submit(const rpc::AdminCommand& command, Done done) {
   if (command.task == BrokerTask::kBackup && config_.backup_dir.empty())
     return refuse("cannot back up: rabbitmq.backup_dir is not configured");
   if (worker_ == nullptr) return Begin(command.task, false, command.definitions, std::move(done));
-  // What the schedule began takes seconds.
+  // A scheduled job takes only seconds, so wait for it.
   if (parts_.loop->Now() >= command.deadline)
     return refuse("another operation on the definitions is still running; try again");
   parts_.loop->At(parts_.loop->Now() + std::chrono::milliseconds(100),

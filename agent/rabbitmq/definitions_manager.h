@@ -1,9 +1,9 @@
-// The care for the cluster's definitions: what was declared beside what there is, backups by schedule, and
-// what people ask for (`mainstay broker ...`). All of it by the maintenance leader alone, over a connection
-// of its own.
+// Manages the cluster's definitions: topology drift checks and repair, scheduled definition backups, restore
+// and feature flags (`mainstay broker ...`). Only the maintenance leader does this, over a separate
+// connection.
 //
-// Costs nothing while neither a topology nor backups are configured: it has no timer, and a thread and a
-// connection only while something is done. Thread rules: loop only.
+// Costs nothing unless a topology or backups are configured: there is no timer, and the thread and connection
+// exist only during a job. Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_RABBITMQ_DEFINITIONS_MANAGER_H_
 #define MAINSTAY_AGENT_RABBITMQ_DEFINITIONS_MANAGER_H_
 
@@ -31,12 +31,12 @@ class DefinitionsManager {
     audit::Log* audit = nullptr;  // null: none
     NodePort* node = nullptr;
     std::function<bool()> leads;
-    std::function<void()> changed;  // what is shown is another
+    std::function<void()> changed;  // the status has changed
   };
   DefinitionsManager(const Config& config, Parts parts);
   ~DefinitionsManager();
 
-  // After each poll of the node: begins what is due.
+  // Call after each poll of the node; starts any work that is due.
   void OnNode();
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done);
   void Fill(rpc::BrokerView* view) const;
@@ -60,18 +60,18 @@ class DefinitionsManager {
 
   const RabbitmqConfig config_;
   const Parts parts_;
-  std::unique_ptr<ThreadWorker> worker_;  // null: nothing is done
+  std::unique_ptr<ThreadWorker> worker_;  // null while idle
   bool ended_ = false;
   MonoTime check_due_, backup_due_;
 
-  // What is known, as long as this member leads.
+  // Latest results; cleared when this member stops being the leader.
   std::optional<std::vector<std::string>> drift_;
   std::optional<std::vector<std::string>> flags_off_;
   std::optional<int64_t> backup_unix_ms_;
   size_t declared_ = 0;
   std::vector<std::string> notes_;
   std::string topology_problem_, backup_problem_;
-  std::map<std::string, MonoTime> idle_since_;  // former users of rotations
+  std::map<std::string, MonoTime> idle_since_;  // users retired by a credential rotation
 };
 
 }  // namespace mainstay::agent

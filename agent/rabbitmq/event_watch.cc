@@ -23,7 +23,7 @@ namespace {
 constexpr Duration kFirstPause = seconds(1);  // between attempts to connect; doubles up to
 constexpr Duration kLastPause = seconds(30);
 constexpr Duration kOpen = seconds(10);    // connect, log in, declare, bind
-constexpr Duration kListen = seconds(30);  // Stop ends it
+constexpr Duration kListen = seconds(30);  // Stop interrupts the wait
 constexpr Duration kAck = seconds(2);
 
 }  // namespace
@@ -87,7 +87,7 @@ Trouble EventWatch::Shared::Open() {
   return connection.Consume(options.queue.name, deadline, false);
 }
 
-// One at a time: what was not acknowledged comes again to whoever consumes next.
+// Writes one event at a time: unacknowledged events are redelivered to the next consumer.
 bool EventWatch::Shared::WriteAudit(const Event& event) {
   const audit::DatabaseLine line = audit::RabbitEventLine(event.key, event.headers);
   const bool put = Put([&line](const audit::Identity& who, uint64_t seq, int64_t unix_us) {
@@ -136,7 +136,7 @@ void EventWatch::Shared::Run() {
     Close();
     if (stopping) break;
     Note(false, t.text);
-    // A broker that is not there is the probe's business.
+    // The health probe already reports a broker that is down.
     uint64_t held = 0;
     if (t.failure != amqp::Failure::kRefused && limiter.Allow(BootClock().Now(), &held))
       Log(LogLevel::kWarn, "audit", "the broker's events cannot be read",
@@ -164,7 +164,7 @@ EventWatchOptions EventWatchOptionsOf(const RabbitmqConfig& c) {
   o.endpoint = EndpointOf(c);
   o.endpoint.vhost = c.audit_vhost;
   o.endpoint.name = "mainstay-audit@" + c.node;
-  o.endpoint.frame_max = 131072;  // RabbitMQ's own: an event is all headers
+  o.endpoint.frame_max = 131072;  // RabbitMQ's default; an event is all headers
   o.login = LoginOf(c);
   o.queue.name = "_mainstay.audit";
   return o;

@@ -1,11 +1,11 @@
-// RabbitMQ's events on their way into the agent's output (docs/AUDIT.md): every agent of a cluster consumes
-// from one replicated queue of which the broker lets one consume at a time, so each event is reported once, and
-// on by another agent when that one is gone. An event is acknowledged after its line was taken.
+// Forwards RabbitMQ's internal events to the audit log (docs/AUDIT.md). All agents consume from one quorum
+// queue with a single active consumer, so each event is logged once and another agent takes over if that one
+// dies. An event is acknowledged after the output has accepted its line.
 //
-// One thread of its own at a lower priority, asleep while nothing happens; a reader of standard output that
-// does not read makes it wait, and the broker keeps up to SharedQueue::max_length of what happens meanwhile.
+// Runs on a low-priority thread that sleeps while idle. If standard output blocks, the thread waits and the
+// broker buffers up to SharedQueue::max_length events.
 //
-// Thread rules: Configure, Counts and Problem from any thread; Start and Stop once, from the loop's.
+// Thread rules: counts() from any thread; Start and Stop once, from the loop's.
 #ifndef MAINSTAY_AGENT_RABBITMQ_EVENT_WATCH_H_
 #define MAINSTAY_AGENT_RABBITMQ_EVENT_WATCH_H_
 
@@ -43,8 +43,8 @@ class EventWatch {
 
   struct Counts {
     std::map<std::string, uint64_t> events;  // by audit::RabbitEventName
-    bool connected = false;                  // and consumes, or waits for its turn
-    std::string problem;                     // why not
+    bool connected = false;                  // consuming, or standing by as an inactive consumer
+    std::string problem;                     // why it is not connected
   };
   Counts counts() const;
 

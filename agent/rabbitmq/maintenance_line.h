@@ -1,5 +1,4 @@
-// What the maintenance of a RabbitMQ cluster did, reported the same way by whoever did it: a line of the log and
-// one of the audit log. Thread rules: any thread.
+// Writes a RabbitMQ maintenance step to both the agent's log and the audit log.
 #ifndef MAINSTAY_AGENT_RABBITMQ_MAINTENANCE_LINE_H_
 #define MAINSTAY_AGENT_RABBITMQ_MAINTENANCE_LINE_H_
 

@@ -10,7 +10,7 @@ namespace {
 
 constexpr Duration kGrace = std::chrono::milliseconds(500);  // gRPC answers each call at its timeout
 
-// No timers of a loop are given, so answers come on gRPC's threads and any thread may ask.
+// Without a loop's timers, answers arrive on gRPC's threads and any thread may call.
 rpc::PeerClient::Options ClientOptions(std::string cluster, std::shared_ptr<rpc::TlsFiles> tls) {
   rpc::PeerClient::Options options;
   options.cluster = std::move(cluster);

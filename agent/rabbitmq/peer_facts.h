@@ -1,4 +1,4 @@
-// What the other members' agents say of their brokers, over gRPC.
+// Fetches the state of the other members' brokers (MemberFacts) from their agents, over gRPC.
 //
 // Thread rules: the maintenance's thread; SetAddresses any. Bounds and errors: rpc::PeerClient.
 #ifndef MAINSTAY_AGENT_RABBITMQ_PEER_FACTS_H_

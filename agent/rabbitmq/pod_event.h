@@ -1,5 +1,5 @@
-// An Event of this pod, for `kubectl describe pod` and `kubectl get events`. Does nothing outside of
-// Kubernetes, or where kubernetes.events is off.
+// Posts a Kubernetes Event about this pod, for `kubectl describe pod` and `kubectl get events`. Does nothing
+// outside of Kubernetes, or where kubernetes.events is off.
 //
 // Thread rules: any thread but the loop's: it blocks for seconds at most. Errors are logged.
 #ifndef MAINSTAY_AGENT_RABBITMQ_POD_EVENT_H_
@@ -11,7 +11,7 @@
 
 namespace mainstay::agent {
 
-// A warning. `reason`: one word, "DefinitionsRefused".
+// Posts a warning. `reason` is one word, such as "DefinitionsRefused".
 void PostPodEvent(const Config& config, const std::string& reason, const std::string& note);
 
 }  // namespace mainstay::agent

@@ -1,7 +1,7 @@
-// Asks the running broker's parser about settings that no start has proven yet: what it would refuse is known
-// before the next start.
+// Validates changed rabbitmq.conf parameters with the running broker's parser, so that invalid ones are found
+// before the next restart.
 //
-// Thread rules: loop only; the question has a thread of its own.
+// Thread rules: loop only; validation runs on a worker thread.
 #ifndef MAINSTAY_AGENT_RABBITMQ_SETTINGS_ASKER_H_
 #define MAINSTAY_AGENT_RABBITMQ_SETTINGS_ASKER_H_
 
@@ -18,7 +18,7 @@ namespace mainstay::agent {
 
 class SettingsAsker {
  public:
-  // `changed`: there is something new to show.
+  // `changed` is called when the status has changed.
   SettingsAsker(const Config& config, Loop* loop, std::shared_ptr<rabbitmq::SettingsGuard> guard,
                 std::function<void()> changed);
 
@@ -31,7 +31,7 @@ class SettingsAsker {
   Loop* const loop_;
   const std::shared_ptr<rabbitmq::SettingsGuard> guard_;
   const std::function<void()> changed_;
-  std::unique_ptr<ThreadWorker> worker_;  // while it is asked
+  std::unique_ptr<ThreadWorker> worker_;  // null while idle
   MonoTime due_;
   bool ended_ = false;
 };

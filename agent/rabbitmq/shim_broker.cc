@@ -10,7 +10,7 @@ namespace mainstay::agent {
 namespace {
 
 constexpr Duration kGetState = std::chrono::seconds(1);
-constexpr Duration kStart = std::chrono::seconds(10);  // files written, executed
+constexpr Duration kStart = std::chrono::seconds(10);  // to write the files and exec the broker
 
 }  // namespace
 
@@ -23,7 +23,7 @@ ShimBroker::ShimBroker(Loop* loop, NodePort* node, const std::string& socket, Du
 absl::StatusOr<rabbitmq::cluster::BrokerPort::Process> ShimBroker::GetProcess() {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(BootClock().Now() + kGetState));
   pause_.Saw(state.running(), BootClock().Now());
-  // The same for an agent that comes back while its broker runs.
+  // The run's id does not change when only the agent restarts.
   if (!state.running()) return Process{};
   return Process{true, absl::StrCat(absl::Hex(state.nonce), "-", state.starts)};
 }
@@ -50,7 +50,7 @@ absl::Status ShimBroker::Start(const rabbitmq::cluster::StartPlan& plan) {
 }
 
 absl::Status ShimBroker::Stop() {
-  // Its end is seen by GetProcess; one that is under way already is as good.
+  // Does not wait: GetProcess sees the exit. A stop that is already in progress is just as good.
   loop_->Post([node = node_, patience = stop_patience_] {
     if (NodePort* const n = *node) n->Stop(patience, [](const absl::Status&) {});
   });

@@ -1,5 +1,5 @@
-// The maintenance's way to the process of its broker: asks the shim itself, starts and stops through the
-// node, which writes the files before.
+// Lets cluster maintenance start, stop and inspect the broker's process. Queries go straight to the shim;
+// start and stop go through the node, which writes the configuration files before a start.
 //
 // Thread rules: the maintenance's thread, but for Close (the loop).
 #ifndef MAINSTAY_AGENT_RABBITMQ_SHIM_BROKER_H_
@@ -23,7 +23,7 @@ class ShimBroker : public rabbitmq::cluster::BrokerPort {
   ShimBroker(Loop* loop, NodePort* node, const std::string& socket, Duration stop_patience);
 
   absl::StatusOr<Process> GetProcess() override;
-  // kUnavailable: it ended a moment ago and its pause is not over.
+  // kUnavailable: the broker just exited and the restart backoff has not elapsed.
   absl::Status Start(const rabbitmq::cluster::StartPlan& plan) override;
   absl::Status Stop() override;
   void Close() { *node_ = nullptr; }

@@ -1,4 +1,5 @@
-// The lock and the cluster plan of RabbitMQ's maintenance, where the configuration has the lock of the other engines.
+// Opens the stores for RabbitMQ's maintenance lock and cluster plan (files, ConfigMap or Lease), at the
+// location configured for the lock.
 #include "absl/strings/str_cat.h"
 #include "agent/rabbitmq/clustered_node.h"
 #include "agent/sidecar/assemble.h"
@@ -16,7 +17,7 @@ absl::StatusOr<MaintenanceStores> BuildMaintenanceStores(const Config& config) {
   }
   MAINSTAY_ASSIGN_OR_RETURN(out.kube, BuildKubeClient(config));
   MAINSTAY_ASSIGN_OR_RETURN(out.lock, BuildKubeStore(config, out.kube.get()));
-  // Written at each step, not renewed: a ConfigMap, whatever the lock is.
+  // The plan is written per step and never renewed, so it is a ConfigMap even if the lock is a Lease.
   Config plan_config = config;
   plan_config.lock = LockKind::kConfigMap;
   plan_config.kubernetes.lock_name = absl::StrCat(config.kubernetes.lock_name, "-memory");

@@ -32,7 +32,7 @@ class RabbitmqApi : public rpc::Port {
 
   absl::StatusOr<std::string> BrokerFacts() override { return facts_(); }
 
-  // Of elections of a primary: there is none, and nobody of this engine asks.
+  // RabbitMQ elects no primary, so its agents never make these calls.
   void OnReport(election::PeerReport, std::function<void(election::PeerReport)> done) override { done({}); }
   void OnFreeze(election::FreezeAsked, std::function<void(election::FreezeAnswered)> done) override {
     done({});

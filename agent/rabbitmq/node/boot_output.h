@@ -17,7 +17,7 @@ class BootOutput {
     const std::lock_guard<std::mutex> guard(mutex_);
     words_.clear();
   }
-  // The first ones count: what follows are the ends of processes that hang on the one that failed.
+  // Keeps the first errors: later ones come from processes that depended on the one that failed.
   void Add(const audit::DatabaseLine& line) {
     if (!line.severity.empty() && audit::WeightOf(line) < audit::LogWeight::kError) return;
     const std::lock_guard<std::mutex> guard(mutex_);

@@ -1,7 +1,7 @@
-// The seams of RabbitMQ's agent: what the care for the cluster (formation, restarts, repairs) needs of this
-// node, and what the agent needs of that care.
+// The interfaces between the RabbitMQ agent's local node (start, stop, state) and cluster maintenance
+// (formation, restarts, repairs).
 //
-// Thread rules: as stated at each. Nothing here blocks; what is waited for has a deadline.
+// Thread rules: stated at each class. No call blocks, and every wait has a deadline.
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_INTERFACES_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_INTERFACES_H_
 
@@ -22,59 +22,60 @@
 
 namespace mainstay::agent {
 
-// What is known of this node at one moment; immutable once it was published.
+// A snapshot of this node's state; immutable once published.
 struct NodeView {
   rabbitmq::Facts facts;
   rabbitmq::NodeHealth health;
   bool shim_connected = false;
   bool running = false;              // its process, as the shim says
   bool blank = false;                // there is no data
-  bool pod_ending = false;           // its container was told to end
-  uint64_t starts = 0;               // by this agent, or found running: tells one run from the next
+  bool pod_ending = false;           // its container is terminating
+  uint64_t starts = 0;               // counts runs, started or found running; identifies a run
   std::string version;               // "3.10.8"; "" : not known
   std::string cluster_id;            // "" : not known
-  rabbitmq::ClusterMembers members;  // as it saw them last
-  int failed_starts = 0;             // in a row: it ended before it was ready
+  rabbitmq::ClusterMembers members;  // as the node last reported them
+  int failed_starts = 0;             // consecutive exits before it was ready
 };
 
-// This node. View from any thread; the rest, and all answers, on the loop.
+// Controls the local node. View may be called from any thread; all other calls and callbacks run on the loop.
 class NodePort {
  public:
   using Done = std::function<void(const absl::Status&)>;
   virtual ~NodePort() = default;
   virtual std::shared_ptr<const NodeView> View() const = 0;
-  // The process was executed (ok), not: it is ready. FailedPrecondition: it runs, or something is under way.
+  // Ok means that the process was started, not that it is ready. FailedPrecondition: it already runs, or
+  // another operation is in progress.
   virtual void Start(const rabbitmq::StartPlan& plan, Done done) = 0;
-  // In good order; after `patience` it is killed.
+  // Stops the broker gracefully, and kills it after `patience`.
   virtual void Stop(Duration patience, Done done) = 0;
-  // Renames what there is of data, so that the next start is a blank one. It must not run.
+  // Renames the data directory, so that the next start is blank. The broker must be stopped.
   virtual void SetDataAside(Done done) = 0;
-  // What is being done with it, for /readyz and status: "joining rabbit@a"; "" : nothing.
+  // Sets the current activity for /readyz and status, such as "joining rabbit@a"; "": none.
   virtual void SetDoing(const std::string& sentence) = 0;
-  // It has no data and must not be started: nobody of its cluster answers.
+  // Marks the node as blank and waiting for its cluster, so it must not be started yet.
   virtual void SetWaits(bool waits) = 0;
-  // Why it must serve nobody: it is the smaller side of two clusters; "" : it may.
+  // Takes the node out of service, for example as the smaller of two clusters; "": in service.
   virtual void SetTakenOut(const std::string& why) = 0;
-  // What must be done before clients come: "the definitions of FILE are loaded"; "": nothing.
+  // Keeps the node not ready until this work is done, such as importing definitions; "": none.
   virtual void SetLoading(const std::string& sentence) = 0;
 };
 
-// The care for the cluster. All on the loop.
+// Cluster maintenance as the agent sees it. All calls run on the loop.
 class Maintenance {
  public:
   virtual ~Maintenance() = default;
   virtual void Begin(NodePort* node) = 0;
-  // The configuration was read again: what is reloadable of it is in force.
+  // Applies the reloadable settings after a configuration reload.
   virtual void Configure(const Config& config) = 0;
   // After each poll of the node, and at once after a start or an end of its process.
   virtual void OnNode(const NodeView& view) = 0;
-  // The container was told to end: call `may_stop` (once) when its broker may go.
+  // The container is terminating: calls `may_stop` once, when the broker may stop.
   virtual void OnEnding(std::function<void()> may_stop) = 0;
   virtual void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) = 0;
   virtual void FillStatus(rpc::StatusView* view) = 0;
   // When it changes, the status is published again at once.
   virtual std::string ShownKey() const { return ""; }
-  // This member does the cluster's maintenance; a node alone does its own.
+  // Whether this member is the maintenance leader. A standalone node always is.
   virtual bool Leads() const { return true; }
   // This member's facts for the other agents. Any thread.
   virtual absl::StatusOr<std::string> Facts() const { return absl::UnavailableError("this node is alone"); }

@@ -15,10 +15,10 @@ using std::chrono::seconds;
 
 namespace {
 
-constexpr Duration kCheck = seconds(5);  // of one message, connecting included
-constexpr uint64_t kAllEvery = 5;        // polls: those that ask everything
+constexpr Duration kCheck = seconds(5);  // timeout of one probe, including connecting
+constexpr uint64_t kAllEvery = 5;        // every fifth poll is a full one
 constexpr Duration kSoon = milliseconds(100);
-constexpr Duration kLastLines = milliseconds(300);  // from the broker's end to the agent
+constexpr Duration kLastLines = milliseconds(300);  // for its last output to reach the agent
 
 amqp::ProbeOptions ProbeOf(const RabbitmqConfig& c) {
   amqp::ProbeOptions o;
@@ -54,7 +54,7 @@ amqp::LoginSource LoginOf(const RabbitmqConfig& c) {
   };
 }
 
-// What blocks, each with a thread of its own: a message that is not answered delays no poll.
+// Poll and probe both block, so each has a thread: an unanswered probe message delays no poll.
 struct Node::Threads {
   explicit Threads(const RabbitmqConfig& c)
       : node_probe(std::make_shared<NodeProbe>(ClientOf(c))), poll_worker("poll", 1) {
@@ -110,7 +110,7 @@ void Node::PollAt(MonoTime when) {
 void Node::BeginPoll() {
   if (ended_) return;
   PollAt(parts_.loop->Now() + interval_);
-  if (polling_) return;  // it takes its time; the next one comes
+  if (polling_) return;  // the previous poll is still running
   const bool all = polls_++ % kAllEvery == 0;
   const bool runs = shim_.running || !shim_.connected;
   polling_ = threads_->poll_worker.Run([this, node_probe = threads_->node_probe, all, runs,
@@ -132,14 +132,14 @@ void Node::EndPoll(const ProbeResult& probed, bool blank) {
   blank_ = blank;
   if (!probed.began.is_past()) node_facts_.Add(probed);
   Publish();
-  // The probe's pause has grown while the broker began: clients would wait for as long as that pause.
+  // The probe backed off while the broker booted. Probe now, or readiness would wait for that backoff.
   if (threads_->probe != nullptr && node_facts_.RunsAndRefuses()) {
     hurry_ = true;
     if (!probing_) ProbeAt(parts_.loop->Now());
   }
 }
 
-// ---- messages ----
+// ---- end-to-end probe ----
 
 void Node::ProbeAt(MonoTime when) {
   probe_due_ = when;
@@ -221,7 +221,7 @@ void Node::WriteMetrics(metrics::Writer& w) const {
 
 // ---- starts that fail ----
 
-// It is ready, so what it was started with is good for every later start.
+// The broker is ready, so save its settings as the last working ones.
 void Node::KeepSettings() {
   if (std::exchange(served_, true)) return;
   failed_starts_ = 0;
@@ -233,7 +233,7 @@ void Node::KeepSettings() {
 
 void Node::StartFailed() {
   ++failed_starts_;
-  // Its last lines may be on their way.
+  // Wait for the broker's last lines of output.
   parts_.loop->At(parts_.loop->Now() + kLastLines, [this, starts = node_facts_.starts()] {
     if (ended_ || starts != node_facts_.starts() || shim_.running) return;
     const std::string words = parts_.words == nullptr ? "" : parts_.words->Get();
@@ -260,10 +260,10 @@ void Node::OnExit(const DatabaseExit& exit) {
 
 void Node::OnShim(const ShimFacts& facts, bool other_shim) {
   parts_.journal->ShimChanged(facts, other_shim);
-  // Another shim: whatever it runs, it is another process.
+  // A new shim means a new broker process.
   if (other_shim) node_facts_.Shim(true, false, parts_.loop->Now());
-  // What the shim reports when it is told to end is of the moment of its connection: what was started since is
-  // known here. (A pod's end would else look like the broker's, and not wait for the restart token.)
+  // When the shim reports termination, `running` still dates from when it connected, so keep our own value.
+  // Otherwise a terminating pod would look like a stopped broker and not wait for the restart token.
   const bool same = shim_.connected && facts.connected && !other_shim;
   const bool running = same ? shim_.running : facts.running;
   shim_ = facts;

@@ -1,5 +1,5 @@
-// This node as its agent has it: what is known of it, kept up by polls and messages on threads of their own,
-// and the way to start and stop it. The heart of RabbitMQ's agent, without its API servers.
+// Monitors the local RabbitMQ node with health polls and an end-to-end AMQP probe, each on its own thread.
+// Also starts and stops the broker and detects failed starts.
 //
 // Thread rules: loop only, but for View().
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_NODE_H_
@@ -22,10 +22,10 @@
 
 namespace mainstay::agent {
 
-// Where this node listens for AMQP, and who the agent is there.
+// The node's AMQP address, and the agent's credentials for it.
 amqp::Endpoint EndpointOf(const RabbitmqConfig& config);
 amqp::LoginSource LoginOf(const RabbitmqConfig& config);
-// A connection of our own to its Erlang node; each needs one.
+// Options for a new connection to the Erlang node; each connection needs its own.
 erlang::ClientOptions ClientOf(const RabbitmqConfig& config);
 
 class Node : public NodePort, public FenceSink {
@@ -35,10 +35,10 @@ class Node : public NodePort, public FenceSink {
     audit::Log* audit = nullptr;  // null: none
     AgentJournal* journal = nullptr;
     std::function<void()> changed;                      // after each poll, start and end
-    std::function<void()> ending;                       // the container was told to end; once
-    std::shared_ptr<rabbitmq::SettingsGuard> settings;  // with which it is started
-    std::shared_ptr<BootOutput> words;                  // what it wrote since then; null: not known
-    // It ended before it was ready, so many times in a row.
+    std::function<void()> ending;                       // called once, when the container terminates
+    std::shared_ptr<rabbitmq::SettingsGuard> settings;  // supplies the settings for each start
+    std::shared_ptr<BootOutput> words;                  // output since the last start; may be null
+    // Called when the broker exits before it is ready; `times` counts consecutive failures.
     std::function<void(int times, const std::string& why)> start_failed;
   };
   Node(const Config& config, Parts parts);
@@ -65,7 +65,7 @@ class Node : public NodePort, public FenceSink {
   void OnShim(const ShimFacts& facts, bool other_shim) override;
   void OnShimEnded() override {}
 
-  // Of now; for /metrics.
+  // Writes the current state for /metrics.
   void WriteMetrics(metrics::Writer& w) const;
 
  private:
@@ -93,7 +93,7 @@ class Node : public NodePort, public FenceSink {
   uint64_t polls_ = 0;
   MonoTime poll_due_, probe_due_;
   bool polling_ = false, probing_ = false;
-  bool hurry_ = false;  // the next check does not wait for its pause
+  bool hurry_ = false;  // the next probe skips its reconnect backoff
   TimerId poll_timer_ = 0, probe_timer_ = 0;
   rabbitmq::ProbeInstruments instruments_;
   rabbitmq::NodeState logged_state_ = rabbitmq::NodeState::kUnknown;

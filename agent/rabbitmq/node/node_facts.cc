@@ -10,14 +10,14 @@ namespace {
 
 using Names = std::vector<std::string>;
 
-// A node that just began has not reached its peers yet.
+// Time that a freshly started node gets to reach its peers.
 constexpr Duration kFindsPeers = std::chrono::seconds(5);
 
 bool Has(const Names& names, const std::string& name) {
   return std::find(names.begin(), names.end(), name) != names.end();
 }
 
-// Those of `names` that are in neither.
+// Returns `names` without `others` and `self`.
 Names Without(const Names& names, const Names& others, const std::string& self) {
   Names out;
   for (const std::string& n : names) {
@@ -28,7 +28,7 @@ Names Without(const Names& names, const Names& others, const std::string& self) 
 
 }  // namespace
 
-// Of a process that is gone nothing is known; of its cluster all is as it was.
+// Clears the facts about the previous process, and keeps those about its cluster.
 void NodeFacts::Forget() {
   facts_.answered = MonoTime();
   facts_.silence = Duration::zero();
@@ -67,7 +67,7 @@ void NodeFacts::Silent(const ProbeResult& probed) {
 }
 
 void NodeFacts::Add(const ProbeResult& probed) {
-  // What was asked before the process ended says nothing of the one that runs now.
+  // Ignore a poll that began before the current process started.
   if (!facts_.started.is_past() && probed.began < facts_.started) return;
   if (facts_.process.has_value() && !*facts_.process) return;
   if (!probed.status.ok()) {

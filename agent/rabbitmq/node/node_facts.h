@@ -1,12 +1,12 @@
-// What the agent knows of its node, put together from what comes in one by one: polls
-// (node_probe.h), messages of the end-to-end probe, the shim's word. Pure: time comes in.
+// Accumulates the facts for the node's health check from polls (node_probe.h), end-to-end probe results and
+// shim reports. Pure: the caller passes in the time.
 //
 //   facts.Shim(connected, running, now);
 //   facts.Add(probe.Poll(all));          // node_probe.h
 //   facts.Add(amqp_result);              // lib/rabbitmq/amqp/probe.h
 //   Facts f = facts.Now(now);            // for EvaluateHealth
 //
-// Silence counts only while the agent polled: an agent that stood still learned nothing.
+// Silence counts only while the agent was polling, so a frozen agent does not report a hung broker.
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_NODE_FACTS_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_NODE_FACTS_H_
 
@@ -23,7 +23,7 @@ class NodeFacts {
  public:
   NodeFacts(std::string node, Duration interval) : node_(std::move(node)), interval_(interval) {}
 
-  // True: the process began or ended.
+  // Returns true if the process started or exited.
   bool Shim(bool connected, bool running, MonoTime now);
   void Add(const ProbeResult& probed);
   void Add(const amqp::Result& result) { facts_.amqp = amqp::Fold(facts_.amqp, result); }
@@ -33,8 +33,8 @@ class NodeFacts {
   void SetLoading(std::string sentence) { facts_.loading = std::move(sentence); }
   void SetEnded(std::string sentence) { facts_.ended = std::move(sentence); }
 
-  // The broker says that it serves, and at the last check nobody listened on its AMQP port: that was before,
-  // or is a fault. Either way the next check is due now.
+  // The broker reports that it serves, but the last AMQP probe was refused. That result is stale or a fault;
+  // either way, probe again now.
   bool RunsAndRefuses() const;
   rabbitmq::Facts Now(MonoTime now) const;
   bool booted() const { return facts_.boot == rabbitmq::BootState::kReady; }

@@ -45,7 +45,7 @@ rabbitmq::ConfInput InputOf(const Config& config) {
   return in;
 }
 
-// Of the volume that has this directory; 0: not known.
+// Size of the volume that holds `dir`; 0: unknown.
 uint64_t VolumeBytes(const std::string& dir) {
   struct statvfs fs {};
   return statvfs(dir.c_str(), &fs) == 0 ? static_cast<uint64_t>(fs.f_blocks) * fs.f_frsize : 0;
@@ -54,16 +54,16 @@ uint64_t VolumeBytes(const std::string& dir) {
 absl::Status WriteFiles(const RabbitmqConfig& c, rabbitmq::ConfInput conf, const rabbitmq::StartPlan& plan) {
   // At each start: the volume may have grown.
   conf.volume_bytes = VolumeBytes(DirName(c.data_dir));
-  // As the server's own home has it: mode 0400, or Erlang refuses it.
+  // Copy the cookie to the server's home. Erlang refuses a cookie file that others can read.
   MAINSTAY_ASSIGN_OR_RETURN(const std::string cookie, erlang::ReadCookie(c.cookie_file));
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(rabbitmq::CookiePath(c.data_dir), cookie, {.mode = 0400}));
-  // What a user has set may be a secret (of LDAP, of a default user).
+  // Mode 0600: parameters may contain secrets (LDAP, the default user's password).
   MAINSTAY_RETURN_IF_ERROR(
       AtomicWriteFile(rabbitmq::ConfPath(c.data_dir), rabbitmq::BuildConf(conf, plan), {.mode = 0600}));
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(rabbitmq::PluginsPath(c.data_dir),
                                            rabbitmq::BuildPlugins(conf.plugins), {.mode = 0600}));
   if (!plan.force_boot) return absl::OkStatus();
-  // What rabbitmqctl force_boot leaves for the next start.
+  // The marker file that `rabbitmqctl force_boot` writes.
   return AtomicWriteFile(absl::StrCat(c.data_dir, "/force_load"), "", {.mode = 0600});
 }
 
@@ -77,7 +77,7 @@ absl::Status Aside(const std::string& data_dir) {
   if (NodeKeeper::IsBlank(data_dir)) return absl::OkStatus();
   const std::string to = absl::StrCat(data_dir, ".old-", UnixMillis() / 1000);
   if (rename(data_dir.c_str(), to.c_str()) != 0) return ErrnoStatus(errno, "cannot rename", data_dir);
-  // What RabbitMQ keeps beside its data, of the node that is no more.
+  // The old node's feature flags are stored next to its data directory.
   unlink(absl::StrCat(data_dir, "-feature_flags").c_str());
   return absl::OkStatus();
 }

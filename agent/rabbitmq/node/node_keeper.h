@@ -1,7 +1,7 @@
-// Starts and ends this node's process through the shim, with its files written before. One thing at a time,
-// on a worker: a volume that hangs holds up nothing else.
+// Writes the broker's configuration files, and starts and stops it through the shim. Operations run one at a
+// time on a worker, so a hung volume blocks nothing else.
 //
-// Thread rules: made, called and stopped on the loop; answers come there.
+// Thread rules: loop only; callbacks run on the loop too.
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_NODE_KEEPER_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_NODE_KEEPER_H_
 
@@ -19,14 +19,14 @@
 
 namespace mainstay::agent {
 
-// Where the node writes its HTTP access log for the agent; "": it has no management, the database's log is
-// off, or the user has another place for it.
+// The directory of the HTTP access log that the agent forwards. "": the management plugin or the database log
+// is off, or the user configured another directory.
 std::string AccessLogOf(const Config& config);
 
 class NodeKeeper {
  public:
   using Done = std::function<void(const absl::Status&)>;
-  // `log` may be null. `settings`: with which the broker is started.
+  // `log` may be null. `settings` supplies the settings for each start.
   NodeKeeper(Loop* loop, const Config& config, std::shared_ptr<rabbitmq::SettingsGuard> settings,
              audit::Log* log);
 
@@ -37,7 +37,7 @@ class NodeKeeper {
   // False: something hangs and its thread was left behind.
   bool End(Duration patience);
 
-  // There is nothing in the data directory that RabbitMQ would call data. Touches the disk.
+  // Whether RabbitMQ would consider the data directory empty. Reads the disk.
   static bool IsBlank(const std::string& data_dir);
 
  private:

@@ -61,7 +61,7 @@ void NodeProbe::Ask(ProbeResult* out, bool all) {
     out->members = IfKnown(control_.Members());
     out->khepri = IfKnown(control_.OnKhepri());
   }
-  // Again from time to time: what a poll brings that began before the shim was heard of is not used.
+  // Repeat these on full polls: NodeFacts discards a poll that began before the shim's first report.
   if (introduced_ && !all) return;
   if (auto version = control_.GetVersion(); version.ok()) out->version = version->ToString();
   if (out->boot == BootState::kReady) out->cluster_id = IfKnown(control_.ClusterId());

@@ -1,11 +1,9 @@
-// One poll of a RabbitMQ node by Erlang's distribution: everything that its state is derived from. Blocks up to
-// a few seconds, so it has a thread of its own; the connection is kept.
+// Polls a RabbitMQ node's health (boot state, alarms, partitions, members) over a persistent Erlang
+// distribution connection. A poll may block for seconds, so it runs on its own thread.
 //
 //   NodeProbe probe(options);
 //   ProbeResult result = probe.Poll(/*all=*/true);
 //   facts.Add(result);                               // node_facts.h
-//
-// Thread rules: one thread.
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_NODE_PROBE_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_NODE_PROBE_H_
 
@@ -18,11 +16,11 @@
 
 namespace mainstay::agent {
 
-// What was learned; absent: not asked, or no answer.
+// An absent field was not queried, or the query failed.
 struct ProbeResult {
   MonoTime began;
   MonoTime ended;
-  absl::Status status;  // of the boot state; all else hangs on it
+  absl::Status status;  // of the health check; the fields below need it to be ok
   rabbitmq::BootState boot = rabbitmq::BootState::kStopped;
   std::optional<bool> running;
   std::optional<bool> draining;
@@ -41,7 +39,7 @@ class NodeProbe {
  public:
   explicit NodeProbe(erlang::ClientOptions options);
 
-  // `all`: also what changes rarely and costs more (members).
+  // With `all`, also queries what is expensive and rarely changes (members).
   ProbeResult Poll(bool all);
 
  private:

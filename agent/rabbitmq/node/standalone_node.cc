@@ -29,7 +29,7 @@ void StandaloneNode::StartNode() {
   });
 }
 
-// Nobody is left who could hold its queues.
+// Stop at once: there is no other node to hand the queues to.
 void StandaloneNode::OnEnding(std::function<void()> may_stop) { may_stop(); }
 
 void StandaloneNode::Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {

@@ -1,5 +1,5 @@
-// The care for a node that is alone: it is started, and started again when it ends by itself, with a pause
-// that grows. Where others are members there is ClusteredNode.
+// Supervises a standalone RabbitMQ node: starts it, and restarts it with backoff after a crash. ClusteredNode
+// does this for members of a cluster.
 //
 // Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_STANDALONE_NODE_H_

@@ -1,5 +1,5 @@
-// When a broker that ended by itself is started again: after a pause that grows, so that one that cannot run
-// costs nothing and is not hidden. A run of five minutes forgets the ones before.
+// Exponential restart backoff for a crashed broker, so that a crash loop is cheap and visible. Five minutes
+// of uptime reset it.
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_START_PAUSE_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_START_PAUSE_H_
 

@@ -119,7 +119,7 @@ std::vector<std::string> ShowWarnings(const NodeView& view) {
   };
   if (j.state == NodeState::kPaused || j.state == NodeState::kFailing || j.state == NodeState::kHung)
     add(j.sentence);
-  // It runs, and clients are kept away.
+  // The broker runs but is not ready for clients.
   if (!j.ready.ok && j.ready.why != j.sentence) add(j.ready.why);
   return out;
 }

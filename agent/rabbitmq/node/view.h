@@ -1,4 +1,4 @@
-// What the agent of a RabbitMQ node shows of it, made from what is known. Pure.
+// Builds the status and warnings of a RabbitMQ node for `mainstay status`. Pure.
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_VIEW_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_VIEW_H_
 
@@ -11,14 +11,13 @@
 
 namespace mainstay::agent {
 
-// What it is called, how its node is, and who else belongs to the cluster.
+// The member's name, its node's state, and the other members.
 rpc::StatusView ShowMember(const Config& config, const NodeView& view, MonoTime now);
 rpc::BrokerView ShowBroker(const NodeView& view, const std::string& node);
 rpc::DatabaseView ShowDatabase(const NodeView& view);
 // What `mainstay status` prints in full below its table: why this node does not serve as it should.
 std::vector<std::string> ShowWarnings(const NodeView& view);
-// When this key changes the status is published at once; other changes with the next poll that is
-// due for it.
+// A change of this key publishes the status at once; other changes wait for the periodic refresh.
 std::string ViewKey(const NodeView& view);
 
 }  // namespace mainstay::agent

@@ -1,4 +1,4 @@
-// The way to a broker: TCP or TLS, then the login.
+// Connects to a broker over TCP or TLS, and logs in.
 #include <amqp_ssl_socket.h>
 #include <amqp_tcp_socket.h>
 #include <arpa/inet.h>

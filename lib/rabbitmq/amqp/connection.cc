@@ -44,7 +44,8 @@ void Connection::SetPatience(MonoTime deadline) {
   amqp_set_rpc_timeout(state_, &left);
 }
 
-// The library's sends wait for ever. What we send is less than what a socket that is called writable takes.
+// Waits until the socket is writable, because the library's sends have no timeout. Our frames are small
+// enough for any writable socket.
 Trouble Connection::Room(MonoTime deadline) {
   if (state_ == nullptr) return {.failure = Failure::kLost, .code = 0, .text = "not connected"};
   pollfd p{amqp_get_sockfd(state_), POLLOUT, 0};
@@ -70,7 +71,7 @@ void Connection::AnswerClose(uint16_t channel, uint32_t method) {
   }
 }
 
-// What a call came to. A channel that the broker closed leaves the connection.
+// Converts a call's reply to an error. If the broker closed only the channel, the connection stays open.
 Trouble Connection::CheckReply(const amqp_rpc_reply_t& reply, Step step) {
   if (reply.reply_type == AMQP_RESPONSE_NORMAL) return {};
   if (reply.reply_type != AMQP_RESPONSE_SERVER_EXCEPTION || reply.reply.decoded == nullptr)

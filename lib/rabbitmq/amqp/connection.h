@@ -1,24 +1,25 @@
-// One AMQP connection over librabbitmq 0.11 that never waits past a deadline. What that library leaves to its
-// users, and where that is done here:
+// One AMQP connection over librabbitmq 0.11 that never waits past a deadline. It works around these limits of
+// the library:
 //
-//   - its calls wait for ever by default, and its sends always: every call is given what is left of the
-//     deadline, and a send is begun only when the socket has room for it;
-//   - it resolves names without a deadline: only addresses are taken ("localhost" is 127.0.0.1);
-//   - it has no thread, so heartbeats are sent only while somebody waits: none are asked for, as every
-//     step has a deadline of its own and the kernel tells when the other end dies;
-//   - it claims few capabilities, and a broker says connection.blocked only to those who claim it: all are;
-//   - it knows no confirms, and its reader of deliveries waits for ever: frames become Events here;
-//   - closes must be answered, or the broker keeps the channel's number: they are.
+//   - Calls block forever by default, and sends always do. Each call gets the remaining time, and a send
+//     starts only when the socket is writable.
+//   - Name resolution has no deadline, so only addresses are accepted ("localhost" is 127.0.0.1).
+//   - Heartbeats are sent only during a call, so they are disabled. Each step has its own deadline, and the
+//     kernel reports a peer that died.
+//   - It announces few capabilities, and brokers send connection.blocked only to clients that announce it. We
+//     announce all that we need.
+//   - It does not handle confirms, and its delivery reader blocks forever, so we turn frames into Events.
+//   - It does not answer a close. We do, or the broker would keep the channel number reserved.
 //
 //   Connection c;
 //   Trouble t = c.Open(options, deadline);
 //   t = c.OpenChannel(deadline); ...; t = c.Publish(queue, nonce, deadline);
 //   Event e; t = c.Next(deadline, &e);      // kTimeout: nothing came
 //
-// After kTimeout of Next the connection is as good as before; after any other trouble it is closed, but for a
-// channel that the broker closed.
+// The connection stays open after Next times out, a send finds the socket full, or the broker closes a
+// channel. Any other error closes it.
 //
-// Thread rules: one thread at a time. Nothing is ever started or resolved.
+// Starts no thread or process.
 #ifndef MAINSTAY_LIB_RABBITMQ_AMQP_CONNECTION_H_
 #define MAINSTAY_LIB_RABBITMQ_AMQP_CONNECTION_H_
 
@@ -43,13 +44,13 @@ struct Endpoint {
   std::string address = "127.0.0.1";  // or "::1", "localhost"; no names
   uint16_t port = 5672;
   std::string vhost = "/";
-  std::string name;             // what the broker's lists call the connection
+  std::string name;             // connection name shown by the broker
   std::optional<TlsFiles> tls;  // plain text without
   int frame_max = 8192;         // bytes; a message's headers must fit into one frame
 };
 
-// A queue for members that all consume from it, one at a time: durable, replicated (quorum), with a single
-// active consumer; what is over `max_length` is dropped, the oldest first.
+// A durable quorum queue with a single active consumer, shared by all members. Beyond `max_length` the oldest
+// messages are dropped.
 struct SharedQueue {
   std::string name;
   int64_t max_length = 100000;
@@ -62,21 +63,21 @@ class Connection {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // Connected and logged in; `step` tells how far it came.
+  // Connects and logs in; `step` is set to the last step reached.
   Trouble Open(const Endpoint& endpoint, const Login& login, MonoTime deadline, Step* step);
   bool open() const { return state_ != nullptr; }
-  int fd() const;  // of the socket, for who wants to shut it down from another thread; -1: not open
-  // Says goodbye when there is time for it; a second of patience at most.
+  int fd() const;  // lets another thread shut the socket down; -1: not open
+  // Closes with the AMQP close handshake if time allows; waits a second at most.
   void CloseKindly(MonoTime deadline);
   void Close();
 
-  // A channel with publisher confirms; the last one, if any, is given up.
+  // Opens a channel with publisher confirms, closing the previous one.
   Trouble OpenChannel(MonoTime deadline);
   bool channel() const { return channel_ != 0; }
-  // A queue of this connection alone, named by the broker, gone with it: it lives on the node that we talk
-  // to, whatever the placement of queues is set to.
+  // Declares an exclusive, server-named queue. It lives on the connected node regardless of the queue
+  // locator, and is deleted with the connection.
   Trouble DeclareQueue(MonoTime deadline, std::string* name);
-  // Fine when it is there already with the same arguments.
+  // Succeeds if the queue already exists with the same arguments.
   Trouble DeclareShared(const SharedQueue& queue, MonoTime deadline);
   Trouble Bind(const std::string& queue, const std::string& exchange, const std::string& key,
                MonoTime deadline);
@@ -86,7 +87,7 @@ class Connection {
   Trouble Publish(const std::string& queue, const std::string& body, MonoTime deadline);
   uint64_t published() const { return published_; }
   Trouble Ack(uint64_t delivery, MonoTime deadline);
-  // The next event of the connection or of its channel; those of channels that were given up are left out.
+  // Waits for the next event of the connection or its current channel; skips those of earlier channels.
   Trouble Next(MonoTime deadline, Event* event);
 
   // "3.10.8"; "" before Open.
@@ -108,9 +109,8 @@ class Connection {
   void AnswerClose(uint16_t channel, uint32_t method);
 
   amqp_connection_state_t_* state_ = nullptr;
-  uint16_t channel_ = 0;  // 0: none
-  uint16_t last_channel_ =
-      0;  // numbers go round, so that a late frame of a channel that was given up is known
+  uint16_t channel_ = 0;       // 0: none
+  uint16_t last_channel_ = 0;  // numbers rotate, so late frames of an old channel are recognized
   uint64_t published_ = 0;
   std::string server_version_;
   // A delivery or a return whose content is on its way.

@@ -1,4 +1,4 @@
-// What a broker sends on its own or later: frames become Events.
+// Turns the broker's asynchronous AMQP frames (confirms, deliveries, blocked, close) into Events.
 #include <amqp.h>
 #include <amqp_framing.h>
 
@@ -12,7 +12,7 @@
 namespace mainstay::amqp {
 namespace {
 
-constexpr size_t kLongestBody = 4096;  // of a delivery, kept
+constexpr size_t kLongestBody = 4096;  // bytes kept of a delivery
 constexpr size_t kLongestKey = 256;
 
 Event Confirm(Event::Kind kind, uint64_t tag, bool multiple) {
@@ -29,7 +29,7 @@ Trouble Connection::Next(MonoTime deadline, Event* event) {
   if (state_ == nullptr) return {.failure = Failure::kLost, .code = 0, .text = "not connected"};
   bool late = false;
   while (!late) {
-    late = BootClock().Now() >= deadline;  // once more: something may wait to be read
+    late = BootClock().Now() >= deadline;  // read once more: a frame may be waiting
     amqp_maybe_release_buffers(state_);
     amqp_frame_t frame = {};
     timeval left = Left(deadline);

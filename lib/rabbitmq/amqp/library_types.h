@@ -1,4 +1,4 @@
-// librabbitmq's texts, tables, times and errors, from ours and to ours. Only for lib/rabbitmq/amqp.
+// Converts between librabbitmq's strings, tables, timeouts and errors and ours. Only for lib/rabbitmq/amqp.
 #ifndef MAINSTAY_LIB_RABBITMQ_AMQP_LIBRARY_TYPES_H_
 #define MAINSTAY_LIB_RABBITMQ_AMQP_LIBRARY_TYPES_H_
 
@@ -21,7 +21,7 @@ timeval Left(MonoTime deadline);
 amqp_table_entry_t Yes(const char* key);
 amqp_table_entry_t TextEntry(const char* key, const char* value);
 
-// An AMQP_STATUS_* that a step ended with.
+// Classifies the AMQP_STATUS_* with which `step` failed.
 Failure FromStatus(int status, Step step);
 
 }  // namespace mainstay::amqp

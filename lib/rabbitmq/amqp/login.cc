@@ -11,7 +11,7 @@ namespace {
 constexpr size_t kLongest = 4096;
 
 absl::StatusOr<std::string> FirstLine(const std::string& path, const std::string& bytes) {
-  // (The library takes both for C's strings: no zero byte may be in them.)
+  // The library takes C strings, so neither may contain a zero byte.
   const absl::StatusOr<std::string> plain = PlainText(bytes);
   std::string text = plain.ok() ? plain->substr(0, plain->find('\n')) : "";
   if (text.empty())

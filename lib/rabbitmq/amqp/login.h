@@ -1,7 +1,7 @@
-// Who logs in, as files say it at that moment: secrets are rotated while the agent runs, and are nowhere else.
+// Reads the AMQP user name and password from their files at each login, so credentials can be rotated while
+// the agent runs. They are not cached.
 //
-// Errors: as ReadMountedFile and ReadPasswordFile (mode 0600); InvalidArgument for an
-// empty or unusable line.
+// Errors: as ReadMountedFile and ReadPasswordFile (mode 0600); InvalidArgument for an empty or unusable line.
 #ifndef MAINSTAY_LIB_RABBITMQ_AMQP_LOGIN_H_
 #define MAINSTAY_LIB_RABBITMQ_AMQP_LOGIN_H_
 
@@ -16,7 +16,7 @@ struct Login {
   std::string user;
   std::string password;
 };
-// Asked at each login; never null.
+// Called at each login; never null.
 using LoginSource = std::function<absl::StatusOr<Login>()>;
 
 // The first line of each file.

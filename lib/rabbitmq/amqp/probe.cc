@@ -10,9 +10,9 @@ namespace mainstay::amqp {
 namespace {
 
 constexpr int kSilentChecks = 4;
-constexpr int kMostEvents = 10'000;  // in one turn: more is no probe's connection any more
+constexpr int kMostEvents = 10'000;  // per check; far more than a probe's connection gets
 
-// Another channel may do better.
+// Whether a retry on a new channel may succeed.
 bool WorthAnotherChannel(const Trouble& t) {
   return t.failure == Failure::kNacked || t.failure == Failure::kReturned || t.failure == Failure::kLost ||
          t.failure == Failure::kClosed;
@@ -35,7 +35,7 @@ Result Probe::Check(MonoTime deadline) {
 
 void Probe::Run(Result* r, MonoTime deadline) {
   if (connection_.open() && !Listen(r)) {
-    // It ended since the last check: reported, and the broker as it is now is what counts.
+    // The connection closed since the last check. Report that, but judge the broker by a new connection.
     r->earlier = std::exchange(r->trouble, Trouble());
   }
   if (!connection_.open() && !Enter(r, deadline)) return;
@@ -49,7 +49,7 @@ void Probe::Run(Result* r, MonoTime deadline) {
 
 void Probe::Close(MonoTime deadline) {
   if (blocked_.on) {
-    connection_.Close();  // a blocked broker reads no goodbye
+    connection_.Close();  // a blocked broker would not read the close
   } else {
     connection_.CloseKindly(deadline);
   }
@@ -100,7 +100,7 @@ bool Probe::Enter(Result* r, MonoTime deadline) {
   return false;
 }
 
-// A channel, its queue, its consumer. A queue that is there is kept.
+// Opens a channel and a consumer, and declares the queue unless it exists.
 Trouble Probe::Prepare(MonoTime deadline, Step* step) {
   *step = Step::kChannel;
   if (Trouble t = connection_.OpenChannel(deadline); !t.ok()) return t;
@@ -134,7 +134,7 @@ void Probe::TestEntrance(Result* r, MonoTime deadline) {
   r->fresh = true;
 }
 
-// ---- what comes ----
+// ---- incoming events ----
 
 Trouble Probe::Handle(const Event& event) {
   const MonoTime now = BootClock().Now();
@@ -165,7 +165,7 @@ Trouble Probe::Handle(const Event& event) {
   return {};
 }
 
-// Everything that came since the last check, without waiting. False: the connection is gone.
+// Handles all events since the last check, without waiting. Returns false if the connection is gone.
 bool Probe::Listen(Result* r) {
   for (int i = 0; i < kMostEvents; ++i) {
     Event event;
@@ -196,7 +196,7 @@ bool Probe::Publish(Result* r, MonoTime deadline) {
   return true;
 }
 
-// True: the message made it. False: `r` or blocked_ says why not.
+// Returns true if the message was confirmed and delivered; otherwise `r` or blocked_ has the reason.
 bool Probe::Turn(Result* r, MonoTime deadline) {
   uint32_t nacks = 0;
   for (int attempt = 0; attempt < 2; ++attempt) {

@@ -1,27 +1,23 @@
-// The end-to-end probe of an AMQP broker: does a message that a client publishes come back to it? One message
-// a check, over one connection that is kept: published (mandatory), confirmed, delivered, acknowledged, known
-// by its nonce.
+// The end-to-end health probe of an AMQP broker. Each check publishes one message (mandatory, identified by a
+// nonce) over a persistent connection, waits for its confirm and delivery, and acknowledges it.
 //
 //   Probe probe({.endpoint = {.port = 5672, .vhost = "_mainstay", .name = "mainstay-probe@rabbit@a"},
 //                .login = [] { return ReadLogin(user_file, password_file); }});
 //   Result r = probe.Check(BootClock().Now() + 5s);      // every 5 to 10 s
 //   verdict = Fold(verdict, r);
 //
-// - The queue is exclusive, named by the broker, classic: it lives on the node that is asked, needs no
-//   right to place it, and is gone with the connection.
-// - Blocked (alarm of memory or disk) is found, named and waited out without publishing more.
+// - The queue is classic, exclusive and server-named: it lives on the probed node, needs no placement rights,
+//   and is deleted with the connection.
+// - While a memory or disk alarm blocks the connection, the probe reports it and publishes nothing more.
 // - A refused (nacked) or returned message is tried once more on a new channel before it counts: brokers 3.10
 //   and 3.11 refuse for ever on a channel whose queue's leader died (Result::stale_nacks).
-// - A message that is not answered stays on its way; the next check waits for it. So a frozen broker has
-//   one of ours to answer, however long it stands, and is seen to live again at once. After `silence` in at
-//   least four checks the connection is given up.
-// - Connecting is repeated with a growing pause; a check meanwhile returns at once (Result::skipped).
-// - Once in `fresh_every` a second connection is made and closed: the entrance is still open to newcomers.
+// - An unanswered message stays in flight and the next check waits for it. A frozen broker therefore has only
+//   one to answer, and its recovery is seen at once. After `silence` and at least four checks the connection
+//   is closed.
+// - Reconnects use backoff; a check during the backoff returns at once (Result::skipped).
+// - Every `fresh_every` a second connection is opened and closed, to check that new clients can connect.
 //
-// A check ends by its deadline. Nothing here starts a
-// process or resolves a name, and no secret is in any text.
-//
-// Thread rules: one thread at a time.
+// A check ends by its deadline, starts no process and resolves no name. No message contains a secret.
 #ifndef MAINSTAY_LIB_RABBITMQ_AMQP_PROBE_H_
 #define MAINSTAY_LIB_RABBITMQ_AMQP_PROBE_H_
 
@@ -54,9 +50,9 @@ class Probe {
   explicit Probe(ProbeOptions options);
 
   Result Check(MonoTime deadline);
-  // The broker was seen to answer somebody: the next check connects without waiting.
+  // The broker is known to be up: the next check skips the reconnect backoff.
   void Hurry() { next_try_ = MonoTime(); }
-  // Gives the connection back, and with it the queue.
+  // Closes the connection, which deletes the queue.
   void Close(MonoTime deadline);
   // "3.10.8", of the last login; "" when there was none.
   const std::string& server_version() const { return server_version_; }
@@ -80,7 +76,7 @@ class Probe {
   std::string queue_;  // "": there is none
   std::optional<Round> round_;
   bool paused_ = false;  // the round was blocked for a while
-  int silent_ = 0;       // checks in a row that the round was waited for in vain
+  int silent_ = 0;       // consecutive checks that timed out on this round
   BlockState blocked_;
   const std::string nonce_;
   uint64_t messages_ = 0;

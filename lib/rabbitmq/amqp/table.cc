@@ -44,7 +44,7 @@ std::optional<int64_t> Integer(const amqp_field_value_t& v) {
   }
 }
 
-// What Erlang sends for a string that is no binary.
+// Decodes a list of character codes, which is how Erlang sends a non-binary string.
 std::optional<std::string> Spelt(const amqp_array_t& array) {
   std::string out;
   if (array.num_entries == 0) return std::nullopt;
@@ -56,7 +56,7 @@ std::optional<std::string> Spelt(const amqp_array_t& array) {
   return out;
 }
 
-// `quoted`: texts as JSON has them.
+// With `quoted`, strings are written as JSON strings.
 void Append(const amqp_field_value_t& v, bool quoted, int depth, std::string* out) {
   if (out->size() >= kLongestText) return;
   const auto text = [&](const std::string& s) {

@@ -1,7 +1,7 @@
-// Tables of AMQP (headers of a message) as text.
+// Converts AMQP tables (message headers) to text.
 //
-// Values that are text come as they are, lists of character codes (what Erlang calls a string) as the text
-// that they spell, other lists and tables as JSON. Bounded: 64 entries, 2 KiB a value, 4 levels.
+// Strings are kept, lists of character codes (Erlang strings) become text, and other lists and tables become
+// JSON. Bounded: 64 entries, 2 KiB a value, 4 levels.
 #ifndef MAINSTAY_LIB_RABBITMQ_AMQP_TABLE_H_
 #define MAINSTAY_LIB_RABBITMQ_AMQP_TABLE_H_
 

@@ -11,7 +11,7 @@
 namespace mainstay::amqp {
 namespace {
 
-// The library keeps no verdict of the verification, and frees the session before we could ask.
+// The library discards the verification result and frees the session, so we save the result in the context.
 int VerdictIndex() {
   static const int index = SSL_CTX_get_ex_new_index(0, nullptr, nullptr, nullptr, nullptr);
   return index;

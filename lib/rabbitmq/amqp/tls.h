@@ -1,8 +1,8 @@
-// TLS towards the broker: what librabbitmq 0.11 leaves open is done on its OpenSSL context. TLS 1.2 and up,
-// the certificate always verified, and against the name as OpenSSL does it (the library knows no addresses in
-// certificates). Only for lib/rabbitmq/amqp.
+// TLS for AMQP connections, configured directly on librabbitmq 0.11's OpenSSL context: TLS 1.2 or later, and
+// the certificate is always verified. OpenSSL checks the server name, because the library cannot match IP
+// addresses in certificates. Only for lib/rabbitmq/amqp.
 //
-// Thread rules: as the socket's. Errors: in the Trouble, with OpenSSL's word for it.
+// Errors include OpenSSL's reason.
 #ifndef MAINSTAY_LIB_RABBITMQ_AMQP_TLS_H_
 #define MAINSTAY_LIB_RABBITMQ_AMQP_TLS_H_
 
@@ -16,8 +16,8 @@ namespace mainstay::amqp {
 
 // Files (PEM) are read at each connection: they are renewed while the agent runs.
 struct TlsFiles {
-  std::string ca;    // who signed the broker's certificate
-  std::string cert;  // our own, for a broker that wants one; "": none
+  std::string ca;    // CA of the broker's certificate
+  std::string cert;  // client certificate; "": none
   std::string key;
   std::string server_name;  // what the broker's certificate must name: a DNS name or an address
 };

@@ -22,7 +22,7 @@ namespace fs = std::filesystem;
 constexpr size_t kMaxNote = 16 * 1024;
 constexpr size_t kMaxNodesFile = 64 * 1024;
 
-// What RabbitMQ makes before it decides whether it is blank (rabbit_mnesia:is_virgin_node/0 of 3.10 to 4.2).
+// Files that RabbitMQ creates even on a blank node (rabbit_mnesia:is_virgin_node/0 of 3.10 to 4.2).
 bool CountsForNothing(const std::string& name) {
   static constexpr std::array<const char*, 8> kNames = {
       "cluster_nodes.config", "nodes_running_at_shutdown", "node-type.txt", "quorum", "coordination",

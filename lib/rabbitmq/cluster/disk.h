@@ -1,10 +1,10 @@
-// A member's disk: the data directory of its broker, and the note that the agent keeps beside it, on the same
-// volume: an id of the disk, how its data began, which cluster they were seen in, what this agent is in the middle of.
+// Detects an empty or replaced disk and wipes a member's data. The agent keeps a metadata file (the note) on
+// the same volume as the broker's data: a disk id, the origin of the data, their cluster, and any pending
+// request.
 //
-// Without a note there is a new disk. Data without a note were there before Mainstay: they count.
+// A disk without a note is new. Data without a note predate Mainstay and are kept.
 //
-// Thread rules: one thread. Errors: those of lib/base/file.h;
-// a damaged note is kDataLoss and nothing is done.
+// Errors: those of lib/base/file.h; kDataLoss for a damaged note, in which case nothing is changed.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_DISK_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_DISK_H_
 
@@ -22,7 +22,7 @@ struct DiskNote {
   std::string disk;
   DataOrigin begun = DataOrigin::kNo;
   std::string marker;
-  // A request, and the run of the broker that it is about: over when that run ended, but for kReinitialize.
+  // A pending request and the broker run it applies to. It expires with that run, except for kReinitialize.
   std::string request_id, request_run;
   RestartKind restart_kind = RestartKind::kRestart;
   bool accept_loss = false;  // of kReinitialize
@@ -42,13 +42,13 @@ class Disk {
   const DiskNote& note() const { return note_; }
   absl::Status Write(const DiskNote& note);
 
-  // Whether there is anything that RabbitMQ itself would not take for blank.
+  // Whether RabbitMQ would consider the node to have data.
   absl::StatusOr<bool> HasData() const;
   // Nodes that ran when this one stopped; empty: not known.
   absl::StatusOr<std::vector<std::string>> AtShutdown() const;
   // Its metadata are in Khepri, by the feature flags that RabbitMQ keeps beside the data.
   bool OnKhepri() const;
-  // Removes the data and makes this another disk. Only while no broker runs.
+  // Deletes the data and assigns a new disk id. The broker must be stopped.
   absl::Status Wipe();
   absl::Status MarkForceBoot();
 

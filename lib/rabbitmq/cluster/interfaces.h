@@ -1,7 +1,8 @@
-// What the maintenance of a member needs from outside: the process of its broker, and the other members' agents.
+// The interfaces through which cluster maintenance controls the local broker's process and polls the other
+// agents.
 //
 // Thread rules: called from the Maintainer's thread alone; each call returns within a few seconds. Errors:
-// kUnavailable, kDeadlineExceeded: not known; it is tried again.
+// kUnavailable, kDeadlineExceeded: the outcome is unknown and the call is retried.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_INTERFACES_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_INTERFACES_H_
 
@@ -21,19 +22,20 @@ class BrokerPort {
  public:
   struct Process {
     bool running = false;
-    std::string start;  // another one for each start; "": it does not run
+    std::string start;  // unique id of this run; "": not running
   };
   virtual ~BrokerPort() = default;
   virtual absl::StatusOr<Process> GetProcess() = 0;
   virtual absl::Status Start(const StartPlan& plan) = 0;  // returns once it was begun
-  // Asks for an orderly end and returns; whoever implements it kills after its own patience. May be repeated.
+  // Requests a graceful stop and returns; the implementation kills the broker after its own timeout.
+  // Idempotent.
   virtual absl::Status Stop() = 0;
 };
 
 class PeersPort {
  public:
   virtual ~PeersPort() = default;
-  // What their Maintainer::Facts() say, in the order of `names`; all within `timeout`.
+  // Returns each peer's Maintainer::Facts(), in the order of `names`, within `timeout`.
   virtual std::vector<absl::StatusOr<std::string>> AskFacts(const std::vector<std::string>& names,
                                                             Duration timeout) = 0;
 };

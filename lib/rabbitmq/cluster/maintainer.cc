@@ -10,7 +10,7 @@ namespace {
 
 // Older facts are not sent to peers.
 constexpr Duration kFresh = std::chrono::seconds(8);
-// A watch may miss something: read again after so long.
+// A watch can miss changes, so the plan is also reread at this interval.
 constexpr Duration kReread = std::chrono::seconds(10);
 
 absl::Status CheckMembers(const std::vector<MaintainerOptions::Peer>& members) {
@@ -52,7 +52,7 @@ void Maintainer::Run() {
   while (true) {
     const MonoTime next = BootClock().Now() + options_.tick;
     Tick();
-    // The rest of the tick: until the cluster plan changes.
+    // Sleep for the rest of the tick, or until the cluster plan changes.
     if (BootClock().Now() < next) {
       if (const auto change = ports_.plan_store->Await(watched_, next, options_.store)) Hear(*change);
     }
@@ -92,7 +92,7 @@ void Maintainer::Take(const lease::StoreAnswer& answer) {
       cell_ = Cell{.known = true};
       return;
     case lease::StoreOutcome::kUnreadable:
-      // It is rebuilt from what the members know, as if it were gone.
+      // Treat the plan as missing: the leader rebuilds it from the members' facts.
       cell_ = Cell{.known = true, .version = answer.version, .problem = answer.detail};
       return;
     case lease::StoreOutcome::kOk:
@@ -111,7 +111,8 @@ void Maintainer::Take(const lease::StoreAnswer& answer) {
   }
 }
 
-// A watch lags behind what was written here since: taken for the cluster plan, it let the next write fail.
+// A watch event only invalidates the cached plan. It may predate our own last write, and caching it would
+// make the next write fail.
 void Maintainer::Hear(const lease::StoreAnswer& change) {
   if (change.outcome != lease::StoreOutcome::kUnknown) watched_ = change.version;
   if (change.outcome == lease::StoreOutcome::kUnknown || change.version != cell_.version) cell_.known = false;
@@ -141,7 +142,7 @@ MemberInput Maintainer::MakeOwn(const MemberFacts& facts) const {
   MemberInput own;
   own.facts = facts;
   own.cluster_plan_known = cell_.known;
-  // What was read before and cannot be read now is no order.
+  // Never act on a cached plan that can no longer be read.
   if (cell_.known) own.cluster_plan = cell_.cluster_plan;
   own.drained_here = disk_.note().drained;
   own.draining_for = BootClock().Now() - drain_began_;
@@ -152,13 +153,14 @@ MemberInput Maintainer::MakeOwn(const MemberFacts& facts) const {
   return own;
 }
 
-// False: it is out of the cluster already, where its data are worth nothing.
+// Cancels the request. Returns false if it is too late: the member has left the cluster, so its data are
+// useless.
 bool Maintainer::TakeBack(const MemberFacts& facts) {
   const std::optional<ClusterPlan>& plan = cell_.cluster_plan;
   if (plan && facts.wants(RestartKind::kReinitialize) &&
       (plan->Forgotten(facts.name, facts.disk) || plan->Find(facts.name) == nullptr))
     return false;
-  // The leader ends the removal that it began; also one that it begins at this moment, for the same request.
+  // This makes the leader cancel the removal, including one that it is just starting for the same request.
   const bool removed = plan && plan->removal && plan->removal->name == facts.name;
   declined_ = removed ? plan->removal->id : facts.request_id;
   return true;
@@ -169,7 +171,7 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
   bool cancelled, accept_loss;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (cancelled_ && !cell_.known) return;  // whether it is too late is not known
+    if (cancelled_ && !cell_.known) return;  // cannot tell yet whether it is too late
     asked = std::exchange(requested_, std::nullopt);
     cancelled = std::exchange(cancelled_, false);
     accept_loss = accept_loss_;
@@ -180,14 +182,14 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
   // A broker that is down has nothing to restart, and a blank one nothing to throw away.
   if (asked && (*asked == RestartKind::kReinitialize ? facts->blank : facts->start.empty())) return;
   DiskNote note = disk_.note();
-  // What was granted for the former request counts for the later one: a drained member may restart. What was
-  // taken back does not.
+  // A new request inherits the previous one's token, so a drained member may restart. A cancelled request
+  // passes nothing on.
   const bool keeps = !facts->request_id.empty() && facts->request_id != declined_;
   note.request_id = !asked ? "" : keeps ? facts->request_id : RandomHex(8);
   note.restart_kind = asked.value_or(RestartKind::kRestart);
   note.accept_loss = asked && accept_loss;
   note.request_run = facts->start;
-  if (!disk_.Write(note).ok()) {  // in the next turn, unless somebody asked otherwise since
+  if (!disk_.Write(note).ok()) {  // retry next tick, unless a newer request has arrived
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!requested_ && !cancelled_) requested_ = asked, cancelled_ = cancelled;
     return;
@@ -202,19 +204,19 @@ absl::Status Maintainer::TurnOwn(MemberFacts* facts) {
   TakeRequests(facts);
   facts->declined = declined_;
   facts->seen_bootstrap = seen_bootstrap_;
-  // Over, or taken back: the next one is another.
+  // The forced boot finished or was cancelled: reset for the next one.
   if (cell_.known && !(cell_.cluster_plan && cell_.cluster_plan->force_boot))
     marked_ = forced_ = queues_alone_ = false;
   Act act = Decide(MakeOwn(*facts));
   if (act.kind != Act::Kind::kNothing) {
-    // Nothing is done on an old reading.
+    // Reread the plan before acting on it.
     ReadClusterPlan();
     facts->seen_bootstrap = seen_bootstrap_;
     act = Decide(MakeOwn(*facts));
   }
   Publish(*facts, act);
   if (act.kind == Act::Kind::kNothing) return absl::OkStatus();
-  // What fails each second is reported once, and when it is over.
+  // Log a repeated failure only once, and again when it succeeds.
   const std::string what = absl::StrCat(act.row, act.sentence);
   const bool again = failed_act_ == what;
   if (!again) LogDecision(act.row, act.sentence);
@@ -258,7 +260,7 @@ absl::Status Maintainer::Carry(const Act& act, const MemberFacts& facts) {
       note.drained = true;
       MAINSTAY_RETURN_IF_ERROR(disk_.Write(note));
       drain_began_ = BootClock().Now();
-      // With many queues the node goes on after we have stopped waiting: its facts tell how far it is.
+      // With many queues the drain outlasts the call; later facts show its progress.
       if (const absl::Status drained = control_.Drain(); !absl::IsDeadlineExceeded(drained)) return drained;
       return absl::OkStatus();
     case Act::Kind::kRevive:
@@ -286,8 +288,8 @@ absl::Status Maintainer::Carry(const Act& act, const MemberFacts& facts) {
   return absl::OkStatus();
 }
 
-// Mnesia waits for whoever ran last, unless it finds a file when it starts. Khepri waits for a majority,
-// until the running node is told that it is alone.
+// Mnesia waits for the last node to stop, unless it finds the force_load file at startup. Khepri waits for a
+// majority, until the running node is forced into a cluster of its own.
 absl::Status Maintainer::ForceBoot(const MemberFacts& facts) {
   if (facts.broker != Broker::kStopped) {
     if (!facts.khepri) return ports_.broker->Stop();
@@ -328,7 +330,7 @@ absl::Status Maintainer::SetMembers(std::vector<MaintainerOptions::Peer> members
   return absl::OkStatus();
 }
 
-// Whoever asked sees it at once, and until the broker is another process; not only from the next poll on.
+// Shows the request in the status at once, not only after the next poll, and until the broker has restarted.
 void Maintainer::ShowRequestLocked() {
   const bool noted = !status_.facts.request_id.empty() && !cancelled_;
   status_.requested = requested_ ? kRestartKindWords[static_cast<size_t>(*requested_)]

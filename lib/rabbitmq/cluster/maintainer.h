@@ -1,14 +1,14 @@
-// The maintenance of one member: polls its broker each second, decides about it (member.h), and, while it
-// holds the lease, about the cluster (plan.h), and carries it out.
+// The RabbitMQ maintenance loop. Each second it polls the local broker and executes the member's decision
+// (member.h). While it holds the lease, it also plans and executes steps for the whole cluster (plan.h).
 //
 //   Maintainer m(options, {lock, plan_store, broker, peers, caller});
 //   MAINSTAY_RETURN_IF_ERROR(m.Start());
-//   ... m.Facts() for the peers; m.RequestRestart(), m.Ask() for people ...
+//   ... m.Facts() for the peers; m.RequestRestart(), m.Ask() for admin commands ...
 //   m.Stop();
 //
-// The broker is never stopped because the lock, the cluster plan or the agent is gone: Stop ends this, not the
-// broker. Thread rules: Start and Stop by one owner; the rest by any thread, at once. Threads of its own:
-// one, and the elector's. What it was given is used by these alone until Stop has returned.
+// The broker is never stopped because the lock, the cluster plan or the agent is gone: Stop ends only the
+// loop. Thread rules: one owner calls Start and Stop; the other methods are thread-safe and do not block.
+// Only the maintainer's thread and the elector's use the ports, until Stop returns.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_MAINTAINER_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_MAINTAINER_H_
 
@@ -40,7 +40,7 @@ struct MaintainerOptions {
   struct Peer {
     std::string name, node;
   };
-  std::vector<Peer> members;  // all of the configuration, itself among them; SetMembers: others later
+  std::vector<Peer> members;  // configured members, including this one; see SetMembers
   std::string data_dir;       // RabbitMQ's (RABBITMQ_MNESIA_DIR)
   std::string note;           // a file on the same volume, outside of it
   Settings settings;
@@ -48,8 +48,8 @@ struct MaintainerOptions {
   Duration tick = std::chrono::seconds(1);
   Duration ask = std::chrono::milliseconds(1000);    // a peer's answer
   Duration store = std::chrono::milliseconds(2500);  // one request to the cluster plan's store
-  Duration stand_again = std::chrono::seconds(20);   // after the lead was given up
-  // One line for each thing that was done or decided, for the log and the audit.
+  Duration stand_again = std::chrono::seconds(20);   // delay before a leader that yielded runs again
+  // Receives each action or decision, for the log and the audit log.
   std::function<void(const char* row, const std::string& sentence)> log;
 };
 
@@ -63,7 +63,7 @@ struct MaintainerStatus {
   std::optional<ClusterPlan> cluster_plan;
   std::string trouble;                // what failed last; "": nothing
   std::vector<std::string> findings;  // the leader's
-  std::string requested;              // RequestRestart, in words, until it is over
+  std::string requested;              // kind of the pending RequestRestart; "": none
 };
 
 class Maintainer {
@@ -83,21 +83,24 @@ class Maintainer {
   absl::Status Start();
   void Stop();
 
-  // The configuration names others now. kInvalidArgument: too many, all stays as it was.
+  // Replaces the members after a reload. kInvalidArgument: too many; nothing changes.
   absl::Status SetMembers(std::vector<MaintainerOptions::Peer> members);
 
   // The facts for peers. kUnavailable: nothing fresh is known.
   absl::StatusOr<std::string> Facts() const;
   MaintainerStatus Status() const;
-  // The broker is to be restarted, drained, or reinitialized, once the leader lets it. One at a time: the
-  // later one counts, but none replaces kReinitialize. `accept_loss`: of that; also queues that only it has.
+  // Requests a restart, drain or reinit, which the leader must approve. A new request replaces the pending
+  // one, but none replaces kReinitialize. With `accept_loss`, a reinit may delete queues that only this
+  // member has.
   void RequestRestart(RestartKind kind, bool accept_loss = false);
-  // Not any more; what was drained for it serves again. Also ends the removal of this member, until it stops.
+  // Cancels the pending request and undoes its drain. Also cancels this member's removal, unless it has
+  // already stopped.
   void CancelRequest();
   // The pod ends: once its broker has stopped it stays down.
   void Ending();
-  // What a person asks of the leader; `done` on any thread, once: ok, kFailedPrecondition (refused, with the
-  // reason), kUnavailable (this member does not lead, or not any more).
+  // Submits an admin request to the leader. `done` is called once, on any thread, with ok,
+  // kFailedPrecondition (refused, with the reason) or kUnavailable (this member is not the leader, or is
+  // busy).
   void Ask(Request request, std::function<void(absl::Status)> done);
 
  private:
@@ -147,7 +150,7 @@ class Maintainer {
   Disk disk_;
   Observer observer_;
 
-  // The thread's own.
+  // Used only by the maintainer's thread.
   std::vector<MaintainerOptions::Peer> members_;
   std::unique_ptr<lease::Elector> elector_;
   MonoTime stand_at_;
@@ -155,17 +158,17 @@ class Maintainer {
   Cell cell_;
   std::string watched_;  // version that the store's watch reported last
   MonoTime read_at_;
-  bool marked_ = false;  // the next start waits for nobody, as far as the old store (Mnesia) is asked
-  bool forced_ = false;  // Khepri was told that this node is alone
+  bool marked_ = false;  // Mnesia's force-boot marker was written
+  bool forced_ = false;  // Khepri was forced into a single-node cluster
   bool queues_alone_ = false;
-  MonoTime drain_began_ = BootClock().Now();  // or before: an agent may find its broker at it
+  MonoTime drain_began_ = BootClock().Now();  // or earlier, if the agent found the broker draining
   std::string seen_bootstrap_;
   std::string declined_;  // MemberFacts::declined
   std::string last_logged_;
-  std::string failed_act_;  // what the member's part failed at last
+  std::string failed_act_;  // the last local action that failed
   Progress progress_;
   int64_t progress_epoch_ = 0;
-  std::vector<OnlyCopies> only_copies_;  // as they were asked last
+  std::vector<OnlyCopies> only_copies_;  // cached result of the last query
   std::vector<std::string> only_copies_of_;
   MonoTime only_copies_at_;
   std::string shape_;

@@ -1,4 +1,5 @@
-// The leader's part of the Maintainer: gathers what the plan is made of, and carries its step out.
+// The maintenance leader's part of Maintainer: runs for election, gathers facts about members and queues, and
+// executes the planned step, retrying with backoff.
 #include <algorithm>
 #include <utility>
 
@@ -50,7 +51,7 @@ View Maintainer::Gather(const MemberFacts& own) {
   view.nonce = RandomHex(8);
   std::vector<MaintainerOptions::Peer> all = members_;
   if (cell_
-          .cluster_plan)  // whoever is on record and not in the configuration any more is one that does not answer
+          .cluster_plan)  // recorded but no longer configured: treated as unreachable
     for (const MemberEntry& e : cell_.cluster_plan->members)
       if (std::none_of(all.begin(), all.end(), [&](const auto& p) { return p.name == e.name; }))
         all.push_back({e.name, e.node});
@@ -67,7 +68,7 @@ View Maintainer::Gather(const MemberFacts& own) {
       f = own;
     } else if (static_cast<size_t>(at) < std::min(names.size(), answers.size()) && answers[at].ok()) {
       absl::StatusOr<MemberFacts> read = DecodeFacts(*answers[at]);
-      // Of another name: another member's agent behind that address.
+      // A different name means that another member's agent answers at this address.
       if (read.ok() && read->name == p.name && read->node == p.node) {
         f = *std::move(read);
         f.heard = true;
@@ -96,7 +97,8 @@ View Maintainer::Gather(const MemberFacts& own) {
   return view;
 }
 
-// Who is asked to leave may wait for long, and all classic queues are listed to know what only it has.
+// Finds the queues that exist only on departing members. The result is cached, because a member may wait long
+// and the query lists all classic queues.
 void Maintainer::AddOnlyCopies(View* view) {
   const std::vector<std::string> nodes = LeavingNodes(*view, cell_.cluster_plan);
   const MonoTime now = BootClock().Now();
@@ -124,7 +126,7 @@ void Maintainer::AddQueues(View* view) {
     view->queues_problem = std::string(queues.status().message());
     return;
   }
-  // Of a former lead nothing is known of what happened since.
+  // Progress from an earlier term as leader is stale.
   if (view->epoch != progress_epoch_) progress_ = Progress();
   progress_epoch_ = view->epoch;
   progress_.Update(*queues, shape_);
@@ -134,7 +136,7 @@ void Maintainer::AddQueues(View* view) {
       progress_.Answer(q.vhost, q.name, *replicas);
       continue;
     }
-    // Asked again in the next tick. A broker that does not answer now is not asked for the rest.
+    // Retry next tick. If the broker does not answer, skip the remaining queues.
     progress_.Unanswered(q.vhost, q.name, std::string(replicas.status().message()));
     if (absl::IsDeadlineExceeded(replicas.status()) || absl::IsUnavailable(replicas.status())) break;
   }
@@ -142,8 +144,7 @@ void Maintainer::AddQueues(View* view) {
   view->queues_known = true;
 }
 
-// A step that failed is tried again after a pause that grows,
-// so that nothing is asked of a broker in trouble each second.
+// Failed steps are retried with backoff, so that a struggling broker is not called every second.
 bool Maintainer::HoldOff(const Step& step, MonoTime now) const {
   return failing_ == absl::StrCat(step.row, step.node, step.vhost, step.queue) && now < try_at_;
 }
@@ -161,8 +162,8 @@ absl::Status Maintainer::Call(const Step& step) {
     case Step::Kind::kLeaveStreams:
       return control_.LeaveStreamCoordinator(step.node);
     case Step::Kind::kRebalance: {
-      // The broker goes on by itself when nobody waits any more, and nothing depends on its end. Between members
-      // of different versions, as in a rolling update, it gives up each queue after 5 s.
+      // The broker continues after our timeout, and nothing depends on the result. With mixed versions, as in
+      // a rolling update, it gives up on each queue after 5 s.
       const absl::Status done = control_.Rebalance();
       return absl::IsDeadlineExceeded(done) || absl::IsAborted(done) ? absl::OkStatus() : done;
     }
@@ -182,7 +183,7 @@ absl::Status Maintainer::CarryLead(const Step& step) {
     Yield(step.row == std::string("superseded") ? Duration::zero() : options_.stand_again);
     return absl::OkStatus();
   }
-  // The permission that is left after this covers one call.
+  // If MayAct holds, enough of the lease is left for one call.
   if (!elector_->MayAct()) return absl::UnavailableError("the lead ended");
   MAINSTAY_RETURN_IF_ERROR(Call(step));
   if (step.next) {
@@ -208,7 +209,7 @@ void Maintainer::Lead(const MemberFacts& own) {
     return;
   }
   if (!cell_.known) ReadClusterPlan();
-  if (!cell_.known) return;  // what is on record is not known: nothing is done
+  if (!cell_.known) return;  // do nothing while the plan cannot be read
   TakeMembers();
   const View view = Gather(own);
   const Step step = Plan(view, cell_.cluster_plan, options_.settings);

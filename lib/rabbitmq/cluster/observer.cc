@@ -18,7 +18,7 @@ absl::Status Observer::OfDisk(MemberFacts* f) {
   f->marker = note.marker;
   f->blank = !data && note.begun == DataOrigin::kNo;
   f->khepri = disk_.OnKhepri();
-  // Damage there is RabbitMQ's business; for us it is only shown in the status.
+  // Ignore a damaged file: it is RabbitMQ's, and we only use it for the status.
   if (auto nodes = disk_.AtShutdown(); nodes.ok()) f->at_shutdown = *std::move(nodes);
   if (f->at_shutdown.size() > kMaxMembers) f->at_shutdown.resize(kMaxMembers);
   if (!note.request_id.empty() &&
@@ -30,8 +30,8 @@ absl::Status Observer::OfDisk(MemberFacts* f) {
   return absl::OkStatus();
 }
 
-// Queues that lose their quorum when this broker stops now, and would not later. With fewer than 3 replicas there
-// is no better moment, and a replica that does not run cannot be missed.
+// Queues that would lose their quorum if this broker stopped now, and for which waiting helps. It does not
+// help with fewer than 3 replicas, or if the local replica is already down.
 absl::StatusOr<std::vector<std::string>> Observer::Critical() {
   std::vector<std::string> out;
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<rabbitmq::CriticalQueue> critical, control_.QuorumCritical());
@@ -50,7 +50,7 @@ absl::StatusOr<std::vector<std::string>> Observer::Critical() {
 }
 
 absl::Status Observer::WhenReady(MemberFacts* f) {
-  // Each time: an import of another cluster's definitions replaces it.
+  // Read each time: importing another cluster's definitions replaces the id.
   MAINSTAY_ASSIGN_OR_RETURN(f->cluster_id, control_.ClusterId());
   MAINSTAY_ASSIGN_OR_RETURN(rabbitmq::ClusterMembers members, control_.Members());
   MAINSTAY_ASSIGN_OR_RETURN(const rabbitmq::Check check, control_.CheckHealth());
@@ -64,7 +64,7 @@ absl::Status Observer::WhenReady(MemberFacts* f) {
   f->partitions = check.partitions;
   f->alarm = !check.alarms.empty();
   if (f->khepri && f->running.size() * 2 <= f->nodes.size()) {
-    // Whoever still boots counts already: Khepri begins before the rest.
+    // Count booting nodes too: Khepri starts before the rest of the broker.
     MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> connected, control_.ConnectedNodes());
     const auto seen = std::count_if(f->nodes.begin(), f->nodes.end(), [&](const std::string& n) {
       return n == node_ || std::find(connected.begin(), connected.end(), n) != connected.end();
@@ -75,7 +75,7 @@ absl::Status Observer::WhenReady(MemberFacts* f) {
   MAINSTAY_ASSIGN_OR_RETURN(f->critical, Critical());
   f->critical_known = true;
   if (!f->draining) return absl::OkStatus();
-  // Too many to be listed: the drain's time alone counts.
+  // If there are too many queues to list, the drain does not wait for their leaders to move.
   if (const absl::StatusOr<size_t> led = control_.LedHere(); led.ok()) f->leads = *led;
   return absl::OkStatus();
 }

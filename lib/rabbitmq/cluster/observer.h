@@ -1,7 +1,7 @@
-// A member's own facts: its disk, its broker's process, and what the broker says by Erlang's distribution.
+// Collects the local member's facts from its disk, its broker's process and Erlang distribution calls.
 //
-// Strict: of a broker that answers one question and not the next nothing is said but that it is not known.
-// Thread rules: one thread; Observe takes up to a few seconds when the broker is frozen.
+// If the broker answers only some of the calls, its state is reported as unknown. Observe takes up to a few
+// seconds when the broker is frozen.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_OBSERVER_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_OBSERVER_H_
 
@@ -34,8 +34,8 @@ class Observer {
   BrokerPort& broker_;
   rabbitmq::Control& control_;
   Disk& disk_;
-  std::string start_;      // the run that the rest is about
-  bool answered_ = false;  // it did once
+  std::string start_;      // the run that the fields below refer to
+  bool answered_ = false;  // the broker has answered at least once
   bool was_ready_ = false;
 };
 

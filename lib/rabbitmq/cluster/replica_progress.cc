@@ -42,7 +42,7 @@ void Progress::Answer(const std::string& vhost, const std::string& queue,
   e.behind = e.queue.online;
   if (leader == replicas.end()) return;
   if (!e.target) {
-    e.target = leader->commit;  // the next answer is measured by it
+    e.target = leader->commit;  // the next answer is compared with this
     return;
   }
   for (const ReplicaProgress& r : replicas)

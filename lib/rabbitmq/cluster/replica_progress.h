@@ -1,8 +1,7 @@
-// Whether the replicas of quorum queues and streams have caught up: each has, by now, what its leader knew to be
-// committed when it was asked before. Pure.
+// Tracks whether the replicas of quorum queues and streams have caught up, that is, reached the commit index
+// that their leader reported in an earlier query. Pure.
 //
-// A queue that was seen complete stays so until its members, who of them runs, or a member's start changes;
-// so nothing is asked of queues at rest. Thread rules: one thread.
+// A caught-up queue is not queried again until its members or online replicas change, or a broker restarts.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_REPLICA_PROGRESS_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_REPLICA_PROGRESS_H_
 
@@ -18,7 +17,7 @@ namespace mainstay::rabbitmq::cluster {
 
 class Progress {
  public:
-  // What is new of the queues; `starts` (of all brokers, in any form) tells one run from the next.
+  // Updates the list of queues. `starts` is any text that changes when a broker restarts.
   void Update(const std::vector<rabbitmq::ReplicatedQueue>& queues, const std::string& starts);
   // Queues whose replicas are not known to be complete, at most `max`: ask for these.
   std::vector<rabbitmq::ReplicatedQueue> ToAsk(size_t max) const;
@@ -26,13 +25,13 @@ class Progress {
               const std::vector<rabbitmq::ReplicaProgress>& replicas);
   // The broker cannot tell how far its replicas are: they stay behind, and `why` is reported.
   void Unanswered(const std::string& vhost, const std::string& queue, const std::string& why);
-  // The queues as the plan wants them. What was not asked yet is behind.
+  // The queues for the planner. A queue that was not queried yet counts as behind.
   std::vector<QueueFacts> Facts() const;
 
  private:
   struct Entry {
     rabbitmq::ReplicatedQueue queue;
-    std::optional<int64_t> target;  // to be reached; nothing: not asked yet
+    std::optional<int64_t> target;  // commit index to reach; empty: not queried yet
     bool complete = false;
     std::vector<std::string> behind;
     std::string unclear;

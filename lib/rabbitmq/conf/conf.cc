@@ -14,7 +14,7 @@ namespace {
 constexpr size_t kLongestValue = 4096;
 
 struct ReservedSetting {
-  const char* name;  // and what begins with it and a dot
+  const char* name;  // also reserves "name.*"
   const char* why;
 };
 constexpr ReservedSetting kReservedSettings[] = {
@@ -28,7 +28,7 @@ constexpr ReservedSetting kReservedSettings[] = {
     {"cluster_name", "it follows from cluster"},
     {"mnesia_table_loading_retry_limit", "a node that gives up waiting for its peers only starts again"},
 };
-// Of what is kept, what users may set all the same.
+// Exceptions to the reserved settings.
 constexpr const char* kFree[] = {"log.console.level", "cluster_formation.target_cluster_size_hint"};
 
 bool Under(absl::string_view name, absl::string_view parent) {
@@ -86,16 +86,16 @@ using Lines = std::map<std::string, std::string>;
 
 void AddFormation(const StartPlan& plan, const std::string& node, Lines* lines) {
   (*lines)["cluster_formation.peer_discovery_backend"] = "classic_config";
-  // Itself alone: RabbitMQ then neither looks nor waits for others.
+  // A node that lists only itself neither searches nor waits for peers.
   const std::vector<std::string> nodes = plan.join.empty() ? std::vector{node} : plan.join;
-  // A node that gave up looking would go on as a cluster of its own.
+  // Retry practically forever: a node that gives up discovery forms its own cluster.
   if (!plan.join.empty()) (*lines)["cluster_formation.discovery_retry_limit"] = "1000000";
   for (size_t i = 0; i < nodes.size(); ++i)
     (*lines)[absl::StrCat("cluster_formation.classic_config.nodes.", i + 1)] = nodes[i];
 }
 
-// Free disk below which publishers wait. RabbitMQ's own 50 MB is a full disk; 2 GB, or a fifth of a volume
-// that is smaller than 10 GB, leaves time to act.
+// The free space below which the disk alarm blocks publishers. RabbitMQ's default of 50 MB is practically a
+// full disk; 2 GB, or a fifth of a volume under 10 GB, leaves time to act.
 std::string DiskFreeLimit(uint64_t volume_bytes) {
   constexpr uint64_t kMb = 1'000'000, kMost = 2000, kLeast = 50;
   if (volume_bytes == 0 || volume_bytes / 5 >= kMost * kMb) return "2GB";
@@ -112,9 +112,9 @@ std::string Render(const Lines& lines) {
 
 std::string BuildConf(const ConfInput& input, const StartPlan& plan) {
   Lines lines = {
-      // As RabbitMQ's own operator has it: the minority stops, nothing that was confirmed is thrown away.
+      // As in RabbitMQ's cluster operator: the minority pauses, so no confirmed message is discarded.
       {"cluster_partition_handling", "pause_minority"},
-      // Its own is wherever the client is connected.
+      // RabbitMQ's default puts the leader on the node that the client is connected to.
       {"queue_leader_locator", "balanced"},
       {"disk_free_limit.absolute", DiskFreeLimit(input.volume_bytes)},
   };

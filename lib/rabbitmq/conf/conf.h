@@ -1,7 +1,8 @@
-// rabbitmq.conf and the list of plugins, as Mainstay writes them before each start, and what of it users may set.
+// Generates rabbitmq.conf and the list of enabled plugins before each start, and rejects parameters and
+// plugins that users may not set.
 //
-// Where a broker listens, how it logs and whom it joins at its first start is Mainstay's; the rest is the
-// users', with defaults where RabbitMQ's own are known to hurt (docs/RABBITMQ.md).
+// Mainstay owns the listeners, logging and cluster formation. Users own the rest; we only replace RabbitMQ
+// defaults that are known to hurt (docs/RABBITMQ.md).
 #ifndef MAINSTAY_LIB_RABBITMQ_CONF_CONF_H_
 #define MAINSTAY_LIB_RABBITMQ_CONF_CONF_H_
 
@@ -15,7 +16,7 @@
 namespace mainstay::rabbitmq {
 
 struct ConfProblem {
-  std::string what;  // goes on after the name: "is kept by Mainstay: ..."; "" : nothing is wrong
+  std::string what;  // follows the name: "is managed by Mainstay: ..."; "": valid
   std::string remedy;
 };
 ConfProblem CheckParameter(absl::string_view name, absl::string_view value);
@@ -23,14 +24,14 @@ ConfProblem CheckPlugin(absl::string_view name);
 // "rabbit@host": what Erlang takes as a node's name.
 bool IsNodeName(absl::string_view name);
 
-// How one start is meant. Read by a node without data alone: one that has data knows its cluster.
+// Options for one start. `join` matters only for a blank node: one with data knows its cluster.
 struct StartPlan {
   std::vector<std::string> join;  // nodes of a cluster that runs; none: it bootstraps one of its own
-  bool force_boot = false;        // waits for nobody at this start (Control::ForceBoot says what is lost)
+  bool force_boot = false;        // does not wait for peers (Control::ForceBoot says what is lost)
 };
 
 struct ConfInput {
-  std::string cluster;  // its name, for people
+  std::string cluster;  // its display name
   std::string node;
   std::string bind;
   uint16_t port = 0;  // 0: no AMQP in plain text
@@ -41,11 +42,11 @@ struct ConfInput {
   uint64_t volume_bytes = 0;  // size of the data's volume; 0: not known
 };
 std::string BuildConf(const ConfInput& input, const StartPlan& plan);
-// Of it only what makes a blank node found or join.
+// Only the cluster_formation lines, which make a blank node bootstrap or join.
 std::string FormationConf(const StartPlan& plan, const std::string& node);
 std::string BuildPlugins(const std::vector<std::string>& plugins);
 
-// Files beside the data directory; the shim names them to the server.
+// Files next to the data directory; the shim passes their paths to the server.
 std::string ConfPath(const std::string& data_dir);
 std::string PluginsPath(const std::string& data_dir);
 std::string AccessLogPath(const std::string& data_dir);  // a directory that RabbitMQ makes

@@ -20,7 +20,7 @@ namespace {
 
 constexpr size_t kMaxSettingsBytes = 4 << 20;
 
-// Without the time, level and process that a plain line of the log begins with, and without a list's dash.
+// Strips a log line's prefix (time, level, process) and a leading list dash.
 absl::string_view Bare(absl::string_view line) {
   if (const size_t at = line.find("> "); absl::StartsWith(line, "20") && at != absl::string_view::npos)
     line.remove_prefix(at + 2);
@@ -154,11 +154,11 @@ std::vector<std::string> SettingsGuard::Pending() const {
 
 void SettingsGuard::SetValidated(const std::map<std::string, std::string>& asked, absl::string_view words) {
   const std::lock_guard<std::mutex> guard(mutex_);
-  if (asked != active_.parameters) return;  // others are configured by now
+  if (asked != active_.parameters) return;  // the configuration has changed since
   const auto refused = RefusedParameters(words, active_.parameters);
   for (const auto& [name, reason] : refused) RefuseLocked(name, reason);
   validated_ =
-      refused.empty();  // else what is left is validated again: wrong types are reported before wrong values
+      refused.empty();  // otherwise validate again: type errors hide value errors
 }
 
 std::string SettingsGuard::RedactedError(absl::string_view words) const {
@@ -173,7 +173,7 @@ std::string SettingsGuard::RedactedErrorLocked(absl::string_view words) const {
 
 bool SettingsGuard::StartFailed(absl::string_view words) {
   const std::lock_guard<std::mutex> guard(mutex_);
-  if (before_failure_.has_value()) {  // neither does it start without them
+  if (before_failure_.has_value()) {  // the fallback failed too: undo it
     active_ = std::move(before_failure_->settings);
     problems_ = std::move(before_failure_->problems);
     before_failure_.reset();
@@ -184,7 +184,7 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
   for (const auto& [name, reason] : refused) RefuseLocked(name, reason);
   if (!refused.empty()) return true;
   const Settings before = accepted_.value_or(Settings{});
-  // Once acquitted they stay so until they are others.
+  // Fall back only once: settings that proved not to be the cause are not suspected again.
   if (active_ == before || ++failures_ != kPatience) return false;
   std::vector<std::string> unproven;
   for (const auto& [name, value] : active_.parameters) {

@@ -1,14 +1,14 @@
-// Which parameters and plugins a broker is started with: what the configuration asks for, but nothing that
-// keeps RabbitMQ from booting. A typing error then costs a warning, never a broker.
+// Falls back to the last working parameters and plugins when the configured ones keep RabbitMQ from booting,
+// so that a typo costs a warning and not a broker.
 //
 //   SettingsGuard guard(path, configured);
-//   ... a running broker's parser checks guard.Unvalidated() (settings_validation.h): guard.SetValidated(its words)
+//   guard.SetValidated(*guard.Unvalidated(), output);  // of the parser, see settings_validation.h
 //   Settings s = guard.Starting();      // for the files of this start
-//   ... it ended before it was ready: guard.StartFailed(the ends of its log); true: others are active now
-//   ... it is ready: guard.Ran();       // kept on disk for every later start
+//   guard.StartFailed(log_tail);        // after a failed boot; true: it fell back to other settings
+//   guard.Ran();                        // once ready; saves the settings for later starts
 //
-// What is refused stays in Problems() until the configuration is another one. Such a parameter keeps the
-// value that a broker ran with last, or RabbitMQ's default.
+// A rejected parameter keeps its last working value, or RabbitMQ's default, and stays in Problems() until the
+// configuration changes.
 //
 // Thread rules: any thread.
 #ifndef MAINSTAY_LIB_RABBITMQ_CONF_SETTINGS_GUARD_H_
@@ -31,31 +31,32 @@ struct Settings {
   friend bool operator==(const Settings&, const Settings&) = default;
 };
 
-// Why a boot failed, out of the lines that the broker wrote: what it names as wrong, else its last words.
+// Extracts the reason for a failed boot from the broker's output: the errors that it names, or else the last
+// line.
 std::string BootError(absl::string_view words);
-// Which of these parameters a broker's parser refuses, with
-// its reason. Names that it only proposes do not count.
+// The parameters that the broker's parser rejected, with its reasons. Names that it merely suggests are
+// ignored.
 std::map<std::string, std::string> RefusedParameters(absl::string_view words,
                                                      const std::map<std::string, std::string>& parameters);
 
 class SettingsGuard {
  public:
-  // `path`: where the accepted settings are kept. One that cannot be read counts as missing.
+  // `path` stores the last working settings. An unreadable file counts as missing.
   SettingsGuard(std::string path, Settings configured);
 
-  // Of the configuration; for the next start. The same again, on request, tries what was only suspected.
+  // Sets the configured settings for the next start. Passing the same ones again retries those that were only
+  // suspected.
   void Configure(Settings configured);
   Settings Starting();
-  std::vector<std::string> Problems()
-      const;  // one line each: name, value, the broker's words, what is in force
-  // Those that a broker has not run with yet, and whose parser was not asked.
+  std::vector<std::string> Problems() const;  // one line each: name, value, error, value in use
+  // The active parameters, unless a successful start or the broker's parser has validated them.
   std::optional<std::map<std::string, std::string>> Unvalidated() const;
-  // Its words about `asked`; "" : nothing against them.
+  // Records the parser's output about `asked`; "": all are valid.
   void SetValidated(const std::map<std::string, std::string>& asked, absl::string_view words);
   std::vector<std::string> Pending() const;  // parameters that the running broker does not have yet
 
-  // False: the settings are not what kept it from starting, as far as can be known. Without a name in the
-  // words they are suspected only after kPatience starts in a row: a port or a peer may be in the way.
+  // StartFailed returns false if the settings do not seem to be the cause. If the output names no parameter,
+  // they are suspected only after kPatience failures in a row, because a port or a peer may be at fault.
   static constexpr int kPatience = 3;
   bool StartFailed(absl::string_view words);
   // BootError without the secrets among the parameters.
@@ -71,18 +72,18 @@ class SettingsGuard {
   mutable std::mutex mutex_;
   Settings configured_;
   Settings active_;
-  std::optional<Settings> begun_;  // with which the last start was made; none: not by this agent
+  std::optional<Settings> begun_;  // used for the last start; empty: not started by this agent
   std::optional<Settings> accepted_;
   bool validated_ = false;
   std::vector<std::string> problems_;
-  // Before a start without all that no broker ran with; kept until it is known whether that was to blame.
+  // The state before a fallback, kept until the next start shows whether the settings were the cause.
   struct Suspects {
     Settings settings;
     std::vector<std::string> problems;
   };
   std::optional<Suspects> before_failure_;
-  int failures_ = 0;        // in a row, without a name in the words
-  bool suspected_ = false;  // the active ones are others without proof
+  int failures_ = 0;        // consecutive failures that named no parameter
+  bool suspected_ = false;  // fell back without proof that the settings are at fault
 };
 
 }  // namespace mainstay::rabbitmq

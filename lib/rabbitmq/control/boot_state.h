@@ -1,4 +1,4 @@
-// How far the start of a RabbitMQ node is, as it says itself (rabbit_boot_state).
+// The boot state that a RabbitMQ node reports (rabbit_boot_state).
 #ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_BOOT_STATE_H_
 #define MAINSTAY_LIB_RABBITMQ_CONTROL_BOOT_STATE_H_
 

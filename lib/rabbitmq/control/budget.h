@@ -1,4 +1,4 @@
-// The inside of Control: one deadline for all calls of one function, and how errors name what was done. Only for
+// Internals of Control: one deadline shared by all calls of a function, and a prefix for errors. Only for
 // control*.cc.
 #ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_BUDGET_H_
 #define MAINSTAY_LIB_RABBITMQ_CONTROL_BUDGET_H_

@@ -15,7 +15,7 @@ using erlang::Term;
 constexpr char kActor[] = "mainstay";  // in the broker's events
 constexpr int64_t kShortageMs = 500;
 
-// What rabbitmqctl prints for it; people know these.
+// The error for ForceBoot on Khepri; it names the rabbitmqctl command to use instead.
 absl::Status NoForceBoot(const Traits& traits) {
   return absl::UnimplementedError(absl::StrCat(
       "RabbitMQ ", traits.major, ".", traits.minor,
@@ -48,7 +48,7 @@ absl::StatusOr<Check> Control::CheckHealth() {
   Check out;
   MAINSTAY_ASSIGN_OR_RETURN(const Term boot, Ask(budget, {"rabbit_boot_state", "get"}));
   MAINSTAY_ASSIGN_OR_RETURN(out.boot, ParseBootState(boot));
-  // Before that the processes that know are not there.
+  // The processes that track alarms and partitions do not exist until the node is ready.
   if (out.boot != BootState::kReady) return out;
   MAINSTAY_ASSIGN_OR_RETURN(const Term alarms, Ask(budget, {"rabbit_alarm", "get_alarms"}));
   MAINSTAY_ASSIGN_OR_RETURN(out.alarms, ParseAlarms(alarms));
@@ -183,7 +183,7 @@ absl::StatusOr<std::vector<FeatureFlag>> Control::FeatureFlags() {
   return ParseFeatureFlags(answer);
 }
 
-// Drain has been seen to report an error although it was done: the node's own mark decides.
+// Drain has been seen to report an error although it was done: the node's drain flag decides.
 absl::Status Control::SetDraining(bool drain) {
   const Budget budget;
   const auto answer = Ask(budget, {"rabbit_maintenance", drain ? "drain" : "revive"});
@@ -198,7 +198,7 @@ absl::Status Control::Drain() { return In(SetDraining(true), "draining"); }
 absl::Status Control::Revive() { return In(SetDraining(false), "reviving"); }
 
 absl::Status Control::StopApp() {
-  // The node goes on with it when nobody waits any more.
+  // The node finishes stopping even after our call times out.
   const auto answer = Ask(Budget(), {"rabbit", "stop"});
   if (absl::IsDeadlineExceeded(answer.status())) return absl::OkStatus();
   return In(answer.ok() ? ParseDone(*answer) : answer.status(), "stopping RabbitMQ");

@@ -1,13 +1,12 @@
-// RabbitMQ asked and steered by Erlang's distribution: what rabbitmqctl does, without starting an Erlang for it.
+// Queries and controls a RabbitMQ node over Erlang distribution (health, alarms, drain, queue replicas,
+// forget, force boot): what rabbitmqctl does, without starting an Erlang VM.
 //
-// Each function answers within kCallDeadline (3 s) in all, however many calls it makes, or says that it does
-// not know: kDeadlineExceeded or kUnknown. What changes something may then have been done, or still be under
-// way in the node: ask (Members, Draining, ReplicatedQueues) before it is repeated. All of them may be repeated:
-// what is done already is ok.
+// Each function returns within kCallDeadline (3 s), however many calls it makes. After kDeadlineExceeded or
+// kUnknown a change may be done or still running, so check (Members, Draining, ReplicatedQueues) before
+// retrying. All functions are idempotent.
 //
-// Thread rules: one thread at a time; it blocks. Errors: those of
-// lib/rabbitmq/erlang/client.h (kUnimplemented: that version has no such thing,
-// and what to do instead) and kDataLoss (an answer of a shape that is not known).
+// Calls block. Errors: those of lib/rabbitmq/erlang/client.h (kUnimplemented: this version lacks the feature;
+// the message names an alternative) and kDataLoss (an answer of unknown shape).
 #ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_CONTROL_H_
 #define MAINSTAY_LIB_RABBITMQ_CONTROL_CONTROL_H_
 
@@ -24,13 +23,12 @@
 
 namespace mainstay::rabbitmq {
 
-// The answers that decide about probes, of one moment.
+// The inputs of the health probes, queried together.
 struct Check {
   BootState boot = BootState::kStopped;
   // Known once RabbitMQ runs; empty before.
-  std::vector<Alarm> alarms;  // of the whole cluster
-  std::vector<std::string>
-      partitions;  // nodes that this one was cut off from, until it is restarted (Mnesia)
+  std::vector<Alarm> alarms;            // of the whole cluster
+  std::vector<std::string> partitions;  // nodes it was cut off from; cleared by a restart (Mnesia)
 };
 
 struct ClusterMembers {
@@ -41,79 +39,75 @@ struct ClusterMembers {
 
 class Control {
  public:
-  // `caller` outlives this. `node` is whom it calls, in the name of whom drain and such are asked for.
+  // `caller` must outlive this object. `node` is the name of the node that it calls.
   Control(erlang::Caller* caller, std::string node) : caller_(*caller), node_(std::move(node)) {}
 
-  // ---- asking ----
+  // ---- queries ----
   absl::StatusOr<Check> CheckHealth();  // boot state, then alarms and partitions
   absl::StatusOr<Version> GetVersion();
   absl::StatusOr<BootState> Boot();
   absl::StatusOr<bool> IsRunning();
   absl::StatusOr<bool> IsBooting();
   absl::StatusOr<std::vector<Alarm>> Alarms();
-  // Of an alarm of memory or disk. The alarm's own node is asked, through this one.
+  // The usage and limit behind a memory or disk alarm, fetched from the alarmed node through this one.
   absl::StatusOr<Shortage> ShortageOf(const Alarm& alarm);
   absl::StatusOr<std::vector<std::string>> Partitions();  // always none from 4.3 on
   absl::StatusOr<ClusterMembers> Members();
-  // Other nodes that this one is connected to, hidden ones left out: of Erlang, whether RabbitMQ runs there
-  // or not. Also while RabbitMQ is stopped here.
+  // The visible Erlang nodes that this one is connected to, whether or not RabbitMQ runs on them or here.
   absl::StatusOr<std::vector<std::string>> ConnectedNodes();
-  // The same for all members, for ever. A node without one makes it: ask only when it is ready.
+  // The cluster's permanent id. Call only when the node is ready: a node without an id would create one.
   absl::StatusOr<std::string> ClusterId();
-  // Who else ran when this node stopped, while it waits for them; of one that runs: who runs. Mnesia only.
+  // While the node boots, the nodes that ran when it stopped; afterwards, those that run now. Mnesia only.
   absl::StatusOr<std::vector<std::string>> NodesAtShutdown();
-  // It says so from the beginning of a drain on, which takes longer the more queues there are: LedHere tells
-  // how far it is.
+  // True from the start of a drain, which takes longer with more queues. LedHere shows its progress.
   absl::StatusOr<bool> Draining();
   // The effect of a drain, which holds even when RabbitMQ has lost the flag that Draining reads.
   absl::StatusOr<bool> ListenersSuspended();
   absl::StatusOr<size_t> LedHere();  // quorum queues whose leader is on this node
   absl::StatusOr<std::vector<CriticalQueue>> QuorumCritical();
-  // Its metadata are in Khepri: whatever is declared there needs a majority of the members. From 3.13 on it
-  // may be so, from 4.3 on it is.
+  // Whether the metadata are in Khepri, where every declaration needs a majority of the members. Optional
+  // from 3.13 on, always true from 4.3 on.
   absl::StatusOr<bool> OnKhepri();
-  // Quorum queues, then streams. Some 4,000 of them; more are kResourceExhausted.
+  // Lists quorum queues, then streams. More than about 4,000 yield kResourceExhausted.
   absl::StatusOr<std::vector<ReplicatedQueue>> ReplicatedQueues();
-  // How far each replica of one queue is. The members are asked one after the other: a frozen one takes all
-  // the time there is.
+  // The progress of each replica of one queue. Members are queried in sequence, so a frozen one uses up the
+  // deadline.
   absl::StatusOr<std::vector<ReplicaProgress>> Progress(const ReplicatedQueue& queue);
-  // Classic queues that would be gone with that node, and their messages, as people read them. Some 15,000 in
-  // the cluster; more are kResourceExhausted.
+  // Display names of the classic queues that would be lost with `node`. More than about 15,000 classic queues
+  // in the cluster yield kResourceExhausted.
   absl::StatusOr<std::vector<std::string>> QueuesOnlyOn(const std::string& node);
   absl::StatusOr<std::vector<FeatureFlag>> FeatureFlags();
 
-  // ---- changing ----
-  absl::Status
-  Drain();  // closes listeners and clients, moves leaders away: only this connection speaks afterwards
+  // ---- changes ----
+  absl::Status Drain();  // closes listeners and client connections, moves queue leaders away
   absl::Status Revive();
-  absl::Status StopApp();  // RabbitMQ in the node, which stays; returns before it is over
+  absl::Status StopApp();  // stops RabbitMQ but not the VM; may return before it is done
   absl::Status AddMember(const std::string& vhost, const std::string& queue, const std::string& on_node);
   absl::Status DeleteMember(const std::string& vhost, const std::string& queue, const std::string& on_node);
   absl::Status AddStreamReplica(const std::string& vhost, const std::string& stream,
                                 const std::string& on_node);
   absl::Status DeleteStreamReplica(const std::string& vhost, const std::string& stream,
                                    const std::string& on_node);
-  // Takes a node that shall leave out of the group that leads all streams. Of two members the other one could not do
-  // that any more when this one has stopped.
+  // Removes a departing node from the stream coordinator. With two members this must happen before the node
+  // stops, because the other has no majority afterwards.
   absl::Status LeaveStreamCoordinator(const std::string& node);
   absl::StatusOr<std::vector<MemberChange>> Grow(
       const std::string& on_node);  // every queue without a replica there
   absl::StatusOr<std::vector<MemberChange>> Shrink(const std::string& on_node);  // every queue with one
   absl::Status Rebalance();
-  // Takes a node that is down, and never returns, out of the cluster: its
-  // replicas first, then itself. One that is only cut off looks the same
-  // from here: whoever calls this knows better, from that node's own agent.
+  // Removes a permanently dead node from the cluster, its replicas first. A partitioned node looks the same
+  // from here, so the caller must rule that out with the node's agent.
   absl::Status Forget(const std::string& dead_node);
-  // The next start of this node waits for nobody: what only the others have is lost.
+  // Makes the node's next start skip waiting for peers. Data that only they have are lost.
   absl::Status ForceBoot();
-  // The same with Khepri, while this node boots or runs: from now on it is a cluster of its own. Whoever else
-  // has data of that cluster may not come back with them: a majority of the others would be a second one.
-  // kFailedPrecondition: its metadata are not in Khepri.
+  // Khepri's forced boot: makes this booting or running node a cluster of its own. The other members must not
+  // return with their data, or a majority of them would form a second cluster. kFailedPrecondition: the
+  // metadata are not in Khepri.
   absl::Status StandAlone();
-  // After StandAlone: each quorum queue goes on with its replica here. What only the others had is lost; a
+  // After StandAlone: shrinks each quorum queue to its local replica. What only the others had is lost; a
   // queue without a replica here stays without a leader.
   absl::Status QueuesAlone();
-  // The cluster's id and name are these, whatever definitions somebody imported said.
+  // Sets the cluster's id and name, which an import of definitions may have overwritten.
   absl::Status SetIdentity(const std::string& id, const std::string& name);
 
  private:
@@ -122,7 +116,6 @@ class Control {
                                    std::vector<erlang::Term> arguments = {});
   // Asked each time: the node may have been restarted as another version behind the caller's connection.
   absl::StatusOr<Traits> AskTraits(const Budget& budget);
-  // Its metadata are there and not in Mnesia.
   absl::StatusOr<bool> OnKhepri(const Budget& budget, const Traits& traits);
   absl::StatusOr<std::vector<std::string>> AskNodes(const Budget& budget, const Function& function,
                                                     std::vector<erlang::Term> arguments = {});

@@ -1,4 +1,4 @@
-// Control of queues that have replicas, and of a node that leaves the cluster with its own.
+// Lists, adds and removes replicas of quorum queues and streams, and forgets a dead node.
 #include <algorithm>
 
 #include "absl/strings/match.h"
@@ -12,10 +12,9 @@ namespace {
 
 using erlang::Term;
 
-// How long the members that are asked about their replicas
-// may take: a frozen one must leave time for the answer.
+// Timeout for each member's replica states; short enough that a frozen member leaves time for the answer.
 constexpr int64_t kReplicaStatesMs = 1500;
-constexpr int64_t kMemberMs = 2500;  // one replica added or taken away, as the node waits for it
+constexpr int64_t kMemberMs = 2500;  // how long the node waits for a membership change
 constexpr int64_t kCoordinatorMs = 700;
 
 std::vector<Term> NodeArguments(const std::vector<std::string>& nodes) {
@@ -41,7 +40,7 @@ absl::StatusOr<Term> Control::AskRecords(const Budget& budget, const char* type)
   return Ask(budget, {"rabbit_amqqueue", "list_by_type"}, {Term::Atom(type)});
 }
 
-// One question to each node instead of one per queue and member, which the server's own listing asks.
+// Makes one call per node; the server's own listing makes one per queue and member.
 absl::Status Control::AskReplicaStates(const Budget& budget, const std::vector<std::string>& nodes,
                                        std::vector<ReplicatedQueue>* queues) {
   MAINSTAY_ASSIGN_OR_RETURN(
@@ -52,7 +51,7 @@ absl::Status Control::AskReplicaStates(const Budget& budget, const std::vector<s
   return AddReplicaStates(nodes, answers, queues);
 }
 
-// The coordinator's replica on the node that is asked knows it: one call for all streams.
+// The stream coordinator's local replica knows the state of all streams, so one call is enough.
 absl::StatusOr<std::vector<ReplicatedQueue>> Control::ListStreams(const Budget& budget) {
   MAINSTAY_ASSIGN_OR_RETURN(const Term records, AskRecords(budget, "stream"));
   MAINSTAY_ASSIGN_OR_RETURN(std::vector<ReplicatedQueue> streams, ParseStreamRecords(records));
@@ -141,7 +140,7 @@ absl::Status Control::DeleteStreamReplica(const std::string& vhost, const std::s
   return absl::OkStatus();
 }
 
-// At the coordinator itself: until 3.12 rabbit_stream_queue refuses it for a node that is down.
+// Calls the coordinator directly: until 3.12, rabbit_stream_queue refuses to do this for a node that is down.
 absl::Status Control::DropStreamReplica(const Budget& budget, const ReplicatedQueue& stream,
                                         const std::string& on_node) {
   MAINSTAY_ASSIGN_OR_RETURN(const Term answer, Ask(budget, {"rabbit_stream_coordinator", "delete_replica"},
@@ -184,14 +183,14 @@ absl::StatusOr<std::vector<MemberChange>> Control::Shrink(const std::string& on_
   return ParseMemberChanges(answer);
 }
 
-// Replicas first: a queue that still counts a member that is no more has a quorum that is harder to reach, and
-// after the node is forgotten nobody remembers why. (rabbitmqctl does it in this order from 4.2 on.)
+// Replicas are dropped before the node is forgotten: a leftover replica makes the queue's quorum harder to
+// reach, and nothing would show why. (rabbitmqctl does it in this order from 4.2 on.)
 absl::Status Control::DropReplicas(const Budget& budget, const std::string& dead_node) {
   MAINSTAY_ASSIGN_OR_RETURN(const Term shrunk,
                             Ask(budget, {"rabbit_quorum_queue", "shrink_all"}, {Term::Atom(dead_node)}));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<MemberChange> changes, ParseMemberChanges(shrunk));
   for (const MemberChange& c : changes) {
-    // There is no other one: its messages were lost with the node.
+    // "last_node": this was the only replica, and its messages were lost with the node.
     if (c.error.empty() || c.error == "last_node") continue;
     return absl::FailedPreconditionError(absl::StrCat("queue '", c.queue, "' in vhost '", c.vhost,
                                                       "' keeps its replica on ", dead_node, ": ", c.error));
@@ -203,7 +202,7 @@ absl::Status Control::DropReplicas(const Budget& budget, const std::string& dead
   return absl::OkStatus();
 }
 
-// Until 3.12 a node takes the streams with it whose leader it is, as the metadata know it: with all replicas.
+// Until 3.12, forgetting a node deletes every stream whose recorded leader it is, including all replicas.
 absl::Status Control::CheckStreamLeaders(const Budget& budget, const std::string& dead_node) {
   MAINSTAY_ASSIGN_OR_RETURN(const Term records, AskRecords(budget, "stream"));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ReplicatedQueue> streams, ParseStreamRecords(records));
@@ -224,8 +223,8 @@ absl::Status Control::Forget(const std::string& dead_node) {
   if (Has(running, dead_node))
     return absl::FailedPreconditionError(absl::StrCat(dead_node, " runs: stop it before it is forgotten"));
   MAINSTAY_RETURN_IF_ERROR(DropReplicas(budget, dead_node));
-  // At once: counted until the broker looks by itself, after half a minute, it may cost the group its majority. One
-  // without a majority can do nothing about it now.
+  // Remove it now: the broker does so only after half a minute, and meanwhile the coordinator may lose its
+  // majority. Errors are ignored, because a coordinator without a majority cannot change its members.
   LeaveStreamCoordinator(budget, dead_node).IgnoreError();
   if (traits.forget_takes_streams) MAINSTAY_RETURN_IF_ERROR(CheckStreamLeaders(budget, dead_node));
   MAINSTAY_ASSIGN_OR_RETURN(const Term answer,
@@ -238,7 +237,7 @@ absl::Status Control::Forget(const std::string& dead_node) {
 absl::Status Control::QueuesAlone() {
   const auto answer =
       Ask(Budget(), {"rabbit_quorum_queue", "force_all_queues_shrink_member_to_current_member"});
-  // Some milliseconds for each queue: the node goes on after we have stopped waiting.
+  // This takes milliseconds per queue; the node continues after our call times out.
   if (absl::IsDeadlineExceeded(answer.status())) return absl::OkStatus();
   if (!answer.ok()) return answer.status();
   // A list has the queues that failed, each with its reason: those have no replica here.

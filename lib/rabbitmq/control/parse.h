@@ -1,7 +1,8 @@
-// What RabbitMQ answers to the calls of control.h, as plain values. Without I/O: for unit tests and the fuzzer.
+// Parses RabbitMQ's answers to the calls of control.h (alarms, nodes, feature flags). No I/O, so unit tests
+// and the fuzzer can use it.
 //
-// Strict where a wrong reading could be taken for "all is well": a term of another shape than known is
-// kDataLoss with the term in it, never an empty list.
+// Parsing is strict, so that a misread answer never looks healthy: an unknown shape yields kDataLoss with the
+// term, never an empty list.
 #ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_PARSE_H_
 #define MAINSTAY_LIB_RABBITMQ_CONTROL_PARSE_H_
 
@@ -26,11 +27,11 @@ struct Alarm {
 };
 absl::StatusOr<std::vector<Alarm>> ParseAlarms(const erlang::Term& term);
 
-// What an alarm of memory or disk is about, in bytes.
+// The usage and limit behind a memory or disk alarm, in bytes.
 struct Shortage {
   std::string resource, node;  // as in the alarm
   int64_t has = 0;             // memory that it uses, or disk that is free
-  int64_t limit = 0;           // the most of the one, the least of the other
+  int64_t limit = 0;           // maximum for memory, minimum for free disk
 };
 
 // A list of atoms, sorted.
@@ -43,12 +44,12 @@ struct ClusterFiles {
   std::vector<std::string> running_at_shutdown;
 };
 absl::StatusOr<ClusterFiles> ParseClusterFiles(const erlang::Term& term);
-// The same list of the file nodes_running_at_shutdown in the data directory: "[rabbit@a,'rabbit@b-1'].".
+// Parses the file nodes_running_at_shutdown in the data directory: "[rabbit@a,'rabbit@b-1'].".
 absl::StatusOr<std::vector<std::string>> ParseNodesFile(absl::string_view text);
 
 // Queues that lose their quorum when the node that was asked stops; also other Raft groups (type "process").
 struct CriticalQueue {
-  std::string name;          // as people read it: "queue 'orders' in vhost '/'"
+  std::string name;          // display name: "queue 'orders' in vhost '/'"
   std::string type;          // "quorum", "stream", "process"
   std::string vhost, queue;  // "": it is no queue
 };
@@ -60,7 +61,7 @@ struct FeatureFlag {
 };
 absl::StatusOr<std::vector<FeatureFlag>> ParseFeatureFlags(const erlang::Term& term);
 
-// That the term is no `what`.
+// The error for a term that is not the expected `what`.
 absl::Status UnexpectedTerm(absl::string_view what, const erlang::Term& term);
 
 // ok, {ok, _} -> ok; {error, Reason} -> kFailedPrecondition with the reason; the rest is kDataLoss.

@@ -83,7 +83,7 @@ size_t SizeOf(const Term* number) {
              : 0;
 }
 
-// As RabbitMQ has it: the policy counts more than {<<"x-initial-cluster-size">>, long, 1}.
+// As in RabbitMQ, the policy overrides the argument {<<"x-initial-cluster-size">>, long, 1}.
 size_t DeclaredSize(const Term& record) {
   const Term* definition = record.items()[kRecordPolicy].Find("definition");
   if (definition != nullptr)
@@ -199,7 +199,7 @@ absl::Status AddStreamStates(const Term& answers, std::vector<ReplicatedQueue>* 
       const Term& state = items[k + 1];
       if (!items[k].IsAtom() || !state.IsTuple(2)) return UnexpectedTerm("replica of a stream", state);
       const std::string& node = items[k].text();
-      // One that is being deleted is still there, and counts no more.
+      // Skip a replica that is being deleted.
       if (std::find(q.members.begin(), q.members.end(), node) == q.members.end()) continue;
       if (erlang::NodeOfPid(state.items()[0]) != node) continue;  // undefined: it does not run
       q.online.push_back(node);
@@ -254,7 +254,7 @@ absl::StatusOr<std::vector<ReplicaProgress>> ParseProgress(const Term& term) {
   for (const Term& replica : term.items()) {
     MAINSTAY_ASSIGN_OR_RETURN(const Term* node, FieldOfReplica(replica, {"Node Name"}));
     MAINSTAY_ASSIGN_OR_RETURN(const Term* state, FieldOfReplica(replica, {"Raft State"}));
-    // Its name until 3.12; since 3.13; and until 4.2 that of a replica that does not answer.
+    // The field's name until 3.12, since 3.13, and (until 4.2) for a replica that does not answer.
     MAINSTAY_ASSIGN_OR_RETURN(const Term* last,
                               FieldOfReplica(replica, {"Log Index", "Last Log Index", "LastLog Index"}));
     MAINSTAY_ASSIGN_OR_RETURN(const Term* commit, FieldOfReplica(replica, {"Commit Index"}));
@@ -289,7 +289,7 @@ absl::StatusOr<std::vector<ReplicaProgress>> ParseStreamProgress(const Term& ter
     p.running = true;
     p.leader = role->IsAtom("writer");
     p.last = last->integer();
-    // A writer that has just begun has committed nothing yet, and all that was written before it.
+    // A new writer has committed nothing yet, but everything written before it counts as committed.
     p.commit = std::max(commit->integer(), p.last);
   }
   return out;

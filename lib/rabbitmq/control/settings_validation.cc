@@ -14,8 +14,8 @@ using erlang::Term;
 
 constexpr Duration kPatience = std::chrono::seconds(10);
 
-// What a boot does with rabbitmq.conf: all plugins' schemas, also those of plugins that are off. Some errors
-// have no words of their own in some versions, and end the function that has them.
+// Checks rabbitmq.conf as a boot does, against the schemas of all plugins, including disabled ones. In some
+// versions cuttlefish_error:xlate throws for errors that it has no text for, hence the catch.
 constexpr char kQuestion[] =
     "(fun() ->"
     "  Plugins = filename:dirname(code:lib_dir(rabbit)),"

@@ -1,6 +1,7 @@
-// What a running broker's own parser says of parameters for rabbitmq.conf, before a start depends on them.
+// Validates rabbitmq.conf parameters with a running broker's own parser (cuttlefish), before a start depends
+// on them.
 //
-// Thread rules: one thread at a time; it blocks up to 10 s. Errors: those of lib/rabbitmq/erlang/client.h.
+// Each call to the node blocks for up to 10 s. Errors: those of lib/rabbitmq/erlang/client.h.
 #ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_SETTINGS_VALIDATION_H_
 #define MAINSTAY_LIB_RABBITMQ_CONTROL_SETTINGS_VALIDATION_H_
 
@@ -12,10 +13,10 @@
 
 namespace mainstay::rabbitmq {
 
-// What it is asked: an expression of Erlang, which has the pairs {Name, Value} as `Parameters`.
+// The Erlang expression that the node evaluates; `Parameters` is bound to the {Name, Value} pairs.
 const char* ParserQuestion();
 
-// Its words, a line each, as a boot would print them; "" : nothing against them.
+// Returns the parser's errors, one per line, as a boot would print them; "": all are valid.
 absl::StatusOr<std::string> AskParser(erlang::Caller* node,
                                       const std::map<std::string, std::string>& parameters);
 

@@ -1,8 +1,7 @@
-// What differs between the versions of RabbitMQ that Mainstay knows, in one table: which call answers what,
-// what there is at all, what metrics are called. The version is asked of the node (rabbit_misc:version/0), never guessed.
+// A table of the differences between supported RabbitMQ versions: functions to call, features and metric
+// names. The version comes from the node (rabbit_misc:version/0) and is never guessed.
 //
-// Thread rules: pure functions; the table is constant. Errors: kInvalidArgument (no version),
-// kFailedPrecondition (older than what is known, with the versions that are).
+// Errors: kInvalidArgument (not a version), kFailedPrecondition (too old; lists the supported versions).
 #ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_TRAITS_H_
 #define MAINSTAY_LIB_RABBITMQ_CONTROL_TRAITS_H_
 
@@ -41,13 +40,13 @@ struct Traits {
   Function members;                    // () -> [Node]
   Function running_members;            // () -> [Node]
   Function disc_members;               // (disc) -> [Node]; none: all members keep the metadata on disk
-  Function partitions;                 // () -> [Node]; none: there is no such thing as a partition that stays
+  Function partitions;                 // () -> [Node]; none: partitions do not persist
   Function cluster_status;             // () -> {All, Disc, RunningAtShutdown} from the node's files
   Function quorum_critical;            // () -> [#{<<"readable_name">> => ...}]
   Function forget;                     // (Node, false) -> ok | {error, _}
-  Function force_boot;                 // () -> ok, Mnesia only: the next boot waits for nobody
+  Function force_boot;                 // () -> ok, Mnesia only: the next boot skips peers
   bool add_member_promotable = false;  // rabbit_quorum_queue:add_member/5 takes `promotable`
-  // `forget` deletes streams whose leader is that node as their metadata have it, with all their replicas.
+  // `forget` deletes every stream whose recorded leader is that node, including all replicas.
   bool forget_takes_streams = false;
   bool unauthenticated_health = false;        // GET /api/health/checks/{is-in-service,ready-to-serve-clients}
   bool unreachable_peers_metric = false;      // rabbitmq_unreachable_cluster_peers_count
@@ -56,8 +55,8 @@ struct Traits {
   const char* raft_term_metric = nullptr;
 };
 
-// Of that version's series. A newer one than the table has
-// gets the newest row's, with *assumed (may be null) true.
+// The traits of that version's series. A version newer than the table gets the newest row and sets *assumed,
+// which may be null.
 absl::StatusOr<Traits> TraitsOf(const Version& version, bool* assumed = nullptr);
 
 }  // namespace mainstay::rabbitmq

@@ -24,7 +24,7 @@ constexpr char kPrefix[] = "definitions-";
 constexpr char kSuffix[] = ".json";
 constexpr size_t kLargest = size_t{64} << 20;
 
-// The same text for the same definitions: a node answers in any order.
+// Sorts the objects, so that equal definitions give equal text: a node lists them in any order.
 std::string Document(const Json& definitions) {
   Json sorted = definitions;
   for (const DefinitionKind& kind : DefinitionKinds()) {
@@ -70,7 +70,7 @@ absl::StatusOr<std::vector<Backup>> ListBackups(const std::string& dir) {
     out.push_back(
         {absl::StrCat(dir, "/", name), about.st_mtim.tv_sec * 1000 + about.st_mtim.tv_nsec / 1'000'000});
   }
-  // By name, which has the time of writing: clocks of files may be changed by whoever copies them.
+  // Sort by name, which contains the creation time: copying a file may change its mtime.
   std::sort(out.begin(), out.end(), [](const Backup& a, const Backup& b) { return a.path > b.path; });
   return out;
 }
@@ -92,7 +92,7 @@ absl::StatusOr<Backup> KeepBackup(const std::string& dir, const Json& definition
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(out.path, text));
   MAINSTAY_RETURN_IF_ERROR(SetTime(out.path, unix_ms));
   for (size_t i = std::max<size_t>(keep, 1) - 1; i < before.size(); ++i) {
-    // One that a clock of before put into the future is the newest by its name, not by what it has.
+    // After the clock was set back, an old file may have the name just written: keep it.
     if (before[i].path != out.path) unlink(before[i].path.c_str());
   }
   return out;

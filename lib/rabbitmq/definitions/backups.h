@@ -1,5 +1,6 @@
-// Definitions kept as files of one directory, the newest N: definitions-20261218T211400Z.json, mode 0600
-// (they have the hashes of all passwords). `rabbitmqctl import_definitions` takes them as well.
+// Backups of RabbitMQ definitions and their retention: the newest N files of one directory, named
+// definitions-<UTC time>.json, mode 0600 because they contain password hashes. `rabbitmqctl
+// import_definitions` takes them as well.
 //
 // Thread rules: one writer. Errors: those of lib/base/file.h.
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_BACKUPS_H_
@@ -16,14 +17,14 @@ namespace mainstay::rabbitmq {
 
 struct Backup {
   std::string path;
-  int64_t unix_ms = 0;  // when it was last found to be what there is
+  int64_t unix_ms = 0;  // when it last matched the broker's definitions
 };
 
 // Newest first. A directory that is not there has none.
 absl::StatusOr<std::vector<Backup>> ListBackups(const std::string& dir);
 
-// What is as in the newest file makes no new one: that file's time becomes `unix_ms`. Older ones than the
-// newest `keep` are deleted, after the new one is safe.
+// Writes a backup; if nothing changed since the newest one, only sets that file's time to `unix_ms`. Once a
+// new file is safe, deletes all but the newest `keep`.
 absl::StatusOr<Backup> KeepBackup(const std::string& dir, const Json& definitions, int64_t unix_ms,
                                   size_t keep);
 

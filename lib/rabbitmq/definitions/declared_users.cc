@@ -13,8 +13,7 @@
 namespace mainstay::rabbitmq {
 namespace {
 
-// The hash that is there, when it is of this password: a
-// new one has another salt and would look like a change.
+// Keeps the existing hash if it matches the password: a new one has another salt and would look like drift.
 void SetPassword(const std::string& password, const Json* there, Json* user) {
   const bool same = there != nullptr && IsPassword(password, TextOf(*there, "password_hash"),
                                                    TextOf(*there, "hashing_algorithm"));
@@ -65,7 +64,7 @@ class Resolver {
   }
 
   absl::Status Add(const DeclaredUser& user) {
-    // Whoever of the account is there has its rights, also while a file cannot be read.
+    // Every existing user of the account keeps its permissions, even while a file is unreadable.
     std::vector<std::string>& names = names_[user.name];
     for (const std::string& name : user.rotation)
       if (There(name) != nullptr) names.push_back(name);
@@ -86,7 +85,7 @@ class Resolver {
     return absl::OkStatus();
   }
 
-  // What an account may, each of its users may.
+  // Gives each of an account's users the account's permissions.
   void Spread(const char* key) {
     Json all = Json::array();
     for (const Json& rights : out_.definitions[key]) {

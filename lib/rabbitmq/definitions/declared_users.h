@@ -1,10 +1,9 @@
-// Declared users as definitions: with the passwords of their files, and each with the rights of its account.
+// Turns declared users into definitions, with passwords from files, and implements credential rotation.
 //
-// An account with a rotation has two users that take turns. The file of the username says who of them is in
-// force; the other keeps its password and its rights as long as it is there, so that whoever is connected
-// with it stays.
+// A rotating account has two users that alternate; the username file names the current one. The other keeps
+// its password and permissions while it exists, so that its connections survive.
 //
-// Thread rules: pure functions but for `read`. No password and no hash of one is in a text for people.
+// Pure except for `read`. No message contains a password or its hash.
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_DECLARED_USERS_H_
 #define MAINSTAY_LIB_RABBITMQ_DEFINITIONS_DECLARED_USERS_H_
 
@@ -19,7 +18,7 @@
 
 namespace mainstay::rabbitmq {
 
-// Of a rotation: who is there and not in force any more.
+// A user of a rotating account that still exists but is no longer the current one.
 struct FormerUser {
   std::string name;
   std::string account;
@@ -32,7 +31,7 @@ struct WantedDefinitions {
   std::vector<Drift> problems;  // users whose files cannot be read: they are left as they are
 };
 
-// `read` gives the text of a file of a username or password; `actual`: what there is.
+// `read` returns the content of a username or password file; `actual` is the broker's definitions.
 using ReadSecret = std::function<absl::StatusOr<std::string>(const std::string& path)>;
 WantedDefinitions ResolveUsers(const Topology& topology, const Json& actual, const ReadSecret& read);
 

@@ -29,7 +29,7 @@ Term Resource(const Json& object, const char* kind, const char* name = "name") {
                       Term::Binary(TextOf(object, name))});
 }
 
-// "Validation failed\n\napply-to 'x' unrecognised\n (//limit)", as one line and without what says nothing.
+// "Validation failed\n\napply-to 'x' unrecognised\n (//limit)", as one line without the prefix.
 std::string ReadableReason(absl::string_view reason) {
   std::vector<absl::string_view> words =
       absl::StrSplit(reason, absl::ByAnyChar(" \r\n\t"), absl::SkipEmpty());
@@ -39,7 +39,7 @@ std::string ReadableReason(absl::string_view reason) {
   return Cut(rest, 400);
 }
 
-// What is not there any more was removed.
+// An object that is already gone counts as removed.
 absl::Status Removed(const absl::StatusOr<Term>& answer) {
   if (!answer.ok()) return answer.status();
   const Term& t = *answer;
@@ -71,7 +71,7 @@ absl::StatusOr<Json> Declarer::Read() {
   return out;
 }
 
-// "": all of it was taken; else the broker's reason, which is that of one object, with its secrets.
+// Returns "" on success, otherwise the broker's reason for one object, not yet redacted.
 absl::StatusOr<std::string> Declarer::ImportPart(const Json& part) {
   const auto answer =
       Ask("rabbit_definitions", "import_raw", {Term::Binary(DumpJson(part))}, kImportDeadline);
@@ -82,13 +82,12 @@ absl::StatusOr<std::string> Declarer::ImportPart(const Json& part) {
   // Erlang's reason may hold the whole user, with the hash of its password.
   if (part.contains("users")) return std::string("refused; the broker's log says why");
   if (!answer.ok() || !answer->IsTuple(2)) return std::string(done.message());
-  // All of it: of a URI that was cut nobody knows whether it had a password.
+  // Do not truncate yet: the password in a truncated URI could not be found and redacted.
   const Term& reason = answer->items()[1];
   return reason.kind() == Term::Kind::kBinary ? reason.text() : reason.ToString(kReason);
 }
 
-// The broker stops at the first object that it refuses, and does not say which one: halves are tried until
-// it is alone.
+// The broker stops at the first rejected object without naming it, so bisect to find it.
 absl::Status Declarer::ImportHalves(const Json& part, std::vector<Refusal>* refused) {
   MAINSTAY_ASSIGN_OR_RETURN(std::string reason, ImportPart(part));
   if (reason.empty()) return absl::OkStatus();
@@ -103,7 +102,7 @@ absl::Status Declarer::ImportHalves(const Json& part, std::vector<Refusal>* refu
 
 absl::StatusOr<std::vector<Refusal>> Declarer::Import(const Json& definitions) {
   std::vector<Refusal> refused;
-  // Users for themselves: an error of all else may be reported.
+  // Import users separately: their errors must be hidden, while all others may be reported.
   Json users = Json::object(), rest = definitions;
   if (const auto at = rest.find("users"); at != rest.end()) {
     users["users"] = std::move(*at);
@@ -132,14 +131,15 @@ absl::Status Declarer::RemoveQueue(const Term& name) {
     return absl::FailedPreconditionError(absl::StrCat("has ", messages->integer(), " messages and ",
                                                       consumers->integer(),
                                                       " consumers: not deleted; empty it first"));
-  // Not under a condition of the broker's: quorum queues know none.
+  // Delete unconditionally: quorum queues support neither if-unused nor if-empty.
   return Removed(Ask("rabbit_amqqueue", "delete",
                      {queue, Term::Boolean(false), Term::Boolean(false), Term::Binary(kActor)}));
 }
 
 namespace {
 
-// {<<"x-match">>, longstr, <<"all">>} beside {"x-match": "all"}: by names, and texts and numbers of them.
+// Compares an AMQP table ({<<"x-match">>, longstr, <<"all">>}) with JSON ({"x-match": "all"}): all names, and
+// the values of strings and integers.
 bool IsTable(const Term& table, const Json& arguments) {
   if (!table.IsList() || table.items().size() != arguments.size()) return false;
   for (const Term& field : table.items()) {

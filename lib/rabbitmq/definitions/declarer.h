@@ -1,10 +1,9 @@
-// Reads, makes and removes a cluster's definitions by Erlang's distribution: what the management API and
-// `rabbitmqctl import_definitions` do, without either.
+// Exports, imports and deletes a cluster's definitions and enables feature flags, over Erlang distribution.
+// Needs neither the management API nor rabbitmqctl.
 //
-// Calls may take long (kReadDeadline, kImportDeadline): not for a thread that others
-// wait for. All may be repeated: what is there already is fine. Thread rules: one
-// thread at a time; it blocks. Errors: those of lib/rabbitmq/erlang/client.h; after
-// kDeadlineExceeded and kUnknown check what took effect. No text has a secret.
+// Calls may block for long (kReadDeadline, kImportDeadline), so use a dedicated thread. All are idempotent.
+// Errors: those of lib/rabbitmq/erlang/client.h; after kDeadlineExceeded or kUnknown, check what took effect.
+// No message contains a secret.
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_DECLARER_H_
 #define MAINSTAY_LIB_RABBITMQ_DEFINITIONS_DECLARER_H_
 
@@ -23,7 +22,7 @@ inline constexpr Duration kReadDeadline = std::chrono::seconds(10);  // of each 
 inline constexpr Duration kImportDeadline =
     std::chrono::seconds(60);  // of each import: a vhost takes seconds
 
-// What the broker would not have.
+// An object that the broker rejected.
 struct Refusal {
   std::string kind;  // "policies"
   Json object;
@@ -34,23 +33,22 @@ class Declarer {
  public:
   explicit Declarer(erlang::Caller* caller) : caller_(*caller) {}  // outlives this
 
-  // All there is, but exclusive queues and what is internal.
-  // Some 14,000 objects of a kind; more are kResourceExhausted.
+  // Reads all definitions except exclusive queues and internal objects. More than about 14,000 objects of one
+  // kind yield kResourceExhausted.
   absl::StatusOr<Json> Read();
-  // What exists is set to this (queues and exchanges are left), nothing else is touched. What the broker
-  // refuses is answered, and all else is made.
+  // Creates or updates these objects (existing queues and exchanges stay unchanged) and touches no others.
+  // Returns those that the broker rejected; the rest are imported.
   absl::StatusOr<std::vector<Refusal>> Import(const Json& definitions);
-  // A queue only when it is empty and nobody consumes from
-  // it, a vhost only without queues: kFailedPrecondition.
+  // Deletes an object. kFailedPrecondition for a queue with messages or consumers, or a vhost with queues.
   absl::Status Remove(const Removal& removal);
-  // Of that user, on all members that run.
+  // Counts the user's connections on all running members.
   absl::StatusOr<int64_t> Connections(const std::string& user);
 
   // Feature flags that are stable and off.
   absl::StatusOr<std::vector<std::string>> FlagsOff();
-  // All stable ones. There is no way back to a version that does not know them.
+  // Enables all stable feature flags. This rules out a downgrade to a version that lacks them.
   absl::Status EnableFlags();
-  // Of each of these nodes, as it says itself; kUnavailable when one does not.
+  // The version that each node reports; kUnavailable if one does not answer.
   absl::StatusOr<std::vector<std::string>> Versions(const std::vector<std::string>& nodes);
 
  private:

@@ -88,7 +88,7 @@ absl::StatusOr<Json> ToJson(const Term& t) {
   }
 }
 
-// What an import would carry into another cluster: its id, hashes of former imports, deletions under way.
+// Objects that must not be copied to another cluster: its id, hashes of earlier imports, pending deletions.
 bool IsInternal(const DefinitionKind& kind, const Json& object) {
   const absl::string_view key = kind.key;
   if (key == "global_parameters")
@@ -111,13 +111,13 @@ bool HasIdentity(const DefinitionKind& kind, const Json& object) {
   return true;
 }
 
-// Of the cluster that was exported: this one has its own, from the configuration.
+// The exported cluster's name is dropped: ours comes from the configuration.
 bool IsClusterName(const DefinitionKind& kind, const Json& object) {
   return kind.key == absl::string_view("global_parameters") && TextOf(object, "name") == "cluster_name";
 }
 
-// rabbitmqctl of 3.12 writes the word "undefined" for a vhost without a default type of queues. 3.10 takes
-// it, says that all is well, and makes no vhost.
+// rabbitmqctl of 3.12 writes the word "undefined" for a vhost without a default type of queues. 3.10 reports
+// success for such a vhost but does not create it.
 void DropUndefinedType(Json* vhost) {
   const auto metadata = vhost->find("metadata");
   for (Json* at : {vhost, metadata == vhost->end() ? nullptr : &*metadata})
@@ -233,7 +233,7 @@ absl::StatusOr<ForeignDefinitions> ReadForeignDefinitions(absl::string_view text
   }
   if (out.definitions.empty())
     return absl::InvalidArgumentError("no definitions: neither vhosts nor queues, nor any other");
-  // Tells how passwords are hashed where a user does not say.
+  // The version determines the hashing algorithm for users that name none.
   for (const char* name : {"rabbit_version", "rabbitmq_version"})
     if (const auto version = document.find(name); version != document.end() && version->is_string())
       out.definitions["rabbitmq_version"] = *version;

@@ -33,7 +33,7 @@ std::string Shown(const std::string& name, const Json& value) {
   return Empty(value) ? "not set" : Cut(DumpJson(WithoutSecrets(value, name)), 120);
 }
 
-// One object, declared and as it is.
+// Compares one declared object with the broker's.
 class Pair {
  public:
   Pair(const DefinitionKind& kind, const Json& wanted, const Json& actual)
@@ -54,7 +54,7 @@ class Pair {
   const Json& changed() const { return changed_; }
 
  private:
-  // Of what cannot be changed in place: `fixed`.
+  // Records a difference; `fixed` means that it cannot be changed in place.
   void Differs(const std::string& name, const Json& wanted, const Json& actual, bool fixed) {
     if (name == "hashing_algorithm") return;
     const std::string is = Shown(name, actual), declared = Shown(name, wanted);
@@ -76,7 +76,7 @@ class Pair {
     changed_[field] = wanted;
   }
 
-  // Those that are not declared stay as they are; the default type of queues is given at the beginning only.
+  // Undeclared metadata fields are kept. The default queue type can only be set at creation.
   void Metadata(const Json& wanted, const Json& actual) {
     if (!actual.is_object()) changed_["metadata"] = Json::object();
     for (const auto& [field, value] : wanted.items()) {
@@ -88,7 +88,7 @@ class Pair {
     }
   }
 
-  // All of them count, but the type of a queue: `type` says it, and older queues have no argument for it.
+  // Compares all arguments except x-queue-type: `type` covers it, and older queues lack the argument.
   void Inner(const std::string& field, const Json& wanted, const Json& actual) {
     std::set<std::string> names;
     for (const Json* side : {&wanted, &actual})

@@ -4,8 +4,8 @@
 //   Comparison c = Compare(wanted.definitions, topology.absent, actual, /*only_missing=*/false);
 //   for (const Drift& d : c.drift) Report(d.ToString());       // "queue orders in vhost shop: is missing"
 //
-// What was not declared is neither reported nor touched. What cannot be changed in place (a queue's arguments) is
-// reported, and nothing is made of it.
+// Undeclared objects are neither reported nor touched. Differences that cannot be changed in place (a queue's
+// arguments) are only reported.
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_DRIFT_H_
 #define MAINSTAY_LIB_RABBITMQ_DEFINITIONS_DRIFT_H_
 
@@ -34,7 +34,7 @@ struct Comparison {
   std::vector<Removal> removals;
 };
 
-// `only_missing`: what is there stays as it is, and is reported as not repairable.
+// With `only_missing`, existing objects stay unchanged and their differences are reported as not repairable.
 Comparison Compare(const Json& wanted, const Json& absent, const Json& actual, bool only_missing);
 
 }  // namespace mainstay::rabbitmq

@@ -38,7 +38,7 @@ void Add(LoadReport::Rejection refused, LoadReport* report) {
     report->refused.push_back(std::move(refused));
 }
 
-// What `object` needs and the broker has not: "needs exchange delayed, which was refused"; "": nothing is known.
+// Names a missing dependency of `object`: "needs exchange delayed, which was refused"; "": none found.
 std::string Lacks(const DefinitionKind& kind, const Json& object, const Keys& there, const Keys& refused) {
   std::vector<std::pair<const char*, Json>> needs;
   const Json vhost = object.value("vhost", Json());
@@ -53,7 +53,7 @@ std::string Lacks(const DefinitionKind& kind, const Json& object, const Keys& th
   for (const auto& [other, needed] : needs) {
     const DefinitionKind& need = *FindKind(other);
     const std::string name = TextOf(needed, "name");
-    // The broker's own are in no list.
+    // Built-in exchanges are never listed.
     if (other == absl::string_view("exchanges") && (name.empty() || absl::StartsWith(name, "amq."))) continue;
     const std::pair<std::string, std::string> key(other, ObjectKey(need, needed));
     if (there.count(key) > 0) continue;
@@ -83,7 +83,8 @@ absl::StatusOr<LoadReport> LoadDefinitions(Declarer* declarer, absl::string_view
   for (const DefinitionKind& kind : DefinitionKinds())
     if (const auto list = wanted.find(kind.key); list != wanted.end()) out.objects += list->size();
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Refusal> refused, declarer->Import(wanted));
-  // They are loaded, whether or not the broker can list them: a second time would undo what people changed since.
+  // The import counts as done even if the broker cannot list the result: repeating it would undo later
+  // changes.
   const absl::StatusOr<Json> actual = declarer->Read();
   if (!actual.ok()) out.unverified = Cut(actual.status().message(), kMaxSentence);
   const Keys there = KeysOf(actual.ok() ? *actual : wanted);
@@ -101,7 +102,7 @@ absl::StatusOr<LoadReport> LoadDefinitions(Declarer* declarer, absl::string_view
         &out);
   };
   for (const Refusal& r : refused) add_refusal(*FindKind(r.kind), r.object, r.reason);
-  // Some things a broker takes with an "ok" and does not make.
+  // The broker reports success for some objects that it does not create.
   for (const DefinitionKind& kind : DefinitionKinds())
     if (const auto list = wanted.find(kind.key); list != wanted.end())
       for (const Json& object : *list)
@@ -124,7 +125,7 @@ absl::Status Recheck(Declarer* declarer, LoadReport* report) {
 
 namespace {
 
-// Of no application that runs: `rabbitmqctl environment` does not list it.
+// The environment of an application that does not run, so `rabbitmqctl environment` does not list it.
 const Term& Place() {
   static const Term& place = *new Term(Term::Atom("mainstay"));
   return place;

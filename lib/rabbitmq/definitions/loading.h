@@ -1,12 +1,12 @@
-// Definitions that every broker takes up after its start, as they were exported from any cluster: what the
-// broker refuses is reported with its place in the file, and all else is made.
+// Imports a definitions file, exported from any cluster, after a broker's start. Rejected objects are
+// reported with their place in the file; all others are created.
 //
 //   auto report = LoadDefinitions(&declarer, text, "mainstay");
 //   report->refused[0].sentence;  // "policies[0] (policy limit in vhost /): apply-to 'x' unrecognised"
 //
-// The report is kept in the broker's virtual machine, so an agent that comes back knows what was refused, and
-// that this run was served. Thread rules: blocks for seconds to minutes; one at a time. Errors: a text that
-// is none (kInvalidArgument), and those of Declarer: nothing is known, try again. No text has a secret.
+// The report is stored in the broker's Erlang VM, so a restarted agent knows that the import is done and what
+// was rejected. Calls block for seconds to minutes; run one at a time. Errors: kInvalidArgument for a
+// malformed file, and those of Declarer (outcome unknown; retry). No message contains a secret.
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_LOADING_H_
 #define MAINSTAY_LIB_RABBITMQ_DEFINITIONS_LOADING_H_
 
@@ -25,25 +25,25 @@ namespace mainstay::rabbitmq {
 struct LoadReport {
   struct Rejection {
     std::string sentence;
-    std::string kind, key;  // ObjectKey; "": an object that nobody could ask for
+    std::string kind, key;  // ObjectKey; "": a malformed entry
     bool missing = false;   // nothing of that name is there
   };
   size_t objects = 0;              // of the file
   std::vector<Rejection> refused;  // at most kMaxRefused
   size_t more = 0;                 // refused beyond that
-  std::string unverified;          // why it is not known what the broker has made of them; "": it is
+  std::string unverified;          // why the result could not be checked; "": it was
 };
 inline constexpr size_t kMaxRefused = 200;
 
-// `own_user` is nobody of the file's. `kept_users` have the rights that it gives them, and keep their password and
-// tags. An error: nothing, or not all, was taken.
+// Entries for `own_user` are ignored. `kept_users` get the file's permissions but keep their password and
+// tags. After an error the import may be incomplete.
 absl::StatusOr<LoadReport> LoadDefinitions(Declarer* declarer, absl::string_view text,
                                            const std::string& own_user,
                                            const std::vector<std::string>& kept_users = {});
-// Takes out what was missing and is there now: a person made it.
+// Drops from the report the missing objects that have been created since.
 absl::Status Recheck(Declarer* declarer, LoadReport* report);
 
-// In the broker's virtual machine: gone when that ends. Nothing: this run was not served yet.
+// The report lasts as long as the broker's Erlang VM. nullopt: nothing was imported in this run yet.
 absl::StatusOr<std::optional<LoadReport>> RecallReport(erlang::Caller* caller);
 absl::Status KeepReport(erlang::Caller* caller, const LoadReport& report);
 

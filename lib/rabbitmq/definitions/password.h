@@ -1,6 +1,5 @@
-// Passwords as RabbitMQ keeps them: base64 of a salt of 4 bytes and the digest of salt and password.
-//
-// Thread rules: pure functions (but for the salt).
+// Hashes and verifies passwords in RabbitMQ's format: base64 of a 4-byte salt and the digest of salt and
+// password.
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_PASSWORD_H_
 #define MAINSTAY_LIB_RABBITMQ_DEFINITIONS_PASSWORD_H_
 
@@ -14,7 +13,7 @@ inline constexpr char kPasswordHashing[] = "rabbit_password_hashing_sha256";
 
 // With a new salt, for kPasswordHashing.
 std::string HashPassword(absl::string_view password);
-// False also when the algorithm is none that RabbitMQ comes with.
+// Also false for an algorithm that is not built into RabbitMQ.
 bool IsPassword(absl::string_view password, absl::string_view hash, absl::string_view algorithm);
 
 }  // namespace mainstay::rabbitmq

@@ -10,7 +10,7 @@
 namespace mainstay::rabbitmq {
 namespace {
 
-constexpr size_t kShortest = 3;  // of a secret that is looked for in a text: a letter is in every word
+constexpr size_t kShortest = 3;  // shorter secrets would match almost any text
 
 // The password of amqp://user:password@host, however wrong the URI is: up to the last @. Empty: it has none.
 absl::string_view PasswordOf(absl::string_view uri) {

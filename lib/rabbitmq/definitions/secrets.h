@@ -9,9 +9,9 @@
 
 namespace mainstay::rabbitmq {
 
-// `value` with *** in the place of each secret; `field`: its name, as "password" says what it has.
+// Returns `value` with each secret replaced by ***. `field` is its name, which may mark it as a secret.
 Json WithoutSecrets(const Json& value, absl::string_view field = "");
-// Why a broker refused `object`, which it may quote, whole or in parts.
+// Redacts the secrets of `object` from the broker's `reason`, which may quote it wholly or in part.
 std::string WithoutSecretsOf(const Json& object, absl::string_view reason);
 
 }  // namespace mainstay::rabbitmq

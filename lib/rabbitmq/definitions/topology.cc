@@ -18,8 +18,8 @@ namespace {
 
 enum class FieldType : uint8_t { kText, kBool, kNumber, kTexts, kObject };
 
-// One field: as the file has it, as the definitions have it (taken as well), and what it is when it is not
-// there: null: it must be there; "": it is not declared, so it is left as it is.
+// A field: its name in the file, its name in definitions (also accepted), its type and its default as JSON.
+// Default null: the field is required; "": if omitted, the broker's value is kept.
 struct Field {
   const char* name;
   const char* definition;
@@ -34,7 +34,7 @@ struct Section {
   std::vector<Field> fields;
 };
 
-// Who may do what, and where.
+// The sections for vhosts, users and permissions.
 std::vector<Section> AccountSections() {
   return {
       {"vhosts",
@@ -235,7 +235,7 @@ class Reader {
         return absl::InvalidArgumentError(absl::StrCat(where, ".", f.name, ": want ", ToString(f.want)));
       (*read)[f.definition] = *value;
     } else if (f.preset == nullptr) {
-      // Of what shall not be there its name is enough.
+      // An object declared absent needs only its identifying fields.
       const bool named = absl::string_view(f.name) != "pattern" && absl::string_view(f.name) != "definition";
       if (named || !absent)
         return absl::InvalidArgumentError(absl::StrCat(where, ".", f.name, ": is missing"));
@@ -314,7 +314,7 @@ class Reader {
     return absl::OkStatus();
   }
 
-  // Of one that says nothing, in a vhost that is not declared here, only the broker knows: SetQueueTypes.
+  // If neither the queue nor a declared vhost gives a type, SetQueueTypes takes it from the broker later.
   void SetQueueType(Json* queue) {
     std::string type = TextOf(*queue, "type");
     Json& arguments = (*queue)["arguments"];

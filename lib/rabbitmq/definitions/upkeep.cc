@@ -17,7 +17,7 @@ struct Inspection {
   Comparison comparison;
 };
 
-// Whoever is connected stays; whoever was idle for long enough is a difference.
+// A retired user is kept while it has connections; once idle for long enough, it counts as drift.
 absl::Status InspectFormerUser(Declarer* declarer, const FormerUser& user, const Declaration& declared,
                                Inspection* out) {
   const std::string object = absl::StrCat("user ", user.name);
@@ -49,7 +49,7 @@ absl::StatusOr<Inspection> InspectBroker(Declarer* declarer, const Topology& top
   return out;
 }
 
-// What of `before` is no more in `after`, as something that was done.
+// Describes the differences of `before` that are gone in `after`.
 std::vector<std::string> Done(const std::vector<Drift>& before, const std::vector<Drift>& after) {
   std::vector<std::string> out;
   for (const Drift& d : before) {

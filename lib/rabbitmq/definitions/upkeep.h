@@ -1,12 +1,12 @@
-// What the maintenance leader does with a cluster's definitions: compares them with what was declared,
-// repairs them on request, takes over those of a backup, enables feature flags.
+// The maintenance leader's operations on definitions: check and repair topology drift, delete users retired
+// by a credential rotation, restore a backup, enable feature flags.
 //
 //   Declarer declarer(&session);
 //   auto report = Compared(&declarer, declared);  // changes nothing
 //   auto report = Repaired(&declarer, declared);
 //
-// Thread rules: blocks for seconds to minutes; one at a time. Errors: a declaration that is none
-// (kInvalidArgument), and those of Declarer. No text has a secret.
+// Calls block for seconds to minutes; run one at a time. Errors: kInvalidArgument for a malformed topology,
+// and those of Declarer. No message contains a secret.
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_UPKEEP_H_
 #define MAINSTAY_LIB_RABBITMQ_DEFINITIONS_UPKEEP_H_
 
@@ -23,33 +23,33 @@ namespace mainstay::rabbitmq {
 
 struct UpkeepReport {
   size_t declared = 0;
-  std::vector<Drift> drift;        // what is otherwise than declared, now
+  std::vector<Drift> drift;        // remaining differences from the declaration
   std::vector<std::string> done;   // what was changed, a sentence each
-  std::vector<std::string> idle;   // former users of rotations, as whom nobody is connected now
+  std::vector<std::string> idle;   // retired users without connections
   std::vector<std::string> notes;  // why a former user is still there, a sentence each
 };
 
 struct Declaration {
   std::string topology;  // text of the file
   ReadSecret read;
-  // Whether a former user, as whom nobody is connected now, was idle for long enough to go.
+  // Whether a retired user without connections has been idle long enough to be deleted.
   std::function<bool(const std::string& user)> may_go;
 };
 absl::StatusOr<UpkeepReport> Compared(Declarer* declarer, const Declaration& declared);
 
-// Makes and changes what differs, removes what is declared absent, and former users who may go. What cannot
-// be done is left in `drift` with the reason.
+// Creates and updates what differs, and deletes objects declared absent and idle retired users. Failures stay
+// in `drift`, with the reason.
 absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declaration& declared);
 
 // The definitions without that user and its rights.
 Json WithoutUser(Json definitions, const std::string& user);
 
-// Makes what the definitions have and the cluster lacks. What is there stays as it is: what of it differs is
-// reported in `drift`. `own_user` is nobody of the backup's.
+// Creates the objects that the cluster lacks. Existing ones stay unchanged; their differences are reported in
+// `drift`. Entries for `own_user` are ignored.
 absl::StatusOr<UpkeepReport> Restored(Declarer* declarer, const Json& definitions,
                                       const std::string& own_user);
 
-// Of stable ones; refused (kFailedPrecondition) while a member is down or has another version.
+// Enables all stable feature flags. kFailedPrecondition while a member is down or has another version.
 absl::Status EnableFlagsSafely(Declarer* declarer, const std::vector<std::string>& members,
                                const std::vector<std::string>& running);
 

@@ -1,4 +1,4 @@
-// yaml-cpp throws: nothing leaves this file.
+// yaml-cpp throws exceptions; none may leave this file.
 #include "lib/rabbitmq/definitions/yaml_json.h"
 
 #include <yaml-cpp/yaml.h>

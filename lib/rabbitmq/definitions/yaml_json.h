@@ -1,7 +1,6 @@
-// YAML as JSON values, by the rules of YAML 1.2's core schema: true, 12 and 1.5 are no texts unless quoted.
+// Converts YAML to JSON by YAML 1.2's core schema: true, 12 and 1.5 are strings only if quoted.
 //
-// Errors: kInvalidArgument with the line; bounded in depth and in values, also
-// when aliases multiply them.
+// Errors: kInvalidArgument with the line number. Depth and number of values are bounded, even with aliases.
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_YAML_JSON_H_
 #define MAINSTAY_LIB_RABBITMQ_DEFINITIONS_YAML_JSON_H_
 

@@ -35,8 +35,8 @@ Client::Client(ClientOptions options) : options_(std::move(options)) {}
 absl::Status Client::Connect(Duration deadline) {
   link_.reset();
   const absl::Status status = TryConnect(BootClock().Now() + deadline);
-  // The node counts a connection of ours that ended unseen (it was frozen, or the network lost the end) until
-  // its ticks find out: up to 75 s.
+  // If the node missed the end of our last connection (it was frozen, or packets were lost), it keeps our
+  // name for up to 75 s. Use a new name.
   if (absl::IsAlreadyExists(status)) options_.self = MakeSelf(options_.node);
   return status.ok() ? status : Named(status, absl::StrCat(options_.node, ", connecting"));
 }
@@ -61,7 +61,7 @@ absl::StatusOr<Term> Client::Call(absl::string_view module, absl::string_view fu
   const std::string who = absl::StrCat(options_.node, ", ", module, ":", function, "/", arguments.size());
   auto answer = TryCall(module, function, std::move(arguments), BootClock().Now() + deadline);
   if (!answer.ok()) {
-    // What came so far cannot be continued, and who does not answer may be gone: a new connection finds out.
+    // The stream may be in mid-frame and the node may be gone, so the next call needs a new connection.
     link_.reset();
     return Named(answer.status(), who);
   }
@@ -112,7 +112,7 @@ absl::StatusOr<std::string> Client::ReadFrame(MonoTime deadline) {
 
 absl::Status Client::Drain(MonoTime deadline) {
   while (link_->stream().Readable()) {
-    // Ticks and late answers end soon; a node that never stops to send is one that does not answer.
+    // Ticks and late answers end soon; treat an endless stream as a timeout.
     if (BootClock().Now() >= deadline) return absl::DeadlineExceededError("it sends without an end");
     MAINSTAY_RETURN_IF_ERROR(ReadFrame(deadline).status());
   }

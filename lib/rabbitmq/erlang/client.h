@@ -1,20 +1,20 @@
-// Calls to an Erlang node, as rpc:call does them, without an Erlang here: one connection, one call at a time.
+// An RPC client for an Erlang node, like rpc:call but without an Erlang VM: one connection, one call at a
+// time.
 //
 //   Client client({.node = "rabbit@host", .self = "mainstay-5f3a@host", .cookie_file = "/run/cookie"});
 //   MAINSTAY_RETURN_IF_ERROR(client.Connect(3s));
 //   MAINSTAY_ASSIGN_OR_RETURN(Term alarms, client.Call("rabbit_alarm", "get_alarms", {}, 3s));
 //
-// Whoever gets an error of the connection finds it closed and connects
-// again, with a pause that grows (Backoff). Between calls KeepAlive must run
-// at least every 15 s: a node drops who does not answer its ticks for 60.
+// A connection error closes the client; the caller reconnects with Backoff. KeepAlive must run at least every
+// 15 s between calls, because a node drops a peer that ignores its ticks for 60 s.
 //
-// Thread rules: one thread at a time; a call blocks up to its deadline and 10 ms, never longer, whatever the
-// node does. Errors name the node, the call and what to do. What they say about the call:
+// A call blocks up to its deadline and 10 ms, never longer, whatever the node does. Errors name the node, the
+// call and what to do. What they say about the call:
 // - kUnavailable: not done: not connected, refused, closed before it was sent, or the node is down.
 // - kUnauthenticated, kPermissionDenied, kAlreadyExists, kFailedPrecondition: of the handshake (link.h).
 // - kDeadlineExceeded, kUnknown: no answer in time, or the connection ended first; it may have been done.
 // - kUnimplemented: that version has no such function.
-// - kFailedPrecondition: what answers is not running there (RabbitMQ is stopped or not yet up).
+// - kFailedPrecondition: the called process is not running (RabbitMQ is stopped or not yet up).
 // - kResourceExhausted, kDataLoss, kOutOfRange: an answer that is too large or that cannot be read.
 // - kInternal: the function failed; the text is Erlang's reason.
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_CLIENT_H_
@@ -67,7 +67,7 @@ class Client : public Caller {
                                std::vector<Term> arguments, MonoTime deadline);
   absl::StatusOr<Term> Await(const Term& self, MonoTime deadline);
   absl::StatusOr<std::string> ReadFrame(MonoTime deadline);
-  // Takes what lies there already.
+  // Consumes the frames that have already arrived.
   absl::Status Drain(MonoTime deadline);
 
   ClientOptions options_;

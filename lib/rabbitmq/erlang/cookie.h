@@ -1,8 +1,8 @@
-// The secret that lets into an Erlang node: who holds it may do everything there, also run programs.
+// Reads and checks the Erlang cookie, the secret that gives full control of a node, including running
+// programs.
 //
-// Thread rules: thread-safe. Errors: those of ReadMountedFile; kPermissionDenied (others than its owner may
-// read or change the file), kInvalidArgument (empty, too long, or with characters that no cookie has). None
-// of them shows a part of it.
+// Errors: those of ReadMountedFile; kPermissionDenied (others than its owner may read or change the file),
+// kInvalidArgument (empty, too long, or with characters that no cookie has). No error quotes the cookie.
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_COOKIE_H_
 #define MAINSTAY_LIB_RABBITMQ_ERLANG_COOKIE_H_
 

@@ -13,7 +13,7 @@ absl::StatusOr<uint16_t> Ask(const std::string& address, uint16_t epmd_port, abs
   MAINSTAY_ASSIGN_OR_RETURN(Stream stream, Stream::Connect(address, epmd_port, deadline));
   MAINSTAY_RETURN_IF_ERROR(stream.WriteAll(EpmdQuestion(alive), deadline));
   std::string answer(4, '\0');
-  // Of a node that it does not know there are two bytes only, then the end.
+  // For an unknown node, epmd sends only two bytes and closes.
   MAINSTAY_RETURN_IF_ERROR(stream.ReadAll(answer.data(), 2, deadline));
   if (answer[1] != 0) {
     answer.resize(2);

@@ -1,7 +1,7 @@
-// Where a node listens, asked of epmd (the port mapper of Erlang), which is told by each node when it starts.
+// Looks up a node's distribution port in epmd, Erlang's port mapper.
 //
-// Thread rules: thread-safe. Errors: kUnavailable (no epmd there), kNotFound (it knows no such node: it is
-// not started, or not yet), kDeadlineExceeded, kDataLoss (what answers is no epmd); each says whom it asked.
+// Errors: kUnavailable (no epmd), kNotFound (the node is not running), kDeadlineExceeded, kDataLoss (the
+// service is not epmd). Each names the address.
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_EPMD_H_
 #define MAINSTAY_LIB_RABBITMQ_ERLANG_EPMD_H_
 

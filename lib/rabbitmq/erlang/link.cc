@@ -24,7 +24,7 @@ struct Wire {
   MonoTime deadline;
   std::string seen;       // the first bytes that the node sent
   absl::Status failed;    // the first operation that did not succeed
-  bool finished = false;  // the handshake: libei has no further business with the connection
+  bool finished = false;  // the handshake is complete
 };
 
 int Note(Wire* wire, const absl::Status& status) {
@@ -36,7 +36,7 @@ int OnSocket(void** context, void* wire) {
   *context = wire;  // connected already
   return 0;
 }
-int OnClose(void* /*context*/) { return 0; }  // the Wire's owner does
+int OnClose(void* /*context*/) { return 0; }  // the Wire's owner closes it
 int OnListen(void* /*context*/, void* /*address*/, int* /*size*/, int /*backlog*/) { return ENOTSUP; }
 int OnAccept(void** /*context*/, void* /*address*/, int* /*size*/, unsigned /*ms*/) { return ENOTSUP; }
 int OnConnect(void* /*context*/, void* /*address*/, int /*size*/, unsigned /*ms*/) { return 0; }

@@ -1,11 +1,12 @@
 // One authenticated connection to an Erlang node, as a hidden node of our own: libei's handshake over a Stream.
 //
-// Hidden: the node's peers are not told of us, and it counts us nowhere. Other than libei's own connections
-// this one has a deadline for the whole handshake, takes the peer's address as given (no look-up), checks
-// which node answered and says why one refused. Thread rules: one thread at a time. Errors: kUnavailable
-// (closed in the handshake), kDeadlineExceeded, kUnauthenticated (the cookie is not the node's),
-// kPermissionDenied (the node does not let us in), kAlreadyExists (a node of our name is connected there),
-// kFailedPrecondition (another node answers there), kInvalidArgument (a name that cannot be one).
+// A hidden node is not announced to the node's peers and counts as no member. Unlike libei's own connections,
+// this one has a deadline for the whole handshake, does no name lookup, checks which node answered and
+// explains a refusal.
+//
+// Errors: kUnavailable (closed during the handshake), kDeadlineExceeded, kUnauthenticated (wrong cookie),
+// kPermissionDenied (the node refuses us), kAlreadyExists (a node with our name is already connected),
+// kFailedPrecondition (a different node answered), kInvalidArgument (invalid node name).
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_LINK_H_
 #define MAINSTAY_LIB_RABBITMQ_ERLANG_LINK_H_
 
@@ -33,7 +34,7 @@ class Link {
   Link& operator=(const Link&) = delete;
 
   Stream& stream();
-  // A process of ours that none was before: who asks, so that a late answer to an earlier question is known.
+  // A new pid for each call, so that a late answer to an earlier call can be recognized.
   Term NewPid();
 
  private:

@@ -1,7 +1,7 @@
-// A Client that connects by itself when a call needs it, with a growing pause after what failed.
+// An Erlang RPC Client that connects on demand and reconnects with backoff.
 //
-// Thread rules and errors as Client; within the pause a call fails at once with the error of the last
-// attempt. A call's deadline covers the connecting.
+// Errors are as for Client; during the backoff a call fails at once with the last connection error. A call's
+// deadline includes connecting.
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_SESSION_H_
 #define MAINSTAY_LIB_RABBITMQ_ERLANG_SESSION_H_
 

@@ -1,8 +1,8 @@
 // A TCP connection on which no operation outlasts its deadline: the socket never blocks, poll(2) waits.
 //
-// Also against a frozen process (the kernel still accepts for it) and a peer whose machine is gone.
-// Thread rules: one thread at a time. Errors: kUnavailable (refused, unreachable, closed by the other side),
-// kDeadlineExceeded, kInvalidArgument (no address). None names more than the address: callers say what for.
+// This also holds against a frozen process (the kernel still accepts for it) and a dead machine. Errors:
+// kUnavailable (refused, unreachable, closed by the peer), kDeadlineExceeded, kInvalidArgument (not an
+// address). Callers add the context.
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_STREAM_H_
 #define MAINSTAY_LIB_RABBITMQ_ERLANG_STREAM_H_
 
@@ -31,7 +31,7 @@ class Stream {
   // One to `size` bytes.
   absl::StatusOr<size_t> ReadSome(char* buffer, size_t size, MonoTime deadline);
   absl::Status ReadAll(char* buffer, size_t size, MonoTime deadline);
-  // Something is there to be read (also: the end).
+  // Whether data or end-of-file can be read without waiting.
   bool Readable() const;
 
  private:

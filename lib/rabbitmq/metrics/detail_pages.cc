@@ -29,7 +29,7 @@ bool IsName(const std::string& text) {
 
 std::string PageName(const std::string& path) { return path.substr(std::string(kPrefix).size()); }
 
-// What the page says of itself, then what the plugin said.
+// Renders the page's own status metrics, then the plugin's output.
 http::Response Render(const std::string& page, const metrics::Snapshot& snapshot) {
   metrics::Writer w;
   w.Family("mainstay_rabbitmq_page_up", metrics::Type::kGauge,
@@ -93,7 +93,7 @@ DetailPages::Page* DetailPages::Find(const std::string& target, MonoTime now) {
       if (idle && (oldest == pages_.end() || it->second.used < oldest->second.used)) oldest = it;
     }
     if (oldest == pages_.end()) return nullptr;
-    pages_.erase(oldest);  // its thread does nothing: it ends at once
+    pages_.erase(oldest);  // its thread is idle, so this does not block
   }
   RelayOptions relay = options_.relay;
   relay.target = target;

@@ -1,16 +1,16 @@
-// rabbitmq_prometheus' pages with a series for each queue, connection or channel, handed on under their own
-// paths: /metrics/per-object, /metrics/detailed?family=...&vhost=..., /metrics/memory-breakdown.
+// Proxies rabbitmq_prometheus' per-queue, per-connection and per-channel metrics under their usual paths:
+// /metrics/per-object, /metrics/detailed?family=...&vhost=..., /metrics/memory-breakdown.
 //
 //   DetailPages pages({.relay = {.port = 15692}});
 //   if (DetailPages::Takes(request.path)) pages.Answer(request, now, reply);
 //
-// - Filters are checked before they are handed on: keys family, vhost and queue, at most 32, families
+// - Filters are validated before they are forwarded: keys family, vhost and queue, at most 32, families
 //   [a-z_]{1,64}, no control characters; anything else is 400.
 // - Scrapers that ask for the same page at the same time share one answer; at most `pages` different ones are
 //   fetched at a time, more get 503.
-// - A page that cannot be had is answered with 200 and mainstay_rabbitmq_page_up 0, so that a maintenance
-//   is no dead target; each page says it of itself (label `page`).
-// - A page is bounded (max_body) and cut as Relay says; what is fetched is kept for a second.
+// - An unavailable page is answered with 200 and mainstay_rabbitmq_page_up 0 (label `page`), so that
+//   maintenance does not look like a dead target.
+// - A page is truncated at max_body, as in Relay, and cached for a second.
 //
 // Thread rules: made, asked and destroyed on one thread; `reply` is called on another, once.
 #ifndef MAINSTAY_LIB_RABBITMQ_METRICS_DETAIL_PAGES_H_
@@ -35,7 +35,7 @@ absl::StatusOr<std::string> DetailTarget(const http::Request& request);
 class DetailPages {
  public:
   struct Options {
-    RelayOptions relay;         // target and max_body are ours
+    RelayOptions relay;         // target and max_body are overwritten
     size_t max_body = 8 << 20;  // the HTTP server's max_answer_bytes must be more
     size_t pages = 4;
     Duration patience = Relay::kPatience;
@@ -49,7 +49,7 @@ class DetailPages {
  private:
   struct Page {
     std::unique_ptr<metrics::Scraper> scraper;
-    std::shared_ptr<std::atomic<int>> asked;  // who waits for it
+    std::shared_ptr<std::atomic<int>> asked;  // number of waiting scrapers
     MonoTime used;
   };
   Page* Find(const std::string& target, MonoTime now);

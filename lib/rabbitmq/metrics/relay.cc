@@ -34,7 +34,7 @@ std::optional<double> ValueOf(absl::string_view text, absl::string_view name) {
   return std::nullopt;
 }
 
-// Names of rabbitmq_exporter, which ends with RabbitMQ 3, that published alerts ask for.
+// Adds metric names of rabbitmq_exporter (which supports only RabbitMQ 3) that published alert rules use.
 void AddExporterNames(const std::string& text, metrics::FamilyList* list) {
   const std::array<const char*, 3> pairs[] = {
       {"rabbitmq_node_mem_used", "rabbitmq_process_resident_memory_bytes", "Memory used in bytes."},

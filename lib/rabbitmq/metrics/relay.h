@@ -1,13 +1,13 @@
-// RabbitMQ's own metrics (its plugin rabbitmq_prometheus), fetched at each scrape and handed on as they are:
-// names, labels, order, HELP and TYPE, byte for byte.
+// Relays RabbitMQ's own Prometheus metrics (the rabbitmq_prometheus plugin) to /metrics. They are fetched at
+// each scrape and passed on byte for byte.
 //
 //   auto relay = std::make_shared<Relay>(RelayOptions{.port = 15692});
 //   metrics::Scraper scraper(relay, {});          // shares one answer among scrapers, on a thread of its own
 //   MetricsPage page({.scraper = &scraper, .patience = Relay::kPatience, .more = own families});
 //
-// The plugin cannot answer while its node boots, is paused or drained, hangs or is dead. Then the page has no
-// family of its, rabbitmq_up and mainstay_rabbitmq_plugin_up are 0, mainstay_rabbitmq_plugin_answer says why,
-// and everything of Mainstay's own is as always.
+// The plugin cannot answer while its node boots, is paused or drained, hangs or is dead. Then its metrics are
+// absent, rabbitmq_up and mainstay_rabbitmq_plugin_up are 0, and mainstay_rabbitmq_plugin_answer gives the
+// reason. Mainstay's own metrics are unaffected.
 //
 // Bounds: RelayOptions::max_body; more is cut after the last whole line, reported by mainstay_rabbitmq_relay_cut
 // 1 and a comment at the end. A fetch ends by its deadline.
@@ -38,7 +38,7 @@ struct RelayOptions {
   std::function<absl::StatusOr<std::string>()> authorization;
 };
 
-// Why there is nothing of the plugin's.
+// The outcome of a fetch from the plugin.
 enum class PluginAnswer : uint8_t { kOk, kUnreachable, kSilent, kRefused, kUnreadable };
 const char* ToString(PluginAnswer answer);  // "unreachable"
 
@@ -48,7 +48,7 @@ struct FetchResult {
   std::string text;     // whole lines
   bool cut = false;
 };
-// What an answer is worth. Pure, but for the moves.
+// Classifies the plugin's HTTP answer and trims it to whole lines. Pure.
 FetchResult ToFetchResult(absl::StatusOr<http::GetAnswer> answer, size_t max_body);
 
 class Relay : public metrics::Collector {
@@ -64,7 +64,7 @@ class Relay : public metrics::Collector {
   bool text_only() const override { return true; }
   metrics::SnapshotPtr Late() const override;
 
-  // The same without the families of the relay: for pages that are somebody else's.
+  // Fetches the plugin's page without adding the relay's own metrics.
   FetchResult Fetch(MonoTime deadline) const;
 
  private:

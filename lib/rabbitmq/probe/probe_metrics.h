@@ -1,11 +1,11 @@
-// Mainstay's own families about a RabbitMQ node: they need nothing of
-// rabbitmq_prometheus, so they stay while that cannot answer (booting, paused,
-// drained, hung, dead). All are begun always; what is not known has no sample.
+// Mainstay's own metrics about a RabbitMQ node and its end-to-end probe. They do not depend on
+// rabbitmq_prometheus, so they remain while the node is booting, paused, drained, hung or dead. Every family
+// is always written; an unknown value has no sample.
 //
 //   instruments.Observe(probe.Check(deadline));
 //   WriteNodeMetrics(facts, EvaluateHealth(facts), writer);  instruments.Write(writer);
 //
-// Units: seconds. Thread rules: none inside; the agent uses them on the loop only.
+// Durations are in seconds.
 #ifndef MAINSTAY_LIB_RABBITMQ_PROBE_PROBE_METRICS_H_
 #define MAINSTAY_LIB_RABBITMQ_PROBE_PROBE_METRICS_H_
 

@@ -24,13 +24,13 @@ std::string Ago(MonoTime at, MonoTime now) { return FormatDuration(std::max(Dura
 
 bool Remembered(const std::optional<std::vector<std::string>>& names) { return names && !names->empty(); }
 
-// A message made its round not longer ago than a check and its deadline take: whatever else, it serves.
+// A recent successful end-to-end probe proves that the node serves, even if Erlang calls fail.
 bool ProvedByMessage(const Facts& f, const Limits& limits) {
   return f.amqp.state == amqp::State::kOk && !f.amqp.last_ok.is_past() &&
          f.now - f.amqp.last_ok < limits.hung_after;
 }
 
-// Answers nobody: by calls, and by messages.
+// Hung: it answers neither Erlang calls nor the end-to-end probe.
 bool Hung(const Facts& f, const Limits& limits) {
   if (f.failed_tries < limits.hung_tries || f.silence < limits.hung_after) return false;
   if (ProvedByMessage(f, limits)) return false;
@@ -51,7 +51,8 @@ bool IsBlocked(const Facts& f) {
   return f.amqp.state == amqp::State::kBlocked || !f.alarms_memory.empty() || !f.alarms_disk.empty();
 }
 
-// The probe fails for a reason that clients have, too. Its own user or its own files are not one.
+// Whether the probe fails in a way that clients would too. Its own credentials, TLS setup and files do not
+// count.
 bool Failing(const Facts& f, const Limits& limits) {
   using F = amqp::Failure;
   const F why = f.amqp.trouble.failure;
@@ -60,7 +61,7 @@ bool Failing(const Facts& f, const Limits& limits) {
   return f.now - f.amqp.since >= limits.failing_after;
 }
 
-// Somebody listens on the AMQP port: as it was polled, or as the probe found.
+// Whether the AMQP port is open, according to the poll or else the probe.
 bool Listening(const Facts& f) {
   if (f.listening) return *f.listening;
   return f.amqp.state != amqp::State::kFailed || f.amqp.trouble.failure != amqp::Failure::kRefused;
@@ -71,7 +72,7 @@ struct Diagnosis {
   std::string sentence;
 };
 
-// The node of which RabbitMQ itself runs.
+// Diagnoses a node in which the RabbitMQ application runs.
 Diagnosis WhileRunning(const Facts& f, const Limits& limits) {
   if (f.khepri && f.minority.value_or(false))
     return {NodeState::kPaused,
@@ -184,7 +185,7 @@ void Answers(const Facts& f, NodeHealth* j) {
   if (serves && !Listening(f)) j->ready = {false, "runs, but nobody listens on its AMQP port"};
   if (serves && !f.loading.empty()) j->ready = {false, absl::StrCat("not ready yet: ", f.loading)};
   if (serves && !f.taken_out.empty()) j->ready = {false, absl::StrCat("taken out of service: ", f.taken_out)};
-  // Whoever waits for others is started: killing it would not bring them.
+  // A node that waits for peers counts as started: killing it would not bring them back.
   j->started = {
       s != NodeState::kUnknown && s != NodeState::kDead && s != NodeState::kStarting && s != NodeState::kHung,
       j->sentence};

@@ -18,7 +18,7 @@ void Round::Feed(const Event& event, MonoTime now) {
             .failure = Failure::kNacked, .code = 0, .text = "the queue is full, or its process is gone"};
       return;
     case Kind::kReturn:
-      // After it comes an ack: the broker has done all that it could.
+      // An ack follows the return, but does not mean success.
       trouble_ = {.failure = Failure::kReturned, .code = event.code, .text = Cut(event.text, 300)};
       return;
     case Kind::kDeliver:

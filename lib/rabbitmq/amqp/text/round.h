@@ -1,13 +1,13 @@
-// One message on its way: published, confirmed by the broker, delivered back to us. Takes what comes from the
-// broker as data and says what to do next: no I/O, no clock. Used by the probe and its tests.
+// Tracks the round trip of one probe message: published, confirmed, delivered. A pure state machine over the
+// broker's events, without I/O or clock.
 //
 //   Round round(1, "c0ffee-7", now);
 //   round.Feed(event, now);
-//   while (auto tag = round.TakeAck()) connection.Ack(*tag);   // also what came of earlier rounds
+//   while (auto tag = round.TakeAck()) connection.Ack(*tag);   // including those of earlier rounds
 //   if (round.done()) ...; if (!round.trouble().ok()) ...
 //
 // Confirm and delivery come in either order, confirms may be `multiple`, and a message of an earlier round
-// that timed out may still come: it is acknowledged and is nobody's.
+// that timed out may still come: it is acknowledged and otherwise ignored.
 #ifndef MAINSTAY_LIB_RABBITMQ_AMQP_TEXT_ROUND_H_
 #define MAINSTAY_LIB_RABBITMQ_AMQP_TEXT_ROUND_H_
 
@@ -22,7 +22,7 @@
 
 namespace mainstay::amqp {
 
-// What the broker sent that is not an answer to a call.
+// An asynchronous frame from the broker.
 struct Event {
   enum class Kind : uint8_t {
     kAck,

@@ -13,7 +13,7 @@ constexpr size_t kLongestText = 300;
 constexpr int kAccessRefused = 403;
 constexpr int kNotAllowed = 530;
 
-// Broker's words in a log line or a metric's comment: one line, bounded.
+// Makes the broker's text safe for a log line or metric comment: one line, truncated.
 std::string Words(absl::string_view text) {
   std::string out = Cut(text, kLongestText);
   std::replace_if(
@@ -21,7 +21,7 @@ std::string Words(absl::string_view text) {
   return out;
 }
 
-// "nobody listens", "login refused": what the failure is, without its age.
+// Describes the failure without its duration, such as "login refused".
 std::string What(const Verdict& v) {
   const std::string step = ToString(v.step);
   switch (v.trouble.failure) {
@@ -140,7 +140,7 @@ Verdict Fold(const Verdict& before, const Result& result) {
   Verdict out;
   out.last_ok = before.last_ok;
   out.blocked = result.blocked;
-  if (result.delivered) out.last_ok = result.ended;  // whatever the entrance says
+  if (result.delivered) out.last_ok = result.ended;  // even if the second connection failed
   if (!result.trouble.ok()) {
     out.state = State::kFailed;
     out.trouble = result.trouble;

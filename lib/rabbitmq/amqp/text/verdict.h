@@ -1,11 +1,12 @@
-// What an end-to-end probe of an AMQP broker found, and what follows from a row of such findings. Pure.
+// The result of one end-to-end AMQP check, and the probe's status (ok, blocked, failed) over consecutive
+// checks. Pure.
 //
 //   Verdict v;
 //   v = Fold(v, probe.Check(deadline));        // after each check
 //   Log(LogLevel::kWarn, "amqp", Sentence(v, now));
 //
-// Blocked is not failed: while a node of the cluster lacks memory or disk no publish is confirmed anywhere,
-// and the broker says so (connection.blocked). A verdict of that kind never counts as a failure.
+// Blocked never counts as failed: during a memory or disk alarm on any node, no node confirms publishes, and
+// the broker announces that with connection.blocked.
 #ifndef MAINSTAY_LIB_RABBITMQ_AMQP_TEXT_VERDICT_H_
 #define MAINSTAY_LIB_RABBITMQ_AMQP_TEXT_VERDICT_H_
 
@@ -18,13 +19,13 @@
 
 namespace mainstay::amqp {
 
-// Of a check, in their order.
+// The steps of a check, in order.
 enum class Step : uint8_t { kConnect, kLogin, kChannel, kQueue, kPublish, kConfirm, kDeliver, kAck };
 const char* ToString(Step step);  // "connect"
 
 enum class Failure : uint8_t {
   kNone,
-  kRefused,   // nobody listens there
+  kRefused,   // connection refused
   kTls,       // the handshake failed: certificate, name, version
   kAuth,      // user, password, or no right on the virtual host
   kTimeout,   // a step's deadline passed: frozen, or overloaded
@@ -32,12 +33,12 @@ enum class Failure : uint8_t {
   kReturned,  // no queue took the message
   kClosed,    // the broker closed the channel or the connection, and said why
   kLost,      // the connection broke
-  kProtocol,  // what came is not AMQP, or not in its order
-  kLocal,     // ours: a file that cannot be read, a wrong address, no memory
+  kProtocol,  // invalid or out-of-order AMQP
+  kLocal,     // our fault: unreadable file, bad address, out of memory
 };
 const char* ToString(Failure failure);  // "refused"
 
-// One thing that went wrong; `text` is for people: the broker's words (bounded) or what to look at.
+// An error. `text` is the broker's message (truncated) or a hint for the operator.
 struct Trouble {
   Failure failure = Failure::kNone;
   int code = 0;  // the broker's reply code: 320, 403, ...
@@ -53,26 +54,26 @@ struct BlockState {
   std::string text;  // "low on memory", as the broker says it
   MonoTime since;
 };
-// By the reason that connection.blocked carries; any bytes.
+// Parses the reason of connection.blocked, which may be any bytes.
 BlockState ReadBlocked(absl::string_view reason, MonoTime now);
 
-// A close that the broker sent. 403 is a matter of rights
-// wherever it comes, 530 when the connection is opened.
+// Classifies a close from the broker. 403 is always an authorization failure; 530 is one only while
+// connecting.
 Trouble FromClose(int code, absl::string_view text, Step step);
 
 // One check.
 struct Result {
   MonoTime began;
   MonoTime ended;
-  Step step = Step::kConnect;  // that it came to
+  Step step = Step::kConnect;  // the last step reached
   Trouble trouble;
   BlockState blocked;
   bool skipped = false;            // too early to connect again: nothing was tried, `trouble` is the last one
-  bool fresh = false;              // `trouble` is of the second connection, which tests only the entrance
-  uint32_t stale_nacks = 0;        // messages refused on a channel whose successor took them
-  bool paused = false;             // the round waited out a time of being blocked: its length says nothing
+  bool fresh = false;              // `trouble` is from the second connection, which only logs in
+  uint32_t stale_nacks = 0;        // nacked messages that succeeded on a new channel
+  bool paused = false;             // the round was blocked, so its duration is meaningless
   Trouble earlier;                 // how the last connection ended, when that was before this check
-  std::optional<Duration> opened;  // how long it took to connect, log in and have a queue; absent: was there
+  std::optional<Duration> opened;  // time to connect, log in and declare; absent: reused
   std::optional<Duration> confirmed;  // from the publish to its confirm
   std::optional<Duration> delivered;  // from the publish until it came back: the whole round
   bool ok() const { return trouble.ok() && !blocked.on && !skipped; }
@@ -92,7 +93,7 @@ struct Verdict {
   int in_row = 0;    // checks in a row with this state and failure
 };
 Verdict Fold(const Verdict& before, const Result& result);
-// "blocked for 40s: low on memory", "no confirm for 12s (deadline passed 3 times)": for people.
+// Describes the status, such as "blocked for 40s: low on memory".
 std::string Sentence(const Verdict& verdict, MonoTime now);
 
 }  // namespace mainstay::amqp

@@ -1,10 +1,9 @@
-// The plan of a RabbitMQ cluster: what must be remembered so that a cluster is bootstrapped once, repaired once,
-// and never has two nodes down by our hand. One document in the lock's store, beside the lock itself; changed
-// by the maintenance leader alone, by compare-and-swap.
+// The persistent state of RabbitMQ maintenance: members, bootstrap, repair, removal and the restart token. It
+// ensures that a cluster is bootstrapped once, a disk is repaired once, and Mainstay never stops two nodes at
+// a time. It is one document next to the lock; only the maintenance leader writes it, by compare-and-swap.
 //
-// It is written before what it describes is done. So a leader that was killed at any point leaves behind what
-// it meant to do, and every step may be repeated. `epoch` is the writer's: a former leader finds a higher one
-// and does nothing more.
+// Each step is recorded before it is executed and is idempotent, so a new leader can resume after a crash.
+// `epoch` is the writer's: a former leader that reads a higher one stops.
 //
 // Errors: Decode says what is wrong (kDataLoss: field, value, remedy) and never guesses.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_CLUSTER_PLAN_H_
@@ -37,8 +36,8 @@ struct MemberEntry {
   friend bool operator==(const MemberEntry&, const MemberEntry&) = default;
 };
 
-// Two steps: first everybody must have seen this and still be blank, then the seed node may start. What was
-// recorded before under another nonce (and may have been deleted) is void for whoever has seen this one.
+// Bootstrap has two phases: every member must see this proposal while still blank, and only then may the seed
+// node start. A member that has seen it ignores earlier proposals (other nonces, possibly deleted).
 struct Bootstrap {
   std::string name, disk;
   std::string nonce;
@@ -46,31 +45,31 @@ struct Bootstrap {
   friend bool operator==(const Bootstrap&, const Bootstrap&) = default;
 };
 
-// A member that lost its disk, or a new one: its steps, each recorded before it is taken.
+// The steps that add a new member or one that lost its disk. Each is recorded before it is taken.
 enum class RepairStep : uint8_t { kForget, kJoin, kGrow, kSync, kRebalance };
 struct Repair {
-  std::string name, disk;  // the blank disk that it gets
+  std::string name, disk;  // the member's new, blank disk
   RepairStep step = RepairStep::kForget;
   friend bool operator==(const Repair&, const Repair&) = default;
 };
 
-// Who may be down by our hand: one at most.
+// The restart token: names the one member that Mainstay may take down.
 enum class TokenPhase : uint8_t { kGranted, kReturned, kRebalance };
 struct Token {
   std::string name, disk;
   std::string start;       // the run that may end
-  std::string request_id;  // whose: MemberFacts::request_id; "": it did not ask, it must (a cut is healed)
+  std::string request_id;  // MemberFacts::request_id; "": a forced restart that heals a partition
   TokenPhase phase = TokenPhase::kGranted;
   friend bool operator==(const Token&, const Token&) = default;
 };
 
-// kDrain and kShrink take turns until the member is drained and has no replica.
+// kDrain and kShrink alternate until the member is drained and has no replica.
 enum class RemovalStep : uint8_t { kDrain, kShrink, kStop, kForget };
 struct Removal {
   std::string name, disk;
   RemovalStep step = RemovalStep::kDrain;
-  std::string id;            // MemberFacts::declined names it; "": begun by an agent of before
-  bool accept_loss = false;  // also queues that only this member has may go
+  std::string id;            // matches MemberFacts::declined; "": begun by an older agent
+  bool accept_loss = false;  // queues that only this member has may be lost
   friend bool operator==(const Removal&, const Removal&) = default;
 };
 
@@ -84,18 +83,18 @@ struct ClusterPlan {
   std::string cluster_id;  // RabbitMQ's own; "" until the seed node is up
   std::optional<Bootstrap> bootstrap;
   std::vector<MemberEntry> members;  // sorted by name
-  std::vector<NamedDisk> forgotten;  // removed with their data: these disks may not come back; newest last
+  std::vector<NamedDisk> forgotten;  // disks of removed members, which may not rejoin; newest last
   std::optional<Repair> repair;
   std::optional<Token> token;
   std::optional<Removal> removal;
-  std::optional<NamedDisk> force_boot;  // confirmed by a person: this one starts without waiting for anybody
+  std::optional<NamedDisk> force_boot;  // on admin request, starts without waiting for peers
   bool rebalance_due = false;           // a member returned since the last rebalance
 
   const MemberEntry* Find(const std::string& name) const;
   MemberEntry* Find(const std::string& name);
   bool Forgotten(const std::string& name, const std::string& disk) const;
-  // One of two leaves: the other one would pause, or have no majority, if its whole process ended before. So
-  // first only RabbitMQ stops in it.
+  // Whether one of two members is being removed. If its whole process exited first, the other would pause or
+  // lose its majority, so at first only the RabbitMQ application is stopped (stop_app).
   bool LeavesPair() const { return removal.has_value() && members.size() == 2; }
   friend bool operator==(const ClusterPlan&, const ClusterPlan&) = default;
 };

@@ -10,7 +10,7 @@
 namespace mainstay::rabbitmq::cluster {
 namespace {
 
-constexpr size_t kMaxCritical = 64;  // sent: enough for people; one is enough to say no
+constexpr size_t kMaxCritical = 64;  // sent to the leader; one is enough to block a restart
 
 constexpr std::array<const char*, 5> kBrokers = {"unknown", "stopped", "starting", "paused", "ready"};
 
@@ -34,7 +34,7 @@ absl::Status ReadBroker(const JsonView& in, MemberFacts* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->partitions, in.Strings("partitions", kMaxMembers, kMaxText));
   MAINSTAY_ASSIGN_OR_RETURN(out->draining, in.Bool("draining"));
   MAINSTAY_ASSIGN_OR_RETURN(out->alarm, in.Bool("alarm"));
-  MAINSTAY_ASSIGN_OR_RETURN(out->khepri, in.BoolOr("khepri", false));  // agents of before do not say it
+  MAINSTAY_ASSIGN_OR_RETURN(out->khepri, in.BoolOr("khepri", false));  // older agents omit it
   MAINSTAY_ASSIGN_OR_RETURN(out->minority, in.BoolOr("minority", false));
   return absl::OkStatus();
 }
@@ -83,7 +83,7 @@ absl::StatusOr<MemberFacts> DecodeFacts(absl::string_view text) {
   MAINSTAY_RETURN_IF_ERROR(ReadDisk(in, &out));
   MAINSTAY_RETURN_IF_ERROR(ReadBroker(in, &out));
   MAINSTAY_ASSIGN_OR_RETURN(out.request_id, in.StringOr("wish", kMaxText, ""));
-  // An agent of before knows only restarts.
+  // Older agents know only restarts.
   if (in.Has("wish_kind"))
     MAINSTAY_RETURN_IF_ERROR(ReadWord(in, "wish_kind", kRestartKindWords, &out.restart_kind, kNewer));
   MAINSTAY_ASSIGN_OR_RETURN(out.accept_loss, in.BoolOr("accept_loss", false));

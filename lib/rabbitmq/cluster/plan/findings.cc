@@ -1,5 +1,5 @@
-// RabbitMQ's warnings in `mainstay status`: partitions, a second cluster, whom a cold start waits for.
-// Nothing hangs on them.
+// RabbitMQ's warnings in `mainstay status`: partitions, a second cluster, the nodes that a cold start waits
+// for. No decision depends on them.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

@@ -28,19 +28,19 @@ Act Start(const char* row, std::string sentence, DataOrigin begun, std::vector<s
 
 bool Mine(const MemberInput& o, const MemberEntry* e) { return e != nullptr && e->disk == o.facts.disk; }
 
-// Data that began by our order to join, and were never seen to belong to a cluster.
+// Whether the data come from a join that was never confirmed.
 bool Unconfirmed(const MemberInput& o) {
   return o.facts.begun == DataOrigin::kJoin && o.facts.marker.empty();
 }
 
-// A person confirmed that it goes on without the others.
+// Whether an admin forced this member to boot without the others.
 bool Forced(const MemberInput& o) {
   const std::optional<NamedDisk>& boot = o.cluster_plan->force_boot;
   return boot && boot->name == o.facts.name && boot->disk == o.facts.disk;
 }
 
-// The broker counts the members on record, all of them, and its disk was seen in their cluster: it is no
-// other cluster, whatever it calls itself.
+// Whether the broker has exactly the recorded members and its disk was confirmed in their cluster. If so it
+// is the recorded cluster, whatever id it reports.
 bool SameMembers(const MemberInput& o) {
   const std::vector<std::string>& nodes = o.facts.nodes;
   const std::vector<MemberEntry>& members = o.cluster_plan->members;
@@ -53,8 +53,8 @@ bool SameMembers(const MemberInput& o) {
   return o.facts.marker == o.cluster_plan->cluster_id && !members.empty() && all && only;
 }
 
-// It requested a reinit, and its former self is out of the cluster: only now are its data worth nothing. A
-// plan that was rebuilt does not know whom it forgot, but who is a member.
+// Whether the member requested a reinit and has been removed; only then may its data be wiped. A rebuilt plan
+// has no list of removed members, so absence from `members` counts too.
 bool Reinitializes(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (!f.wants(RestartKind::kReinitialize) || !o.cluster_plan_known || !o.cluster_plan ||
@@ -94,7 +94,7 @@ Act StartWithData(const MemberInput& o) {
 Act WhileStopped(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (o.ending) return Rest("stay.ending", "the agent is shutting down: the broker stays down");
-  // Also when the wiping ended in the middle and what is left looks blank.
+  // Checked first, so that an interrupted wipe is finished even if the rest looks blank.
   if (Reinitializes(o))
     return Make(Kind::kWipe, "wipe.anew",
                 "reinit: it has left the cluster, deletes its data and joins again");
@@ -130,8 +130,8 @@ Act WhileStopped(const MemberInput& o) {
   return Start("start.join", std::move(sentence), DataOrigin::kJoin, std::move(join));
 }
 
-// Why it must not stop now; "": it may. A drained node has stopped its own replicas, so from then on RabbitMQ
-// calls each of their queues critical: what counts is that all others run.
+// Why the broker must not stop now; "": it may. A drained node has stopped its replicas, so RabbitMQ reports
+// all their queues as critical; then it only matters that all other members run.
 std::string RestartDanger(const MemberFacts& f) {
   if (f.draining) return f.running.size() < f.nodes.size() ? "another member went down" : "";
   if (!f.nodes.empty() && f.nodes.size() < kFewestForQuorum) return "";
@@ -139,7 +139,7 @@ std::string RestartDanger(const MemberFacts& f) {
   return f.critical.empty() ? "" : absl::StrCat(f.critical[0], " needs it now");
 }
 
-// Its part of a restart for which it has the token. Nothing: no token.
+// The member's next action while it holds the restart token; nullopt without the token.
 std::optional<Act> WithToken(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   const std::optional<Token>& t = o.cluster_plan->token;
@@ -149,7 +149,7 @@ std::optional<Act> WithToken(const MemberInput& o) {
   if (t->request_id.empty())
     return Make(Kind::kStop, "token.stop", "was on the minority side of a partition: restarts");
   if (t->request_id != f.request_id) return std::nullopt;
-  // Since it was granted somebody else went down.
+  // Another member may have gone down since the token was granted.
   const std::string danger = f.ready() ? RestartDanger(f) : "";
   if (!danger.empty())
     return Make(Kind::kRetryRequest, "token.critical",
@@ -158,7 +158,8 @@ std::optional<Act> WithToken(const MemberInput& o) {
   if (f.ready() && f.leads > 0 && o.draining_for < kDrainTime)
     return Rest("token.draining", absl::StrCat("has the restart token; drains, and still leads ", f.leads,
                                                f.leads == 1 ? " queue" : " queues"));
-  // When another member goes down meanwhile it asks again (above) and serves until that one is back.
+  // If another member goes down meanwhile, this one requests the token again (above) and serves until that
+  // member is back.
   if (f.ready() && f.wants(RestartKind::kDrain))
     return Rest("token.hold", "is drained on request: takes no clients until `mainstay unfence`");
   return Make(Kind::kStop, "token.stop", "has the restart token, and is drained: stops");
@@ -170,7 +171,7 @@ std::optional<Act> WhileRemoved(const MemberInput& o) {
   if (!r || r->name != f.name) return std::nullopt;
   if (!r->id.empty() && r->id == f.declined) {
     const char* const sentence = "stays a member: the removal was cancelled";
-    // It had stopped already, but for its process.
+    // If the application has already stopped, stop the process so that it is restarted.
     return f.broker == Broker::kPaused ? Make(Kind::kStop, "removal.back", sentence)
                                        : Rest("removal.back", sentence);
   }
@@ -180,7 +181,7 @@ std::optional<Act> WhileRemoved(const MemberInput& o) {
                : Rest("removal.leave", "has stopped; its process ends when the other member goes on alone");
   if (r->step >= RemovalStep::kStop)
     return Make(Kind::kStop, "removal.stop", "its replicas are elsewhere: stops permanently");
-  // Not before the step says so: with fewer than three replicas a queue needs this one until it has another.
+  // Drain only in this step: a queue with fewer than three replicas needs this one until it gets another.
   if (r->step == RemovalStep::kDrain && f.ready() && !f.draining)
     return Make(Kind::kDrain, "removal.drain", "is being removed from the cluster: drains");
   return Rest("removal.wait",
@@ -192,7 +193,7 @@ Act WhileRunning(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (!o.cluster_plan) return Rest("run", "runs");
   const ClusterPlan& m = *o.cluster_plan;
-  // One of the others went on alone (a forced boot): a majority that has its data would be a second cluster.
+  // Another member was force-booted. A majority with the old data would form a second cluster.
   if ((f.khepri || f.broker == Broker::kPaused) && m.Forgotten(f.name, f.disk) && !Mine(o, m.Find(f.name))) {
     Act out =
         Make(Kind::kStop, "forgotten.stop", "was removed from the cluster while it ran or started: stops");

@@ -1,6 +1,6 @@
-// What a member's agent does with its own broker: out of its own facts and the cluster plan as it was last read. No
-// leader is asked, so a broker with data starts whether or not a leader, a lock or the API server is there.
-// Pure.
+// Decides what an agent does with its own broker (start, join, drain, stop, wipe), from its own facts and the
+// last cluster plan it read. No leader is involved, so a broker with data starts even without a leader, the
+// lock or the API server. Pure.
 //
 // Errors: none; what cannot be done is said in the sentence.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_MEMBER_H_
@@ -15,7 +15,7 @@
 
 namespace mainstay::rabbitmq::cluster {
 
-// For so long a drain may move the leaders of queues; then the broker stops with those that are left.
+// How long a drain may move queue leaders away; then the broker stops anyway.
 inline constexpr Duration kDrainTime = std::chrono::seconds(60);
 
 struct MemberInput {
@@ -24,26 +24,26 @@ struct MemberInput {
   bool cluster_plan_known = false;
   std::optional<ClusterPlan> cluster_plan;
   bool ending = false;                 // the pod ends: once stopped, the broker stays down
-  bool drained_here = false;           // this agent drained it (not a person with rabbitmqctl)
-  Duration draining_for = kDrainTime;  // since this agent asked the broker to drain; longer ago: any time
-  bool forced = false;                 // this run, or the next, was already told to wait for nobody
-  bool queues_alone = false;           // and its quorum queues to go on with the replicas that are here
+  bool drained_here = false;           // this agent drained it, not an admin with rabbitmqctl
+  Duration draining_for = kDrainTime;  // time since this agent began the drain
+  bool forced = false;                 // the forced boot was applied to this run or the next
+  bool queues_alone = false;           // its quorum queues were shrunk to the local replica
 };
 
 struct Act {
   enum class Kind : uint8_t {
     kNothing,
-    kStart,    // with `join` (empty: as the seed node, or with what its data say) after `begun` was noted
-    kStop,     // in order
-    kStopApp,  // RabbitMQ alone: its process stays
+    kStart,    // record `begun`, then start; empty `join`: as seed node or from its data
+    kStop,     // gracefully
+    kStopApp,  // stop the application, keep the Erlang VM
     kDrain,
     kRevive,
-    kWipe,          // the data, which never counted; the disk gets a new id
+    kWipe,          // delete the data and assign a new disk id
     kMark,          // note `marker` beside the data
-    kRetryRequest,  // ask for the token under a new id: the one that was granted may not be used now
-    kForceBoot,     // stopped: the next start waits for nobody; running: stop it first, but on Khepri
-    kQueuesAlone,   // its quorum queues go on with the replica that is here
-    kSetIdentity,   // the cluster's id is the one on record again
+    kRetryRequest,  // request the token under a new id: the granted one is unsafe now
+    kForceBoot,     // skip waiting for peers; a running Mnesia node is stopped first
+    kQueuesAlone,   // shrink its quorum queues to the local replica
+    kSetIdentity,   // restore the recorded cluster id
   };
   Kind kind = Kind::kNothing;
   const char* row = "";

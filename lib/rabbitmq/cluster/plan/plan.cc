@@ -9,7 +9,8 @@
 namespace mainstay::rabbitmq::cluster {
 namespace {
 
-// Whoever leads must be able to ask and steer the cluster: by its own broker.
+// The leader controls the cluster through its own broker, so it yields if only another member's broker is
+// usable.
 std::optional<Step> Lead(const Case& c) {
   if (c.SelfUsable()) return std::nullopt;
   for (const MemberEntry& e : c.m.members) {

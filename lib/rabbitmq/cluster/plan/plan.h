@@ -1,5 +1,5 @@
-// What the maintenance leader does next: one step with its sentence, out of the members' facts and the
-// cluster plan. Pure: no clock, no I/O, no threads, no randomness.
+// Decides the maintenance leader's next step (bootstrap, repair, removal, rolling restart, partition healing,
+// rebalancing) from the members' facts and the cluster plan. Pure: no clock, I/O, threads or randomness.
 //
 //   Step step = Plan(view, cluster_plan, settings);
 //
@@ -8,12 +8,13 @@
 // that calls the leader's own broker records `next` after it succeeded; when the outcome is not known it is
 // planned again: every call may be repeated.
 //
-// What holds, whatever members, leaders, messages and disks do (test/unit/rabbitmq_cluster/sim_test.cc):
+// Invariants under any failure of members, leaders, messages or disks
+// (test/unit/rabbitmq_cluster/sim_test.cc):
 //   - never two clusters: a blank member starts only as the one seed node, after every member was seen blank,
-//     or as somebody who joins and never gives up waiting;
-//   - no two members are down by our hand;
+//     or as a joining node that never stops waiting;
+//   - Mainstay never takes two members down at once;
 //   - a lost disk is repaired once;
-//   - once faults end, the cluster becomes healthy without a person - unless data would be lost by that.
+//   - once faults end, the cluster recovers without an admin, unless that would lose data.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_PLAN_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_PLAN_H_
 
@@ -27,9 +28,9 @@
 namespace mainstay::rabbitmq::cluster {
 
 struct Settings {
-  size_t replicas = 3;  // a queue's or stream's, as far as there are members
+  size_t replicas = 3;  // per queue or stream, if there are enough members
   size_t syncing = 4;   // queues that may catch up at the same time while replicas are added
-  // So long must nothing have changed before leaders are moved after a member's return.
+  // How long the cluster must be stable before queue leaders are rebalanced after a member's return.
   Duration quiet = std::chrono::seconds(60);
 };
 
@@ -41,7 +42,7 @@ struct Step {
     kAddReplica,     // of `vhost`/`queue` on `node`
     kDeleteReplica,  // the same
     kRebalance,      // then `next`
-    kLeaveStreams,   // take `node` out of the group that leads all streams; then `next`
+    kLeaveStreams,   // remove `node` from the stream coordinator; then `next`
     kYield,          // give the lease up: another member can do what this one cannot
     kRefuse,         // answer View::request with the sentence
   };
@@ -51,19 +52,19 @@ struct Step {
   std::optional<ClusterPlan> next;
   bool answers = false;  // View::request is answered by this step, with the sentence
   std::string node, vhost, queue;
-  bool stream = false;  // `queue` is one
+  bool stream = false;  // `queue` is a stream
 };
 const char* ToString(Step::Kind kind);
 
 Step Plan(const View& view, const std::optional<ClusterPlan>& cluster_plan, const Settings& settings);
 
-// Of which nodes View::only_copies is wanted for that: they may be taken out.
+// The nodes that may be removed, for which Plan needs View::only_copies.
 std::vector<std::string> LeavingNodes(const View& view, const std::optional<ClusterPlan>& cluster_plan);
 
-// What is wrong with the cluster, for status and alerts; no step hangs on it. Sentences.
+// Warnings about the cluster, for status and alerts. No step depends on them.
 std::vector<std::string> Findings(const View& view, const std::optional<ClusterPlan>& cluster_plan);
 
-// Of a full stop: for whom the members that are starting wait. "": for nobody.
+// After a full stop, describes which nodes the booting members wait for; "": none.
 std::string BootPlan(const View& view);
 
 }  // namespace mainstay::rabbitmq::cluster

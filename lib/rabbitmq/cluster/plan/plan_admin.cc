@@ -1,4 +1,5 @@
-// What people ask for: a forced boot, a new cluster; the removal of a member is in plan_removal.cc.
+// Admin requests: a forced boot (`mainstay failover`) and a new cluster (`mainstay reinit`). Member removal
+// is in plan_removal.cc.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -13,8 +14,8 @@ Step Accept(const char* row, std::string sentence, ClusterPlan next) {
   return out;
 }
 
-// With Khepri a forced boot makes `name` a cluster of its own. A majority of the others, with the data that
-// they have, would be a second one: they come back as new members, with blank disks.
+// With Khepri a forced boot makes `name` a cluster of its own. A majority of the others would form a second
+// cluster with their old data, so they must rejoin as new members with blank disks.
 void GoOnAlone(const Case& c, const std::string& name, ClusterPlan* next) {
   for (const MemberEntry& e : c.m.members) {
     if (e.name == name) continue;

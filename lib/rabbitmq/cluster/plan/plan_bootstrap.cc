@@ -23,7 +23,7 @@ std::vector<std::string> WithData(const View& v) {
   return out;
 }
 
-// A running cluster, as those of its members see it that are ready.
+// A running cluster, as its ready members see it.
 struct RunningCluster {
   size_t ready = 0;
   std::vector<std::string> nodes;
@@ -41,8 +41,8 @@ std::map<std::string, RunningCluster> ClustersOf(const View& v) {
   return out;
 }
 
-// The cluster plan of a cluster that runs, without knowing what was under way: repairs start over from what is
-// seen, a token is gone (and nobody is granted one before all are healthy).
+// Rebuilds the plan from a running cluster. Work in progress is forgotten: repairs start over and the token
+// is dropped (none is granted until all members are healthy).
 ClusterPlan Adopted(const View& v, const std::string& id, const RunningCluster& seen, int64_t epoch) {
   ClusterPlan out;
   out.epoch = epoch;
@@ -50,7 +50,8 @@ ClusterPlan Adopted(const View& v, const std::string& id, const RunningCluster& 
   for (const MemberFacts& f : v.members) {
     if (!Contains(seen.nodes, f.node)) continue;
     MemberEntry e{.name = f.name, .node = f.node};
-    // Of the others the disk is not known: a blank one lost it, one with data is learned when it is seen.
+    // Other disks stay unknown: a blank member has lost its disk, and one with data is recorded once it is
+    // ready.
     if (f.heard && !f.blank && (f.cluster_id == id || f.marker == id)) e.disk = f.disk;
     if (f.ready() && f.cluster_id == id) e.start = f.start;
     out.members.push_back(std::move(e));
@@ -111,7 +112,7 @@ Step PlanBootstrap(const Case& c) {
   const bool blank_elsewhere = f == nullptr || (f->heard && f->blank && f->disk != fo.disk);
   const std::vector<std::string> data = WithData(c.v);
   if (!fo.confirmed || blank_elsewhere) {
-    // Nobody acted on it, or what it made is gone.
+    // No member has acted on the proposal yet, or the seed node has lost its disk.
     if (!data.empty() || blank_elsewhere) return PlanFromScratch(c.v, c.v.epoch);
     for (const MemberFacts& m : c.v.members) {
       if (m.heard && m.seen_bootstrap == fo.nonce) continue;

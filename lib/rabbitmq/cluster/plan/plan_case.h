@@ -1,7 +1,6 @@
-// The inside of Plan: one question, and what its rows share. Only for plan*.cc.
+// The context and helpers shared by the maintenance planner's rules (rows). Only for plan*.cc.
 //
-// Thread rules: plain values that borrow the View and the ClusterPlan they were
-// made of. Errors: none; a check answers with what is wrong, "" is nothing.
+// The context borrows its View and ClusterPlan. Checks return a description of the problem, or "".
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_PLAN_CASE_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_PLAN_CASE_H_
 
@@ -29,20 +28,20 @@ struct Case {
   bool Lost(const MemberEntry& e) const;
   bool NeedsRepair(const MemberFacts& f) const;
 
-  // What keeps the cluster from being healthy: every member
-  // serves, and each sees all others. `but`: does not count.
+  // Why the cluster is not healthy, that is, not every member serves and sees all others. Ignores member
+  // `but`.
   std::string HealthProblem(const std::string& but = "") const;
   // ---- plan_queues.cc: the queues with replicas ----
   std::string QueuesUnknown() const;         // the sentence for a view without them
   size_t Target(const QueueFacts& q) const;  // replicas that this queue or stream shall have
   size_t Syncing() const;                    // queues that catch up
   bool Orphan(const QueueFacts& q) const;    // all its replicas were on nodes that are no members any more
-  std::string MemberOf(const std::string& node) const;  // its name; that of the node if it is none
-  // What is missing: a leader, a replica, or what a replica has to catch up. `but`: what is missing on that
-  // node alone does not count.
+  std::string MemberOf(const std::string& node) const;  // the member's name, or else `node`
+  // The first queue that lacks a leader or a replica, or has a lagging replica. Ignores problems on node
+  // `but`.
   std::string QueueTrouble(const std::string& but = "") const;
   const OnlyCopies* CopiesOnlyOn(const std::string& node) const;  // null: not asked
-  // Queues that nobody can use while that node is down, whenever that is: they have fewer than 3 replicas.
+  // Queues that are unavailable whenever `node` is down, because they have fewer than 3 replicas.
   std::vector<std::string> DownWith(const std::string& node) const;
   struct MissingReplica {
     const QueueFacts* queue;
@@ -61,7 +60,7 @@ struct Case {
 std::string NameOf(const QueueFacts& q);
 // The first three of them, and how many more.
 std::string Listed(const std::vector<std::string>& names);
-// What a queue does whose replicas on `where` are behind: "catches up on n2", or why that is unknown.
+// Describes lagging replicas on `where`: "catches up on n2", or why their progress is unknown.
 std::string CatchesUp(const QueueFacts& q, const std::string& where);
 bool Contains(const std::vector<std::string>& list, const std::string& item);
 
@@ -72,7 +71,7 @@ Step Execute(Step::Kind kind, const char* row, std::string sentence, std::string
 Step AddReplica(const char* row, const Case::MissingReplica& missing);
 Step DeleteReplica(const char* row, std::string sentence, const Case::MissingReplica& where);
 
-// The rows, in the order in which they are asked. Nothing: not their business.
+// The rows; Plan defines their order. nullopt: the row does not apply.
 Step PlanFromScratch(const View& view, int64_t epoch);  // plan_bootstrap.cc
 Step PlanBootstrap(const Case& c);                      // plan_bootstrap.cc
 std::optional<Step> AnswerRequest(const Case& c);       // plan_admin.cc

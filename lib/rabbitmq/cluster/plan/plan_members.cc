@@ -26,7 +26,8 @@ Step Begin(const Case& c, const MemberFacts& f, const char* row, std::string sen
   return Record(row, std::move(sentence), std::move(next));
 }
 
-// All others serve, or lost their disks themselves: whoever is merely down may hold what would be forgotten.
+// Every other member must serve or have lost its disk too: one that is merely down may hold data that the
+// repair would discard.
 std::string OthersTrouble(const Case& c, const std::string& name) {
   for (const MemberEntry& e : c.m.members) {
     if (e.name == name || c.Lost(e) || e.state == MemberState::kJoining) continue;
@@ -144,7 +145,8 @@ std::optional<Step> Learn(const Case& c) {
   for (const MemberFacts& f : c.v.members) {
     if (!f.ready() || f.cluster_id != c.m.cluster_id) continue;
     const MemberEntry* known = c.m.Find(f.name);
-    // Its repair confirms a joining; one whose repair was left for another's is learned like any other.
+    // A joining member is confirmed by its repair. If that repair was dropped for another member's, it is
+    // recorded here like any other.
     const bool repairing = c.m.repair && c.m.repair->name == f.name;
     if (known != nullptr && known->state == MemberState::kJoining && (repairing || known->disk != f.disk))
       continue;
@@ -153,7 +155,7 @@ std::optional<Step> Learn(const Case& c) {
         known->state == MemberState::kMember)
       continue;
     MemberEntry* e = EntryFor(&next, f);
-    // A run that was not seen before: it returned, and the leaders that left it are still elsewhere.
+    // The broker has restarted, and its former queue leaders are still on other nodes.
     if (!e->start.empty() && e->start != f.start) next.rebalance_due = true;
     e->state = MemberState::kMember;
     e->disk = f.disk;
@@ -162,7 +164,8 @@ std::optional<Step> Learn(const Case& c) {
   }
   if (next.force_boot) {
     const MemberFacts* f = c.v.Find(next.force_boot->name);
-    // With Khepri its quorum queues come after that: it leads then, and is the only one that can.
+    // With Khepri, the forced member must still shrink its quorum queues. That is done once it is the leader,
+    // which only it can be.
     if (f != nullptr && f->ready() && !f->minority && (!f->khepri || f->name == c.v.self)) {
       names.push_back(next.force_boot->name);
       next.force_boot.reset();

@@ -1,4 +1,4 @@
-// Quorum queues and streams: how many replicas they shall have, what is missing of them.
+// Finds quorum queues and streams that lack replicas or a leader, lag behind, or list a removed node.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -89,7 +89,7 @@ std::string Case::Trouble(const QueueFacts& q, const std::string& but) const {
 std::string Case::QueueTrouble(const std::string& but) const {
   if (!v.queues_known) return QueuesUnknown();
   for (const QueueFacts& q : v.queues) {
-    if (Orphan(q)) continue;  // nothing brings it back, so nothing waits for it
+    if (Orphan(q)) continue;  // it cannot recover, so do not wait for it
     const std::string trouble = Trouble(q, but);
     if (!trouble.empty()) return absl::StrCat(NameOf(q), " ", trouble);
   }
@@ -112,7 +112,7 @@ std::vector<std::string> Case::DownWith(const std::string& node) const {
 std::optional<Case::MissingReplica> Case::FindMissing(const std::string& only) const {
   const bool alarm = std::any_of(v.members.begin(), v.members.end(), [](const auto& f) { return f.alarm; });
   for (const QueueFacts& q : v.queues) {
-    // Without a leader and a majority that runs nothing can be added.
+    // Adding a replica needs a leader and an online majority.
     if (q.members.size() >= Target(q) || q.leader.empty() || q.online.size() * 2 <= q.members.size())
       continue;
     // A stream is copied whole, and RabbitMQ begins none while another copy is under way.

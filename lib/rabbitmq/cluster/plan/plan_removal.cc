@@ -1,5 +1,6 @@
-// A member is taken out of the cluster: for good (`mainstay forget`), or to rejoin with a blank disk (`mainstay
-// reinit`). What only it has is not lost without a person's consent, and until it stops the removal can be taken back.
+// Removes a member from the cluster, permanently (`mainstay forget`) or to rejoin with a blank disk
+// (`mainstay reinit`). Queues that only it has are never lost without --accept-loss. The removal can be
+// cancelled until the member stops.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -18,14 +19,15 @@ bool KeepsQuorum(const QueueFacts& q, const std::string& node) {
   return rest > 0 && Without(q.online, node) * 2 > rest;
 }
 
-// Every queue has a majority while `e` is drained, which stops its replicas. Of two replicas neither can stop.
+// Whether every queue keeps its majority while `e` is drained, which stops its replicas. A queue with two
+// replicas does not.
 bool MayDrainFirst(const Case& c, const MemberEntry& e) {
   return std::all_of(c.v.queues.begin(), c.v.queues.end(), [&](const QueueFacts& q) {
     return !Contains(q.members, e.node) || Without(q.online, e.node) * 2 > q.members.size();
   });
 }
 
-// Nobody hears of its broker: it is taken out without its help.
+// Whether its broker is down, so that it must be removed without its cooperation.
 bool Down(const Case& c, const MemberEntry& e) {
   const MemberFacts* f = c.Facts(e);
   return f != nullptr && f->heard ? f->broker == Broker::kStopped
@@ -40,10 +42,10 @@ std::string CopiesUnknown(const Case& c, const MemberEntry& e) {
                       copies == nullptr ? "" : absl::StrCat(": ", copies->problem));
 }
 
-// What would be gone with `e`, and what to do about it; "": nothing.
+// Describes the queues that removing `e` would lose, and the remedy; "": none.
 std::string Loss(const Case& c, const MemberEntry& e) {
   const MemberFacts* f = c.Facts(e);
-  if (c.Lost(e)) return "";  // with its disk
+  if (c.Lost(e)) return "";  // already lost with its disk
   const bool reinit = f != nullptr && f->wants(RestartKind::kReinitialize);
   const std::string accept =
       absl::StrCat("`mainstay ", reinit ? "reinit " : "forget ", e.name, " --accept-loss`");
@@ -51,7 +53,7 @@ std::string Loss(const Case& c, const MemberEntry& e) {
     return absl::StrCat(unknown, "; try again, or lose them: ", accept);
   const OnlyCopies* copies = c.CopiesOnlyOn(e.node);
   std::vector<std::string> lost;
-  // Of one that runs they are moved first.
+  // If the member runs, its sole replicas are moved first.
   if (Down(c, e))
     for (const QueueFacts& q : c.v.queues)
       if (q.members.size() == 1 && q.members[0] == e.node) lost.push_back(NameOf(q));
@@ -65,7 +67,7 @@ std::string Loss(const Case& c, const MemberEntry& e) {
 // Why `e` may not be taken out; "": it may.
 std::string RemovalDanger(const Case& c, const MemberEntry& e) {
   const bool down = Down(c, e);
-  // One that went down for good in the middle of its removal is removed as a lost one.
+  // A member that dies during its removal may be removed again, as a lost one.
   const bool again = down && c.m.removal && c.m.removal->name == e.name;
   if (c.m.repair || (c.m.removal && !again) || c.m.token)
     return "a member is being added, removed, restarted or drained: try again afterwards";
@@ -89,7 +91,7 @@ std::string RemovalDanger(const Case& c, const MemberEntry& e) {
   return "";
 }
 
-// The removal of `e`, on record.
+// Records the start of the removal of `e`.
 Step BeginRemoval(const Case& c, const MemberEntry& e, const std::string& id, bool accept_loss,
                   const char* row, std::string sentence) {
   ClusterPlan next = c.m;
@@ -109,7 +111,7 @@ Step To(const Case& c, RemovalStep step, const char* row, std::string sentence) 
   return Record(row, std::move(sentence), std::move(next));
 }
 
-// It stays a member: what was moved away comes back by itself.
+// Cancels the removal. Replicas and queue leaders are restored automatically.
 Step Off(const Case& c, const char* row, std::string sentence) {
   ClusterPlan next = c.m;
   next.removal.reset();
@@ -117,13 +119,13 @@ Step Off(const Case& c, const char* row, std::string sentence) {
   return Record(row, std::move(sentence), std::move(next));
 }
 
-// Nothing: it has no replica any more.
+// Removes the member's next replica; nullopt when it has none left.
 std::optional<Step> Shrink(const Case& c, const MemberEntry& e) {
   if (!c.v.queues_known) return Wait("removal.queues", c.QueuesUnknown());
   const std::string way_out = absl::StrCat("; `mainstay unfence ", e.name, "` cancels the removal");
   for (const QueueFacts& q : c.v.queues) {
     if (!Contains(q.members, e.node)) continue;
-    // First one more elsewhere, so that it never has fewer than it shall have.
+    // Add a replica elsewhere first, so that the queue never drops below its target.
     const bool may_grow = !q.leader.empty() && (!q.stream || q.behind.empty());
     if (may_grow && q.members.size() <= std::min(c.Target(q), c.m.members.size() - 1)) {
       for (const MemberEntry& other : c.m.members)
@@ -156,7 +158,7 @@ Step ForgetRemoved(const Case& c, const MemberEntry& e) {
   return out;
 }
 
-// What ends a removal before it is over.
+// Cancels the removal on request, or if another member lost its disk.
 std::optional<Step> TakeBack(const Case& c, const MemberEntry& e) {
   const Removal& r = *c.m.removal;
   const MemberFacts* f = c.Facts(e);
@@ -182,7 +184,7 @@ Step DrainOrShrink(const Case& c, const MemberEntry& e, bool down) {
   if (!drained)
     return To(c, RemovalStep::kDrain, "removal.moved",
               absl::StrCat(r.name, " has no replica any more: it is drained"));
-  // Clients may have declared more until it was drained.
+  // Check again: clients may have declared queues before the drain.
   if (const std::string unknown = r.accept_loss ? "" : CopiesUnknown(c, e); !unknown.empty())
     return Wait("removal.copies", unknown);
   if (const std::string loss = r.accept_loss ? "" : Loss(c, e); !loss.empty())
@@ -225,7 +227,7 @@ Step AskRemoval(const Case& c, const Request& r) {
 std::optional<Step> BeginReinitialize(const Case& c) {
   for (const MemberFacts& f : c.v.members) {
     const MemberEntry* e = c.m.Find(f.name);
-    // One that is out already wipes its disk by itself; then its repair begins.
+    // A member that was already removed wipes its own disk; then its repair begins.
     if (!f.heard || !f.wants(RestartKind::kReinitialize) || e == nullptr || e->disk != f.disk) continue;
     std::string danger = RemovalDanger(c, *e);
     if (danger.empty() && !f.accept_loss) danger = Loss(c, *e);

@@ -1,4 +1,5 @@
-// Rolling restarts: the restart token lets one member go down at a time. Healing and rebalancing after a return.
+// Rolling restarts: the restart token lets one member go down at a time. Also heals network partitions and
+// rebalances queue leaders after a member returns.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -20,7 +21,7 @@ Step Phase(const Case& c, TokenPhase phase, const char* row, std::string sentenc
   return Record(row, std::move(sentence), std::move(next));
 }
 
-// What it was granted for is not to be any more. It may have been drained: its leaders are elsewhere.
+// The request was withdrawn. The member may have been drained, so schedule a rebalance.
 Step Unused(const Case& c, const MemberFacts& f) {
   Step out = Drop(c, "token.unused", absl::StrCat(f.name, " withdrew its restart request"));
   out.next->rebalance_due = true;
@@ -38,10 +39,10 @@ Step Grant(const Case& c, const MemberFacts& f, const std::string& request_id, c
 std::string Danger(const Case& c, const MemberFacts& f) {
   const MemberEntry* e = c.m.Find(f.name);
   if (e == nullptr || e->state != MemberState::kMember) return absl::StrCat(f.name, " is not a member yet");
-  // A broker that is down already takes nothing with it.
+  // Restarting a broker that is already down harms no queue.
   const std::string trouble = c.HealthProblem(c.Ready(*e) ? "" : f.name);
   if (!trouble.empty() || !c.Ready(*e)) return trouble;
-  // What is wrong with its own replicas is no reason against a restart: it may be what cures them.
+  // Problems of its own replicas do not block the restart, which may fix them.
   const std::string queues = c.QueueTrouble(f.node);
   if (!queues.empty()) return queues;
   if (c.m.members.size() < kFewestForQuorum) return "";
@@ -51,7 +52,7 @@ std::string Danger(const Case& c, const MemberFacts& f) {
   return "";
 }
 
-// Who waits for a turn; the leader itself last: its restart costs an election.
+// The members that wait for the token. The leader is last, because its restart costs an election.
 std::vector<const MemberFacts*> Waiting(const Case& c) {
   std::vector<const MemberFacts*> out;
   for (const MemberFacts& f : c.v.members)
@@ -62,7 +63,7 @@ std::vector<const MemberFacts*> Waiting(const Case& c) {
   return out;
 }
 
-// Whom its absence hurts, in words: waiting longer would change nothing about it.
+// Describes the queues that its restart makes unavailable; waiting would not help them.
 std::string Needed(const Case& c, const MemberFacts& f) {
   const std::vector<std::string> down = c.DownWith(f.node);
   if (down.empty() || c.m.members.size() < kFewestForQuorum)
@@ -121,7 +122,7 @@ std::optional<Step> ContinueToken(const Case& c) {
   if (trouble.empty()) trouble = c.QueueTrouble();
   if (t.phase == TokenPhase::kReturned) {
     if (std::optional<Step> heal = PassToPartitioned(c)) return heal;
-    // What is missing of replicas nobody adds while the token is out: it is given back, so that they are.
+    // No replicas are added while the token is held, so release it first.
     const bool missing = c.v.queues_known && c.HealthProblem().empty() && c.FindMissing().has_value();
     if (missing)
       return Drop(c, "token.missing",
@@ -157,7 +158,7 @@ std::optional<Step> HealPartition(const Case& c) {
     if (!c.Facts(e)->partitions.empty()) cut.push_back(c.Facts(e));
   }
   if (cut.empty()) return std::nullopt;
-  // Each side names the other: whoever was cut off from more nodes was on the smaller side.
+  // Each side lists the other, so the node that lists the most was on the smaller side.
   std::stable_sort(cut.begin(), cut.end(),
                    [](auto* a, auto* b) { return a->partitions.size() > b->partitions.size(); });
   if (cut[0]->partitions.size() * 2 < c.m.members.size())
@@ -182,13 +183,13 @@ std::optional<Step> GrantToken(const Case& c) {
   for (const MemberFacts* f : waiting) {
     const std::string of_this = Danger(c, *f);
     if (danger.empty()) danger = of_this;
-    if (!of_this.empty()) continue;  // one that waits for another's restart does not hold that up
+    if (!of_this.empty()) continue;  // a blocked member must not delay the restart it waits for
     return Grant(
         c, *f, f->request_id, "token.grant",
         absl::StrCat(f->name, f->restart_kind == RestartKind::kDrain ? " may be drained" : " may restart",
                      ": ", Needed(c, *f)));
   }
-  // Not the last word: what is missing may be added (keep.grow) while it waits.
+  // Missing replicas may be added (keep.grow) while the member waits.
   if (std::optional<Step> keep = KeepReplicas(c)) return keep;
   return Wait("token.wait", absl::StrCat(waiting[0]->name, " waits for the restart token; ", danger));
 }

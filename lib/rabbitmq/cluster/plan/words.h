@@ -1,8 +1,8 @@
-// Enumerations as words of a JSON document: the words in the order of the enumerators.
+// Converts enums to and from JSON strings. Each word list is in the order of its enumerators.
 //
 //   MAINSTAY_RETURN_IF_ERROR(ReadWord(in, "step", kRepairSteps, &repair.step));
 //
-// Errors: InvalidArgument, as JsonView says them, with what is wanted.
+// Errors: InvalidArgument from JsonView, naming what was expected.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_WORDS_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_WORDS_H_
 

@@ -173,14 +173,13 @@ class Reader {
     return tag == kBinary ? Term::Binary(b) : Term::String(b);
   }
 
-  // Each term has a byte at least, so a count beyond what
-  // is left is known to be wrong before memory is taken.
+  // Each term takes at least a byte, so a count beyond the remaining bytes is rejected before allocating.
   absl::StatusOr<std::vector<Term>> ReadMany(size_t count, int depth) {
     if (count > bytes_.size() - at_)
       return absl::DataLossError(absl::StrCat("the answer is cut at byte ", bytes_.size()));
     std::vector<Term> out;
     out.reserve(
-        std::min(count, size_t{64}));  // not `count`: lists in lists could claim the memory of all of them
+        std::min(count, size_t{64}));  // not `count`: nested lists could each claim a huge size
     for (size_t i = 0; i < count; ++i) {
       MAINSTAY_ASSIGN_OR_RETURN(Term item, Read(depth + 1));
       out.push_back(std::move(item));
@@ -192,7 +191,7 @@ class Reader {
     MAINSTAY_ASSIGN_OR_RETURN(const uint32_t count, Number(4));
     MAINSTAY_ASSIGN_OR_RETURN(std::vector<Term> items, ReadMany(count, depth));
     MAINSTAY_ASSIGN_OR_RETURN(const Term tail, Read(depth + 1));
-    // An improper list ([a|b]) is a part of nothing that is asked for.
+    // None of our calls returns an improper list ([a|b]), so keep it opaque.
     if (!tail.IsList() || !tail.items().empty()) return Term::Opaque(bytes_.substr(begin, at_ - begin));
     return Term::List(std::move(items));
   }

@@ -1,11 +1,11 @@
-// Terms from and to bytes: Erlang's external term format.
+// Encodes and decodes Erlang's external term format.
 //
-// Written here and not taken from libei: its decoders are not told where the buffer ends, so a cut or wrong
-// answer makes them read past it. Everything is bounded: bytes, number of terms, depth.
+// libei's decoders are not used: they take no buffer length, so a truncated or malformed answer makes them
+// overread. Everything is bounded: bytes, number of terms, depth.
 //
-// Errors of Decode: kDataLoss (cut, or no such form), kOutOfRange (an integer
-// that has no room in 64 bits), kUnimplemented (a form that no node sends to a client such as ours),
-// kResourceExhausted (more terms or deeper than allowed); each names the offset.
+// Errors of Decode: kDataLoss (truncated or malformed), kOutOfRange (an integer beyond 64 bits),
+// kUnimplemented (a tag that nodes do not send to clients like ours), kResourceExhausted (too many terms, or
+// too deep).
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_TEXT_CODEC_H_
 #define MAINSTAY_LIB_RABBITMQ_ERLANG_TEXT_CODEC_H_
 
@@ -29,7 +29,7 @@ absl::StatusOr<Term> Decode(absl::string_view bytes, const DecodeLimits& limits 
 void AppendTerm(const Term& term, std::string* out);  // without the version byte
 std::string Encode(const Term& term);                 // with it
 
-// fun Module:Function/Arity: what a function of the node is given that calls another one for each item.
+// The term `fun Module:Function/Arity`, for functions such as lists:map.
 Term ExportedFunction(absl::string_view module, absl::string_view function, int arity);
 // The node of a process; "": the term is no process id.
 std::string NodeOfPid(const Term& pid);

@@ -68,7 +68,7 @@ absl::StatusOr<std::optional<Term>> DecodeMessage(absl::string_view frame, const
   const int64_t kind = items[0].integer();
   // {2, _, To}, {22, From, To}, {12, _, To, Token}; the rest (links, monitors) is not for us.
   if (kind != kSend && kind != kSendTraced && kind != kSendSender) return std::optional<Term>();
-  if (!(items[2] == self)) return std::optional<Term>();  // the answer to a question of before
+  if (!(items[2] == self)) return std::optional<Term>();  // answers an earlier call
   MAINSTAY_ASSIGN_OR_RETURN(Term message, Decode(frame.substr(used)));
   if (!message.IsTuple(2, "rex")) return std::optional<Term>();
   return std::optional<Term>(message.items()[1]);

@@ -1,4 +1,4 @@
-// The pure half of talking to an Erlang node: what is sent, and what the bytes that come mean.
+// Encodes and parses the messages of Erlang's distribution protocol and epmd, without I/O.
 //
 // Errors as in client.h.
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_TEXT_PROTOCOL_H_
@@ -20,7 +20,7 @@ namespace mainstay::erlang {
 inline constexpr uint16_t kEpmdPort = 4369;
 inline constexpr Duration kCallDeadline = std::chrono::seconds(3);
 
-// Who calls; tests bring their own.
+// The RPC interface; tests supply a fake.
 class Caller {
  public:
   virtual ~Caller() = default;
@@ -31,10 +31,9 @@ class Caller {
 // A call as it is sent, its four bytes of length included.
 std::string EncodeCall(const Term& self, absl::string_view module, absl::string_view function,
                        std::vector<Term> arguments);
-// What a call of `self` is answered by, out of a message as
-// it came, without its length; nothing: it is another one.
+// Extracts the answer to a call by `self` from a frame without its length prefix; nullopt for other messages.
 absl::StatusOr<std::optional<Term>> DecodeMessage(absl::string_view frame, const Term& self);
-// What the answer means: the value, or why there is none.
+// Returns the call's value, or converts {badrpc, Reason} to an error.
 absl::StatusOr<Term> ToResult(Term answer);
 
 // The question to epmd, and the port in the first bytes of its answer (4 are enough).

@@ -33,7 +33,7 @@ void PrintQuoted(char quote, absl::string_view text, std::string* out) {
   out->push_back(quote);
 }
 
-// Of one code point; false: there is none such.
+// Returns false for an invalid code point.
 bool AppendUtf8(int64_t code, std::string* out) {
   if (code < 0 || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff)) return false;
   const auto c = static_cast<uint32_t>(code);

@@ -1,8 +1,8 @@
-// A value of Erlang: what a node answers, and the arguments of a call to it.
+// An Erlang term: a node's answer, or an argument of a call.
 //
-// Immutable once made. Made of bytes by Decode (lib/rabbitmq/erlang/text/codec.h), or by the functions
-// below. What cannot be looked into here (pids, references, functions, ports, bit strings,
-// improper lists) is an opaque term: it prints, compares by its bytes and is encoded as it came.
+// Immutable once made. Made of bytes by Decode (lib/rabbitmq/erlang/text/codec.h), or by the functions below.
+// Pids, references, functions, ports, bit strings and improper lists are opaque: they compare by their bytes
+// and are encoded as received.
 //
 // Errors: none; reading as another kind yields "nothing" (empty text, no items).
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_TEXT_TERM_H_
@@ -47,10 +47,10 @@ class Term {
   double real() const { return real_; }         // 0: it is no float
   // An atom's name, the bytes of a binary, of a string or of an opaque term.
   const std::string& text() const { return text_; }
-  // What people would read: an atom's name, a binary's or string's bytes, a list of code points as UTF-8; ""
-  // for the rest.
+  // The term as text: an atom's name, the bytes of a binary or string, or a list of code points as UTF-8;
+  // otherwise "".
   std::string Words() const;
-  // Of a list or tuple. A map's keys and values take turns.
+  // The elements of a list or tuple. For a map, keys and values alternate.
   const std::vector<Term>& items() const { return items_; }
   // The value of an atom in a map or in a list of pairs {Key, Value}; null: not there.
   const Term* Find(absl::string_view key) const;
