@@ -175,7 +175,9 @@ bool AccessWatch::Shared::Turn() {
   uint64_t held = 0;
   if (!lines.ok()) {
     if (limiter.Allow(BootClock().Now(), &held))
-      Log(LogLevel::kWarn, "audit", "the HTTP access log cannot be read", {{"error", lines.status()}});
+      Log(LogLevel::kWarn, "audit",
+          "the HTTP access log cannot be read, so management requests are not audited",
+          {{"error", lines.status()}});
     return false;
   }
   const size_t forwarded =

@@ -141,7 +141,8 @@ void ClusteredNode::Begin(NodePort* node) {
                                            broker_.get(), parts_.peers.get(), &session_});
   if (const absl::Status status = maintainer_->Start(); !status.ok()) {
     // The volume is missing or the disk metadata are damaged: report it and leave the broker alone.
-    Log(LogLevel::kError, "rabbitmq", "the maintenance could not begin", {{"error", status}});
+    Log(LogLevel::kError, "rabbitmq",
+        "cluster maintenance could not start; fix the error and restart the agent", {{"error", status}});
     node_->SetDoing(std::string(status.message()));
     maintainer_.reset();
   }
@@ -152,7 +153,8 @@ void ClusteredNode::Configure(const Config& config) {
   parts_.peers->SetAddresses(ConfiguredPeers(config));
   if (maintainer_ == nullptr) return;
   if (const absl::Status status = maintainer_->SetMembers(MembersOf(config)); !status.ok())
-    Log(LogLevel::kError, "rabbitmq", "the maintenance keeps its former members", {{"error", status}});
+    Log(LogLevel::kError, "rabbitmq",
+        "cluster maintenance keeps its previous members; fix `members` and reload", {{"error", status}});
 }
 
 void ClusteredNode::OnNode(const NodeView& view) {
@@ -205,7 +207,7 @@ const char* ClusteredNode::OfThisMember(const rpc::AdminCommand& command) {
 void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
   using election::AdminStatus;
   if (maintainer_ == nullptr)
-    return done({AdminStatus::kFailed, "the maintenance could not begin: see the log"});
+    return done({AdminStatus::kFailed, "cluster maintenance could not start; see the agent's log"});
   const MaintainerStatus s = maintainer_->Status();
   const bool out =
       s.cluster_plan && !s.cluster_plan->cluster_id.empty() && s.cluster_plan->Find(config_.name) == nullptr;
@@ -276,7 +278,7 @@ std::string ClusteredNode::ShownKey() const {
 bool ClusteredNode::Leads() const { return maintainer_ != nullptr && maintainer_->Status().leading; }
 
 absl::StatusOr<std::string> ClusteredNode::Facts() const {
-  if (maintainer_ == nullptr) return absl::UnavailableError("the maintenance did not begin");
+  if (maintainer_ == nullptr) return absl::UnavailableError("cluster maintenance is not running");
   return maintainer_->Facts();
 }
 

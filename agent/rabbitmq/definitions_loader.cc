@@ -35,7 +35,7 @@ DefinitionsLoader::DefinitionsLoader(const Config& config, Parts parts)
 
 void DefinitionsLoader::Begin() {
   if (!config_.definitions_file.empty())
-    parts_.node->SetLoading(absl::StrCat("the definitions of ", config_.definitions_file, " are loaded"));
+    parts_.node->SetLoading(absl::StrCat("loading the definitions of ", config_.definitions_file));
 }
 
 // Runs on the worker. If `known` is set, the import is done: only recheck the missing objects.

@@ -157,7 +157,7 @@ DefinitionsManager::Result DefinitionsManager::OfBackup(const Job& job) {
   out.status = kept.status();
   if (!kept.ok()) return out;
   if (auto off = declarer.FlagsOff(); off.ok()) out.flags_off = *std::move(off);
-  out.answer = {AdminStatus::kDone, absl::StrCat("kept in ", kept->path)};
+  out.answer = {AdminStatus::kDone, absl::StrCat("saved to ", kept->path)};
   out.backup = *std::move(kept);
   return out;
 }
@@ -177,8 +177,8 @@ DefinitionsManager::Result DefinitionsManager::OfRestore(const Job& job) {
   out.status = report.status();
   if (!report.ok()) return out;
   out.answer = {AdminStatus::kDone,
-                absl::StrCat("made ", report->done.size(), " of ", report->declared, " objects",
-                             report->drift.empty() ? "; the rest was there already"
+                absl::StrCat("created ", report->done.size(), " of ", report->declared, " objects",
+                             report->drift.empty() ? "; the rest already existed"
                                                    : "; these differ from the file and were left unchanged:"),
                 Sentences(report->drift)};
   return out;
@@ -271,7 +271,8 @@ void DefinitionsManager::Ended(const Result& r, const Done& done) {
     const std::string before = std::exchange(*problem, std::string(r.status.message()));
     if (r.by_schedule && !problem->empty() && *problem != before)
       Log(LogLevel::kWarn, "rabbitmq",
-          topology ? "the declarations could not be compared" : "no backup was made", {{"error", r.status}});
+          topology ? "the topology could not be compared with the broker's" : "the definitions backup failed",
+          {{"error", r.status}});
   }
   if (topology && !r.status.ok()) drift_.reset();
   if (r.flags_off) flags_off_ = r.flags_off;

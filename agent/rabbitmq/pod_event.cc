@@ -25,7 +25,8 @@ void PostPodEvent(const Config& config, const std::string& reason, const std::st
     posted = client.status();
   }
   if (!posted.ok())
-    Log(LogLevel::kWarn, "kubernetes", "no Event was written", {{"reason", reason}, {"error", posted}});
+    Log(LogLevel::kWarn, "kubernetes", "the Kubernetes Event could not be posted",
+        {{"reason", reason}, {"error", posted}});
 }
 
 }  // namespace mainstay::agent

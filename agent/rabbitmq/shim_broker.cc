@@ -33,7 +33,7 @@ absl::Status ShimBroker::OnLoop(std::function<void(NodePort*, NodePort::Done)> w
   std::future<absl::Status> future = answer->get_future();
   loop_->Post([node = node_, answer, what = std::move(what)] {
     if (NodePort* const n = *node) return what(n, [answer](const absl::Status& s) { answer->set_value(s); });
-    answer->set_value(absl::CancelledError("the agent ends"));
+    answer->set_value(absl::CancelledError("the agent is shutting down"));
   });
   if (future.wait_for(timeout) != std::future_status::ready)
     return absl::DeadlineExceededError("the shim did not answer in time");

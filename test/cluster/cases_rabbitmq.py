@@ -39,7 +39,7 @@ def restart_all(w, m):
     m.note(f"all restarted in {m.since():.0f} s")
     _one_at_a_time(m)
     # Each new leader may meet the former one's last write; a leader that meets its own does not know what it wrote.
-    refused = sum('"logger":"audit"' in line and "tried again: the cluster plan could not be saved" in line
+    refused = sum('"logger":"audit"' in line and "will retry: the cluster plan could not be saved" in line
                   for n in w.pods() for line in w.kubectl("logs", n, "-c", "mainstay", f"--since={m.since():.0f}s").splitlines())
     if refused > len(pids):
         m.problem(f"{refused} writes of the memory were refused")

@@ -42,7 +42,7 @@ class RabbitControl(unittest.TestCase):
         self.assertEqual(answer["code"], "UNIMPLEMENTED", answer)
         answer = t.ask("nodes_at_shutdown")
         if answer.get("code") == "UNIMPLEMENTED":  # a new cluster of 4.2 has its metadata in Khepri
-            return self.assertIn("the order of starts does not matter", answer["message"])
+            return self.assertIn("the start order does not matter", answer["message"])
         self.assertEqual(t.get("nodes_at_shutdown"), [name])
         # The file that the boot planner reads before the node runs says the same.
         with open(os.path.join(self.node.data, "nodes_running_at_shutdown"), encoding="utf-8") as f:

@@ -217,7 +217,7 @@ class Definitions(unittest.TestCase):
             self.assertIn("2 connections still use it", " ".join(self.beside.status()["broker"]["upkeep"]))
         finally:
             client.close()
-        wait("the former user is gone", lambda: "user shop-a: was shop" not in str(self.broker("topology", "--apply")[1]) and
+        wait("the former user is gone", lambda: "user shop-a: was replaced" not in str(self.broker("topology", "--apply")[1]) and
              not any(u["name"] == "shop-a" for u in self.definitions(self.beside)["users"]), 30, 1)
         newer.close(empties=True)
         self.assertEqual((client.errors, newer.errors), ([], []))
@@ -248,7 +248,7 @@ class Definitions(unittest.TestCase):
         self.assertNotEqual(ids[0], ids[1])
         self.assertEqual(other.node.eval("rabbit_nodes:persistent_cluster_id()."), f'<<"{ids[1]}">>')
         connect(other, "shop-b", "second secret").close()
-        self.assertIn("made 0 of", self.broker("restore", files[-1], beside=other, check=1)[1][0]["message"])
+        self.assertIn("created 0 of", self.broker("restore", files[-1], beside=other, check=1)[1][0]["message"])
 
     @staticmethod
     def of_users(thing):

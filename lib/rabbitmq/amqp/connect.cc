@@ -80,7 +80,8 @@ Trouble Connection::ConnectTls(const Endpoint& endpoint, const std::string& addr
             .code = 0,
             .text = absl::StrCat(address, " is not an address; names are not resolved")};
   amqp_socket_t* tls = amqp_ssl_socket_new(state_);
-  if (tls == nullptr) return {.failure = Failure::kLocal, .code = 0, .text = "OpenSSL gives no context"};
+  if (tls == nullptr)
+    return {.failure = Failure::kLocal, .code = 0, .text = "cannot create an OpenSSL context"};
   if (Trouble t = PrepareTls(tls, *endpoint.tls); !t.ok()) return t;
   timeval left = Left(deadline);
   const int status = amqp_socket_open_noblock(tls, address.c_str(), endpoint.port, &left);

@@ -15,7 +15,8 @@ absl::StatusOr<std::string> FirstLine(const std::string& path, const std::string
   const absl::StatusOr<std::string> plain = PlainText(bytes);
   std::string text = plain.ok() ? plain->substr(0, plain->find('\n')) : "";
   if (text.empty())
-    return absl::InvalidArgumentError(absl::StrCat(path, ": its first line is empty or no text; write one"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(path, ": the first line is empty or not text; put the value there"));
   return text;
 }
 

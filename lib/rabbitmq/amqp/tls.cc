@@ -29,7 +29,7 @@ int Remember(int ok, X509_STORE_CTX* store) {
 std::string LastError() {
   const unsigned long code = ERR_peek_last_error();
   const char* reason = code == 0 ? nullptr : ERR_reason_error_string(code);
-  return reason == nullptr ? "no word from OpenSSL" : reason;
+  return reason == nullptr ? "OpenSSL gave no reason" : reason;
 }
 
 Trouble Local(const std::string& text) {
@@ -53,7 +53,7 @@ Trouble PrepareTls(amqp_socket_t_* socket, const TlsFiles& files) {
   const char* name = files.server_name.c_str();
   if (X509_VERIFY_PARAM_set1_ip_asc(wanted, name) != 1 &&
       X509_VERIFY_PARAM_set1_host(wanted, name, files.server_name.size()) != 1) {
-    return Local(absl::StrCat("no certificate can name ", files.server_name));
+    return Local(absl::StrCat("invalid TLS server name: ", files.server_name));
   }
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, Remember);
   amqp_ssl_socket_set_verify_hostname(socket, 0);  // done above

@@ -65,7 +65,7 @@ void Maintainer::Run() {
   }
   if (elector_ != nullptr) elector_->Stop(std::chrono::seconds(2));
   elector_.reset();
-  Answer(absl::UnavailableError("the agent ends"));
+  Answer(absl::UnavailableError("the agent is shutting down"));
 }
 
 void Maintainer::Tick() {
@@ -132,8 +132,9 @@ absl::Status Maintainer::WriteClusterPlan(const ClusterPlan& next) {
     return absl::OkStatus();
   }
   cell_.known = false;  // read again before anything else is done
-  return absl::AbortedError(absl::StrCat("the cluster plan could not be saved: ",
-                                         answer.detail.empty() ? "somebody else changed it" : answer.detail));
+  return absl::AbortedError(
+      absl::StrCat("the cluster plan could not be saved: ",
+                   answer.detail.empty() ? "it was changed concurrently" : answer.detail));
 }
 
 // ---- the member's part ----
@@ -221,7 +222,7 @@ absl::Status Maintainer::TurnOwn(MemberFacts* facts) {
   const bool again = failed_act_ == what;
   if (!again) LogDecision(act.row, act.sentence);
   const absl::Status done = Carry(act, *facts);
-  if (!done.ok() && !again) LogDecision(act.row, absl::StrCat("failed, tried again: ", done.message()));
+  if (!done.ok() && !again) LogDecision(act.row, absl::StrCat("failed, will retry: ", done.message()));
   if (done.ok() && again) LogDecision(act.row, act.sentence);
   failed_act_ = done.ok() ? "" : what;
   return done;

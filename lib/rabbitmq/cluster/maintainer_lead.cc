@@ -50,8 +50,7 @@ View Maintainer::Gather(const MemberFacts& own) {
   view.epoch = elector_->CurrentPermission().epoch();
   view.nonce = RandomHex(8);
   std::vector<MaintainerOptions::Peer> all = members_;
-  if (cell_
-          .cluster_plan)  // recorded but no longer configured: treated as unreachable
+  if (cell_.cluster_plan)  // recorded but no longer configured: treated as unreachable
     for (const MemberEntry& e : cell_.cluster_plan->members)
       if (std::none_of(all.begin(), all.end(), [&](const auto& p) { return p.name == e.name; }))
         all.push_back({e.name, e.node});
@@ -73,10 +72,12 @@ View Maintainer::Gather(const MemberFacts& own) {
         f = *std::move(read);
         f.heard = true;
       } else {
-        LogDecision("peer.trouble",
-                    absl::StrCat(p.name, ": ",
-                                 read.ok() ? "another member, or another node name, answers there"
-                                           : read.status().message()));
+        LogDecision(
+            "peer.trouble",
+            absl::StrCat(p.name, ": ",
+                         read.ok()
+                             ? "its address answers with a different member or node name; check `members`"
+                             : read.status().message()));
       }
     }
     absl::StrAppend(&shape, f.name, f.ready() ? f.start : "-", ";");
@@ -184,7 +185,7 @@ absl::Status Maintainer::CarryLead(const Step& step) {
     return absl::OkStatus();
   }
   // If MayAct holds, enough of the lease is left for one call.
-  if (!elector_->MayAct()) return absl::UnavailableError("the lead ended");
+  if (!elector_->MayAct()) return absl::UnavailableError("this member lost the maintenance lease");
   MAINSTAY_RETURN_IF_ERROR(Call(step));
   if (step.next) {
     MAINSTAY_RETURN_IF_ERROR(WriteClusterPlan(*step.next));
@@ -205,7 +206,7 @@ void Maintainer::Lead(const MemberFacts& own) {
     }
   }
   if (!leading) {
-    Answer(absl::UnavailableError("this member does not lead any more"));
+    Answer(absl::UnavailableError("this member is no longer the maintenance leader; try again"));
     return;
   }
   if (!cell_.known) ReadClusterPlan();
@@ -225,7 +226,7 @@ void Maintainer::Lead(const MemberFacts& own) {
       failing_ = absl::StrCat(step.row, step.node, step.vhost, step.queue);
       failures_ = std::min(failures_ + 1, 6);
       try_at_ = now + std::min<Duration>(kFirstPause * (1 << (failures_ - 1)), kLongestPause);
-      LogDecision(step.row, absl::StrCat("failed, tried again: ", done.message()));
+      LogDecision(step.row, absl::StrCat("failed, will retry: ", done.message()));
     }
   }
   std::vector<std::string> findings = Findings(view, cell_.cluster_plan);

@@ -58,7 +58,7 @@ absl::Status Observer::WhenReady(MemberFacts* f) {
   // RabbitMQ 3.10 keeps every member's drain flag in the memory of one node. While that node is down or removed, a
   // drained broker reports that it serves.
   if (!f->draining && disk_.note().drained) f->draining = control_.ListenersSuspended().value_or(false);
-  if (check.boot != BootState::kReady) return absl::UnavailableError("it ended meanwhile");
+  if (check.boot != BootState::kReady) return absl::UnavailableError("the broker stopped during the poll");
   f->nodes = std::move(members.all);
   f->running = std::move(members.running);
   f->partitions = check.partitions;

@@ -22,11 +22,11 @@ constexpr ReservedSetting kReservedSettings[] = {
     {"prometheus.tcp", "it follows from rabbitmq.prometheus_port, which the agent relays"},
     {"log.console", "the agent reads the log there"},
     {"log.file", "a log file would fill the data's disk; the agent writes the log to its standard output"},
-    {"log.exchange",
-     "what is logged may name messages' users; the agent writes the log to its standard output"},
+    {"log.exchange", "log lines may name users; the agent writes the log to its standard output"},
     {"cluster_formation", "peer discovery can create a second cluster"},
     {"cluster_name", "it follows from cluster"},
-    {"mnesia_table_loading_retry_limit", "a node that gives up waiting for its peers only starts again"},
+    {"mnesia_table_loading_retry_limit",
+     "a node that gives up waiting for its peers would only be restarted"},
 };
 // Exceptions to the reserved settings.
 constexpr const char* kFree[] = {"log.console.level", "cluster_formation.target_cluster_size_hint"};

@@ -50,7 +50,7 @@ std::map<std::string, std::string> RefusedParameters(absl::string_view words,
       } else if (absl::EndsWith(lines[i], absl::StrCat("transforming datatype for: ", name))) {
         // The reason is the next line, where there is one.
         const bool has_reason = i + 1 < lines.size() && absl::StrContains(lines[i + 1], "\"");
-        out[name] = has_reason ? std::string(lines[i + 1]) : "it is of another type";
+        out[name] = has_reason ? std::string(lines[i + 1]) : "its value has the wrong type";
       } else if (absl::StartsWith(lines[i], absl::StrCat(name, " "))) {
         // "NAME invalid, file does not exist or cannot be read by the node"
         out[name] = std::string(absl::StripAsciiWhitespace(lines[i].substr(name.size())));
@@ -157,8 +157,7 @@ void SettingsGuard::SetValidated(const std::map<std::string, std::string>& asked
   if (asked != active_.parameters) return;  // the configuration has changed since
   const auto refused = RefusedParameters(words, active_.parameters);
   for (const auto& [name, reason] : refused) RefuseLocked(name, reason);
-  validated_ =
-      refused.empty();  // otherwise validate again: type errors hide value errors
+  validated_ = refused.empty();  // otherwise validate again: type errors hide value errors
 }
 
 std::string SettingsGuard::RedactedError(absl::string_view words) const {
@@ -200,7 +199,7 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
   active_ = before;
   problems_.push_back(absl::StrCat(
       "RabbitMQ does not start (", RedactedErrorLocked(words), ") with the changed settings in rabbitmq: ",
-      Cut(unproven.empty() ? "something was taken out" : absl::StrJoin(unproven, ", "), 400), ". ",
+      Cut(unproven.empty() ? "a setting was removed" : absl::StrJoin(unproven, ", "), 400), ". ",
       accepted_.has_value() ? "The last working configuration is" : "Defaults are",
       " in force until it is corrected, or tried again by `mainstay reload`"));
   return true;

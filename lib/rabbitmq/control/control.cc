@@ -95,7 +95,8 @@ absl::StatusOr<Shortage> Control::ShortageOf(const Alarm& alarm) {
                                   {Term::Atom(node), Term::Atom(module), Term::Atom(function), Term::List({}),
                                    Term::Integer(kShortageMs)}));
     if (bytes.kind() == Term::Kind::kInteger) return bytes.integer();
-    return absl::UnavailableError(absl::StrCat(node, " does not say it: ", bytes.ToString()));
+    return absl::UnavailableError(
+        absl::StrCat(node, " did not report the alarm's amount: ", bytes.ToString()));
   };
   Shortage out{alarm.resource, alarm.node};
   const char* module = disk ? "rabbit_disk_monitor" : "vm_memory_monitor";
@@ -150,9 +151,9 @@ absl::StatusOr<std::vector<std::string>> Control::NodesAtShutdown() {
   MAINSTAY_ASSIGN_OR_RETURN(const Traits traits, AskTraits(budget));
   MAINSTAY_ASSIGN_OR_RETURN(const bool khepri, OnKhepri(budget, traits));
   if (khepri || !traits.cluster_status.exists())
-    return absl::UnimplementedError(
-        absl::StrCat("RabbitMQ ", traits.major, ".", traits.minor,
-                     " keeps no such list with Khepri: the order of starts does not matter there"));
+    return absl::UnimplementedError(absl::StrCat(
+        "RabbitMQ ", traits.major, ".", traits.minor,
+        " with Khepri does not record which nodes ran at shutdown: the start order does not matter"));
   MAINSTAY_ASSIGN_OR_RETURN(const Term files, Ask(budget, traits.cluster_status));
   MAINSTAY_ASSIGN_OR_RETURN(ClusterFiles parsed, ParseClusterFiles(files));
   return std::move(parsed.running_at_shutdown);
@@ -229,7 +230,7 @@ absl::Status Control::StandAlone() {
   MAINSTAY_ASSIGN_OR_RETURN(const Traits traits, AskTraits(budget));
   MAINSTAY_ASSIGN_OR_RETURN(const bool khepri, OnKhepri(budget, traits));
   if (!khepri)
-    return absl::FailedPreconditionError("its metadata are not in Khepri: the next boot is to be forced");
+    return absl::FailedPreconditionError("the node does not use Khepri: force its next boot instead");
   // What `rabbitmqctl force_standalone_khepri_boot` calls.
   MAINSTAY_ASSIGN_OR_RETURN(const Term answer,
                             Ask(budget, {"rabbit_khepri", "force_shrink_member_to_current_member"}));

@@ -208,9 +208,9 @@ absl::Status Control::CheckStreamLeaders(const Budget& budget, const std::string
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ReplicatedQueue> streams, ParseStreamRecords(records));
   for (const ReplicatedQueue& q : streams)
     if (q.record_leader == dead_node && (q.members.size() > 1 || !Has(q.members, dead_node)))
-      return absl::FailedPreconditionError(absl::StrCat("stream '", q.name, "' in vhost '", q.vhost,
-                                                        "' has no other leader yet than ", dead_node,
-                                                        ", and would go with it"));
+      return absl::FailedPreconditionError(
+          absl::StrCat("stream '", q.name, "' in vhost '", q.vhost, "' is still led by ", dead_node,
+                       " and would be deleted with it; wait until it has a new leader"));
   return absl::OkStatus();
 }
 
@@ -221,7 +221,8 @@ absl::Status Control::Forget(const std::string& dead_node) {
   if (!Has(all, dead_node)) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> running, AskNodes(budget, traits.running_members));
   if (Has(running, dead_node))
-    return absl::FailedPreconditionError(absl::StrCat(dead_node, " runs: stop it before it is forgotten"));
+    return absl::FailedPreconditionError(
+        absl::StrCat(dead_node, " is still running: stop it before removing it"));
   MAINSTAY_RETURN_IF_ERROR(DropReplicas(budget, dead_node));
   // Remove it now: the broker does so only after half a minute, and meanwhile the coordinator may lose its
   // majority. Errors are ignored, because a coordinator without a majority cannot change its members.

@@ -11,7 +11,7 @@ namespace mainstay::rabbitmq {
 using erlang::Term;
 
 absl::Status UnexpectedTerm(absl::string_view what, const Term& term) {
-  return absl::DataLossError(absl::StrCat("no ", what, ": ", term.ToString()));
+  return absl::DataLossError(absl::StrCat("unexpected answer: expected ", what, ", got ", term.ToString()));
 }
 
 absl::StatusOr<BootState> ParseBootState(const Term& term) {

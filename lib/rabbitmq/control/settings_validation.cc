@@ -37,7 +37,8 @@ absl::StatusOr<Term> Second(const absl::StatusOr<Term>& answer, const char* tag)
   MAINSTAY_RETURN_IF_ERROR(answer.status());
   if (answer->kind() == Term::Kind::kTuple && answer->items().size() >= 2 && answer->items()[0].IsAtom(tag))
     return answer->items()[1];
-  return absl::DataLossError(absl::StrCat("its parser could not be asked: ", answer->ToString()));
+  return absl::DataLossError(
+      absl::StrCat("the broker's configuration parser could not be run: ", answer->ToString()));
 }
 
 }  // namespace

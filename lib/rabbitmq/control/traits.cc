@@ -114,7 +114,7 @@ absl::StatusOr<Version> ParseVersion(absl::string_view text) {
   if (parts.size() < 2 || !absl::SimpleAtoi(parts[0], &out.major) ||
       !absl::SimpleAtoi(parts[1], &out.minor) ||
       (parts.size() > 2 && !absl::SimpleAtoi(parts[2], &out.patch))) {
-    return absl::InvalidArgumentError(absl::StrCat("no version of RabbitMQ: \"", text.substr(0, 40), "\""));
+    return absl::InvalidArgumentError(absl::StrCat("not a RabbitMQ version: \"", text.substr(0, 40), "\""));
   }
   return out;
 }

@@ -247,7 +247,7 @@ absl::StatusOr<std::vector<std::string>> Declarer::Versions(const std::vector<st
   for (size_t i = 0; i < nodes.size(); ++i) {
     const Term& answer = answers.items()[i];
     if (!answer.IsTuple(2, "ok"))
-      return absl::UnavailableError(absl::StrCat(nodes[i], " does not say its version"));
+      return absl::UnavailableError(absl::StrCat(nodes[i], " did not report its version"));
     out.push_back(answer.items()[1].Words());
   }
   return out;

@@ -29,8 +29,8 @@ bool IsFields(const Term& t) {
 
 absl::Status Unexpected(absl::string_view what, const Term& term) {
   // A user's password hash may be in it: the shape alone is reported.
-  return absl::DataLossError(
-      absl::StrCat("no ", what, " but a term of kind ", static_cast<int>(term.kind())));
+  return absl::DataLossError(absl::StrCat("unexpected answer: expected ", what, ", got a term of kind ",
+                                          static_cast<int>(term.kind())));
 }
 
 absl::StatusOr<Json> ToJson(const Term& t);
@@ -205,7 +205,8 @@ absl::StatusOr<ForeignDefinitions> ReadForeignDefinitions(absl::string_view text
   }
   const Json& document = *parsed;
   if (!document.is_object())
-    return absl::InvalidArgumentError("no definitions: an object with vhosts, users, queues, ... is wanted");
+    return absl::InvalidArgumentError(
+        "invalid definitions: expected an object with vhosts, users, queues, ...");
   ForeignDefinitions out;
   for (const DefinitionKind& kind : DefinitionKinds()) {
     const auto list = document.find(kind.key);
@@ -232,7 +233,8 @@ absl::StatusOr<ForeignDefinitions> ReadForeignDefinitions(absl::string_view text
     }
   }
   if (out.definitions.empty())
-    return absl::InvalidArgumentError("no definitions: neither vhosts nor queues, nor any other");
+    return absl::InvalidArgumentError(
+        "the file has no definitions; export them with `rabbitmqctl export_definitions`");
   // The version determines the hashing algorithm for users that name none.
   for (const char* name : {"rabbit_version", "rabbitmq_version"})
     if (const auto version = document.find(name); version != document.end() && version->is_string())

@@ -139,7 +139,7 @@ Comparison Compare(const Json& wanted, const Json& absent, const Json& actual, b
     for (const Json& object : At(absent, kind.key)) {
       const auto at = there.find(ObjectKey(kind, object));
       if (at == there.end()) continue;
-      out.drift.push_back({ObjectName(kind, object), "is there, declared absent", true});
+      out.drift.push_back({ObjectName(kind, object), "exists, but is declared absent", true});
       out.removals.push_back({kind.key, *at->second});
     }
   }

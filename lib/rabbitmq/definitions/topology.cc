@@ -132,7 +132,7 @@ const char* ToString(FieldType want) {
     case FieldType::kNumber:
       return "a whole number";
     case FieldType::kTexts:
-      return "a list of texts";
+      return "a list of strings";
     case FieldType::kObject:
       return "fields and their values";
   }
@@ -197,7 +197,7 @@ class Reader {
     std::vector<std::string> names;
     for (const Section& s : Sections()) names.emplace_back(s.name);
     return absl::InvalidArgumentError(
-        absl::StrCat(Cut(key, 80), " is not known; there are ", absl::StrJoin(names, ", ")));
+        absl::StrCat(Cut(key, 80), " is not a known section; expected one of ", absl::StrJoin(names, ", ")));
   }
 
   // `where` names the object in errors.
@@ -232,7 +232,7 @@ class Reader {
                                 Json* read) {
     if (const Json* value = Given(*object, f)) {
       if (!Is(*value, f.want))
-        return absl::InvalidArgumentError(absl::StrCat(where, ".", f.name, ": want ", ToString(f.want)));
+        return absl::InvalidArgumentError(absl::StrCat(where, ".", f.name, ": expected ", ToString(f.want)));
       (*read)[f.definition] = *value;
     } else if (f.preset == nullptr) {
       // An object declared absent needs only its identifying fields.

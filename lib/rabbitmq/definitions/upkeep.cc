@@ -24,13 +24,13 @@ absl::Status InspectFormerUser(Declarer* declarer, const FormerUser& user, const
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t connections, declarer->Connections(user.name));
   if (connections == 0) out->report.idle.push_back(user.name);
   if (connections == 0 && declared.may_go(user.name)) {
-    out->report.drift.push_back({object, absl::StrCat("was ", user.account, ", which is ", user.current,
-                                                      " now; nobody has been connected as it since")});
+    out->report.drift.push_back({object, absl::StrCat("was replaced by ", user.current, " in account ",
+                                                      user.account, " and is no longer used")});
     out->comparison.removals.push_back({"users", {{"name", user.name}}});
     return absl::OkStatus();
   }
-  out->report.notes.push_back(absl::StrCat(object, " was ", user.account, ", which is ", user.current,
-                                           " now: ", connections, " connections still use it"));
+  out->report.notes.push_back(absl::StrCat(object, " was replaced by ", user.current, " in account ",
+                                           user.account, ": ", connections, " connections still use it"));
   return absl::OkStatus();
 }
 

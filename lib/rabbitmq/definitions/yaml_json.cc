@@ -55,7 +55,7 @@ class Converter {
       }
       if (!item.first.IsScalar()) return AtLine(item.first.Mark(), "a key must be a string");
       const std::string& key = item.first.Scalar();
-      if (out.contains(key)) return AtLine(item.first.Mark(), absl::StrCat(Cut(key, 80), " is there twice"));
+      if (out.contains(key)) return AtLine(item.first.Mark(), absl::StrCat(Cut(key, 80), " appears twice"));
       // {max-length:10} is a name without a value.
       if (item.second.IsNull() && item.first.Tag() != "!" && key.find_first_of(":= ") != std::string::npos)
         return AtLine(
@@ -85,7 +85,7 @@ absl::StatusOr<Json> YamlToJson(const std::string& text) {
     return Converter().Convert(document, 0);
   } catch (const YAML::Exception& e) {
     const std::string why = WhyUnreadable(text, e.mark.is_null() ? 0 : e.mark.line + 1, false);
-    return AtLine(e.mark, absl::StrCat("no YAML: ", Cut(e.msg, 200), why.empty() ? "" : "; ", why));
+    return AtLine(e.mark, absl::StrCat("invalid YAML: ", Cut(e.msg, 200), why.empty() ? "" : "; ", why));
   }
 }
 

@@ -113,7 +113,7 @@ absl::StatusOr<std::string> Client::ReadFrame(MonoTime deadline) {
 absl::Status Client::Drain(MonoTime deadline) {
   while (link_->stream().Readable()) {
     // Ticks and late answers end soon; treat an endless stream as a timeout.
-    if (BootClock().Now() >= deadline) return absl::DeadlineExceededError("it sends without an end");
+    if (BootClock().Now() >= deadline) return absl::DeadlineExceededError("the node does not stop sending");
     MAINSTAY_RETURN_IF_ERROR(ReadFrame(deadline).status());
   }
   return absl::OkStatus();

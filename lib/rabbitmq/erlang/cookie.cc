@@ -17,7 +17,7 @@ absl::StatusOr<std::string> ReadCookie(const std::string& path) {
   const UniqueFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (!fd.valid()) return ErrnoStatus(errno, "opening", path);
   struct stat about {};
-  if (fstat(fd.get(), &about) != 0) return ErrnoStatus(errno, "looking at", path);
+  if (fstat(fd.get(), &about) != 0) return ErrnoStatus(errno, "checking", path);
   const mode_t fine = about.st_uid == 0 ? 0640 : 0600;
   if (S_ISREG(about.st_mode) && (about.st_mode & 0777 & ~fine) != 0) {
     return absl::PermissionDeniedError(

@@ -104,7 +104,7 @@ absl::Status Refused(const Wire& wire, const LinkNames& names) {
         "a node named ", names.self, " is connected there already; it answered \"", seen.status, "\""));
   if (!seen.status.empty() && seen.status != "ok" && seen.status != "ok_simultaneous")
     return absl::PermissionDeniedError(
-        absl::StrCat("it does not let ", names.self, " in: \"", seen.status, "\""));
+        absl::StrCat("the node refuses the connection of ", names.self, ": \"", seen.status, "\""));
   if (absl::IsDeadlineExceeded(wire.failed))
     return absl::DeadlineExceededError("it accepts connections but does not answer the handshake");
   if (!seen.name.empty())
@@ -152,7 +152,8 @@ absl::StatusOr<std::unique_ptr<Link>> Link::Open(Stream stream, const LinkNames&
   std::unique_ptr<Link> link(new Link(std::move(impl)));
   const HandshakeSeen seen = ParseHandshake(link->impl_->wire.seen);
   if (seen.name != names.node)
-    return absl::FailedPreconditionError(absl::StrCat("there answers ", seen.name, ", not ", names.node));
+    return absl::FailedPreconditionError(
+        absl::StrCat("expected node ", names.node, ", but ", seen.name, " answered"));
   return link;
 }
 

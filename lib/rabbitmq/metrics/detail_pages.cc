@@ -55,7 +55,8 @@ http::Response Render(const std::string& page, const metrics::Snapshot& snapshot
 }  // namespace
 
 absl::StatusOr<std::string> DetailTarget(const http::Request& request) {
-  if (!DetailPages::Takes(request.path)) return absl::InvalidArgumentError("no page of rabbitmq_prometheus");
+  if (!DetailPages::Takes(request.path))
+    return absl::InvalidArgumentError("not a page of rabbitmq_prometheus");
   if (request.query.size() > kMostFilters)
     return absl::InvalidArgumentError(absl::StrCat("more than ", kMostFilters, " filters"));
   std::string out = request.path;
@@ -64,9 +65,9 @@ absl::StatusOr<std::string> DetailTarget(const http::Request& request) {
     const bool family = key == "family";
     if (!family && key != "vhost" && key != "queue")
       return absl::InvalidArgumentError(
-          absl::StrCat("no filter ", Cut(key, 40), "; there are family, vhost and queue"));
+          absl::StrCat("unknown filter ", Cut(key, 40), "; expected family, vhost or queue"));
     if (family ? !IsFamily(value) : !IsName(value))
-      return absl::InvalidArgumentError(absl::StrCat("the filter ", key, " is no name"));
+      return absl::InvalidArgumentError(absl::StrCat("the value of filter ", key, " is not a valid name"));
     out += before;
     absl::StrAppend(&out, key, "=", http::Encode(value));
     before = '&';

@@ -44,7 +44,7 @@ std::string AlarmSentence(const Facts& f) {
   if (!f.alarms_disk.empty()) parts.push_back(absl::StrCat("low on disk on ", Names(f.alarms_disk)));
   if (parts.empty())
     parts.push_back(f.amqp.blocked.text.empty() ? "the broker takes no publishes" : f.amqp.blocked.text);
-  return absl::StrCat("blocked: ", absl::StrJoin(parts, "; "), "; consumers go on, publishers wait");
+  return absl::StrCat("blocked: ", absl::StrJoin(parts, "; "), "; consumers continue, publishers wait");
 }
 
 bool IsBlocked(const Facts& f) {
@@ -75,14 +75,15 @@ struct Diagnosis {
 // Diagnoses a node in which the RabbitMQ application runs.
 Diagnosis WhileRunning(const Facts& f, const Limits& limits) {
   if (f.khepri && f.minority.value_or(false))
-    return {NodeState::kPaused,
-            absl::StrCat(
-                "no majority: misses ", Names(f.unreachable.value_or(std::vector<std::string>())),
-                "; queues, users and policies can neither be declared nor changed; goes on by itself when a "
-                "majority is back; if it never comes: `mainstay failover MEMBER --accept-loss`")};
+    return {
+        NodeState::kPaused,
+        absl::StrCat("no majority: cannot reach ", Names(f.unreachable.value_or(std::vector<std::string>())),
+                     "; queues, users and policies can neither be declared nor changed; resumes when a "
+                     "majority is back; if it never returns: `mainstay failover MEMBER --accept-loss`")};
   if (IsBlocked(f)) return {NodeState::kBlocked, AlarmSentence(f)};
   if (Failing(f, limits))
-    return {NodeState::kFailing, absl::StrCat("says that it runs, but: ", Sentence(f.amqp, f.now))};
+    return {NodeState::kFailing,
+            absl::StrCat("running, but the end-to-end probe fails: ", Sentence(f.amqp, f.now))};
   return {NodeState::kRunning, "running"};
 }
 
@@ -98,12 +99,13 @@ Diagnosis WhileBooting(const Facts& f) {
 }
 
 Diagnosis WhileStopped(const Facts& f) {
-  if (*f.boot == BootState::kStopping) return {NodeState::kStopped, "RabbitMQ stops"};
+  if (*f.boot == BootState::kStopping) return {NodeState::kStopped, "RabbitMQ is stopping"};
   if (f.minority.value_or(false)) {
-    return {NodeState::kPaused,
-            absl::StrCat("paused: sees no majority of its cluster",
-                         Remembered(f.unreachable) ? absl::StrCat(", misses ", Names(*f.unreachable)) : "",
-                         "; goes on by itself when it sees one")};
+    return {
+        NodeState::kPaused,
+        absl::StrCat("paused: sees no majority of its cluster",
+                     Remembered(f.unreachable) ? absl::StrCat(", cannot reach ", Names(*f.unreachable)) : "",
+                     "; resumes when a majority is back")};
   }
   return {NodeState::kStopped, "RabbitMQ is stopped (stop_app); start it: start_app"};
 }
@@ -111,16 +113,17 @@ Diagnosis WhileStopped(const Facts& f) {
 Diagnosis Find(const Facts& f, const Limits& limits) {
   if (f.process && !*f.process) {
     if (f.blank)
-      return {NodeState::kWaiting,
-              "waiting for peers: its disk is blank and nobody of its cluster answers; it does not bootstrap "
-              "a second one"};
+      return {
+          NodeState::kWaiting,
+          "waiting for peers: its disk is blank and no member of its cluster answers; it does not bootstrap "
+          "a second one"};
     return {NodeState::kDead, f.ended.empty() ? "no process" : absl::StrCat("no process: ", f.ended)};
   }
   if (Hung(f, limits)) {
     return {NodeState::kHung,
             f.answered.is_past()
                 ? absl::StrCat("hung: never answered since its start ", Ago(f.started, f.now), " ago")
-                : absl::StrCat("hung: the process is there and answers nobody for ",
+                : absl::StrCat("hung: the process exists but has not answered for ",
                                FormatDuration(f.silence), " (", f.failed_tries, " tries)")};
   }
   if (f.answered.is_past()) {
@@ -129,10 +132,12 @@ Diagnosis Find(const Facts& f, const Limits& limits) {
   }
   if (f.draining.value_or(false))
     return {NodeState::kDraining,
-            "draining: in maintenance, its listeners are closed; it comes back by revive"};
+            "draining: in maintenance, its listeners are closed; `mainstay unfence` or `rabbitmq-upgrade "
+            "revive` ends the drain"};
   if (f.boot == BootState::kStopped || f.boot == BootState::kStopping) return WhileStopped(f);
   if (f.boot != BootState::kReady) return WhileBooting(f);
-  if (f.running && !*f.running) return {NodeState::kStopped, "booted, and RabbitMQ does not run"};
+  if (f.running && !*f.running)
+    return {NodeState::kStopped, "booted, but the RabbitMQ application is not running"};
   return WhileRunning(f, limits);
 }
 
@@ -146,11 +151,10 @@ std::string ShortageSentence(const ResourceAlarm& l) {
                       "publishers wait for disk: ", l.node, " has ", Size(l.has),
                       " free, disk_free_limit is ", Size(l.limit),
                       "; let consumers catch up, enlarge the volume, or set a lower disk_free_limit.absolute")
-                : absl::StrCat(
-                      "publishers wait for memory: ", l.node, " uses ", Size(l.has), ", its limit is ",
-                      Size(l.limit),
-                      "; let consumers catch up, or give it more memory (vm_memory_high_watermark is the "
-                      "share that counts)");
+                : absl::StrCat("publishers wait for memory: ", l.node, " uses ", Size(l.has),
+                               ", its limit is ", Size(l.limit),
+                               "; let consumers catch up, or give it more memory (vm_memory_high_watermark "
+                               "sets the limit)");
 }
 
 std::vector<std::string> Notes(const Facts& f, NodeState state) {
@@ -166,7 +170,7 @@ std::vector<std::string> Notes(const Facts& f, NodeState state) {
     out.push_back(absl::StrCat("does not see ", Names(*f.unreachable)));
   if (f.failed_tries > 0 && state != NodeState::kHung && !f.answered.is_past()) {
     out.push_back(absl::StrCat("calls by Erlang distribution fail (", f.failed_tries,
-                               " in a row); what is said of it is ", Ago(f.answered, f.now), " old"));
+                               " in a row); its reported state is ", Ago(f.answered, f.now), " old"));
   }
   if (f.amqp.state == amqp::State::kFailed && state != NodeState::kFailing &&
       (state == NodeState::kRunning || state == NodeState::kBlocked)) {
@@ -182,7 +186,7 @@ void Answers(const Facts& f, NodeHealth* j) {
   const bool serves = s == NodeState::kRunning || s == NodeState::kBlocked || s == NodeState::kFailing;
   j->live = {s != NodeState::kDead && s != NodeState::kHung, j->sentence};
   j->ready = {serves, j->sentence};
-  if (serves && !Listening(f)) j->ready = {false, "runs, but nobody listens on its AMQP port"};
+  if (serves && !Listening(f)) j->ready = {false, "running, but its AMQP port refuses connections"};
   if (serves && !f.loading.empty()) j->ready = {false, absl::StrCat("not ready yet: ", f.loading)};
   if (serves && !f.taken_out.empty()) j->ready = {false, absl::StrCat("taken out of service: ", f.taken_out)};
   // A node that waits for peers counts as started: killing it would not bring them back.

@@ -77,8 +77,7 @@ TEST(AmqpVerdict, AClosedEntranceFailsButTheRoundCounts) {
   const Verdict v = Fold({}, r);
   EXPECT_EQ(v.state, State::kFailed);
   EXPECT_EQ(v.last_ok, r.ended);
-  EXPECT_EQ(Sentence(v, At(19)),
-            "a new connection: connection refused: nobody listens for 10s: Connection refused");
+  EXPECT_EQ(Sentence(v, At(19)), "a new connection: connection refused for 10s: Connection refused");
 }
 
 TEST(AmqpVerdict, ReasonsOfBeingBlocked) {

@@ -123,7 +123,7 @@ TEST(Codec, WhatIsRefused) {
   EXPECT_TRUE(absl::IsDataLoss(Refusal("836dffffffff61")));
   EXPECT_TRUE(absl::IsDataLoss(Refusal("8370000000016101")));      // a function smaller than its size
   EXPECT_TRUE(absl::IsDataLoss(Refusal("83467ff0000000000000")));  // infinity
-  EXPECT_THAT(Refusal("8362ffff").ToString(), HasSubstr("cut at byte 2"));
+  EXPECT_THAT(Refusal("8362ffff").ToString(), HasSubstr("truncated at byte 2"));
 }
 
 TEST(Codec, Bounds) {

@@ -64,7 +64,7 @@ const Row kRows[] = {
        f->minority = true;
        f->unreachable = {"rabbit@b", "rabbit@c"};
      },
-     NodeState::kPaused, true, false, true, "misses rabbit@b, rabbit@c"},
+     NodeState::kPaused, true, false, true, "cannot reach rabbit@b, rabbit@c"},
     {"Khepri with a majority",
      [](Facts* f) {
        f->khepri = true;
@@ -158,7 +158,7 @@ const Row kRows[] = {
      },
      NodeState::kWaiting, true, false, true, "joining rabbit@b; for rabbit@b"},
     {"alarm of memory on another node", [](Facts* f) { f->alarms_memory = {"rabbit@b"}; },
-     NodeState::kBlocked, true, true, true, "low on memory on rabbit@b; consumers go on"},
+     NodeState::kBlocked, true, true, true, "low on memory on rabbit@b; consumers continue"},
     {"alarm of disk and memory",
      [](Facts* f) {
        f->alarms_memory = {"rabbit@b"};
@@ -192,7 +192,7 @@ const Row kRows[] = {
        f->unreachable = {"rabbit@b", "rabbit@c"};
        f->listening = false;
      },
-     NodeState::kPaused, true, false, true, "misses rabbit@b, rabbit@c"},
+     NodeState::kPaused, true, false, true, "cannot reach rabbit@b, rabbit@c"},
     {"stop_app",
      [](Facts* f) {
        f->boot = BootState::kStopped;
@@ -200,15 +200,15 @@ const Row kRows[] = {
      },
      NodeState::kStopped, true, false, true, "start_app"},
     {"stopping", [](Facts* f) { f->boot = BootState::kStopping; }, NodeState::kStopped, true, false, true,
-     "stops"},
+     "is stopping"},
     {"booted, does not run", [](Facts* f) { f->running = false; }, NodeState::kStopped, true, false, true,
-     "does not run"},
+     "is not running"},
     {"frozen: neither calls nor messages",
      [](Facts* f) {
        NoAnswer(f, seconds(20), 6);
        AmqpFails(f, Failure::kTimeout, seconds(20));
      },
-     NodeState::kHung, false, false, false, "answers nobody for 20s (6 tries)"},
+     NodeState::kHung, false, false, false, "has not answered for 20s (6 tries)"},
     {"silent, not for long enough",
      [](Facts* f) {
        NoAnswer(f, seconds(9), 3);
@@ -228,10 +228,10 @@ const Row kRows[] = {
        NoAnswer(f, minutes(2), 40);
        f->amqp.state = amqp::State::kBlocked;
      },
-     NodeState::kHung, false, false, false, "answers nobody"},
+     NodeState::kHung, false, false, false, "has not answered"},
     {"no message passes, calls do", [](Facts* f) { AmqpFails(f, Failure::kTimeout, seconds(12)); },
      NodeState::kFailing, true, true, true,
-     "says that it runs, but: no confirm of a published message for 12s"},
+     "running, but the end-to-end probe fails: no confirm of a published message for 12s"},
     {"a message was late", [](Facts* f) { AmqpFails(f, Failure::kTimeout, seconds(4)); }, NodeState::kRunning,
      true, true, true, "end-to-end probe: no confirm"},
     {"nacked under an alarm",
@@ -244,7 +244,7 @@ const Row kRows[] = {
      [](Facts* f) { AmqpFails(f, Failure::kAuth, minutes(9), amqp::Step::kLogin); }, NodeState::kRunning,
      true, true, true, "end-to-end probe: login refused"},
     {"the probe's own files", [](Facts* f) { AmqpFails(f, Failure::kLocal, minutes(9)); },
-     NodeState::kRunning, true, true, true, "the probe cannot work"},
+     NodeState::kRunning, true, true, true, "local error in the probe"},
     {"the listener is closed", [](Facts* f) { f->listening = false; }, NodeState::kRunning, true, false, true,
      "running"},
     {"the probe is refused, nobody looked otherwise",
@@ -252,7 +252,7 @@ const Row kRows[] = {
        f->listening.reset();
        AmqpFails(f, Failure::kRefused, seconds(2), amqp::Step::kConnect);
      },
-     NodeState::kRunning, true, false, true, "nobody listens"},
+     NodeState::kRunning, true, false, true, "end-to-end probe: connection refused"},
     {"a partition is remembered", [](Facts* f) { f->partitions = {"rabbit@c"}; }, NodeState::kRunning, true,
      true, true, "cut off from rabbit@c"},
     {"a member is missing", [](Facts* f) { f->unreachable = {"rabbit@c"}; }, NodeState::kRunning, true, true,

@@ -170,7 +170,7 @@ TEST(FullStop, SaysForWhomItWaits) {
   c["n1"].at_shutdown = {"rabbit@h1", "rabbit@h2", "rabbit@h3"};
   c["n2"].at_shutdown = {"rabbit@h2", "rabbit@h3"};
   c["n3"].heard = false;
-  EXPECT_NE(c.Next().sentence.find("waited for: rabbit@h3"), std::string::npos) << c.Next().sentence;
+  EXPECT_NE(c.Next().sentence.find("waiting for rabbit@h3"), std::string::npos) << c.Next().sentence;
   c["n3"].heard = true;
   c["n3"].at_shutdown = {"rabbit@h3"};
   EXPECT_NE(c.Next().sentence.find("n3 stopped last"), std::string::npos) << c.Next().sentence;

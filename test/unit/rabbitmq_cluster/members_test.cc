@@ -172,7 +172,7 @@ TEST(Streams, GetReplicasLikeQueues) {
   ACluster c;
   QueueFacts& stream = c.AddStream(1);  // declared while its first member was alone
   EXPECT_THAT(Findings(c.view, c.cluster_plan),
-              Contains("too few replicas run: stream 'events' in vhost '/' (1 of 3)"));
+              Contains("too few replicas are online: stream 'events' in vhost '/' (1 of 3)"));
   EXPECT_EQ(c.Next().sentence, "stream 'events' in vhost '/' gets a replica on rabbit@h2");
   EXPECT_TRUE(c.Next().stream);
   EXPECT_EQ(c.Take(), "keep.grow");

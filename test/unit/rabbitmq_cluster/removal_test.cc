@@ -43,7 +43,8 @@ TEST(Removal, RefusedForQueuesThatOnlyItHas) {
   c.view.request = Request{Request::Kind::kRemove, "n2"};
   EXPECT_EQ(c.Next().kind, Kind::kRefuse);
   EXPECT_EQ(c.Next().sentence,
-            "not taken out: only n2 has queue 'bills' in vhost '/', which would be lost with all messages. "
+            "cannot remove the member: only n2 has queue 'bills' in vhost '/', which would be lost with all "
+            "messages. "
             "Empty and delete them first, or accept the loss: `mainstay forget n2 --accept-loss`");
   c.view.request->accept_loss = true;
   EXPECT_EQ(c.Take(), "removal.begin");

@@ -77,7 +77,7 @@ TEST(Topology, ARotationIsWholeOrNone) {
 
 TEST(Topology, ErrorsNameTheObjectAndTheField) {
   EXPECT_THAT(Problem("queues: [{name: a}, {name: b, durable: 'yes'}]"),
-              HasSubstr("queues[1] (b).durable: want true or false"));
+              HasSubstr("queues[1] (b).durable: expected true or false"));
   EXPECT_THAT(Problem("queues: [{name: 12}]"), HasSubstr("in quotes"));
   EXPECT_THAT(Problem("queues: [{vhost: a}]"), HasSubstr("name: is missing"));
   EXPECT_THAT(Problem("queues: [{name: a, durabel: true}]"), HasSubstr("durabel is not known"));
@@ -86,7 +86,7 @@ TEST(Topology, ErrorsNameTheObjectAndTheField) {
               HasSubstr("queue a in vhost / is declared twice"));
   EXPECT_THAT(Problem("queues: [{name: a}, {name: a, absent: true}]"), HasSubstr("declared twice"));
   EXPECT_THAT(Problem("exchanges: [{name: amq.mine}]"), HasSubstr("RabbitMQ's own"));
-  EXPECT_THAT(Problem("a: [\n1"), HasSubstr("no YAML"));
+  EXPECT_THAT(Problem("a: [\n1"), HasSubstr("invalid YAML"));
 }
 
 TEST(YamlJson, AliasesDoNotMultiplyWithoutEnd) {

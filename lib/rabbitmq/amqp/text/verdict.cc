@@ -28,7 +28,7 @@ std::string What(const Verdict& v) {
     case Failure::kNone:
       return "";
     case Failure::kRefused:
-      return "connection refused: nobody listens";
+      return "connection refused";
     case Failure::kTls:
       return "no TLS connection";
     case Failure::kAuth:
@@ -48,7 +48,7 @@ std::string What(const Verdict& v) {
     case Failure::kProtocol:
       return absl::StrCat("the answer is not AMQP (", step, ")");
     case Failure::kLocal:
-      return "the probe cannot work";
+      return "local error in the probe";
   }
   return "";
 }

@@ -38,7 +38,7 @@ void OfQueues(const Case& c, std::vector<std::string>* out) {
   if (!orphans.empty())
     out->push_back(absl::StrCat("the members that had replicas are gone: delete ", Listed(orphans)));
   if (!leaderless.empty()) out->push_back(absl::StrCat("no leader: ", Listed(leaderless)));
-  if (!few.empty()) out->push_back(absl::StrCat("too few replicas run: ", Listed(few)));
+  if (!few.empty()) out->push_back(absl::StrCat("too few replicas are online: ", Listed(few)));
 }
 
 }  // namespace
@@ -89,7 +89,7 @@ std::string BootPlan(const View& view) {
     }
   }
   if (missing.empty()) return "";
-  return absl::StrCat("waited for: ", absl::StrJoin(missing, ", "),
+  return absl::StrCat("waiting for ", absl::StrJoin(missing, ", "),
                       ", which was running when others stopped; if it never returns, run `mainstay failover "
                       "MEMBER --accept-loss` for a member that is up");
 }

@@ -116,7 +116,7 @@ Act WhileStopped(const MemberInput& o) {
     if (m.bootstrap && m.bootstrap->name == f.name && m.bootstrap->disk == f.disk && m.bootstrap->confirmed)
       return Start("start.found", "bootstraps the cluster", DataOrigin::kBootstrap);
     return Rest("wait.founder",
-                absl::StrCat("blank: waits until ", m.bootstrap ? m.bootstrap->name : "somebody",
+                absl::StrCat("blank: waits until ", m.bootstrap ? m.bootstrap->name : "a member",
                              " has bootstrapped the cluster"));
   }
   const MemberEntry* entry = m.Find(f.name);

@@ -73,7 +73,7 @@ Step Forget(const Case& c, const MemberFacts& f) {
   for (const QueueFacts& q : c.v.queues)
     if (Contains(q.members, f.node) && q.members.size() > 1)  // the last one cannot go; its data are lost
       return DropGhost("repair.ghost", {&q, f.node});
-  return Record("repair.join", absl::StrCat(f.name, " may join, blank"), std::move(next));
+  return Record("repair.join", absl::StrCat(f.name, " may now join with its blank disk"), std::move(next));
 }
 
 Step Join(const Case& c, const MemberFacts& f) {

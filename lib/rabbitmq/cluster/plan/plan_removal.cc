@@ -217,7 +217,7 @@ Step AskRemoval(const Case& c, const Request& r) {
   if (e == nullptr) return Refuse(absl::StrCat(r.name, " is not a member on record"));
   std::string danger = RemovalDanger(c, *e);
   if (danger.empty() && !r.accept_loss) danger = Loss(c, *e);
-  if (!danger.empty()) return Refuse(absl::StrCat("not taken out: ", danger));
+  if (!danger.empty()) return Refuse(absl::StrCat("cannot remove the member: ", danger));
   Step out = BeginRemoval(c, *e, c.v.nonce, r.accept_loss, "removal.begin",
                           absl::StrCat(e->name, " is removed from the cluster, step by step"));
   out.answers = true;

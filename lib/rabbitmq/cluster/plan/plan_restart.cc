@@ -94,8 +94,9 @@ std::optional<Step> ContinueToken(const Case& c) {
   const Token& t = *c.m.token;
   const MemberFacts* f = c.v.Find(t.name);
   if (f == nullptr || !f->heard)
-    return Wait("token.silent",
-                absl::StrCat(t.name, " has the restart token and does not answer: nobody else may go down"));
+    return Wait(
+        "token.silent",
+        absl::StrCat(t.name, " has the restart token and does not answer: no other member may go down"));
   const MemberEntry* e = c.m.Find(t.name);
   if (e == nullptr || c.Lost(*e) || (f->blank && f->broker == Broker::kStopped))
     return Drop(c, "token.lost", absl::StrCat(t.name, " returned without its disk: its repair follows"));
@@ -130,7 +131,7 @@ std::optional<Step> ContinueToken(const Case& c) {
     if (const MemberFacts* cure = trouble.empty() ? nullptr : Cure(c, t.name)) {
       Step out =
           Drop(c, "token.cure",
-               absl::StrCat(t.name, " is back, and the restart of ", cure->name, " may end this: ", trouble));
+               absl::StrCat(t.name, " is back, and the restart of ", cure->name, " may fix this: ", trouble));
       out.next->rebalance_due = true;
       return out;
     }

@@ -74,7 +74,8 @@ class Reader {
   }
 
   absl::StatusOr<absl::string_view> Take(size_t n) {
-    if (n > bytes_.size() - at_) return absl::DataLossError(absl::StrCat("the answer is cut at byte ", at_));
+    if (n > bytes_.size() - at_)
+      return absl::DataLossError(absl::StrCat("the answer is truncated at byte ", at_));
     at_ += n;
     return bytes_.substr(at_ - n, n);
   }
@@ -176,10 +177,9 @@ class Reader {
   // Each term takes at least a byte, so a count beyond the remaining bytes is rejected before allocating.
   absl::StatusOr<std::vector<Term>> ReadMany(size_t count, int depth) {
     if (count > bytes_.size() - at_)
-      return absl::DataLossError(absl::StrCat("the answer is cut at byte ", bytes_.size()));
+      return absl::DataLossError(absl::StrCat("the answer is truncated at byte ", bytes_.size()));
     std::vector<Term> out;
-    out.reserve(
-        std::min(count, size_t{64}));  // not `count`: nested lists could each claim a huge size
+    out.reserve(std::min(count, size_t{64}));  // not `count`: nested lists could each claim a huge size
     for (size_t i = 0; i < count; ++i) {
       MAINSTAY_ASSIGN_OR_RETURN(Term item, Read(depth + 1));
       out.push_back(std::move(item));

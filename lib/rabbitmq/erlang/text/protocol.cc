@@ -30,7 +30,7 @@ bool NotRunning(const Term& reason) {
 }
 
 absl::Status FromReason(const Term& reason) {
-  if (reason.IsAtom("nodedown")) return absl::UnavailableError("the node that it concerns is down");
+  if (reason.IsAtom("nodedown")) return absl::UnavailableError("the target node is down");
   if (reason.IsAtom("timeout")) return absl::DeadlineExceededError("no answer in time within the cluster");
   if (!reason.IsTuple(2, "EXIT")) return absl::InternalError(reason.ToString());
   const Term& exit = reason.items()[1];
@@ -93,9 +93,8 @@ std::string EpmdQuestion(absl::string_view alive) {
 absl::StatusOr<uint16_t> ParseEpmdAnswer(absl::string_view bytes) {
   if (bytes.size() < 2 || bytes[0] != kPort2Response)
     return absl::DataLossError("the service on that port is not epmd");
-  if (bytes[1] != 0)
-    return absl::NotFoundError("it knows no node of that name: it is not started, or not yet");
-  if (bytes.size() < 4) return absl::DataLossError("epmd's answer is cut");
+  if (bytes[1] != 0) return absl::NotFoundError("no node of that name is registered: it is not running yet");
+  if (bytes.size() < 4) return absl::DataLossError("epmd's answer is truncated");
   const auto port =
       static_cast<uint16_t>(static_cast<unsigned char>(bytes[2]) << 8 | static_cast<unsigned char>(bytes[3]));
   if (port == 0) return absl::DataLossError("epmd answers port 0");
