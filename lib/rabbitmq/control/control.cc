@@ -15,7 +15,7 @@ using erlang::Term;
 constexpr char kActor[] = "mainstay";  // in the broker's events
 constexpr int64_t kShortageMs = 500;
 
-// What rabbitmqctl prints for it; people know these.
+// The error for ForceBoot on Khepri; it names the rabbitmqctl command to use instead.
 absl::Status NoForceBoot(const Traits& traits) {
   return absl::UnimplementedError(absl::StrCat(
       "RabbitMQ ", traits.major, ".", traits.minor,
@@ -48,7 +48,7 @@ absl::StatusOr<Check> Control::CheckHealth() {
   Check out;
   MAINSTAY_ASSIGN_OR_RETURN(const Term boot, Ask(budget, {"rabbit_boot_state", "get"}));
   MAINSTAY_ASSIGN_OR_RETURN(out.boot, ParseBootState(boot));
-  // Before that the processes that know are not there.
+  // The processes that track alarms and partitions do not exist until the node is ready.
   if (out.boot != BootState::kReady) return out;
   MAINSTAY_ASSIGN_OR_RETURN(const Term alarms, Ask(budget, {"rabbit_alarm", "get_alarms"}));
   MAINSTAY_ASSIGN_OR_RETURN(out.alarms, ParseAlarms(alarms));
@@ -95,7 +95,8 @@ absl::StatusOr<Shortage> Control::ShortageOf(const Alarm& alarm) {
                                   {Term::Atom(node), Term::Atom(module), Term::Atom(function), Term::List({}),
                                    Term::Integer(kShortageMs)}));
     if (bytes.kind() == Term::Kind::kInteger) return bytes.integer();
-    return absl::UnavailableError(absl::StrCat(node, " does not say it: ", bytes.ToString()));
+    return absl::UnavailableError(
+        absl::StrCat(node, " did not report the alarm's amount: ", bytes.ToString()));
   };
   Shortage out{alarm.resource, alarm.node};
   const char* module = disk ? "rabbit_disk_monitor" : "vm_memory_monitor";
@@ -150,9 +151,9 @@ absl::StatusOr<std::vector<std::string>> Control::NodesAtShutdown() {
   MAINSTAY_ASSIGN_OR_RETURN(const Traits traits, AskTraits(budget));
   MAINSTAY_ASSIGN_OR_RETURN(const bool khepri, OnKhepri(budget, traits));
   if (khepri || !traits.cluster_status.exists())
-    return absl::UnimplementedError(
-        absl::StrCat("RabbitMQ ", traits.major, ".", traits.minor,
-                     " keeps no such list with Khepri: the order of starts does not matter there"));
+    return absl::UnimplementedError(absl::StrCat(
+        "RabbitMQ ", traits.major, ".", traits.minor,
+        " with Khepri does not record which nodes ran at shutdown: the start order does not matter"));
   MAINSTAY_ASSIGN_OR_RETURN(const Term files, Ask(budget, traits.cluster_status));
   MAINSTAY_ASSIGN_OR_RETURN(ClusterFiles parsed, ParseClusterFiles(files));
   return std::move(parsed.running_at_shutdown);
@@ -183,7 +184,7 @@ absl::StatusOr<std::vector<FeatureFlag>> Control::FeatureFlags() {
   return ParseFeatureFlags(answer);
 }
 
-// Drain has been seen to report an error although it was done: the node's own mark decides.
+// Drain has been seen to report an error although it was done: the node's drain flag decides.
 absl::Status Control::SetDraining(bool drain) {
   const Budget budget;
   const auto answer = Ask(budget, {"rabbit_maintenance", drain ? "drain" : "revive"});
@@ -198,7 +199,7 @@ absl::Status Control::Drain() { return In(SetDraining(true), "draining"); }
 absl::Status Control::Revive() { return In(SetDraining(false), "reviving"); }
 
 absl::Status Control::StopApp() {
-  // The node goes on with it when nobody waits any more.
+  // The node finishes stopping even after our call times out.
   const auto answer = Ask(Budget(), {"rabbit", "stop"});
   if (absl::IsDeadlineExceeded(answer.status())) return absl::OkStatus();
   return In(answer.ok() ? ParseDone(*answer) : answer.status(), "stopping RabbitMQ");
@@ -229,7 +230,7 @@ absl::Status Control::StandAlone() {
   MAINSTAY_ASSIGN_OR_RETURN(const Traits traits, AskTraits(budget));
   MAINSTAY_ASSIGN_OR_RETURN(const bool khepri, OnKhepri(budget, traits));
   if (!khepri)
-    return absl::FailedPreconditionError("its metadata are not in Khepri: the next boot is to be forced");
+    return absl::FailedPreconditionError("the node does not use Khepri: force its next boot instead");
   // What `rabbitmqctl force_standalone_khepri_boot` calls.
   MAINSTAY_ASSIGN_OR_RETURN(const Term answer,
                             Ask(budget, {"rabbit_khepri", "force_shrink_member_to_current_member"}));

@@ -29,8 +29,8 @@ bool IsFields(const Term& t) {
 
 absl::Status Unexpected(absl::string_view what, const Term& term) {
   // A user's password hash may be in it: the shape alone is reported.
-  return absl::DataLossError(
-      absl::StrCat("no ", what, " but a term of kind ", static_cast<int>(term.kind())));
+  return absl::DataLossError(absl::StrCat("unexpected answer: expected ", what, ", got a term of kind ",
+                                          static_cast<int>(term.kind())));
 }
 
 absl::StatusOr<Json> ToJson(const Term& t);
@@ -88,7 +88,7 @@ absl::StatusOr<Json> ToJson(const Term& t) {
   }
 }
 
-// What an import would carry into another cluster: its id, hashes of former imports, deletions under way.
+// Objects that must not be copied to another cluster: its id, hashes of earlier imports, pending deletions.
 bool IsInternal(const DefinitionKind& kind, const Json& object) {
   const absl::string_view key = kind.key;
   if (key == "global_parameters")
@@ -111,13 +111,13 @@ bool HasIdentity(const DefinitionKind& kind, const Json& object) {
   return true;
 }
 
-// Of the cluster that was exported: this one has its own, from the configuration.
+// The exported cluster's name is dropped: ours comes from the configuration.
 bool IsClusterName(const DefinitionKind& kind, const Json& object) {
   return kind.key == absl::string_view("global_parameters") && TextOf(object, "name") == "cluster_name";
 }
 
-// rabbitmqctl of 3.12 writes the word "undefined" for a vhost without a default type of queues. 3.10 takes
-// it, says that all is well, and makes no vhost.
+// rabbitmqctl of 3.12 writes the word "undefined" for a vhost without a default type of queues. 3.10 reports
+// success for such a vhost but does not create it.
 void DropUndefinedType(Json* vhost) {
   const auto metadata = vhost->find("metadata");
   for (Json* at : {vhost, metadata == vhost->end() ? nullptr : &*metadata})
@@ -205,7 +205,8 @@ absl::StatusOr<ForeignDefinitions> ReadForeignDefinitions(absl::string_view text
   }
   const Json& document = *parsed;
   if (!document.is_object())
-    return absl::InvalidArgumentError("no definitions: an object with vhosts, users, queues, ... is wanted");
+    return absl::InvalidArgumentError(
+        "invalid definitions: expected an object with vhosts, users, queues, ...");
   ForeignDefinitions out;
   for (const DefinitionKind& kind : DefinitionKinds()) {
     const auto list = document.find(kind.key);
@@ -232,8 +233,9 @@ absl::StatusOr<ForeignDefinitions> ReadForeignDefinitions(absl::string_view text
     }
   }
   if (out.definitions.empty())
-    return absl::InvalidArgumentError("no definitions: neither vhosts nor queues, nor any other");
-  // Tells how passwords are hashed where a user does not say.
+    return absl::InvalidArgumentError(
+        "the file has no definitions; export them with `rabbitmqctl export_definitions`");
+  // The version determines the hashing algorithm for users that name none.
   for (const char* name : {"rabbit_version", "rabbitmq_version"})
     if (const auto version = document.find(name); version != document.end() && version->is_string())
       out.definitions["rabbitmq_version"] = *version;

@@ -18,8 +18,8 @@ namespace {
 
 enum class FieldType : uint8_t { kText, kBool, kNumber, kTexts, kObject };
 
-// One field: as the file has it, as the definitions have it (taken as well), and what it is when it is not
-// there: null: it must be there; "": it is not declared, so it is left as it is.
+// A field: its name in the file, its name in definitions (also accepted), its type and its default as JSON.
+// Default null: the field is required; "": if omitted, the broker's value is kept.
 struct Field {
   const char* name;
   const char* definition;
@@ -34,7 +34,7 @@ struct Section {
   std::vector<Field> fields;
 };
 
-// Who may do what, and where.
+// The sections for vhosts, users and permissions.
 std::vector<Section> AccountSections() {
   return {
       {"vhosts",
@@ -132,7 +132,7 @@ const char* ToString(FieldType want) {
     case FieldType::kNumber:
       return "a whole number";
     case FieldType::kTexts:
-      return "a list of texts";
+      return "a list of strings";
     case FieldType::kObject:
       return "fields and their values";
   }
@@ -197,7 +197,7 @@ class Reader {
     std::vector<std::string> names;
     for (const Section& s : Sections()) names.emplace_back(s.name);
     return absl::InvalidArgumentError(
-        absl::StrCat(Cut(key, 80), " is not known; there are ", absl::StrJoin(names, ", ")));
+        absl::StrCat(Cut(key, 80), " is not a known section; expected one of ", absl::StrJoin(names, ", ")));
   }
 
   // `where` names the object in errors.
@@ -232,10 +232,10 @@ class Reader {
                                 Json* read) {
     if (const Json* value = Given(*object, f)) {
       if (!Is(*value, f.want))
-        return absl::InvalidArgumentError(absl::StrCat(where, ".", f.name, ": want ", ToString(f.want)));
+        return absl::InvalidArgumentError(absl::StrCat(where, ".", f.name, ": expected ", ToString(f.want)));
       (*read)[f.definition] = *value;
     } else if (f.preset == nullptr) {
-      // Of what shall not be there its name is enough.
+      // An object declared absent needs only its identifying fields.
       const bool named = absl::string_view(f.name) != "pattern" && absl::string_view(f.name) != "definition";
       if (named || !absent)
         return absl::InvalidArgumentError(absl::StrCat(where, ".", f.name, ": is missing"));
@@ -314,7 +314,7 @@ class Reader {
     return absl::OkStatus();
   }
 
-  // Of one that says nothing, in a vhost that is not declared here, only the broker knows: SetQueueTypes.
+  // If neither the queue nor a declared vhost gives a type, SetQueueTypes takes it from the broker later.
   void SetQueueType(Json* queue) {
     std::string type = TextOf(*queue, "type");
     Json& arguments = (*queue)["arguments"];

@@ -17,20 +17,20 @@ struct Inspection {
   Comparison comparison;
 };
 
-// Whoever is connected stays; whoever was idle for long enough is a difference.
+// A retired user is kept while it has connections; once idle for long enough, it counts as drift.
 absl::Status InspectFormerUser(Declarer* declarer, const FormerUser& user, const Declaration& declared,
                                Inspection* out) {
   const std::string object = absl::StrCat("user ", user.name);
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t connections, declarer->Connections(user.name));
   if (connections == 0) out->report.idle.push_back(user.name);
   if (connections == 0 && declared.may_go(user.name)) {
-    out->report.drift.push_back({object, absl::StrCat("was ", user.account, ", which is ", user.current,
-                                                      " now; nobody has been connected as it since")});
+    out->report.drift.push_back({object, absl::StrCat("was replaced by ", user.current, " in account ",
+                                                      user.account, " and is no longer used")});
     out->comparison.removals.push_back({"users", {{"name", user.name}}});
     return absl::OkStatus();
   }
-  out->report.notes.push_back(absl::StrCat(object, " was ", user.account, ", which is ", user.current,
-                                           " now: ", connections, " connections still use it"));
+  out->report.notes.push_back(absl::StrCat(object, " was replaced by ", user.current, " in account ",
+                                           user.account, ": ", connections, " connections still use it"));
   return absl::OkStatus();
 }
 
@@ -49,7 +49,7 @@ absl::StatusOr<Inspection> InspectBroker(Declarer* declarer, const Topology& top
   return out;
 }
 
-// What of `before` is no more in `after`, as something that was done.
+// Describes the differences of `before` that are gone in `after`.
 std::vector<std::string> Done(const std::vector<Drift>& before, const std::vector<Drift>& after) {
   std::vector<std::string> out;
   for (const Drift& d : before) {

@@ -24,7 +24,7 @@ struct Wire {
   MonoTime deadline;
   std::string seen;       // the first bytes that the node sent
   absl::Status failed;    // the first operation that did not succeed
-  bool finished = false;  // the handshake: libei has no further business with the connection
+  bool finished = false;  // the handshake is complete
 };
 
 int Note(Wire* wire, const absl::Status& status) {
@@ -36,7 +36,7 @@ int OnSocket(void** context, void* wire) {
   *context = wire;  // connected already
   return 0;
 }
-int OnClose(void* /*context*/) { return 0; }  // the Wire's owner does
+int OnClose(void* /*context*/) { return 0; }  // the Wire's owner closes it
 int OnListen(void* /*context*/, void* /*address*/, int* /*size*/, int /*backlog*/) { return ENOTSUP; }
 int OnAccept(void** /*context*/, void* /*address*/, int* /*size*/, unsigned /*ms*/) { return ENOTSUP; }
 int OnConnect(void* /*context*/, void* /*address*/, int /*size*/, unsigned /*ms*/) { return 0; }
@@ -104,7 +104,7 @@ absl::Status Refused(const Wire& wire, const LinkNames& names) {
         "a node named ", names.self, " is connected there already; it answered \"", seen.status, "\""));
   if (!seen.status.empty() && seen.status != "ok" && seen.status != "ok_simultaneous")
     return absl::PermissionDeniedError(
-        absl::StrCat("it does not let ", names.self, " in: \"", seen.status, "\""));
+        absl::StrCat("the node refuses the connection of ", names.self, ": \"", seen.status, "\""));
   if (absl::IsDeadlineExceeded(wire.failed))
     return absl::DeadlineExceededError("it accepts connections but does not answer the handshake");
   if (!seen.name.empty())
@@ -152,7 +152,8 @@ absl::StatusOr<std::unique_ptr<Link>> Link::Open(Stream stream, const LinkNames&
   std::unique_ptr<Link> link(new Link(std::move(impl)));
   const HandshakeSeen seen = ParseHandshake(link->impl_->wire.seen);
   if (seen.name != names.node)
-    return absl::FailedPreconditionError(absl::StrCat("there answers ", seen.name, ", not ", names.node));
+    return absl::FailedPreconditionError(
+        absl::StrCat("expected node ", names.node, ", but ", seen.name, " answered"));
   return link;
 }
 

@@ -29,7 +29,7 @@ bool IsName(const std::string& text) {
 
 std::string PageName(const std::string& path) { return path.substr(std::string(kPrefix).size()); }
 
-// What the page says of itself, then what the plugin said.
+// Renders the page's own status metrics, then the plugin's output.
 http::Response Render(const std::string& page, const metrics::Snapshot& snapshot) {
   metrics::Writer w;
   w.Family("mainstay_rabbitmq_page_up", metrics::Type::kGauge,
@@ -55,7 +55,8 @@ http::Response Render(const std::string& page, const metrics::Snapshot& snapshot
 }  // namespace
 
 absl::StatusOr<std::string> DetailTarget(const http::Request& request) {
-  if (!DetailPages::Takes(request.path)) return absl::InvalidArgumentError("no page of rabbitmq_prometheus");
+  if (!DetailPages::Takes(request.path))
+    return absl::InvalidArgumentError("not a page of rabbitmq_prometheus");
   if (request.query.size() > kMostFilters)
     return absl::InvalidArgumentError(absl::StrCat("more than ", kMostFilters, " filters"));
   std::string out = request.path;
@@ -64,9 +65,9 @@ absl::StatusOr<std::string> DetailTarget(const http::Request& request) {
     const bool family = key == "family";
     if (!family && key != "vhost" && key != "queue")
       return absl::InvalidArgumentError(
-          absl::StrCat("no filter ", Cut(key, 40), "; there are family, vhost and queue"));
+          absl::StrCat("unknown filter ", Cut(key, 40), "; expected family, vhost or queue"));
     if (family ? !IsFamily(value) : !IsName(value))
-      return absl::InvalidArgumentError(absl::StrCat("the filter ", key, " is no name"));
+      return absl::InvalidArgumentError(absl::StrCat("the value of filter ", key, " is not a valid name"));
     out += before;
     absl::StrAppend(&out, key, "=", http::Encode(value));
     before = '&';
@@ -93,7 +94,7 @@ DetailPages::Page* DetailPages::Find(const std::string& target, MonoTime now) {
       if (idle && (oldest == pages_.end() || it->second.used < oldest->second.used)) oldest = it;
     }
     if (oldest == pages_.end()) return nullptr;
-    pages_.erase(oldest);  // its thread does nothing: it ends at once
+    pages_.erase(oldest);  // its thread is idle, so this does not block
   }
   RelayOptions relay = options_.relay;
   relay.target = target;
