@@ -215,7 +215,7 @@ std::string Heading(const Cluster& cluster, bool colours) {
   const v1::Status& s = *cluster.best;
   std::string leader = cluster.leader.empty()
                            ? Paint("no primary", Colour::kRed, colours)
-                           : absl::StrCat("leader ", Printable(cluster.leader),
+                           : absl::StrCat("primary ", Printable(cluster.leader),
                                           cluster.leader_answers || cluster.closed ? "" : " (no answer)");
   std::string out = absl::StrCat("Cluster ", Paint(Printable(s.cluster()), Colour::kBold, colours), "  ",
                                  Printable(s.engine()), " ", Printable(s.database().version()), "  epoch ",

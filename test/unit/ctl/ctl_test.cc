@@ -29,7 +29,7 @@ TEST_F(Cluster3, StatusFromAnyMember) {
   for (const char* n : {"a", "b", "c"}) {
     const Result r = Invoke({"status", "--address", Address(n)});
     EXPECT_EQ(r.code, 0) << r.err;
-    EXPECT_THAT(r.out, HasSubstr("leader a"));
+    EXPECT_THAT(r.out, HasSubstr("primary a"));
     EXPECT_THAT(r.out, HasSubstr("epoch 7"));
     EXPECT_THAT(r.out, HasSubstr("each write waits for 1 of b, c; a failover needs 2 of b, c"));
     EXPECT_THAT(r.out, HasSubstr("2.0 kB"));
@@ -43,7 +43,7 @@ TEST_F(Cluster3, StatusWithTheLeaderDead) {
   agents_.erase("a");
   const Result r = Invoke({"status", "--address", Address("b")});
   EXPECT_EQ(r.code, 0) << r.err;
-  EXPECT_THAT(r.out, HasSubstr("leader a (no answer)"));
+  EXPECT_THAT(r.out, HasSubstr("primary a (no answer)"));
   EXPECT_THAT(r.out, HasSubstr("no answer"));
   EXPECT_THAT(r.out, HasSubstr("Warning     a does not answer"));
   FitsTheWidth(r.out);
