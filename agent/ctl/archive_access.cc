@@ -85,7 +85,8 @@ void AddWorker(CLI::App* app, BackupFlags* f) {
 }
 
 void AddStorage(CLI::App* app, BackupFlags* f, Common* common) {
-  app->add_option("--config", common->config_file, "the agent's configuration file; its backup.* are used");
+  app->add_option("--config", common->config_file,
+                  "the agent's configuration file; its backup settings are used");
   app->add_option("--url", f->url,
                   "another storage, such as file:///DIRECTORY or s3://BUCKET/PREFIX (docs/BACKUP.md)");
   app->add_option("--credentials", f->credentials, "with --url: the directory of the credentials");

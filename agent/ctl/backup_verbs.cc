@@ -332,8 +332,8 @@ void AddBackupVerbs(CLI::App* root, BackupFlags* f, Common* common, std::string*
   restore->add_option("--time", f->time, "such as '2026-12-23 14:03:00Z'; the newest state by default");
   restore->add_option("--to", f->to, "the directory to make; existing files are never overwritten");
   restore->add_flag("--in-place", f->in_place,
-                    "put this cluster back to --time, online until the switch; run beside the primary, or "
-                    "with --coordinator");
+                    "put this cluster back to --time; the cluster stays online until the data are swapped. "
+                    "Run it beside the primary, or with --coordinator");
   restore->add_flag("-y,--yes", common->yes, "do not ask for confirmation");
   restore->add_flag("--dry-run", f->dry_run, "show what would be done, do nothing");
   AddRestoreWorker(restore, f);

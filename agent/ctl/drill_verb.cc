@@ -106,7 +106,8 @@ void AddDrillVerb(CLI::App* backup, BackupFlags* f, Common* common, std::string*
       ->allow_extra_args(false);
   drill->add_flag("--dump", f->with_dump, "also make the logical dump of the copy");
   drill->add_option("--keep", f->keep, "with --dump: then keep only this many of the newest dumps")
-      ->check(CLI::Range(1, 100000));
+      ->check(CLI::Range(1, 100000))
+      ->option_text("N");
   drill->add_option(
       "--every", f->every,
       "how often this runs, such as 168h: `mainstay status` warns when the next one is missing");

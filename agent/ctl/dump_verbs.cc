@@ -57,7 +57,8 @@ void AddDumpVerbs(CLI::App* backup, BackupFlags* f, Common* common, std::string*
   AddStorage(dump, f, common);
   AddFormat(dump, common);
   dump->add_option("--keep", f->keep, "then keep only this many of the newest dumps")
-      ->check(CLI::Range(1, 100000));
+      ->check(CLI::Range(1, 100000))
+      ->option_text("N");
   AddWorker(dump, f);
   dump->add_option("--shim", f->shim)->group("");
   dump->add_option("--data-dir", f->data_dir)->group("");

@@ -1,6 +1,7 @@
 #include "agent/ctl/flags.h"
 
 #include <CLI/CLI.hpp>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -9,6 +10,18 @@
 
 namespace mainstay::ctl {
 namespace {
+
+// Prints a flag with an optional value as "--check[=all]"; CLI11 would print "--check{primary} [=all]".
+class OptionalValueFormatter : public CLI::Formatter {
+ public:
+  std::string make_option_name(const CLI::Option* option, bool positional) const override {
+    const std::string name = Formatter::make_option_name(option, positional);
+    return name.substr(0, name.find('{'));
+  }
+  std::string make_option_opts(const CLI::Option* option) const override {
+    return option->get_fnames().empty() ? Formatter::make_option_opts(option) : option->get_option_text();
+  }
+};
 
 void AddCoordinator(CLI::App* app, CommandLine* p) {
   app->add_option("--token-file", p->common.token_file,
@@ -163,7 +176,7 @@ void AddCerts(CLI::App* root, CommandLine* p) {
     return app;
   };
   const auto days = [&](CLI::App* app, const char* help) {
-    app->add_option("--days", f->days, help)->check(CLI::Range(1, 36500));
+    app->add_option("--days", f->days, help)->check(CLI::Range(1, 36500))->option_text("N");
   };
   CLI::App* init = verb("init", "create an authority, one per cluster");
   init->add_option("--cluster", f->cluster,
@@ -206,9 +219,9 @@ void AddConfigAndLogs(CLI::App* root, CLI::App* config, CommandLine* p) {
   CLI::App* logs = verb(root, "logs", "logs", "show the latest lines of the members' audit logs");
   AddCommon(logs, p);
   logs->add_option("member", p->member, "member (default: all)");
-  logs->add_option("-n,--lines", p->logs.lines, "lines per member")
+  logs->add_option("-n,--lines", p->logs.lines, "lines per member, up to 1000 (default: 20)")
       ->check(CLI::Range(1, 1000))
-      ->capture_default_str();
+      ->option_text("N");
   logs->add_flag("-f,--follow", p->logs.follow, "print new lines as they appear, for --timeout at most");
   CLI::App* show =
       verb(config, "show", "config show", "show a running member's settings, and the shared ones");
@@ -262,7 +275,7 @@ void AddAdmins(CLI::App* root, CommandLine* p) {
   AddAdmin(root, p, "fence", "stop a member's database and keep it stopped", AdminVerb::kFence, "member");
   AddAdmin(root, p, "unfence", "let a fenced member's database start again", AdminVerb::kUnfence, "member");
   AddAdmin(root, p, "forget", "remove a member permanently", AdminVerb::kForget, "member");
-  AddAdmin(root, p, "durability", "set whether writes wait for standbys", AdminVerb::kSetDurability, nullptr);
+  AddAdmin(root, p, "durability", "set whether writes wait for replicas", AdminVerb::kSetDurability, nullptr);
 }
 
 }  // namespace
@@ -297,7 +310,9 @@ void BuildGrammar(CLI::App* root, CommandLine* p) {
       ->add_flag("--check{primary}", p->status.check,
                  "exit code 1 unless a primary answers and accepts writes; --check=all also fails on, and "
                  "lists, risks to the next restart or failover")
-      ->check(CLI::IsMember({"all", "primary"}));
+      ->check(CLI::IsMember({"all", "primary"}))
+      ->option_text("[=all]");
+  status->formatter(std::make_shared<OptionalValueFormatter>());
   AddAdmins(root, p);
   AddBackupVerbs(root, &p->backup, &p->common, &p->verb);
   AddCoordinatorToBackups(root, p);
@@ -305,9 +320,9 @@ void BuildGrammar(CLI::App* root, CommandLine* p) {
   CLI::App* why = verb(root, "why", "show the latest decisions and their reasons");
   AddCommon(why, p);
   why->add_option("member", p->member, "member (default: all)");
-  why->add_option("-n,--limit", p->limit, "number of decisions to show")
+  why->add_option("-n,--limit", p->limit, "number of decisions to show (default: 20)")
       ->check(CLI::Range(1, 100000))
-      ->capture_default_str();
+      ->option_text("N");
   CLI::App* fsm = verb(root, "fsm", "print the election's state machine");
   fsm->add_option("-o,--output", p->common.output, "text, json or mermaid")
       ->check(CLI::IsMember({"text", "json", "mermaid"}))

@@ -290,6 +290,8 @@ TEST(Ctl, WrongUsage) {
 TEST(Ctl, SmallVerbs) {
   EXPECT_EQ(Invoke({"version"}).out, "mainstay 1.2.3\n");
   EXPECT_THAT(Invoke({"--help"}).out, HasSubstr("Exit codes"));
+  EXPECT_THAT(Invoke({"status", "--help"}).out, HasSubstr("--check[=all] "));
+  EXPECT_THAT(Invoke({"why", "--help"}).out, HasSubstr("--limit N "));
   EXPECT_THAT(Invoke({"completion", "bash"}).out, HasSubstr("complete -F _mainstay mainstay"));
   EXPECT_THAT(Invoke({"fsm"}).out, HasSubstr("then"));
   EXPECT_TRUE(ParseJson(Invoke({"fsm", "-o", "json"}).out, 1 << 22).ok());
