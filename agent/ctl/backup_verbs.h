@@ -47,18 +47,11 @@ struct BackupFlags {
   std::vector<std::string> recipients;
 };
 
-// What `backup list` prints. `where`: the storage.
-int PrintListing(const backup::Listing& listing, const std::string& cluster, const std::string& where,
-                 const Common& common, const Program& program);
-
 // Adds the verbs; `verb` then says which one it is.
 void AddBackupVerbs(CLI::App* root, BackupFlags* flags, Common* common, std::string* verb);
 bool IsBackupVerb(const std::string& verb);
 int RunBackupVerb(const std::string& verb, const BackupFlags& flags, const Common& common,
                   const Program& program);
-
-// --time, in milliseconds since 1970.
-absl::StatusOr<int64_t> ReadPastTime(const std::string& text);
 
 }  // namespace mainstay::ctl
 

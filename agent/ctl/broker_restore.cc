@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <ostream>
 
-#include "agent/ctl/verbs.h"
+#include "agent/ctl/admin_verbs.h"
 #include "lib/base/mounted_file.h"
 #include "lib/rabbitmq/definitions/definitions.h"
 

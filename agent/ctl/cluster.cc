@@ -171,6 +171,19 @@ std::string WordOf(const google::protobuf::EnumDescriptor* type, int value) {
   return known == nullptr ? "?" : rpc::EnumText(known);
 }
 
+std::string StateText(const Cluster::MemberInfo& known) {
+  if (known.unasked) return WordOf(v1::DbState_descriptor(), known.row.state());
+  if (known.own == nullptr) return "no answer";
+  const auto& db = known.own->database();
+  if (db.state() == v1::DB_STATE_RUNNING) {
+    if (db.verdict() == v1::VERDICT_HUNG) return "hung";
+    if (db.verdict() == v1::VERDICT_SATURATED) return "saturated";
+    if (known.own->role() == v1::ROLE_REPLICA) return db.streaming_from().empty() ? "waiting" : "streaming";
+  }
+  if (db.empty() && db.state() == v1::DB_STATE_STOPPED) return "empty";
+  return WordOf(v1::DbState_descriptor(), db.state());
+}
+
 double Seconds(const google::protobuf::Duration& d) {
   return static_cast<double>(d.seconds()) + d.nanos() / 1e9;
 }

@@ -66,6 +66,8 @@ struct Cluster {
 double Seconds(const google::protobuf::Duration& d);
 // A value of an enum as people write it ("running"); "?": a newer version's.
 std::string WordOf(const google::protobuf::EnumDescriptor* type, int value);
+// A member's state in the STATE column of `mainstay status`: "streaming", "hung", "no answer".
+std::string StateText(const Cluster::MemberInfo& known);
 
 // How long a member that is asked on the way to something else may take.
 inline constexpr Duration kPatience = std::chrono::seconds(2);

@@ -7,11 +7,13 @@
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/ask_coordinator.h"
 #include "agent/ctl/backup_forecast.h"
+#include "agent/ctl/backup_list.h"
 #include "agent/ctl/contexts.h"
 #include "agent/ctl/coordinator_verbs.h"
 #include "agent/ctl/data.h"
 #include "agent/ctl/plan_verbs.h"
 #include "agent/ctl/restore_in_place.h"
+#include "agent/ctl/restore_verb.h"
 #include "lib/base/result.h"
 
 namespace mainstay::ctl {

@@ -7,7 +7,7 @@
 #include "absl/strings/str_split.h"
 #include "agent/ctl/ask_coordinator.h"
 #include "agent/ctl/data.h"
-#include "agent/ctl/render.h"
+#include "agent/ctl/render_why.h"
 #include "agent/ctl/table.h"
 #include "lib/base/strings.h"
 #include "lib/rpc/coordinator_client.h"

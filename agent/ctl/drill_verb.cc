@@ -10,6 +10,7 @@
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/data.h"
 #include "agent/ctl/progress.h"
+#include "agent/ctl/restore_verb.h"
 #include "agent/ctl/table.h"
 #include "lib/backup/dumps.h"
 #include "lib/backup/postgres/drill.h"

@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "agent/ctl/admin_verbs.h"
 #include "agent/ctl/ask_coordinator.h"
 #include "agent/ctl/cluster.h"
 #include "agent/ctl/coordinator_verbs.h"
 #include "agent/ctl/data.h"
 #include "agent/ctl/table.h"
-#include "agent/ctl/verbs.h"
 #include "lib/base/json.h"
 #include "lib/base/wall_clock.h"
 #include "lib/rpc/admin_client.h"

@@ -8,11 +8,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/ask_coordinator.h"
+#include "agent/ctl/confirm.h"
 #include "agent/ctl/coordinator_verbs.h"
 #include "agent/ctl/data.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
-#include "agent/ctl/verbs.h"
 #include "lib/base/json.h"
 #include "lib/base/random.h"
 #include "lib/base/strings.h"

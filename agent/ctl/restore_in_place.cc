@@ -5,11 +5,12 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "agent/ctl/admin_verbs.h"
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/cluster.h"
+#include "agent/ctl/confirm.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
-#include "agent/ctl/verbs.h"
 #include "lib/backup/postgres/in_place.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"

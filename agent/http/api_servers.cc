@@ -5,12 +5,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/config/accepted.h"
+#include "agent/http/audit_tail.h"
 #include "agent/http/call_audit.h"
 #include "agent/http/changes.h"
-#include "agent/http/config_and_logs.h"
 #include "agent/http/health_checks.h"
 #include "agent/http/metrics_page.h"
 #include "agent/http/routes.h"
+#include "agent/http/settings_reader.h"
 #include "agent/http/status_pages.h"
 #include "agent/patroni/patroni.h"
 #include "lib/base/file.h"
@@ -95,12 +96,8 @@ class ApiServersImpl : public ApiServers {
     options.port = port_;
     options.stalled_after = kStalledAfter;
     options.audit = AuditSink();
-    options.tail_log = [config_and_logs = config_and_logs_](const auto& request) {
-      return config_and_logs->TailLog(request);
-    };
-    options.settings = [config_and_logs = config_and_logs_](const auto& request) {
-      return config_and_logs->Settings(request);
-    };
+    options.tail_log = [tail = AuditTail(log_)](const auto& request) { return tail.TailLog(request); };
+    options.settings = [reader = settings_reader_](const auto& request) { return reader->Settings(request); };
     options.audit_reads = [reads = audit_reads_] { return reads->load(); };
     auto grpc = rpc::Server::Start(std::move(options));
     if (!grpc.ok()) return grpc.status();
@@ -125,7 +122,7 @@ class ApiServersImpl : public ApiServers {
   absl::Status Configure(const Config& config) override {
     audit_reads_->store(config.audit_reads);
     config_ = config;
-    config_and_logs_->Configure(config);
+    settings_reader_->Configure(config);
     patroni_ = patroni::ToOptions(config_, http_->address());
     return changes_.Configure(config_);
   }
@@ -217,8 +214,8 @@ class ApiServersImpl : public ApiServers {
   const ApiExtras extras_;
   Port* const port_;
   audit::Log* const log_;
-  const std::shared_ptr<ConfigAndLogs> config_and_logs_ =
-      std::make_shared<ConfigAndLogs>(extras_.source, extras_.environment, config_, log_);
+  const std::shared_ptr<SettingsReader> settings_reader_ =
+      std::make_shared<SettingsReader>(extras_.source, extras_.environment, config_);
   const std::shared_ptr<rpc::TlsFiles> tls_;
   const MetricsPage metrics_;
   patroni::Options patroni_;

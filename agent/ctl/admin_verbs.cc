@@ -1,4 +1,4 @@
-#include "agent/ctl/verbs.h"
+#include "agent/ctl/admin_verbs.h"
 
 #include <algorithm>
 #include <ostream>
@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "agent/ctl/cluster.h"
+#include "agent/ctl/confirm.h"
 #include "agent/ctl/data.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
@@ -301,98 +302,6 @@ class Run {
 };
 
 }  // namespace
-
-namespace {
-
-// Of RabbitMQ, which has no primary, and classic queues on one member each.
-std::string BrokerQuestion(const rpc::AdminCommand& command) {
-  const std::string& member = command.target;
-  const std::string lost =
-      command.accept_loss ? absl::StrCat(" QUEUES THAT ONLY ", member, " HAS ARE LOST.") : "";
-  switch (command.verb) {
-    case AdminVerb::kFailover:
-      return absl::StrCat("Let ", member.empty() ? "a member" : member,
-                          " continue without the others? DATA THAT ONLY THEY HAVE WILL BE LOST.");
-    case AdminVerb::kReinit:
-      return absl::StrCat("Remove ", member, " from the cluster, delete its data and let it join again?",
-                          lost);
-    case AdminVerb::kForget:
-      return absl::StrCat("Remove ", member, " from the cluster permanently?", lost);
-    case AdminVerb::kFence:
-      return absl::StrCat("Drain ", member, "? Its clients must connect to others until `mainstay unfence ",
-                          member, "`.");
-    case AdminVerb::kRestart:
-      return absl::StrCat("Restart the broker of ", member, " as soon as that is safe?");
-    default:
-      return "";
-  }
-}
-
-}  // namespace
-
-std::string RestoreQuestion(int64_t time_ms) {
-  return absl::StrCat("Restore all databases to ", FormatUtcMillis(time_ms),
-                      "? THEY WILL LOSE ALL LATER WRITES; only the archive keeps those.");
-}
-
-std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_leader,
-                       const std::string& engine) {
-  if (engine == "rabbitmq" && command.verb != AdminVerb::kBroker) return BrokerQuestion(command);
-  const std::string to = command.target.empty() ? "the best replica" : command.target;
-  const std::string leader = old_leader.empty() ? "nobody" : old_leader;
-  switch (command.verb) {
-    case AdminVerb::kSwitchover:
-      return absl::StrCat("Switch over from ", leader, " to ", to, "? Connections to ", leader,
-                          " will be closed.");
-    case AdminVerb::kFailover:
-      return absl::StrCat("Fail over from ", leader, " to ", to, "?",
-                          command.accept_loss ? " ACKNOWLEDGED WRITES MAY BE LOST." : "");
-    case AdminVerb::kReinit:
-      return absl::StrCat("Delete the data of ", to, " and clone it again?");
-    case AdminVerb::kForget:
-      return absl::StrCat("Forget ", to, "? Its replication slot will be dropped.");
-    case AdminVerb::kFence:
-      return absl::StrCat("Stop the database of ", to, " and keep it stopped?");
-    case AdminVerb::kRestart:
-      return absl::StrCat("Restart the database of ", to, "?",
-                          to == old_leader ? " It is the primary: connections will be closed." : "");
-    case AdminVerb::kBroker:
-      return command.task == rpc::BrokerTask::kEnableFlags
-                 ? "Enable all stable feature flags? There is no way back to the version before the upgrade."
-                 : "";
-    case AdminVerb::kPrepareRestore:
-      return RestoreQuestion(command.time_ms);
-    case AdminVerb::kPause:
-    case AdminVerb::kResume:
-    case AdminVerb::kUnfence:
-    case AdminVerb::kSetDurability:
-    case AdminVerb::kReload:
-    case AdminVerb::kBackup:
-    case AdminVerb::kEndBackupJob:
-    case AdminVerb::kRestoreData:  // asked before they were prepared
-      return "";
-  }
-  return "";
-}
-
-bool CanLose(const rpc::AdminCommand& command) {
-  return command.verb == AdminVerb::kReinit || command.verb == AdminVerb::kPrepareRestore ||
-         ((command.verb == AdminVerb::kFailover || command.verb == AdminVerb::kForget) &&
-          command.accept_loss);
-}
-
-bool Confirmed(const std::string& question, const std::string& typed, const Common& common,
-               const Program& program) {
-  if (question.empty() || common.yes || !program.in_is_terminal || !program.read_line) return true;
-  if (typed.empty()) {
-    *program.err << question << " [y/N] " << std::flush;
-  } else {
-    *program.err << question << "\nType the cluster's name, " << Printable(typed)
-                 << ", to confirm: " << std::flush;
-  }
-  const std::string answer = program.read_line();
-  return typed.empty() ? answer == "y" || answer == "Y" || answer == "yes" : answer == typed;
-}
 
 int PrintFailure(const Program& program, const char* verb, int code, const std::string& text) {
   *program.err << "mainstay " << verb << ": " << text << "\n";

@@ -1,10 +1,9 @@
-#include "agent/ctl/render.h"
-
-#include <algorithm>
+#include "agent/ctl/render_status.h"
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "agent/ctl/archive_line.h"
+#include "agent/ctl/risks.h"
 #include "agent/ctl/table.h"
 #include "lib/base/json.h"
 #include "lib/base/wall_clock.h"
@@ -12,19 +11,6 @@
 
 namespace mainstay::ctl {
 namespace {
-
-std::string StateText(const Cluster::MemberInfo& known) {
-  if (known.unasked) return WordOf(v1::DbState_descriptor(), known.row.state());
-  if (known.own == nullptr) return "no answer";
-  const auto& db = known.own->database();
-  if (db.state() == v1::DB_STATE_RUNNING) {
-    if (db.verdict() == v1::VERDICT_HUNG) return "hung";
-    if (db.verdict() == v1::VERDICT_SATURATED) return "saturated";
-    if (known.own->role() == v1::ROLE_REPLICA) return db.streaming_from().empty() ? "waiting" : "streaming";
-  }
-  if (db.empty() && db.state() == v1::DB_STATE_STOPPED) return "empty";
-  return WordOf(v1::DbState_descriptor(), db.state());
-}
 
 Colour RowColour(const Cluster::MemberInfo& known) {
   const std::string state = StateText(known);
@@ -231,51 +217,6 @@ std::string Heading(const Cluster& cluster, bool colours) {
 
 }  // namespace
 
-namespace {
-
-// Of RabbitMQ: a broker that does not serve, or whose last start failed.
-void AddBrokerRisks(const Cluster& cluster, std::vector<std::string>* out) {
-  for (const auto& [name, known] : cluster.members) {
-    if (known.own == nullptr || known.own->broker().state() == "running") continue;
-    out->push_back(absl::StrCat(name, " is not healthy: ", known.own->broker().sentence()));
-  }
-}
-
-void AddReplicaRisks(const Cluster& cluster, std::vector<std::string>* out) {
-  size_t others = 0, able = 0;
-  for (const auto& [name, known] : cluster.members) {
-    if (name == cluster.leader) continue;
-    ++others;
-    if (known.row.no_failover() || known.own == nullptr) continue;  // (who does not answer is a warning)
-    const std::string state = StateText(known);
-    if (state == "streaming") {
-      ++able;
-    } else {
-      out->push_back(absl::StrCat(name, " could not take over now: ", state,
-                                  known.row.detail().empty() ? "" : ", ", known.row.detail()));
-    }
-  }
-  if (others > 0 && able == 0)
-    out->push_back("no member could take over: the next failure of the primary stops writes");
-}
-
-}  // namespace
-
-std::vector<std::string> Risks(const Cluster& cluster) {
-  std::vector<std::string> out;
-  if (cluster.best == nullptr) return out;
-  if (cluster.best->has_broker()) {
-    AddBrokerRisks(cluster, &out);
-  } else {
-    AddReplicaRisks(cluster, &out);
-  }
-  for (const auto& [name, known] : cluster.members) {
-    if (known.own == nullptr) continue;
-    for (const std::string& risk : known.own->risks()) out.push_back(absl::StrCat(name, ": ", risk));
-  }
-  return out;
-}
-
 std::string RenderStatus(const Cluster& cluster, bool colours, bool wide, bool risks) {
   if (!cluster.reachable()) return "";
   if (cluster.best->has_broker())
@@ -326,57 +267,6 @@ std::string StatusJson(const Cluster& cluster, bool pretty, bool risks) {
   out["warnings"] = cluster.warnings;
   if (risks) out["risks"] = Risks(cluster);
   return out.dump(pretty ? 2 : -1, ' ', false, OrderedJson::error_handler_t::replace);
-}
-
-std::vector<MemberDecision> CollectDecisions(const Cluster& cluster, const std::string& member,
-                                             size_t limit) {
-  std::vector<MemberDecision> out;
-  for (const auto& [name, known] : cluster.members) {
-    if (known.own == nullptr || (!member.empty() && name != member)) continue;
-    for (const auto& d : known.own->decisions()) out.push_back({name, d});
-  }
-  KeepLast(&out, limit);
-  return out;
-}
-
-void KeepLast(std::vector<MemberDecision>* decisions, size_t limit) {
-  std::vector<MemberDecision>& out = *decisions;
-  // By wall clock, which is only roughly the same on different machines.
-  std::stable_sort(out.begin(), out.end(), [](const MemberDecision& a, const MemberDecision& b) {
-    const auto key = [](const MemberDecision& m) {
-      return std::pair(m.decision.time().seconds(), m.decision.time().nanos());
-    };
-    return key(a) < key(b);
-  });
-  if (out.size() > limit) out.erase(out.begin(), out.end() - static_cast<std::ptrdiff_t>(limit));
-}
-
-std::string RenderDecisions(const std::vector<MemberDecision>& decisions, bool colours) {
-  std::string out;
-  for (const MemberDecision& m : decisions) {
-    const auto& d = m.decision;
-    const std::string when = FormatUtcMillis(d.time().seconds() * 1000 + d.time().nanos() / 1000000);
-    absl::StrAppend(
-        &out,
-        Paint(absl::StrCat(when, "  ", Printable(m.member), "  epoch ", d.epoch(), "  ", Printable(d.row())),
-              Colour::kBold, colours),
-        "\n    ", Wrap(Printable(d.sentence()), 4), "\n");
-    if (!d.facts().empty())
-      absl::StrAppend(&out, "    ", Paint(Wrap(Printable(d.facts()), 4), Colour::kDim, colours), "\n");
-  }
-  return out.empty() ? "No decisions yet: the agent has just started.\n" : out;
-}
-
-std::string DecisionsJson(const std::vector<MemberDecision>& decisions) {
-  OrderedJson out = OrderedJson::array();
-  for (const MemberDecision& m : decisions) {
-    OrderedJson one;
-    one["member"] = m.member;
-    const OrderedJson rest = OrderedJson::parse(rpc::MessageToJson(m.decision, false), nullptr, false);
-    for (const auto& [key, value] : rest.items()) one[key] = value;
-    out.push_back(std::move(one));
-  }
-  return out.dump(2, ' ', false, OrderedJson::error_handler_t::replace);
 }
 
 }  // namespace mainstay::ctl

@@ -1,6 +1,6 @@
-// The verbs that change something. Thread rules: one thread.
-#ifndef MAINSTAY_AGENT_CTL_VERBS_H_
-#define MAINSTAY_AGENT_CTL_VERBS_H_
+// Confirmation prompts before a switchover, failover, reinit, restore and other disruptive verbs.
+#ifndef MAINSTAY_AGENT_CTL_CONFIRM_H_
+#define MAINSTAY_AGENT_CTL_CONFIRM_H_
 
 #include <cstdint>
 #include <string>
@@ -21,13 +21,6 @@ bool CanLose(const rpc::AdminCommand& command);
 bool Confirmed(const std::string& question, const std::string& typed, const Common& common,
                const Program& program);
 
-// Prints "mainstay VERB: TEXT" on standard error. Returns `code`.
-int PrintFailure(const Program& program, const char* verb, int code, const std::string& text);
-
-// Finds who must be asked, asks for confirmation where it
-// is due, calls, waits for the end. Returns the exit code.
-int RunAdminVerb(rpc::AdminCommand command, const Common& common, const Program& program);
-
 }  // namespace mainstay::ctl
 
-#endif  // MAINSTAY_AGENT_CTL_VERBS_H_
+#endif  // MAINSTAY_AGENT_CTL_CONFIRM_H_

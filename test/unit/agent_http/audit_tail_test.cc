@@ -1,5 +1,5 @@
-// What people see of an agent's log and configuration.
-#include "agent/http/config_and_logs.h"
+// What an agent returns for `mainstay logs`.
+#include "agent/http/audit_tail.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -35,7 +35,7 @@ v1::TailLogRequest Next(const v1::TailLogReply& reply) {
 TEST(TailLog, WhoFollowsMissesNothing) {
   const UniqueFd null(open("/dev/null", O_WRONLY | O_CLOEXEC));
   audit::Log log(null.get(), audit::kWho);
-  const ConfigAndLogs logs({}, nullptr, {}, &log);
+  const AuditTail logs(&log);
   Write(&log, 5);
   v1::TailLogRequest first;
   first.set_lines(1);
@@ -52,13 +52,13 @@ TEST(TailLog, WhoFollowsMissesNothing) {
   who.boot = "b00u";
   audit::Log next(null.get(), who);
   Write(&next, 3);
-  EXPECT_EQ(ConfigAndLogs({}, nullptr, {}, &next).TailLog(Next(*reply))->lines_size(), 3);
+  EXPECT_EQ(AuditTail(&next).TailLog(Next(*reply))->lines_size(), 3);
 }
 
 TEST(TailLog, MoreThanIsKeptIsAGapThatIsTold) {
   const UniqueFd null(open("/dev/null", O_WRONLY | O_CLOEXEC));
   audit::Log log(null.get(), audit::kWho);
-  const ConfigAndLogs logs({}, nullptr, {}, &log);
+  const AuditTail logs(&log);
   Write(&log, 1);
   const auto before = logs.TailLog({});
   Write(&log, 100, std::string(2000, 'x'));

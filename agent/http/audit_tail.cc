@@ -1,12 +1,7 @@
-#include "agent/http/config_and_logs.h"
-
-#include <algorithm>
+#include "agent/http/audit_tail.h"
 
 #include "absl/strings/str_cat.h"
-#include "agent/config/shared.h"
 #include "google/protobuf/util/time_util.h"
-#include "lib/audit/redact.h"
-#include "mainstay/v1/config.pb.h"
 
 namespace mainstay::agent {
 namespace {
@@ -25,17 +20,7 @@ void AddGap(const audit::Tail::Line& before, uint64_t missing, v1::TailLogReply*
 
 }  // namespace
 
-void ConfigAndLogs::Configure(const Config& config) {
-  const std::lock_guard lock(mu_);
-  config_ = config;
-}
-
-Config ConfigAndLogs::InForce() const {
-  const std::lock_guard lock(mu_);
-  return config_;
-}
-
-absl::StatusOr<v1::TailLogReply> ConfigAndLogs::TailLog(const v1::TailLogRequest& request) const {
+absl::StatusOr<v1::TailLogReply> AuditTail::TailLog(const v1::TailLogRequest& request) const {
   if (log_ == nullptr)
     return absl::FailedPreconditionError("the audit log is switched off here; set audit.enabled");
   if (request.lines() < 0 || request.lines() > kMostLines)
@@ -56,31 +41,6 @@ absl::StatusOr<v1::TailLogReply> ConfigAndLogs::TailLog(const v1::TailLogRequest
     v1::AuditLine* one = out.add_lines();
     *one->mutable_time() = google::protobuf::util::TimeUtil::MicrosecondsToTimestamp(line.unix_us);
     one->set_json(line.text);
-  }
-  return out;
-}
-
-absl::StatusOr<v1::SettingsReply> ConfigAndLogs::Settings(const v1::SettingsRequest& request) const {
-  const Config now = InForce();
-  v1::SettingsReply out;
-  out.set_member(now.name);
-  if (now.message == nullptr) return out;
-  out.set_shared_file(SharedSettingsFile(*now.message));
-  ConfigSource source = source_;
-  if (request.has_candidate()) source.shared = request.candidate();
-  const LoadedConfig next = LoadConfig(source, environment_);
-  if (!request.has_candidate()) {
-    out.set_yaml(audit::Redact(PrintForPeople(now, &next.origin)));
-    out.set_shared(ReadSharedSettings(out.shared_file()).value_or(""));
-    return out;
-  }
-  for (const ConfigProblem& p : next.problems) out.add_problems(audit::Redact(p.ToString()));
-  if (!next.ok()) return out;
-  for (const ConfigChange::Item& item : Compare(now, next.config).items) {
-    v1::SettingChange* change = out.add_changes();
-    change->set_path(item.path);
-    change->set_before(ShownSetting(item.path, item.before));
-    change->set_after(ShownSetting(item.path, item.after));
   }
   return out;
 }

@@ -1,0 +1,22 @@
+// `mainstay switchover`, `failover`, `pause`, `restart`, `reinit`, `fence` and the other verbs that change a
+// cluster, sent directly to an agent. With a coordinator they run as plans (plan_verbs.h).
+#ifndef MAINSTAY_AGENT_CTL_ADMIN_VERBS_H_
+#define MAINSTAY_AGENT_CTL_ADMIN_VERBS_H_
+
+#include <string>
+
+#include "agent/ctl/ctl.h"
+#include "lib/rpc/port/port.h"
+
+namespace mainstay::ctl {
+
+// Prints "mainstay VERB: TEXT" on standard error. Returns `code`.
+int PrintFailure(const Program& program, const char* verb, int code, const std::string& text);
+
+// Finds who must be asked, asks for confirmation where it
+// is due, calls, waits for the end. Returns the exit code.
+int RunAdminVerb(rpc::AdminCommand command, const Common& common, const Program& program);
+
+}  // namespace mainstay::ctl
+
+#endif  // MAINSTAY_AGENT_CTL_ADMIN_VERBS_H_

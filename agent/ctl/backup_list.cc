@@ -1,0 +1,112 @@
+#include "agent/ctl/backup_list.h"
+
+#include <ostream>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "agent/ctl/archive_access.h"
+#include "agent/ctl/data.h"
+#include "agent/ctl/drill_verb.h"
+#include "agent/ctl/dump_verbs.h"
+#include "agent/ctl/progress.h"
+#include "agent/ctl/table.h"
+#include "lib/backup/catalog.h"
+#include "lib/backup/restore_plan.h"
+#include "lib/base/json.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+
+namespace mainstay::ctl {
+namespace {
+
+absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Program& program) {
+  Progress progress(program, "backup list");
+  progress.Doing("listing the storage");
+  store::ObjectStore* const store = archive.store.get();
+  const auto until = [] { return BootClock().Now() + kListPatience; };
+  backup::Listing out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.catalog, backup::ReadCatalog(store, archive.cluster, until()));
+  MAINSTAY_ASSIGN_OR_RETURN(out.dumps, backup::ReadDumps(store, archive.cluster, until()));
+  MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store, archive.cluster, "", until(), &out.drills));
+  return out;
+}
+
+// `name`: where there are several archives.
+std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
+  std::string out;
+  for (const backup::Stretch& stretch : entry.stretches) {
+    const int64_t from = entry.backups[stretch.first].ended_ms + 999, to = backup::NewestSecond(stretch);
+    if (to < from) {
+      absl::StrAppend(&out, "The state of ", FormatUtcSeconds(from), " can be restored");
+    } else {
+      absl::StrAppend(&out, "Every second from ", FormatUtcSeconds(from), " to ", FormatUtcSeconds(to),
+                      " can be restored");
+    }
+    absl::StrAppend(&out, &stretch == &entry.stretches.back()
+                              ? absl::StrCat(" (", Bytes(entry.wal_stored_bytes), " of WAL",
+                                             name ? " in " + entry.info.id : "", ").\n")
+                              : ".\n");
+  }
+  if (entry.backups.empty())
+    absl::StrAppend(&out, "Archive ", entry.info.id,
+                    " has no base backup: nothing of it can be restored yet.\n");
+  if (!entry.missing.empty())
+    absl::StrAppend(&out, "WAL is missing in archive ", entry.info.id, ": ", entry.missing, ".\n");
+  return out;
+}
+
+// Where several have written: which archives are whose.
+std::string OtherClusters(const backup::Catalog& catalog) {
+  const std::vector<size_t> last = backup::LastArchives(catalog);
+  if (last.size() < 2 || catalog.archives[last[0]].info.system_id.empty()) return "";
+  std::string out =
+      absl::StrCat(last.size(), " clusters have written here; name one with its last archive:\n");
+  for (const size_t i : last)
+    absl::StrAppend(&out, "  ", Printable(backup::DescribeArchive(catalog.archives[i])), "\n");
+  return out;
+}
+
+}  // namespace
+
+int PrintListing(const backup::Listing& listing, const std::string& cluster, const std::string& where,
+                 const Common& common, const Program& program) {
+  const backup::Catalog* const catalog = &listing.catalog;
+  if (IsData(common)) {
+    *program.out << AsData(DumpJson(backup::ListingJson(listing)), common);
+    return kExitOk;
+  }
+  Table table({"BACKUP", "TAKEN", "SIZE", "STORED", "BUILDS ON", "ARCHIVE"}, 5, WidthOf(common));
+  std::string ranges;
+  for (const backup::ArchiveEntry& entry : catalog->archives) {
+    for (const backup::BackupInfo& b : entry.backups)
+      table.Add({b.id, FormatUtcSeconds(b.ended_ms), Bytes(b.bytes()), Bytes(b.stored_bytes()), b.builds_on,
+                 entry.info.id});
+    absl::StrAppend(&ranges, Restorable(entry, catalog->archives.size() > 1));
+  }
+  absl::StrAppend(&ranges, OtherClusters(*catalog));
+  for (const std::string& object : catalog->damaged)
+    absl::StrAppend(&ranges, "Damaged, and left out: ", Printable(object), "\n");
+  if (catalog->archives.empty() && listing.dumps.empty()) {
+    *program.out << "Nothing of " << cluster << " is in " << where << ".\n";
+    return kExitOk;
+  }
+  *program.out << table.ToString(UseColour(program)) << ranges << DrillLine(listing.drills)
+               << DumpsTable(listing.dumps, common, program);
+  return kExitOk;
+}
+
+int RunBackupList(const BackupFlags& flags, const Common& common, const Program& program) {
+  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
+  if (!archive.ok()) return FailVerb("backup list", archive.status(), program);
+  if (flags.worker) BeWorker();
+  const absl::StatusOr<backup::Listing> listing = ReadListing(*archive, program);
+  if (!listing.ok()) return FailVerb("backup list", listing.status(), program);
+  if (!flags.worker)
+    return PrintListing(*listing, archive->cluster, archive->store->Describe(), common, program);
+  const absl::StatusOr<std::string> packed = backup::PackListing(*listing);
+  if (!packed.ok()) return FailVerb("backup list", packed.status(), program);
+  *program.out << *packed;
+  return kExitOk;
+}
+
+}  // namespace mainstay::ctl

@@ -1,0 +1,21 @@
+// `mainstay backup list`: base backups, dumps, drills and the time ranges that can be restored.
+#ifndef MAINSTAY_AGENT_CTL_BACKUP_LIST_H_
+#define MAINSTAY_AGENT_CTL_BACKUP_LIST_H_
+
+#include <string>
+
+#include "agent/ctl/backup_verbs.h"
+#include "agent/ctl/ctl.h"
+#include "lib/backup/listing.h"
+
+namespace mainstay::ctl {
+
+int RunBackupList(const BackupFlags& flags, const Common& common, const Program& program);
+
+// What `backup list` prints. `where`: the storage.
+int PrintListing(const backup::Listing& listing, const std::string& cluster, const std::string& where,
+                 const Common& common, const Program& program);
+
+}  // namespace mainstay::ctl
+
+#endif  // MAINSTAY_AGENT_CTL_BACKUP_LIST_H_

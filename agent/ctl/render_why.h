@@ -1,0 +1,25 @@
+// Collects and formats the output of `mainstay why`: the agents' latest decisions and their reasons.
+#ifndef MAINSTAY_AGENT_CTL_RENDER_WHY_H_
+#define MAINSTAY_AGENT_CTL_RENDER_WHY_H_
+
+#include <string>
+#include <vector>
+
+#include "agent/ctl/cluster.h"
+
+namespace mainstay::ctl {
+
+struct MemberDecision {
+  std::string member;
+  v1::Decision decision;
+};
+// The decisions of `member` ("" : of everybody who answered) by time, the last `limit`.
+std::vector<MemberDecision> CollectDecisions(const Cluster& cluster, const std::string& member, size_t limit);
+// Sorts them by time and keeps the last `limit`.
+void KeepLast(std::vector<MemberDecision>* decisions, size_t limit);
+std::string RenderDecisions(const std::vector<MemberDecision>& decisions, bool colours);
+std::string DecisionsJson(const std::vector<MemberDecision>& decisions);
+
+}  // namespace mainstay::ctl
+
+#endif  // MAINSTAY_AGENT_CTL_RENDER_WHY_H_

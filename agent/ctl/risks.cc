@@ -1,0 +1,51 @@
+#include "agent/ctl/risks.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace mainstay::ctl {
+namespace {
+
+// Of RabbitMQ: a broker that does not serve, or whose last start failed.
+void AddBrokerRisks(const Cluster& cluster, std::vector<std::string>* out) {
+  for (const auto& [name, known] : cluster.members) {
+    if (known.own == nullptr || known.own->broker().state() == "running") continue;
+    out->push_back(absl::StrCat(name, " is not healthy: ", known.own->broker().sentence()));
+  }
+}
+
+void AddReplicaRisks(const Cluster& cluster, std::vector<std::string>* out) {
+  size_t others = 0, able = 0;
+  for (const auto& [name, known] : cluster.members) {
+    if (name == cluster.leader) continue;
+    ++others;
+    if (known.row.no_failover() || known.own == nullptr) continue;  // (who does not answer is a warning)
+    const std::string state = StateText(known);
+    if (state == "streaming") {
+      ++able;
+    } else {
+      out->push_back(absl::StrCat(name, " could not take over now: ", state,
+                                  known.row.detail().empty() ? "" : ", ", known.row.detail()));
+    }
+  }
+  if (others > 0 && able == 0)
+    out->push_back("no member could take over: the next failure of the primary stops writes");
+}
+
+}  // namespace
+
+std::vector<std::string> Risks(const Cluster& cluster) {
+  std::vector<std::string> out;
+  if (cluster.best == nullptr) return out;
+  if (cluster.best->has_broker()) {
+    AddBrokerRisks(cluster, &out);
+  } else {
+    AddReplicaRisks(cluster, &out);
+  }
+  for (const auto& [name, known] : cluster.members) {
+    if (known.own == nullptr) continue;
+    for (const std::string& risk : known.own->risks()) out.push_back(absl::StrCat(name, ": ", risk));
+  }
+  return out;
+}
+
+}  // namespace mainstay::ctl
