@@ -1,4 +1,5 @@
-// The program `mainstay`: hands the world to the command line; the agent is one of its verbs.
+// The entry point of `mainstay`: connects the terminal and environment to the command line (agent/ctl). The
+// agent and the coordinator are two of its verbs.
 #include <malloc.h>
 #include <signal.h>
 #include <unistd.h>
@@ -17,8 +18,9 @@
 
 namespace {
 
-// Arenas are per thread and never shrink. Without a fixed threshold, glibc takes a buffer that was freed once from an
-// arena the next time, where the memory then stays: archiving WAL needs 1.4 MB for a moment, every few seconds.
+// glibc's arenas are per thread and never shrink. Without a fixed mmap threshold, glibc raises it after a
+// large buffer is freed, so the next one comes from an arena and stays resident. WAL archiving allocates 1.4
+// MB briefly every few seconds.
 void KeepAllocatorSmall() {
   mallopt(M_ARENA_MAX, 2);
   mallopt(M_MMAP_THRESHOLD, 512 * 1024);
@@ -27,7 +29,7 @@ void KeepAllocatorSmall() {
 
 int RunAgent(const mainstay::agent::LoadedConfig& loaded, const mainstay::agent::ConfigSource& source) {
   KeepAllocatorSmall();
-  signal(SIGPIPE, SIG_IGN);  // a reader of the log that goes away must not end the agent
+  signal(SIGPIPE, SIG_IGN);  // a closed log pipe must not kill the agent
   mainstay::AppendOnly(STDERR_FILENO);
   const mainstay::agent::SidecarOptions options = {.config = loaded.config,
                                                    .refused = loaded.refused,
@@ -53,7 +55,7 @@ int main(int argc, char** argv) {
     std::cout << mainstay::agent::MetricsDocs();  // docs/METRICS.md; test/tidy/pages.py
     return 0;
   }
-  mainstay::agent::Harden();  // keys and tokens are read here, too
+  mainstay::agent::Harden();  // the command line handles keys and tokens, too
   mainstay::ctl::Program program;
   program.version = MAINSTAY_VERSION;
   program.out = &std::cout;

@@ -17,7 +17,7 @@ namespace {
 
 constexpr size_t kMaxAcceptedBytes = 1 << 20;
 
-// Beside the copy of a member's own file: the shared settings that were in force with it.
+// The shared settings that were in force are saved next to the copy of the member's own file.
 std::string SharedBeside(const std::string& path) {
   return absl::StrCat(absl::StripSuffix(path, ".yaml"), ".shared.yaml");
 }
@@ -44,7 +44,7 @@ absl::Status KeepAccepted(const ConfigSource& source, const Config& config, cons
   const std::string path = AcceptedPath(config.state_dir, DataDir(config));
   if (path.empty() || config.message == nullptr) return absl::OkStatus();
   ConfigSource now = source;
-  // They may have been edited since they were loaded.
+  // Validate the files again: they may have been edited since they were loaded.
   const absl::StatusOr<std::string> shared = ReadSharedSettings(SharedSettingsFile(*config.message));
   if (!shared.ok()) return absl::OkStatus();
   now.shared = *shared;
@@ -70,7 +70,7 @@ LoadedConfig LoadAccepted(const ConfigSource& source, LoadedConfig refused, cons
     accepted.refused = refused.Problems();
     return accepted;
   }
-  // A former version took a file with several documents, and kept no copy.
+  // An earlier version accepted a file with several YAML documents, and saved no copy.
   ConfigSource before = source;
   before.as_before = true;
   LoadedConfig accepted = LoadConfig(before, environment);

@@ -1,13 +1,12 @@
-// The configuration that an agent ran with last, kept beside its data: its own file and the settings that the
-// cluster shares. When one of them has an error at the next start, or the file is gone, the agent begins with
-// the copy of that one, says so in its status, and takes the correction over as soon as it is there.
+// Fallback to the last accepted configuration. The agent saves its own file and the cluster's shared settings
+// next to its data. If one of them is invalid at the next start, or the file is missing, the agent starts
+// with the saved copy, warns in its status, and loads the corrected file as soon as it appears.
 //
-//   KeepAccepted(source, config, environ);                 // it runs with `config`
+//   KeepAccepted(source, config, environ);                 // after it was accepted
 //   LoadedConfig loaded = LoadConfig(source, environ);
-//   if (!loaded.ok()) loaded = LoadAccepted(source, std::move(loaded), environ);  // without a copy: as it was
+//   if (!loaded.ok()) loaded = LoadAccepted(source, std::move(loaded), environ);  // unchanged without a copy
 //
-// Flags and environment are not part of the copy: an error in
-// them is told and nothing starts. Thread rules: one thread.
+// Flags and environment are not saved: an error in them is reported, and the agent does not start.
 #ifndef MAINSTAY_AGENT_CONFIG_ACCEPTED_H_
 #define MAINSTAY_AGENT_CONFIG_ACCEPTED_H_
 
@@ -18,16 +17,16 @@
 
 namespace mainstay::agent {
 
-// Where an agent keeps files of its own: `state_dir`, or beside the data; "" : nowhere.
+// The directory for the agent's own files: `state_dir`, or the data directory's parent; "" if there is none.
 std::string StateDir(const Config& config);
 
-// Writes only when a text is another one.
+// Saves the copies. A file is written only if its content changed.
 absl::Status KeepAccepted(const ConfigSource& source, const Config& config, const char* const* environment);
 
-// On success `refused` has the problems. Without shared settings of last time it does without them.
+// On success, the result's `refused` lists the problems. If no shared settings were saved, none are used.
 LoadedConfig LoadAccepted(const ConfigSource& source, LoadedConfig refused, const char* const* environment);
 
-// What `mainstay status` says while the file is refused; "" without problems.
+// The warning in `mainstay status` while the file is refused; "" if there are no problems.
 std::string RefusedWarning(const std::string& problems);
 
 }  // namespace mainstay::agent

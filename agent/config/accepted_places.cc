@@ -21,7 +21,7 @@ namespace mainstay::agent {
 namespace {
 
 constexpr size_t kMaxNote = 4096;
-constexpr size_t kMaxNoteName = 200;  // of a note, and what is added while it is written
+constexpr size_t kMaxNoteName = 200;  // leaves room for the temporary name of an atomic write
 
 // The value of `key` in one line, in block or flow style or JSON; "" without one.
 std::string ValueIn(absl::string_view line, absl::string_view key) {
@@ -38,7 +38,7 @@ std::string ValueIn(absl::string_view line, absl::string_view key) {
   return "";
 }
 
-// A text that is no YAML still has the lines that tell where its data are.
+// Searches line by line for `state_dir` and `data_dir`, which also works in invalid YAML.
 std::string PathInText(absl::string_view text) {
   std::string state, data;
   for (absl::string_view line : absl::StrSplit(text, '\n')) {
@@ -50,7 +50,7 @@ std::string PathInText(absl::string_view text) {
   return AcceptedPath(state, data);
 }
 
-// From the file alone: a directory service that hangs must not delay an agent.
+// Reads /etc/passwd directly: a directory service that hangs must not delay the agent.
 std::string HomeOfUser() {
   const std::unique_ptr<FILE, int (*)(FILE*)> users(fopen("/etc/passwd", "re"), &fclose);
   passwd entry = {};
@@ -62,7 +62,7 @@ std::string HomeOfUser() {
   return "";
 }
 
-// "" : there is none.
+// Returns "" if there is no such directory.
 std::string NotesDir(const char* const* environment) {
   if (environment == nullptr) return "";
   for (; *environment != nullptr; ++environment) {
@@ -87,7 +87,8 @@ std::string ReadNote(const std::string& path) {
   return std::string(absl::StripAsciiWhitespace(ReadFile(path, kMaxNote).value_or("")));
 }
 
-// Notes of copies that are gone, or that belong to another file now: two agents must not begin with one of them.
+// Removes notes that point to a missing copy, or to `copy`, which now belongs to another file: two agents
+// must not start from the same copy.
 void RemoveOldNotes(const std::string& dir, const std::string& copy) {
   const std::unique_ptr<DIR, int (*)(DIR*)> notes(opendir(dir.c_str()), &closedir);
   while (const dirent* entry = notes == nullptr ? nullptr : readdir(notes.get())) {
@@ -107,7 +108,7 @@ std::string AcceptedPath(const std::string& state_dir, const std::string& data_d
 void NoteAcceptedPath(const std::string& file, const std::string& copy, const char* const* environment) {
   const std::string dir = NotesDir(environment), name = NoteName(file);
   if (dir.empty() || name.empty() || ReadNote(absl::StrCat(dir, "/", name)) == copy) return;
-  // A home that cannot be written: flags and environment can still tell the place.
+  // A read-only home is not an error: flags and environment can still name the location.
   if (!MakeDirs(dir, 0700).ok()) return;
   RemoveOldNotes(dir, copy);
   AtomicWriteFile(absl::StrCat(dir, "/", name), copy + "\n").IgnoreError();
@@ -124,7 +125,8 @@ std::vector<std::string> AcceptedPlaces(const std::string& file, const Config& r
   for (const std::string* data :
        {&refused.postgresql.data_dir, &refused.redis.data_dir, &refused.rabbitmq.data_dir})
     add(AcceptedPath(refused.state_dir, *data));
-  // A file that names its data counts: they may have moved. Its last line may have been cut.
+  // Use the note only if the file names no directory, because the data may have moved. Ignore an incomplete
+  // last line: the file may be truncated.
   const std::string dir = NotesDir(environment), name = NoteName(file);
   if (!dir.empty() && !name.empty() && PathInText(text.substr(0, text.rfind('\n') + 1)).empty())
     add(ReadNote(absl::StrCat(dir, "/", name)));

@@ -1,7 +1,7 @@
-// Where the copy of an accepted configuration is, also for a file that can no longer say it: one that is damaged,
-// cut, empty or gone.
+// Locates the saved copy of the last accepted configuration, even if the configuration file is damaged,
+// truncated, empty or missing.
 //
-// Errors: none; a place that is not found is left out.
+// Errors: none; a location that cannot be determined is left out.
 #ifndef MAINSTAY_AGENT_CONFIG_ACCEPTED_PLACES_H_
 #define MAINSTAY_AGENT_CONFIG_ACCEPTED_PLACES_H_
 
@@ -12,14 +12,14 @@
 
 namespace mainstay::agent {
 
-// In `state_dir`, or beside the data and named after them; "" : nowhere.
+// The copy's path: in `state_dir`, or next to the data directory and named after it; "" if there is none.
 std::string AcceptedPath(const std::string& state_dir, const std::string& data_dir);
 
-// What is kept where: a note in the home directory of this process' user, below $XDG_STATE_HOME or .local/state.
-// The file's own directory often belongs to root. Without `environment` or a home there is no note.
+// Records the path of `file`'s copy in a note under $XDG_STATE_HOME or ~/.local/state, because the file's own
+// directory often belongs to root. Does nothing without `environment` or a home directory.
 void NoteAcceptedPath(const std::string& file, const std::string& copy, const char* const* environment);
 
-// Where the copy of `file` may be, the likeliest place first. `refused` has what flags and environment say.
+// Candidate paths of `file`'s copy, most likely first. `refused` holds the values of flags and environment.
 std::vector<std::string> AcceptedPlaces(const std::string& file, const Config& refused,
                                         const char* const* environment);
 

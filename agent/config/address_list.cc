@@ -20,7 +20,8 @@ bool IsIp(const std::string& text, int family) {
 
 std::string Unmarked(const std::string& host) { return std::string(absl::StripPrefix(host, "-")); }
 
-// Redis does not start when it listens on one address twice: `any` has all others of that family.
+// Redis does not start if it binds an address twice. A wildcard (`any`) covers its whole address family, so
+// drop the other addresses of that family.
 void DropCovered(std::vector<std::string>* hosts, std::initializer_list<const char*> any, int family) {
   const auto is_any = [&](const std::string& host) {
     return std::find(any.begin(), any.end(), Unmarked(host)) != any.end();

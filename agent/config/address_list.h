@@ -1,5 +1,5 @@
-// The addresses that a database listens on. PostgreSQL wants commas between them, Redis blanks, and each refuses
-// to start with the other's list: people may write either, the server gets its own.
+// Parses the database's listen addresses (listen_addresses, bind). PostgreSQL requires commas between them
+// and Redis spaces; the configuration accepts both, and each server gets its own format.
 #ifndef MAINSTAY_AGENT_CONFIG_ADDRESS_LIST_H_
 #define MAINSTAY_AGENT_CONFIG_ADDRESS_LIST_H_
 
@@ -10,10 +10,10 @@ namespace mainstay::agent {
 
 // "[::1], 127.0.0.1" -> "::1", "127.0.0.1"; each once.
 std::vector<std::string> SplitAddresses(const std::string& text);
-// "" or what is wrong with one of them: "has a port". Redis' marks (-::1, ::*) are fine with `redis`.
+// Returns "" or the problem, such as "has a port". With `redis`, its notations -::1 and ::* are valid.
 std::string CheckListenHost(const std::string& host, bool redis);
 
-// As the server wants them.
+// These return the list in the server's own format.
 std::string PostgresqlAddresses(const std::string& text);
 std::string RedisAddresses(const std::string& text);
 std::string RabbitmqAddress(const std::string& text);  // one: "[::1]" -> "::1"

@@ -57,7 +57,7 @@ std::string HostOfPeer(const std::string& peer) {
   if (colon == std::string::npos || colon == 0 || peer == "unix:") return "";
   std::string host = peer.substr(0, colon);
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
-  return host.substr(0, host.find('%'));  // not the interface of a link-local one
+  return host.substr(0, host.find('%'));  // strips the zone of a link-local address
 }
 
 bool IsAllowed(const std::vector<Network>& networks, const std::string& host) {

@@ -1,7 +1,8 @@
-// Addresses and networks, as configurations write them: 192.0.2.7, 10.0.0.0/8, fd00::/8.
+// The IP allow list (http.allow): parses and matches addresses and CIDR networks, such as 192.0.2.7,
+// 10.0.0.0/8 and fd00::/8.
 //
-// An IPv4 address that came in through an IPv6 socket (::ffff:192.0.2.7) is the IPv4 address.
-// Errors: absent when malformed.
+// An IPv4-mapped IPv6 address (::ffff:192.0.2.7) matches as the IPv4 address.
+// Errors: nullopt for malformed text.
 #ifndef MAINSTAY_AGENT_CONFIG_ALLOW_LIST_H_
 #define MAINSTAY_AGENT_CONFIG_ALLOW_LIST_H_
 
@@ -15,12 +16,12 @@ namespace mainstay::agent {
 
 struct Network {
   std::array<uint8_t, 16> address{};  // IPv4 as ::ffff:a.b.c.d
-  int bits = 128;                     // that count
+  int bits = 128;                     // prefix length
   bool Contains(const Network& one) const;
 };
 std::optional<Network> ParseNetwork(const std::string& text);
 
-// Of "192.0.2.7:4711" and "[2001:db8::1]:4711", what a server says of its peer: the address. "" for others.
+// The IP address of a peer such as "192.0.2.7:4711" or "[2001:db8::1]:4711"; "" for other peers.
 std::string HostOfPeer(const std::string& peer);
 bool IsAllowed(const std::vector<Network>& networks, const std::string& host);
 bool IsLoopbackHost(const std::string& host);

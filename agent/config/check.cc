@@ -191,7 +191,8 @@ class Checker {
                         "): one lost report would look like a dead primary"),
            "lower election.heartbeat or raise election.suspicion");
     }
-    // An idle primary streams what its probes write, a standby's probe sees that: two intervals and some.
+    // An idle primary streams only its probe's writes, and a standby notices them at its own next probe. That
+    // takes two intervals; the third is a margin.
     if (ToDuration(m_.probe().interval()) * 3 > ToDuration(e.suspicion())) {
       add_("probe.interval", schema::FormatDurationText(ToDuration(m_.probe().interval())),
            absl::StrCat("is more than a third of election.suspicion (",
@@ -238,7 +239,7 @@ class Checker {
     if (!m_.advertise().database().empty()) Reachable("advertise.database", m_.advertise().database());
   }
 
-  // Members on other machines: what they would get by default leads them to themselves.
+  // Members on other machines need explicit addresses: the defaults would make them connect to themselves.
   void Advertised() {
     if (m_.advertise().peer().empty() && rpc::IsWildcardAddress(m_.listen().grpc())) {
       add_("advertise.peer", "",

@@ -1,5 +1,5 @@
-// Is a configuration fit for use? All problems at once, each with path, value and remedy. Used by config.cc
-// and its parts only.
+// Validates the agent's configuration. Reports all problems at once, each with path, value and remedy.
+// Internal to agent/config.
 #ifndef MAINSTAY_AGENT_CONFIG_CHECK_H_
 #define MAINSTAY_AGENT_CONFIG_CHECK_H_
 
@@ -21,25 +21,25 @@ namespace mainstay::agent {
 using AddProblem = std::function<void(const std::string& path, const std::string& value,
                                       const std::string& message, const std::string& remedy)>;
 
-// Bounds and forms of the message's values.
+// Checks the range and format of every value.
 void CheckConfig(const v1::AgentConfig& message, const AddProblem& add);
-// Its section postgresql (check_postgres.cc).
+// The section postgresql (check_postgres.cc).
 void CheckPostgresql(const v1::Postgresql& p, const AddProblem& add);
-// Its section redis, and what else that engine wants (check_redis.cc).
+// The section redis, and Redis' requirements on other sections (check_redis.cc).
 void CheckRedis(const v1::AgentConfig& m, const AddProblem& add);
-// Its section rabbitmq, and what else that engine wants (check_rabbitmq.cc).
+// The section rabbitmq, and RabbitMQ's requirements on other sections (check_rabbitmq.cc).
 void CheckRabbitmq(const v1::AgentConfig& m, const AddProblem& add);
-// Its section backup (check_backup.cc).
+// The sections backup and restore (check_backup.cc).
 void CheckBackup(const v1::AgentConfig& m, const AddProblem& add);
-// Its section http (check_http.cc).
+// The section http (check_http.cc).
 void CheckHttp(const v1::AgentConfig& m, const AddProblem& add);
 
-// Its section metrics, and what it becomes (metrics.cc).
+// Validates and converts the section metrics (metrics.cc).
 void CheckMetrics(const v1::Metrics& m, const AddProblem& add);
 MetricsConfig ConvertMetrics(const v1::Metrics& m);
 
-// Shared by the files of the check.
-bool IsRedis(const v1::AgentConfig& m);  // or Valkey, which is the same but for its name
+// Helpers of the check*.cc files.
+bool IsRedis(const v1::AgentConfig& m);  // also true for Valkey
 uint32_t DatabasePort(const v1::AgentConfig& m);
 Duration ToDuration(const google::protobuf::Duration& d);
 void CheckAbsolute(const std::string& path, const std::string& value, const std::string& what,
@@ -47,7 +47,7 @@ void CheckAbsolute(const std::string& path, const std::string& value, const std:
 void CheckBounded(const std::string& path, const google::protobuf::Duration& d, Duration low, Duration high,
                   const AddProblem& add);
 
-// The message as a struct; values out of bounds are taken as they are.
+// Converts the message to a Config, without validating it.
 Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message);
 
 }  // namespace mainstay::agent

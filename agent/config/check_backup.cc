@@ -1,4 +1,4 @@
-// The section backup.
+// Validates the sections backup and restore: storage URL, intervals, retention and encryption keys.
 #include "absl/strings/str_cat.h"
 #include "agent/config/check.h"
 #include "lib/age/age_keys.h"
@@ -57,7 +57,7 @@ void CheckBackup(const v1::AgentConfig& m, const AddProblem& add) {
   if (b.url().empty()) return;
   if (m.engine() != v1::AgentConfig::ENGINE_POSTGRESQL)
     return add("backup.url", b.url(), "is for PostgreSQL only", "remove it");
-  // Without the authorities: the file may be on another machine.
+  // Leave out the CA file: it may exist only on the member's machine.
   const absl::Status good =
       store::OpenObjectStore({.url = b.url(), .credentials_dir = b.credentials()}).status();
   if (!good.ok())

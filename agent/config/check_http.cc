@@ -1,5 +1,4 @@
-// Validates the section http and related settings.
-// Bounds and forms of the section http and of what belongs to it elsewhere.
+// Validates the section http (basic authentication, TLS, allow list), tags.labels and the HTTP addresses.
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "agent/config/allow_list.h"

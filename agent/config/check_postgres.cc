@@ -1,4 +1,4 @@
-// The section postgresql of the configuration: directories, parameters, roles and databases.
+// Validates the section postgresql: directories, parameters, pg_hba lines, roles and databases.
 #include <algorithm>
 #include <set>
 
@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t kMaxName = 63;  // NAMEDATALEN - 1: the server cuts longer ones silently
 
-bool IsIdentifier(const std::string& s) {  // of SQL, unquoted
+bool IsIdentifier(const std::string& s) {  // an unquoted SQL identifier
   if (s.empty() || s.size() > kMaxName || absl::ascii_isdigit(static_cast<unsigned char>(s[0]))) return false;
   for (char c : s) {
     const unsigned char u = static_cast<unsigned char>(c);
@@ -68,7 +68,7 @@ class PostgresqlChecker {
       return CheckListenHost(host, false).empty();
     });
     for (const std::string& host : hosts) {
-      // With one that is right the server starts: doubtful.h warns of the others.
+      // The server starts if one address is valid; the others then only cause a warning (doubtful.h).
       if (const std::string problem = CheckListenHost(host, false); !problem.empty() && !one)
         add_("postgresql.listen_addresses", host, problem,
              "write 127.0.0.1,::1 or *; postgresql.port has the port");
@@ -94,7 +94,7 @@ class PostgresqlChecker {
     }
   }
 
-  // Any text is a name in SQL when it is quoted; these cannot be stored.
+  // Quoting makes any text an SQL name; this refuses only those that cannot be stored.
   bool SqlName(const std::string& path, const std::string& name) {
     if (name.empty()) {
       add_(path, "", "is missing", "give a name");
@@ -148,7 +148,7 @@ class PostgresqlChecker {
     if (role == name) {
       add_(path, role, "is the role itself", "remove it");
     } else if (const std::string reserved = Reserved(role);
-               !reserved.empty() && !absl::StartsWith(role, "pg_")) {  // pg_monitor and the like are for this
+               !reserved.empty() && !absl::StartsWith(role, "pg_")) {  // pg_monitor etc. may be granted
       add_(path, role, reserved, "grant another role, or set superuser: true");
     }
   }

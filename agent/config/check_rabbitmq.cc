@@ -27,7 +27,7 @@ void Places(const v1::Rabbitmq& r, const AddProblem& add) {
   Port("rabbitmq.prometheus_port", r.prometheus_port(), false, add);
   if (r.bind().empty() || r.bind().size() > 255 || r.bind().find_first_of(" \t\r\n#=") != std::string::npos)
     add("rabbitmq.bind", r.bind(), "is not an address", "write it as 127.0.0.1, 0.0.0.0 or ::");
-  // The broker's parser takes no name, no * and no list.
+  // RabbitMQ's parser accepts no host name, no * and no list.
   if (r.port() > 0 && !IsIpAddress(RabbitmqAddress(r.bind())))
     add("rabbitmq.bind", r.bind(), "is not an IP address", "write one, as 127.0.0.1, 0.0.0.0 or ::");
 }

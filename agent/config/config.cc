@@ -20,7 +20,7 @@ namespace {
 using schema::Trace;
 
 constexpr char kPrefix[] = "MAINSTAY_";
-// Not settings, but ours.
+// Mainstay's variables that are not settings.
 constexpr const char* kOtherVariables[] = {"MAINSTAY_ADDRESS", "MAINSTAY_CONFIG", "MAINSTAY_COORDINATOR"};
 
 std::string Variable(const std::string& path) {
@@ -29,7 +29,7 @@ std::string Variable(const std::string& path) {
 
 using PresetList = std::initializer_list<std::pair<const char*, const char*>>;
 
-// For all that nobody set.
+// Applies the presets to the settings that were not set explicitly.
 void ApplyList(PresetList list, const char* name, v1::AgentConfig* message, Trace* trace) {
   for (const auto& [path, value] : list) {
     const auto it = trace->origin.find(path);
@@ -39,7 +39,8 @@ void ApplyList(PresetList list, const char* name, v1::AgentConfig* message, Trac
   }
 }
 
-// Redis takes over by the lease alone, so that is what a node's death costs: shorter than PostgreSQL's.
+// Redis fails over only when the lease expires, so a dead node costs a whole lease. Its lease is therefore
+// shorter than PostgreSQL's.
 void ApplyRedis(v1::AgentConfig* message, Trace* trace) {
   if (message->profile() == v1::AgentConfig::PROFILE_FAST) {
     ApplyList({{"durability", "async"},
@@ -65,7 +66,7 @@ void ApplyRedis(v1::AgentConfig* message, Trace* trace) {
             "redis", message, trace);
 }
 
-// The fast profile, for all that nobody set.
+// Applies the timings of the profile and the engine to the settings that were not set explicitly.
 void ApplyProfile(v1::AgentConfig* message, Trace* trace) {
   if (IsRedis(*message)) return ApplyRedis(message, trace);
   if (message->profile() != v1::AgentConfig::PROFILE_FAST) return;
@@ -110,8 +111,7 @@ void ApplyEnvironment(v1::AgentConfig* message, const char* const* environment, 
       schema::SetPath(message, path, item.second, {.name = "environment " + name}, trace);
       continue;
     }
-    // Kubernetes puts variables of its own into every container
-    // (MAINSTAY_PG_SERVICE_HOST): unknown ones are no error.
+    // An unknown variable is not an error: Kubernetes adds its own, such as MAINSTAY_PG_SERVICE_HOST.
     const std::string near = schema::Nearest(name, variables);
     const bool ours =
         std::find(std::begin(kOtherVariables), std::end(kOtherVariables), name) != std::end(kOtherVariables);
@@ -126,7 +126,8 @@ void ApplyFlags(v1::AgentConfig* message, const ConfigSource& source, Trace* tra
   }
 }
 
-// Over the file, under environment and flags, which may say where they are.
+// Shared settings override the file. Environment and flags override them, but may also say where they are, so
+// those are first applied to a copy.
 void ApplyShared(v1::AgentConfig* message, const ConfigSource& source, const char* const* environment,
                  Trace* trace) {
   if (source.shared) return ApplySharedSettings(*source.shared, message, trace);
@@ -142,7 +143,7 @@ void ApplyShared(v1::AgentConfig* message, const ConfigSource& source, const cha
                              "correct it, or remove it to use only the members' own files"});
 }
 
-// `text` : of the file, or why it cannot be read; null: there is none.
+// `text` is the file's content or its read error; null if no file is configured.
 LoadedConfig Load(const absl::StatusOr<std::string>* text, const std::string& name,
                   const ConfigSource& source, const char* const* environment) {
   auto message = std::make_shared<v1::AgentConfig>();
@@ -154,7 +155,7 @@ LoadedConfig Load(const absl::StatusOr<std::string>* text, const std::string& na
     schema::ReadYaml(message.get(), **text, {.name = name, .file = true}, &trace);
   if (text != nullptr && !text->ok())
     trace.problems.push_back({0, name, "", "", std::string(text->status().message()), ""});
-  // A text that is no YAML, or no file at all, was not read: whatever it lacks need not be told.
+  // If the file is missing or is not YAML, do not also report every setting that it lacks.
   const bool unread = std::any_of(trace.problems.begin(), trace.problems.end(),
                                   [](const auto& p) { return p.path.empty() && p.value.empty(); });
   ApplyShared(message.get(), source, environment, &trace);
@@ -163,7 +164,7 @@ LoadedConfig Load(const absl::StatusOr<std::string>* text, const std::string& na
   ApplyProfile(message.get(), &trace);
   const auto add = [&](const std::string& path, const std::string& value, const std::string& what,
                        const std::string& remedy) {
-    // A value that could not even be read has been told already.
+    // A value that failed to parse is already reported.
     for (const ConfigProblem& p : trace.problems) {
       if (p.path == path) return;
     }
@@ -184,7 +185,7 @@ LoadedConfig Load(const absl::StatusOr<std::string>* text, const std::string& na
   for (absl::string_view line : absl::StrSplit(timing, '\n', absl::SkipEmpty())) {
     ConfigProblem problem{0, name, "election", "", std::string(line), ""};
     schema::Locate(trace, &problem);
-    problem.path.clear();  // the line names its settings itself
+    problem.path.clear();  // the message already names the settings
     trace.problems.push_back(std::move(problem));
   }
   out.problems = std::move(trace.problems);
@@ -202,8 +203,7 @@ std::string ConfigProblem::ToString() const {
   if (line > 0) absl::StrAppend(&out, ":", line);
   if (!path.empty()) absl::StrAppend(&out, ": ", path);
   if (!value.empty()) absl::StrAppend(&out, " = ", schema::QuoteYaml(ShownSetting(path, value)));
-  // A sentence that begins with a capital letter or a formula
-  // stands alone; "is unknown" goes on after the value.
+  // A lower-case message ("is unknown") continues the sentence after the value; any other gets a colon.
   absl::StrAppend(
       &out,
       path.empty() || message.empty() || !std::islower(static_cast<unsigned char>(message[0])) ? ": " : " ",
@@ -236,7 +236,7 @@ bool ConfigChange::needs_restart() const {
 
 namespace {
 
-// What a setting's new value waits for, as far as an agent can know.
+// Says when a changed setting takes effect, as far as the agent can know.
 const char* EffectOf(const ConfigChange::Item& item) {
   if (!item.reloadable) return " (needs a restart of the agent; the database keeps running)";
   if (absl::StartsWith(item.path, "rabbitmq.parameters.")) return " (for the next start of RabbitMQ)";
@@ -275,14 +275,14 @@ ConfigChange Compare(const Config& before, const Config& after) {
 
 namespace {
 
-// Copies the reloadable fields of `from`, in all depths.
+// Copies the reloadable fields of `from`, recursively.
 void CopyReloadable(const google::protobuf::Message& from, google::protobuf::Message* to) {
   const auto* type = from.GetDescriptor();
   const auto* reflection = from.GetReflection();
   for (int i = 0; i < type->field_count(); ++i) {
     const auto* field = type->field(i);
     if (schema::IsReloadable(field)) {
-      // Merging one field by reflection: a message of the same type with nothing else in it.
+      // To copy one field by reflection, merge a message in which all other fields are cleared.
       std::unique_ptr<google::protobuf::Message> only(from.New());
       only->CopyFrom(from);
       for (int j = 0; j < type->field_count(); ++j) {

@@ -1,13 +1,13 @@
-// The agent's configuration: one struct, read once, checked whole. Precedence: flags, environment, settings
-// that the cluster shares (shared.h), file, profile, defaults.
+// Loads, validates and reloads the agent's configuration. Precedence: flags, environment, the cluster's
+// shared settings (shared.h), file, profile, defaults.
 //
 //   ConfigSource source{.file = "/etc/mainstay.yaml", .flags = {{"listen.http", "127.0.0.1:8008"}}};
 //   LoadedConfig loaded = LoadConfig(source, environ);      // all problems at once in loaded.problems
 //   ... SIGHUP: LoadedConfig next = LoadConfig(source, environ);
-//               ConfigChange change = Compare(loaded.config, next.config);  // some take effect, others need a restart
+//               ConfigChange change = Compare(loaded.config, next.config);  // some need a restart
 //
-// The schema is proto/mainstay/v1/config.proto. Environment: MAINSTAY_<PATH>, dots as underscores:
-// MAINSTAY_LISTEN_HTTP. Errors: data, never exceptions.
+// The schema is proto/mainstay/v1/config.proto. Environment variables are MAINSTAY_<PATH> with underscores
+// for dots, such as MAINSTAY_LISTEN_HTTP. Errors are returned as data, never thrown.
 #ifndef MAINSTAY_AGENT_CONFIG_CONFIG_H_
 #define MAINSTAY_AGENT_CONFIG_CONFIG_H_
 
@@ -37,16 +37,16 @@ enum class LockKind : uint8_t { kFile, kConfigMap, kLease };
 struct ExpectedMember {
   election::Name name;
   std::string peer;  // host:port or unix:/path
-  std::string http;  // host:port, "" : not told
-  std::string node;  // RabbitMQ: "rabbit@b", filled in
+  std::string http;  // host:port, "" : not configured
+  std::string node;  // RabbitMQ: "rabbit@b"; derived if not configured
   friend bool operator==(const ExpectedMember&, const ExpectedMember&) = default;
 };
 
 struct KubernetesConfig {
   std::string ns;          // "" : of the service account (or the kubeconfig's context)
-  std::string lock_name;   // filled in
+  std::string lock_name;   // default: <cluster>-mainstay
   std::string kubeconfig;  // "" : in-cluster
-  std::string pod;         // filled in
+  std::string pod;         // default: the member's name
   std::string role_label;
   bool events = true;
   friend bool operator==(const KubernetesConfig&, const KubernetesConfig&) = default;
@@ -57,12 +57,12 @@ struct TlsConfig {
   std::string ca;
   std::string cert;
   std::string key;
-  std::string peer_name;  // filled in, also without TLS
+  std::string peer_name;  // never empty, even without TLS
   bool enabled() const { return !cert.empty(); }
   friend bool operator==(const TlsConfig&, const TlsConfig&) = default;
 };
 
-// Patroni's endpoints, and who may change something by HTTP.
+// Patroni's endpoints, and the authentication of HTTP requests that change something.
 struct HttpConfig {
   bool patroni = true;
   bool patroni_metrics = false;
@@ -76,7 +76,7 @@ struct HttpConfig {
   friend bool operator==(const HttpConfig&, const HttpConfig&) = default;
 };
 
-// What is told of the database on /metrics.
+// Which database metrics /metrics exports.
 struct MetricsConfig {
   std::vector<std::string> collect, omit;
   std::vector<std::string> databases;  // empty: all
@@ -92,7 +92,7 @@ struct MetricsConfig {
 // The database's log on standard output.
 struct DatabaseLogConfig {
   bool enabled = true;
-  LogLevel level = LogLevel::kInfo;  // least
+  LogLevel level = LogLevel::kInfo;  // minimum
   int32_t rate = 0;                  // lines a second, 0: no limit
   int32_t burst = 0;
   friend bool operator==(const DatabaseLogConfig&, const DatabaseLogConfig&) = default;
@@ -108,7 +108,7 @@ struct PostgresqlConfig {
   uint16_t port = 0;
   std::string listen_addresses;
   std::string password_file;
-  std::string password_source;  // "" : password_file is nobody's copy
+  std::string password_source;  // copied to password_file; "" : none
   std::map<std::string, std::string> parameters;
   std::vector<std::string> hba;
   uint64_t slot_wal_cap_bytes = 0;
@@ -148,7 +148,7 @@ struct RabbitmqConfig {
   std::string node;
   std::string bind;
   uint16_t port = 0;
-  uint16_t dist_port = 0;  // 0: epmd is asked
+  uint16_t dist_port = 0;  // 0: looked up in epmd
   uint16_t epmd_port = 0;
   uint16_t prometheus_port = 0;
   std::string cookie_file;
@@ -173,7 +173,7 @@ struct RabbitmqConfig {
   uint32_t backup_keep = 0;
 };
 
-// Of PostgreSQL.
+// PostgreSQL only.
 struct BackupConfig {
   std::string url;  // "" : none
   std::string credentials;
@@ -192,14 +192,14 @@ struct BackupConfig {
 struct RestoreConfig {
   std::string cluster;               // "" : none
   int64_t time_ms = 0;               // 0: the newest state
-  std::string url, credentials, ca;  // filled in
+  std::string url, credentials, ca;  // default: those of `backup`
   std::string identity;              // file of the private key; "": not encrypted
 };
 
 struct Config {
   std::string cluster;
   election::Name name;
-  std::string uid;  // may be empty: the driver makes one up
+  std::string uid;  // if empty, the driver generates one
   EngineKind engine = EngineKind::kPostgresql;
   std::string engine_name;  // as the configuration writes it; Valkey is an engine of kind redis
 
@@ -209,7 +209,7 @@ struct Config {
   Duration heartbeat{};  // between reports to the other members
   LockKind lock = LockKind::kFile;
   std::string lock_path;        // of kFile: directory of the store
-  KubernetesConfig kubernetes;  // of the other two
+  KubernetesConfig kubernetes;  // of kConfigMap and kLease
   TlsConfig tls;
   HttpConfig http;
   MetricsConfig metrics;
@@ -253,7 +253,7 @@ struct ConfigProblem {
 struct ConfigSource {
   std::string file;                                        // "" : none
   std::vector<std::pair<std::string, std::string>> flags;  // path, value; later ones win
-  std::optional<std::string> shared;  // judge these shared settings instead of those that are there
+  std::optional<std::string> shared;  // validate these shared settings instead of the stored ones
   bool as_before = false;  // read only the first document of a file with several, as former versions did
 };
 
@@ -262,15 +262,15 @@ struct LoadedConfig {
   std::vector<ConfigProblem> problems;  // in order of lines
   std::map<std::string, std::string>
       origin;  // path of each set leaf -> "file:12", "env MAINSTAY_X", "flag", "profile", "default"
-  std::vector<std::string> warnings;  // sentences; nothing is refused because of them
-  std::string refused;                // problems of the file in whose place this one is in force (accepted.h)
+  std::vector<std::string> warnings;  // whole sentences; they do not affect ok()
+  std::string refused;                // the file's problems, if this is its saved copy (accepted.h)
   bool ok() const { return problems.empty(); }
   std::string Problems() const;  // all, one a line
 };
 
 // `environment` is a null-terminated array of "NAME=value" (::environ); null: none.
 LoadedConfig LoadConfig(const ConfigSource& source, const char* const* environment);
-// The same from text; `name` is how problems call it.
+// Like LoadConfig, from text; `name` is the file name shown in problems.
 LoadedConfig LoadConfigText(const std::string& text, const std::string& name, const ConfigSource& source,
                             const char* const* environment);
 

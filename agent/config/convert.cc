@@ -1,4 +1,4 @@
-// The message as a struct: names for units, defaults that follow from other settings.
+// Converts the configuration's protobuf message to a Config, and derives defaults from other settings.
 #include "absl/strings/str_cat.h"
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
@@ -96,7 +96,7 @@ TlsConfig ToTls(const v1::AgentConfig& m) {
 HttpConfig ToHttp(const v1::AgentConfig& m) {
   const auto& h = m.http();
   HttpConfig out;
-  // Nothing of Patroni's fits where there is no primary.
+  // Patroni's endpoints make no sense for RabbitMQ, which has no primary.
   out.patroni = (!h.has_patroni() || h.patroni()) && m.engine() != v1::AgentConfig::ENGINE_RABBITMQ;
   out.patroni_metrics = h.patroni_metrics();
   out.user = h.user();
@@ -276,7 +276,7 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
   c.redis.sentinel_listen = rpc::ListenFor(c.settings.self.peer_address, c.redis.sentinel_listen);
   c.rabbitmq = ToRabbitmq(m.rabbitmq());
   const auto& r = m.restore();
-  const bool own = r.url().empty();  // the storage that it archives to
+  const bool own = r.url().empty();  // restore from the storage of backup.url
   c.restore = {r.cluster(),
                ParseUtc(r.time()).value_or(0),
                own ? m.backup().url() : r.url(),

@@ -1,7 +1,7 @@
-// The coordinator's configuration: one file, read once and again on SIGHUP. The schema is CoordinatorConfig
-// of proto/mainstay/v1/config.proto; how it is written: as the agent's (config.h).
+// Loads and validates the coordinator's configuration file, at the start and on SIGHUP. The schema is
+// CoordinatorConfig in proto/mainstay/v1/config.proto; the syntax is the same as the agent's (config.h).
 //
-// Errors: data, all problems at once.
+// Errors are returned as data, all problems at once.
 #ifndef MAINSTAY_AGENT_CONFIG_COORDINATOR_H_
 #define MAINSTAY_AGENT_CONFIG_COORDINATOR_H_
 
@@ -19,7 +19,7 @@ struct CoordinatorSettings {
   std::string listen_admin;                       // "" : none
   std::string listen_http;                        // "" : none
   std::vector<std::string> agents;                // addresses
-  std::map<std::string, std::string> cluster_of;  // of those that are asked by TLS
+  std::map<std::string, std::string> cluster_of;  // address -> cluster, for agents reached over TLS
   std::string directory;                          // "" : none
   TlsConfig tls;
   std::string tls_clusters;  // "" : none
@@ -46,7 +46,7 @@ struct LoadedCoordinator {
 };
 
 LoadedCoordinator LoadCoordinator(const ConfigSource& source);
-// The same from text; `name` is how problems call it.
+// Like LoadCoordinator, from text; `name` is the file name shown in problems.
 LoadedCoordinator LoadCoordinatorText(const std::string& text, const std::string& name,
                                       const ConfigSource& source);
 

@@ -14,10 +14,10 @@ namespace {
 
 constexpr uint64_t kMb = uint64_t{1} << 20;
 
-// A parameter that has a unit of its own when none is written, and the one that people think of.
+// A parameter whose implicit unit (`real`) is not the one that users tend to assume (`meant`).
 struct Unit {
   const char* name;
-  uint64_t below;     // a plain number from 1 up to here is doubtful
+  uint64_t below;     // a number without a unit is suspicious if it is above 0 and below this
   uint64_t multiple;  // of `real`
   const char* real;
   const char* meant;
@@ -52,7 +52,7 @@ void AddPostgresql(const PostgresqlConfig& p, std::vector<std::string>* out) {
                      cap == 0 ? "write a size such as 10GB."
                               : absl::StrCat("did you mean ", schema::FormatSize(cap << 20), "?")));
   }
-  // What people count in is MB, and kB as pg_basebackup does.
+  // The user probably meant MB, or kB as in pg_basebackup.
   if (rate > 0 && rate < kMb / 8) {
     out->push_back(absl::StrCat("postgresql.clone_rate = ", rate,
                                 " is less than 128 kB per second; did you mean ",

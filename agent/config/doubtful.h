@@ -9,7 +9,8 @@
 
 namespace mainstay::agent {
 
-// A sentence each, with the remedy. Only for values that are hardly intended: they stay in `mainstay status`.
+// Returns one sentence per value, with the remedy. Warns only about values that are very unlikely to be
+// intended, because the warning stays in `mainstay status`.
 std::vector<std::string> DoubtfulValues(const Config& config);
 
 }  // namespace mainstay::agent

@@ -1,4 +1,5 @@
-// What the files of all roles have in common: presets, where a problem is, reading.
+// Shared by the agent's and the coordinator's configuration: reads the file, applies defaults, and finds the
+// line of a problem.
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>

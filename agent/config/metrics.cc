@@ -1,4 +1,4 @@
-// The section metrics of the configuration.
+// Validates and converts the section metrics: collectors, custom queries and sample limits.
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"

@@ -1,4 +1,4 @@
-// The schema and its values as texts, by reflection.
+// Prints the configuration as YAML and describes its schema, by protobuf reflection.
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
@@ -52,7 +52,7 @@ std::string YamlScalar(const Message& m, const FieldDescriptor* f) {
   return f->cpp_type() == FieldDescriptor::CPPTYPE_STRING ? QuoteYaml(text) : text;
 }
 
-// A list in one line: ["a", "b"], [{name: "a", peer: "x"}]; of its mappings only what is set.
+// Formats a list on one line: ["a", "b"] or [{name: "a", peer: "x"}]. Unset fields are left out.
 std::string FlowList(const Message& m, const FieldDescriptor* f) {
   const auto* r = m.GetReflection();
   std::vector<std::string> items;
@@ -109,7 +109,7 @@ void FlattenInto(const Message& m, const std::string& parent, std::vector<Leaf>*
 
 class Printer {
  public:
-  // `only`: these paths, and no section without one of them; null: all.
+  // If `only` is not null, prints just these paths and leaves out sections that contain none of them.
   explicit Printer(const std::map<std::string, std::string>* origin,
                    const std::set<std::string>* only = nullptr)
       : origin_(origin), only_(only) {}
@@ -143,7 +143,7 @@ class Printer {
   std::string Finish() { return std::move(out_); }
 
  private:
-  // A heading without anything under it, written at `before`.
+  // Removes the heading written at offset `before` if nothing was printed under it.
   void DropIfBare(size_t before) {
     if (only_ != nullptr && out_.find('\n', before) + 1 == out_.size()) out_.resize(before);
   }

@@ -1,4 +1,4 @@
-// YAML of own queries. yaml-cpp throws: nothing leaves this file.
+// Exceptions of yaml-cpp are caught in this file.
 #include "agent/config/queries.h"
 
 #include <yaml-cpp/yaml.h>
@@ -93,8 +93,8 @@ class Reader {
     if (field == "name") {
       if (const std::string name = Text(node); !name.empty()) q->name = name;
     } else if (field == "primary" || field == "master") {
-      // postgres_exporter's `master` means its main server,
-      // of which there is one here: nothing to tell apart.
+      // In postgres_exporter, `master` selects the main one of several servers. An agent has only one, so it
+      // is ignored.
       bool yes = false;
       if (!absl::SimpleAtob(Text(node), &yes))
         return Problem(where, path, "is neither true nor false", "write true or false");

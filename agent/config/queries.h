@@ -1,4 +1,5 @@
-// Reads a file of own queries for /metrics (docs/METRICS.md), in the format that CloudNativePG and postgres_exporter share:
+// Reads the file of custom SQL queries for /metrics (docs/METRICS.md), in the format of CloudNativePG and
+// postgres_exporter:
 //
 //   pg_orders:
 //     query: "SELECT status, count(*) AS n FROM public.orders GROUP BY 1"
@@ -7,8 +8,8 @@
 //       - status: {usage: LABEL, description: "Status of the order"}
 //       - n: {usage: GAUGE, description: "Orders"}
 //
-// All problems at once, each with its line. A file with problems is not used at all.
-// Reads the file when it is called.
+// Reports all problems at once, each with its line. A file with a problem is not used at all. Blocks on the
+// disk.
 #ifndef MAINSTAY_AGENT_CONFIG_QUERIES_H_
 #define MAINSTAY_AGENT_CONFIG_QUERIES_H_
 
@@ -21,12 +22,12 @@ namespace mainstay::agent {
 
 struct LoadedQueries {
   std::vector<engine::postgres::UserQuery> queries;  // empty when there are problems
-  std::vector<std::string> problems;                 // "queries.yaml:3: pg_orders.metrics: is no list; ..."
+  std::vector<std::string> problems;                 // "queries.yaml:3: pg_orders has no query; ..."
   bool ok() const { return problems.empty(); }
 };
 
 LoadedQueries LoadQueries(const std::string& file, const std::string& prefix);
-// The same from text; `name` is how problems call it.
+// Like LoadQueries, from text; `name` is the file name shown in problems.
 LoadedQueries LoadQueriesText(const std::string& text, const std::string& name, const std::string& prefix);
 
 }  // namespace mainstay::agent

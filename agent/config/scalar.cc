@@ -1,4 +1,4 @@
-// One text into one field of a configuration message, by the field's type.
+// Parses one configuration value (duration, size, number, boolean, enum or string) into its protobuf field.
 #include <cstdint>
 
 #include "absl/strings/ascii.h"

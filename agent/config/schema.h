@@ -1,8 +1,8 @@
-// Reading and writing mainstay.v1.AgentConfig and CoordinatorConfig by reflection: paths, texts, YAML. Used
-// by config.cc and coordinator.cc only (and their tests).
+// Reads and writes mainstay.v1.AgentConfig and CoordinatorConfig as YAML and as single values, by protobuf
+// reflection.
 //
-// A path is "election.lease", of a map "postgresql.parameters.work_mem",
-// of a list the list itself ("members").
+// A path names a setting ("election.lease"), a map entry ("postgresql.parameters.work_mem") or a whole list
+// ("members").
 #ifndef MAINSTAY_AGENT_CONFIG_SCHEMA_H_
 #define MAINSTAY_AGENT_CONFIG_SCHEMA_H_
 
@@ -23,7 +23,7 @@ namespace mainstay::agent::schema {
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 
-// What was set by whom: path -> line (0: not in the file), and where from.
+// Collected while loading: each path's origin and line in the file, and the problems found.
 struct Trace {
   std::map<std::string, std::string> origin;
   std::map<std::string, int> line;
@@ -42,16 +42,16 @@ struct Source {
 void SetPath(Message* root, const std::string& path, const std::string& text, const Source& source,
              Trace* trace);
 inline constexpr size_t kMaxText = 4096;  // bytes of a single value
-// A single value; "" or what is wrong with it, after the setting's name: "is no size".
+// Sets a single value. Returns "" or the problem, worded to follow the setting's name: "is not a size".
 std::string SetScalar(Message* message, const FieldDescriptor* field, const std::string& text);
 // Reads a whole YAML document.
 void ReadYaml(Message* root, const std::string& text, const Source& source, Trace* trace);
 
-// Presets of all leaves, as if they were written.
+// Sets every leaf to its default from the schema.
 void ApplyPresets(Message* root, Trace* trace);
-// A problem's line and origin, from its path or that of its nearest parent.
+// Fills in a problem's line and origin, from its path or the nearest parent path.
 void Locate(const Trace& trace, ConfigProblem* problem);
-// A whole file; follows symbolic links: a mounted ConfigMap is one.
+// Reads a whole file. Follows symbolic links, because a mounted ConfigMap uses them.
 absl::StatusOr<std::string> ReadConfigFile(const std::string& path);
 
 // Every leaf field of the schema, in order; maps and lists count as one.
@@ -74,22 +74,23 @@ std::string Syntax(const FieldDescriptor* field);
 std::vector<std::string> EnumNames(const google::protobuf::EnumDescriptor* type);
 
 std::string FormatYaml(const Message& root, const std::map<std::string, std::string>* origin);
-// The same with these leaves alone.
+// Like FormatYaml, but prints only these leaves.
 std::string FormatSome(const Message& root, const std::set<std::string>& paths);
 // A YAML scalar that reads back as `text`.
 std::string QuoteYaml(const std::string& text);
 std::string AlwaysQuoteYaml(const std::string& text);
 
-// A no-break space in front of a setting or after its colon is a blank: what a web page or a chat makes of
-// copied YAML, and nobody sees.
+// Replaces no-break spaces before a key or after its colon by plain spaces. Web pages and chats put them into
+// copied YAML, where they are invisible.
 std::string WithPlainBlanks(const std::string& text);
-// What else of a text was not typed: "has a no-break space (U+00A0)"; "" : nothing.
+// Describes a look-alike character or invalid UTF-8 in `text`: "has a no-break space (U+00A0)"; "" if there
+// is none.
 std::string NotTyped(const std::string& text);
 
 // The nearest of `words` to `word`, "" when none is near.
 std::string Nearest(const std::string& word, const std::vector<std::string>& words);
 
-// "64MB" -> bytes; "" in *problem when fine.
+// "64MB" -> bytes; nullopt if malformed.
 std::optional<uint64_t> ParseSize(const std::string& text);
 std::string FormatSize(uint64_t bytes);
 std::optional<Duration> ParseDurationText(const std::string& text);

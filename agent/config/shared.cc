@@ -16,7 +16,8 @@ namespace mainstay::agent {
 namespace {
 
 constexpr char kName[] = "shared settings";
-// Of these sections; in others a reload takes up what is each member's own (its tags, who may ask by HTTP).
+// Only these sections can be shared. The reloadable settings of the others are specific to a member, such as
+// its tags and HTTP access.
 constexpr const char* kSections[] = {"postgresql.", "redis.", "rabbitmq.", "probe.",
                                      "log.",        "audit.", "metrics."};
 
@@ -32,7 +33,7 @@ bool MayBeShared(const std::string& path) {
   return out;
 }
 
-// What is wrong with the settings that were read, beyond what reading finds.
+// Adds a problem for each setting that cannot be shared or looks like a secret.
 void CheckShared(schema::Trace* trace) {
   for (const auto& [path, origin] : trace->origin) {
     std::string what;
@@ -96,7 +97,7 @@ std::string ShownSetting(const std::string& path, const std::string& value) {
   const size_t at = path.find(kParameters.data());
   const std::string name =
       at == std::string::npos ? path.substr(path.rfind('.') + 1) : path.substr(at + kParameters.size());
-  // (Directories of files, themselves no secret.)
+  // `credentials` is the path of a directory, not a secret.
   return name == "credentials" ? value : audit::Redact(ShownValue(name, value));
 }
 
@@ -129,7 +130,7 @@ void ApplySharedSettings(const std::string& text, v1::AgentConfig* message, sche
   for (ConfigProblem& p : own.problems) trace->problems.push_back(std::move(p));
   trace->warnings.insert(trace->warnings.end(), own.warnings.begin(), own.warnings.end());
   for (auto& [path, origin] : own.origin) trace->origin[path] = std::move(origin);
-  // Lines of another file: a problem that is found later names the origin instead.
+  // These line numbers belong to another file: later problems name the origin instead.
   for (const auto& [path, line] : own.line) trace->line.erase(path);
 }
 
@@ -138,7 +139,7 @@ absl::StatusOr<std::string> EditSharedSettings(const std::string& text,
                                                const std::vector<std::string>& removed) {
   v1::AgentConfig message;
   schema::Trace trace = Read(text, &message);
-  std::set<std::string> mended;  // what is unknown or cannot be read can be removed, too
+  std::set<std::string> mended;  // unknown or invalid settings can be removed, too
   const auto removes = [&](const ConfigProblem& p) {
     const bool out = std::count(removed.begin(), removed.end(), p.path) > 0;
     if (out) mended.insert(p.path);

@@ -1,12 +1,12 @@
-// Settings that all members of a cluster share and that people change while it runs (`mainstay config edit`):
-// one document beside the cluster's lock, written by compare-and-swap by a coordinator, read by each agent
-// over its own file.
+// Shared settings: those that `mainstay config edit` changes for all members of a running cluster. They are
+// one document next to the cluster's lock. A coordinator writes it by compare-and-swap, and each agent
+// applies it on top of its own file.
 //
 //   lock file   <election.path>/settings/lock.json      a lease::FileStore's document
 //   in a pod    `shared_settings`                       a mounted ConfigMap: plain YAML
 //
-// Only settings that take effect at a reload and mean the same on every member; no secrets: whoever may read
-// the configuration sees them. Errors: as config.h, all problems at once.
+// Only reloadable settings that mean the same on every member can be shared. Secrets cannot, because every
+// reader of the configuration would see them. Errors: as in config.h, all problems at once.
 #ifndef MAINSTAY_AGENT_CONFIG_SHARED_H_
 #define MAINSTAY_AGENT_CONFIG_SHARED_H_
 
@@ -20,23 +20,24 @@
 
 namespace mainstay::agent {
 
-// Beside the lock, by the name of the lock's own object or directory.
+// The name of the document, relative to the lock's object or directory.
 inline constexpr char kSharedSettings[] = "settings";
 
-// Where this configuration reads them from; "" : nowhere.
+// The file that holds this configuration's shared settings; "" if there is none.
 std::string SharedSettingsFile(const v1::AgentConfig& message);
-// "" : there are none (yet).
+// Returns "" if there are no shared settings yet.
 absl::StatusOr<std::string> ReadSharedSettings(const std::string& file);
-// Puts them over `message`.
+// Applies the shared settings in `text` on top of `message`.
 void ApplySharedSettings(const std::string& text, v1::AgentConfig* message, schema::Trace* trace);
 
-// The value of the setting at `path` for people: *** of a secret, and none in a URL or the like.
+// The value of the setting at `path` for display: secrets become ***, also inside URLs and the like.
 std::string ShownSetting(const std::string& path, const std::string& value);
-// YAML of the configuration for people: secrets are ***,
-// the origin of each value is a comment where it is given.
+// The configuration as YAML for display, with secrets as ***. If `origin` is given, a comment names the
+// origin of each value.
 std::string PrintForPeople(const Config& config, const std::map<std::string, std::string>* origin);
 
-// The text with these changes, path and value each; `removed` are paths. kInvalidArgument: all problems.
+// Returns `text` with the (path, value) pairs of `set` applied and the paths of `removed` deleted. A
+// kInvalidArgument error lists all problems.
 absl::StatusOr<std::string> EditSharedSettings(const std::string& text,
                                                const std::vector<std::pair<std::string, std::string>>& set,
                                                const std::vector<std::string>& removed);

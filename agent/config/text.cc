@@ -1,4 +1,5 @@
-// Texts of single values: durations, sizes, suggestions.
+// Parses and formats durations and sizes, quotes YAML, suggests corrections for typos, and detects look-alike
+// characters in pasted configuration.
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
@@ -44,7 +45,7 @@ size_t EditDistance(const std::string& a, const std::string& b) {
 }  // namespace
 
 std::optional<Duration> ParseDurationText(const std::string& text) {
-  // absl takes "inf", signs and unit-less zero; only the last one is meant here.
+  // absl also accepts "inf", signs and a zero without a unit; allow only the zero.
   if (text.empty() || text.size() > 32 || !absl::ascii_isdigit(static_cast<unsigned char>(text[0])))
     return std::nullopt;
   absl::Duration d;
@@ -126,7 +127,7 @@ std::string NotTyped(const std::string& text) {
     return absl::StrCat("begins with ", like);
   std::string json;
   AppendJsonString(&json, text);
-  const char* const other = "\xEF\xBF\xBD";  // for bytes that are no UTF-8
+  const char* const other = "\xEF\xBF\xBD";  // U+FFFD, which replaces invalid UTF-8
   return absl::StrContains(json, other) && !absl::StrContains(text, other) ? "is not UTF-8" : "";
 }
 

@@ -27,7 +27,7 @@ void ConfigWatch::Watch(const std::vector<std::string>& files) {
   std::map<std::string, FileState> next;
   for (const std::string& file : files) {
     const auto it = files_.find(file);
-    // One that is watched already may have changed since: that is still to be told.
+    // Keep the state of a file that is already watched, so that a pending change is still reported.
     if (it != files_.end()) {
       next.insert(*it);
     } else if (!file.empty()) {
@@ -55,8 +55,7 @@ bool ConfigWatch::Poll() {
 std::vector<std::string> WatchedFiles(const ConfigSource& source, const Config& config) {
   std::vector<std::string> out;
   if (!source.file.empty()) out.push_back(source.file);
-  if (config.message != nullptr)
-    out.push_back(SharedSettingsFile(*config.message));  // also before it is there
+  if (config.message != nullptr) out.push_back(SharedSettingsFile(*config.message));  // even if it is missing
   if (!config.http.password_file.empty()) out.push_back(config.http.password_file);
   if (!config.metrics.queries.empty()) out.push_back(config.metrics.queries);
   for (const UserConfig& user : config.postgresql.users) {
@@ -65,7 +64,7 @@ std::vector<std::string> WatchedFiles(const ConfigSource& source, const Config& 
   const std::string& users = config.redis.users_file;
   if (users.empty()) return out;
   out.push_back(users);
-  // One that cannot be read is told when the engine reads it.
+  // The engine reports an unreadable users file.
   const auto text = ReadTextFile(users, engine::redis::kMaxUsersFile);
   if (!text.ok()) return out;
   for (std::string& file : engine::redis::PasswordFiles(engine::redis::ReadUsers(*text).users))

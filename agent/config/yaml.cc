@@ -1,4 +1,5 @@
-// YAML and single texts into mainstay.v1.AgentConfig by reflection. yaml-cpp throws: nothing leaves this file.
+// Parses YAML files, environment variables and --set values into the configuration's protobuf message, by
+// reflection. Exceptions of yaml-cpp are caught in this file.
 #include <yaml-cpp/yaml.h>
 
 #include <set>
@@ -40,8 +41,8 @@ std::string Join(const std::string& parent, const std::string& key) {
   return parent.empty() ? key : parent + "." + key;
 }
 
-// Texts for people may have a no-break space: a label, or a server's parameter with words in it. At an edge
-// nobody sees it, and a number or a path breaks.
+// Free text may contain a no-break space: a label, or a server parameter made of words. It is still refused
+// at either end of a parameter, where it is invisible, and in a number or path, which it would break.
 bool IsProse(const FieldDescriptor* map, const std::string& value) {
   if (map->name() == "labels") return true;
   if (value.empty() || absl::StrContains("0123456789+-./", value.substr(0, 1))) return false;
@@ -109,8 +110,8 @@ class Reader {
  private:
   using Entry = std::pair<YAML::Node, YAML::Node>;
 
-  // A mapping's own entries, then those that a merge key (<<:
-  // *anchor, or a list of them) adds: the first one counts.
+  // Returns a mapping's own entries, then those added by merge keys (`<<: *anchor`, or a list of anchors). Of
+  // equal keys, the first wins.
   std::vector<Entry> Entries(const YAML::Node& node, const std::string& path, int depth = 0) {
     std::vector<Entry> out;
     std::vector<YAML::Node> merged;
@@ -193,7 +194,7 @@ class Reader {
     std::set<std::string> seen;
     for (const Entry& entry : Entries(node, path)) {
       if (entry.first.IsScalar() && entry.second.IsNull()) {  // "name:" or "name: null": not set
-        // ... but {work_mem:64MB} and {work_mem=64MB} are names without a value, too.
+        // ... but {work_mem:64MB} and {work_mem=64MB} also parse as names without a value, and are typos.
         if (entry.first.Scalar().find_first_of(":= \t") != std::string::npos)
           Problem(entry.first, Join(path, Cut(entry.first.Scalar(), 80)), "", "has no value",
                   "write 'name: value', with a space after the colon");
@@ -279,8 +280,8 @@ const FieldDescriptor* Find(Message** message, const std::string& path, std::str
   return nullptr;
 }
 
-// The first line that is indented with a tab, up to `last`,
-// and a little further: the parser may stop at the one before.
+// Returns the first line that is indented with a tab, or 0. Searches up to two lines past `last`, because the
+// parser may report an earlier line.
 int LineWithTab(const std::string& text, int last) {
   int number = 0;
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {

@@ -23,7 +23,7 @@ using rpc::AdminVerb;
 
 constexpr Duration kPoll = std::chrono::milliseconds(50);
 
-// Acts on the member that is asked; everything else is the leader's.
+// True if the verb goes to the named member. All other verbs go to the primary (RabbitMQ: the leader).
 bool IsOfMember(AdminVerb verb) {
   switch (verb) {
     case AdminVerb::kFence:
@@ -107,7 +107,7 @@ class Run {
                             " requires TLS; give --tls-ca, --tls-cert and --tls-key, or --config"));
   }
 
-  // Whom to ask.
+  // Chooses the agent that gets the request.
   int Choose() {
     if (IsOfMember(command_.verb)) {
       const auto& known = cluster_.members[command_.target];
@@ -124,12 +124,12 @@ class Run {
       return kExitOk;
     }
     if (cluster_.closed && !cluster_.leader.empty()) return Closed(cluster_.leader);
-    // A broker without other members has nobody to be led by.
+    // A standalone broker has no leader.
     if (command_.verb == AdminVerb::kBroker && cluster_.leader.empty() && cluster_.members.size() == 1) {
       address_ = cluster_.members.begin()->second.address;
       return kExitOk;
     }
-    // A failover is for exactly this case: asked of the one that shall lead, or of any that answers.
+    // A failover needs no primary: send it to the target, or without one to any member that answers.
     if (command_.verb == AdminVerb::kFailover) {
       for (const auto& [name, known] : cluster_.members) {
         if (known.own != nullptr && (command_.target.empty() || command_.target == name)) {
@@ -158,7 +158,7 @@ class Run {
   v1::RequestMeta Meta() const {
     v1::RequestMeta meta;
     meta.set_reason(common_.reason);
-    // A switchover is meant for the leader that the caller saw.
+    // A switchover applies only to the primary and epoch that the caller saw.
     if (command_.verb == AdminVerb::kSwitchover) {
       meta.set_expected_leader(old_leader_);
       meta.set_expected_epoch(old_epoch_);
@@ -182,7 +182,8 @@ class Run {
 
   int Ask() {
     absl::StatusOr<v1::AdminReply> reply = absl::UnavailableError("not asked");
-    // The same id again is safe: the agent does it once. One retry covers a connection that was just lost.
+    // Retrying with the same id is safe: the agent runs it once. One retry covers a connection that was just
+    // lost.
     for (int attempt = 0; attempt < 2; ++attempt) {
       const Duration left = std::max<Duration>(end_ - BootClock().Now(), std::chrono::milliseconds(100));
       reply = rpc::AdminClient(address_, tls_).Call(command_, Meta(), left);
@@ -215,7 +216,7 @@ class Run {
     }
   }
 
-  // Of RabbitMQ's definitions: what is left otherwise than it shall be is no success.
+  // RabbitMQ's definitions: prints the differences that remain. Any of them makes the verb fail.
   int Left(const v1::AdminReply& reply) const {
     if (common_.output != "json")
       for (const std::string& sentence : reply.left()) *program_.out << "  " << Printable(sentence) << "\n";
@@ -257,7 +258,7 @@ class Run {
     return kExitOk;
   }
 
-  // Until another member accepts writes, or the request is gone without that.
+  // Waits until the new primary accepts writes, the request is rolled back, or --timeout expires.
   int Await() {
     int gone = 0;
     std::vector<std::string> addresses = cluster_.Addresses();
@@ -270,8 +271,8 @@ class Run {
           return Done(absl::StrCat(now.leader, " is primary now, epoch ", now.epoch));
         }
       }
-      // The old leader goes on and knows of no request any more: rolled back. Seen several times, because
-      // views differ for a moment.
+      // If the old primary accepts writes and has no pending request, the request was rolled back. Require
+      // this many times in a row, because the members' views differ briefly.
       const bool over = now.reachable() && now.leader == old_leader_ && now.leader_answers &&
                         now.best->pending_id().empty() &&
                         now.members.at(now.leader).own->database().writable();
@@ -298,7 +299,7 @@ class Run {
   int64_t old_epoch_ = 0;
   std::string address_;
   MonoTime began_;
-  Progress* progress_ = nullptr;  // while it is asked
+  Progress* progress_ = nullptr;  // set during Call
 };
 
 }  // namespace

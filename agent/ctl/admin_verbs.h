@@ -13,8 +13,8 @@ namespace mainstay::ctl {
 // Prints "mainstay VERB: TEXT" on standard error. Returns `code`.
 int PrintFailure(const Program& program, const char* verb, int code, const std::string& text);
 
-// Finds who must be asked, asks for confirmation where it
-// is due, calls, waits for the end. Returns the exit code.
+// Chooses the agent, asks for confirmation if needed, sends the request and waits for its outcome. Returns
+// the exit code.
 int RunAdminVerb(rpc::AdminCommand command, const Common& common, const Program& program);
 
 }  // namespace mainstay::ctl

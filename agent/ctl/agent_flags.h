@@ -15,7 +15,7 @@ struct AgentFlags {
   std::vector<std::string> sets;             // "path=value"
   std::map<std::string, std::string> named;  // flag -> value
 };
-// Flag, path, help.
+// A short flag for the setting at `path`.
 struct NamedFlag {
   const char* flag;
   const char* path;
@@ -23,7 +23,7 @@ struct NamedFlag {
 };
 const std::vector<NamedFlag>& NamedFlags();
 
-// "" or what is wrong with a --set.
+// Fills in `source`. Returns "" or the problem with a --set.
 std::string ToSource(const AgentFlags& flags, agent::ConfigSource* source);
 
 }  // namespace mainstay::ctl

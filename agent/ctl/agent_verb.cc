@@ -13,7 +13,7 @@ int RunAgent(const AgentFlags& flags, const Program& program) {
   agent::ConfigSource source;
   agent::LoadedConfig loaded;
   if (!LoadAndReport(flags, program, &source, &loaded)) {
-    // One typing error must not cost a member: it goes on as before and says in its status what is wrong.
+    // A typo must not take a member down: start with the last accepted configuration and warn in the status.
     if (loaded.problems.empty()) return kExitUsage;
     loaded = agent::LoadAccepted(source, std::move(loaded), program.environment);
     if (!loaded.ok()) {

@@ -74,7 +74,7 @@ void BeWorker() {
   YieldToDatabase();
 }
 
-// What an agent tells its worker, in no help.
+// Hidden options that an agent passes to its worker process.
 void AddWorker(CLI::App* app, BackupFlags* f) {
   app->add_flag("--worker", f->worker)->group("");
   app->add_option("--host", f->host)->group("");

@@ -1,6 +1,5 @@
-// What the verbs of backups have in common: which archive they mean, and how they fail.
-//
-// Thread rules: one thread.
+// Shared by the backup and restore verbs: opens the archive's storage, adds common options, and maps errors
+// to exit codes.
 #ifndef MAINSTAY_AGENT_CTL_ARCHIVE_ACCESS_H_
 #define MAINSTAY_AGENT_CTL_ARCHIVE_ACCESS_H_
 
@@ -21,7 +20,7 @@ inline constexpr Duration kListPatience = std::chrono::minutes(5);
 // Where the archive is, and the configuration when there is one.
 struct Archive {
   std::string cluster;
-  std::string id;  // of one archive, where --cluster names it; "" : none
+  std::string id;  // the archive's id if --cluster names one, else ""
   store::StoreOptions options;
   std::optional<agent::Config> config;
   std::unique_ptr<store::ObjectStore> store;
@@ -29,17 +28,17 @@ struct Archive {
 absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const Common& common, bool needs_config,
                                     const Program& program);
 
-// Prints why; the exit code.
+// Prints the error and returns the exit code for it.
 int FailVerb(const std::string& verb, const absl::Status& status, const Program& program);
 // FailVerb for a restore that has begun to read: an error about damage gets a next step.
 int FailRestore(const absl::Status& status, const Program& program);
 
-// A process that an agent started: never in the database's way, and gone with the agent.
+// Call in a worker that an agent started: lowers its priority and makes it die with the agent.
 void BeWorker();
 // Lowers the priority of this process.
 void YieldToDatabase();
 
-// Options that several of them have.
+// Options that several backup verbs share.
 void AddWorker(CLI::App* app, BackupFlags* f);
 void AddStorage(CLI::App* app, BackupFlags* f, Common* common);
 void AddIdentity(CLI::App* app, BackupFlags* f);

@@ -1,4 +1,4 @@
-// What `mainstay status` shows of PostgreSQL's archive.
+// The Archive line of `mainstay status`: PostgreSQL's restorable time range, gaps, and last restore drill.
 #ifndef MAINSTAY_AGENT_CTL_ARCHIVE_LINE_H_
 #define MAINSTAY_AGENT_CTL_ARCHIVE_LINE_H_
 
@@ -8,9 +8,9 @@
 
 namespace mainstay::ctl {
 
-// As its writer tells it; null: nobody archives, or the primary does not answer.
+// The archive's state as the primary reports it; null if archiving is off or the primary does not answer.
 const v1::Archive* ArchiveOf(const Cluster& cluster);
-// "" : the same.
+// Returns "" if ArchiveOf is null.
 std::string ArchiveLines(const Cluster& cluster, bool wide);
 
 }  // namespace mainstay::ctl

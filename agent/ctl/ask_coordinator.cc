@@ -17,10 +17,10 @@
 namespace mainstay::ctl {
 namespace {
 
-// Another replica behind the same address is found by a few quick tries; one that takes over needs seconds.
+// A few quick retries find another replica behind the same address; a takeover needs seconds.
 Duration PauseAfter(Duration waited) { return std::chrono::milliseconds(waited < kToRead ? 50 : 300); }
 
-// A socket of this machine is one replica's, whom asking again does not change.
+// A unix socket always leads to the same replica, so a read gives up sooner.
 Duration PatienceWith(const std::vector<std::string>& addresses, Duration requested) {
   const bool local = std::all_of(addresses.begin(), addresses.end(),
                                  [](const std::string& a) { return absl::StartsWith(a, "unix:"); });

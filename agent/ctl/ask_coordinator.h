@@ -1,5 +1,5 @@
-// Asking one coordinator after the other until one answers something else than that it cannot now. Thread
-// rules: one thread.
+// The command line's failover between coordinators: tries each address in turn, with retries, until one
+// answers with anything but "unavailable".
 #ifndef MAINSTAY_AGENT_CTL_ASK_COORDINATOR_H_
 #define MAINSTAY_AGENT_CTL_ASK_COORDINATOR_H_
 
@@ -14,16 +14,16 @@
 
 namespace mainstay::ctl {
 
-// How long to go on asking while nobody answers, or only replicas that make no changes. One address may stand
-// for several replicas (a Service): each try is a connection of its own, which may lead to another one.
+// How long to retry while no coordinator answers, or only read-only replicas do. One address may stand for
+// several replicas (a Service): each attempt opens a new connection, which may reach another one.
 inline constexpr Duration kWhileOneTakesOver = std::chrono::seconds(20);
 inline constexpr Duration kToRead = std::chrono::seconds(3);
-inline constexpr Duration kOnce = Duration();  // through all addresses
+inline constexpr Duration kOnce = Duration();  // one attempt per address
 
-// --cluster
+// Parses --cluster.
 v1::ClusterRef RefOf(const Common& common);
-std::string NameOf(const v1::ClusterRef& ref);  // "namespace/name", for people
-// For `patience` at most, and --timeout.
+std::string NameOf(const v1::ClusterRef& ref);  // "namespace/name", for display
+// Retries for at most `patience`, and never beyond --timeout.
 absl::Status EachCoordinator(const Common& common, const Program& program, Duration patience,
                              const std::function<absl::Status(rpc::CoordinatorClient*, Duration left)>& call);
 

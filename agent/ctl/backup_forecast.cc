@@ -11,7 +11,7 @@
 namespace mainstay::ctl {
 namespace {
 
-// For a first backup: what a small cloud volume reads in a second.
+// Bytes per second assumed for a first backup: the read speed of a small cloud volume.
 constexpr uint64_t kAssumedRate = 100 << 20;
 
 // How long `bytes` take, when `then_bytes` took `then_ms`.
@@ -36,7 +36,7 @@ std::string TimeByDrill(const backup::BackupInfo& b, const backup::DrillResult& 
                       " at the speed of the last drill");
 }
 
-// Oldest first. What is wrong with the storage is for the backup itself to tell.
+// Oldest first. Ignores storage errors: the backup itself reports them.
 std::vector<backup::BackupInfo> EarlierBackups(const Archive& archive) {
   const MonoTime until = BootClock().Now() + kForecastPatience;
   const auto ids = backup::ListArchives(archive.store.get(), archive.cluster, until);
@@ -45,7 +45,7 @@ std::vector<backup::BackupInfo> EarlierBackups(const Archive& archive) {
       .value_or(std::vector<backup::BackupInfo>());
 }
 
-// False: there is none.
+// Returns false if there is no earlier full backup.
 bool PrintLastBackups(const std::vector<backup::BackupInfo>& all, const Program& program) {
   const auto full =
       std::find_if(all.rbegin(), all.rend(), [](const backup::BackupInfo& b) { return b.builds_on.empty(); });
@@ -86,7 +86,7 @@ void ForecastRestore(const backup::RestorePlan& plan, const backup::DrillResult&
                      const Program& program) {
   const uint64_t wal = backup::WalBytes(plan);
   const char* const most =
-      wal == backup::LeastWalBytes(plan) ? "" : "up to ";  // the wanted time is somewhere in it
+      wal == backup::LeastWalBytes(plan) ? "" : "up to ";  // replay may stop before the end
   const size_t before = plan.backup.Chain().size() - 1;
   const std::string others =
       before == 0 ? "" : absl::StrCat(", and ", before, " before it: this one has only what changed since");

@@ -1,4 +1,4 @@
-// What `backup`, `backup verify` and `restore` say beforehand: what they will do, and how long that took before.
+// The estimates of size and duration that `backup`, `backup verify` and `restore` print before they start.
 #ifndef MAINSTAY_AGENT_CTL_BACKUP_FORECAST_H_
 #define MAINSTAY_AGENT_CTL_BACKUP_FORECAST_H_
 
@@ -13,14 +13,14 @@
 
 namespace mainstay::ctl {
 
-inline constexpr Duration kForecastPatience = std::chrono::seconds(5);  // then the work begins without one
+inline constexpr Duration kForecastPatience = std::chrono::seconds(5);  // then start without a forecast
 
-// `bytes`: of all databases, 0 if unknown. `max_rate`: bytes a second, 0 for no limit.
+// `bytes`: the size of all databases, 0 if unknown. `max_rate`: bytes per second, 0 for no limit.
 void ForecastBackup(const Archive& archive, uint64_t bytes, uint64_t max_rate, const Program& program);
-// Through a coordinator, which has only the list of backups.
+// For a backup through a coordinator, where only the list of earlier backups is known.
 void ForecastBackup(const backup::Listing& listing, const Program& program);
 void ForecastVerify(const backup::RestorePlan& plan, const Program& program);
-// `drill`: the last good one, if it has an id.
+// `drill`: the last successful restore drill; its id is empty if there was none.
 void ForecastRestore(const backup::RestorePlan& plan, const backup::DrillResult& drill, const std::string& to,
                      const Program& program);
 

@@ -31,7 +31,7 @@ absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Progra
   return out;
 }
 
-// `name`: where there are several archives.
+// `name`: also print the archive's id, for a listing with several archives.
 std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
   std::string out;
   for (const backup::Stretch& stretch : entry.stretches) {
@@ -55,7 +55,7 @@ std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
   return out;
 }
 
-// Where several have written: which archives are whose.
+// If several clusters wrote to this storage, lists the last archive of each.
 std::string OtherClusters(const backup::Catalog& catalog) {
   const std::vector<size_t> last = backup::LastArchives(catalog);
   if (last.size() < 2 || catalog.archives[last[0]].info.system_id.empty()) return "";

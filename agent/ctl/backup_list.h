@@ -12,7 +12,7 @@ namespace mainstay::ctl {
 
 int RunBackupList(const BackupFlags& flags, const Common& common, const Program& program);
 
-// What `backup list` prints. `where`: the storage.
+// Prints the listing. `where` names the storage.
 int PrintListing(const backup::Listing& listing, const std::string& cluster, const std::string& where,
                  const Common& common, const Program& program);
 

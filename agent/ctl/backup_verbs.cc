@@ -59,7 +59,8 @@ absl::StatusOr<backup::MakeBackup::Options> MakeOptions(const BackupFlags& flags
   return out;
 }
 
-// Of the cluster that writes to the archive `id`: whatever else lies there may be somebody else's.
+// Applies retention, but only to the cluster that writes to the archive `id`: other archives in the same
+// storage may belong to another cluster.
 absl::Status Expire(const Archive& archive, const std::string& id, Duration keep) {
   const int64_t now_ms = UnixMillis();
   MAINSTAY_ASSIGN_OR_RETURN(
@@ -84,7 +85,7 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, !flags.worker, program);
   if (!archive.ok()) return FailVerb("backup", archive.status(), program);
   flags.worker ? BeWorker() : YieldToDatabase();
-  if (flags.worker && flags.host.empty()) {  // the primary's part, after whoever made the backup
+  if (flags.worker && flags.host.empty()) {  // retention only, which the primary runs after a backup
     const absl::Status expired = keep ? Expire(*archive, flags.archive, *keep) : absl::OkStatus();
     return expired.ok() ? kExitOk : FailVerb("backup", expired, program);
   }

@@ -1,8 +1,7 @@
-// `mainstay backup`, `backup list`, `backup verify` and `restore`, for PostgreSQL's archive (docs/BACKUP.md).
-// They access the storage directly, so all but `backup` also work on a machine outside the cluster.
-// Logical dumps are in dump_verbs.h, drills in drill_verb.h.
-//
-// Thread rules: one thread.
+// `mainstay backup` with retention (--expire), `backup verify`, and the options of all backup and restore
+// verbs for PostgreSQL (docs/BACKUP.md). They access the storage directly, so listing, verifying and
+// restoring into a directory also work outside the cluster.
+// See also backup_list.h, restore_verb.h, dump_verbs.h (logical dumps) and drill_verb.h.
 #ifndef MAINSTAY_AGENT_CTL_BACKUP_VERBS_H_
 #define MAINSTAY_AGENT_CTL_BACKUP_VERBS_H_
 
@@ -21,25 +20,25 @@ class App;
 namespace mainstay::ctl {
 
 struct BackupFlags {
-  std::string url, credentials, ca;  // over those of the configuration
-  std::string cluster;               // the same
-  std::string identity;              // of restore and verify: the private key's file
-  std::string backup;                // of verify and fetch: this one; "" : the newest
-  std::string time;                  // of restore; "" : the newest state
-  std::string to;                    // of restore: the data directory to make; of fetch: the files'
-  uint32_t keep = 0;                 // of dump: so many stay; 0: all
-  bool in_place = false;             // of restore: into this cluster
-  std::string shim, data_dir;        // of dump and restore, told by an agent
-  std::string member, prepared_by;   // of restore, the same
-  bool forget = false;               // the same: only remove what another worker left
+  std::string url, credentials, ca;  // override the configuration
+  std::string cluster;               // overrides the configuration
+  std::string identity;              // restore, verify: the private key's file
+  std::string backup;                // verify, fetch: the id; "" : the newest
+  std::string time;                  // restore; "" : the newest state
+  std::string to;                    // restore, fetch, drill: the target directory
+  uint32_t keep = 0;                 // dump: how many dumps to keep; 0: all
+  bool in_place = false;             // restore: into this cluster
+  std::string shim, data_dir;        // dump and restore workers
+  std::string member, prepared_by;   // restore worker
+  bool forget = false;               // worker: only remove what a killed worker left
   bool dry_run = false;
-  std::string bin_dir, every;       // of drill
-  std::vector<std::string> checks;  // the same: DATABASE=SQL
+  std::string bin_dir, every;       // drill
+  std::vector<std::string> checks;  // drill: DATABASE=SQL
   bool with_dump = false;
   std::string timeout;  // with a coordinator; "" : until it ends
-  std::string expire;   // of backup: how long back any second stays restorable; "" : nothing is deleted
-  bool full = false;    // of backup: everything, not only what changed
-  // What an agent tells its worker.
+  std::string expire;   // backup: the retention period; "" : nothing is deleted
+  bool full = false;    // backup: full instead of incremental
+  // Hidden options that an agent passes to its worker process.
   bool worker = false;
   std::string archive, host, user, password_file, full_interval;
   uint16_t port = 0;
@@ -47,7 +46,7 @@ struct BackupFlags {
   std::vector<std::string> recipients;
 };
 
-// Adds the verbs; `verb` then says which one it is.
+// Adds the verbs to the grammar; parsing stores the chosen one in `verb`.
 void AddBackupVerbs(CLI::App* root, BackupFlags* flags, Common* common, std::string* verb);
 bool IsBackupVerb(const std::string& verb);
 int RunBackupVerb(const std::string& verb, const BackupFlags& flags, const Common& common,

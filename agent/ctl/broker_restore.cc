@@ -11,7 +11,7 @@ namespace mainstay::ctl {
 namespace {
 
 constexpr size_t kLargest = size_t{64} << 20;
-constexpr size_t kPart = 160 * 1024;  // bytes of a call: an agent takes 256 KiB
+constexpr size_t kPart = 160 * 1024;  // bytes per call; an agent accepts 256 KiB
 
 }  // namespace
 
@@ -30,7 +30,7 @@ int RunRestore(rpc::AdminCommand command, const std::string& file, const Common&
     command.definitions = DumpJson(part);
     const int code = RunAdminVerb(command, common, program);
     worst = std::max(worst, code);
-    // Later parts need the earlier ones: queues their vhosts.
+    // Later parts depend on earlier ones, as queues do on their vhosts.
     if (code != kExitOk && code != kExitFailed) break;
   }
   return worst;

@@ -1,4 +1,4 @@
-// `mainstay broker restore FILE`. Thread rules: one thread.
+// `mainstay broker restore FILE`: restores RabbitMQ's definitions from a backup or an export.
 #ifndef MAINSTAY_AGENT_CTL_BROKER_RESTORE_H_
 #define MAINSTAY_AGENT_CTL_BROKER_RESTORE_H_
 
@@ -9,7 +9,7 @@
 
 namespace mainstay::ctl {
 
-// Sends the file's definitions in as many calls as they need; each is good for itself, so that all may be
+// Sends the file's definitions in as many calls as needed. Each call is idempotent, so the command can be
 // repeated. Returns the exit code.
 int RunRestore(rpc::AdminCommand command, const std::string& file, const Common& common,
                const Program& program);

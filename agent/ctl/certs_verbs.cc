@@ -38,7 +38,7 @@ int Fail(const char* verb, const absl::Status& status, const Program& program) {
   return absl::IsInvalidArgument(status) || absl::IsAlreadyExists(status) ? kExitUsage : kExitFailed;
 }
 
-// A member may have to read what was given to it: the owner stays.
+// Keeps the owner of an existing file, because a member's user may need to read it.
 absl::Status Put(const std::string& path, const std::string& text) {
   struct stat before = {};
   const bool had = stat(path.c_str(), &before) == 0;
@@ -63,7 +63,7 @@ absl::StatusOr<Authority> Open(const std::string& dir) {
   return authority;
 }
 
-// The key first: whoever reads in between sees a pair that does not fit, and keeps what it had.
+// Writes the key before the certificate. A reader in between sees a mismatched pair and keeps its old one.
 absl::Status PutLeaf(const std::string& folder, const Authority& authority, const std::string& key,
                      const std::string& cert) {
   MAINSTAY_RETURN_IF_ERROR(Put(folder + "/ca.crt", authority.cert()));
@@ -75,9 +75,9 @@ absl::Status PutLeaf(const std::string& folder, const Authority& authority, cons
 struct Entry {
   std::string name;  // "ca", "agent-a"
   certs::CertificateFacts seen;
-  std::string problem;  // it cannot be read
+  std::string problem;  // why it cannot be read
 
-  // Renewals begin with the last third of a life.
+  // A certificate is due for renewal in the last third of its validity.
   bool due(int64_t now) const { return now > seen.until - (seen.until - seen.from) / 3; }
 };
 
@@ -96,7 +96,7 @@ Entry Inspect(const std::string& name, const std::string& path) {
 
 // The authority first, then the others by name.
 absl::StatusOr<std::vector<Entry>> List(const std::string& dir) {
-  if (!Exists(dir + "/ca.crt")) return Open(dir).status();  // says what to do
+  if (!Exists(dir + "/ca.crt")) return Open(dir).status();  // its error names the next step
   std::vector<Entry> out = {Inspect("ca", dir + "/ca.crt")};
   std::error_code error;
   std::vector<std::string> names;
@@ -123,7 +123,7 @@ absl::Status RenewLeaf(const CertsFlags& flags, const Authority& authority, cons
   const bool keep = !flags.new_key && (flags.keep_key || Exists(folder + "/keep-key"));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string key,
                             keep ? ReadFile(folder + "/tls.key", kMaxPem) : certs::NewKey());
-  // As long as it lived before, unless told otherwise.
+  // Keep the previous validity period unless --days is given.
   const auto life = static_cast<int>((entry.seen.until - entry.seen.from + 43200) / 86400);
   MAINSTAY_ASSIGN_OR_RETURN(const std::string cert, authority.Issue({.identity = entry.seen.identity,
                                                                      .hosts = entry.seen.hosts,

@@ -1,4 +1,5 @@
-// From arguments to the verb that is meant; its grammar is in flags.cc. CLI11 throws: nothing leaves Main.
+// Parses the command line and dispatches to the verb; runs `status`, --watch and `why`. The grammar is in
+// flags.cc. CLI11's exceptions are caught in Main.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
@@ -45,7 +46,7 @@
 namespace mainstay::ctl {
 namespace {
 
-// `show` once, or with --watch again and again, each time whole: no flicker.
+// Calls `show` once, or repeatedly with --watch. Each round is buffered and printed at once, against flicker.
 int Again(const CommandLine& p, const Program& program, const std::function<int(const Program&)>& show) {
   const auto interval = agent::schema::ParseDurationText(p.status.interval);
   if (!interval || *interval < std::chrono::milliseconds(100)) {
@@ -61,7 +62,7 @@ int Again(const CommandLine& p, const Program& program, const std::function<int(
     buffered.err = &problems;
     const int code = show(buffered);
     *program.out << (program.out_is_terminal ? "\033[H\033[2J" : "") << text.str() << std::flush;
-    *program.err << problems.str() << std::flush;  // after the screen was emptied, or nobody sees them
+    *program.err << problems.str() << std::flush;  // after clearing the screen, which would erase them
     if (round == p.status.rounds || code == kExitUsage) return code;
     if (!program.out_is_terminal && p.common.output != "json")
       *program.out << (p.common.output == "yaml" ? "---\n" : "\n");
@@ -80,7 +81,7 @@ int PrintStatus(const Cluster& cluster, const CommandLine& p, const Program& pro
   return good && safe ? kExitOk : kExitFailed;
 }
 
-// By way of a coordinator.
+// `status` through a coordinator.
 int ShowStatusOf(const CommandLine& p, const Program& program) {
   const auto cluster = AskCoordinator(p.common, program);
   if (!cluster.ok()) return ExplainCoordinator("status", cluster.status(), p.common, program);
@@ -100,7 +101,7 @@ int ShowStatus(const CommandLine& p, const Program& program) {
     const Cluster cluster =
         Discover(addresses, false, std::min<Duration>(kPatience, p.common.timeout), seeds.tls);
     if (const int code = CheckAnswers("status", cluster, seeds, p.common, to); code != kExitOk) return code;
-    // The cluster may move: from now on everybody it knows is a way in.
+    // Members may be replaced while watching: also use every known member as a seed from now on.
     for (const std::string& a : cluster.closed ? std::vector<std::string>() : cluster.Addresses()) {
       if (std::find(addresses.begin(), addresses.end(), a) == addresses.end() && addresses.size() < 32)
         addresses.push_back(a);
@@ -156,7 +157,7 @@ int CompleteWords(std::vector<std::string> words, const CLI::App& root, const Pr
   return kExitOk;
 }
 
-// What an agent cannot do. Passed over in silence, `--dry-run` would change the cluster.
+// Returns an error text if a flag needs a coordinator. Ignoring `--dry-run` would change the cluster.
 std::string NeedsCoordinator(const CommandLine& p) {
   const char* const flag = !p.at.empty()                                                   ? "--at"
                            : p.common.dry_run && p.command.verb != rpc::AdminVerb::kBroker ? "--dry-run"
@@ -166,7 +167,7 @@ std::string NeedsCoordinator(const CommandLine& p) {
   return absl::StrCat(flag, " needs a coordinator; nothing was done. Add --coordinator ADDRESS");
 }
 
-// "2h" from now, or a point of time with its zone; "" : 0. Returns "" or what is wrong.
+// Parses a duration from now ("2h") or a time with its zone. Does nothing for "". Returns "" or the problem.
 std::string ReadTime(const std::string& text, int64_t* unix_ms) {
   if (text.empty()) return "";
   if (const auto wait = agent::schema::ParseDurationText(text); wait && *wait > Duration::zero()) {
@@ -190,7 +191,8 @@ int ChangeCluster(CommandLine p, const Program& program) {
     *program.err << "mainstay: --at " << wrong << "\n";
     return kExitUsage;
   }
-  // Definitions go to an agent also where $MAINSTAY_COORDINATOR is set; one that is named here says that it has none.
+  // `broker restore` goes to an agent even if $MAINSTAY_COORDINATOR is set. With an explicit --coordinator it
+  // goes there, and the coordinator reports that it has no such verb.
   const bool restore = !p.restored_file.empty();
   if (restore ? !p.common.coordinators.empty() : !Coordinators(p.common, program).empty())
     return RunCoordinatorVerb(p.command, p.change, p.common, program);
@@ -202,7 +204,8 @@ int ChangeCluster(CommandLine p, const Program& program) {
                  : RunAdminVerb(p.command, p.common, program);
 }
 
-// The verbs that ask no agent and no coordinator: they work whatever the contexts are like. Nothing: another verb.
+// Runs the verbs that contact no agent or coordinator, and so work even with a broken contexts file. Returns
+// nullopt for other verbs.
 std::optional<int> RunAlone(const CommandLine& p, const Program& program) {
   if (p.verb == "agent") return RunAgent(p.agent, program);
   if (p.verb == "coordinator") return RunCoordinator(p.agent, program);
@@ -290,7 +293,7 @@ int Main(const std::vector<std::string>& arguments, const Program& program) {
     return CompleteWords({arguments.begin() + 1, arguments.end()}, root, program);
   try {
     std::vector<std::string> words = RepeatListOptions(root, arguments);
-    std::reverse(words.begin(), words.end());  // as CLI11 wants them
+    std::reverse(words.begin(), words.end());  // CLI11 expects reverse order
     root.parse(std::move(words));
   } catch (const CLI::ParseError& e) {
     const int code = root.exit(e, *program.out, *program.err);

@@ -40,8 +40,8 @@ bool LeadsNow(const v1::Status& s) {
   return s.role() == v1::ROLE_PRIMARY && s.lock().has_remaining() && Seconds(s.lock().remaining()) > 0;
 }
 
-// The newest view: the highest epoch; of equals the leader's
-// own, then the one that saw the record change last.
+// Picks the newest status: the highest epoch, then the primary's own, then the one that saw the record change
+// most recently.
 void ChooseBest(Cluster* cluster) {
   std::tuple<int64_t, bool, double> best_key;
   for (const Answer& a : cluster->answers) {
@@ -149,8 +149,7 @@ void Warn(Cluster* cluster) {
                                     ? absl::StrCat(name, " has no known address, so it cannot be queried")
                                     : absl::StrCat(name, " does not answer: ", known.error));
   }
-  const bool rabbitmq =
-      cluster->best->engine() == "rabbitmq";  // every broker takes writes, and nobody leads them
+  const bool rabbitmq = cluster->best->engine() == "rabbitmq";  // every broker accepts writes
   if (primaries.size() > 1 && !rabbitmq) {
     cluster->warnings.push_back(
         absl::StrCat("more than one member says that it accepts writes: ", absl::StrJoin(primaries, ", "),
@@ -199,10 +198,10 @@ std::vector<std::string> Cluster::Addresses() const {
 Cluster Discover(const std::vector<std::string>& seeds, bool decisions, Duration patience,
                  const std::shared_ptr<rpc::TlsFiles>& tls) {
   Cluster cluster;
-  cluster.answers.reserve(kMaxAsked);  // pointers into it stay good
+  cluster.answers.reserve(kMaxAsked);  // keeps pointers into it valid
   Ask(seeds, decisions, patience, tls, &cluster);
   std::vector<std::string> more;
-  std::set<std::string> answered;  // members that answered, maybe under another address than others know
+  std::set<std::string> answered;  // by name, because a member may have several addresses
   for (const Answer& a : cluster.answers) {
     if (a.status.ok()) answered.insert(a.status->member());
   }
@@ -210,7 +209,7 @@ Cluster Discover(const std::vector<std::string>& seeds, bool decisions, Duration
     if (!a.status.ok()) continue;
     for (const auto& m : a.status->members()) {
       if (answered.count(m.name()) > 0) continue;
-      // Without a certificate they would refuse us: their agent tells it, instead of a time-out.
+      // The other members require TLS and we have no certificate: report that instead of timing out.
       const bool closed = tls == nullptr && !a.status->peer_tls_name().empty() &&
                           !absl::StartsWith(m.peer_address(), "unix:");
       if (closed) {
@@ -232,7 +231,7 @@ Cluster Discover(const std::vector<std::string>& seeds, bool decisions, Duration
 
 Cluster FromCoordinator(v1::GetClusterReply reply) {
   Cluster cluster;
-  cluster.answers.reserve(static_cast<size_t>(reply.members_size()));  // pointers into it stay good
+  cluster.answers.reserve(static_cast<size_t>(reply.members_size()));  // keeps pointers into it valid
   for (const v1::AgentView& view : reply.members()) {
     if (view.link() != v1::AGENT_LINK_UP) continue;
     for (v1::Status& status : *reply.mutable_statuses()) {
@@ -271,7 +270,7 @@ int CheckAnswers(const char* verb, const Cluster& cluster, const Seeds& seeds, c
     *program.err << "mainstay " << verb << ": " << UnreachableMessage(seeds, cluster);
     return kExitUnreachable;
   }
-  // NAME or, as coordinators know it, NAMESPACE/NAME.
+  // --cluster is NAME or, as coordinators write it, NAMESPACE/NAME.
   const std::vector<std::string> meant = absl::StrSplit(common.cluster, absl::MaxSplits('/', 1));
   const std::string& name = cluster.best->cluster();
   if (meant.back().empty() || meant.back() == name) return kExitOk;

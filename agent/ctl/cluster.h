@@ -1,7 +1,5 @@
-// Who belongs to the cluster and what each says of it: found from any member that answers, also when the
-// leader is dead.
-//
-// Thread rules: one thread.
+// Member discovery for the command line: finds all members through any agent that answers, even if the
+// primary is down, and merges their statuses.
 #ifndef MAINSTAY_AGENT_CTL_CLUSTER_H_
 #define MAINSTAY_AGENT_CTL_CLUSTER_H_
 
@@ -19,9 +17,9 @@
 
 namespace mainstay::ctl {
 
-// Where to begin: --address, --config, $MAINSTAY_ADDRESS, $MAINSTAY_CONFIG, $MAINSTAY_LISTEN_ADMIN, the
-// configuration at its usual place, the default; in this order, the first that is given. A configuration's
-// listen.admin is asked rather than its listen.grpc.
+// The agents to contact first. The first of these that is given wins: --address, --config, $MAINSTAY_ADDRESS,
+// $MAINSTAY_CONFIG, $MAINSTAY_LISTEN_ADMIN, /etc/mainstay/mainstay.yaml, the default address. Of a
+// configuration, listen.admin is preferred to listen.grpc.
 //
 // Certificates: --tls-*, $MAINSTAY_TLS_*, those of the configuration. Unix sockets never need any.
 struct Seeds {
@@ -31,7 +29,8 @@ struct Seeds {
   std::shared_ptr<rpc::TlsFiles> tls;  // null: none
 };
 Seeds FindSeeds(const Common& common, const Program& program);
-// What a coordinator off this machine is shown: of flags and variables only. Null: nothing was given.
+// Credentials for a remote coordinator, from flags and environment only. The TLS files are null if none are
+// given.
 absl::StatusOr<std::string> CoordinatorToken(const Common& common, const Program& program);  // "" : none
 absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> CoordinatorTls(const Common& common, const Program& program);
 
@@ -43,45 +42,46 @@ struct Answer {
 
 struct Cluster {
   std::vector<Answer> answers;
-  // Member name -> the best that is known of it, and where.
+  // The best available information about one member.
   struct MemberInfo {
     v1::MemberStatus row;             // merged
     std::string address;              // of its agent; "" when not known
     const v1::Status* own = nullptr;  // its own answer, when it answered
     std::string error;                // why it did not answer
-    bool unasked = false;             // for want of a certificate: `row` is what another member told
+    bool unasked = false;             // we have no certificate: `row` is another member's report
   };
   std::map<std::string, MemberInfo> members;
-  const v1::Status* best = nullptr;  // whose view is the newest; null: nobody answered
-  std::string leader;                // who leads; "" when nobody is known to
+  const v1::Status* best = nullptr;  // the newest status; null if no agent answered
+  std::string leader;                // the primary (RabbitMQ: the leader); "" if none is known
   bool leader_answers = false;
   int64_t epoch = 0;
   std::vector<std::string> warnings;
-  bool closed = false;  // members could not be asked for want of a certificate
+  bool closed = false;  // some members require TLS, and we have no certificate
 
   bool reachable() const { return best != nullptr; }
   std::vector<std::string> Addresses() const;  // of all members that have one
 };
 
 double Seconds(const google::protobuf::Duration& d);
-// A value of an enum as people write it ("running"); "?": a newer version's.
+// An enum value in lower case ("running"); "?" for a value of a newer version.
 std::string WordOf(const google::protobuf::EnumDescriptor* type, int value);
 // A member's state in the STATE column of `mainstay status`: "streaming", "hung", "no answer".
 std::string StateText(const Cluster::MemberInfo& known);
 
-// How long a member that is asked on the way to something else may take.
+// The timeout for status queries and other quick reads from an agent.
 inline constexpr Duration kPatience = std::chrono::seconds(2);
 
-// Asks the seeds, then everybody they know. `patience`: of each of the two rounds.
+// Queries the seeds, then all members that they know. `patience` is the timeout of each of the two rounds.
 Cluster Discover(const std::vector<std::string>& seeds, bool decisions, Duration patience,
                  const std::shared_ptr<rpc::TlsFiles>& tls);
 
-// The same as a coordinator knows it. The statuses move into it.
+// Builds the Cluster from a coordinator's reply, and moves the statuses into it.
 Cluster FromCoordinator(v1::GetClusterReply reply);
 
-// What to print when nobody answers.
+// The error message if no agent answers.
 std::string UnreachableMessage(const Seeds& seeds, const Cluster& cluster);
-// kExitOk; or says why nothing can be asked: nobody answers, or another cluster than --cluster names.
+// Returns kExitOk, or prints an error and returns its code if no agent answers or the agents belong to
+// another cluster than --cluster names.
 int CheckAnswers(const char* verb, const Cluster& cluster, const Seeds& seeds, const Common& common,
                  const Program& program);
 

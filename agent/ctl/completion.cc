@@ -63,7 +63,7 @@ const Grammar::Option* FindOption(const Grammar& verb, const std::string& word) 
   return nullptr;
 }
 
-// Only those that begin like what is written.
+// Collects the candidates that start with the word typed so far.
 class Candidates {
  public:
   explicit Candidates(std::string begun) : begun_(std::move(begun)) {}

@@ -1,9 +1,7 @@
-// Completion for bash, zsh and fish: the shell's part asks `mainstay __complete WORDS...` for each key, so
-// that it always knows what this release knows, and names of contexts, clusters, members and plans.
+// Shell completion for bash, zsh and fish. The shell script calls `mainstay __complete WORDS...` for each
+// completion, so it always matches this release and can offer names of contexts, clusters, members and plans.
 //
 //   candidate <tab> what it is                 one a line;  ":files": the shell completes files
-//
-// Thread rules: pure, but for `names`.
 #ifndef MAINSTAY_AGENT_CTL_COMPLETION_H_
 #define MAINSTAY_AGENT_CTL_COMPLETION_H_
 
@@ -13,7 +11,7 @@
 
 namespace mainstay::ctl {
 
-// "" : no such shell.
+// Returns "" for an unknown shell.
 std::string CompletionScript(const std::string& shell);
 
 // The command line's grammar, as far as completion needs it.
@@ -22,21 +20,21 @@ struct Grammar {
     std::vector<std::string> names;  // "--output", "-o"
     std::string help;
     bool takes_value = false;
-    std::vector<std::string> values;  // those it may have; empty: anything
+    std::vector<std::string> values;  // allowed values; empty: any
   };
   std::string name, help;
   std::vector<Option> options;
   std::string operand;                // "member"; "" : none
-  std::vector<std::string> operands;  // those it may be; empty: anything
+  std::vector<std::string> operands;  // allowed operands; empty: any
   std::vector<Grammar> verbs;
 };
 
-// What kind of name is asked for ("member", "cluster", "context", "plan"), with the words before it: they may
-// say of which cluster.
+// Looks up the names of one kind ("member", "cluster", "context", "plan"). `words` is the command line so
+// far, which may select the cluster.
 using Names =
     std::function<std::vector<std::string>(const std::string& kind, const std::vector<std::string>& words)>;
 
-// `words`: those after the program's name; the last one is being written and may be "".
+// `words`: the arguments after the program's name; the last one is being typed and may be "".
 std::vector<std::string> Complete(const Grammar& root, const std::vector<std::string>& words,
                                   const Names& names);
 

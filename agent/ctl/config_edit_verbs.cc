@@ -51,7 +51,7 @@ absl::StatusOr<v1::GetConfigReply> AskConfig(const std::string& member, const Co
   });
 }
 
-// The shared settings as they shall be.
+// Returns the shared settings after the requested edit.
 absl::StatusOr<std::string> Wanted(const EditFlags& flags, const std::string& now) {
   if (!flags.file.empty() && (!flags.set.empty() || !flags.unset.empty()))
     return absl::InvalidArgumentError("--file replaces all shared settings; leave out --set and --unset");

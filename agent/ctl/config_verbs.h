@@ -1,4 +1,4 @@
-// `mainstay config check|print|docs`. Thread rules: one thread.
+// `mainstay config check|print|docs`: validates and prints a configuration file, and generates its reference.
 #ifndef MAINSTAY_AGENT_CTL_CONFIG_VERBS_H_
 #define MAINSTAY_AGENT_CTL_CONFIG_VERBS_H_
 
@@ -11,7 +11,7 @@ int ConfigCheck(const AgentFlags& flags, const Program& program);
 int ConfigPrint(const AgentFlags& flags, bool origin, const Program& program);
 int ConfigDocs(const Program& program);  // docs/CONFIGURATION.md
 
-// Loads the configuration; prints its problems and warnings. False: not usable.
+// Loads the configuration and prints its problems and warnings. Returns false if it is not usable.
 bool LoadAndReport(const AgentFlags& flags, const Program& program, agent::ConfigSource* source,
                    agent::LoadedConfig* loaded);
 

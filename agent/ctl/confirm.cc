@@ -11,7 +11,7 @@ namespace {
 
 using rpc::AdminVerb;
 
-// Of RabbitMQ, which has no primary, and classic queues on one member each.
+// RabbitMQ has its own prompts: it has no primary, and each classic queue lives on one member only.
 std::string BrokerQuestion(const rpc::AdminCommand& command) {
   const std::string& member = command.target;
   const std::string lost =
@@ -76,7 +76,7 @@ std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_
     case AdminVerb::kReload:
     case AdminVerb::kBackup:
     case AdminVerb::kEndBackupJob:
-    case AdminVerb::kRestoreData:  // asked before they were prepared
+    case AdminVerb::kRestoreData:  // confirmed before the data were prepared
       return "";
   }
   return "";

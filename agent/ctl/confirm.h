@@ -10,14 +10,14 @@
 
 namespace mainstay::ctl {
 
-// What to ask before it is done; "" when no question is due.
+// The prompt for `command`; "" if it needs no confirmation.
 std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_leader,
                        const std::string& engine);
 // The question before a restore in place to that time (milliseconds since 1970).
 std::string RestoreQuestion(int64_t time_ms);
-// It can lose data: the cluster's name is typed to confirm it.
+// True if the command can lose data; the user must then type the cluster's name to confirm it.
 bool CanLose(const rpc::AdminCommand& command);
-// Asks on a terminal; elsewhere, and with --yes, it is confirmed. `typed`: the answer that counts; "" : y.
+// Prompts on a terminal. Without one, or with --yes, returns true. `typed`: the required answer; "" : y.
 bool Confirmed(const std::string& question, const std::string& typed, const Common& common,
                const Program& program);
 

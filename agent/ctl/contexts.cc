@@ -24,7 +24,7 @@ constexpr size_t kMaxFile = 256 * 1024;
 constexpr size_t kMaxText = 4096;
 constexpr size_t kMaxAddresses = 64;
 
-// Field of the file, and where it is kept.
+// The file's JSON keys and the members that hold them.
 constexpr std::pair<const char*, std::string Context::*> kTexts[] = {
     {"cluster", &Context::cluster},       {"config_file", &Context::config_file},
     {"token_file", &Context::token_file}, {"tls_dir", &Context::tls_dir},
@@ -49,14 +49,14 @@ std::vector<std::string> Flat(const std::vector<std::string>& lists) {
   return out;
 }
 
-// A file is found from any directory later on.
+// Saved paths are absolute, so that they work from any directory.
 std::string Absolute(const std::string& path, const Program& program) {
   if (path.empty() || path[0] == '/') return path;
   const std::string here = Getenv(program, "PWD");
   return here.empty() ? path : absl::StrCat(here, "/", path);
 }
 
-// The file behind symbolic links, such as those into a folder of dotfiles: they shall stay.
+// Resolves symbolic links, such as one into a dotfiles folder, so that writing does not replace the link.
 std::string Followed(const std::string& file) {
   std::filesystem::path path = file;
   std::error_code error;
@@ -88,14 +88,15 @@ bool SaysWhom(const Common& common, const Program& program) {
 }
 
 void FillFrom(const Context& context, const std::string& name, Common* common) {
-  const bool elsewhere = !common->addresses.empty();  // agents of maybe another cluster
+  const bool elsewhere = !common->addresses.empty();  // they may belong to another cluster
   if (common->addresses.empty() && common->coordinators.empty()) {
     common->addresses = context.addresses;
     common->coordinators = context.coordinators;
     common->from = absl::StrCat("context ", name);
   }
   if (common->cluster.empty() && !elsewhere) common->cluster = context.cluster;
-  // All or none: a certificate of one and a key of another belong to nobody.
+  // Take all credentials from the context or none: a certificate and a key from different sources do not
+  // match.
   if (!common->tls_dir.empty() || !common->tls_ca.empty() || !common->tls_cert.empty() ||
       !common->tls_key.empty())
     return;
@@ -154,7 +155,7 @@ void ListContexts(const Contexts& contexts, const Common& common, const Program&
   }
 }
 
-// Changes `contexts`; what to say about it.
+// Changes `contexts` and returns the message to print.
 absl::StatusOr<std::string> ChangeContexts(const std::string& verb, const std::string& name,
                                            const Common& common, const Program& program, Contexts* contexts) {
   if (!IsContextName(name))
@@ -229,7 +230,7 @@ absl::StatusOr<Contexts> DecodeContexts(const std::string& text) {
 }
 
 absl::StatusOr<Contexts> ReadContexts(const std::string& file) {
-  // A HOME such as /dev/null is no error, either.
+  // A missing file is not an error, even with a HOME such as /dev/null.
   std::error_code error;
   if (std::filesystem::status(file, error).type() == std::filesystem::file_type::not_found) return Contexts();
   const absl::StatusOr<std::string> text = ReadTextFile(file, kMaxFile);

@@ -1,9 +1,9 @@
-// Names for clusters that are asked often: `mainstay context add prod --coordinator ... --cluster pg`.
+// Saved connection settings of the command line: `mainstay context add prod --coordinator ... --cluster pg`.
 //
-// One file of the user, contexts.json in $XDG_CONFIG_HOME/mainstay (~/.config/mainstay); $MAINSTAY_CONTEXTS
-// names another. It holds addresses and the paths of certificates, never a secret.
+// They are stored per user in $XDG_CONFIG_HOME/mainstay/contexts.json (~/.config/mainstay), or in the file
+// $MAINSTAY_CONTEXTS. It holds addresses and the paths of certificates, never a secret.
 //
-// Thread rules: one thread. Errors: with the file, what is wrong in it, and the remedy.
+// Errors name the file, the problem and the remedy.
 #ifndef MAINSTAY_AGENT_CTL_CONTEXTS_H_
 #define MAINSTAY_AGENT_CTL_CONTEXTS_H_
 
@@ -28,18 +28,18 @@ struct Contexts {
 };
 
 std::string ContextsFile(const Program& program);                // "" : there is no home
-absl::StatusOr<Contexts> ReadContexts(const std::string& file);  // a file that is not there: none
+absl::StatusOr<Contexts> ReadContexts(const std::string& file);  // empty if the file is missing
 absl::Status WriteContexts(const std::string& file, const Contexts& contexts);
-// The file's text and back. Reading is strict: a wrong type is told, an unknown field passed over.
+// The file format. Decoding refuses a wrong type and ignores unknown fields.
 std::string EncodeContexts(const Contexts& contexts);
 absl::StatusOr<Contexts> DecodeContexts(const std::string& text);
 
-// Completes what the command line left open: by --context, or $MAINSTAY_CONTEXT, or the current one where
-// neither flags nor environment say whom to ask. The usual file may be one that this user may not read (a
-// container's HOME): that is a warning, unless a context is named.
+// Fills in what the command line left open from a context: --context, else $MAINSTAY_CONTEXT, else the
+// current one if neither flags nor environment name an address. If this user may not read the default file (a
+// container's HOME), that is only a warning, unless a context is named.
 absl::Status ApplyContext(Common* common, const Program& program);
 
-// `context add|use|list|remove`: `verb` is the second word. What `add` keeps is that of `common`.
+// `context add|use|list|remove`: `verb` is the second word. `add` saves the values of `common`.
 int RunContextVerb(const std::string& verb, const std::string& name, const Common& common,
                    const Program& program);
 

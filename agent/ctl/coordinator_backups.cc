@@ -30,7 +30,7 @@ absl::StatusOr<v1::ListBackupsReply> AskForBackups(const Common& common, const P
                                       });
 }
 
-// Empty if nobody reads a forecast, or it cannot be had.
+// Returns an empty listing for JSON or YAML output, which has no forecast, and on errors.
 backup::Listing ListForForecast(Common common, const Program& program) {
   if (IsData(common)) return {};
   common.timeout = std::min(common.timeout, kForecastPatience);

@@ -1,5 +1,5 @@
-// `mainstay backup`, `backup list` and `restore --in-place` by a coordinator: the agents do the work, and this machine
-// needs neither the storage nor its keys. Thread rules: one thread.
+// `mainstay backup`, `backup list` and `restore --in-place` through a coordinator: the agents do the work, so
+// this machine needs neither the storage nor its keys.
 #ifndef MAINSTAY_AGENT_CTL_COORDINATOR_BACKUPS_H_
 #define MAINSTAY_AGENT_CTL_COORDINATOR_BACKUPS_H_
 
@@ -11,8 +11,8 @@
 
 namespace mainstay::ctl {
 
-// Whether a coordinator shall do it: flags or environment name one, or the saved context does and no member's
-// configuration is at hand. Completes `common` out of the context then.
+// Returns true if the verb should go through a coordinator: flags or environment name one, or the saved
+// context does and no member's configuration is available. Applies the context to `common`.
 absl::StatusOr<bool> ByCoordinator(const std::string& verb, const BackupFlags& flags, Common* common,
                                    const Program& program);
 int RunCoordinatorBackupVerb(const std::string& verb, const BackupFlags& flags, const Common& given,

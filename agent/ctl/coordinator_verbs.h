@@ -1,5 +1,5 @@
-// What a coordinator is asked: `clusters`, and `status` and `why` with --coordinator. What they print is what an
-// agent's verbs print. Thread rules: one thread.
+// Read-only verbs through a coordinator: `mainstay clusters`, and `status` and `why` with --coordinator,
+// which print the same as when an agent is queried.
 #ifndef MAINSTAY_AGENT_CTL_COORDINATOR_VERBS_H_
 #define MAINSTAY_AGENT_CTL_COORDINATOR_VERBS_H_
 
@@ -12,16 +12,16 @@
 
 namespace mainstay::ctl {
 
-// --coordinator, or $MAINSTAY_COORDINATOR where no agent is named; empty: an agent is asked.
+// The addresses of --coordinator, or of $MAINSTAY_COORDINATOR if no agent is named. Empty: use an agent.
 std::vector<std::string> Coordinators(const Common& common, const Program& program);
 
 int ShowClusters(const Common& common, const Program& program);
 int CoordinatorWhy(const std::string& member, size_t limit, const Common& common, const Program& program);
-// For completion: nothing when nobody answers.
+// For shell completion; empty if no coordinator answers.
 std::vector<std::string> ClusterNames(const Common& common, const Program& program);
-// The cluster as the first coordinator that answers knows it.
+// Fetches the cluster's status from the first coordinator that answers.
 absl::StatusOr<Cluster> AskCoordinator(const Common& common, const Program& program);
-// Says what went wrong; its exit code.
+// Prints the error and returns the exit code for it.
 int ExplainCoordinator(const char* verb, const absl::Status& status, const Common& common,
                        const Program& program);
 

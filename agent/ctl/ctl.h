@@ -1,8 +1,8 @@
 // The command line: `mainstay VERB ...` (docs/CLI.md). Everything that a verb touches comes in through
 // Program, so that tests run the real thing in their own process.
 //
-// Thread rules: one call of Main at a time. Errors: said on
-// `err` with what to do next; the exit code tells their kind.
+// Thread rules: one call of Main at a time. Errors are printed on `err` with the next step; the exit code
+// gives their kind.
 #ifndef MAINSTAY_AGENT_CTL_CTL_H_
 #define MAINSTAY_AGENT_CTL_CTL_H_
 
@@ -22,7 +22,7 @@ inline constexpr int kExitUsage = 2;          // the command line or the configu
 inline constexpr int kExitRefused = 3;        // the cluster said no; nothing was changed
 inline constexpr int kExitUnreachable = 4;    // no agent answers
 inline constexpr int kExitUnknown = 5;        // no answer in time: it may or may not have happened
-inline constexpr int kExitInterrupted = 130;  // ^C; what was asked for goes on
+inline constexpr int kExitInterrupted = 130;  // ^C; a request that was sent continues
 
 struct Program {
   std::string version;
@@ -34,24 +34,24 @@ struct Program {
   const char* const* environment = nullptr;  // "NAME=value", null at the end
   // Runs the role `agent` until it ends; null when this build has none.
   std::function<int(const agent::LoadedConfig&, const agent::ConfigSource&)> run_agent;
-  // The same of the role `coordinator`.
+  // Likewise for the role `coordinator`.
   std::function<int(const agent::CoordinatorSettings&, const agent::ConfigSource&)> run_coordinator;
 };
 
 // `arguments` without the program's name.
 int Main(const std::vector<std::string>& arguments, const Program& program);
 
-// ---- inside ----
+// ---- internal to agent/ctl ----
 
-// What the verbs that talk to a cluster have in common.
+// Options shared by the verbs that connect to a cluster.
 struct Common {
   std::vector<std::string> addresses;               // --address
   std::vector<std::string> coordinators;            // --coordinator
-  std::string cluster;                              // --cluster, of a coordinator's: NAME or NAMESPACE/NAME
+  std::string cluster;                              // --cluster: NAME or NAMESPACE/NAME
   std::string config_file;                          // --config
   std::string context;                              // --context
   std::string from;                                 // where the addresses come from, for messages; "" : flags
-  std::string token_file;                           // --token-file: Kubernetes' word for who we are
+  std::string token_file;                           // --token-file: a Kubernetes token
   std::string tls_dir;                              // --tls-dir: a folder with the three files
   std::string tls_ca, tls_cert, tls_key, tls_name;  // --tls-*
   Duration timeout = std::chrono::seconds(30);

@@ -11,7 +11,7 @@
 namespace mainstay::ctl {
 namespace {
 
-// Text that every YAML reader takes for just that text.
+// True if every YAML parser reads `text` without quotes as this same string.
 bool IsPlain(const std::string& text) {
   static const std::set<std::string> kWords = {"true", "false", "null", "yes", "no", "on",
                                                "off",  "y",     "n",    "nan", "inf"};
@@ -22,7 +22,7 @@ bool IsPlain(const std::string& text) {
          std::all_of(text.begin(), text.end(), fine) && kWords.count(absl::AsciiStrToLower(text)) == 0;
 }
 
-std::string Quoted(const OrderedJson& value) {  // JSON's texts are YAML's
+std::string Quoted(const OrderedJson& value) {  // a JSON string is valid YAML
   return value.dump(-1, ' ', false, OrderedJson::error_handler_t::replace);
 }
 
@@ -31,7 +31,7 @@ std::string Scalar(const OrderedJson& value) {
                                                                            : Quoted(value);
 }
 
-// `first`: the line is begun already (after "- ").
+// `first`: the current line is already started, as after "- ".
 void Write(const OrderedJson& value, size_t indent, bool first, std::string* out) {
   const auto begin = [&] {
     if (!std::exchange(first, false)) out->append(indent, ' ');

@@ -1,4 +1,4 @@
-// What -o asks for: a table for people (text, wide) or data for programs (json, yaml).
+// Output formats of -o: tables (text, wide) or machine-readable data (json, yaml).
 #ifndef MAINSTAY_AGENT_CTL_DATA_H_
 #define MAINSTAY_AGENT_CTL_DATA_H_
 
@@ -10,11 +10,11 @@
 namespace mainstay::ctl {
 
 bool IsData(const Common& common);
-// Columns that a table may take: without a bound for `wide`.
+// The maximum width of a table; practically unlimited for `wide`.
 size_t WidthOf(const Common& common);
 // JSON as it is, or as YAML; ends with a line break.
 std::string AsData(const std::string& json, const Common& common);
-// What is no JSON comes back as it is.
+// Invalid JSON is returned unchanged.
 std::string JsonToYaml(const std::string& json);
 
 }  // namespace mainstay::ctl

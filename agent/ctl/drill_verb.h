@@ -1,6 +1,4 @@
-// `mainstay backup drill`: restores a backup somewhere else and looks whether it is good (docs/BACKUP.md).
-//
-// Thread rules: one thread.
+// `mainstay backup drill`: tests a backup by restoring it elsewhere and checking the data (docs/BACKUP.md).
 #ifndef MAINSTAY_AGENT_CTL_DRILL_VERB_H_
 #define MAINSTAY_AGENT_CTL_DRILL_VERB_H_
 
@@ -13,7 +11,7 @@
 namespace mainstay::ctl {
 
 void AddDrillVerb(CLI::App* backup, BackupFlags* flags, Common* common, std::string* verb);
-// What the last drills found, as one line for `backup list`; "" : there was none.
+// The results of the last drills, for `backup list`; "" if there was none.
 std::string DrillLine(const backup::DrillLog& log);
 int RunDrill(const BackupFlags& flags, const Common& common, const Program& program);
 

@@ -1,6 +1,4 @@
 // `mainstay backup dump` and `backup fetch`: logical dumps (docs/BACKUP.md#logical-dumps).
-//
-// Thread rules: one thread.
 #ifndef MAINSTAY_AGENT_CTL_DUMP_VERBS_H_
 #define MAINSTAY_AGENT_CTL_DUMP_VERBS_H_
 
@@ -16,7 +14,7 @@ void AddDumpVerbs(CLI::App* backup, BackupFlags* flags, Common* common, std::str
 int RunDump(const BackupFlags& flags, const Common& common, const Program& program);
 int RunFetch(const BackupFlags& flags, const Common& common, const Program& program);
 
-// What `backup list` tells of them.
+// The table of dumps in `backup list`.
 std::string DumpsTable(const std::vector<backup::DumpInfo>& dumps, const Common& common,
                        const Program& program);
 

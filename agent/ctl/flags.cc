@@ -35,7 +35,7 @@ void AddCoordinator(CLI::App* app, CommandLine* p) {
 
 void AddTls(CLI::App* app, CommandLine* p);
 
-// `backup`, `backup list` and `restore` work beside a member, and from anywhere by a coordinator.
+// `backup`, `backup list` and `restore` run next to a member, or from anywhere through a coordinator.
 void AddCoordinatorToBackups(CLI::App* root, CommandLine* p) {
   CLI::App* backup = root->get_subcommand("backup");
   for (CLI::App* app : {backup, backup->get_subcommand("list"), root->get_subcommand("restore")}) {
@@ -76,7 +76,7 @@ void AddTls(CLI::App* app, CommandLine* p) {
       "DNS name in the server's certificate (default: agent.CLUSTER.mainstay, or coordinator.mainstay)");
 }
 
-// Of the verbs that only a coordinator has.
+// Options of the verbs that require a coordinator.
 void AddCoordinatorVerb(CLI::App* app, CommandLine* p) {
   AddCoordinator(app, p);
   AddTls(app, p);
@@ -138,7 +138,7 @@ CLI::App* AddAdmin(CLI::App* root, CommandLine* p, const char* name, const char*
   return app;
 }
 
-// RabbitMQ's definitions; all of them are asked of the maintenance leader.
+// `mainstay broker ...`, for RabbitMQ's definitions. All of these verbs go to the maintenance leader.
 void AddBroker(CLI::App* root, CommandLine* p) {
   using rpc::BrokerTask;
   CLI::App* broker =
@@ -209,7 +209,7 @@ void AddAgentFlags(CLI::App* app, CommandLine* p) {
   for (const NamedFlag& f : NamedFlags()) app->add_option(f.flag, p->agent.named[f.flag], f.help);
 }
 
-// Of logs_verb.h and config_edit_verbs.h.
+// `logs`, `config show` and `config edit` (logs_verb.h, config_edit_verbs.h).
 void AddConfigAndLogs(CLI::App* root, CLI::App* config, CommandLine* p) {
   const auto verb = [p](CLI::App* parent, const char* name, const char* full, const char* help) {
     CLI::App* app = parent->add_subcommand(name, help);

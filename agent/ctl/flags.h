@@ -1,4 +1,4 @@
-// All that the command line can say, and the grammar that fills it in. What is done with it: cli.cc.
+// The command line's verbs, flags and --help texts. cli.cc runs the parsed command.
 #ifndef MAINSTAY_AGENT_CTL_FLAGS_H_
 #define MAINSTAY_AGENT_CTL_FLAGS_H_
 
@@ -29,7 +29,7 @@ struct StatusFlags {
   int64_t rounds = 0;  // of --watch; 0: for ever
 };
 
-// Options of verbs that were not named are as they stand here.
+// Options of verbs that were not chosen keep these defaults.
 struct CommandLine {
   Common common;
   std::string timeout = "30s";

@@ -32,7 +32,7 @@ Grammar GrammarOf(const CLI::App& app) {
   out.name = app.get_name();
   out.help = app.get_description();
   for (const CLI::Option* option : app.get_options([](const CLI::Option*) { return true; })) {
-    if (option->get_group().empty()) continue;  // not for people
+    if (option->get_group().empty()) continue;  // hidden
     if (!option->get_lnames().empty() || !option->get_snames().empty()) {
       out.options.push_back(OptionOf(*option));
     } else {
@@ -41,7 +41,7 @@ Grammar GrammarOf(const CLI::App& app) {
     }
   }
   for (const CLI::App* verb : app.get_subcommands([](const CLI::App*) { return true; })) {
-    if (verb->get_group().empty()) continue;  // not for people
+    if (verb->get_group().empty()) continue;  // hidden
     out.verbs.push_back(GrammarOf(*verb));
   }
   return out;

@@ -1,4 +1,4 @@
-// The command line's grammar out of CLI11, for completion: it cannot be told twice.
+// Extracts verbs and options from CLI11 for shell completion, so that they are defined only once.
 #ifndef MAINSTAY_AGENT_CTL_GRAMMAR_H_
 #define MAINSTAY_AGENT_CTL_GRAMMAR_H_
 

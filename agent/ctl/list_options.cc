@@ -21,7 +21,7 @@ const CLI::App* FindVerb(const CLI::App& app, const std::string& name) {
   return found.empty() ? nullptr : found.front();
 }
 
-// A member or a file is no address.
+// Distinguishes addresses from operands such as member names and files.
 bool AreAddresses(const std::string& word) {
   const std::vector<std::string> all = absl::StrSplit(word, absl::ByAnyChar(", "), absl::SkipEmpty());
   return !all.empty() && std::all_of(all.begin(), all.end(),
@@ -49,7 +49,7 @@ std::vector<std::string> RepeatListOptions(const CLI::App& root, const std::vect
   size_t missing_operands = 0;
   for (size_t i = 0; i < words.size(); ++i) {
     const std::string& word = words[i];
-    if (word == "--" && list != nullptr) {  // ends the list, and no more
+    if (word == "--" && list != nullptr) {  // ends only the list, not option parsing
       list = nullptr;
       continue;
     }

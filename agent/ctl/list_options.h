@@ -1,5 +1,5 @@
-// Options that may be given several times. CLI11 lets them take all words up to the next option, so that
-// `restart --address A b` would ask an agent b instead of restarting the member b.
+// Parsing of repeatable options. By default CLI11 gives them all words up to the next option, so `restart
+// --address A b` would contact an agent b instead of restarting the member b.
 #ifndef MAINSTAY_AGENT_CTL_LIST_OPTIONS_H_
 #define MAINSTAY_AGENT_CTL_LIST_OPTIONS_H_
 
@@ -12,10 +12,10 @@ class App;
 
 namespace mainstay::ctl {
 
-// Each takes one value. Of every verb below `root`.
+// Makes each repeatable option of `root` and its verbs take exactly one value.
 void TakeOneValueEach(CLI::App* root);
 
-// `--address A B` as `--address A --address B`, where B can be nothing else.
+// Rewrites `--address A B` to `--address A --address B` where B cannot be an operand.
 std::vector<std::string> RepeatListOptions(const CLI::App& root, const std::vector<std::string>& words);
 
 }  // namespace mainstay::ctl

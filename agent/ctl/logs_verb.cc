@@ -53,7 +53,7 @@ void Print(const v1::LogLine& line, const Common& common, const Program& program
   *program.out << Wrap(text, 4) << "\n" << std::flush;
 }
 
-// Straight from the agents: each is asked for what it wrote since.
+// Reads the logs directly from the agents; --follow polls each for its new lines.
 class AgentLogs {
  public:
   AgentLogs(std::string member, const LogFlags& flags, const Common& common, const Program& program)
@@ -137,7 +137,7 @@ int ShowLogs(const std::string& member, const LogFlags& flags, const Common& com
           Print(line, common, program);
           return true;
         });
-        // Another coordinator would tell all of it again.
+        // Do not retry once lines were printed: another coordinator would send them again.
         return begun && absl::IsUnavailable(end) ? absl::AbortedError(end.message()) : end;
       });
   if (status.ok() || (flags.follow && absl::IsDeadlineExceeded(status))) return kExitOk;

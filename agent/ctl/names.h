@@ -1,5 +1,4 @@
-// What completion offers beside the grammar: names that are asked for, quickly or not at all. Thread rules:
-// one thread.
+// Looks up the names of members, clusters, plans and contexts for shell completion.
 #ifndef MAINSTAY_AGENT_CTL_NAMES_H_
 #define MAINSTAY_AGENT_CTL_NAMES_H_
 
@@ -10,8 +9,8 @@
 
 namespace mainstay::ctl {
 
-// `kind`: "member", "cluster", "plan" or "context". `words`: the command line so far, which may say whom to
-// ask. Nothing within a second: nothing is offered.
+// `kind`: "member", "cluster", "plan" or "context". `words`: the command line so far, which may name an
+// address. Returns nothing if there is no answer within a second.
 std::vector<std::string> FindNames(const std::string& kind, const std::vector<std::string>& words,
                                    const Program& program);
 

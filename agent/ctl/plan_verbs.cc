@@ -33,13 +33,13 @@ std::string LineOfStep(const v1::Step& step, int steps) {
 
 constexpr Duration kLongestCall = std::chrono::minutes(9);
 
-// One change, followed to its end.
+// Submits one change to a coordinator and follows its plan to the end.
 class Change {
  public:
   Change(const char* verb, const rpc::AdminCommand& command, const Common& common, const Program& program)
       : verb_(verb), command_(command), common_(common), program_(program), progress_(program, verb) {}
 
-  // One that somebody began.
+  // Follows a plan that is already running.
   int Follow(const std::string& id) {
     began_ = BootClock().Now();
     ask_.meta.set_id(id);
@@ -53,7 +53,7 @@ class Change {
   }
 
   int Go(const ChangeFlags& flags) {
-    Common soon = common_;  // a backup may take days, this may not
+    Common soon = common_;  // a backup's timeout may be days: too long for this query
     soon.timeout = std::min<Duration>(common_.timeout, std::chrono::seconds(30));
     const auto cluster = AskCoordinator(soon, program_);
     if (!cluster.ok()) return Explain(cluster.status());
@@ -61,7 +61,7 @@ class Change {
     ask_.meta.set_id(UuidV7());
     ask_.meta.set_reason(common_.reason);
     ask_.meta.set_dry_run(common_.dry_run);
-    // A change of the primary is meant for the term that the caller saw.
+    // A restore or a change of the primary applies only to the epoch that the caller saw.
     if (command_.verb == rpc::AdminVerb::kPrepareRestore) ask_.meta.set_expected_epoch(cluster->epoch);
     if (command_.verb == rpc::AdminVerb::kSwitchover || command_.verb == rpc::AdminVerb::kFailover) {
       ask_.target = command_.target;
@@ -103,7 +103,7 @@ class Change {
     return question.empty() ? "" : absl::StrCat("Cluster ", Printable(name), ": ", question);
   }
 
-  // The same id again is safe: the plan is made once, and followed again.
+  // Retrying with the same id is safe: the coordinator creates the plan once and resumes reporting on it.
   int Run() {
     began_ = BootClock().Now();
     const OnInterrupt goes_on(common_.dry_run ? "\n" : GoesOn());
@@ -113,7 +113,8 @@ class Change {
     }));
   }
 
-  // A call lasts ten minutes at most, and a coordinator may be killed: the next one goes on with the plan.
+  // Reconnects until the plan ends: a call lasts ten minutes at most, and if a coordinator dies, the next one
+  // continues the plan.
   absl::Status UntilItEnds(const std::function<absl::Status(rpc::CoordinatorClient*, Duration)>& call) {
     for (;;) {
       Common one = common_;
@@ -126,7 +127,7 @@ class Change {
   }
   Duration Left() const { return common_.timeout - (BootClock().Now() - began_); }
 
-  // What ^C says.
+  // The message printed on ^C.
   std::string GoesOn() const {
     const std::string of = common_.cluster.empty() ? "" : absl::StrCat(" --cluster ", common_.cluster);
     return absl::StrCat("\nmainstay ", verb_, ": it continues as plan ", ask_.meta.id(),
@@ -149,7 +150,7 @@ class Change {
 
   bool Took(const v1::Progress& p) {
     heard_ = true;
-    // How far a long one is goes into the line of its progress alone.
+    // Updates of a long job only change the progress line; they print no new lines.
     const bool same = p.has_step() && p.step().kind() == v1::STEP_KIND_WAIT_JOB &&
                       p.step().state() == v1::STEP_STATE_RUNNING && running_ == p.step().number();
     if (!same) progress_.Clear();
@@ -217,7 +218,7 @@ class Change {
   coordinator::PlanRequest ask_;
   MonoTime began_;
   int steps_ = 0;
-  int running_ = 0;  // the last step that was told of
+  int running_ = 0;  // the last step that was reported
   bool begun_ = false, told_ = false, ended_ = false, heard_ = false, preview_ = false;
   v1::PlanEnd end_;
   Progress progress_;

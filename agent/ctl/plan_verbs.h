@@ -1,5 +1,5 @@
-// Changes by a coordinator: each is a plan of steps, which goes on when nobody looks. `plans`, `follow`, `cancel`,
-// and the verbs that change something with --coordinator. Thread rules: one thread.
+// Switchover, rolling restart and other changes through a coordinator, and `mainstay plans`, `follow` and
+// `cancel`. Each change is a plan of steps, which continues after the command line disconnects.
 #ifndef MAINSTAY_AGENT_CTL_PLAN_VERBS_H_
 #define MAINSTAY_AGENT_CTL_PLAN_VERBS_H_
 
@@ -12,21 +12,21 @@
 
 namespace mainstay::ctl {
 
-// What only a coordinator's verbs know.
+// Options that apply only with a coordinator.
 struct ChangeFlags {
   bool in_place = false;
   bool pending_only = false;
-  bool preview = false;    // a dry run that comes before the question, not in its place
+  bool preview = false;    // this dry run precedes the confirmation prompt and the real run
   int64_t at_unix_ms = 0;  // of switchover: not before; 0: now
 };
 int RunCoordinatorVerb(const rpc::AdminCommand& command, const ChangeFlags& flags, const Common& common,
                        const Program& program);
 
 int ShowPlans(const Common& common, const Program& program);
-// A plan that runs, until it has ended.
+// Prints a running plan's progress until it ends.
 int FollowPlan(const std::string& id, const Common& common, const Program& program);
 int CancelPlan(const std::string& id, const Common& common, const Program& program);
-// For completion: those that run; nothing when nobody answers.
+// For shell completion: the ids of unfinished plans; empty if no coordinator answers.
 std::vector<std::string> PlanNames(const Common& common, const Program& program);
 
 }  // namespace mainstay::ctl

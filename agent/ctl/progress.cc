@@ -19,22 +19,22 @@
 namespace mainstay::ctl {
 namespace {
 
-constexpr Duration kQuick = std::chrono::seconds(2);  // what is done by then needs no word
+constexpr Duration kQuick = std::chrono::seconds(2);  // faster work shows no progress
 constexpr auto kRedraw = std::chrono::seconds(1);
 constexpr Duration kLineEvery = std::chrono::seconds(10);
 constexpr char kWipe[] = "\r\033[K";
 
-// For the handler: a signal must not touch a std::string.
+// State for the signal handler, which must not touch a std::string.
 std::array<char, 1024> interrupted_text;
 size_t interrupted_size = 0;
-std::atomic<sem_t*> interrupted_wakes = nullptr;  // who cancels; taken by the first ^C
+std::atomic<sem_t*> interrupted_wakes = nullptr;  // wakes the canceller; the first ^C takes it
 
-// "copying: 5 MB" goes on after "copying: 4 MB".
+// Identifies the activity: "copying: 5 MB" continues "copying: 4 MB".
 absl::string_view BeforeNumbers(absl::string_view what) {
   return what.substr(0, what.find_first_of("0123456789"));
 }
 
-// An agent reads its worker's output from a file (HelperProcess): rewritten each time, it does not grow.
+// The agent reads its worker's output from a file (HelperProcess). Overwrite it, so that it does not grow.
 void ReportToAgent(const std::string& what) {
   const std::string line = what.empty() ? "" : what + "\n";
   (void)!pwrite(STDOUT_FILENO, line.data(), line.size(), 0);

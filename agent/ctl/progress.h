@@ -1,10 +1,10 @@
-// What a person sees while a verb takes its time, and when it is ended by ^C.
+// The progress line of slow verbs, and the handling of ^C.
 //
 //   Progress progress(program, "restart");
 //   progress.Doing("waiting for b");          after 2 s, on a terminal: one line that counts the seconds
 //   progress.Clear();                         before anything else is printed; nothing is drawn until the next Doing
 //
-// Thread rules: one thread; it has one of its own that draws, and only on a terminal.
+// Thread rules: used from one thread. On a terminal it starts another one, which draws.
 #ifndef MAINSTAY_AGENT_CTL_PROGRESS_H_
 #define MAINSTAY_AGENT_CTL_PROGRESS_H_
 
@@ -23,14 +23,15 @@ namespace mainstay::ctl {
 
 class Progress {
  public:
-  // `worker`: for the agent that started this process. What is done is the only line of its output until Clear.
+  // `worker`: report to the agent that started this process. Until Clear, the current activity is the only
+  // line on standard output.
   Progress(const Program& program, std::string verb, bool worker = false);
   ~Progress();
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
   void Doing(const std::string& what);
-  // Doing, of work that may take hours: adds how far it is and the time left (`of`: 0 if nobody knows). Without a
-  // terminal, as in `kubectl exec` or a job, it prints a line now and then.
+  // For work that may take hours: also shows the bytes done and the time left (`of`: the total, 0 if
+  // unknown). Without a terminal, as in `kubectl exec` or a job, it prints a line every 10 s.
   void Counting(const std::string& what, uint64_t bytes, uint64_t of);
   void Clear();
 
@@ -45,7 +46,7 @@ class Progress {
   std::condition_variable changed_;
   std::string what_;
   MonoTime since_;
-  // Of Counting: the speed is that since `first_at_`, when `first_bytes_` of `of_` were done.
+  // For Counting: the speed is measured since `first_at_`, when `first_bytes_` of `of_` were done.
   MonoTime first_at_, line_at_ = BootClock().Now();
   uint64_t first_bytes_ = 0, of_ = 0;
   bool shown_ = false;
@@ -53,10 +54,11 @@ class Progress {
   std::thread drawer_;
 };
 
-// While it lives, ^C prints `text` and ends the program with code 130: what was asked for goes on elsewhere.
+// While this object exists, ^C prints `text` and exits with code 130; a request that was sent continues.
 class OnInterrupt {
  public:
-  // With `cancel`, the first ^C calls that in another thread instead, so that the work can be undone.
+  // With `cancel`, the first ^C calls it on another thread instead of exiting, so that the work can be
+  // undone.
   explicit OnInterrupt(const std::string& text, std::function<void()> cancel = nullptr);
   ~OnInterrupt();
   OnInterrupt(const OnInterrupt&) = delete;

@@ -20,8 +20,9 @@ Colour RowColour(const Cluster::MemberInfo& known) {
   return Colour::kYellow;
 }
 
-// "yes": writes wait for it and the record says so, so it may take over alone. The database waits for it a
-// probe before the record names it; a primary that ends in between has no heir that could be sure.
+// "yes": writes wait for this member and the record lists it as a voter, so it may take over alone.
+// "joining": the database starts waiting for it one probe before the record lists it. If the primary dies in
+// between, no successor can be sure that it has all writes.
 std::string SyncText(const v1::MemberStatus& row) {
   if (row.sync()) return row.voter() ? "yes" : "joining";
   return row.voter() ? "voter" : "-";
@@ -49,7 +50,7 @@ std::string MemberTable(const Cluster& cluster, bool colours, bool wide) {
     std::string detail = Printable(row.detail());
     if (!row.in_record() && detail.empty()) detail = "not in the record yet";
     std::string priority = row.no_failover() ? "never" : absl::StrCat(row.priority());
-    // An own answer is of now; otherwise since when the others miss it.
+    // A member that answered is current; otherwise show when the others last heard from it.
     const std::string age = known.own != nullptr ? "now" : row.has_age() ? Ago(Seconds(row.age())) : "never";
     std::vector<std::string> cells = {Printable(name),
                                       known.own == nullptr && row.role() == v1::ROLE_UNSPECIFIED
@@ -110,7 +111,7 @@ std::string When(const google::protobuf::Timestamp& t) {
   return FormatUtcMillis(t.seconds() * 1000 + t.nanos() / 1000000);
 }
 
-// Who had what, as far as it is known.
+// Describes the writes lost in a failover, as far as they are known.
 std::string LossText(const v1::Loss& l, const char* log) {
   const std::string from = Printable(l.from()), leader = Printable(l.leader());
   std::string out = l.has_bytes() ? absl::StrCat(from, " had ", l.at_least() ? "at least " : "",
@@ -125,7 +126,8 @@ std::string LossText(const v1::Loss& l, const char* log) {
   return out;
 }
 
-// The newest of each member: one failover has one of the successor and one of the member that came back.
+// Shows each member's newest loss. One failover can appear twice: on the new primary and on the member that
+// rejoined.
 std::string LossLines(const Cluster& cluster, bool colours) {
   std::string out;
   for (const auto& [name, known] : cluster.members) {
@@ -184,7 +186,7 @@ std::string RenderBrokers(const Cluster& cluster, bool colours, bool wide) {
                    BrokerTable(cluster, colours, wide));
   for (const std::string& w : s.broker().work())
     absl::StrAppend(&out, "Work        ", Wrap(Printable(w), 12), "\n");
-  // The maintenance leader's alone: the others have none.
+  // Only the maintenance leader reports upkeep.
   for (const auto& [name, known] : cluster.members) {
     if (known.own == nullptr) continue;
     for (const std::string& u : known.own->broker().upkeep())

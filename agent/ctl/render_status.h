@@ -8,8 +8,8 @@
 
 namespace mainstay::ctl {
 
-// `wide`: with addresses, versions and positions, and as long as it gets.
-// `risks`: with all that would hurt at the next failover.
+// `wide`: add addresses, versions and positions, and do not shorten lines.
+// `risks`: add the risks to the next restart or failover (risks.h).
 std::string RenderStatus(const Cluster& cluster, bool colours, bool wide = false, bool risks = false);
 std::string StatusJson(const Cluster& cluster, bool pretty, bool risks = false);
 

@@ -13,7 +13,7 @@ struct MemberDecision {
   std::string member;
   v1::Decision decision;
 };
-// The decisions of `member` ("" : of everybody who answered) by time, the last `limit`.
+// The last `limit` decisions of `member` ("" : of all members that answered), sorted by time.
 std::vector<MemberDecision> CollectDecisions(const Cluster& cluster, const std::string& member, size_t limit);
 // Sorts them by time and keeps the last `limit`.
 void KeepLast(std::vector<MemberDecision>* decisions, size_t limit);

@@ -25,7 +25,7 @@ constexpr Duration kSwapPatience =
     std::chrono::minutes(5);  // the server stops, and starts with the other data
 constexpr char kWalMoves[] = "pg_wal moves into the data directory: ";
 
-// The data are prepared on the primary's volumes, so nobody else can do it.
+// Fails unless this member is the primary, because the data are prepared on the primary's volumes.
 absl::Status BesidePrimary(const agent::Config& config, const Common& common, const Program& program) {
   const Seeds seeds = FindSeeds(common, program);
   if (!seeds.problem.empty()) return absl::InvalidArgumentError(seeds.problem);
@@ -41,7 +41,8 @@ absl::Status BesidePrimary(const agent::Config& config, const Common& common, co
                                                     " -c mainstay -- mainstay restore --in-place ...`"));
 }
 
-// Deleting the directory alone would leave its WAL and tablespaces on their volumes.
+// Lists all folders of the previous data: deleting only the data directory would leave WAL and tablespaces on
+// their volumes.
 void PrintFormerData(const agent::Config& config, const Program& program) {
   const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
   const std::vector<std::string> former = data.OldOnes();

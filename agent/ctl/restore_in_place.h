@@ -1,7 +1,7 @@
-// `mainstay restore --in-place --time ...`: the cluster's data go back to an earlier time (docs/BACKUP.md).
+// `mainstay restore --in-place --time ...`: point-in-time recovery of a running cluster (docs/BACKUP.md).
 //
-// Runs beside the primary's agent. Clients go on until the restored data are ready; then the database stops, they
-// take the place of the present ones, and the other members copy them.
+// Runs next to the primary's agent. Clients are served until the restored data are ready. Then the database
+// stops, the restored data replace the current ones, and the other members clone them.
 #ifndef MAINSTAY_AGENT_CTL_RESTORE_IN_PLACE_H_
 #define MAINSTAY_AGENT_CTL_RESTORE_IN_PLACE_H_
 
@@ -14,14 +14,15 @@
 
 namespace mainstay::ctl {
 
-// The exit code, once the agent was asked; else why it was not.
-// A script, or `kubectl exec` without -it, has to say that it means to give up what was written since.
+// Without a terminal (a script, or `kubectl exec` without -it), requires --yes, because later writes are
+// lost.
 absl::Status CheckConsent(const BackupFlags& flags, const Common& common, const Program& program);
 
+// Returns the exit code once the agent was asked to swap the data, or after ^C; before that, the error.
 absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::RestorePlan& plan,
                                    store::ObjectStore* store, const Common& common, const Program& program);
 
-// The same up to the restored data, by an agent's worker: for whoever asks a coordinator.
+// The worker's part of a restore through a coordinator: prepares the restored data but does not swap them in.
 int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, store::ObjectStore* store,
                    const Program& program);
 // Removes what such a worker left when it was killed.

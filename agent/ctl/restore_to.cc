@@ -21,7 +21,8 @@ bool HasNothing(const std::string& dir) {
   return !engine::postgres::Exists(dir) || std::filesystem::is_empty(dir, error);
 }
 
-// Somebody may have put other data there since. A backup has pg_control last, and a server renames its label.
+// True if `dir` holds only a restore that never ran, and not other data put there since. A restore writes
+// pg_control last, and a server that starts renames backup_label.
 bool IsUnusedBackup(const std::string& dir) {
   const auto has = [&dir](const char* name) {
     return engine::postgres::Exists(absl::StrCat(dir, "/", name));
@@ -37,7 +38,7 @@ bool IsUnusedBackup(const std::string& dir) {
 absl::Status DeleteCopied(const backup::Restore& restore) {
   const std::string label = restore.dir() + "/backup_label";
   for (const std::string& dir : {restore.WalDir(), restore.TablespaceDir(), restore.dir()}) {
-    std::error_code error;  // what stays is refused by the restore
+    std::error_code error;  // the restore refuses whatever cannot be deleted
     for (std::filesystem::directory_iterator it(dir, error), end; !error && it != end; it.increment(error))
       if (it->path() != label) MAINSTAY_RETURN_IF_ERROR(backup::DeleteTree(it->path().string()));
   }
@@ -78,7 +79,7 @@ absl::Status RestoreTo(const std::string& dir, const backup::RestorePlan& plan, 
       [&](const backup::RestoreProgress& now) { progress.Counting(now.doing, now.stored_bytes, now.of); }));
   progress.Clear();
   if (absl::Status safe = backup::CheckNewTablespaces(plan, restore); !safe.ok()) {
-    MAINSTAY_RETURN_IF_ERROR(DeleteCopied(restore));  // nobody must start it
+    MAINSTAY_RETURN_IF_ERROR(DeleteCopied(restore));  // this copy must never be started
     return safe;
   }
   MAINSTAY_RETURN_IF_ERROR(engine::postgres::Remove(mark));

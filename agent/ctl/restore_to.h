@@ -1,5 +1,6 @@
-// `mainstay restore --to DIR`. While it works there is a file DIR.restoring, which it has locked: by that the same
-// command knows what an interrupted one left, and starts over. Anything else in DIR is refused.
+// `mainstay restore --to DIR`: restores a backup into a new data directory. It holds a lock on the file
+// DIR.restoring, by which a later run recognizes an interrupted restore and starts over. Any other content of
+// DIR is refused.
 #ifndef MAINSTAY_AGENT_CTL_RESTORE_TO_H_
 #define MAINSTAY_AGENT_CTL_RESTORE_TO_H_
 

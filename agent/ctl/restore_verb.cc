@@ -51,7 +51,7 @@ int RunRestore(const BackupFlags& flags, const Common& common, const Program& pr
       PlanFromArchive(*archive, target_ms, flags.backup, flags.in_place ? data_dir : "");
   if (!plan.ok()) return FailVerb("restore", plan.status(), program);
   if (flags.worker && !flags.dry_run) return PrepareRestore(flags, *plan, archive->store.get(), program);
-  backup::DrillLog drills;  // tells how long it may take; without it the backup does
+  backup::DrillLog drills;  // for the time estimate; without a drill, the backup's duration is used
   backup::RefreshDrills(archive->store.get(), archive->cluster, plan->archive.system_id,
                         BootClock().Now() + kListPatience, &drills)
       .IgnoreError();

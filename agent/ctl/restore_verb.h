@@ -1,5 +1,5 @@
-// `mainstay restore`: point-in-time recovery of PostgreSQL. Chooses the base backup and WAL, then restores into
-// a new directory (restore_to.h) or into the running cluster (restore_in_place.h).
+// `mainstay restore`: point-in-time recovery of PostgreSQL. Chooses the base backup and WAL, then restores
+// into a new directory (restore_to.h) or into the running cluster (restore_in_place.h).
 #ifndef MAINSTAY_AGENT_CTL_RESTORE_VERB_H_
 #define MAINSTAY_AGENT_CTL_RESTORE_VERB_H_
 
@@ -20,7 +20,7 @@ int RunRestore(const BackupFlags& flags, const Common& common, const Program& pr
 absl::StatusOr<backup::RestorePlan> PlanFromArchive(const Archive& archive, int64_t target_ms,
                                                     const std::string& backup, const std::string& own = "");
 
-// --time, in milliseconds since 1970.
+// Parses --time into milliseconds since 1970.
 absl::StatusOr<int64_t> ReadPastTime(const std::string& text);
 
 }  // namespace mainstay::ctl

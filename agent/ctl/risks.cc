@@ -5,7 +5,7 @@
 namespace mainstay::ctl {
 namespace {
 
-// Of RabbitMQ: a broker that does not serve, or whose last start failed.
+// RabbitMQ: reports each broker that does not serve, or whose last start failed.
 void AddBrokerRisks(const Cluster& cluster, std::vector<std::string>* out) {
   for (const auto& [name, known] : cluster.members) {
     if (known.own == nullptr || known.own->broker().state() == "running") continue;
@@ -18,7 +18,7 @@ void AddReplicaRisks(const Cluster& cluster, std::vector<std::string>* out) {
   for (const auto& [name, known] : cluster.members) {
     if (name == cluster.leader) continue;
     ++others;
-    if (known.row.no_failover() || known.own == nullptr) continue;  // (who does not answer is a warning)
+    if (known.row.no_failover() || known.own == nullptr) continue;  // no answer is a warning
     const std::string state = StateText(known);
     if (state == "streaming") {
       ++able;

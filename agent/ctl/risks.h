@@ -9,8 +9,8 @@
 
 namespace mainstay::ctl {
 
-// What would hurt at the next restart or failover though nothing is wrong now, a sentence each: members that
-// could not take over (nothing is said of those that never shall), and what the members know besides.
+// Returns one sentence for each problem that would show only at the next restart or failover: members that
+// could not take over (except those tagged no_failover), and the risks that the members report.
 std::vector<std::string> Risks(const Cluster& cluster);
 
 }  // namespace mainstay::ctl

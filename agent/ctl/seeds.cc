@@ -1,4 +1,4 @@
-// Which agent the command line contacts first, and with which certificate.
+// Decides which agent the command line contacts first, and with which TLS certificate or token.
 #include <unistd.h>
 
 #include <optional>
@@ -92,17 +92,17 @@ rpc::TlsOptions ExplicitTls(const Common& common, const Program& program) {
   return tls;
 }
 
-// The members' name, when the certificate is for one cluster.
+// Derives the members' TLS name from a certificate that is valid for one cluster.
 std::string NameFromCertificate(const std::string& path) {
   const auto text = ReadMountedFile(path, kMaxCertificate);
-  if (!text.ok()) return "";  // told when it is opened
+  if (!text.ok()) return "";  // reported later, when the certificate is opened
   for (const rpc::Identity& i : rpc::Identities(certs::ReadNames(*text))) {
     if (i.cluster != "*") return absl::StrCat("agent.", i.cluster, ".mainstay");
   }
   return "";
 }
 
-// Files and name, completed by the configuration at hand.
+// TLS files and peer name from flags and environment, completed from the configuration file if there is one.
 rpc::TlsOptions FindTls(const Common& common, const Program& program) {
   rpc::TlsOptions tls = ExplicitTls(common, program);
   tls.peer_name = Value(common.tls_name, program, "MAINSTAY_TLS_PEER_NAME");
@@ -113,7 +113,7 @@ rpc::TlsOptions FindTls(const Common& common, const Program& program) {
   if (tls.peer_name.empty() && !tls.cert.empty()) tls.peer_name = NameFromCertificate(tls.cert);
   const std::string file = told && !tls.peer_name.empty() ? "" : ConfigAtHand(common, program);
   if (file.empty()) return tls;
-  // One that cannot be read is told where its addresses are needed.
+  // An invalid configuration is reported only where its addresses are needed (FromConfig).
   const agent::LoadedConfig loaded = agent::LoadConfig({.file = file, .flags = {}}, program.environment);
   if (!loaded.ok()) return tls;
   const agent::TlsConfig& c = loaded.config.tls;
@@ -139,7 +139,7 @@ void OpenCertificates(rpc::TlsOptions tls, Seeds* out) {
         absl::StrContains(why, tls.ca) || absl::StrContains(why, tls.cert) || absl::StrContains(why, tls.key);
     out->problem = absl::StrCat(
         why, names_it ? "" : absl::StrCat(" (of ", tls.ca, ", ", tls.cert, ", ", tls.key, ")"), "\n");
-  } else if (tls.peer_name.empty()) {  // what the certificate would have told
+  } else if (tls.peer_name.empty()) {  // the certificate names no cluster
     out->problem =
         "the name in the members' certificates is unknown; give --tls-name agent.CLUSTER.mainstay\n";
   } else {

@@ -34,12 +34,12 @@
 namespace mainstay::ctl {
 namespace {
 
-constexpr int kRounds = 8;  // unknown names are told first, then wrong values
+constexpr int kRounds = 8;  // PostgreSQL reports unknown names first, then invalid values
 constexpr char kErl[] = "/usr/bin/erl";
 constexpr size_t kMaxDefinitions = size_t{64} << 20;
 constexpr Duration kPatience = std::chrono::seconds(10);
 
-// What a program that ends by itself says on its standard error; `ok` : it ended well.
+// Runs a program and returns its standard error. Sets `ok` if it exits with 0.
 std::string Ask(std::vector<std::string> words, bool* ok) {
   *ok = false;
   int pipe[2];
@@ -77,7 +77,7 @@ std::string Ask(std::vector<std::string> words, bool* ok) {
   return said;
 }
 
-// A folder for one question.
+// A temporary directory for one check.
 class Scratch {
  public:
   Scratch() {
@@ -92,7 +92,7 @@ class Scratch {
   Scratch& operator=(const Scratch&) = delete;
 
   const std::string& folder() const { return folder_; }
-  // "" : it cannot be written.
+  // Returns the file's path, or "" if it cannot be written.
   std::string Write(const char* name, const std::string& text) {
     file_ = absl::StrCat(folder_, "/", name);
     return !folder_.empty() && AtomicWriteFile(file_, text, {.mode = 0600}).ok() ? file_ : "";
@@ -109,7 +109,8 @@ std::vector<std::string> RefusedByPostgres(const agent::PostgresqlConfig& config
   options.superuser = config.superuser;
   options.agent_role = config.agent_role;
   options.replication_role = config.replication_role;
-  // (One that is not there is made by the first member, or is another user's.)
+  // Report only a wrong mode or wrong content: the first member creates a missing file, and an unreadable one
+  // may belong to another user.
   if (const absl::Status passwords = engine::postgres::LoadPasswords(options).status();
       absl::IsFailedPrecondition(passwords))
     out.push_back(absl::StrCat("postgresql.password_file: ", passwords.message()));
@@ -128,7 +129,7 @@ std::vector<std::string> RefusedByPostgres(const agent::PostgresqlConfig& config
     const std::string path = scratch.Write(engine::postgres::kConfName, text);
     if (path.empty()) break;
     bool ok = false;
-    // (-C comes first: only then may root ask.)
+    // -C must come first: only then does postgres run as root.
     const std::string said =
         Ask({program, "-C", "port", "-D", scratch.folder(), "-c", "config_file=" + path}, &ok);
     if (ok || said.empty() || !guard.Refuse(said, text)) break;
@@ -158,7 +159,7 @@ std::vector<std::string> RefusedByRedis(const agent::Config& whole) {
     const std::string path = scratch.Write("redis.conf", text);
     if (path.empty()) break;
     bool ok = false;
-    // No server knows that directive: it ends there, or at a line before.
+    // Redis exits at this unknown directive, or at an earlier invalid line, so it never starts serving.
     const auto trial = engine::redis::ReadTrial(Ask({program, path, "--mainstay-check"}, &ok));
     if (trial.has_value()) server = trial->server;
     if (!trial.has_value() || static_cast<size_t>(trial->line) > names.size()) break;
@@ -190,7 +191,7 @@ std::vector<std::string> RefusedByRedis(const agent::Config& whole) {
   return out;
 }
 
-// Where Debian's packages and RabbitMQ's own archive and image have it.
+// Finds the plugins directory of Debian's package, or of RabbitMQ's own archive and image.
 std::string RabbitmqPlugins() {
   for (const char* pattern : {"/opt/rabbitmq/plugins", "/usr/lib/rabbitmq/lib/rabbitmq_server-*/plugins"}) {
     glob_t found = {};
@@ -210,7 +211,7 @@ std::string ErlangBytes(absl::string_view text) {
       ">>");
 }
 
-// The same question as an agent asks a running broker (settings_validation.h), by an Erlang of its own.
+// Runs the check that an agent sends to a running broker (settings_validation.h) in a separate Erlang VM.
 std::string AskRabbitmqParser(const std::map<std::string, std::string>& parameters) {
   const std::string plugins = RabbitmqPlugins();
   if (plugins.empty() || access(kErl, X_OK) != 0) return "";
@@ -218,9 +219,9 @@ std::string AskRabbitmqParser(const std::map<std::string, std::string>& paramete
     absl::StrAppend(out, "{", ErlangBytes(p.first), ",", ErlangBytes(p.second), "}");
   });
   std::string question = rabbitmq::ParserQuestion();
-  question.resize(question.size() - 1);  // (its full stop)
+  question.resize(question.size() - 1);  // drops the final full stop
   bool ok = false;
-  // Its reports go to standard output.
+  // Erlang's own reports go to standard output, so the result is written to standard error.
   return Ask({kErl, "-noinput", "-boot", "start_clean", "-eval",
               absl::StrCat("[code:add_path(D) || D <- filelib:wildcard(\"", plugins,
                            "/*/ebin\")], Parameters = [", pairs, "], Lines = ", question,

@@ -1,9 +1,9 @@
-// What PostgreSQL or Redis itself would refuse of a configuration, asked of the server's program where it is
-// on this machine: `mainstay config check` then names a parameter before it meets a cluster. Redis' file of
-// users is read, too.
+// For `mainstay config check`: lets PostgreSQL, Redis or RabbitMQ validate their parameters, if they are
+// installed on this machine, so that an invalid one is found before it reaches a cluster. Also checks the
+// files of passwords, users, topology and definitions.
 //
-// Starts `postgres -C`, which reads a configuration, prints a value and ends, or redis-server with a
-// directive that ends it; never a server. Thread rules: one thread.
+// Never starts a server: it runs `postgres -C`, redis-server with a directive that makes it exit, or `erl`
+// with RabbitMQ's parser.
 #ifndef MAINSTAY_AGENT_CTL_SERVER_CHECK_H_
 #define MAINSTAY_AGENT_CTL_SERVER_CHECK_H_
 
@@ -14,8 +14,8 @@
 
 namespace mainstay::ctl {
 
-// One sentence or two for each parameter or user that is
-// refused; of parameters none when the program is not here.
+// Returns a message for each refused parameter, user or file. Parameters are not checked if the server's
+// program is not installed.
 std::vector<std::string> RefusedByServer(const agent::Config& config);
 
 }  // namespace mainstay::ctl

@@ -9,7 +9,7 @@
 namespace mainstay::ctl {
 namespace {
 
-// Keeps both ends: names differ at either.
+// Cuts out the middle, because names can differ at either end.
 std::string Shorten(const std::string& text, size_t width) {
   if (text.size() <= width) return text;
   if (width < 4) return text.substr(0, width);

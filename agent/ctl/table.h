@@ -16,7 +16,7 @@ std::string Paint(const std::string& text, Colour colour, bool use);
 
 class Table {
  public:
-  // The columns' heads; the one at `elastic` gives way when a line would be longer than `width`.
+  // The column at index `elastic` is shortened if a line would be longer than `width`.
   Table(std::vector<std::string> heads, size_t elastic, size_t width = kWidth)
       : heads_(std::move(heads)), elastic_(elastic), width_(width) {}
   void Add(std::vector<std::string> cells, Colour colour = Colour::kNone);
@@ -36,8 +36,7 @@ class Table {
 // Lines of at most kWidth columns, continued with `indent` blanks.
 std::string Wrap(const std::string& text, size_t indent);
 
-// What came from the network, safe for a terminal: control
-// characters (escape sequences among them) become '?'.
+// Makes text from the network safe for a terminal: control characters, including ESC, become '?'.
 std::string Printable(const std::string& text);
 
 // "512 B", "1.2 MB" (1024), "12s", "3m10s", "2d4h"; LSN "0/5000060".

@@ -35,7 +35,7 @@ absl::StatusOr<std::string> AdminPassword(const std::string& path) {
 }
 
 absl::Status HttpAccess::Configure(const Config& config) {
-  // First what can fail: a failure must not leave a mix of old and new permissions.
+  // Read the password first: a failure must not leave a mix of old and new permissions.
   std::string secret;
   if (!config.http.user.empty()) {
     const absl::StatusOr<std::string> password = AdminPassword(config.http.password_file);

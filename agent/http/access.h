@@ -1,11 +1,15 @@
-// Authentication of HTTP requests that change something.
+// Authentication of HTTP requests that change something: allow list, client certificate, or basic
+// authentication with a password.
 //
-// In this order: an address outside http.allow gets 403. Over a unix socket (its file mode protects it)
-// everything may be done, with a client certificate what its role may over gRPC (lib/rpc/port/rights.h). Then
-// http.user and its password, compared in constant time (401 when missing or wrong), is an administrator;
-// with http.tls only by TLS or from this machine (403). Nothing configured: 403.
+// The rules, in order:
+// 1. An address outside http.allow gets 403.
+// 2. A unix socket allows everything; its file mode protects it.
+// 3. A client certificate allows what its role may do over gRPC (lib/rpc/port/rights.h).
+// 4. http.user with its password, compared in constant time, is an administrator (401 if missing or wrong).
+// With http.tls, a password is accepted only over TLS or from loopback (else 403).
+// 5. If none of these is configured: 403.
 //
-// Errors: FailedPrecondition and others name the password's file. Thread rules: loop only.
+// Errors name the password file. Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_HTTP_ACCESS_H_
 #define MAINSTAY_AGENT_HTTP_ACCESS_H_
 
@@ -29,9 +33,9 @@ struct HttpActor {
 
 class HttpAccess {
  public:
-  // Reads the password's file. On an error what was in force stays in force.
+  // Reads the password file. After an error, the previous settings stay in force.
   absl::Status Configure(const Config& config);
-  // Absent: it may, and *actor says who it is.
+  // Returns the refusal, or nullopt if the caller is authenticated; `*actor` then identifies the caller.
   std::optional<http::Response> Refuse(const http::Request& request, HttpActor* actor) const;
 
  private:
@@ -44,9 +48,9 @@ class HttpAccess {
   bool tls_ = false;
 };
 
-// Of a file that holds a password and nothing else but a last line break.
+// Reads a file that holds only a password and an optional final line break.
 absl::StatusOr<std::string> ReadPasswordFile(const std::string& path);
-// Takes as long for every wrong secret of one length.
+// Constant-time comparison: its duration depends only on the length of `given`.
 bool SameSecret(const std::string& given, const std::string& secret);
 
 }  // namespace mainstay::agent

@@ -23,11 +23,11 @@
 namespace mainstay::agent {
 namespace {
 
-// The loop turns at least every heartbeat; the shim's own
-// deadline catches a stall much sooner than the kubelet's probe.
+// Liveness fails once the event loop has stalled for this long; it normally runs at least every heartbeat.
+// The shim's deadline catches a stall much sooner than the kubelet's probe.
 constexpr Duration kStalledAfter = std::chrono::seconds(10);
 
-// Where schedules are kept: beside the data, like the agent's other memory.
+// Scheduled switchovers and restarts are stored with the agent's other state.
 std::string ScheduleFile(const Config& config) {
   if (config.engine == EngineKind::kRabbitmq) return "";  // there is no switchover to be scheduled
   const std::string dir = StateDir(config);
@@ -142,7 +142,8 @@ class ApiServersImpl : public ApiServers {
     return {view, patroni_, changes_.schedules(), now, UnixMillis()};
   }
 
-  // The gRPC health service: what the HTTP probes say, told when it changes (its Watch depends on that).
+  // Mirrors the HTTP probes in the gRPC health service. Called on every change, because Watch depends on
+  // that.
   void PublishHealth() {
     const auto view = port_->Snapshot();
     const patroni::Facts f = FactsOf(*view, BootClock().Now());
@@ -174,7 +175,7 @@ class ApiServersImpl : public ApiServers {
       plain.path = route->path;  // without a slash at the end
       return changes_.Answer(plain, std::move(reply));
     }
-    if (request.method == http::Method::kOptions) {  // HAProxy's checks: the code is all that they look at
+    if (request.method == http::Method::kOptions) {  // HAProxy's checks use only the status code
       reply = [reply = std::move(reply), allow = AllowHeader(*route)](http::Response response) {
         response.body.clear();
         response.headers.emplace_back("Allow", allow);

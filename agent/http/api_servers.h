@@ -1,4 +1,4 @@
-// The API servers of an agent, HTTP and gRPC, over one Port. The sidecar makes a Port, calls Start, and is done.
+// Starts the agent's HTTP and gRPC servers, and routes HTTP requests. Both servers use the same Port.
 //
 //   absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> tls = OpenTls(config);  // null: none is configured
 //   auto servers = ApiServers::Start(loop, config, &port, &instruments, &audit_log, *tls);
@@ -34,20 +34,20 @@ using rpc::AdminVerb;
 using rpc::Port;
 using rpc::StatusView;
 
-// What an engine shows besides, or otherwise. Called on the loop's thread.
+// Engine-specific additions and overrides. The callbacks run on the loop's thread.
 struct ApiExtras {
-  Duration scrape_patience{};  // for the database's own families; zero: the usual one
+  Duration scrape_patience{};  // how long a scrape waits for the database; zero: the default
   // More families of /metrics, after our own.
   std::function<void(const StatusView&, MonoTime, metrics::Writer&)> families;
-  // Pages of its own; true: it answers (once). Only those that read.
+  // Additional read-only pages. Returns true if it handles the request; it must then reply exactly once.
   std::function<bool(const http::Request&, const http::Reply&)> pages;
   size_t largest_answer = 0;  // bytes; 0: the server's usual bound
-  // Where the configuration is read from, for people who ask for it.
+  // The configuration's source, for `mainstay config show` and `config edit`.
   ConfigSource source;
   const char* const* environment = nullptr;
 };
 
-// The certificates of the section tls; null when there is none. NotFound, FailedPrecondition: say which file.
+// Opens the certificates of the section tls; null if TLS is off. Errors name the file.
 absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> OpenTls(const Config& config);
 
 class ApiServers {
@@ -62,8 +62,8 @@ class ApiServers {
   virtual std::string http_address() const = 0;
   // False: /readyz answers 503 and the gRPC health service NOT_SERVING whatever the database does (draining).
   virtual void SetServing(bool serving) = 0;
-  // A reload: Patroni's endpoints, who may change something, tags. An error (the password's file) leaves that
-  // part as it was.
+  // Applies a reload to Patroni's endpoints, HTTP authentication and tags. If the password file cannot be
+  // read, returns the error and leaves authentication unchanged.
   virtual absl::Status Configure(const Config& config) = 0;
 };
 

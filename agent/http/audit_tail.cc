@@ -9,7 +9,7 @@ namespace {
 constexpr int kUsualLines = 100;
 constexpr int kMostLines = 1000;
 
-// More was written than is kept for people who ask.
+// Adds a line that reports a gap: more was written than the in-memory tail keeps.
 void AddGap(const audit::Tail::Line& before, uint64_t missing, v1::TailLogReply* out) {
   v1::AuditLine* line = out->add_lines();
   *line->mutable_time() = google::protobuf::util::TimeUtil::MicrosecondsToTimestamp(before.unix_us);
@@ -28,7 +28,7 @@ absl::StatusOr<v1::TailLogReply> AuditTail::TailLog(const v1::TailLogRequest& re
         absl::StrCat("lines = ", request.lines(), " is out of bounds; give 1 to ", kMostLines));
   v1::TailLogReply out;
   const bool same = request.boot() == log_->who().boot;
-  // Whoever follows gets all that was written since, also by an agent that was restarted meanwhile.
+  // A client that follows gets all lines since its last call, even across a restart of the agent.
   const bool follows = same || request.last() > 0;
   const int most = follows ? kMostLines : request.lines() == 0 ? kUsualLines : request.lines();
   const auto lines = log_->tail().After(same ? request.last() : 0, static_cast<size_t>(most));

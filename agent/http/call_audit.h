@@ -1,4 +1,4 @@
-// A call of an administrator, over gRPC or HTTP, as a line of the audit log.
+// Converts an administrator's gRPC or HTTP call to an event of the audit log.
 #ifndef MAINSTAY_AGENT_HTTP_CALL_AUDIT_H_
 #define MAINSTAY_AGENT_HTTP_CALL_AUDIT_H_
 

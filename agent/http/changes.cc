@@ -19,7 +19,7 @@ using std::chrono::seconds;
 
 constexpr Duration kSwitchPatience = seconds(30);
 constexpr Duration kChangePatience = seconds(15);
-constexpr Duration kRestartPatience = seconds(110);  // less than the server's own bound of an answer
+constexpr Duration kRestartPatience = seconds(110);  // below the HTTP server's own timeout
 
 http::Response Plain(int status, const std::string& text) {
   return {.status = status, .body = absl::StrCat(text, text.empty() || text.back() != '\n' ? "\n" : "")};
@@ -43,7 +43,7 @@ HttpChanges::~HttpChanges() {
   gate_->loop = nullptr;
 }
 
-// A thread that still holds the gate keeps it from expiring.
+// An expired pointer is not enough to test for: a thread that still holds the gate keeps it alive.
 bool HttpChanges::Gone(const std::weak_ptr<Gate>& gate) {
   const std::shared_ptr<Gate> held = gate.lock();
   if (held == nullptr) return true;
@@ -68,7 +68,6 @@ void HttpChanges::Answer(const http::Request& request, http::Reply reply) {
   Dispatch(job);
 }
 
-// One line a second at most: whoever knocks all day shall not fill the log.
 bool HttpChanges::Forbids(const std::shared_ptr<Job>& job, AdminVerb verb) {
   const std::string method = rpc::MethodOf(verb);
   if (rpc::MayCall(job->actor.role, method)) return false;
@@ -80,6 +79,7 @@ bool HttpChanges::Forbids(const std::shared_ptr<Job>& job, AdminVerb verb) {
   return true;
 }
 
+// Writes at most one audit line per second, so that repeated attempts cannot flood the log.
 void HttpChanges::Denied(const http::Request& request, const http::Response& refused,
                          const std::string& who) {
   uint64_t held = 0;
@@ -111,7 +111,7 @@ void HttpChanges::Dispatch(const std::shared_ptr<Job>& job) {
   job->reply(Plain(501, absl::StrCat("Mainstay has no ", path, "; docs/ENDPOINTS.md says why")));
 }
 
-// ---- asking ----
+// ---- running and forwarding commands ----
 
 void HttpChanges::Run(const std::shared_ptr<Job>& job, AdminCommand command, bool of_leader,
                       AnswerFn answered) {
@@ -125,8 +125,8 @@ void HttpChanges::Run(const std::shared_ptr<Job>& job, AdminCommand command, boo
   record.command = command;
   record.authn = job->actor.authn;
   if (parts_.audit) parts_.audit(record);
-  // The answer may come on any thread, and late: always through the loop, and only while we live. After the
-  // step that gave it, so that the view is the new one.
+  // The answer may arrive late and on any thread, so post it to the loop and drop it if this object is gone.
+  // Posting also runs it after the step that produced it, so the view is up to date.
   auto* const loop = parts_.loop;
   const AnswerFn end = [this, loop, alive = std::weak_ptr<Gate>(gate_), record, began,
                         answered = std::move(answered)](const AdminAnswer& answer) {
@@ -198,7 +198,7 @@ void HttpChanges::Switch(const std::shared_ptr<Job>& job, const patroni::Switcho
           case AdminStatus::kDone:
           case AdminStatus::kAccepted: {
             std::string leader = !to.empty() ? to : now;
-            // "b is the primary now" may be known before the view says so.
+            // The answer ("b is the primary now") may arrive before the view shows the new primary.
             if (to.empty() && (now == was || now.empty()))
               leader = answer.message.substr(0, answer.message.find(' '));
             return job->reply(Plain(200, absl::StrCat("Successfully ", absl::AsciiStrToLower(word),
@@ -282,7 +282,7 @@ void HttpChanges::Config(const std::shared_ptr<Job>& job, bool replace) {
   const auto asked = patroni::ReadConfig(job->request, facts, replace);
   if (asked.refusal) return job->reply(Plain(*asked.refusal));
   if (asked.value.durability && Forbids(job, AdminVerb::kSetDurability)) return;
-  // What /config says when all of it is done: this member may learn of it later than the leader.
+  // Build the reply from the requested state: this member may learn of the change later than the primary.
   const auto after = std::make_shared<rpc::StatusView>(*job->view);
   if (asked.value.pause) after->paused = *asked.value.pause;
   if (asked.value.durability)
@@ -294,7 +294,7 @@ void HttpChanges::Config(const std::shared_ptr<Job>& job, bool replace) {
                 .body = patroni::ConfigDocument(done).value_or("{}"),
                 .headers = {{"ETag", patroni::ConfigTag(done)}}});
   };
-  // Somebody else's change came first, or there is nobody to make it.
+  // 409 if another change is in progress; otherwise 503, as when there is no primary.
   const auto failed = [job](const AdminAnswer& answer) {
     const bool busy = answer.message.rfind("busy", 0) == 0;
     job->reply(Plain(busy ? 409 : 503, answer.message));

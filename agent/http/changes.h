@@ -1,9 +1,8 @@
-// Patroni's changing requests (POST, PUT, PATCH, DELETE): who may, what is asked, whom to ask, and the
-// answer. What the leader must do is handed on to its agent over gRPC; what was scheduled is kept in a file
-// and done when its time has come. Every request leaves the audit lines of the same gRPC call.
+// Patroni's REST requests that change something: switchover, failover, restart, reload, reinitialize and
+// /config. Authorizes each request, forwards it to the primary's agent over gRPC if necessary, and stores
+// scheduled ones in a file until they are due. Each request writes the same audit lines as its gRPC call.
 //
-// Thread rules: loop only. Replies come on the loop. Nothing here waits: files are written on a thread of
-// their own, which lives only for that.
+// Thread rules: loop only, including replies. Nothing here blocks: a short-lived thread writes the file.
 #ifndef MAINSTAY_AGENT_HTTP_CHANGES_H_
 #define MAINSTAY_AGENT_HTTP_CHANGES_H_
 
@@ -33,21 +32,21 @@ class HttpChanges {
     rpc::Port* port = nullptr;
     std::function<void(const rpc::CallRecord&)> audit;  // may be empty
     std::shared_ptr<rpc::TlsFiles> tls;                 // of the members' connections; null: none
-    std::string schedule_file;                          // "" : schedules end with the agent
+    std::string schedule_file;                          // "" : schedules are not persisted
     const patroni::Options* options = nullptr;
   };
   explicit HttpChanges(Parts parts);
   ~HttpChanges();
 
-  // Reads what was scheduled; blocks on the disk: at the start only.
+  // Reads the schedule file. Blocks on the disk, so call it only at startup.
   void Load();
   absl::Status Configure(const Config& config) { return access_.Configure(config); }
-  // A request that is not safe, to one of Patroni's paths.
+  // Handles a POST, PUT, PATCH or DELETE to one of Patroni's paths.
   void Answer(const http::Request& request, http::Reply reply);
   const Schedules& schedules() const { return schedules_; }
 
  private:
-  // One request until its answer.
+  // The state of one request until it is answered.
   struct Job {
     http::Request request;
     http::Reply reply;
@@ -59,7 +58,7 @@ class HttpChanges {
 
   patroni::Facts FactsNow(const rpc::StatusView& view) const;
   void Denied(const http::Request& request, const http::Response& refused, const std::string& who);
-  // True: whoever asked may not do that, and was told.
+  // Returns true, after replying 403, if the caller's role does not allow `verb`.
   bool Forbids(const std::shared_ptr<Job>& job, rpc::AdminVerb verb);
   void Dispatch(const std::shared_ptr<Job>& job);
   void Switchover(const std::shared_ptr<Job>& job, bool failover);
@@ -70,8 +69,8 @@ class HttpChanges {
   void Config(const std::shared_ptr<Job>& job, bool replace);
   void Unschedule(const std::shared_ptr<Job>& job, bool restart);
 
-  // Does `verb` here, or with `of_leader` at the leader (at
-  // `of_member` when that is named), with its audit lines.
+  // Runs `command` on this member and writes its audit lines. With `of_leader` it is forwarded to the primary
+  // or, for a failover, to the target.
   void Run(const std::shared_ptr<Job>& job, rpc::AdminCommand command, bool of_leader, AnswerFn answered);
   void Hand(const rpc::AdminCommand& command, const std::string& to, const std::string& expected,
             const AnswerFn& answered);
@@ -91,10 +90,10 @@ class HttpChanges {
   std::unique_ptr<boost::asio::steady_timer> timer_;  // only while something is scheduled
   rpc::AdminForward forward_;
   LogLimiter denied_{std::chrono::seconds(1)};
-  // How another thread comes back: to the loop, while there is one.
+  // Lets another thread post to the loop for as long as this object exists.
   struct Gate {
     std::mutex mu;
-    boost::asio::io_context* loop = nullptr;  // null: we are gone
+    boost::asio::io_context* loop = nullptr;  // null once HttpChanges is destroyed
   };
   static bool Gone(const std::weak_ptr<Gate>& gate);
   const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();

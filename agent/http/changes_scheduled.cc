@@ -33,7 +33,8 @@ void HttpChanges::Load() {
   ArmSchedule();
 }
 
-// The disk may hang, and the loop must not: a thread writes and ends. One at a time.
+// Saves the schedules on a short-lived thread, because a disk that hangs must not block the loop. Only one
+// save runs at a time.
 void HttpChanges::Keep(Schedules next, std::function<void(const absl::Status&)> done) {
   if (saving_) return done(absl::UnavailableError("the disk is busy with an earlier change; try again"));
   saving_ = true;
@@ -65,7 +66,8 @@ void HttpChanges::ArmSchedule() {
   });
 }
 
-// Taken off the list before it is done: never twice, also when the agent ends in between.
+// Removes a due operation from the file before running it, so that it never runs twice, even if the agent
+// dies in between.
 void HttpChanges::Due() {
   const int64_t now = UnixMillis();
   Schedules next = schedules_;

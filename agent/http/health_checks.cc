@@ -12,7 +12,7 @@ namespace {
 using election::DbState;
 using election::Role;
 
-// One line; what strangers may be told.
+// The reason on one line. Unauthenticated clients can read it.
 std::string Why(const Check& c) {
   std::string why = c.why.empty() ? "reason withheld" : c.why;
   std::replace(why.begin(), why.end(), '\n', ' ');

@@ -1,5 +1,5 @@
-// The checks of /livez, /readyz and /startupz, as pure functions of a view.
-// The checks by role (/primary, /replica) are HealthCode in agent/patroni/patroni.h.
+// Kubernetes' liveness, readiness and startup probes (/livez, /readyz, /startupz), as pure functions of a
+// view. The checks by role (/primary, /replica) are HealthCode in agent/patroni/patroni.h.
 #ifndef MAINSTAY_AGENT_HTTP_HEALTH_CHECKS_H_
 #define MAINSTAY_AGENT_HTTP_HEALTH_CHECKS_H_
 
@@ -18,19 +18,19 @@ struct Check {
   std::string why;  // "" : withheld
 };
 
-// Alive: the loop turns and the shim answers. Nothing else: neither lock nor peers nor database may get the
-// agent killed. `stalled_after`: how long the loop may stand still.
+// Liveness: the event loop runs and the shim answers (RabbitMQ: and the node is live). Trouble with the lock,
+// peers, PostgreSQL or Redis must not get the agent killed. `stalled_after`: how long the loop may stall.
 std::vector<Check> LiveChecks(const rpc::StatusView& view, MonoTime loop_turned_at, MonoTime now,
                               Duration stalled_after);
-// Ready: this member can serve in its role: its database runs, and as a replica it follows somebody.
+// Readiness: the database runs, and accepts writes as a primary or streams as a replica.
 std::vector<Check> ReadyChecks(const rpc::StatusView& view, bool serving);
-// Started: the lock was read and the database was looked at once.
+// Startup: the lock was read and the database was probed once.
 std::vector<Check> StartChecks(const rpc::StatusView& view);
 
 bool AllOk(const std::vector<Check>& checks);
-// What a probe answers, in the style of Kubernetes' API server: "ok", or a line a check ("[+]loop ok") when
-// it is asked for (?verbose) or one failed. ?exclude=loop leaves a check out, `check` ("/livez/loop") looks
-// at one alone. Codes: 200, 503, and 404 for a check that there is not.
+// Formats a probe's response like Kubernetes' API server: "ok", or one line per check ("[+]loop ok") with
+// ?verbose or after a failure. ?exclude=loop skips a check; `check` ("/livez/loop") selects a single one.
+// Codes: 200, 503, and 404 for an unknown check.
 http::Response ProbeAnswer(const http::Request& request, const std::string& page, const std::string& check,
                            const std::vector<Check>& checks);
 

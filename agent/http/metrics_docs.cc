@@ -15,7 +15,7 @@
 namespace mainstay::agent {
 namespace {
 
-// A view with something in every part that makes a family.
+// A view that is filled in far enough to produce every metric family.
 rpc::StatusView Sample() {
   rpc::StatusView v;
   v.lock.record_changed_at = v.database.probed_at = BootClock().Now();

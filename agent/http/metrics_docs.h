@@ -1,4 +1,4 @@
-// docs/METRICS.md, made from the same code that answers /metrics: `mainstay metrics docs`.
+// `mainstay metrics docs`: generates the tables of docs/METRICS.md from the code that serves /metrics.
 #ifndef MAINSTAY_AGENT_HTTP_METRICS_DOCS_H_
 #define MAINSTAY_AGENT_HTTP_METRICS_DOCS_H_
 

@@ -13,7 +13,7 @@
 namespace mainstay::agent {
 namespace {
 
-// process_*: what every Prometheus client shows of itself.
+// The process_* metrics that every Prometheus client library exports.
 void WriteProcessMetrics(metrics::Writer& w) {
   w.Family("process_resident_memory_bytes", metrics::Type::kGauge, "Resident memory size in bytes.");
   w.Sample(static_cast<double>(ResidentBytes().value_or(0)));
@@ -24,7 +24,7 @@ void WriteProcessMetrics(metrics::Writer& w) {
   w.Sample(static_cast<double>(cpu.tv_sec) + static_cast<double>(cpu.tv_nsec) / 1e9);
 }
 
-// Families whose source is not there are begun all the same: what a page may hold does not depend on it.
+// Declares the families even without TLS, so that the set of families does not depend on the configuration.
 void WriteTlsMetrics(rpc::TlsFiles* tls, metrics::Writer& w) {
   const auto material = tls == nullptr ? nullptr : tls->Current();
   w.Family("mainstay_certificate_expiry_timestamp_seconds", metrics::Type::kGauge,
@@ -38,14 +38,14 @@ void WriteTlsMetrics(rpc::TlsFiles* tls, metrics::Writer& w) {
   if (tls != nullptr) w.Sample(tls->Problem().empty() ? 0 : 1);
 }
 
-// A disk that hangs may hold the collector longer than its deadline: then somebody else answers.
+// A disk that hangs may block the collector past its deadline; after this grace period the timer answers.
 constexpr Duration kGrace = std::chrono::milliseconds(50);
-// Of the agent's own families, about.
+// The approximate size of the agent's own families.
 constexpr size_t kOwnBytes = 32 * 1024;
 
 }  // namespace
 
-// Samples that bounds cut off, counted over all scrapes. Any thread.
+// Counts the samples dropped by the limits, over all scrapes. Thread-safe.
 class MetricsPage::DropCounter {
  public:
   void Add(const metrics::DroppedSamples& dropped) {
@@ -163,7 +163,8 @@ void MetricsPage::Answer(const http::Request& request, const rpc::StatusView& vi
   auto waiting = std::make_shared<PendingScrape>(*sources_.loop, std::move(w), reply, drops_,
                                                  sources_.bounds ? sources_.bounds() : metrics::Bounds(),
                                                  scraper->prefix());
-  // Seconds at most, of a clock that stands still in a suspend: so does the one who waits.
+  // steady_timer stops during a suspend. That is harmless: the wait is a few seconds at most, and the waiting
+  // side is suspended, too.
   waiting->timer.expires_after(
       std::chrono::duration_cast<boost::asio::steady_timer::duration>(deadline + kGrace - now));
   waiting->timer.async_wait([waiting, scraper](boost::system::error_code error) {

@@ -1,14 +1,14 @@
-// The page /metrics: what the view says, what the agent counted, and (asked of a Scraper) what the database
-// says of itself.
+// Serves the Prometheus page /metrics: the status view, the agent's counters, and the database's metrics from
+// a Scraper.
 //
 //   MetricsPage page({.loop = &loop, .instruments = &instruments, .log = &audit_log, .scraper = &scraper});
 //   page.Answer(request, view, now, server->counters(), reply);
 //
-// An answer never waits longer than kPatience for the database, nor than the scraper's own time-out (header
-// X-Prometheus-Scrape-Timeout-Seconds): then it has the last values, with their age, and <engine>_up 0.
-// Our own families are always there, and never cut.
+// A scrape waits for the database for at most kPatience or Prometheus' timeout (header
+// X-Prometheus-Scrape-Timeout-Seconds). After that it gets the last values with their age, and <engine>_up 0.
+// Mainstay's own families are always present and never truncated.
 //
-// Thread rules: made, asked and destroyed on the loop's thread; `reply` may be called on the scraper's.
+// Thread rules: create, call and destroy on the loop's thread; `reply` may run on the scraper's thread.
 #ifndef MAINSTAY_AGENT_HTTP_METRICS_PAGE_H_
 #define MAINSTAY_AGENT_HTTP_METRICS_PAGE_H_
 
@@ -30,7 +30,7 @@ namespace mainstay::agent {
 
 class MetricsPage {
  public:
-  // Of a scrape for a database that does not answer: with what comes after it, less than a second.
+  // How long a scrape waits for the database; chosen so that the whole response takes less than a second.
   static constexpr Duration kPatience = std::chrono::milliseconds(850);
 
   struct Sources {
@@ -38,15 +38,15 @@ class MetricsPage {
     const metrics::AgentInstruments* instruments = nullptr;  // null: none
     audit::Log* log = nullptr;                               // null: none
     std::shared_ptr<rpc::TlsFiles> tls;                      // null: none is configured
-    metrics::Scraper* scraper = nullptr;                     // null: nothing of the database
-    Duration patience = kPatience;                           // of a scrape, for the database
-    std::function<metrics::Bounds()> bounds;  // of the database's families; empty: the usual ones
+    metrics::Scraper* scraper = nullptr;                     // null: no database metrics
+    Duration patience = kPatience;                           // how long to wait for the database
+    std::function<metrics::Bounds()> bounds;  // limits for the database's families; empty: the defaults
     // More families, after our own; may be empty.
     std::function<void(const rpc::StatusView&, MonoTime, metrics::Writer&)> more;
   };
   explicit MetricsPage(Sources sources);
 
-  // Answers once, at once or later.
+  // Calls `reply` exactly once, immediately or later.
   void Answer(const http::Request& request, const rpc::StatusView& view, MonoTime now,
               const http::Counters& http, const http::Reply& reply) const;
 

@@ -96,7 +96,7 @@ std::string AllowHeader(const Route& route) {
 
 namespace {
 
-// The route that this one only repeats under another name; null: it has a row of its own.
+// Returns the route of which this one is an alias; null if it has its own row in the docs.
 const Route* SameAs(const Route& alias) {
   for (const Route& r : Routes()) {
     if (r.patroni() == alias.patroni() && absl::StrCat("as ", r.path) == alias.says) return &r;

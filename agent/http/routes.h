@@ -1,5 +1,5 @@
-// The list of everything that the HTTP port answers: path, methods, and a line for docs/ENDPOINTS.md (which a
-// test compares with this list).
+// The table of all HTTP endpoints: path, methods, and a description for docs/ENDPOINTS.md, which a test
+// compares with this table.
 #ifndef MAINSTAY_AGENT_HTTP_ROUTES_H_
 #define MAINSTAY_AGENT_HTTP_ROUTES_H_
 
@@ -30,16 +30,16 @@ enum class Page : uint8_t {
 
 struct Route {
   const char* path;
-  const char* methods;  // of GET (with HEAD and OPTIONS) POST PUT PATCH DELETE, in this order, by blanks
+  const char* methods;  // space-separated, in the order GET POST PUT PATCH DELETE; GET implies HEAD, OPTIONS
   Page page;
   const char* codes;
-  const char* says;  // for people
+  const char* says;  // the description in the docs
   bool patroni() const { return page >= Page::kPatroniHealth; }
 };
 
 const std::vector<Route>& Routes();
-// "/primary/" is "/primary"; "/livez/shim" is found by its
-// first part when `check` takes the second. Null: none.
+// Ignores trailing slashes. For "/livez/shim", returns /livez and sets `check` to "shim". Returns null for an
+// unknown path.
 const Route* FindRoute(std::string path, bool patroni, std::string* check);
 bool Takes(const Route& route, http::Method method);
 std::string AllowHeader(const Route& route);  // "GET, HEAD, OPTIONS, PATCH, PUT"

@@ -1,4 +1,4 @@
-// Pages of the HTTP port that tell what this member knows: /status, /decisions, and Patroni's documents.
+// The read-only HTTP pages: /status, /decisions, and Patroni's documents and health checks.
 #ifndef MAINSTAY_AGENT_HTTP_STATUS_PAGES_H_
 #define MAINSTAY_AGENT_HTTP_STATUS_PAGES_H_
 
@@ -10,12 +10,12 @@
 
 namespace mainstay::agent {
 
-// The page for people at "/".
+// The HTML page of links at "/".
 http::Response Landing(const rpc::StatusView& view);
-// As JSON, with its decisions or them alone.
+// The status as JSON; with `decisions`, only the decisions.
 http::Response StatusPage(const http::Request& request, const rpc::StatusView& view, MonoTime now,
                           bool decisions);
-// A page of Patroni's that only reads.
+// Answers a GET of one of Patroni's endpoints.
 http::Response PatroniPage(const Route& route, const http::Request& request, const patroni::Facts& f);
 
 }  // namespace mainstay::agent

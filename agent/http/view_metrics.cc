@@ -73,7 +73,7 @@ void WriteMembers(const rpc::StatusView& v, MonoTime now, metrics::Writer& w) {
   for (const auto& m : v.members) w.Sample({{"member", m.name}}, m.sync ? 1 : 0);
 }
 
-// Newest last; what is not known has no sample.
+// `losses.newest` is sorted oldest first. Unknown values get no sample.
 void WriteLosses(const rpc::LossesView& losses, metrics::Writer& w) {
   w.Family("mainstay_losses_total", Type::kCounter,
            "Failovers that may have lost acknowledged writes, reported by the new primary (takeover) and by "
@@ -102,7 +102,7 @@ void WriteFailing(const rpc::StatusView& v, metrics::Writer& w) {
 
 double FromMillis(int64_t ms) { return static_cast<double>(ms) / 1000; }
 
-// Of the primary alone, where WAL is archived.
+// Only the primary reports these, and only if WAL is archived.
 void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w) {
   w.Family("mainstay_archive_lag_seconds", Type::kGauge,
            "Age of the newest write known to be archived: what losing all members would cost.");
@@ -151,7 +151,7 @@ void WriteDumps(const rpc::DumpView& d, int64_t unix_ms, metrics::Writer& w) {
         d.problem.empty() ? 0 : 1);
 }
 
-// Where there is no primary: neither role nor position nor durability.
+// RabbitMQ has no primary, so there are no metrics of role, position or durability.
 void WriteBrokerViewMetrics(const rpc::StatusView& v, metrics::Writer& w) {
   Gauge(w, "mainstay_up", "1 while the database runs.", v.database.state == DbState::kRunning ? 1 : 0);
   Gauge(w, "mainstay_shim_connected", "1 while the shim answers.", v.shim_connected ? 1 : 0);

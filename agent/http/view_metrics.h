@@ -1,4 +1,5 @@
-// The mainstay_* metrics that are read off the status view.
+// The mainstay_* Prometheus metrics derived from the status view: role, lease, replication lag, lost writes,
+// archive and backups.
 #ifndef MAINSTAY_AGENT_HTTP_VIEW_METRICS_H_
 #define MAINSTAY_AGENT_HTTP_VIEW_METRICS_H_
 

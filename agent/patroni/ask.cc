@@ -16,7 +16,7 @@ constexpr size_t kMaxText = 256;
 
 Refusal Refuse(int status, std::string text) { return {status, std::move(text)}; }
 
-// The body as an object. `optional`: no body, or an empty one, is an empty object.
+// Parses the body as a JSON object. With `optional`, a missing or empty body counts as an empty object.
 std::optional<Refusal> Body(const http::Request& request, bool optional, Json* out) {
   *out = Json::object();
   if (!request.has_body && !optional) return Refuse(411, "a body is needed, with its Content-Length");
@@ -29,7 +29,7 @@ std::optional<Refusal> Body(const http::Request& request, bool optional, Json* o
   return std::nullopt;
 }
 
-// A text, "" when absent or null; false for another type or a too long one.
+// Reads a string; "" if absent or null. Returns false for another type or a string that is too long.
 bool Text(const Json& json, const char* key, std::string* out) {
   const auto it = json.find(key);
   out->clear();
@@ -39,7 +39,7 @@ bool Text(const Json& json, const char* key, std::string* out) {
   return true;
 }
 
-// ISO 8601 with a zone. 400 without one, 422 for nonsense and for the past.
+// Parses ISO 8601 with a zone. Refuses with 400 without a zone, and with 422 if malformed or in the past.
 std::optional<Refusal> When(const std::string& text, const std::string& action, int64_t now_ms,
                             int64_t* out) {
   static constexpr const char* kZoned[] = {"%Y-%m-%d%ET%H:%M:%E*S%Ez", "%Y-%m-%d %H:%M:%E*S%Ez",
@@ -69,7 +69,7 @@ std::optional<Refusal> When(const std::string& text, const std::string& action, 
                 "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601");
 }
 
-// A member that is there or was: not one that the configuration only names.
+// Finds a member that is in the record or has reported, not one that is only configured.
 const rpc::MemberView* FindKnown(const rpc::StatusView& v, const election::Name& name) {
   const rpc::MemberView* m = Find(v, name);
   return m != nullptr && (m->in_record || !m->heard_at.is_past()) ? m : nullptr;
@@ -77,7 +77,7 @@ const rpc::MemberView* FindKnown(const rpc::StatusView& v, const election::Name&
 
 bool MayLead(const rpc::MemberView& m) { return !m.no_failover && m.state == election::DbState::kRunning; }
 
-// "" or why nobody could take over.
+// Returns "" or the reason why no member can take over.
 std::string Impossible(const SwitchoverAsk& ask, const Facts& f, const std::string& action) {
   const auto& v = f.view;
   if (!ask.leader.empty() && ask.leader != v.leader) return "leader name does not match";
@@ -97,7 +97,7 @@ std::string Impossible(const SwitchoverAsk& ask, const Facts& f, const std::stri
                           : " is not possible: cluster does not have members except leader");
 }
 
-// "" or what is wrong at once with the request itself.
+// Returns "" or the reason why the request's fields do not fit together or with a pause.
 std::string CheckNames(const SwitchoverAsk& ask, const std::string& at, const Facts& f, bool failover) {
   if (failover && ask.candidate.empty()) return "Failover could be performed only to a specific candidate";
   if (!failover && ask.leader.empty()) return "Switchover could be performed only from a specific leader";

@@ -1,7 +1,7 @@
-// What Patroni's changing requests ask for, read out of their bodies: the same checks in the same order with
-// the same codes, and Patroni's own words where it has some. Nothing is done here.
+// Parses and validates the bodies of Patroni's switchover, failover, restart, reinitialize and /config
+// requests: the same checks, order, status codes and, where it has one, message as Patroni. Executes nothing.
 //
-// Errors: an HTTP status and a text for people.
+// Errors: an HTTP status and a message.
 #ifndef MAINSTAY_AGENT_PATRONI_ASK_H_
 #define MAINSTAY_AGENT_PATRONI_ASK_H_
 
@@ -20,16 +20,16 @@ struct Refusal {
 template <typename T>
 struct ParseResult {
   T value;
-  std::optional<Refusal> refusal;  // then `value` means nothing
+  std::optional<Refusal> refusal;  // if set, `value` is meaningless
 };
 
 struct SwitchoverAsk {
   election::Name leader;
   election::Name candidate;           // "" : the best
   std::optional<int64_t> at_unix_ms;  // absent: now
-  bool failover = false;              // nobody leads: the candidate shall take over
+  bool failover = false;              // there is no primary: the candidate takes over
 };
-// Of POST /switchover, or with `failover` of POST /failover.
+// Parses POST /switchover or, with `failover`, POST /failover.
 ParseResult<SwitchoverAsk> ReadSwitchover(const http::Request& request, const Facts& f, bool failover);
 
 struct RestartAsk {
@@ -40,8 +40,8 @@ ParseResult<RestartAsk> ReadRestart(const http::Request& request, const Facts& f
 bool RestartMatches(const ScheduledRestart& what, const Facts& f);
 
 struct ReinitAsk {
-  bool force = false;        // Mainstay always cancels what is under way,
-  bool from_leader = false;  // and always clones from the leader
+  bool force = false;        // no effect: Mainstay always cancels what is under way
+  bool from_leader = false;  // no effect: Mainstay always clones from the primary
 };
 ParseResult<ReinitAsk> ReadReinit(const http::Request& request);
 
@@ -50,9 +50,9 @@ struct ConfigAsk {
   std::optional<bool> pause;
   std::optional<election::Durability> durability;
 };
-// Of PATCH /config, or with `replace` of PUT /config. If-Match, when given, must be ConfigTag(f).
+// Parses PATCH /config or, with `replace`, PUT /config. If-Match, when given, must be ConfigTag(f).
 ParseResult<ConfigAsk> ReadConfig(const http::Request& request, const Facts& f, bool replace);
-// ETag of /config: another text for another content.
+// The ETag of /config: a hash of its content.
 std::string ConfigTag(const Facts& f);
 
 }  // namespace mainstay::agent::patroni

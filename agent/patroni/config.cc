@@ -1,5 +1,5 @@
-// PATCH and PUT /config: the few of Patroni's dynamic settings that Mainstay can change at run time, and a
-// clear word about all others.
+// Patroni's PATCH and PUT /config: accepts pause and synchronous_mode[_strict], and explains for every other
+// dynamic setting why it is refused.
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
@@ -36,7 +36,7 @@ constexpr std::pair<const char*, const char*> kElsewhere[] = {
     {"standby_cluster", "Mainstay has no standby clusters"},
 };
 
-// The value in force of a setting that is only shown; null: none.
+// The current value of a read-only setting in GET /config; null if it has none.
 Json Shown(const Facts& f, const std::string& key) {
   const std::optional<std::string> document = ConfigDocument(f);
   if (!document) return nullptr;
@@ -50,7 +50,7 @@ struct ConfigPatch {
   std::optional<bool> pause, sync, strict;
 };
 
-// "" or what is wrong with one setting. null takes it back to its default.
+// Adds one setting to `wanted`; null resets it to its default. Returns "" or the problem.
 std::string Take(const std::string& key, const Json& value, const Facts& f, ConfigPatch* wanted) {
   std::optional<bool> truth = value.is_null() ? std::optional<bool>(false) : Truth(value);
   if (key == "pause" || key == "synchronous_mode" || key == "synchronous_mode_strict") {
@@ -61,7 +61,7 @@ std::string Take(const std::string& key, const Json& value, const Facts& f, Conf
     (key == "pause" ? wanted->pause : key == "synchronous_mode" ? wanted->sync : wanted->strict) = truth;
     return "";
   }
-  if (value.is_null()) return "";  // is not here, and shall not be
+  if (value.is_null()) return "";  // removing a setting that is not stored is a no-op
   if (const Json shown = Shown(f, key); !shown.is_null() && shown == value) return "";
   for (const auto& [name, where] : kElsewhere) {
     if (key == name) return absl::StrCat(key, " cannot be changed here: ", where);

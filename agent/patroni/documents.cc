@@ -1,4 +1,4 @@
-// Patroni's documents: the same fields, in its order.
+// Patroni's JSON documents (/patroni, /cluster, /history, /config, /failsafe), with its fields in its order.
 #include <algorithm>
 
 #include "absl/strings/match.h"
@@ -70,7 +70,7 @@ OrderedJson TagsOf(const Facts& f, const rpc::MemberView* m) {
   if (m == nullptr) return tags;
   if (m->no_failover) tags["nofailover"] = true;
   if (m->priority != 100) tags["failover_priority"] = m->priority;
-  if (m->name != f.view.member) return tags;  // the others' own ones do not travel
+  if (m->name != f.view.member) return tags;  // other members do not report their remaining tags
   if (f.options.no_load_balance) tags["noloadbalance"] = true;
   for (const auto& [name, value] : f.options.labels) tags[name] = value;
   return tags;
@@ -120,7 +120,7 @@ void AddReplication(const Facts& f, OrderedJson* out) {
   (*out)["replication"] = std::move(list);
 }
 
-// What only a running database tells.
+// Adds the fields that only a running database has.
 void AddRunning(const Facts& f, OrderedJson* out) {
   const auto& db = f.view.database;
   (*out)["postmaster_start_time"] = PythonTime(db.start_unix_ms);
@@ -300,7 +300,8 @@ std::string HistoryDocument(const Facts& f) {
   if (f.view.database.former_timelines == nullptr) return PythonJson(out);
   for (const rpc::FormerTimeline& t : *f.view.database.former_timelines) {
     OrderedJson line = OrderedJson::array({t.timeline, t.end, t.reason});
-    // Of a change that this agent does not know there is no more: as in Patroni, whose tools fill that up.
+    // For a timeline change that this agent did not record, the row ends here. Patroni does the same, and its
+    // tools pad the row.
     for (const election::HistoryEntry& h : f.view.history) {
       if (t.next_epoch == 0 || h.epoch != t.next_epoch || h.unix_ms == 0) continue;
       line.push_back(FormatWhen(h.unix_ms));

@@ -17,7 +17,7 @@ namespace {
 using election::DbState;
 using election::Role;
 
-// Where the leader's log ends, as far as this member knows; 0: not known.
+// The end of the primary's log, as far as this member knows; 0 if unknown.
 uint64_t LeaderEnd(const rpc::StatusView& v) {
   const rpc::MemberView* leader = v.leader.empty() ? nullptr : Find(v, v.leader);
   return leader != nullptr ? leader->offset : 0;
@@ -39,7 +39,7 @@ bool ReplicaServes(const http::Request& request, const Facts& f) {
   return !Lagging(f, f.view.database.replay_offset, lag ? ParseLag(*lag) : std::nullopt);
 }
 
-// Patroni's own tags can be asked for, too.
+// Looks up a tag for ?tag_NAME=; Patroni's built-in tags work, too.
 std::optional<std::string> Tag(const Facts& f, const std::string& name) {
   if (name == "noloadbalance" && f.options.no_load_balance) return "true";
   const rpc::MemberView* self = Find(f.view, f.view.member);
@@ -55,7 +55,7 @@ bool TagsMatch(const http::Request& request, const Facts& f) {
   for (const auto& [key, value] : request.query) {
     absl::string_view name = key;
     if (!absl::ConsumePrefix(&name, "tag_")) continue;
-    if (value.empty()) continue;  // as Patroni, which does not see those
+    if (value.empty()) continue;  // Patroni ignores empty parameters, too
     if (Tag(f, std::string(name)) != value) return false;
   }
   return true;

@@ -1,6 +1,6 @@
-// Patroni's view of this member, as pure functions: which status code a health check gets, and what the
-// documents /patroni, /cluster, /history, /config and /failsafe hold. Spoken to by load balancers, scripts
-// and tools that know Patroni; docs/ENDPOINTS.md lists paths and differences.
+// Patroni's REST API as pure functions: the status codes of the health checks for load balancers (/primary,
+// /replica, ...), and the documents /patroni, /cluster, /history, /config and /failsafe. docs/ENDPOINTS.md
+// lists the paths and the differences from Patroni.
 //
 // Source: Patroni's api.py and utils.py (4.1.5, and its main branch of July 2026 for replication_state).
 // Units: bytes, milliseconds since 1970 (unix_ms).
@@ -26,25 +26,25 @@ inline constexpr char kApiVersion[] = "4.1.5";
 // Patroni's maximum_lag_on_failover, which Mainstay does not have: only the default of /readiness?lag=.
 inline constexpr uint64_t kReadyLag = 1048576;
 
-// What the configuration says.
+// The parts of the configuration that the endpoints need.
 struct Options {
-  std::string http_address;                    // own, as others dial it: "host:port"
+  std::string http_address;                    // this member's advertised "host:port"
   std::string scheme = "http";                 // or https
-  std::map<election::Name, std::string> http;  // of other members, where the configuration tells it
+  std::map<election::Name, std::string> http;  // other members' addresses, where configured
   bool no_load_balance = false;
   std::map<std::string, std::string> labels;
   Duration lease{};     // ttl
   Duration renew{};     // loop_wait
   Duration validity{};  // retry_timeout
   bool failsafe = true;
-  election::Durability durability = election::Durability::kGuarded;  // of the file
+  election::Durability durability = election::Durability::kGuarded;  // as configured
   int32_t sync_count = 1;
   std::string replication_role;
 };
 // `listening`: the HTTP server's address with its real port.
 Options ToOptions(const Config& config, const std::string& listening);
 
-// All that an answer is made of.
+// The inputs of every response.
 struct Facts {
   const rpc::StatusView& view;
   const Options& options;
@@ -53,12 +53,13 @@ struct Facts {
   int64_t unix_ms = 0;
 };
 
-// ---- judgements ----
-bool HoldsLock(const Facts& f);  // the permission runs, or the cluster is paused and its lock out of reach
-bool IsPrimary(const Facts& f);  // that, and its database accepts writes
-bool IsReplica(const Facts& f);  // its database runs and is a standby
+// ---- state of this member ----
+bool HoldsLock(const Facts& f);  // the lease is valid, or the cluster is paused and its lock unreachable
+bool IsPrimary(const Facts& f);  // holds the lock, and its database accepts writes
+bool IsReplica(const Facts& f);  // its database runs as a replica
 enum class SyncKind : uint8_t { kUnknown, kNone, kSync, kQuorum };
-// kSync: every acknowledged write is on it. kQuorum: on enough of its kind. kUnknown: the record is too old.
+// kSync: the member has every acknowledged write. kQuorum: it is one of several voters, of which enough have
+// each write. kUnknown: the record is too old to tell.
 SyncKind SyncOf(const Facts& f, const election::Name& member);
 // "streaming" or "".
 std::string ReplicationState(const Facts& f);
@@ -68,17 +69,18 @@ int ServerVersion(const std::string& version);
 const rpc::MemberView* Find(const rpc::StatusView& v, const election::Name& name);
 // As Patroni's parse_bool: true, "true", "on", "yes", "1", 1, and their opposites; absent: none of them.
 std::optional<bool> Truth(const Json& value);
-// The durability that people want, as far as this member knows: the primary knows best.
+// The requested durability. Only the primary knows it; other members return the one in force.
 election::Durability RequestedDurability(const Facts& f);
 // When the lock was last known to answer, in seconds since 1970; 0: never.
 int64_t LockSeen(const Facts& f);
-// This primary goes on by the promises of the others.
+// True while this primary cannot reach the lock and stays primary on the other members' failsafe promises.
 bool FailsafeActive(const Facts& f);
-// "16kB", "64MB", "1GB", "1048576", "0x10"; absent: nonsense (Patroni then takes no limit).
+// Parses "16kB", "64MB", "1GB", "1048576" or "0x10". Returns nullopt if malformed; Patroni then applies no
+// limit.
 std::optional<uint64_t> ParseLag(const std::string& text);
 
 // ---- health checks: 200 or 503 ----
-// Of "/primary", "/replica", ...; absent: no such check.
+// The status code for "/primary", "/replica", ...; nullopt if there is no such check.
 std::optional<int> HealthCode(const std::string& path, const http::Request& request, const Facts& f);
 // "" or why it is not ready.
 std::string NotReady(const http::Request& request, const Facts& f);
@@ -87,7 +89,7 @@ std::string NotReady(const http::Request& request, const Facts& f);
 std::string StatusDocument(const Facts& f);   // /patroni, and the body of every health check
 std::string ClusterDocument(const Facts& f);  // /cluster
 std::string HistoryDocument(const Facts& f);  // /history
-// Absent: nothing is known of the record (502).
+// These two return nullopt (502) while the record is unknown.
 std::optional<std::string> ConfigDocument(const Facts& f);    // /config
 std::optional<std::string> FailsafeDocument(const Facts& f);  // /failsafe; also absent when it is off
 

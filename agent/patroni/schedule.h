@@ -1,12 +1,10 @@
-// What people asked for at a later time by Patroni's endpoints: a switchover of the cluster, a restart of
-// this member's database.
+// Stores the scheduled switchover and the scheduled restart that were requested through Patroni's endpoints.
 //
-// It is kept by the member that took it, in a file of its state directory, so it survives the agent's restart
-// and a change of the primary (whoever leads then is asked). It does not survive the loss of that member's
-// disk, and other members do not show it.
+// The member that accepted the request keeps it in a file in its state directory. It survives a restart of
+// the agent and a change of the primary (the request goes to the primary of that time), but not the loss of
+// that member's disk. Other members do not show it.
 //
-// Errors: FailedPrecondition and others name the file. Thread rules: values; the functions block on the disk:
-// not on the loop once it runs.
+// Errors name the file. Thread rules: loading and saving block, so keep them off the running loop.
 #ifndef MAINSTAY_AGENT_PATRONI_SCHEDULE_H_
 #define MAINSTAY_AGENT_PATRONI_SCHEDULE_H_
 
@@ -22,7 +20,7 @@ namespace mainstay::agent {
 
 struct ScheduledSwitchover {
   int64_t at_unix_ms = 0;
-  election::Name leader;     // who must lead then
+  election::Name leader;     // must still be the primary at that time
   election::Name candidate;  // "" : the best
   std::string actor;         // who asked
   friend bool operator==(const ScheduledSwitchover&, const ScheduledSwitchover&) = default;
@@ -32,7 +30,7 @@ struct ScheduledRestart {
   std::string role;           // only as "primary" or "replica"; "" : any
   std::string below_version;  // only a server older than this; "" : any
   bool pending_only = false;  // only if parameters wait for a restart
-  int64_t timeout_ms = 0;     // 0: the usual
+  int64_t timeout_ms = 0;     // 0: the default
   std::string actor;
   friend bool operator==(const ScheduledRestart&, const ScheduledRestart&) = default;
 };
@@ -46,7 +44,7 @@ struct Schedules {
 std::string EncodeSchedules(const Schedules& schedules);
 absl::StatusOr<Schedules> DecodeSchedules(const std::string& text);
 
-// No file: nothing is scheduled.
+// A missing file means that nothing is scheduled.
 absl::StatusOr<Schedules> LoadSchedules(const std::string& file);
 // Durable when it returns; removes the file when there is nothing left.
 absl::Status SaveSchedules(const std::string& file, const Schedules& schedules);
