@@ -233,7 +233,7 @@ class Checker {
            "write unix:/path");
     } else if (!admin.empty() && Listens("listen.admin", admin) &&
                (admin == grpc || admin == m_.listen().http())) {
-      add_("listen.admin", admin, "is listened on already", "give it a socket of its own");
+      add_("listen.admin", admin, "is the same as listen.grpc or listen.http", "give it a socket of its own");
     }
     if (!m_.advertise().peer().empty()) Reachable("advertise.peer", m_.advertise().peer());
     if (!m_.advertise().database().empty()) Reachable("advertise.database", m_.advertise().database());

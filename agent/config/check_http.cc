@@ -63,7 +63,7 @@ void CheckHttp(const v1::AgentConfig& m, const AddProblem& add) {
         absl::StrCat("give at most ", kMaxLabels));
   for (const auto& [name, value] : m.tags().labels()) {
     if (!IsWord(name) || value.size() > kMaxLabel)
-      add(absl::StrCat("tags.labels.", name), value, "is not a tag",
+      add(absl::StrCat("tags.labels.", name), value, "is not a valid tag",
           "use names of [A-Za-z0-9._-] and values, at most 64 characters each");
   }
   CheckDial("advertise.http", m.advertise().http(), add);

@@ -47,7 +47,7 @@ void Probe(const v1::Rabbitmq& r, const AddProblem& add) {
         "give the probe its own, such as _mainstay");
   if (r.audit_vhost().empty() || r.audit_vhost().size() > 255)
     add("rabbitmq.audit_vhost", r.audit_vhost(), "is not a virtual host",
-        "give that of the event exchange: /");
+        "give the virtual host of the event exchange, usually /");
   CheckBounded("rabbitmq.probe_interval", r.probe_interval(), std::chrono::seconds(1),
                std::chrono::minutes(5), add);
 }

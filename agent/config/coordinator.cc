@@ -97,7 +97,7 @@ void Check(const v1::CoordinatorConfig& m, const AddProblem& add) {
       add("kubernetes.namespaces", ns, "is not a namespace", "write 1 to 63 of a-z 0-9 -");
   }
   if (!m.lock().path().empty() && !m.lock().configmap().empty())
-    add("lock.configmap", m.lock().configmap(), "is given beside lock.path", "keep one of them");
+    add("lock.configmap", m.lock().configmap(), "cannot be combined with lock.path", "keep one of them");
   if (!m.lock().path().empty()) CheckAbsolute("lock.path", m.lock().path(), "a directory", add);
   CheckBounded("lock.lease", m.lock().lease(), std::chrono::seconds(3), std::chrono::minutes(5), add);
 }

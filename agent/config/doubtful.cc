@@ -66,7 +66,7 @@ void AddPostgresql(const PostgresqlConfig& p, std::vector<std::string>* out) {
   for (const auto& [name, value] : p.parameters) {
     if (absl::EqualsIgnoreCase(name, "restore_command"))
       out->push_back(
-          "postgresql.parameters.restore_command has no effect: members get what they lack from the "
+          "postgresql.parameters.restore_command has no effect: standbys get missing WAL from the "
           "primary; remove it.");
     if (!absl::EqualsIgnoreCase(name, "wal_keep_size")) continue;
     const bool plain = !value.empty() && absl::ascii_isdigit(static_cast<unsigned char>(value.back()));

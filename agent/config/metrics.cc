@@ -40,9 +40,9 @@ bool IsPrefix(const std::string& s) {
 void CheckMetrics(const v1::Metrics& m, const AddProblem& add) {
   CheckCollectors("metrics.collect", m.collect(), add);
   CheckCollectors("metrics.omit", m.omit(), add);
-  if (!m.queries().empty()) CheckAbsolute("metrics.queries", m.queries(), "the file of own queries", add);
+  if (!m.queries().empty()) CheckAbsolute("metrics.queries", m.queries(), "the file of custom queries", add);
   if (!IsPrefix(m.queries_prefix())) {
-    add("metrics.queries_prefix", m.queries_prefix(), "cannot begin a metric's name",
+    add("metrics.queries_prefix", m.queries_prefix(), "is not a valid metric name prefix",
         "use letters, digits and _, at most 40, and no digit first");
   }
   if (m.has_slow_interval())

@@ -204,7 +204,7 @@ std::vector<std::string> EnumNames(const EnumDescriptor* type) {
 
 std::string Syntax(const FieldDescriptor* f) {
   if (f->is_map()) return "a mapping of name: value";
-  if (f->is_repeated()) return f->message_type() == nullptr ? "a list of texts" : "a list of mappings";
+  if (f->is_repeated()) return f->message_type() == nullptr ? "a list of strings" : "a list of mappings";
   if (IsDuration(f)) return "a duration such as 500ms, 10s or 1m30s";
   switch (f->cpp_type()) {
     case FieldDescriptor::CPPTYPE_ENUM:

@@ -249,7 +249,7 @@ class Reader {
       if (field->message_type() != nullptr) {
         Mapping(reflection->AddMessage(message, field), item, node[i]);
       } else if (!node[i].IsScalar()) {
-        Problem(node[i], item, "", "must be a single value", "write a text");
+        Problem(node[i], item, "", "must be a single value", "write a string");
       } else if (node[i].Scalar().size() > kMaxText) {
         Problem(node[i], item, node[i].Scalar(), "is too long", "shorten it");
       } else if (WasTyped(node[i], item, node[i].Scalar())) {

@@ -20,7 +20,7 @@ int RunAgent(const AgentFlags& flags, const Program& program) {
       *program.err << "nothing was started\n";
       return kExitUsage;
     }
-    *program.err << "starting with the configuration that worked last\n";
+    *program.err << "starting with the last accepted configuration\n";
   }
   if (!program.run_agent) {
     *program.err << "mainstay: this build has no agent\n";

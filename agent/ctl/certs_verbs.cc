@@ -186,8 +186,7 @@ int CertsInit(const CertsFlags& flags, const Program& program) {
   if (!status.ok()) return Fail("init", status, program);
   const std::string dir = flags.dir == "certs" ? "" : absl::StrCat(" --dir ", flags.dir);
   *program.out << "an authority for " << (flags.cluster == "*" ? "all clusters" : "cluster " + flags.cluster)
-               << " is in " << flags.dir
-               << "; whoever has its ca.key can do everything: keep a copy offline\n"
+               << " is in " << flags.dir << "; its ca.key grants full access: keep a copy offline\n"
                << "next: mainstay certs issue agent MEMBER" << dir << ", mainstay certs issue operator YOU"
                << dir << "\n";
   return kExitOk;
@@ -255,7 +254,7 @@ int CertsRenew(const CertsFlags& flags, const Program& program) {
     const std::string path = absl::StrCat(flags.dir, entry.name == "ca" ? "" : "/" + entry.name);
     const Entry now = Inspect(entry.name, path + (entry.name == "ca" ? "/ca.crt" : "/tls.crt"));
     *program.out << entry.name << ": valid until " << Day(now.seen.until) << "; copy " << path
-                 << (entry.name == "ca" ? "/ca.crt to everybody" : " again") << "\n";
+                 << (entry.name == "ca" ? "/ca.crt to all members and users" : " again") << "\n";
     ++renewed;
   }
   if (renewed == 0) *program.out << "nothing is due; name what to renew, or give --all\n";

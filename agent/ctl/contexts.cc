@@ -165,7 +165,7 @@ absl::StatusOr<std::string> ChangeContexts(const std::string& verb, const std::s
     MAINSTAY_ASSIGN_OR_RETURN(contexts->all[name], ToContext(common, program));
     if (contexts->current.empty()) contexts->current = name;
     return absl::StrCat(
-        "context ", name, " is kept",
+        "context ", name, " is saved",
         contexts->current == name ? " and is now the default" : "; `mainstay context use` switches");
   }
   if (contexts->all.count(name) == 0) return NoSuch(name, *contexts);
@@ -175,7 +175,7 @@ absl::StatusOr<std::string> ChangeContexts(const std::string& verb, const std::s
   }
   contexts->all.erase(name);
   if (contexts->current == name) contexts->current.clear();
-  return absl::StrCat("context ", name, " is gone");
+  return absl::StrCat("context ", name, " is removed");
 }
 
 }  // namespace

@@ -70,10 +70,10 @@ int Restore(const BackupFlags& flags, const Common& common, const Program& progr
 absl::Status Check(const BackupFlags& flags) {
   if (!flags.expire.empty())
     return absl::InvalidArgumentError(
-        "--expire: with a coordinator, backup.keep of the agents' configuration says what is deleted");
+        "--expire: with a coordinator, the agents' backup.keep sets the retention; leave it out");
   if (!flags.identity.empty())
     return absl::InvalidArgumentError(
-        "--identity: with a coordinator, the key is that of the agents' configuration, restore.identity");
+        "--identity: with a coordinator, the agents' restore.identity is the key; leave it out");
   return absl::OkStatus();
 }
 

@@ -147,7 +147,7 @@ int CoordinatorWhy(const std::string& member, size_t limit, const Common& common
   for (const v1::MemberDecisions& m : reply->members()) {
     if (!m.problem().empty())
       *program.err << "mainstay why: " << Printable(m.member())
-                   << " was not asked: " << Printable(m.problem()) << "\n";
+                   << " could not be queried: " << Printable(m.problem()) << "\n";
     for (const v1::Decision& d : m.decisions()) decisions.push_back({m.member(), d});
   }
   KeepLast(&decisions, limit);

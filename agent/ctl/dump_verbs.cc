@@ -89,7 +89,7 @@ int RunDump(const BackupFlags& flags, const Common& common, const Program& progr
   } else {
     *program.out << made->id << " is complete: " << Databases(*made) << " databases, " << Bytes(made->bytes())
                  << ", stored as " << Bytes(made->stored_bytes())
-                 << "; `mainstay backup fetch` brings it back\n";
+                 << "; `mainstay backup fetch` downloads it\n";
   }
   if (flags.keep == 0) return kExitOk;
   const absl::Status expired =

@@ -57,7 +57,7 @@ absl::StatusOr<FileLock> ClaimDirectories(const backup::Restore& restore, const 
   absl::StatusOr<FileLock> lock = FileLock::Acquire(mark, BootClock().Now());
   if (absl::IsDeadlineExceeded(lock.status()))
     return absl::FailedPreconditionError(
-        absl::StrCat("another restore into ", restore.dir(), " is under way"));
+        absl::StrCat("another restore into ", restore.dir(), " is under way; wait until it ends"));
   if (lock.ok() && again) {
     *program.out << "Deleting what an unfinished restore left there.\n" << std::flush;
     MAINSTAY_RETURN_IF_ERROR(DeleteCopied(restore));
@@ -84,7 +84,7 @@ absl::Status RestoreTo(const std::string& dir, const backup::RestorePlan& plan, 
   }
   MAINSTAY_RETURN_IF_ERROR(engine::postgres::Remove(mark));
   *program.out << "The data are there. Start PostgreSQL " << plan.backup.server_version / 10000 << " on "
-               << restore.dir() << ": it recovers to that time and opens. Then " << restore.WalDir()
+               << restore.dir() << ": it recovers to that time and accepts writes. Then " << restore.WalDir()
                << " may be deleted.\n";
   return absl::OkStatus();
 }

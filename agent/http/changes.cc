@@ -154,18 +154,18 @@ void HttpChanges::Hand(const AdminCommand& command, const std::string& to, const
     if (m.name == to) address = m.peer_address;
   }
   if (to.empty() || address.empty()) {
-    return answered({AdminStatus::kRefused,
-                     to.empty() ? "there is no primary to handle this request" : "no address of " + to});
+    return answered({AdminStatus::kRefused, to.empty() ? "there is no primary to handle this request"
+                                                       : "the address of " + to + " is not known"});
   }
   AdminCommand passed = command;
   passed.reason = absl::StrCat("asked of ", view->member, " by HTTP by ", command.actor);
-  forward_.Call(
-      address, passed, {.leader = expected}, command.deadline - BootClock().Now(),
-      [answered, to](const absl::StatusOr<AdminAnswer>& answer) {
-        answered(answer.ok() ? *answer
-                             : AdminAnswer{AdminStatus::kFailed,
-                                           absl::StrCat(to, " did not do it: ", answer.status().ToString())});
-      });
+  forward_.Call(address, passed, {.leader = expected}, command.deadline - BootClock().Now(),
+                [answered, to](const absl::StatusOr<AdminAnswer>& answer) {
+                  answered(answer.ok() ? *answer
+                                       : AdminAnswer{AdminStatus::kFailed,
+                                                     absl::StrCat(to, " could not carry out the request: ",
+                                                                  answer.status().ToString())});
+                });
 }
 
 // ---- switchover and failover ----
@@ -179,8 +179,9 @@ void HttpChanges::Switchover(const std::shared_ptr<Job>& job, bool failover) {
   Schedules next = schedules_;
   next.switchover = {*ask.at_unix_ms, ask.leader, ask.candidate, job->actor.name};
   Keep(std::move(next), [job](const absl::Status& status) {
-    job->reply(status.ok() ? Plain(202, "Switchover scheduled")
-                           : Plain(503, absl::StrCat("not kept: ", status.ToString())));
+    job->reply(status.ok()
+                   ? Plain(202, "Switchover scheduled")
+                   : Plain(503, absl::StrCat("the schedule could not be saved: ", status.ToString())));
   });
 }
 
@@ -229,8 +230,9 @@ void HttpChanges::Restart(const std::shared_ptr<Job>& job) {
     next.restart = what;
     next.restart->actor = job->actor.name;
     return Keep(std::move(next), [job](const absl::Status& status) {
-      job->reply(status.ok() ? Plain(202, "Restart scheduled")
-                             : Plain(503, absl::StrCat("not kept: ", status.ToString())));
+      job->reply(status.ok()
+                     ? Plain(202, "Restart scheduled")
+                     : Plain(503, absl::StrCat("the schedule could not be saved: ", status.ToString())));
     });
   }
   if (!asked.value.matches) return job->reply(Plain(503, "restart conditions are not satisfied"));

@@ -111,7 +111,7 @@ std::shared_ptr<HttpChanges::Job> HttpChanges::ScheduledJob(const char* method, 
   job->actor = {actor, "schedule"};
   job->view = parts_.port->Snapshot();
   job->reply = [method](const http::Response& response) {
-    Log(response.status < 300 ? LogLevel::kInfo : LogLevel::kWarn, "http", "done as scheduled",
+    Log(response.status < 300 ? LogLevel::kInfo : LogLevel::kWarn, "http", "a scheduled operation ended",
         {{"what", method}, {"answer", response.body}});
   };
   return job;

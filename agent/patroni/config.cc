@@ -57,7 +57,7 @@ std::string Take(const std::string& key, const Json& value, const Facts& f, Conf
     if (key == "synchronous_mode" && value == "quorum") truth = true;
     if (key == "synchronous_mode" && value.is_null()) truth = f.options.durability != Durability::kAsync;
     if (!truth)
-      return absl::StrCat(key, ": want true or false", key == "synchronous_mode" ? " or quorum" : "");
+      return absl::StrCat(key, ": expected true or false", key == "synchronous_mode" ? " or quorum" : "");
     (key == "pause" ? wanted->pause : key == "synchronous_mode" ? wanted->sync : wanted->strict) = truth;
     return "";
   }

@@ -55,7 +55,7 @@ std::string EncodeSchedules(const Schedules& schedules) {
 
 absl::StatusOr<Schedules> DecodeSchedules(const std::string& text) {
   MAINSTAY_ASSIGN_OR_RETURN(const Json json, ParseJson(text, kMaxBytes));
-  if (!json.is_object()) return absl::InvalidArgumentError("want an object");
+  if (!json.is_object()) return absl::InvalidArgumentError("expected an object");
   const JsonView view(&json, "schedule");
   Schedules out;
   if (view.Has("switchover")) {

@@ -102,7 +102,7 @@ TEST_F(ChangesTest, AskTheSameAsTheCommandLine) {
   EXPECT_EQ(Do("POST", "/reinitialize", ""), "200 reinitialize started\n");
   // b leads, but its address is not known here: said, not guessed.
   EXPECT_EQ(Do("POST", "/switchover", R"({"leader": "b", "candidate": "a"})"),
-            "412 Switchover is not possible: no address of b\n");
+            "412 Switchover is not possible: the address of b is not known\n");
 }
 
 TEST_F(ChangesTest, RefusalsAndFailuresHaveTheirCodes) {

@@ -240,7 +240,7 @@ advertise: {http: "unix:/run/x"}
 )");
   for (const char* what :
        {"http.password_file is missing", "http.user = a:b is not a valid user name", "has no certificates",
-        "10.0.0.0/40\" is not an IP address", "tags.labels.x y = z is not a tag",
+        "10.0.0.0/40\" is not an IP address", "tags.labels.x y = z is not a valid tag",
         "advertise.http = unix:/run/x is not an address that others can connect to"}) {
     EXPECT_THAT(bad.Problems(), HasSubstr(what));
   }

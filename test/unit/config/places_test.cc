@@ -143,8 +143,9 @@ TEST(Places, AllProblemsOfAPodAtOnce) {
         "listen.admin = \"127.0.0.1:1\" is not a unix socket"}) {
     EXPECT_THAT(all, HasSubstr(want));
   }
-  EXPECT_THAT(LoadPlaces(kPod, kEnvironment, {{"listen.grpc", "unix:/run/mainstay/agent.sock"}}).Problems(),
-              HasSubstr("listen.admin = unix:/run/mainstay/agent.sock is listened on already"));
+  EXPECT_THAT(
+      LoadPlaces(kPod, kEnvironment, {{"listen.grpc", "unix:/run/mainstay/agent.sock"}}).Problems(),
+      HasSubstr("listen.admin = unix:/run/mainstay/agent.sock is the same as listen.grpc or listen.http"));
 }
 
 TEST(Accounts, UsersAndDatabasesWithTheirDefaults) {
