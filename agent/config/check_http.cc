@@ -1,5 +1,4 @@
-// Validates the section http and related settings.
-// Bounds and forms of the section http and of what belongs to it elsewhere.
+// Validates the section http (basic authentication, TLS, allow list), tags.labels and the HTTP addresses.
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "agent/config/allow_list.h"
@@ -64,7 +63,7 @@ void CheckHttp(const v1::AgentConfig& m, const AddProblem& add) {
         absl::StrCat("give at most ", kMaxLabels));
   for (const auto& [name, value] : m.tags().labels()) {
     if (!IsWord(name) || value.size() > kMaxLabel)
-      add(absl::StrCat("tags.labels.", name), value, "is not a tag",
+      add(absl::StrCat("tags.labels.", name), value, "is not a valid tag",
           "use names of [A-Za-z0-9._-] and values, at most 64 characters each");
   }
   CheckDial("advertise.http", m.advertise().http(), add);

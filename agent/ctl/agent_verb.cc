@@ -13,14 +13,14 @@ int RunAgent(const AgentFlags& flags, const Program& program) {
   agent::ConfigSource source;
   agent::LoadedConfig loaded;
   if (!LoadAndReport(flags, program, &source, &loaded)) {
-    // One typing error must not cost a member: it goes on as before and says in its status what is wrong.
+    // A typo must not take a member down: start with the last accepted configuration and warn in the status.
     if (loaded.problems.empty()) return kExitUsage;
     loaded = agent::LoadAccepted(source, std::move(loaded), program.environment);
     if (!loaded.ok()) {
       *program.err << "nothing was started\n";
       return kExitUsage;
     }
-    *program.err << "starting with the configuration that worked last\n";
+    *program.err << "starting with the last accepted configuration\n";
   }
   if (!program.run_agent) {
     *program.err << "mainstay: this build has no agent\n";

@@ -8,12 +8,13 @@
 #include "absl/strings/str_split.h"
 #include "agent/config/schema.h"
 #include "agent/config/shared.h"
+#include "agent/ctl/admin_verbs.h"
 #include "agent/ctl/ask_coordinator.h"
 #include "agent/ctl/cluster.h"
+#include "agent/ctl/confirm.h"
 #include "agent/ctl/coordinator_verbs.h"
 #include "agent/ctl/data.h"
 #include "agent/ctl/table.h"
-#include "agent/ctl/verbs.h"
 #include "lib/base/json.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
@@ -50,7 +51,7 @@ absl::StatusOr<v1::GetConfigReply> AskConfig(const std::string& member, const Co
   });
 }
 
-// The shared settings as they shall be.
+// Returns the shared settings after the requested edit.
 absl::StatusOr<std::string> Wanted(const EditFlags& flags, const std::string& now) {
   if (!flags.file.empty() && (!flags.set.empty() || !flags.unset.empty()))
     return absl::InvalidArgumentError("--file replaces all shared settings; leave out --set and --unset");

@@ -7,11 +7,13 @@
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/ask_coordinator.h"
 #include "agent/ctl/backup_forecast.h"
+#include "agent/ctl/backup_list.h"
 #include "agent/ctl/contexts.h"
 #include "agent/ctl/coordinator_verbs.h"
 #include "agent/ctl/data.h"
 #include "agent/ctl/plan_verbs.h"
 #include "agent/ctl/restore_in_place.h"
+#include "agent/ctl/restore_verb.h"
 #include "lib/base/result.h"
 
 namespace mainstay::ctl {
@@ -28,7 +30,7 @@ absl::StatusOr<v1::ListBackupsReply> AskForBackups(const Common& common, const P
                                       });
 }
 
-// Empty if nobody reads a forecast, or it cannot be had.
+// Returns an empty listing for JSON or YAML output, which has no forecast, and on errors.
 backup::Listing ListForForecast(Common common, const Program& program) {
   if (IsData(common)) return {};
   common.timeout = std::min(common.timeout, kForecastPatience);
@@ -68,10 +70,10 @@ int Restore(const BackupFlags& flags, const Common& common, const Program& progr
 absl::Status Check(const BackupFlags& flags) {
   if (!flags.expire.empty())
     return absl::InvalidArgumentError(
-        "--expire: with a coordinator, backup.keep of the agents' configuration says what is deleted");
+        "--expire: with a coordinator, the agents' backup.keep sets the retention; leave it out");
   if (!flags.identity.empty())
     return absl::InvalidArgumentError(
-        "--identity: with a coordinator, the key is that of the agents' configuration, restore.identity");
+        "--identity: with a coordinator, the agents' restore.identity is the key; leave it out");
   return absl::OkStatus();
 }
 

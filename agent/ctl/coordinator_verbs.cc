@@ -7,7 +7,7 @@
 #include "absl/strings/str_split.h"
 #include "agent/ctl/ask_coordinator.h"
 #include "agent/ctl/data.h"
-#include "agent/ctl/render.h"
+#include "agent/ctl/render_why.h"
 #include "agent/ctl/table.h"
 #include "lib/base/strings.h"
 #include "lib/rpc/coordinator_client.h"
@@ -147,7 +147,7 @@ int CoordinatorWhy(const std::string& member, size_t limit, const Common& common
   for (const v1::MemberDecisions& m : reply->members()) {
     if (!m.problem().empty())
       *program.err << "mainstay why: " << Printable(m.member())
-                   << " was not asked: " << Printable(m.problem()) << "\n";
+                   << " could not be queried: " << Printable(m.problem()) << "\n";
     for (const v1::Decision& d : m.decisions()) decisions.push_back({m.member(), d});
   }
   KeepLast(&decisions, limit);

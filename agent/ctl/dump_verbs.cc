@@ -57,7 +57,8 @@ void AddDumpVerbs(CLI::App* backup, BackupFlags* f, Common* common, std::string*
   AddStorage(dump, f, common);
   AddFormat(dump, common);
   dump->add_option("--keep", f->keep, "then keep only this many of the newest dumps")
-      ->check(CLI::Range(1, 100000));
+      ->check(CLI::Range(1, 100000))
+      ->option_text("N");
   AddWorker(dump, f);
   dump->add_option("--shim", f->shim)->group("");
   dump->add_option("--data-dir", f->data_dir)->group("");
@@ -88,7 +89,7 @@ int RunDump(const BackupFlags& flags, const Common& common, const Program& progr
   } else {
     *program.out << made->id << " is complete: " << Databases(*made) << " databases, " << Bytes(made->bytes())
                  << ", stored as " << Bytes(made->stored_bytes())
-                 << "; `mainstay backup fetch` brings it back\n";
+                 << "; `mainstay backup fetch` downloads it\n";
   }
   if (flags.keep == 0) return kExitOk;
   const absl::Status expired =

@@ -5,11 +5,12 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "agent/ctl/admin_verbs.h"
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/cluster.h"
+#include "agent/ctl/confirm.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
-#include "agent/ctl/verbs.h"
 #include "lib/backup/postgres/in_place.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
@@ -24,7 +25,7 @@ constexpr Duration kSwapPatience =
     std::chrono::minutes(5);  // the server stops, and starts with the other data
 constexpr char kWalMoves[] = "pg_wal moves into the data directory: ";
 
-// The data are prepared on the primary's volumes, so nobody else can do it.
+// Fails unless this member is the primary, because the data are prepared on the primary's volumes.
 absl::Status BesidePrimary(const agent::Config& config, const Common& common, const Program& program) {
   const Seeds seeds = FindSeeds(common, program);
   if (!seeds.problem.empty()) return absl::InvalidArgumentError(seeds.problem);
@@ -40,7 +41,8 @@ absl::Status BesidePrimary(const agent::Config& config, const Common& common, co
                                                     " -c mainstay -- mainstay restore --in-place ...`"));
 }
 
-// Deleting the directory alone would leave its WAL and tablespaces on their volumes.
+// Lists all folders of the previous data: deleting only the data directory would leave WAL and tablespaces on
+// their volumes.
 void PrintFormerData(const agent::Config& config, const Program& program) {
   const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
   const std::vector<std::string> former = data.OldOnes();

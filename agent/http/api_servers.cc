@@ -5,12 +5,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/config/accepted.h"
+#include "agent/http/audit_tail.h"
 #include "agent/http/call_audit.h"
 #include "agent/http/changes.h"
-#include "agent/http/config_and_logs.h"
 #include "agent/http/health_checks.h"
 #include "agent/http/metrics_page.h"
 #include "agent/http/routes.h"
+#include "agent/http/settings_reader.h"
 #include "agent/http/status_pages.h"
 #include "agent/patroni/patroni.h"
 #include "lib/base/file.h"
@@ -22,11 +23,11 @@
 namespace mainstay::agent {
 namespace {
 
-// The loop turns at least every heartbeat; the shim's own
-// deadline catches a stall much sooner than the kubelet's probe.
+// Liveness fails once the event loop has stalled for this long; it normally runs at least every heartbeat.
+// The shim's deadline catches a stall much sooner than the kubelet's probe.
 constexpr Duration kStalledAfter = std::chrono::seconds(10);
 
-// Where schedules are kept: beside the data, like the agent's other memory.
+// Scheduled switchovers and restarts are stored with the agent's other state.
 std::string ScheduleFile(const Config& config) {
   if (config.engine == EngineKind::kRabbitmq) return "";  // there is no switchover to be scheduled
   const std::string dir = StateDir(config);
@@ -95,12 +96,8 @@ class ApiServersImpl : public ApiServers {
     options.port = port_;
     options.stalled_after = kStalledAfter;
     options.audit = AuditSink();
-    options.tail_log = [config_and_logs = config_and_logs_](const auto& request) {
-      return config_and_logs->TailLog(request);
-    };
-    options.settings = [config_and_logs = config_and_logs_](const auto& request) {
-      return config_and_logs->Settings(request);
-    };
+    options.tail_log = [tail = AuditTail(log_)](const auto& request) { return tail.TailLog(request); };
+    options.settings = [reader = settings_reader_](const auto& request) { return reader->Settings(request); };
     options.audit_reads = [reads = audit_reads_] { return reads->load(); };
     auto grpc = rpc::Server::Start(std::move(options));
     if (!grpc.ok()) return grpc.status();
@@ -125,7 +122,7 @@ class ApiServersImpl : public ApiServers {
   absl::Status Configure(const Config& config) override {
     audit_reads_->store(config.audit_reads);
     config_ = config;
-    config_and_logs_->Configure(config);
+    settings_reader_->Configure(config);
     patroni_ = patroni::ToOptions(config_, http_->address());
     return changes_.Configure(config_);
   }
@@ -145,7 +142,8 @@ class ApiServersImpl : public ApiServers {
     return {view, patroni_, changes_.schedules(), now, UnixMillis()};
   }
 
-  // The gRPC health service: what the HTTP probes say, told when it changes (its Watch depends on that).
+  // Mirrors the HTTP probes in the gRPC health service. Called on every change, because Watch depends on
+  // that.
   void PublishHealth() {
     const auto view = port_->Snapshot();
     const patroni::Facts f = FactsOf(*view, BootClock().Now());
@@ -177,7 +175,7 @@ class ApiServersImpl : public ApiServers {
       plain.path = route->path;  // without a slash at the end
       return changes_.Answer(plain, std::move(reply));
     }
-    if (request.method == http::Method::kOptions) {  // HAProxy's checks: the code is all that they look at
+    if (request.method == http::Method::kOptions) {  // HAProxy's checks use only the status code
       reply = [reply = std::move(reply), allow = AllowHeader(*route)](http::Response response) {
         response.body.clear();
         response.headers.emplace_back("Allow", allow);
@@ -217,8 +215,8 @@ class ApiServersImpl : public ApiServers {
   const ApiExtras extras_;
   Port* const port_;
   audit::Log* const log_;
-  const std::shared_ptr<ConfigAndLogs> config_and_logs_ =
-      std::make_shared<ConfigAndLogs>(extras_.source, extras_.environment, config_, log_);
+  const std::shared_ptr<SettingsReader> settings_reader_ =
+      std::make_shared<SettingsReader>(extras_.source, extras_.environment, config_);
   const std::shared_ptr<rpc::TlsFiles> tls_;
   const MetricsPage metrics_;
   patroni::Options patroni_;

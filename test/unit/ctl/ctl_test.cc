@@ -29,7 +29,7 @@ TEST_F(Cluster3, StatusFromAnyMember) {
   for (const char* n : {"a", "b", "c"}) {
     const Result r = Invoke({"status", "--address", Address(n)});
     EXPECT_EQ(r.code, 0) << r.err;
-    EXPECT_THAT(r.out, HasSubstr("leader a"));
+    EXPECT_THAT(r.out, HasSubstr("primary a"));
     EXPECT_THAT(r.out, HasSubstr("epoch 7"));
     EXPECT_THAT(r.out, HasSubstr("each write waits for 1 of b, c; a failover needs 2 of b, c"));
     EXPECT_THAT(r.out, HasSubstr("2.0 kB"));
@@ -43,7 +43,7 @@ TEST_F(Cluster3, StatusWithTheLeaderDead) {
   agents_.erase("a");
   const Result r = Invoke({"status", "--address", Address("b")});
   EXPECT_EQ(r.code, 0) << r.err;
-  EXPECT_THAT(r.out, HasSubstr("leader a (no answer)"));
+  EXPECT_THAT(r.out, HasSubstr("primary a (no answer)"));
   EXPECT_THAT(r.out, HasSubstr("no answer"));
   EXPECT_THAT(r.out, HasSubstr("Warning     a does not answer"));
   FitsTheWidth(r.out);
@@ -290,6 +290,8 @@ TEST(Ctl, WrongUsage) {
 TEST(Ctl, SmallVerbs) {
   EXPECT_EQ(Invoke({"version"}).out, "mainstay 1.2.3\n");
   EXPECT_THAT(Invoke({"--help"}).out, HasSubstr("Exit codes"));
+  EXPECT_THAT(Invoke({"status", "--help"}).out, HasSubstr("--check[=all] "));
+  EXPECT_THAT(Invoke({"why", "--help"}).out, HasSubstr("--limit N "));
   EXPECT_THAT(Invoke({"completion", "bash"}).out, HasSubstr("complete -F _mainstay mainstay"));
   EXPECT_THAT(Invoke({"fsm"}).out, HasSubstr("then"));
   EXPECT_TRUE(ParseJson(Invoke({"fsm", "-o", "json"}).out, 1 << 22).ok());

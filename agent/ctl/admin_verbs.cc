@@ -1,4 +1,4 @@
-#include "agent/ctl/verbs.h"
+#include "agent/ctl/admin_verbs.h"
 
 #include <algorithm>
 #include <ostream>
@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "agent/ctl/cluster.h"
+#include "agent/ctl/confirm.h"
 #include "agent/ctl/data.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
@@ -22,7 +23,7 @@ using rpc::AdminVerb;
 
 constexpr Duration kPoll = std::chrono::milliseconds(50);
 
-// Acts on the member that is asked; everything else is the leader's.
+// True if the verb goes to the named member. All other verbs go to the primary (RabbitMQ: the leader).
 bool IsOfMember(AdminVerb verb) {
   switch (verb) {
     case AdminVerb::kFence:
@@ -106,7 +107,7 @@ class Run {
                             " requires TLS; give --tls-ca, --tls-cert and --tls-key, or --config"));
   }
 
-  // Whom to ask.
+  // Chooses the agent that gets the request.
   int Choose() {
     if (IsOfMember(command_.verb)) {
       const auto& known = cluster_.members[command_.target];
@@ -123,12 +124,12 @@ class Run {
       return kExitOk;
     }
     if (cluster_.closed && !cluster_.leader.empty()) return Closed(cluster_.leader);
-    // A broker without other members has nobody to be led by.
+    // A standalone broker has no leader.
     if (command_.verb == AdminVerb::kBroker && cluster_.leader.empty() && cluster_.members.size() == 1) {
       address_ = cluster_.members.begin()->second.address;
       return kExitOk;
     }
-    // A failover is for exactly this case: asked of the one that shall lead, or of any that answers.
+    // A failover needs no primary: send it to the target, or without one to any member that answers.
     if (command_.verb == AdminVerb::kFailover) {
       for (const auto& [name, known] : cluster_.members) {
         if (known.own != nullptr && (command_.target.empty() || command_.target == name)) {
@@ -157,7 +158,7 @@ class Run {
   v1::RequestMeta Meta() const {
     v1::RequestMeta meta;
     meta.set_reason(common_.reason);
-    // A switchover is meant for the leader that the caller saw.
+    // A switchover applies only to the primary and epoch that the caller saw.
     if (command_.verb == AdminVerb::kSwitchover) {
       meta.set_expected_leader(old_leader_);
       meta.set_expected_epoch(old_epoch_);
@@ -181,7 +182,8 @@ class Run {
 
   int Ask() {
     absl::StatusOr<v1::AdminReply> reply = absl::UnavailableError("not asked");
-    // The same id again is safe: the agent does it once. One retry covers a connection that was just lost.
+    // Retrying with the same id is safe: the agent runs it once. One retry covers a connection that was just
+    // lost.
     for (int attempt = 0; attempt < 2; ++attempt) {
       const Duration left = std::max<Duration>(end_ - BootClock().Now(), std::chrono::milliseconds(100));
       reply = rpc::AdminClient(address_, tls_).Call(command_, Meta(), left);
@@ -214,7 +216,7 @@ class Run {
     }
   }
 
-  // Of RabbitMQ's definitions: what is left otherwise than it shall be is no success.
+  // RabbitMQ's definitions: prints the differences that remain. Any of them makes the verb fail.
   int Left(const v1::AdminReply& reply) const {
     if (common_.output != "json")
       for (const std::string& sentence : reply.left()) *program_.out << "  " << Printable(sentence) << "\n";
@@ -256,7 +258,7 @@ class Run {
     return kExitOk;
   }
 
-  // Until another member accepts writes, or the request is gone without that.
+  // Waits until the new primary accepts writes, the request is rolled back, or --timeout expires.
   int Await() {
     int gone = 0;
     std::vector<std::string> addresses = cluster_.Addresses();
@@ -269,8 +271,8 @@ class Run {
           return Done(absl::StrCat(now.leader, " is primary now, epoch ", now.epoch));
         }
       }
-      // The old leader goes on and knows of no request any more: rolled back. Seen several times, because
-      // views differ for a moment.
+      // If the old primary accepts writes and has no pending request, the request was rolled back. Require
+      // this many times in a row, because the members' views differ briefly.
       const bool over = now.reachable() && now.leader == old_leader_ && now.leader_answers &&
                         now.best->pending_id().empty() &&
                         now.members.at(now.leader).own->database().writable();
@@ -297,102 +299,10 @@ class Run {
   int64_t old_epoch_ = 0;
   std::string address_;
   MonoTime began_;
-  Progress* progress_ = nullptr;  // while it is asked
+  Progress* progress_ = nullptr;  // set during Call
 };
 
 }  // namespace
-
-namespace {
-
-// Of RabbitMQ, which has no primary, and classic queues on one member each.
-std::string BrokerQuestion(const rpc::AdminCommand& command) {
-  const std::string& member = command.target;
-  const std::string lost =
-      command.accept_loss ? absl::StrCat(" QUEUES THAT ONLY ", member, " HAS ARE LOST.") : "";
-  switch (command.verb) {
-    case AdminVerb::kFailover:
-      return absl::StrCat("Let ", member.empty() ? "a member" : member,
-                          " continue without the others? DATA THAT ONLY THEY HAVE WILL BE LOST.");
-    case AdminVerb::kReinit:
-      return absl::StrCat("Remove ", member, " from the cluster, delete its data and let it join again?",
-                          lost);
-    case AdminVerb::kForget:
-      return absl::StrCat("Remove ", member, " from the cluster permanently?", lost);
-    case AdminVerb::kFence:
-      return absl::StrCat("Drain ", member, "? Its clients must connect to others until `mainstay unfence ",
-                          member, "`.");
-    case AdminVerb::kRestart:
-      return absl::StrCat("Restart the broker of ", member, " as soon as that is safe?");
-    default:
-      return "";
-  }
-}
-
-}  // namespace
-
-std::string RestoreQuestion(int64_t time_ms) {
-  return absl::StrCat("Restore all databases to ", FormatUtcMillis(time_ms),
-                      "? THEY WILL LOSE ALL LATER WRITES; only the archive keeps those.");
-}
-
-std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_leader,
-                       const std::string& engine) {
-  if (engine == "rabbitmq" && command.verb != AdminVerb::kBroker) return BrokerQuestion(command);
-  const std::string to = command.target.empty() ? "the best replica" : command.target;
-  const std::string leader = old_leader.empty() ? "nobody" : old_leader;
-  switch (command.verb) {
-    case AdminVerb::kSwitchover:
-      return absl::StrCat("Switch over from ", leader, " to ", to, "? Connections to ", leader,
-                          " will be closed.");
-    case AdminVerb::kFailover:
-      return absl::StrCat("Fail over from ", leader, " to ", to, "?",
-                          command.accept_loss ? " ACKNOWLEDGED WRITES MAY BE LOST." : "");
-    case AdminVerb::kReinit:
-      return absl::StrCat("Delete the data of ", to, " and clone it again?");
-    case AdminVerb::kForget:
-      return absl::StrCat("Forget ", to, "? Its replication slot will be dropped.");
-    case AdminVerb::kFence:
-      return absl::StrCat("Stop the database of ", to, " and keep it stopped?");
-    case AdminVerb::kRestart:
-      return absl::StrCat("Restart the database of ", to, "?",
-                          to == old_leader ? " It is the primary: connections will be closed." : "");
-    case AdminVerb::kBroker:
-      return command.task == rpc::BrokerTask::kEnableFlags
-                 ? "Enable all stable feature flags? There is no way back to the version before the upgrade."
-                 : "";
-    case AdminVerb::kPrepareRestore:
-      return RestoreQuestion(command.time_ms);
-    case AdminVerb::kPause:
-    case AdminVerb::kResume:
-    case AdminVerb::kUnfence:
-    case AdminVerb::kSetDurability:
-    case AdminVerb::kReload:
-    case AdminVerb::kBackup:
-    case AdminVerb::kEndBackupJob:
-    case AdminVerb::kRestoreData:  // asked before they were prepared
-      return "";
-  }
-  return "";
-}
-
-bool CanLose(const rpc::AdminCommand& command) {
-  return command.verb == AdminVerb::kReinit || command.verb == AdminVerb::kPrepareRestore ||
-         ((command.verb == AdminVerb::kFailover || command.verb == AdminVerb::kForget) &&
-          command.accept_loss);
-}
-
-bool Confirmed(const std::string& question, const std::string& typed, const Common& common,
-               const Program& program) {
-  if (question.empty() || common.yes || !program.in_is_terminal || !program.read_line) return true;
-  if (typed.empty()) {
-    *program.err << question << " [y/N] " << std::flush;
-  } else {
-    *program.err << question << "\nType the cluster's name, " << Printable(typed)
-                 << ", to confirm: " << std::flush;
-  }
-  const std::string answer = program.read_line();
-  return typed.empty() ? answer == "y" || answer == "Y" || answer == "yes" : answer == typed;
-}
 
 int PrintFailure(const Program& program, const char* verb, int code, const std::string& text) {
   *program.err << "mainstay " << verb << ": " << text << "\n";

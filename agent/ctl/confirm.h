@@ -1,0 +1,26 @@
+// Confirmation prompts before a switchover, failover, reinit, restore and other disruptive verbs.
+#ifndef MAINSTAY_AGENT_CTL_CONFIRM_H_
+#define MAINSTAY_AGENT_CTL_CONFIRM_H_
+
+#include <cstdint>
+#include <string>
+
+#include "agent/ctl/ctl.h"
+#include "lib/rpc/port/port.h"
+
+namespace mainstay::ctl {
+
+// The prompt for `command`; "" if it needs no confirmation.
+std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_leader,
+                       const std::string& engine);
+// The question before a restore in place to that time (milliseconds since 1970).
+std::string RestoreQuestion(int64_t time_ms);
+// True if the command can lose data; the user must then type the cluster's name to confirm it.
+bool CanLose(const rpc::AdminCommand& command);
+// Prompts on a terminal. Without one, or with --yes, returns true. `typed`: the required answer; "" : y.
+bool Confirmed(const std::string& question, const std::string& typed, const Common& common,
+               const Program& program);
+
+}  // namespace mainstay::ctl
+
+#endif  // MAINSTAY_AGENT_CTL_CONFIRM_H_
