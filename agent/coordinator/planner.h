@@ -70,6 +70,9 @@ class Planner {
   LockPlace LockOf(const coordinator::ClusterKey& key) const;
 
  private:
+  // A plan fails when it cannot be recorded for this long.
+  static constexpr Duration kRecordPatience = std::chrono::seconds(60);
+
   struct ActivePlan {
     explicit ActivePlan(v1::Plan plan) : run(std::move(plan)) {}
     coordinator::PlanRun run;
