@@ -32,7 +32,7 @@ std::string AgentTls::FolderOf(const std::string& cluster) const {
 std::string AgentTls::Missing(const std::string& address, const absl::Status& why) const {
   const auto it = cluster_of_.find(address);
   if (it == cluster_of_.end() || options_.directory.empty() || !FolderOf(it->second).empty()) return "";
-  // The coordinator's own certificate may do, and the agent be down for another reason.
+  // Blame a missing certificate only for TLS errors: the coordinator's own may be valid for this cluster.
   const std::string said = absl::AsciiStrToLower(why.message());
   if (!absl::StrContains(said, "handshake") && !absl::StrContains(said, "certificate")) return "";
   const std::string& cluster = it->second;

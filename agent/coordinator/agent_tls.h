@@ -1,12 +1,13 @@
-// Per cluster: the client certificate for its agents, and the name expected in theirs.
+// TLS from the coordinator to agents: chooses each cluster's client certificate and the server name to
+// verify.
 //
 //   AgentTls tls(own_files, {.directory = "/etc/mainstay/clusters"});
-//   tls.SetCluster("10.0.0.7:7400", "pg");      // as it was found; "" : an agent of this machine, plaintext
+//   tls.SetCluster("10.0.0.7:7400", "pg");      // at discovery; "": a local agent, without TLS
 //   rpc::AgentWatch watch({..., .tls = [&](const std::string& address) { return tls.For(address); }});
 //
-// A cluster with a folder of its name in `directory` gets what is there (ca.crt, tls.crt, tls.key: a mounted
-// Secret of its chart will do), every other one the coordinator's own. A folder that cannot be used is
-// logged; it is tried again when the next connection is made. Thread rules: the loop.
+// A cluster uses the files in `directory`/CLUSTER (ca.crt, tls.crt, tls.key; for example its chart's mounted
+// Secret) if they exist, otherwise the coordinator's own certificate. An unusable folder is logged and tried
+// again at the next connection.
 #ifndef MAINSTAY_AGENT_COORDINATOR_AGENT_TLS_H_
 #define MAINSTAY_AGENT_COORDINATOR_AGENT_TLS_H_
 
@@ -25,14 +26,14 @@ class AgentTls {
   struct Options {
     std::string directory;                       // "" : none
     std::string ns;                              // the coordinator's own namespace; "" : not in Kubernetes
-    std::map<std::string, std::string> secrets;  // whence a cluster's folder is mounted, when not CLUSTER-tls
+    std::map<std::string, std::string> secrets;  // Secret name by cluster, if not CLUSTER-tls
   };
   AgentTls(std::shared_ptr<rpc::TlsFiles> own, Options options)
       : own_(std::move(own)), options_(std::move(options)) {}
 
   void SetCluster(const std::string& address, const std::string& cluster);
   rpc::TlsTarget For(const std::string& address);
-  // When the agent there could not be asked for `why`: what is missing here and how to make it; "" : nothing.
+  // If a missing certificate explains the connection error `why`, says how to create it; otherwise "".
   std::string Missing(const std::string& address, const absl::Status& why) const;
 
  private:

@@ -18,11 +18,10 @@ using coordinator::PlanStatus;
 
 namespace {
 
-constexpr Duration kForTheWayBack =
-    std::chrono::milliseconds(200);                          // of a caller's deadline, for the way back
-constexpr Duration kPlanPatience = std::chrono::minutes(5);  // for a storage that is slow
+constexpr Duration kForTheWayBack = std::chrono::milliseconds(200);  // reserved for sending the reply
+constexpr Duration kPlanPatience = std::chrono::minutes(5);          // for a storage that is slow
 
-// The primary's agent; without one, any that answers: the storage outlives the members.
+// Prefers the primary's agent, but any reachable agent can read the storage.
 absl::StatusOr<coordinator::Member> WhoReads(const coordinator::ClusterNow& cluster) {
   if (cluster.engine == "rabbitmq")
     return absl::FailedPreconditionError(

@@ -1,7 +1,8 @@
-// What the storages of clusters hold, read by their agents: a coordinator has no credentials of theirs.
+// Lists backups and previews restores for the coordinator. It asks the cluster's agents, because the
+// coordinator has no storage credentials.
 //
-// Errors: kFailedPrecondition (no agent that could be asked, or the cluster has no backups), kUnimplemented (an
-// older agent), those of the storage. Thread rules: the loop; answers come on it.
+// Errors: kFailedPrecondition (no reachable agent, or the cluster has no backups), kUnimplemented (an older
+// agent), and the storage's errors. Call it on the loop; callbacks run there too.
 #ifndef MAINSTAY_AGENT_COORDINATOR_BACKUP_READER_H_
 #define MAINSTAY_AGENT_COORDINATOR_BACKUP_READER_H_
 
@@ -23,7 +24,7 @@ class BackupReader {
   template <typename T>
   using Done = std::function<void(absl::StatusOr<T>)>;
   void List(const coordinator::ClusterKey& key, MonoTime deadline, const Done<v1::ListBackupsReply>& done);
-  // Completes the dry run of a restore: what it would take from the storage.
+  // Adds to the dry run of a restore what it would read from the storage.
   void Describe(const coordinator::ClusterKey& key, coordinator::PlanStatus seen,
                 const Done<coordinator::PlanStatus>& done);
 
@@ -36,7 +37,7 @@ class BackupReader {
   rpc::AdminForward* const forward_;
 };
 
-// The newest of `catalog`, JSON of `mainstay backup list` by zstd; at most kMaxBackupsListed.
+// Adds the newest kMaxBackupsListed backups of `catalog` (zstd-compressed JSON of `mainstay backup list`).
 inline constexpr int kMaxBackupsListed = 1000;
 absl::Status AddBackups(const std::string& catalog, v1::ListBackupsReply* out);
 

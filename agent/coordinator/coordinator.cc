@@ -39,17 +39,17 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr size_t kForwards = 256;             // questions to agents at a time
-constexpr size_t kRecords = 256;              // accesses to records that wait
-constexpr size_t kConfigurations = 32;        // the same of configurations
-constexpr double kKubeRate = 50;              // calls a second: a record for each cluster when a term begins
+constexpr size_t kForwards = 256;             // concurrent requests to agents
+constexpr size_t kRecords = 256;              // queued reads and writes of plan records
+constexpr size_t kConfigurations = 32;        // queued requests for shared settings
+constexpr double kKubeRate = 50;              // calls a second; a new leader reads every cluster's plans
 constexpr int kBrowsers = 128;                // connections to the page
-constexpr size_t kPendingBytes = 16 << 20;    // of its answers that are being written
-constexpr Duration kAct = milliseconds(500);  // from the permission to a question that has left
+constexpr size_t kPendingBytes = 16 << 20;    // the page's unsent responses
+constexpr Duration kAct = milliseconds(500);  // from checking the lease to sending a request
 constexpr Duration kLockPollInterval = milliseconds(200);
-constexpr double kReviews = 50;  // questions to Kubernetes a second: who has that token?
+constexpr double kReviews = 50;  // token reviews a second
 constexpr Duration kReview = seconds(3);
-constexpr Duration kTurn = seconds(1);  // the loop turns at least so often: health looks at it
+constexpr Duration kTurn = seconds(1);  // wakes the loop, or health reports a stall
 
 lease::ElectorOptions ElectorOf(const CoordinatorSettings& s) {
   lease::ElectorOptions o;
@@ -63,7 +63,8 @@ lease::ElectorOptions ElectorOf(const CoordinatorSettings& s) {
   return o;
 }
 
-// All of a coordinator. Members are destroyed from the last to the first: what calls others goes before them.
+// Owns all parts of a coordinator. Members are destroyed in reverse order, so callers are declared after what
+// they call.
 class Coordinator {
  public:
   Coordinator(CoordinatorSettings settings, ConfigSource source)
@@ -104,7 +105,7 @@ class Coordinator {
   std::unique_ptr<Planner> planner_, backups_;
   std::unique_ptr<rpc::AgentWatch> watch_;
   std::unique_ptr<Finder> finder_;
-  std::unique_ptr<PodFinder> pods_;  // null: none are looked for
+  std::unique_ptr<PodFinder> pods_;  // null: no pod discovery
   std::unique_ptr<SharedSettings> shared_settings_;
   std::unique_ptr<CoordinatorApi> api_;
   std::unique_ptr<rpc::Server> server_;
@@ -159,7 +160,7 @@ absl::Status Coordinator::BuildTls() {
   return absl::OkStatus();
 }
 
-// What the configuration names and the directory holds, from here on.
+// Applies the configured agent addresses and socket directory.
 void Coordinator::FindListed() {
   for (const std::string& address : settings_.agents) {
     const auto it = settings_.cluster_of.find(address);
@@ -292,7 +293,7 @@ int Coordinator::Run() {
   return Finish();
 }
 
-// Whether this replica makes changes is looked at before each of them, too; here its term begins and ends.
+// Tells the planners when this replica gains or loses leadership. Each change also checks the lock itself.
 void Coordinator::PollLock() {
   planner_->Lead(MayChange().ok());
   backups_->Lead(MayChange().ok());
@@ -348,11 +349,11 @@ int Coordinator::Finish() {
   all = configurations_.Stop(seconds(1)) && all;
   if (elector_ != nullptr) elector_->Stop(seconds(2));
   all = records_.Stop(seconds(5)) && all;
-  if (!all) _exit(kExitStopped);  // a thread that hangs still uses what would be destroyed now
+  if (!all) _exit(kExitStopped);  // a hung thread still uses these objects
   return kExitStopped;
 }
 
-// A connection for each agent: the usual 1024 open files are for programs that use select.
+// Each agent needs a connection. The usual soft limit of 1024 files exists only for programs that use select.
 void RaiseFileLimit() {
   rlimit files{};
   if (getrlimit(RLIMIT_NOFILE, &files) != 0) return;

@@ -1,8 +1,8 @@
-// The role `coordinator`: `mainstay coordinator --config FILE` (docs/COORDINATOR.md). High availability never
-// depends on it; killed at any moment it is right again within seconds.
+// Startup, reload and shutdown of `mainstay coordinator --config FILE` (docs/COORDINATOR.md). High
+// availability never depends on it; after a crash it rebuilds its state within seconds.
 //
-// Thread rules: RunCoordinator on the main thread. Threads of its own: gRPC's (capped), one for records of
-// plans, one that lists a directory, and with lock.path the elector's.
+// Thread rules: call RunCoordinator on the main thread. It starts gRPC's threads (capped), workers for plan
+// records, shared settings, discovery and token reviews, and with a lock the elector's threads.
 #ifndef MAINSTAY_AGENT_COORDINATOR_COORDINATOR_H_
 #define MAINSTAY_AGENT_COORDINATOR_COORDINATOR_H_
 
@@ -10,7 +10,7 @@
 
 namespace mainstay::agent {
 
-// Until SIGTERM or SIGINT; SIGHUP reads the configuration again. Returns the exit code.
+// Runs until SIGTERM or SIGINT; SIGHUP reloads the configuration. Returns the exit code.
 int RunCoordinator(const CoordinatorSettings& settings, const ConfigSource& source);
 
 }  // namespace mainstay::agent

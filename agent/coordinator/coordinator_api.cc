@@ -17,21 +17,21 @@ namespace {
 
 constexpr int kMaxPlansListed = 1000;
 constexpr Duration kAskMember = std::chrono::seconds(5);
-constexpr Duration kReserve = std::chrono::milliseconds(100);  // of a caller's deadline, for the way back
+constexpr Duration kReserve = std::chrono::milliseconds(100);  // reserved for sending the reply
 
 template <typename Repeated>
 void KeepNewest(Repeated* list, int limit) {
   if (limit > 0 && list->size() > limit) list->DeleteSubrange(0, list->size() - limit);
 }
 
-// The answers of several members, until the last one is there.
+// Collects the members' answers to Why until the last one arrives.
 struct WhyRound {
   v1::CoordinatorWhyReply reply;
   size_t left = 0;
   rpc::CoordinatorPort::Done<v1::CoordinatorWhyReply> done;
 };
 
-// The same of their logs.
+// Collects the members' log lines until the last answer arrives.
 struct LogRound {
   std::vector<v1::LogLine> lines;
   size_t left = 0;
@@ -39,7 +39,7 @@ struct LogRound {
 
   void Add(const std::string& member, const absl::StatusOr<v1::TailLogReply>& answer,
            v1::TailLogRequest* next) {
-    if (!answer.ok()) {  // told once, not again and again while somebody follows
+    if (!answer.ok()) {  // do not repeat the error while a client follows the log
       if (!next->boot().empty()) return;
       AddProblem(member, std::string(answer.status().message()));
       return next->set_boot("?");
@@ -105,7 +105,7 @@ absl::StatusOr<v1::HistoryReply> CoordinatorApi::HistoryNow(const v1::HistoryReq
     return absl::InvalidArgumentError(
         absl::StrCat("limit = ", request.limit(), " is out of bounds; give 1 to ", coordinator::kMaxPage));
   const ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
-  // The leader's record; without one, that of whoever knows the newest term.
+  // Use the primary's history; without a primary, that of the member with the highest epoch.
   const Member* teller = now.leader;
   for (const Member& m : now.members) {
     if (m.status() == nullptr || (teller != nullptr && teller == now.leader)) continue;
@@ -134,7 +134,7 @@ void CoordinatorApi::AskWhy(const ClusterKey& key, const v1::CoordinatorWhyReque
   auto round = std::make_shared<WhyRound>();
   round->done = std::move(done);
   const Duration patience = std::min<Duration>(kAskMember, deadline - parts_.loop->Now() - kReserve);
-  std::vector<std::pair<int, std::string>> asked;  // place in the reply, address
+  std::vector<std::pair<int, std::string>> asked;  // index in the reply, address
   for (const Member& m : now.members) {
     if (!request.member().empty() && m.name != request.member()) continue;
     v1::MemberDecisions* one = round->reply.add_members();
@@ -257,8 +257,8 @@ Planner* CoordinatorApi::PlannerOf(const ClusterKey& key, const std::string& id)
 
 void CoordinatorApi::ListPlans(v1::ListPlansRequest request, Done<v1::ListPlansReply> done) {
   OnLoop(std::move(done), [this, request = std::move(request)]() -> absl::StatusOr<v1::ListPlansReply> {
-    MAINSTAY_RETURN_IF_ERROR(parts_.planner->MayChange());  // others know of no plans
-    std::vector<ClusterKey> keys = parts_.planner->Keys();  // of backups, too: its agents were heard
+    MAINSTAY_RETURN_IF_ERROR(parts_.planner->MayChange());  // only the leader knows the plans
+    std::vector<ClusterKey> keys = parts_.planner->Keys();  // includes the clusters with backup plans
     if (request.has_cluster()) {
       MAINSTAY_ASSIGN_OR_RETURN(const ClusterKey key, parts_.fleet->Resolve(request.cluster()));
       keys = {key};

@@ -1,6 +1,8 @@
-// Answers people's calls: rpc::CoordinatorPort over the fleet and the planner.
+// Implements the coordinator's API (cluster status, history, logs, configuration, backups, plans) for gRPC
+// and the web page, on top of the fleet and the planners.
 //
-// Thread rules: the port's methods from any thread (they post to the loop), everything else on the loop.
+// Thread rules: the public methods may be called from any thread (they post to the loop); the rest runs on
+// the loop.
 #ifndef MAINSTAY_AGENT_COORDINATOR_COORDINATOR_API_H_
 #define MAINSTAY_AGENT_COORDINATOR_COORDINATOR_API_H_
 
@@ -26,7 +28,7 @@ class CoordinatorApi : public rpc::CoordinatorPort {
     std::function<MonoTime()> turned_at;
     coordinator::Fleet* fleet = nullptr;
     Planner* planner = nullptr;
-    Planner* backups = nullptr;  // of those plans alone
+    Planner* backups = nullptr;  // runs backup plans only
     rpc::AdminForward* forward = nullptr;
     SharedSettings* settings = nullptr;
   };
@@ -53,7 +55,7 @@ class CoordinatorApi : public rpc::CoordinatorPort {
   void Cancel(v1::CancelPlanRequest request, std::string actor, Done<v1::CancelPlanReply> done) override;
 
  private:
-  // `answer` on the loop, its result to `done`.
+  // Runs `answer` on the loop and passes its result to `done`.
   template <typename T, typename Answer>
   void OnLoop(Done<T> done, Answer answer);
   absl::StatusOr<v1::GetClusterReply> GetNow(const v1::GetClusterRequest& request) const;
@@ -65,7 +67,7 @@ class CoordinatorApi : public rpc::CoordinatorPort {
 
   // Newest first.
   std::vector<v1::Plan> PlansOf(const coordinator::ClusterKey& key) const;
-  // Who has the plan of this id.
+  // The planner that owns plan `id`.
   Planner* PlannerOf(const coordinator::ClusterKey& key, const std::string& id) const;
 
   const Parts parts_;

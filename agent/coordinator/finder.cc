@@ -49,7 +49,7 @@ void Finder::Configure(std::vector<std::string> agents, std::string directory) {
 void Finder::Poll() {
   loop_->Cancel(std::exchange(timer_, 0));
   if (directory_.empty()) return;
-  // A listing that hangs keeps the place: no second one is begun.
+  // The worker's queue is bounded, so listings do not pile up behind a hung one.
   worker_.Run([this, alive = std::weak_ptr<bool>(alive_), loop = loop_, directory = directory_] {
     auto sockets = ListSockets(directory);
     loop->Post([this, alive, directory, sockets = std::move(sockets)] {

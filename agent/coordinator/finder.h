@@ -1,8 +1,7 @@
-// Finds agents of this machine: those that the configuration names, and the sockets of a directory.
+// Agent discovery without Kubernetes: the configured addresses, and the unix sockets in a directory.
 //
-// A directory is listed every second by a thread of its own: it may hang. A socket
-// that is gone is told as lost; a listing that failed changes nothing. Thread
-// rules: the loop; `found` and `lost` are called on it. Bounds: kMaxAgents.
+// A separate thread lists the directory every second, because listing may hang. A socket that disappears is
+// reported as lost; a failed listing changes nothing. `found` and `lost` run on the loop. Bounds: kMaxAgents.
 #ifndef MAINSTAY_AGENT_COORDINATOR_FINDER_H_
 #define MAINSTAY_AGENT_COORDINATOR_FINDER_H_
 
@@ -25,7 +24,7 @@ class Finder {
  public:
   using Callback = std::function<void(const std::string& address)>;
   Finder(Loop* loop, Callback found, Callback lost);
-  // From here on: these and the sockets of `directory` ("" : none).
+  // Replaces the configured addresses and the socket directory ("": none).
   void Configure(std::vector<std::string> agents, std::string directory);
   bool Stop(Duration patience);
 

@@ -21,7 +21,7 @@ std::string Digest(const std::string& token) {
   return {reinterpret_cast<const char*>(out), size};
 }
 
-// Of the weakest role that may.
+// The RBAC verb of the weakest role that may call `method`; "" if no user role may.
 const char* VerbOf(const std::string& method) {
   switch (rpc::LeastRole(method)) {
     case rpc::Role::kViewer:
@@ -114,7 +114,7 @@ std::optional<absl::Status> KubeTokens::Cached(const std::string& digest, const 
 void KubeTokens::Ask(const std::string& token, const std::string& digest, const std::string& verb,
                      const Done& done) {
   std::string name;
-  if (const auto known = Cached(digest, verb, &name)) return done(*known, name);  // somebody asked before us
+  if (const auto known = Cached(digest, verb, &name)) return done(*known, name);  // cached meanwhile
   TokenUser person;
   {
     std::lock_guard lock(mu_);
@@ -153,7 +153,7 @@ absl::StatusOr<KubeTokens::TokenUser> KubeTokens::Review(const std::string& toke
   if (user == status->end() || !user->is_object()) return out;
   const auto name = user->find("username");
   if (name == user->end() || !name->is_string() || name->get_ref<const std::string&>().empty()) return out;
-  // A server that knows nothing of audiences leaves them out: the token may be for somebody else.
+  // An API server without audience support omits the field; the token may then be meant for another service.
   if (!options_.audience.empty()) {
     const auto audiences = status->find("audiences");
     const bool ours =

@@ -1,14 +1,15 @@
-// Kubernetes' users by their tokens: a TokenReview says who it is, a SubjectAccessReview whether that one may
-// "view", "operate" or "administer" the resource clusters.mainstay.io, in one namespace or everywhere:
+// Authenticates and authorizes users by their Kubernetes bearer tokens (RBAC). A TokenReview identifies the
+// user; a SubjectAccessReview checks the verb "view", "operate" or "administer" on the resource
+// clusters.mainstay.io, in one namespace or in all:
 //
 //   rules: [{apiGroups: [mainstay.io], resources: [clusters], verbs: [view, operate]}]
 //
-// Answers are kept for Options::keep (a right that was taken away ends then), refusals shorter; at most
-// Options::most people, known by the digest of their token: the token itself is not kept. A user who is known
-// costs nothing; others wait in a queue for one thread, and are refused (kResourceExhausted) when it is full,
-// so that a flood of invented tokens reaches neither the API server's limits nor those who were let in.
+// Results are cached for Options::keep, so a revoked right lasts that long; refusals are cached for less. The
+// cache holds at most Options::most users, keyed by the token's digest, never the token itself. Cache misses
+// queue for one thread and get kResourceExhausted when the queue is full, so a flood of invalid tokens
+// neither overloads the API server nor delays cached users.
 //
-// Thread rules: as rpc::TokenAuthorizer. The destructor answers whoever waits.
+// Thread rules: as rpc::TokenAuthorizer. The destructor answers all pending requests.
 #ifndef MAINSTAY_AGENT_COORDINATOR_KUBE_TOKENS_H_
 #define MAINSTAY_AGENT_COORDINATOR_KUBE_TOKENS_H_
 
@@ -33,8 +34,8 @@ class KubeTokens : public rpc::TokenAuthorizer {
   struct Options {
     // POSTs a review; kube::Client::Create outside of tests. Called by one thread.
     std::function<kube::Result(const kube::Resource& where, const Json& review)> create;
-    std::string ns;        // of the rights; "" : those for all namespaces
-    std::string audience;  // that tokens must be for; "" : the API server's own
+    std::string ns;        // where rights are checked; "": in all namespaces
+    std::string audience;  // required token audience; "": the API server's own
     Duration keep = std::chrono::seconds(30);
     Duration keep_refusal = std::chrono::seconds(5);
     size_t most = 1024;
@@ -43,8 +44,8 @@ class KubeTokens : public rpc::TokenAuthorizer {
   explicit KubeTokens(Options options);
   ~KubeTokens() override;
 
-  // Answers whoever waits, and refuses from then on. Before the server that asks is gone: gRPC wants its
-  // answers while it lives.
+  // Answers pending requests and refuses new ones. Call it before destroying the gRPC server, which must
+  // still exist when its calls are answered.
   void Stop();
 
   void Authorize(std::string token, std::string method, Done done) override;
@@ -52,13 +53,13 @@ class KubeTokens : public rpc::TokenAuthorizer {
 
  private:
   struct TokenUser {
-    absl::Status known;  // not OK: the token is nobody's
+    absl::Status known;  // not OK: the token is invalid
     std::string name;
-    Json user;  // as the TokenReview told it
+    Json user;  // status.user of the TokenReview
     MonoTime until;
     std::map<std::string, std::pair<absl::Status, MonoTime>> rights;  // by verb
   };
-  // Absent: it has to be asked.
+  // nullopt: not cached; ask the API server.
   std::optional<absl::Status> Cached(const std::string& digest, const std::string& verb, std::string* name);
   void Ask(const std::string& token, const std::string& digest, const std::string& verb, const Done& done);
   absl::StatusOr<TokenUser> Review(const std::string& token);
@@ -68,8 +69,8 @@ class KubeTokens : public rpc::TokenAuthorizer {
   const Options options_;
   std::mutex mu_;
   std::map<std::string, TokenUser> people_;  // by digest
-  bool stopped_ = false;                     // of whoever calls Stop
-  ThreadWorker worker_;                      // last: its thread ends before the rest goes
+  bool stopped_ = false;                     // used only by the thread that calls Stop
+  ThreadWorker worker_;                      // last, so that its thread ends first
 };
 
 }  // namespace mainstay::agent

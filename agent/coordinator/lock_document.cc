@@ -48,7 +48,7 @@ absl::Status CheckWhose(const LockPlace& lock, const std::string& directory) {
   const auto state = file.ok() ? JsonView(&*file, "lock").String("state", kMaxLock)
                                : absl::StatusOr<std::string>(file.status());
   const auto record = state.ok() ? ParseJson(*state, kMaxLock) : absl::StatusOr<Json>(state.status());
-  if (!record.ok() || !record->is_object()) return absl::OkStatus();  // its own members will tell
+  if (!record.ok() || !record->is_object()) return absl::OkStatus();  // the agents report a damaged lock
   const auto other = [&](const char* key, const std::string& wanted) {
     const std::string there = JsonView(&*record, "lock").StringOr(key, kMaxLock, "").value_or("");
     return !there.empty() && !wanted.empty() && there != wanted;
@@ -65,7 +65,7 @@ absl::StatusOr<std::unique_ptr<lease::Store>> OpenStore(const LockPlace& lock, c
     return OpenKube(lock, rest, name);
   if (!absl::ConsumePrefix(&rest, "file:/")) return OutOfReach(lock.where);
   const std::string directory = absl::StrCat("/", rest);
-  // An agent names it: only beside a lock that is there, never a new place.
+  // The path comes from an agent, so accept only a directory that already holds a lock.
   struct stat st = {};
   if (stat(absl::StrCat(directory, "/lock.json").c_str(), &st) != 0 || !S_ISREG(st.st_mode))
     return absl::FailedPreconditionError(absl::StrCat(
@@ -74,7 +74,7 @@ absl::StatusOr<std::unique_ptr<lease::Store>> OpenStore(const LockPlace& lock, c
   MAINSTAY_RETURN_IF_ERROR(CheckWhose(lock, directory));
   const std::string own = absl::StrCat(directory, "/", name);
   MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<lease::FileStore> store, lease::FileStore::Open(own));
-  // The members read some of it, as the user who writes the lock.
+  // Agents read some of these documents, so give them to the lock's owner.
   const UniqueFd fd(open(own.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW));
   struct stat now = {};
   if (geteuid() == 0 && fd.valid() && fstat(fd.get(), &now) == 0 && now.st_uid != st.st_uid &&

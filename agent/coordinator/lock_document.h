@@ -1,12 +1,12 @@
-// Texts beside a cluster's lock: its plans, the settings that its members share. Opened for each access,
-// which are few.
+// Reads and writes the documents stored beside a cluster's lock: its plans and its shared settings. Accesses
+// are rare, so each one opens the store again.
 //
 //   lock "file:/run/pg"                 ->  directory /run/pg/plan
 //   lock "configmap:db/pg-mainstay"     ->  ConfigMap db/pg-mainstay-plan, key `state`
 //
-// Blocks until `deadline` at most (a worker's job). Errors: kFailedPrecondition (a lock
-// that this coordinator cannot reach), kUnavailable (the store does not answer), kDataLoss (damaged),
-// kAborted (another coordinator wrote it).
+// Calls block until `deadline` at most; run them on a worker. Errors: kFailedPrecondition (this coordinator
+// cannot reach the lock), kUnavailable (the store does not answer), kDataLoss (damaged), kAborted (another
+// coordinator wrote the document).
 #ifndef MAINSTAY_AGENT_COORDINATOR_LOCK_DOCUMENT_H_
 #define MAINSTAY_AGENT_COORDINATOR_LOCK_DOCUMENT_H_
 
@@ -21,11 +21,11 @@ class Client;
 
 namespace mainstay::agent {
 
-// A cluster's lock as its agents tell it, and who reaches it.
+// Where a cluster's lock is, according to its agents, and the client that can reach it.
 struct LockPlace {
   std::string where;             // LockStatus.where
   kube::Client* kube = nullptr;  // null: no Kubernetes is configured
-  std::string cluster;           // its name, and the identity of its data; "" : not known
+  std::string cluster;           // "": not known; `data` is the database's system id
   std::string data;
 };
 struct LockDocument {
@@ -35,10 +35,10 @@ struct LockDocument {
 
 absl::StatusOr<LockDocument> ReadLockDocument(const LockPlace& lock, const std::string& name,
                                               MonoTime deadline);
-// The new version. Only if it is still `note.version`.
+// Compare-and-swap on `note.version`. Returns the new version.
 absl::StatusOr<std::string> WriteLockDocument(const LockPlace& lock, const std::string& name,
                                               const LockDocument& note, MonoTime deadline);
-// What people are told of the place: "configmap:db/pg-mainstay-plan".
+// The document's location for messages: "configmap:db/pg-mainstay-plan".
 std::string LockDocumentPlace(const LockPlace& lock, const std::string& name);
 
 }  // namespace mainstay::agent

@@ -14,7 +14,7 @@ absl::StatusOr<PlanRecord> ReadPlans(const LockPlace& lock, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const LockDocument note, ReadLockDocument(lock, kPlans, deadline));
   PlanRecord out;
   out.version = note.version;
-  if (note.text.empty()) return out;  // as a chart makes the object
+  if (note.text.empty()) return out;  // the Helm chart creates it empty
   MAINSTAY_ASSIGN_OR_RETURN(out.plans, coordinator::DecodePlans(note.text));
   return out;
 }

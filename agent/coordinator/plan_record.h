@@ -1,4 +1,5 @@
-// The record of a cluster's plans beside its lock (lock_document.h, whose errors and thread rules hold here, too).
+// Reads and writes the record of a cluster's plans, stored beside its lock. Blocks and fails as described in
+// lock_document.h.
 #ifndef MAINSTAY_AGENT_COORDINATOR_PLAN_RECORD_H_
 #define MAINSTAY_AGENT_COORDINATOR_PLAN_RECORD_H_
 
@@ -18,7 +19,7 @@ struct PlanRecord {
 };
 
 absl::StatusOr<PlanRecord> ReadPlans(const LockPlace& lock, MonoTime deadline);
-// The new version. Only if the record is still `if_version`.
+// Compare-and-swap on `if_version`. Returns the new version.
 absl::StatusOr<std::string> WritePlans(const LockPlace& lock, const std::vector<v1::Plan>& plans,
                                        const std::string& if_version, MonoTime deadline);
 

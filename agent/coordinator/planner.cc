@@ -22,10 +22,10 @@ using coordinator::Question;
 
 namespace {
 
-constexpr int kMaxLeaderPolls = 8;  // before there is none
+constexpr int kMaxLeaderPolls = 8;  // then the cluster counts as having no primary
 constexpr Duration kLeaderPollInterval = std::chrono::milliseconds(250);
-constexpr Duration kCall = std::chrono::seconds(55);     // one question; less than kAskPatience
-constexpr Duration kSwapCall = std::chrono::minutes(6);  // the same of kSwapPatience
+constexpr Duration kCall = std::chrono::seconds(55);     // one request; less than kAskPatience
+constexpr Duration kSwapCall = std::chrono::minutes(6);  // RestoreData; less than kSwapPatience
 
 }  // namespace
 
@@ -36,7 +36,7 @@ absl::Status OfOlderAgent(const absl::Status& status, const std::string& member)
                    "the coordinator's release, Mainstay " MAINSTAY_VERSION ", or a newer one"));
 }
 
-// In the table of clusters.
+// Shows the running plan in the list of clusters.
 void Planner::Show(const ClusterKey& key, const std::string& plan) const {
   if (parts_.records) parts_.fleet->SetPlan(key, plan);
 }
@@ -53,7 +53,7 @@ LockPlace Planner::LockOf(const ClusterKey& key) const {
     if (teller == nullptr && m.up()) teller = &m;
   }
   if (teller == nullptr || teller->status() == nullptr) return {};
-  // An agent tells it: never an object of another namespace than its own.
+  // The location comes from an agent, so refuse objects outside that agent's namespace.
   const std::string& where = teller->status()->lock().where();
   const bool kube = !absl::StartsWith(where, "file:");
   if (kube && !absl::StrContains(where, absl::StrCat(":", key.ns, "/"))) return {};
@@ -68,7 +68,8 @@ PlanStatus Planner::StatusOf(const ClusterKey& key, const v1::Plan& plan) const 
 
 // ---- beginning ----
 
-// A repetition finds its plan; another request under the same id is refused. True: `done` was called.
+// Answers a repeated request with its plan, and refuses a different request with the same id. Returns true if
+// it called `done`.
 bool Planner::FindSame(const ClusterPlans& plans, const ClusterKey& key, const PlanRequest& ask,
                        const Done<PlanStatus>& done) const {
   std::vector<const v1::Plan*> known;
@@ -97,7 +98,7 @@ void Planner::Change(const ClusterKey& key, const PlanRequest& ask, const Done<P
   if (absl::Status status = coordinator::CheckMeta(ask.meta); !status.ok()) return done(status);
   if (absl::Status status = MayChange(); !status.ok()) return done(status);
   WithRecord(key, [this, key, ask, done](const absl::Status& status) {
-    // One question needs no record: it goes on when that is out of reach.
+    // Plans that are not recorded can run even if the record is unreachable.
     const bool recorded = ask.verb == rpc::AdminVerb::kSwitchover || ask.verb == rpc::AdminVerb::kRestart ||
                           ask.verb == rpc::AdminVerb::kPrepareRestore;
     if (!status.ok() && recorded && !ask.meta.dry_run()) return done(status);
@@ -117,7 +118,7 @@ void Planner::Begin(const ClusterKey& key, const PlanRequest& ask, const Done<Pl
   }
   const coordinator::ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
   absl::StatusOr<v1::Plan> plan = coordinator::MakePlan(ask, now, UnixMillis());
-  // The news of a renewed lease may be a moment behind the end of the former one.
+  // The report of a lease renewal may arrive just after the previous lease seems to have expired.
   if (absl::IsFailedPrecondition(plan.status()) && now.leader == nullptr && looks < kMaxLeaderPolls) {
     parts_.loop->At(parts_.loop->Now() + kLeaderPollInterval, [this, key, ask, done, looks] {
       const absl::Status may = MayChange();
@@ -188,9 +189,9 @@ absl::StatusOr<v1::Plan> Planner::Cancel(const ClusterKey& key, const std::strin
   return plan;
 }
 
-// ---- going on ----
+// ---- running ----
 
-// A plan that begins before the recorded ones were looked for would be taken for one of those.
+// Refuses until Lead(true) was called: a plan started earlier would be mistaken for a recorded one.
 absl::Status Planner::MayChange() const {
   absl::Status may = parts_.may_change();
   if (may.ok() && !leads_)
@@ -206,13 +207,13 @@ void Planner::Lead(bool leads) {
     for (const auto& then : std::exchange(plans.waiting, {}))
       then(absl::UnavailableError("another replica of the coordinator makes changes now; try again"));
   }
-  clusters_.clear();  // the records know better from here on
+  clusters_.clear();  // the records are authoritative from now on
   if (!leads) return;
   for (const ClusterKey& key : parts_.fleet->Keys()) Heard(key);
 }
 
 void Planner::Heard(const ClusterKey& key) {
-  // Plans beside the lock of one that shares its name wait for a coordinator that knows it alone.
+  // Do not resume plans while another cluster has the same name.
   if (!leads_ || !parts_.records || parts_.fleet->HasNamesake(key)) return;
   ClusterPlans& plans = clusters_[key];
   if (plans.read || plans.reading || parts_.loop->Now() < plans.read_again) return;
@@ -237,7 +238,7 @@ void Planner::Send(const ClusterKey& key, const Question& question) {
     running->run.Answered(answer, parts_.loop->Now());
     Drive(key);
   };
-  // It may have stopped leading while the record was written.
+  // This replica may have lost leadership while the record was written.
   if (absl::Status status = MayChange(); !status.ok()) return answered(status);
   const Duration patience = question.command.verb == rpc::AdminVerb::kRestoreData ? kSwapCall : kCall;
   parts_.forward->Call(
@@ -259,7 +260,7 @@ void Planner::End(const ClusterKey& key) {
   const v1::Plan& plan = running->run.plan();
   if (const auto q = running->run.EndJob(parts_.fleet->Now(key, parts_.loop->Now())); q && MayChange().ok())
     parts_.forward->Call(q->address, q->command, {}, kCall, [](const absl::StatusOr<rpc::AdminAnswer>&) {});
-  // Recorded first: whoever reads that it ended may begin another.
+  // Record the end before releasing the cluster: a client that sees it may start another plan.
   const auto last = [this, key, running] {
     ClusterPlans& now = clusters_[key];
     const v1::Plan& ended = running->run.plan();

@@ -1,12 +1,13 @@
-// Carries out plans: one at a time per cluster, each question to an agent recorded beside the cluster's lock
-// before it is asked, so that another coordinator can go on where this one was killed.
+// Executes the coordinator's plans (switchover, rolling restart, restore, ...), one at a time per cluster. A
+// plan is saved beside the cluster's lock before each request to an agent, so that another coordinator can
+// resume it after a crash.
 //
-// Only the replica that leads begins plans or goes on with them. When its term begins it reads the record of
-// each cluster once; what was under way there is taken up. A plan that is not recorded (one question) ends
-// with its coordinator.
+// Only the leading coordinator replica starts or continues plans. A new leader reads each cluster's record
+// once and resumes the running plans. Plans that are not recorded (see IsRecorded) end with their
+// coordinator.
 //
-// Thread rules: the loop; answers come on it. Bounds: a plan per cluster that runs and one that waits for its
-// time, kMaxEndedPlans that ended.
+// Call it on the loop; callbacks run there too. Bounds per cluster: one running plan, one scheduled plan,
+// kMaxEndedPlans ended ones.
 #ifndef MAINSTAY_AGENT_COORDINATOR_PLANNER_H_
 #define MAINSTAY_AGENT_COORDINATOR_PLANNER_H_
 
@@ -29,7 +30,7 @@
 
 namespace mainstay::agent {
 
-// kUnimplemented of a method that the agent's release lacks: with the remedy. Others as they are.
+// Turns kUnimplemented into advice to upgrade the agent. Other statuses are returned unchanged.
 absl::Status OfOlderAgent(const absl::Status& status, const std::string& member);
 
 class Planner {
@@ -39,10 +40,10 @@ class Planner {
     coordinator::Fleet* fleet = nullptr;
     rpc::AdminForward* forward = nullptr;
     Worker* worker = nullptr;  // for the records
-    // OK: this replica may make changes now. Otherwise who does.
+    // OK if this replica may make changes now; otherwise the error names the leader.
     std::function<absl::Status()> may_change;
     kube::Client* kube = nullptr;  // for locks in Kubernetes; null: there are none
-    // False: of backups, whose plans neither need a record nor keep others from running.
+    // False for the planner of backups, whose plans are not recorded and do not block other plans.
     bool records = true;
   };
   explicit Planner(Parts parts) : parts_(std::move(parts)) {}
@@ -60,13 +61,13 @@ class Planner {
   std::vector<v1::Plan> Plans(const coordinator::ClusterKey& key) const;
   std::vector<coordinator::ClusterKey> Keys() const;  // of clusters with plans
 
-  // OK: this replica makes changes, and knows of plans. Otherwise who does. Any thread.
+  // OK if this replica is the leader, and so knows the plans; otherwise the error says why not. Any thread.
   absl::Status MayChange() const;
-  // A term begins, or has ended.
+  // Sets whether this replica is the leader.
   void Lead(bool leads);
-  // An agent of this cluster was heard.
+  // Call when an agent of this cluster has reported: loads the cluster's plans if necessary.
   void Heard(const coordinator::ClusterKey& key);
-  // The cluster's lock, as its leader tells it, or else anybody.
+  // The cluster's lock as reported by its primary, or else by any reachable member.
   LockPlace LockOf(const coordinator::ClusterKey& key) const;
 
  private:
@@ -77,7 +78,7 @@ class Planner {
     explicit ActivePlan(v1::Plan plan) : run(std::move(plan)) {}
     coordinator::PlanRun run;
     bool busy = false;   // its record is being written
-    uint64_t asked = 0;  // tells answers apart
+    uint64_t asked = 0;  // counts requests, to drop stale answers
     MonoTime try_again;  // of the record
     MonoTime trouble;    // since when it cannot be recorded
   };
@@ -89,10 +90,10 @@ class Planner {
     std::string version;
     std::vector<v1::Plan> ended;  // newest first
     std::shared_ptr<ActivePlan> running;
-    std::optional<v1::Plan> planned;                                // waits for its time
+    std::optional<v1::Plan> planned;                                // scheduled for later
     std::vector<std::function<void(const absl::Status&)>> waiting;  // for the record
     bool writing = false;
-    std::deque<std::function<void()>> writes;  // wait for the one under way
+    std::deque<std::function<void()>> writes;  // queued behind the current write
   };
 
   void Show(const coordinator::ClusterKey& key, const std::string& plan) const;
@@ -121,7 +122,7 @@ class Planner {
 
   const Parts parts_;
   std::map<coordinator::ClusterKey, ClusterPlans> clusters_;
-  uint64_t term_ = 0;  // answers of an earlier one are not taken
+  uint64_t term_ = 0;  // results from an earlier term are dropped
   std::atomic<bool> leads_ = false;
   TimerId timer_ = 0;
   MonoTime timer_at_;

@@ -15,7 +15,7 @@ namespace {
 
 constexpr Duration kStorePatience = std::chrono::seconds(5);  // one access to a record
 constexpr Duration kStorePause = std::chrono::milliseconds(500);
-constexpr Duration kReadPause = std::chrono::seconds(5);  // before a record that cannot be read is read again
+constexpr Duration kReadPause = std::chrono::seconds(5);  // before a failed read is retried
 
 }  // namespace
 
@@ -104,7 +104,7 @@ void Planner::Record(const ClusterKey& key, std::function<void(const absl::Statu
   if (!taken) took(absl::UnavailableError("too many records are being written"));
 }
 
-// Records the plan that runs, again and again if it must be, and then goes on.
+// Records the running plan, with retries, and then calls `then`.
 void Planner::TryRecord(const ClusterKey& key, std::function<void()> then) {
   const std::shared_ptr<ActivePlan> running = RunningOf(key);
   if (!IsRecorded(running->run.plan())) return then();
@@ -118,7 +118,7 @@ void Planner::TryRecord(const ClusterKey& key, std::function<void()> then) {
       return then();
     }
     if (absl::IsAborted(status)) {
-      // Another coordinator goes on with it: what it wrote is the truth.
+      // Another coordinator took over the plan; its record is authoritative.
       Log(LogLevel::kWarn, "coordinator", "another coordinator has the plan now",
           {{"cluster", key.ToString()}, {"plan", running->run.plan().id()}});
       ClusterPlans& plans = clusters_[key];

@@ -1,4 +1,4 @@
-// Planner: when it looks again, and plans that wait for their time.
+// Planner: the timer that advances running plans, and scheduled switchovers (`mainstay switchover --at`).
 #include <algorithm>
 #include <utility>
 
@@ -59,7 +59,7 @@ void Planner::Tick() {
   Arm();
 }
 
-// Told as accepted only when it is recorded: whoever asked will not be there at its time.
+// Answers only after the plan is saved: the caller will not be there when it is due.
 void Planner::BeginPlanned(const ClusterKey& key, v1::Plan plan, const Done<PlanStatus>& done) {
   ClusterPlans& plans = clusters_[key];
   if (plans.planned)
@@ -77,7 +77,7 @@ void Planner::BeginPlanned(const ClusterKey& key, v1::Plan plan, const Done<Plan
       Arm();
       return done(StatusOf(key, *now.planned));
     }
-    // It may have been written all the same: the record tells.
+    // The write may have succeeded anyway, so read the record again.
     now.planned.reset();
     now.read = false;
     done(absl::IsAborted(status)
@@ -95,7 +95,7 @@ absl::StatusOr<v1::Plan> Planner::CancelPlanned(const ClusterKey& key, const std
     if (status.ok()) return;
     Log(LogLevel::kWarn, "coordinator", "the cancellation of a plan could not be saved; cancel it again",
         {{"cluster", key.ToString()}, {"error", status}});
-    clusters_[key].read = false;  // the record is the truth
+    clusters_[key].read = false;  // the record is authoritative
   });
   return run.plan();
 }
@@ -110,7 +110,7 @@ void Planner::CheckScheduled(const ClusterKey& key) {
       {{"cluster", key.ToString()}, {"plan", plan.id()}, {"result", plan.message()}});
   if (HasEnded(plan.state())) {
     Keep(&plans, plan);
-    return Record(key, [](const absl::Status&) {});  // ends in the same way for whoever reads it as it was
+    return Record(key, [](const absl::Status&) {});  // if the write fails, the plan is checked again
   }
   Show(key, plan.id());
   plans.running = std::make_shared<ActivePlan>(plan);

@@ -18,14 +18,14 @@ namespace {
 constexpr Duration kPodCall = std::chrono::seconds(10);  // a page of a list, the beginning of a watch
 constexpr Duration kFirstPause = std::chrono::milliseconds(250);
 constexpr Duration kMaxPause = std::chrono::seconds(30);
-constexpr int64_t kPage = 40;  // an answer has 2 MiB at most
+constexpr int64_t kPage = 40;  // pods per page; a response is limited to 2 MiB
 
 const Json* FieldOf(const Json& object, const char* key) {
   const auto it = object.is_object() ? object.find(key) : object.end();
   return it == object.end() ? nullptr : &*it;
 }
 
-// The port that has the agent's name, of any container; 0: none.
+// The container port named kAgentPort, in any container; 0: none.
 int64_t AgentPortOf(const Json& spec) {
   for (const char* kind : {"initContainers", "containers"}) {
     const Json* containers = FieldOf(spec, kind);
@@ -62,7 +62,7 @@ std::optional<PodAgent> ReadPod(const Json& pod) {
   const std::string phase = TextOf(FieldOf(*status, "phase"));
   const int64_t port = AgentPortOf(*spec);
   if (out.pod.empty() || out.cluster.empty() || ip.empty() || port <= 0 || port > 65535) return std::nullopt;
-  if (phase == "Succeeded" || phase == "Failed") return std::nullopt;  // its address may be another's by now
+  if (phase == "Succeeded" || phase == "Failed") return std::nullopt;  // its IP may have been reused
   out.address = absl::StrContains(ip, ":") ? absl::StrCat("[", ip, "]:", port) : absl::StrCat(ip, ":", port);
   return out;
 }
@@ -127,7 +127,7 @@ class PodFinder::Watcher {
     }
   }
 
-  // False: *error says why, or it ends.
+  // Returns false on an error (see *error) or when stopping.
   bool List(std::string* version, kube::Error* error) {
     Pods found;
     kube::ListOptions options{.selector = selector_, .limit = kPage, .continue_from = ""};
@@ -150,7 +150,7 @@ class PodFinder::Watcher {
     return !Stopping();
   }
 
-  // One watch. True: it ended in good order, the next goes on from *version.
+  // Runs one watch. Returns true if it ended normally; the next one then resumes from *version.
   bool Follow(std::string* version, kube::Error* error) {
     *error = {};
     const std::unique_ptr<kube::Watch> watch =

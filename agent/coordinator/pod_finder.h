@@ -1,15 +1,15 @@
-// Finds agents by the labels of their pods, one watch for each namespace.
+// Agent discovery in Kubernetes: finds agents by their pods' labels, with one watch per namespace.
 //
 //   PodFinder finder(&loop, client, {.namespaces = {"db"}, .selector = "mainstay.io/cluster"}, found, lost);
 //   finder.Start();
 //
-// A namespace is listed, then watched from there on; a watch that ends is followed by the next, one that
-// failed or is too old by another list after a pause that doubles up to 30 s. While the API server is away
-// nothing is lost: agents that were found stay so. A pod without an address, or without a port of the agent,
-// is none yet; one that got another address is lost and found again.
+// Each namespace is listed and then watched. A watch that ends is reopened; after a failed or expired one the
+// namespace is listed again, with a backoff that doubles up to 30 s. Known agents are kept during an API
+// server outage. Pods without an IP address or an agent port are ignored; a pod whose address changes is
+// reported as lost and then found.
 //
-// Thread rules: the loop, `found` and `lost` are called on it; a thread for each namespace. The client must
-// outlive it. Rights: pods list, watch.
+// Thread rules: use it on the loop, where `found` and `lost` run; each namespace has a thread. The client
+// must outlive it. RBAC: list and watch pods.
 #ifndef MAINSTAY_AGENT_COORDINATOR_POD_FINDER_H_
 #define MAINSTAY_AGENT_COORDINATOR_POD_FINDER_H_
 
@@ -40,7 +40,7 @@ struct PodAgent {
   std::string address;  // host:port
   friend bool operator==(const PodAgent&, const PodAgent&) = default;
 };
-// Nothing: it has no agent that could be asked (yet, or any more).
+// nullopt if the pod has no agent to connect to (yet, or any more).
 std::optional<PodAgent> ReadPod(const Json& pod);
 
 class PodFinder {
@@ -60,7 +60,7 @@ class PodFinder {
   class Watcher;                                 // of one namespace
   using Pods = std::map<std::string, PodAgent>;  // by name
 
-  void Took(const std::string& ns, const Pods& pods);  // all of them
+  void Took(const std::string& ns, const Pods& pods);  // a complete list
   void Changed(const std::string& ns, const std::string& pod, std::optional<PodAgent> agent);
 
   Loop* const loop_;

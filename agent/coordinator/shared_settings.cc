@@ -20,7 +20,7 @@ using coordinator::Member;
 
 namespace {
 
-constexpr Duration kAsk = std::chrono::seconds(5);    // an agent
+constexpr Duration kAsk = std::chrono::seconds(5);    // one request to an agent
 constexpr Duration kStore = std::chrono::seconds(5);  // one access to the document
 constexpr Duration kWayBack = std::chrono::milliseconds(200);
 constexpr size_t kMaxShared = 64 * 1024;
@@ -28,7 +28,7 @@ constexpr char kNone[] = "none";  // version of settings that were never written
 
 std::string VersionOf(const LockDocument& note) { return note.version.empty() ? kNone : note.version; }
 
-// Calls that run side by side, and whoever waits for all of them. They may end later than the wait.
+// Collects the answers of parallel calls. Calls may still complete after Wait has timed out.
 template <typename T>
 class Answers {
  public:
@@ -53,7 +53,7 @@ class Answers {
   size_t left_;
 };
 
-// "" or why the members cannot take it.
+// Why `member` cannot accept the settings; "" if it can.
 std::string WhyNot(const std::string& member, const absl::StatusOr<v1::SettingsReply>& answer) {
   if (!answer.ok())
     return absl::StrCat(member, " did not judge it: ", std::string(answer.status().message()), "\n");
@@ -116,7 +116,7 @@ absl::StatusOr<v1::GetConfigReply> SharedSettings::GetNow(const ClusterSnapshot&
   out.set_yaml(replies[0]->yaml());
   const auto note = ReadLockDocument(snapshot.lock, kSharedSettings,
                                      std::min(snapshot.deadline, BootClock().Now() + kStore));
-  if (!note.ok()) {  // what is in force is worth telling all the same
+  if (!note.ok()) {  // still report the settings in force
     out.set_shared(replies[0]->shared());
     return out;
   }
@@ -172,7 +172,7 @@ absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const ClusterSnapsho
   const auto soon = [&] { return std::min(snapshot.deadline, BootClock().Now() + kStore); };
   MAINSTAY_ASSIGN_OR_RETURN(const LockDocument before,
                             ReadLockDocument(snapshot.lock, kSharedSettings, soon()));
-  // The same text again is the same request again: an answer that was lost.
+  // Identical text means that the client is retrying after a lost answer.
   const bool written = before.text == request.yaml() && !before.version.empty();
   if (!written && request.version() != VersionOf(before))
     return absl::AbortedError(
@@ -190,7 +190,7 @@ absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const ClusterSnapsho
     out.set_diff(absl::StrCat(out.diff(),
                               c.before().empty() ? "" : absl::StrCat("- ", c.path(), ": ", c.before(), "\n"),
                               c.after().empty() ? "" : absl::StrCat("+ ", c.path(), ": ", c.after(), "\n")));
-    // The other engines' databases say it themselves (`mainstay status`).
+    // PostgreSQL and Redis report pending restarts themselves (`mainstay status`).
     if (absl::StartsWith(c.path(), "rabbitmq.parameters.")) out.add_pending_restart(c.path());
   }
   out.set_version(VersionOf(before));
@@ -211,8 +211,8 @@ absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const ClusterSnapsho
   return out;
 }
 
-// At once where the file is there already; otherwise, and where this fails, agents look at it every 10 s.
-// Who refused it, and why.
+// Asks all reachable agents to reload. Where the file has not arrived yet, or the request fails, the agent's
+// own check every 10 s applies the change. Returns the refusals as "member: reason".
 std::vector<std::string> SharedSettings::ReloadAll(const ClusterSnapshot& snapshot,
                                                    const v1::EditConfigRequest& request,
                                                    const std::string& actor) const {

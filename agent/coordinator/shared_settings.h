@@ -1,6 +1,6 @@
-// What people ask of a cluster's configuration: what is in force at a member, and the settings that its
-// members share (agent/config/shared.h), which are changed here: judged by every member that is heard of,
-// written beside the lock by compare-and-swap, then read by the members.
+// Shows and edits a cluster's configuration through the coordinator: the settings in force on a member, and
+// the shared settings (agent/config/shared.h). An edit is validated by every reachable member, written beside
+// the lock by compare-and-swap, and then reloaded by the members.
 //
 // Thread rules: Get and Edit on the loop; they return at once, `done` comes on another thread, at the
 // deadline at the latest. Errors: as coordinator.proto says. Bounds: the worker's queue.
@@ -28,7 +28,7 @@ class SharedSettings {
     coordinator::Fleet* fleet = nullptr;
     Planner* planner = nullptr;
     rpc::AdminForward* forward = nullptr;
-    Worker* worker = nullptr;  // of its own: a job waits for agents
+    Worker* worker = nullptr;  // dedicated, because its jobs wait for agents
   };
   explicit SharedSettings(Parts parts) : parts_(parts) {}
 
@@ -48,7 +48,7 @@ class SharedSettings {
     coordinator::ClusterKey key;
     std::string leader;
     LockPlace lock;
-    std::vector<Target> up;  // the leader first
+    std::vector<Target> up;  // the primary first
     std::vector<std::string> down;
     MonoTime deadline;
   };

@@ -1,4 +1,5 @@
-// Who asks the page for something, and whether he may. Thread rules: an Authorizer answers on any thread.
+// Authentication and authorization for the coordinator's web page, with CSRF and DNS rebinding protection. An
+// Authorizer may answer on any thread.
 #ifndef MAINSTAY_AGENT_PAGE_ACCESS_H_
 #define MAINSTAY_AGENT_PAGE_ACCESS_H_
 
@@ -12,21 +13,20 @@
 
 namespace mainstay::page {
 
-// May whoever sent `request` call `method`, a row of
-// lib/rpc/port/rights.h? `done` comes once: his name, or why not.
+// Decides whether the sender of `request` may call `method`, a row of lib/rpc/port/rights.h. Calls `done`
+// once, with the caller's name or the refusal.
 using Verdict = std::function<void(absl::StatusOr<std::string> name)>;
 using Authorizer = std::function<void(const http::Request& request, const std::string& method, Verdict done)>;
 
-// In this order: a unix socket, and this machine in plaintext, as the coordinator's own socket: everything.
-// By TLS a client certificate with a role for all clusters, else a token that `tokens` (null: none are taken)
-// knows. Plaintext from elsewhere: nothing.
+// Unix socket clients and local plaintext clients may do everything, as on the coordinator's admin socket.
+// TLS clients need a certificate with a role for all clusters, or else a token that `tokens` accepts (null:
+// tokens are disabled). Remote plaintext clients are refused.
 Authorizer MakeAuthorizer(rpc::TokenAuthorizer* tokens);
 
-// Of a request in plaintext: Host must name this machine, so
-// that no name of a stranger's site leads here (DNS rebinding).
+// For plaintext requests: the peer and the Host header must be this machine, which prevents DNS rebinding.
 absl::Status CheckHost(const http::Request& request);
-// Of a request that changes something: it carries `X-Mainstay-Intent: change`, which a page of another site
-// cannot add, and its Origin, when it has one, is this server.
+// CSRF check for changes: the request must carry `X-Mainstay-Intent: change`, which a page of another site
+// cannot add, and its Origin, if present, must be this server.
 absl::Status CheckIntent(const http::Request& request);
 
 }  // namespace mainstay::page

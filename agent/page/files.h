@@ -1,4 +1,4 @@
-// The files of web/, compiled in (cmake/MainstayEmbed.cmake).
+// The web page's static files (web/), compiled into the binary by cmake/MainstayEmbed.cmake.
 #ifndef MAINSTAY_AGENT_PAGE_FILES_H_
 #define MAINSTAY_AGENT_PAGE_FILES_H_
 

@@ -17,13 +17,13 @@
 namespace mainstay::page {
 namespace {
 
-constexpr Duration kPatience = std::chrono::seconds(8);  // of members that are asked for their decisions
+constexpr Duration kPatience = std::chrono::seconds(8);  // for members to answer Why
 constexpr Duration kStoragePatience = std::chrono::seconds(60);
 constexpr size_t kEventsAtATime = 500;
-constexpr int kQuietRounds = 10;  // then a line that means nothing, to notice who went away
+constexpr int kQuietRounds = 10;  // then a keepalive line, to detect closed connections
 constexpr int kMaxDecisions = 200;
 
-// Nothing from elsewhere, no script or style in the page itself, in nobody's frame.
+// Content Security Policy: no foreign resources, no inline scripts or styles, no framing.
 constexpr char kPolicy[] =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; "
@@ -58,7 +58,7 @@ int Limit(const http::Request& request, int most) {
 
 v1::ClusterRef RefOf(const http::Request& request) { return ToRef(request.Param("cluster").value_or("")); }
 
-// One reader of a stream: what it was told, and how long ago.
+// One client of an event stream: its position, and for how many rounds nothing was sent.
 struct Reader {
   std::shared_ptr<coordinator::Cursor> cursor;
   int quiet = 0;
@@ -85,7 +85,7 @@ std::function<void(http::Piece)> OverviewFeed(rpc::CoordinatorPort* port) {
   };
 }
 
-// One cluster, again and again: positions, lags and margins change all the time.
+// Sends one cluster in every round, because positions, lags and lease margins change constantly.
 std::function<void(http::Piece)> ClusterFeed(rpc::CoordinatorPort* port, v1::ClusterRef ref) {
   return [port, ref = std::move(ref)](const http::Piece& piece) {
     v1::GetClusterRequest request;
@@ -102,7 +102,7 @@ std::function<void(http::Piece)> ClusterFeed(rpc::CoordinatorPort* port, v1::Clu
 
 std::string MethodNamed(const std::string& name) { return absl::StrCat("/mainstay.v1.Coordinator/", name); }
 
-// What is read, and the method that reads the same.
+// The read-only endpoints, each with the gRPC method whose rights apply.
 const std::map<std::string, const char*>& Readable() {
   static const auto* const kReadable = new std::map<std::string, const char*>{
       {"clusters", "ListClusters"}, {"cluster", "GetCluster"},   {"history", "History"},    {"why", "Why"},
@@ -114,7 +114,7 @@ const std::map<std::string, const char*>& Readable() {
 
 void Page::Answer(const http::Request& request, http::Reply reply) const {
   if (request.path == "/livez" || request.path == "/readyz")
-    return reply({.body = "ok\n"});  // the loop turns
+    return reply({.body = "ok\n"});  // answering shows that the loop runs
   const bool of_api = request.path.rfind("/api/", 0) == 0;
   const std::string what = of_api ? request.path.substr(sizeof("/api/") - 1) : "";
   const bool changes = what == "change" || what == "cancel";
@@ -126,14 +126,14 @@ void Page::Answer(const http::Request& request, http::Reply reply) const {
   if (what == "cancel") return Cancel(request, std::move(reply));
   if (what == "me") return Me(request, std::move(reply));
   if (of_api) return Read(request, what, std::move(reply));
-  // The page itself holds nothing worth hiding: a browser without a token must be able to ask for one.
+  // Static files need no authentication: they hold no secrets, and the page must load to ask for a token.
   for (const EmbeddedFile& file : Files()) {
     if (request.path == file.path) return reply(File(file));
   }
   reply({.status = 404, .body = "not found; the page is /, its data /api/clusters\n"});
 }
 
-// The strongest role whose typical method he may call.
+// Finds the caller's strongest role by authorizing one typical method per role.
 void Page::Me(const http::Request& request, http::Reply reply) const {
   struct Round {
     std::string role, name;
@@ -208,7 +208,7 @@ void Page::AnswerRead(const http::Request& request, const std::string& what, htt
     return options_.port->ListBackups(
         list, BootClock().Now() + kStoragePatience,
         [reply = std::move(reply)](absl::StatusOr<v1::ListBackupsReply> answer) {
-          if (answer.ok()) answer->clear_catalog();  // for programs, packed
+          if (answer.ok()) answer->clear_catalog();  // compressed; the page does not use it
           AsJson<v1::ListBackupsReply>(reply)(answer);
         });
   }

@@ -1,14 +1,14 @@
-// The coordinator's live page and the JSON beside it (docs/COORDINATOR.md, "The page"): clusters, members,
-// decisions, and what operators may do.
+// The coordinator's web page (dashboard) and its JSON API (docs/COORDINATOR.md, "The page"): clusters,
+// members, decisions and operator actions.
 //
-//   page::Page page({.port = api, .name = "c1", .judge = page::MakeAuthorizer(nullptr)});
+//   page::Page page({.port = api, .name = "c1", .authorize = page::MakeAuthorizer(nullptr)});
 //   http::Server::Start(loop, options, [&](const auto& r, auto reply) { page.Answer(r, reply); });
 //
-// Who may do what is asked of `judge` for each request, by the rights of the same gRPC method; what changes
-// something needs, besides, a header that no page of another site can send. Everything that a browser loads
-// is compiled in.
+// Options::authorize checks each API request against the rights of the matching gRPC method. Changes also
+// need a header that no page of another site can send. Everything that a browser loads is compiled in.
 //
-// Thread rules: Answer on the server's loop; replies come from any thread. The port must outlive the server.
+// Thread rules: Answer on the server's loop; replies come from any thread. The coordinator's API must outlive
+// the server.
 #ifndef MAINSTAY_AGENT_PAGE_PAGE_H_
 #define MAINSTAY_AGENT_PAGE_PAGE_H_
 

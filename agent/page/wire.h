@@ -1,4 +1,4 @@
-// What goes between the page's scripts and the coordinator: requests out of JSON, answers into it.
+// The web page's JSON format: parses the requests of its scripts, and formats events and errors.
 //
 // Errors: kInvalidArgument, naming the field, its value and the remedy.
 #ifndef MAINSTAY_AGENT_PAGE_WIRE_H_
@@ -21,18 +21,18 @@ struct ChangeRequest {
   v1::ClusterRef cluster;
   coordinator::PlanRequest ask;
 };
-// {cluster, verb: "switchover", id, target?, members?, expected_epoch?,
-// reason?, dry_run?, accept_loss?, pending_only?, in_place?}
+// {cluster, verb: "switchover", id, target?, members?, expected_epoch?, reason?, dry_run?, accept_loss?,
+// pending_only?, in_place?}
 absl::StatusOr<ChangeRequest> ParseChange(const std::string& body);
 // {cluster, id, reason?}
 absl::StatusOr<v1::CancelPlanRequest> ParseCancel(const std::string& body);
 
 // One event of a stream (text/event-stream). `json` has no line breaks.
 std::string Event(const std::string& name, const std::string& json);
-// What a table of many clusters needs of each: {clusters: [...], gone: ["ns/pg"], synced?: true}
+// The data for the list of clusters: {clusters: [...], gone: ["ns/pg"], synced?: true}
 std::string Overview(const std::vector<v1::ClusterEvent>& events);
 
-// {"error": text} with the code that fits.
+// {"error": text} with the matching HTTP status.
 http::Response ErrorAnswer(const absl::Status& status);
 
 }  // namespace mainstay::page

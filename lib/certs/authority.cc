@@ -23,7 +23,7 @@ namespace {
 
 constexpr int kMaxDays = 36500;
 constexpr int64_t kDay = 86400;
-constexpr int64_t kSkew = 300;  // clocks of those who look at it differ
+constexpr int64_t kSkew = 300;  // backdating, for verifiers whose clock is behind
 constexpr char kClusterUri[] = "mainstay://";
 
 using Extension = std::unique_ptr<X509_EXTENSION, Deleter<X509_EXTENSION, X509_EXTENSION_free>>;
@@ -72,7 +72,7 @@ absl::Status Extend(X509* cert, X509* issuer, int nid, const std::string& value)
   return absl::OkStatus();
 }
 
-// All but extensions and signature.
+// A certificate without issuer, extensions and signature.
 absl::StatusOr<Certificate> Blank(const std::string& name, EVP_PKEY* key, int64_t from, int64_t until) {
   Certificate cert(X509_new());
   unsigned char serial[16];
@@ -140,7 +140,7 @@ bool Serves(rpc::Role role) { return role == rpc::Role::kAgent || role == rpc::R
 std::string AlternativeNames(const CertificateRequest& request) {
   std::vector<std::string> names = {absl::StrCat("URI:", rpc::ToUri(request.identity))};
   if (Serves(request.identity.role)) {
-    // By which whoever dials knows the server, wherever it is.
+    // Clients verify this name, whatever address they dial.
     names.push_back(absl::StrCat("DNS:", request.identity.role == rpc::Role::kCoordinator
                                              ? "coordinator.mainstay"
                                              : rpc::ToDns(request.identity)));
@@ -172,7 +172,7 @@ Names NamesOf(const X509* cert) {
     out.said.common_name = name;
   auto* const all =
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(cert, NID_subject_alt_name, nullptr, nullptr));
-  for (int i = 0; i < sk_GENERAL_NAME_num(all); ++i) {  // -1 of null
+  for (int i = 0; i < sk_GENERAL_NAME_num(all); ++i) {  // the count is -1 for null
     const GENERAL_NAME* one = sk_GENERAL_NAME_value(all, i);
     if (one->type == GEN_IPADD) {
       out.addresses.push_back(AddressText(one->d.iPAddress));

@@ -1,5 +1,6 @@
-// An authority of one's own, for people without cert-manager: makes keys and certificates with the names by
-// which Mainstay knows members, coordinators and people (lib/rpc/port/rights.h). OpenSSL's library; no process.
+// A certificate authority (CA) for `mainstay certs`, for installations without cert-manager. It creates and
+// renews TLS certificates with the identities of members, coordinators and users (lib/rpc/port/rights.h),
+// using OpenSSL as a library.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(Authority ca, Authority::Make("pg", 3650, now));
 //   MAINSTAY_ASSIGN_OR_RETURN(std::string key, NewKey());
@@ -25,14 +26,14 @@ inline constexpr char kAllClusters[] = "*";
 
 struct CertificateRequest {
   rpc::Identity identity;
-  // Names and addresses by which others dial it, beside those that every certificate of its role has.
+  // Extra DNS names and IP addresses, in addition to those that every certificate of this role has.
   std::vector<std::string> hosts;
   int days = 365;
 };
 
-// What a certificate says of itself.
+// The identity, hosts and validity in a certificate.
 struct CertificateFacts {
-  rpc::Identity identity;  // role kNone: an authority, or somebody else's certificate
+  rpc::Identity identity;  // role kNone: a CA, or not a Mainstay certificate
   std::vector<std::string> hosts;
   int64_t from = 0;
   int64_t until = 0;
@@ -43,10 +44,10 @@ class Authority {
   // `cluster`: whose certificates it signs; "*" : those of any.
   static absl::StatusOr<Authority> Make(const std::string& cluster, int days, int64_t now);
   static absl::StatusOr<Authority> Read(std::string cert, std::string key);
-  // With the same key and name, so that everything it signed stays good.
+  // Renews the CA with the same key and name, so that the certificates it signed stay valid.
   absl::StatusOr<Authority> Prolong(int days, int64_t now) const;
 
-  // Never beyond the end of the authority's own certificate.
+  // The new certificate expires no later than the CA's own.
   absl::StatusOr<std::string> Issue(const CertificateRequest& request, const std::string& key,
                                     int64_t now) const;
 
@@ -63,9 +64,9 @@ class Authority {
 };
 
 absl::StatusOr<std::string> NewKey();
-// Of the first certificate of the text.
+// Reads the first certificate in the PEM text.
 absl::StatusOr<CertificateFacts> Inspect(const std::string& cert);
-// The same names as rights.h wants them; none when there is no certificate.
+// The certificate's names in the form that rights.h needs; empty if the text has no certificate.
 rpc::CertificateNames ReadNames(const std::string& cert);
 
 }  // namespace mainstay::certs

@@ -1,9 +1,7 @@
-// Owners of OpenSSL's objects, and PEM text as it reads it.
+// RAII wrappers for OpenSSL objects, and helpers for reading PEM text.
 //
 //   const certs::Bio bio = certs::Text(pem);
 //   certs::Certificate one(PEM_read_bio_X509(bio.get(), nullptr, certs::NoPassphrase, nullptr));
-//
-// Thread rules: as OpenSSL's: an object belongs to one thread at a time.
 #ifndef MAINSTAY_LIB_CERTS_OPENSSL_H_
 #define MAINSTAY_LIB_CERTS_OPENSSL_H_
 

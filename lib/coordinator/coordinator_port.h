@@ -1,9 +1,10 @@
-// What a coordinator offers to the outside: the seam between mainstay.v1.Coordinator (coordinator_service.h)
-// and agent/coordinator. Requests come as they were sent, unchecked; nothing here knows gRPC.
+// The coordinator's API as a C++ interface: agent/coordinator implements it; the gRPC service
+// (coordinator_service.h) and the web page call it. Requests arrive unvalidated. Nothing here depends on
+// gRPC.
 //
-// Thread rules: every method may be called from any thread and returns at once.
-// Answers may come on any thread, each once, or never when the coordinator ends:
-// the caller's deadline bounds the wait. Errors: as coordinator.proto says.
+// Thread rules: every method may be called from any thread and returns at once. Each callback runs once, on
+// any thread, or never if the coordinator shuts down: the caller's deadline bounds the wait. Errors: as
+// coordinator.proto says.
 #ifndef MAINSTAY_LIB_COORDINATOR_COORDINATOR_PORT_H_
 #define MAINSTAY_LIB_COORDINATOR_COORDINATOR_PORT_H_
 
@@ -22,10 +23,10 @@
 
 namespace mainstay::rpc {
 
-// How far one reader is in the logs of a cluster's members.
+// One client's position in the logs of a cluster's members.
 struct LogCursor {
   v1::LogsRequest request;
-  std::map<std::string, v1::TailLogRequest> next;  // by member: what it is asked then
+  std::map<std::string, v1::TailLogRequest> next;  // the next request, by member
 };
 
 class CoordinatorPort {
@@ -47,18 +48,17 @@ class CoordinatorPort {
   virtual void ListPlans(v1::ListPlansRequest request, Done<v1::ListPlansReply> done) = 0;
   // A plan as it is now.
   virtual void Plan(v1::FollowPlanRequest request, Done<coordinator::PlanStatus> done) = 0;
-  // What `cursor` was not told yet, at most `limit` events. One call at a time per cursor.
+  // At most `limit` events that `cursor` has not delivered yet. One call at a time per cursor.
   virtual void Events(std::shared_ptr<coordinator::Cursor> cursor, size_t limit,
                       Done<std::vector<v1::ClusterEvent>> done) = 0;
-  // What members wrote since, oldest first. One call at a time per cursor.
+  // The members' log lines since the previous call, oldest first. One call at a time per cursor.
   virtual void Logs(std::shared_ptr<LogCursor> cursor, Done<std::vector<v1::LogLine>> done) = 0;
   virtual void GetConfig(v1::GetConfigRequest request, MonoTime deadline, Done<v1::GetConfigReply> done) = 0;
   // Asks an agent, until `deadline` at most.
   virtual void ListBackups(v1::ListBackupsRequest request, MonoTime deadline,
                            Done<v1::ListBackupsReply> done) = 0;
 
-  // ---- changing ----
-  // Begins a plan, or finds the one of the same id; it goes on whoever follows it.
+  // Starts a plan, or finds the one with the same id. The plan runs whether or not a client follows it.
   virtual void Change(v1::ClusterRef cluster, coordinator::PlanRequest ask,
                       Done<coordinator::PlanStatus> done) = 0;
   virtual void Cancel(v1::CancelPlanRequest request, std::string actor, Done<v1::CancelPlanReply> done) = 0;

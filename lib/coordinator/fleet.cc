@@ -12,7 +12,8 @@
 namespace mainstay::coordinator {
 namespace {
 
-// What a watcher is told when it changes; ages, positions and times change all the time.
+// A hash of the fields whose change triggers a watch event. Ages, positions and the like change constantly
+// and are left out.
 uint64_t ShapeOf(const ClusterNow& cluster, const std::string& plan_id) {
   v1::ClusterSummary summary = Summarize(cluster, plan_id);
   summary.clear_worst_lag_bytes();
@@ -49,14 +50,14 @@ void Fleet::Mark(const ClusterKey& key, Cluster* cluster) {
   order_[serial_] = key;
 }
 
-// After something of it may have changed.
+// Call after the cluster may have changed.
 void Fleet::Touch(const ClusterKey& key) {
   const auto it = clusters_.find(key);
   if (it == clusters_.end()) return;
   if (it->second.addresses.empty()) {
     order_.erase(it->second.changed);
     clusters_.erase(it);
-    ++serial_;  // watchers look which of theirs are gone
+    ++serial_;  // makes watchers check for removed clusters
     return;
   }
   if (!std::exchange(it->second.heard, true)) heard_.push_back(key);
@@ -83,18 +84,18 @@ void Fleet::Move(Agent* agent, const ClusterKey& key) {
   Touch(key);
 }
 
-// Each agent that tells this name goes to its cluster.
+// Assigns each agent that reports this cluster name to its cluster.
 void Fleet::Place(const ClusterKey& name) {
   const auto named = named_.find(name);
   if (named == named_.end()) return;
   std::vector<const Agent*> agents;
   for (const std::string& address : named->second) agents.push_back(&agents_.at(address));
-  // A namespace of Kubernetes has one lock of a name.
+  // In a Kubernetes namespace a name identifies one lock, and so one cluster.
   std::vector<std::vector<const Agent*>> groups = {agents};
   if (name.ns.empty()) groups = SplitByCluster(agents);
   for (size_t i = 0; i < groups.size(); ++i) {
     ClusterKey key = name;
-    // In capitals, which no namespace of Kubernetes has.
+    // Upper case cannot collide with a Kubernetes namespace.
     if (groups.size() > 1)
       key.ns = i < 26 ? std::string(1, static_cast<char>('A' + i)) : absl::StrCat("Z", i);
     for (const Agent* agent : groups[i]) Move(&agents_.at(agent->address), key);
@@ -163,8 +164,8 @@ void Fleet::SetPlan(const ClusterKey& key, const std::string& plan_id) {
   Mark(key, &it->second);
 }
 
-// One that has just begun does not know yet what there is:
-// neither "no such cluster" nor "the only one" would be true.
+// A coordinator that has just started does not know all clusters yet, so it can answer neither "no such
+// cluster" nor "the only one".
 absl::Status Fleet::TooEarly() const {
   return absl::UnavailableError(
       untried_ > 0 ? "this coordinator has not reached every agent yet; try again in a second"
@@ -187,7 +188,7 @@ absl::StatusOr<ClusterKey> Fleet::Resolve(const v1::ClusterRef& ref) const {
     key = k;
   }
   if (found.size() == 1) return key;
-  // Commands that change something look first: what is said here is all that their user sees.
+  // Commands read the cluster before they change it, so this is the only error that their user sees.
   if (const std::string why = found.empty() ? "" : Namesakes(ref.name()); !why.empty())
     return absl::InvalidArgumentError(absl::StrCat(why, ". To look at one: --cluster ", found[0]));
   if (found.size() > 1)
@@ -205,7 +206,7 @@ bool Fleet::HasNamesake(const ClusterKey& key) const {
   return it != clusters_.end() && it->second.namesake;
 }
 
-// "" or why none of those that have this name is changed.
+// Why changes to clusters with this name are refused; "" if the name is not shared.
 std::string Fleet::Namesakes(const std::string& name) const {
   std::vector<std::string> alike, silent;
   for (const auto& [key, cluster] : clusters_) {
@@ -230,7 +231,7 @@ absl::StatusOr<ClusterKey> Fleet::ResolveForChange(const v1::ClusterRef& ref) co
   const bool unclear = key.ok() ? HasNamesake(*key) : absl::IsInvalidArgument(key.status());
   if (const std::string why = unclear ? Namesakes(key.ok() ? key->name : ref.name()) : ""; !why.empty())
     return absl::FailedPreconditionError(why);
-  // An agent that was not heard yet may be of another cluster of that name.
+  // An agent that has not reported yet may belong to another cluster with this name.
   if (key.ok() && key->ns.empty() && untried_ > 0) return TooEarly();
   return key;
 }

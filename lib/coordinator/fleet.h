@@ -1,12 +1,12 @@
-// The clusters that a coordinator knows of: what was found, what each agent told last, and how old that is.
-// Nothing in it is truth of its own; an empty one is right again as soon as every agent was heard once.
+// The coordinator's view of all clusters: the discovered agents, and each one's latest status and its age. It
+// is only a cache, complete again as soon as every agent has reported once.
 //
-//   fleet.AddAgent("unix:/run/a.sock", "");            // by a finder
-//   fleet.Heard("unix:/run/a.sock", status, now);   // by the agent's stream
+//   fleet.AddAgent("unix:/run/a.sock", "");         // from discovery
+//   fleet.Heard("unix:/run/a.sock", status, now);   // from the agent's stream
 //   fleet.List(request, now)
 //
-// Pure: time comes in with each call. Not thread-safe. Errors: kNotFound and
-// kInvalidArgument (a name that two namespaces have), kUnavailable (too early to tell), each with its remedy.
+// No I/O and no clock: callers pass the time. Errors, each with a remedy: kNotFound, kInvalidArgument (the
+// name exists in two namespaces), kUnavailable (not all agents were tried yet).
 #ifndef MAINSTAY_LIB_COORDINATOR_FLEET_H_
 #define MAINSTAY_LIB_COORDINATOR_FLEET_H_
 
@@ -30,7 +30,7 @@ inline constexpr size_t kMaxPageBytes = 160 * 1024;  // a page that would be lon
 inline constexpr int kMaxUnheard = 100;
 
 struct ClusterKey {
-  std::string ns;  // "" outside Kubernetes; "A", "B", ... of clusters there that have one name
+  std::string ns;  // "" outside Kubernetes, or "A", "B", ... if several clusters there share a name
   std::string name;
   friend auto operator<=>(const ClusterKey&, const ClusterKey&) = default;
   std::string ToString() const { return ns.empty() ? name : ns + "/" + name; }
@@ -43,11 +43,11 @@ struct Agent {
   v1::AgentLink link = v1::AGENT_LINK_CONNECTING;
   std::string problem;                       // why it is down
   MonoTime heard_at;                         // the distant past: never
-  std::shared_ptr<const v1::Status> status;  // what it told last; null: never
-  ClusterKey key;                            // of its cluster, once it was heard
+  std::shared_ptr<const v1::Status> status;  // its latest report; null: none yet
+  ClusterKey key;                            // of its cluster, once it has reported
 };
 
-// A member of a cluster. `agent` null: only others tell of it.
+// A member of a cluster. `agent` is null if the member is known only from other members' reports.
 struct Member {
   std::string name;
   const Agent* agent = nullptr;
@@ -56,15 +56,15 @@ struct Member {
   const v1::Status* status() const { return agent == nullptr ? nullptr : agent->status.get(); }
 };
 
-// A cluster at one moment; pointers are good until the fleet changes.
+// A snapshot of a cluster. Its pointers are valid until the fleet changes.
 struct ClusterNow {
   ClusterKey key;
-  std::vector<Member> members;  // by name, those never heard of last
+  std::vector<Member> members;  // by name; those without an agent last
   const Member* leader = nullptr;
-  int64_t epoch = 0;  // the highest that any member told
+  int64_t epoch = 0;  // the highest that any member reported
   std::string engine;
   bool paused = false;
-  std::string problem;  // of the cluster's name; "" : none
+  std::string problem;  // set if another cluster has the same name
   const Member* Find(const std::string& name) const;
   std::string leader_name() const { return leader == nullptr ? "" : leader->name; }
 };
@@ -78,13 +78,12 @@ class Fleet {
   void Failed(const std::string& address, const std::string& problem);
   void SetPlan(const ClusterKey& key, const std::string& plan_id);  // "" : none runs
 
-  // ---- what is known ----
-  // Of an agent that was heard.
+  // nullopt until the agent has reported.
   std::optional<ClusterKey> ClusterOf(const std::string& address) const;
   absl::StatusOr<ClusterKey> Resolve(const v1::ClusterRef& ref) const;
-  // The same for a change: refused while another cluster has the name, or may have it.
+  // Like Resolve, but refuses while another cluster has, or may have, the same name.
   absl::StatusOr<ClusterKey> ResolveForChange(const v1::ClusterRef& ref) const;
-  // It shares its name with another cluster.
+  // True if another cluster has the same name.
   bool HasNamesake(const ClusterKey& key) const;
   // The key must be one of Resolve or Keys.
   ClusterNow Now(const ClusterKey& key, MonoTime now) const;
@@ -93,13 +92,14 @@ class Fleet {
   absl::StatusOr<v1::ListClustersReply> List(const v1::ListClustersRequest& request, MonoTime now) const;
   v1::ClusterSummary Summary(const ClusterKey& key, MonoTime now) const;
   std::vector<v1::AgentView> Members(const ClusterKey& key, MonoTime now) const;
-  // Agents found that were neither heard nor failed yet.
+  // The number of discovered agents that have neither reported nor failed yet.
   size_t untried() const { return untried_; }
 
-  // Looks what changed of the clusters that were heard of since the last time: for watchers, before the two
-  // below. Each status would else cost as much as a list of its cluster.
+  // Detects changes in the clusters that have reported since the last call. Watchers call it before serial()
+  // and ChangedAfter(). It is deferred because otherwise each status would cost as much as listing its
+  // cluster.
   void Settle(MonoTime now);
-  // Rises with each change that a watcher is told of.
+  // Increases with each change that watchers receive.
   uint64_t serial() const { return serial_; }
   // Keys that changed after `since`, oldest first, at most `limit`; *upto is what to give next time.
   std::vector<ClusterKey> ChangedAfter(uint64_t since, size_t limit, uint64_t* upto) const;
@@ -108,7 +108,7 @@ class Fleet {
   struct Cluster {
     std::set<std::string> addresses;
     uint64_t changed = 0;
-    uint64_t shape = 0;  // of what a watcher is told, ages and positions left out
+    uint64_t shape = 0;  // hash of what watchers receive, without ages and positions
     std::string plan_id;
     bool heard = false;     // it is in heard_
     bool namesake = false;  // another cluster has its name
@@ -122,7 +122,7 @@ class Fleet {
   void Mark(const ClusterKey& key, Cluster* cluster);
 
   std::map<std::string, Agent> agents_;                // by address
-  std::map<ClusterKey, std::set<std::string>> named_;  // addresses by namespace and name, as agents tell them
+  std::map<ClusterKey, std::set<std::string>> named_;  // addresses by reported namespace and name
   std::map<ClusterKey, Cluster> clusters_;
   std::map<uint64_t, ClusterKey> order_;  // by their last change
   std::vector<ClusterKey> heard_;         // since Settle; may name some that are gone
@@ -130,11 +130,11 @@ class Fleet {
   size_t untried_ = 0;
 };
 
-// ---- parts of it that stand alone ----
+// ---- helpers ----
 
-// It leads and its permission has not run out since it told so.
+// True if the agent reports being primary and its lease has not expired since that report.
 bool Leads(const Agent& agent, MonoTime now);
-// How many standbys shall acknowledge each write: no more than there are. 0 also where none has to.
+// How many replicas should acknowledge each write, at most the number available. 0 in async mode.
 int SyncGoal(const ClusterNow& cluster);
 v1::ClusterSummary Summarize(const ClusterNow& cluster, const std::string& plan_id);
 v1::AgentView View(const ClusterNow& cluster, const Member& member, MonoTime now);
@@ -143,7 +143,7 @@ v1::AgentView View(const ClusterNow& cluster, const Member& member, MonoTime now
 class Cursor {
  public:
   explicit Cursor(v1::WatchClustersRequest request) : request_(std::move(request)) {}
-  // What it has not been told, at most `limit` events.
+  // At most `limit` events that this watcher has not received yet.
   std::vector<v1::ClusterEvent> Next(Fleet& fleet, MonoTime now, size_t limit);
 
  private:

@@ -17,7 +17,7 @@ Duration ToDuration(const google::protobuf::Duration& d) {
 
 bool IsRabbit(const ClusterNow& cluster) { return cluster.engine == "rabbitmq"; }
 
-// The lag of a member as the leader sees it, or else as it sees itself.
+// A member's lag as the primary reports it, or else as the member does.
 bool LagOf(const ClusterNow& cluster, const Member& member, uint64_t* lag) {
   if (cluster.leader == &member) return false;
   for (const Member* teller : {cluster.leader, &member}) {
@@ -32,7 +32,7 @@ bool LagOf(const ClusterNow& cluster, const Member& member, uint64_t* lag) {
   return false;
 }
 
-// "" or what is not as it should be with one member.
+// The member's problem; "" if it is healthy.
 std::string Trouble(const ClusterNow& cluster, const Member& m) {
   if (!m.up()) return absl::StrCat(m.name, m.status() == nullptr ? " has never reported" : " is unreachable");
   const v1::Status& s = *m.status();
@@ -83,7 +83,7 @@ void AssessHealth(const ClusterNow& cluster, v1::ClusterSummary* out) {
   out->set_problem(problem);
 }
 
-// Of two agents that say they are the same member: the one that is up, then the one heard last.
+// Chooses between two agents that claim to be the same member: the one that is up, then the latest to report.
 bool Better(const Agent& a, const Agent& b) {
   const bool up = a.link == v1::AGENT_LINK_UP;
   if (up != (b.link == v1::AGENT_LINK_UP)) return up;
@@ -112,7 +112,7 @@ bool Leads(const Agent& agent, MonoTime now) {
   if (agent.link != v1::AGENT_LINK_UP || agent.status == nullptr) return false;
   const v1::Status& s = *agent.status;
   if (s.role() != v1::ROLE_PRIMARY) return false;
-  if (s.paused()) return true;  // nobody else may lead then, whatever the lock says
+  if (s.paused()) return true;  // a pause prevents failover, even if the lease has expired
   return s.lock().has_remaining() && ToDuration(s.lock().remaining()) > now - agent.heard_at;
 }
 

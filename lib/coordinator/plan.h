@@ -1,7 +1,7 @@
-// Plans: what is done to a cluster in several steps. Made out of a request and what is known of the cluster;
-// then looked at again and again until it has ended. A plan can be taken up by another coordinator at any
-// point: each step may be repeated, because a question to an agent carries an id made of plan and step, and
-// agents do a thing once per id.
+// Plans: the coordinator's multi-step operations, such as switchover, rolling restart, backup and restore.
+// MakePlan builds one from a request and the cluster's state; PlanRun advances it until it ends. Another
+// coordinator can resume a plan at any point: steps are safe to repeat, because each request to an agent has
+// an idempotency id made of plan id and step number.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(v1::Plan plan, MakePlan(ask, fleet.Now(key, now), wall));
 //   PlanRun run(plan);
@@ -10,7 +10,7 @@
 //     ... kAsk: record run.plan(), ask the agent, run.Answered(...)
 //   }
 //
-// Pure: time comes in with each call. Not thread-safe.
+// No I/O and no clock: callers pass the time.
 #ifndef MAINSTAY_LIB_COORDINATOR_PLAN_H_
 #define MAINSTAY_LIB_COORDINATOR_PLAN_H_
 
@@ -28,10 +28,10 @@
 
 namespace mainstay::coordinator {
 
-inline constexpr size_t kMaxPlanId = 56;                               // a step's id is longer by its number
+inline constexpr size_t kMaxPlanId = 56;                               // a step's id adds its number
 inline constexpr size_t kMaxReason = 256;                              // bytes
 inline constexpr Duration kAskPatience = std::chrono::seconds(60);     // for an agent's answer
-inline constexpr Duration kLeaderPatience = std::chrono::seconds(60);  // for a new leader
+inline constexpr Duration kLeaderPatience = std::chrono::seconds(60);  // for a new primary
 inline constexpr Duration kMemberPatience = std::chrono::minutes(10);  // for a member that comes back
 inline constexpr Duration kSyncPatience = std::chrono::minutes(5);     // for the sync set
 inline constexpr Duration kSwapPatience = std::chrono::minutes(10);    // until restored data are in place
@@ -43,12 +43,12 @@ const char* MethodOf(AdminVerb verb);
 // The verb of Plan.verb and Step.verb; false: not known to this release.
 bool ParseMethod(const std::string& text, AdminVerb* out);
 
-// A request for a change, whatever its message.
+// A request for a change, independent of the protobuf message that carried it.
 struct PlanRequest {
   AdminVerb verb = AdminVerb::kPause;
   v1::ChangeMeta meta;
   std::string target;                // of kSwitchover and kFailover
-  std::vector<std::string> members;  // of those that act on members; empty: all (kRestart, kReload)
+  std::vector<std::string> members;  // for verbs that act on members; empty: all (kRestart, kReload)
   bool accept_loss = false;
   bool pending_only = false;
   bool in_place = false;
@@ -58,15 +58,16 @@ struct PlanRequest {
   std::string actor;
 };
 
-// Of a plan that another coordinator may have to finish; the others are one question that either was asked or
-// not, or a backup: its agent knows it by its id.
+// True for plans that another coordinator may have to finish. The others are single requests to agents, or a
+// backup, which its agent tracks by id.
 bool IsRecorded(const v1::Plan& plan);
 bool HasEnded(v1::StepState state);
 
-// Errors: kInvalidArgument the request, kNotFound a member, kFailedPrecondition the cluster is not as
-// expected, its engine cannot, or an agent that is needed is not heard of.
+// Errors: kInvalidArgument (bad request), kNotFound (unknown member), kFailedPrecondition (the cluster is not
+// as expected, its engine lacks the operation, or a required agent is unreachable).
 absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterNow& cluster, int64_t unix_ms);
-// Parts of it: the id and reason of a request; whether the cluster is what the caller believes.
+// Checks that MakePlan includes: the request's id and reason, and the leader and epoch that the caller
+// expects.
 absl::Status CheckMeta(const v1::ChangeMeta& meta);
 absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterNow& cluster);
 
@@ -75,30 +76,30 @@ const char* LeaderWord(const ClusterNow& cluster);
 // "primary a, epoch 5" or "no primary, epoch 5".
 std::string LeaderAndEpoch(const ClusterNow& cluster);
 
-// ---- a switchover at a time ----
+// ---- scheduled switchover ----
 
 inline constexpr int64_t kFurthestMs = int64_t{30} * 24 * 3600 * 1000;
-inline constexpr int64_t kLatestMs = int64_t{10} * 60 * 1000;  // after its time it is not done any more
+inline constexpr int64_t kLatestMs = int64_t{10} * 60 * 1000;  // a plan that is later than this fails
 
-// Ahead, and not too far. kInvalidArgument otherwise.
+// kInvalidArgument unless the time is in the future, by at most kFurthestMs.
 absl::Status CheckTime(int64_t at_unix_ms, int64_t unix_ms);
 bool WaitsForItsTime(const v1::Plan& plan);
-// Looks at a plan that waits for its time. False: it waits on (its step may say for what). True: it is to be
-// run from here on, planned again for the cluster as it is now, or it has ended.
+// Checks a scheduled plan. False: it keeps waiting (its step may say why). True: it has ended, or it was
+// rebuilt for the cluster's current state and must now run.
 bool TimeHasCome(v1::Plan* plan, const ClusterNow& cluster, int64_t unix_ms);
 
-// A question to an agent.
+// A request to an agent.
 struct Question {
   std::string address;
   std::string member;
-  rpc::AdminCommand command;  // its deadline and peer are left to whoever asks
+  rpc::AdminCommand command;  // the sender sets deadline and peer
   rpc::Expectation expected;
 };
 
 struct Next {
   enum class Kind : uint8_t {
     kAsk,    // record the plan, then ask `question`, then Answered
-    kWait,   // look again soon
+    kWait,   // call Advance again soon
     kEnded,  // record the plan; it is over
   };
   Kind kind = Kind::kWait;
@@ -111,13 +112,13 @@ class PlanRun {
   const v1::Plan& plan() const { return plan_; }
 
   Next Advance(const ClusterNow& cluster, MonoTime now);
-  // The answer to the last question; an error: it could not be asked, or nothing is known of what it did.
+  // Takes the answer to the last request. An error means that it was not sent or that its outcome is unknown.
   void Answered(const absl::StatusOr<rpc::AdminAnswer>& answer, MonoTime now);
-  // Ends it now.
+  // Ends the plan as failed.
   void Fail(const std::string& why);
-  // False: it is past what can be ended.
+  // Returns false if it is too late to cancel.
   bool Cancel(const std::string& by);
-  // Of a plan that was cancelled or has failed: ends what an agent may still do for it.
+  // For a cancelled or failed plan: the request that aborts its backup or restore job, if one may still run.
   std::optional<Question> EndJob(const ClusterNow& cluster) const;
 
  private:
@@ -133,26 +134,26 @@ class PlanRun {
   Question QuestionOf(const v1::Step& step, const Member& member) const;
 
   v1::Plan plan_;
-  MonoTime began_;          // of the step that runs, by this coordinator; the distant past: not begun here
-  bool asking_ = false;     // a question is under way
+  MonoTime began_;          // when this coordinator began the current step; the distant past: not yet
+  bool asking_ = false;     // a request is in flight
   MonoTime ask_again_;      // not before
-  MonoTime gone_since_;     // of a switchover: the old leader goes on and knows of no request any more
-  MonoTime answered_at_;    // of the last question
-  MonoTime unheard_since_;  // nobody tells of the job that is waited for
+  MonoTime gone_since_;     // since when a switchover looks rolled back
+  MonoTime answered_at_;    // of the last request
+  MonoTime unheard_since_;  // since when the awaited job is not reported
   bool job_ended_ = false;
 };
 
-// ---- what a client is told ----
+// ---- progress for clients ----
 
-// A plan and how its cluster stands.
+// A plan, with its cluster's current leader and epoch.
 struct PlanStatus {
   v1::Plan plan;
   std::string leader;
   int64_t epoch = 0;
-  bool dry_run = false;  // nothing is done: the plan is told and that is its end
+  bool dry_run = false;  // the plan is only shown, not executed
 };
-// The events that lead from `before` (null: nothing was told
-// yet) to `now`; the last one is the end when it ended.
+// The progress events from `before` (null: nothing was sent yet) to `now`. If the plan has ended, the last
+// event says so.
 std::vector<v1::Progress> Events(const v1::Plan* before, const PlanStatus& now);
 
 // ---- the record: one document beside the cluster's lock ----
@@ -160,7 +161,7 @@ std::vector<v1::Progress> Events(const v1::Plan* before, const PlanStatus& now);
 inline constexpr size_t kMaxEndedPlans = 8;  // ended ones, the newest
 inline constexpr size_t kMaxPlansBytes = 128 * 1024;
 
-// At most one that runs and one that waits for its time, then the newest of those that have, newest first.
+// Stores the running and the scheduled plan (at most one each), then the ended ones, newest first.
 std::string EncodePlans(const std::vector<v1::Plan>& plans);
 // kDataLoss: what is wrong, and the remedy. Never guesses.
 absl::StatusOr<std::vector<v1::Plan>> DecodePlans(const std::string& text);

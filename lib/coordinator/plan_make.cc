@@ -40,7 +40,7 @@ absl::Status NotHeard(const Member& m) {
       absl::StrCat(m.name, " is unreachable", why.empty() ? "" : ": ", why, "; is its agent running?"));
 }
 
-// The leader, if it can be asked.
+// The primary (RabbitMQ: the leader), if it is reachable.
 absl::StatusOr<const Member*> LeaderOf(const ClusterNow& cluster) {
   if (cluster.leader == nullptr)
     return absl::FailedPreconditionError(
@@ -73,7 +73,8 @@ absl::Status Switchover(const PlanRequest& ask, const ClusterNow& cluster, v1::P
   return absl::OkStatus();
 }
 
-// A failover is for when there is no leader: asked of the one that shall lead, or of any that is heard of.
+// A failover needs no primary: the request goes to the target, else to the primary, else to any reachable
+// member.
 absl::Status Failover(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
   if (ask.meta.expected_leader().empty() && ask.meta.expected_epoch() == 0)
     return absl::InvalidArgumentError(
@@ -102,7 +103,7 @@ absl::Status OfLeader(const PlanRequest& ask, const ClusterNow& cluster, v1::Pla
   return absl::OkStatus();
 }
 
-// The members named, all of them when none is; each must be there and heard of.
+// The named members, or all if none is named and `all_by_default` is set. Each must exist and be reachable.
 absl::StatusOr<std::vector<const Member*>> Chosen(const PlanRequest& ask, const ClusterNow& cluster,
                                                   bool all_by_default) {
   std::vector<const Member*> out;
@@ -141,7 +142,7 @@ absl::Status OfMembers(const PlanRequest& ask, const ClusterNow& cluster, v1::Pl
 
 void RestartOne(const ClusterNow& cluster, const std::string& name, bool leads, v1::Plan* plan) {
   AddAsk(plan, AdminVerb::kRestart, name, absl::StrCat(name, " restarts its database"));
-  if (cluster.engine == "rabbitmq") {  // which restarts it when nothing else is down and no queue needs it
+  if (cluster.engine == "rabbitmq") {  // the node restarts once no other is down and no queue needs it
     Add(plan, v1::STEP_KIND_WAIT_MEMBER, name, absl::StrCat(name, " has restarted and is back in service"));
     return;
   }

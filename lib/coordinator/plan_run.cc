@@ -1,4 +1,5 @@
-// A plan that runs: what to do next, given what is known of its cluster.
+// Executes a plan step by step: requests to agents, retries, timeouts, cancellation and rolled-back
+// switchovers.
 #include <algorithm>
 #include <utility>
 
@@ -14,10 +15,9 @@ namespace {
 using google::protobuf::util::TimeUtil;
 using std::chrono::seconds;
 
-constexpr Duration kAskPause = std::chrono::milliseconds(500);  // before a question is asked again
-constexpr Duration kJobIsNew = seconds(10);                     // before an agent must tell of what it began
-constexpr Duration kBackFor =
-    seconds(3);  // the old leader goes on for so long: its switchover was rolled back
+constexpr Duration kAskPause = std::chrono::milliseconds(500);  // before a request is retried
+constexpr Duration kJobIsNew = seconds(10);                     // for an agent to report a job it began
+constexpr Duration kBackFor = seconds(3);                       // then a switchover counts as rolled back
 
 bool AcceptsWrites(const Member& m) { return m.status() != nullptr && m.status()->database().writable(); }
 
@@ -34,18 +34,18 @@ Duration PatienceOf(v1::StepKind kind) {
   }
 }
 
-// Another term than the one in which the plan was made has begun, and its leader accepts writes.
+// True if another member has become primary since the plan was made, and accepts writes.
 bool HasNewLeader(const v1::Plan& plan, const ClusterNow& cluster) {
   return cluster.leader != nullptr && cluster.epoch > plan.epoch() && AcceptsWrites(*cluster.leader) &&
          cluster.leader->name != plan.leader();
 }
 
-// "" when it runs in its role, or what is missing.
+// Why the member is not back in service; "" if it is.
 std::string NotBack(const ClusterNow& cluster, const Member* m, MonoTime answered_at) {
   if (m == nullptr || !m->up()) return "is unreachable";
   const v1::Status& s = *m->status();
   if (m->agent->heard_at <= answered_at) return "has not reported since";
-  // Its agent took the order; the broker's turn comes later.
+  // RabbitMQ's agent has accepted the request, but the node has not had its turn yet.
   const std::string& requested = s.broker().wish();
   if (requested == "restart" || requested == "anew")
     return s.database().activity().empty() ? "waits for its turn" : s.database().activity();
@@ -66,7 +66,7 @@ std::string NotInSync(const ClusterNow& cluster) {
   return d.sync_k() >= goal ? "" : absl::StrCat(d.sync_k(), " of ", goal, " standbys acknowledge");
 }
 
-// A question that takes longer than others.
+// RestoreData takes longer than other requests.
 Duration PatienceOf(AdminVerb verb) { return verb == AdminVerb::kRestoreData ? kSwapPatience : kAskPatience; }
 
 const v1::BackupJob* FindJob(const v1::Status& status, const std::string& id) {
@@ -78,7 +78,7 @@ const v1::BackupJob* FindJob(const v1::Status& status, const std::string& id) {
 
 void Say(v1::Step* step, const std::string& message) { step->set_message(Cut(message, 1024)); }
 
-// Of a plan whose steps were all taken.
+// The final message of a completed plan.
 std::string ResultOf(const v1::Plan& plan, const ClusterNow& cluster) {
   if (plan.verb() != MethodOf(AdminVerb::kRestart)) return plan.steps(plan.steps_size() - 1).message();
   std::vector<std::string> restarted;
@@ -191,8 +191,8 @@ Question PlanRun::QuestionOf(const v1::Step& step, const Member& member) const {
     q.command.time_ms = TimeUtil::TimestampToMilliseconds(plan_.restore_to());
     q.command.backup = plan_.backup();
   }
-  // Those that step 2 asked for and step 3 waited for. Without an expectation: asked again after they took
-  // their place, the answer must be that.
+  // Names the data that the PrepareRestore two steps earlier made. No leader or epoch is expected: a retry
+  // after the swap must get the original answer, not a refusal.
   if (q.command.verb == AdminVerb::kRestoreData) q.command.job = IdOf(step.number() - 2);
   return q;
 }
@@ -204,13 +204,14 @@ Next PlanRun::Asking(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
                       ", which this release does not know; finish it with the release that began it"));
     return {Next::Kind::kEnded, {}};
   }
-  // Whoever began it may have been told the answer and died, or whoever was asked hangs.
+  // The switchover may be done already: the previous coordinator died after the answer, or the agent hangs.
   if (verb == AdminVerb::kSwitchover && HasNewLeader(plan_, cluster)) {
     Finish(step, v1::STEP_STATE_DONE, absl::StrCat(cluster.leader->name, " is already the primary"));
     return {};
   }
   if (asking_) return {};
-  // A primary is restarted last and only where its plan says so: the roles have changed since.
+  // A primary is restarted only where the plan intends it. This member became primary after the plan was
+  // made.
   const bool leads =
       cluster.engine != "rabbitmq" && cluster.leader != nullptr && cluster.leader->name == step->member();
   if (plan_.verb() == MethodOf(AdminVerb::kRestart) && verb == AdminVerb::kRestart && leads &&
@@ -241,7 +242,7 @@ void PlanRun::Answered(const absl::StatusOr<rpc::AdminAnswer>& answer, MonoTime 
   asking_ = false;
   answered_at_ = now;
   if (!answer.ok()) {
-    // Not known whether it was done: asked again under the same id until the step's patience ends.
+    // The outcome is unknown: retry with the same id until the step times out.
     const bool again = absl::IsUnavailable(answer.status()) || absl::IsDeadlineExceeded(answer.status()) ||
                        absl::IsCancelled(answer.status()) || absl::IsResourceExhausted(answer.status());
     if (!again) return Fail(std::string(answer.status().message()));
@@ -260,7 +261,7 @@ void PlanRun::Answered(const absl::StatusOr<rpc::AdminAnswer>& answer, MonoTime 
   }
 }
 
-// The old leader goes on, accepts writes and knows of no request any more.
+// True once the old primary has accepted writes, with no switchover pending, for kBackFor.
 bool PlanRun::RolledBack(const ClusterNow& cluster, MonoTime now) {
   const Member* old = cluster.leader;
   const bool back = old != nullptr && old->name == plan_.leader() && AcceptsWrites(*old) &&
@@ -270,7 +271,7 @@ bool PlanRun::RolledBack(const ClusterNow& cluster, MonoTime now) {
   return back && now - gone_since_ > kBackFor;
 }
 
-// The agent that does it tells how far it is; when that was restarted, the job ended with it.
+// Follows a backup or restore job through its agent's status. Restarting the agent aborts the job.
 Next PlanRun::Following(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
   const Member* m = cluster.Find(step->member());
   const bool heard = m != nullptr && m->up() && m->agent->heard_at > answered_at_;

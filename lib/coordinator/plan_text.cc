@@ -1,5 +1,5 @@
-// The record of a cluster's plans as text. Messages as protobuf's own JSON: a person can read it, and a newer
-// release's fields are passed over.
+// Encodes and validates the stored record of a cluster's plans. It uses protobuf's JSON, which is
+// human-readable; fields of newer releases are ignored.
 #include <algorithm>
 #include <utility>
 
@@ -41,7 +41,7 @@ std::string EncodePlans(const std::vector<v1::Plan>& plans) {
   std::vector<const v1::Plan*> kept;
   for (const v1::Plan& plan : plans) kept.push_back(&plan);
   std::stable_partition(kept.begin(), kept.end(), [](const v1::Plan* p) { return !HasEnded(p->state()); });
-  v1::ListPlansReply out;  // a list of plans is what it is
+  v1::ListPlansReply out;  // reused as the stored format
   for (const v1::Plan* plan : kept) {
     if (static_cast<size_t>(out.plans_size()) < kMaxEndedPlans) *out.add_plans() = *plan;
   }
@@ -49,7 +49,7 @@ std::string EncodePlans(const std::vector<v1::Plan>& plans) {
   google::protobuf::util::JsonPrintOptions options;
   options.preserve_proto_field_names = true;
   if (!google::protobuf::util::MessageToJsonString(out, &text, options).ok())
-    text.clear();  // then it is not readable
+    text.clear();  // never store partial JSON
 
   return text;
 }

@@ -14,7 +14,8 @@ constexpr int64_t kSameTermMs = 2000;  // records of older releases keep whole s
 
 enum class Terms : uint8_t { kUnknown, kSame, kOther };
 
-// A lock gives each epoch to one member at one time: two records that date an epoch otherwise are two locks.
+// A lock gives each epoch to one member at one time, so histories that disagree on an epoch come from two
+// locks.
 Terms CompareTerms(const v1::Status& a, const v1::Status& b) {
   for (int i = a.history_size() - 1; i >= 0; --i) {
     const v1::HistoryEntry& mine = a.history(i);
@@ -33,7 +34,8 @@ bool Lists(const v1::Status& status, const std::string& member) {
                      [&](const v1::MemberStatus& row) { return row.name() == member; });
 }
 
-// How much speaks for one cluster; of agents that are not surely of two.
+// Scores the evidence that two agents share a cluster. Only for agents that AreOfTwoClusters does not
+// separate.
 int Likeness(const Agent& a, const Agent& b) {
   const v1::Status &x = *a.status, &y = *b.status;
   const bool data = !x.database().system_id().empty() && x.database().system_id() == y.database().system_id();
@@ -48,7 +50,7 @@ bool AreOfTwoClusters(const Agent& a, const Agent& b) {
   const Terms terms = CompareTerms(x, y);
   if (terms == Terms::kOther) return true;
   const std::string &mine = x.database().system_id(), &other = y.database().system_id();
-  // One cluster has two ids, too, while a member still has the data of another one.
+  // A single cluster also shows two system ids while a member still has another cluster's data.
   const bool other_data = !mine.empty() && !other.empty() && mine != other;
   const bool strangers = !Lists(x, y.member()) && !Lists(y, x.member());
   if (other_data && (strangers || x.lock().where() != y.lock().where())) return true;
@@ -60,7 +62,7 @@ bool AreOfTwoClusters(const Agent& a, const Agent& b) {
 
 std::vector<std::vector<const Agent*>> SplitByCluster(const std::vector<const Agent*>& agents) {
   std::vector<const Agent*> order = agents;
-  // Those that can tell least find their place among the others.
+  // Place agents without a history last: they give the least evidence.
   std::stable_sort(order.begin(), order.end(), [](const Agent* a, const Agent* b) {
     return (a->status->history_size() > 0) > (b->status->history_size() > 0);
   });
@@ -78,7 +80,7 @@ std::vector<std::vector<const Agent*>> SplitByCluster(const std::vector<const Ag
     }
     (best == nullptr ? out.emplace_back() : *best).push_back(agent);
   }
-  // The same order each time, whoever can tell more.
+  // Sort by address, so that the order does not depend on which agents have a history.
   const auto first = [](const std::vector<const Agent*>& group) {
     return (*std::min_element(group.begin(), group.end(),
                               [](const Agent* a, const Agent* b) { return a->address < b->address; }))

@@ -1,6 +1,6 @@
-// Clusters that have the same name: two of them behind one coordinator would be taken for one, and a change
-// to one could stop the primary of the other. Agents tell no identity of their cluster, so what their
-// statuses contradict each other in is compared.
+// Detects different clusters with the same name behind one coordinator. If they were taken for one, a change
+// to one could stop the other's primary. Agents report no cluster id, so this looks for contradictions
+// between their statuses.
 #ifndef MAINSTAY_LIB_COORDINATOR_SAME_NAME_H_
 #define MAINSTAY_LIB_COORDINATOR_SAME_NAME_H_
 
@@ -11,13 +11,13 @@
 
 namespace mainstay::coordinator {
 
-// Surely of two clusters. Both were heard and call their cluster alike.
+// True if the agents certainly belong to different clusters. Both must have reported the same cluster name.
 bool AreOfTwoClusters(const Agent& a, const Agent& b);
 
-// One group a cluster; each agent is in one of them. Nearly always there is one group.
+// Groups the agents by cluster. Nearly always there is one group.
 std::vector<std::vector<const Agent*>> SplitByCluster(const std::vector<const Agent*>& agents);
 
-// False: nothing that is compared above differs between two statuses of one agent.
+// True if two statuses of one agent differ in a field that the functions above compare.
 bool ClusterIdentityChanged(const v1::Status& before, const v1::Status& now);
 
 }  // namespace mainstay::coordinator

@@ -1,9 +1,9 @@
-// A token bucket with two priorities: urgent calls (renewals of the lock) always go through and are paid for
-// by the others, which wait. So the API server sees at most the rate on average, and no status write can
-// delay a renewal.
+// Rate limit for Kubernetes API calls: a token bucket with two priorities. Urgent calls (lock renewals)
+// always pass, and the others wait for the tokens that they used. So the API server sees at most the rate on
+// average, and no status write can delay a renewal.
 //
-// The debt of urgent calls is bounded (lib/base/bucket.h): others wait at most 2 * burst / rate.
-// Units: calls per second. Thread rules: thread-safe; waits nowhere (it says how long to wait).
+// The debt of urgent calls is bounded (lib/base/bucket.h): others wait at most 2 * burst / rate. Units: calls
+// per second. Thread rules: thread-safe; never blocks, but returns how long to wait.
 #ifndef MAINSTAY_LIB_KUBE_BUCKET_H_
 #define MAINSTAY_LIB_KUBE_BUCKET_H_
 
@@ -23,7 +23,7 @@ class TokenBucket {
     const std::lock_guard<std::mutex> lock(mutex_);
     bucket_.Pay(1, now);
   }
-  // Zero: taken. Otherwise nothing was taken; come again after that time.
+  // Takes a token and returns zero, or takes none and returns how long to wait.
   Duration Take(MonoTime now) {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (now < blocked_until_) return blocked_until_ - now;
@@ -36,7 +36,7 @@ class TokenBucket {
         std::chrono::milliseconds(1),
         std::chrono::duration_cast<Duration>(std::chrono::duration<double>((1 - left) / bucket_.rate)));
   }
-  // What is not urgent rests (the server said Retry-After).
+  // Holds back non-urgent calls (the server sent Retry-After).
   void Block(MonoTime until) {
     const std::lock_guard<std::mutex> lock(mutex_);
     blocked_until_ = std::max(blocked_until_, until);

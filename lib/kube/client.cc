@@ -12,7 +12,8 @@
 namespace mainstay::kube {
 namespace {
 
-// Servers and load balancers drop idle connections after a minute or more: not worth a doubt.
+// Servers and load balancers drop connections that are idle for a minute or more, so stop reusing them
+// earlier.
 constexpr Duration kMaxIdle = std::chrono::seconds(45);
 constexpr char kManager[] = "fieldManager=mainstay";
 constexpr char kJsonType[] = "application/json";
@@ -67,17 +68,17 @@ const char* ReasonOf(Io io) {
   return reason::kUnreachable;
 }
 
-// How one call goes.
+// The state of one call across its attempts.
 struct Client::Exchange {
   std::string what;
   ResponseDecoder decoder{kMaxBodyBytes};
   bool have_answer = false;
   bool reused = false;  // the connection had been kept
-  bool sent = false;    // any of it may have left in an attempt that was not refused
+  bool sent = false;    // an attempt that was not refused may have reached the server
   Error error;          // when there is no answer
   bool fresh_tried = false, refused_tried = false, ca_tried = false;
   std::shared_ptr<SSL_CTX> context;       // of the connection that was used
-  std::unique_ptr<PooledConnection> old;  // with older certificates, until those of `context` have worked
+  std::unique_ptr<PooledConnection> old;  // kept until the new certificates have worked
 };
 
 absl::StatusOr<std::unique_ptr<Client>> Client::Create(ClusterConfig config, Options options) {
@@ -203,8 +204,8 @@ bool Client::Admit(const Call& call, const std::string& what, Error* error) {
   }
 }
 
-// A connection for `x`: the kept one, or a new one. While there is an old one to go back to, half of the time
-// is for the new one.
+// Gets the idle connection or opens a new one. With an old connection to fall back on, connecting may use
+// only half of the remaining time.
 IoStatus Client::Connect(const Call& call, Exchange* x, std::unique_ptr<PooledConnection>* out) {
   *out = TakeIdle(call.priority);
   x->reused = *out != nullptr && !Outdated((*out)->context);
@@ -250,7 +251,7 @@ void Client::Converse(const HttpRequest& request, const std::string& token, cons
   Release(connection.get());
   x->have_answer = io.ok() && decoded.ok();
   if (x->have_answer) {
-    // One that was refused may have been refused for the certificate that it was opened with.
+    // After a 401, drop the connection: its client certificate may be the cause.
     if (x->decoder.keep_alive() && x->decoder.code() != 401) PutBack(call.priority, std::move(connection));
     return;
   }
@@ -262,7 +263,7 @@ void Client::Converse(const HttpRequest& request, const std::string& token, cons
   }
   x->error.reason = ReasonOf(io.io);
   x->error.message = absl::StrCat(x->what, ": ", io.text, RemedyOf(io.io));
-  // What decides whether another try is due.
+  // An empty reason makes Attempt ask for a retry.
   const bool stale = x->reused && io.io == Io::kClosed && !x->decoder.begun();
   const bool get = absl::string_view(request.method) == "GET";
   if (stale && get && !std::exchange(x->fresh_tried, true)) x->error.reason.clear();
@@ -283,7 +284,7 @@ bool Client::Attempt(const HttpRequest& request, const Call& call, Exchange* x) 
   Converse(request, *token, call, x);
   if (!x->have_answer) return !x->error.reason.empty();
   if (x->decoder.code() != 401) return true;
-  x->sent = false;  // 401 is said before anything is done
+  x->sent = false;  // a 401 means that nothing was executed
   if (x->old != nullptr) {
     GoBack(call.priority, std::move(x->old), "401");
     return false;

@@ -1,25 +1,25 @@
-// A small Kubernetes client: get, list, create, replace, patch, delete, watch. Blocking calls for worker
-// threads, each with a deadline; nothing is retried behind the caller's back but what certainly did nothing.
+// A small Kubernetes API client: get, list, create, replace, patch, delete, watch. Calls block, each with a
+// deadline, and are meant for worker threads. Only requests that certainly had no effect are retried.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(ClusterConfig config, LoadConfig(""));
 //   MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<Client> client, Client::Create(config, {}));
 //   Result r = client->Get({"", "v1", "db", "configmaps", "pg-mainstay"}, {.deadline = now + 2s});
 //   if (!r.ok()) Log(LogLevel::kWarn, "kube", r.error.message);
 //
-// Compare-and-swap: Replace sends the object's own metadata.resourceVersion (and uid) along; 409 is a
-// conflict. Get sends none, so it is a consistent read of etcd.
-// Time: a call returns at its deadline at the latest. One that was given no (whole) answer has
-// Error::maybe_executed set when any of it may have left. Tried again inside the deadline, once each: a GET
-// whose kept connection had been closed; a call that was answered 401 when there are newer credentials; a
-// handshake that failed on the certificate when there are newer authorities. Redirects are errors. Rate: a
-// token bucket (Options::rate, burst). Priority::kLease never waits for it; others wait, or get
-// reason::kThrottled at once when their deadline comes first. A server's Retry-After holds back the others,
-// too, for kMaxBackOff at most, and is handed to the caller; lease calls are the caller's to pace.
-// Connections: kept alive, one idle one for each priority; none is used again after an error or a time-out. A
-// watch has one of its own. After a change of certificates the next call opens a new one, since the server
-// looks at the old certificate for as long as a connection lives. The old one is kept until the new
-// certificates have worked: while the server does not take them, it goes on with the old ones. Memory: one
-// SSL_CTX for all; about 45 kB for each open connection.
+// Compare-and-swap: Replace sends the object's metadata.resourceVersion (and uid); 409 is a conflict. Get
+// sends no version, so it is a consistent read of etcd.
+// Time: a call returns by its deadline. Without a complete answer, Error::maybe_executed is set if any of the
+// request may have been sent. Redirects are errors.
+// Retries, once each and within the deadline: a GET whose idle connection had been closed; a 401, if there
+// are newer credentials; an untrusted server certificate, if there are newer authorities.
+// Rate limit: a token bucket (Options::rate, burst). Priority::kLease never waits for it; other calls wait,
+// or fail at once with reason::kThrottled if their deadline comes first. A server's Retry-After also holds
+// them back, for at most kMaxBackOff, and is passed to the caller, who must pace lease calls itself.
+// Connections: one idle connection is kept per priority; none is reused after an error or a timeout. Each
+// watch has its own. After a certificate rotation the next call opens a new connection, because the server
+// checks the old certificate for as long as the old connection lives. That connection stays in use until the
+// server accepts the new certificates.
+// Memory: one shared SSL_CTX, and about 45 kB per open connection.
 //
 // Thread rules: thread-safe; calls of several threads run side by side on connections of their own. The
 // client outlives its watches; Interrupt and wait for the calls before destroying it.
@@ -123,7 +123,7 @@ class Client {
   std::unique_ptr<Watch> OpenWatch(const Resource& what, const WatchOptions& options, const Call& call,
                                    Error* error);
 
-  // Calls that run now (not watches) return reason::kInterrupted soon; a later call is not concerned.
+  // Calls that run now (not watches) return reason::kInterrupted soon; later calls are unaffected.
   void Interrupt();
 
   const ClusterConfig& config() const { return config_; }
@@ -141,19 +141,19 @@ class Client {
   Client(ClusterConfig config, Options options);
   Result Run(const HttpRequest& request, const std::string& what, const Call& call);
   bool Admit(const Call& call, const std::string& what, Error* error);
-  // One attempt. True: over, `x` says how; false: try again.
+  // Makes one attempt. True: finished, with the outcome in `x`. False: try again.
   bool Attempt(const HttpRequest& request, const Call& call, Exchange* x);
   void Converse(const HttpRequest& request, const std::string& token, const Call& call, Exchange* x);
   std::unique_ptr<PooledConnection> TakeIdle(Priority priority);
-  // Whether a connection under `context` is to be given up for one with the certificates of now.
+  // True if a connection made with `context` should be replaced by one with the current certificates.
   bool Outdated(const std::shared_ptr<SSL_CTX>& context);
-  // The connection that was opened instead of `old` is no good: `old` serves on.
+  // The new connection failed: keeps using `old`.
   void GoBack(Priority priority, std::unique_ptr<PooledConnection> old, const std::string& why);
   void Release(PooledConnection* connection);
   IoStatus Connect(const Call& call, Exchange* x, std::unique_ptr<PooledConnection>* out);
   void PutBack(Priority priority, std::unique_ptr<PooledConnection> connection);
   IoStatus Open(Stream* stream, MonoTime deadline, std::shared_ptr<SSL_CTX>* context);
-  // `io` of a connection that is being opened: worth one more try with newer authorities?
+  // True if the handshake error `io` is worth one more try because newer authorities were loaded.
   bool NewerAuthorities(Io io, const std::shared_ptr<SSL_CTX>& context, bool* tried);
   std::string Host() const;
 
@@ -166,14 +166,14 @@ class Client {
   std::condition_variable interrupted_;
   uint64_t interrupts_ = 0;
   std::array<std::unique_ptr<PooledConnection>, 2> idle_;
-  MonoTime certificates_again_;  // before, connections with older ones are good enough
+  MonoTime certificates_again_;  // until then, keep connections with older certificates
   std::unordered_set<Stream*> busy_;
 
   std::atomic<uint64_t> requests_{0}, handshakes_{0}, failures_{0}, throttled_{0};
 };
 
-// Changes as they happen, on a connection of its own. Ends: the server's timeout, a silence beyond it, an
-// error; then open another.
+// A stream of changes on its own connection. It ends at the server's timeout, after silence beyond that
+// timeout, or on an error; the caller then opens another.
 class Watch {
  public:
   // How long after the server's own timeout a silent watch is given up.
@@ -183,7 +183,7 @@ class Watch {
     kEvent,
     kTimeout,      // the caller's deadline; the watch goes on
     kInterrupted,  // the watch goes on
-    kEnded,        // in good order, or silent beyond its time
+    kEnded,        // normally, or silent past the server's timeout
     kExpired,      // 410: the version is too old; watch again without one
     kFailed,       // `error` says what
   };

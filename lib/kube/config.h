@@ -1,9 +1,10 @@
-// Where the API server is and who we are there: from the pod's environment or from a kubeconfig.
+// Finds the Kubernetes API server and our credentials for it: in-cluster (ServiceAccount) or from a
+// kubeconfig.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(ClusterConfig config, LoadConfig(kubeconfig_path));   // "" = in the cluster
 //
-// Nothing is read from the files named here yet: tokens and certificates change, so lib/kube/credentials.h
-// reads them again and again, and so the kubeconfig itself, which may hold them.
+// Tokens and certificates are not read here. They rotate, so lib/kube/credentials.h reloads them, and also
+// the kubeconfig, which may embed them.
 //
 // Refused, each with a remedy: http servers and insecure-skip-tls-verify (TLS is always verified), exec and
 // auth-provider users (this program starts no other), user names with passwords, proxies, impersonation.
@@ -21,7 +22,7 @@ namespace mainstay::kube {
 
 // Text that is in a file (read again when it changes) or here.
 struct Source {
-  std::string file;  // absolute; wins
+  std::string file;  // absolute; takes precedence over `text`
   std::string text;
   bool empty() const { return file.empty() && text.empty(); }
 };
@@ -36,8 +37,8 @@ struct ClusterConfig {
   Source client_cert;  // PEM, with client_key; both or none
   Source client_key;
   std::string ns;      // the namespace to use when none is configured
-  std::string origin;  // where this came from, for people: "in-cluster", "kubeconfig /x, context c"
-  // The kubeconfig that all this is from, and the context in it: what it holds itself changes with it.
+  std::string origin;  // for messages: "in-cluster", "kubeconfig /x, context c"
+  // The source kubeconfig and context, for reloading embedded credentials.
   std::string kubeconfig;
   std::string context;
 };
@@ -48,8 +49,7 @@ inline constexpr char kServiceAccountDir[] = "/var/run/secrets/kubernetes.io/ser
 absl::StatusOr<ClusterConfig> InClusterConfig(const std::function<const char*(const char*)>& env,
                                               const std::string& dir = kServiceAccountDir);
 
-// `dir`: what relative paths in it are relative to.
-// `context`: "" = its current-context. `name`: for messages.
+// `dir`: the base of relative paths. `context`: "" = its current-context. `name`: for messages.
 absl::StatusOr<ClusterConfig> ParseKubeconfig(const std::string& text, const std::string& dir,
                                               const std::string& context, const std::string& name);
 absl::StatusOr<ClusterConfig> LoadKubeconfig(const std::string& path, const std::string& context = "");

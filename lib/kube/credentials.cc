@@ -71,7 +71,7 @@ void Credentials::RefreshKubeconfig(bool force) {
   const std::string& path = kubeconfig_.source.file;
   const absl::StatusOr<ClusterConfig> now =
       ParseKubeconfig(kubeconfig_.text, DirName(path), context_name_, path);
-  if (!now.ok()) {  // half written, or wrong: it is looked at again with the next call
+  if (!now.ok()) {  // half written or invalid: retry at the next call
     kubeconfig_.text.clear();
     kubeconfig_.read_at = MonoTime();
     const std::string said(now.status().message());
@@ -127,7 +127,7 @@ absl::Status Credentials::RefreshContext(bool force) {
     if (!w->source.file.empty()) absl::StrAppend(&where, where.empty() ? " " : ", ", w->source.file);
   const auto status = absl::FailedPreconditionError(absl::StrCat(
       "certificates", where.empty() ? " of the kubeconfig" : where, ": ", made.status().message()));
-  // Certificate and key are swapped one after the other, so halves are seen: the old pair stays meanwhile.
+  // Certificate and key are replaced one after the other and may not match yet; keep the old pair meanwhile.
   for (CachedText* w : {&ca_, &cert_, &key_}) w->read_at = w->source.file.empty() ? now : MonoTime();
   rebuild_at_ = now + kRebuild;
   if (context_ == nullptr) return status;

@@ -1,12 +1,12 @@
-// Credentials, reloaded when they change: the token, the authorities, the client certificate.
+// Kubernetes credentials (token, authorities, client certificate), reloaded when they are rotated.
 //
-// Files are looked at before each call (one stat) and read again when they changed or after kReread; a token
-// that was refused (401) or a server's certificate that was not trusted makes them read at once. A file that
-// is empty or missing for a moment (kubelet swaps it) leaves the old one in force. What a kubeconfig holds
-// itself is taken from it again when that file changes.
+// Each file is checked before each call (one stat) and read again if it changed or after kReread. A refused
+// token (401) or an untrusted server certificate forces a reload. If a file is briefly empty or missing (the
+// kubelet swaps it), the old content stays in force. Credentials embedded in a kubeconfig are reloaded when
+// that file changes.
 //
-// One SSL_CTX serves all connections until the authorities or the client certificate change: contexts are the
-// dear part of OpenSSL's memory. A connection whose context is another one was made with old credentials.
+// One SSL_CTX serves all connections until the authorities or the client certificate change: contexts take
+// most of OpenSSL's memory. A connection with a different context was made with old credentials.
 //
 // Errors: FailedPrecondition names the file and what to do; never what is in it. Thread rules: thread-safe.
 #ifndef MAINSTAY_LIB_KUBE_CREDENTIALS_H_
@@ -52,13 +52,13 @@ class Credentials {
   // Reads `w` if it is time or `force`. True: it differs from before. Keeps the old text on failure.
   bool Refresh(CachedText* w, bool force, absl::Status* problem);
   absl::Status RefreshContext(bool force);
-  // Takes over what a changed kubeconfig says of the four below.
+  // Updates the sources of token_, ca_, cert_ and key_ from a changed kubeconfig.
   void RefreshKubeconfig(bool force);
 
   const std::string context_name_;
   std::mutex mutex_;
   CachedText kubeconfig_;
-  std::string kubeconfig_problem_;  // told already
+  std::string kubeconfig_problem_;  // already logged
   CachedText token_, ca_, cert_, key_;
   std::shared_ptr<SSL_CTX> context_;
   bool stale_ = true;    // context_ is not made of what was read last

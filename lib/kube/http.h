@@ -1,8 +1,8 @@
-// HTTP/1.1 as the API server speaks it, without a socket: requests as text, watches cut into lines. Answers
-// are decoded by lib/net/http.h.
+// HTTP/1.1 for the Kubernetes API, without sockets: formats requests and splits watch streams into lines.
+// lib/net/http.h decodes the responses.
 //
-// When to use it: inside lib/kube; apart so that tests and fuzzers reach it.
-// Bounds: a line of a watch <= kMaxWatchLineBytes. Errors: ResourceExhausted (too long).
+// Internal to lib/kube; separate so that tests and fuzzers can reach it. Bounds: a line of a watch <=
+// kMaxWatchLineBytes. Errors: ResourceExhausted (too long).
 #ifndef MAINSTAY_LIB_KUBE_HTTP_H_
 #define MAINSTAY_LIB_KUBE_HTTP_H_
 
@@ -30,7 +30,7 @@ class LineSplitter {
   absl::Status Feed(absl::string_view bytes);
   // The next whole line without its end; nothing: more bytes are needed. Empty lines are left out.
   std::optional<std::string> Next();
-  bool partial() const { return begin_ < buffer_.size(); }  // bytes of a line without its end wait
+  bool partial() const { return begin_ < buffer_.size(); }  // an incomplete line is buffered
 
  private:
   const size_t max_line_;

@@ -1,4 +1,5 @@
-// A kubeconfig (YAML or JSON). yaml-cpp throws: nothing leaves this file.
+// Parses a kubeconfig (YAML or JSON) and refuses unsupported or insecure settings. No exception of yaml-cpp
+// leaves this file.
 #include <yaml-cpp/yaml.h>
 
 #include "absl/strings/ascii.h"
@@ -170,7 +171,7 @@ absl::StatusOr<ClusterConfig> ParseKubeconfig(const std::string& text, const std
   try {
     return reader.Read(YAML::Load(text), context);
   } catch (const std::exception& e) {
-    // Its text may quote a line, and a line may be a token: only where it was.
+    // Report only the line number: the exception's text may quote a token.
     const auto* yaml = dynamic_cast<const YAML::Exception*>(&e);
     return reader.Problem("", yaml == nullptr
                                   ? absl::StrCat("cannot be read")

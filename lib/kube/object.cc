@@ -57,7 +57,7 @@ void FillDetails(const JsonView& status, Error* out) {
   if (seconds.ok() && *seconds > 0) out->retry_after = std::chrono::seconds(*seconds);
 }
 
-// 4xx is said before anything is done, but 408 and 429 can come from a proxy between.
+// A 4xx means that nothing was executed, except 408, which may come from a proxy.
 bool MayHaveBeenExecuted(int code) { return code >= 500 || code == 408; }
 
 Error FromStatus(int code, const Json* json, const std::string& body, const std::string& what) {

@@ -1,11 +1,11 @@
-// The Kubernetes API's own shapes: where things are, what a failure says, what a watch delivers.
+// Data types of the Kubernetes API: resource paths, errors (Status) and watch events.
 //
 //   std::string path = ResourcePath({"", "v1", "db", "configmaps", "pg-mainstay"});
 //   MAINSTAY_ASSIGN_OR_RETURN(WatchEvent event, ParseWatchEvent(line));
 //
-// Errors: an Error says what the server or the transport said, whether the
-// request may have been executed, and when to come again. Never a token,
-// never a header, never more than a few hundred bytes of the server's text.
+// Errors: an Error says what the server or the transport said, whether the request may have been executed,
+// and when to retry. It never contains a token, a header, or more than a few hundred bytes of the server's
+// text.
 #ifndef MAINSTAY_LIB_KUBE_OBJECT_H_
 #define MAINSTAY_LIB_KUBE_OBJECT_H_
 
@@ -27,7 +27,7 @@ struct Error {
   // The server's Status.reason ("Conflict", "NotFound", "AlreadyExists", "Forbidden", "Expired", ...), or one
   // of ours (namespace reason) where there is none.
   std::string reason;
-  // For people: what was asked, what came back, and what to do.
+  // For logs and users: what was asked, what came back, and what to do.
   std::string message;
   // What the failure is about, from Status.details (kind is the resource: "configmaps"). May be empty.
   std::string details_kind;
@@ -61,8 +61,8 @@ struct Result {
   bool IsNotFound() const { return !ok() && error.code == 404; }
 };
 
-// Which thing: {"", "v1", "db", "configmaps", "x"}, {"coordination.k8s.io", "v1", "db", "leases", ""}.
-// An empty namespace: a thing of the cluster; an empty name: all of them.
+// Identifies a resource: {"", "v1", "db", "configmaps", "x"}, {"coordination.k8s.io", "v1", "db", "leases",
+// ""}. An empty namespace means cluster scope; an empty name means the whole collection.
 struct Resource {
   std::string group;
   std::string version;

@@ -1,4 +1,4 @@
-// Opening a watch and taking its events.
+// Kubernetes watches: opens the stream, decodes its events and detects an expired resource version.
 #include <algorithm>
 #include <utility>
 
@@ -9,7 +9,7 @@
 namespace mainstay::kube {
 namespace {
 
-// What may wait in a watch's decoder: the body is taken out after each read of at most 8 KiB.
+// The decoder's buffer limit. The buffer is drained after each read of at most 8 KiB.
 constexpr size_t kStreamBytes = 256 * 1024;
 
 std::string WatchTarget(const std::string& prefix, const Resource& what, const WatchOptions& options,

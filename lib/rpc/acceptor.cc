@@ -26,11 +26,11 @@ namespace mainstay::rpc {
 namespace {
 
 constexpr int kBacklog = 256;
-constexpr int kAtOnce = 256;  // then others, and the end, are looked at
+constexpr int kAtOnce = 256;  // accepts per round; then check other listeners and shutdown
 constexpr Duration kAcceptorPollInterval = std::chrono::milliseconds(10);
 constexpr Duration kBreath = std::chrono::milliseconds(10);
 constexpr Duration kWeighCalm = std::chrono::seconds(10), kWeighBusy = std::chrono::milliseconds(100);
-constexpr int64_t kMuch = 64 << 10;  // within one look
+constexpr int64_t kMuch = 64 << 10;  // bytes between two checks that count as heavy traffic
 
 void Set(int fd, int level, int option, int value) { setsockopt(fd, level, option, &value, sizeof value); }
 
@@ -39,7 +39,7 @@ ino_t Inode(int fd) {
   return fstat(fd, &st) == 0 && S_ISSOCK(st.st_mode) ? st.st_ino : 0;
 }
 
-// IPv4 as IPv6 writes it, so that a client counts once, whichever socket he came to.
+// Maps IPv4 to IPv6, so that a client counts once, whichever socket it connects to.
 std::array<unsigned char, 16> SourceOf(const sockaddr_storage& from) {
   std::array<unsigned char, 16> out{};
   if (from.ss_family == AF_INET6) {
@@ -51,8 +51,8 @@ std::array<unsigned char, 16> SourceOf(const sockaddr_storage& from) {
   return out;
 }
 
-// A second descriptor of the socket, if that is what the number stands for: gRPC may close it at any moment,
-// and then the next file gets the number.
+// Duplicates `fd` if it is still the same socket: gRPC may close it at any moment, and the number is then
+// reused.
 UniqueFd Again(int fd, ino_t inode) {
   UniqueFd again(fcntl(fd, F_DUPFD_CLOEXEC, 0));
   if (again.valid() && Inode(again.get()) != inode) again.reset();
@@ -131,7 +131,7 @@ absl::Status Acceptor::Bind() {
 absl::Status Acceptor::BindOne(int family, const void* address, unsigned size) {
   sockaddr_storage at = {};
   memcpy(&at, address, size);
-  if (port_ != 0) {  // any port was asked for, and the first one has got this
+  if (port_ != 0) {  // with port 0, reuse the port that the first listener got
     (family == AF_INET6 ? reinterpret_cast<sockaddr_in6&>(at).sin6_port
                         : reinterpret_cast<sockaddr_in&>(at).sin_port) = htons(static_cast<uint16_t>(port_));
   }
@@ -139,7 +139,7 @@ absl::Status Acceptor::BindOne(int family, const void* address, unsigned size) {
   if (!fd.valid() && errno == EAFNOSUPPORT) return absl::UnimplementedError(strerror(errno));
   Set(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
   if (family == AF_INET6) Set(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, IsWildcardAddress(address_) ? 0 : 1);
-  // Those that are taken inherit these.
+  // Accepted sockets inherit these options.
   Set(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);
   Set(fd.get(), IPPROTO_TCP, TCP_USER_TIMEOUT,
       static_cast<int>(options_.silence / std::chrono::milliseconds(1)));
@@ -191,7 +191,7 @@ bool Acceptor::Take(int listener) {
     if (!fd.valid()) {
       if (errno == EAGAIN) return true;
       if (errno == EINTR || errno == ECONNABORTED) continue;
-      return false;  // no descriptors or no memory left, say: whoever waits is taken when some are free
+      return false;  // out of descriptors or memory, say: retry after a pause
     }
     const Source source = SourceOf(from);
     const MonoTime now = BootClock().Now();
@@ -242,7 +242,7 @@ bool Acceptor::Weigh(MonoTime now) {
     const Bucket full{.rate = static_cast<double>(options_.bytes_a_second),
                       .burst = static_cast<double>(options_.burst_bytes)};
     Bucket& a = allowances_.try_emplace(from, full).first->second;
-    a.Pay(static_cast<double>(bytes), now);  // into debt; he may come back within seconds
+    a.Pay(static_cast<double>(bytes), now);  // may go negative; recovers within seconds
     much = much || bytes > kMuch;
     if (a.Left(now) <= 0) Cut(from);
   }

@@ -1,22 +1,22 @@
-// Takes the connections of a TCP port and gives them away, no more than so many at a time. For gRPC: by
-// itself it (1.51) takes every one, and each costs some 20 KB before it has shown a certificate, so that a
-// flood from any pod ended in the agent's memory limit.
+// Accepts gRPC's TCP connections, with connection and traffic limits against floods. gRPC 1.51 itself accepts
+// every connection, and each costs about 20 KB before it is authenticated, so any pod could drive the agent
+// to its memory limit.
 //
 //   auto acceptor = Acceptor::Listen("0.0.0.0:7400", {});
 //   (*acceptor)->Start([](int listener, int fd) { ... });   // `fd` is the callee's now
 //
-// One address has at most its share of them: whoever floods the port keeps himself out, not the members. A
-// connection counts as long as its descriptor is the socket that was given away (nobody tells when gRPC
-// closes one). Refused ones are closed at once; what stands in the log is limited.
+// Each client address has its own limit, so a flooding client locks out only itself. gRPC does not report
+// closed connections, so one counts for as long as its descriptor refers to the accepted socket. Refused
+// connections are closed at once; logging is rate-limited.
 //
-// What an address may send is bounded, too: a member sends a kilobyte a second. gRPC 1.51 keeps some
-// kilobytes for each stream that is opened and reset (CVE-2023-44487): whoever had a certificate could make
-// the agent grow by 100 MB a second. Who sends more than his allowance loses his connections, and gets new
-// ones when it has recovered.
+// Traffic per address is limited too; a member sends about a kilobyte a second. gRPC 1.51 keeps some
+// kilobytes for each stream that is opened and reset (CVE-2023-44487), so any client with a certificate could
+// grow the agent by 100 MB a second. A client that exceeds its allowance is disconnected until the allowance
+// has recovered.
 //
-// Thread rules: Listen, Start and the destructor from one thread; `give` runs on the
-// acceptor's own thread, which sleeps while nobody connects and looks six times a minute at those who are
-// connected. Errors of Listen: kUnavailable (the port is taken, no such address), each with its remedy.
+// Thread rules: Listen, Start and the destructor from one thread; `give` runs on the acceptor's own thread,
+// which sleeps until a client connects and checks open connections every 10 s. Errors of Listen: kUnavailable
+// (the port is taken, no such address), each with its remedy.
 #ifndef MAINSTAY_LIB_RPC_ACCEPTOR_H_
 #define MAINSTAY_LIB_RPC_ACCEPTOR_H_
 
@@ -44,8 +44,8 @@ class Acceptor {
   struct Options {
     size_t most = 512;                   // connections at a time
     size_t most_from_one = 128;          // of them by one address
-    int64_t burst_bytes = 1 << 20;       // by one address at once,
-    int64_t bytes_a_second = 256 << 10;  // and all the time
+    int64_t burst_bytes = 1 << 20;       // traffic per address: burst
+    int64_t bytes_a_second = 256 << 10;  // traffic per address: sustained
     // What was sent and not acknowledged for so long ends the connection (TCP_USER_TIMEOUT).
     Duration silence = std::chrono::seconds(3);
   };
@@ -53,12 +53,12 @@ class Acceptor {
 
   // "host:port" as CheckListenAddress takes it; port 0: any. 0.0.0.0 and [::] are both families.
   static absl::StatusOr<std::unique_ptr<Acceptor>> Listen(const std::string& address, Options options);
-  ~Acceptor();  // takes no more; what was given away lives on
+  ~Acceptor();  // stops accepting; accepted connections stay open
 
   int port() const { return port_; }
   void Start(Give give);
-  // To be called when much is going on: what was sent is looked at then, not in some seconds. Any thread,
-  // cheap; does nothing once this is gone.
+  // Returns a function that triggers the traffic check at once; call it under heavy load. It is cheap, safe
+  // on any thread, and harmless after the acceptor is destroyed.
   std::function<void()> Bell() const;
   uint64_t refused() const { return refused_; }
 
@@ -68,7 +68,7 @@ class Acceptor {
     int fd = -1;
     ino_t inode = 0;
     Source from{};
-    int64_t received = 0;  // at the last look
+    int64_t received = 0;  // at the last traffic check
   };
   Acceptor(const std::string& address, Options options) : address_(address), options_(options) {}
 
@@ -79,7 +79,7 @@ class Acceptor {
   bool Take(int listener);
   bool HasRoom(const Source& from, MonoTime now);
   void Forget();
-  // What each address may still send; who may not any more loses his connections. True: somebody sends a lot.
+  // Charges each address for its traffic and disconnects those over their allowance. True: traffic is heavy.
   bool Weigh(MonoTime now);
   void Cut(const Source& from);
   static void Rest(Duration d);
@@ -93,8 +93,8 @@ class Acceptor {
   Give give_;
   std::thread thread_;
   std::vector<AcceptedSocket> given_;    // thread only
-  MonoTime looked_;                      // when those that are gone were last forgotten
-  std::map<Source, Bucket> allowances_;  // thread only; bytes; nothing: all of it
+  MonoTime looked_;                      // when closed connections were last pruned
+  std::map<Source, Bucket> allowances_;  // thread only; bytes; no entry: full allowance
   std::atomic<uint64_t> refused_ = 0;
   LogLimiter limiter_{std::chrono::seconds(10)};
 };

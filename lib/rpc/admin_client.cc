@@ -117,8 +117,7 @@ absl::StatusOr<v1::AdminReply> AdminClient::Call(const AdminCommand& command, co
       request.set_job(command.job);
       return targeted(std::move(request), &Stub::EndBackupJob);
     }
-    case AdminVerb::
-        kPrepareRestore:  // of a coordinator (AdminForward); people work on the storage themselves
+    case AdminVerb::kPrepareRestore:  // only coordinators send it (AdminForward)
       break;
     case AdminVerb::kBroker: {
       v1::BrokerRequest request;

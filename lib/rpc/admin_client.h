@@ -1,8 +1,8 @@
-// Calls of people (and tests) to agents. Blocking, each with its time-out; no gRPC in this header.
+// The gRPC client with which the command line and tests call agents. Calls block, each with a timeout; no
+// gRPC in this header.
 //
-// Errors: the agent's own (kInvalidArgument, kFailedPrecondition, ...), kUnavailable (nobody answers at the
-// address, or no common ground in TLS), kDeadlineExceeded (not known whether it happened). Thread rules: one
-// thread at a time per client.
+// Errors: the agent's own (kInvalidArgument, kFailedPrecondition, ...), kUnavailable (no connection, or the
+// TLS handshake failed), kDeadlineExceeded (the outcome is unknown).
 #ifndef MAINSTAY_LIB_RPC_ADMIN_CLIENT_H_
 #define MAINSTAY_LIB_RPC_ADMIN_CLIENT_H_
 
@@ -35,7 +35,7 @@ class AdminClient {
   // (its id is ignored).
   absl::StatusOr<v1::AdminReply> Call(const AdminCommand& command, const v1::RequestMeta& meta,
                                       Duration timeout);
-  // Each status to `each` until that returns false, the stream ends or `timeout`.
+  // Passes each status to `each` until that returns false, the stream ends or `timeout` expires.
   absl::Status Watch(bool decisions, Duration interval, Duration timeout,
                      const std::function<bool(const v1::Status&)>& each);
 

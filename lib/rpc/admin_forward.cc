@@ -215,7 +215,7 @@ void AdminForward::Call(const std::string& address, const AdminCommand& command,
       request.set_job(command.job);
       return targeted(std::move(request), MAINSTAY_FORWARD(EndBackupJob));
     }
-    case AdminVerb::kBroker:  // of an agent alone: nobody forwards them
+    case AdminVerb::kBroker:  // never forwarded
       break;
   }
   done(absl::InternalError("unknown verb"));

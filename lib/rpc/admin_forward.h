@@ -1,9 +1,9 @@
-// A request of people handed on to an agent, without waiting: by an agent that was asked something that only
-// the leader can do, and by a coordinator.
+// Forwards admin requests to an agent asynchronously. Used by coordinators, and by an agent that receives a
+// request which only the primary can execute.
 //
-// Each call makes its own channel and drops it: rare, so nothing is kept. Thread rules: Call from any thread;
-// `done` comes once, on a thread of gRPC, at the latest at the time-out. The destructor cancels what is under
-// way and waits for it (milliseconds). Bounds: so many at a time, then kResourceExhausted at once.
+// Calls are rare, so each one opens its own channel. Thread rules: call from any thread; `done` runs once, on
+// a gRPC thread, by the timeout at the latest. The destructor cancels running calls and waits for them
+// (milliseconds). Bounds: `at_once` concurrent calls; further ones fail with kResourceExhausted.
 #ifndef MAINSTAY_LIB_RPC_ADMIN_FORWARD_H_
 #define MAINSTAY_LIB_RPC_ADMIN_FORWARD_H_
 

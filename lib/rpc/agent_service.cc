@@ -16,7 +16,7 @@ namespace {
 
 constexpr Duration kShortestInterval = std::chrono::milliseconds(100);
 
-// A peer that belongs to another cluster is a wrong address, not an enemy: say so.
+// A call from another cluster usually means a misconfigured address, so the error says that.
 absl::Status CheckCluster(const std::string& theirs, const std::string& ours) {
   if (theirs == ours) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat("this agent belongs to cluster ", ours,
@@ -48,7 +48,7 @@ AgentService::Reactor* AgentService::Peer(Context* context, const Request* reque
 
 AgentService::Reactor* AgentService::Report(Context* context, const v1::PeerReport* request,
                                             v1::PeerReport* reply) {
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): moved beside an auto, unseen
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved; the check misses that
   return Peer<election::PeerReport>(context, request, reply, [this](election::PeerReport report, auto done) {
     options_.port->OnReport(std::move(report), std::move(done));
   });
@@ -56,7 +56,7 @@ AgentService::Reactor* AgentService::Report(Context* context, const v1::PeerRepo
 
 AgentService::Reactor* AgentService::Freeze(Context* context, const v1::FreezeRequest* request,
                                             v1::FreezeReply* reply) {
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): moved beside an auto, unseen
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved; the check misses that
   return Peer<election::FreezeAsked>(context, request, reply, [this](election::FreezeAsked asked, auto done) {
     options_.port->OnFreeze(std::move(asked), std::move(done));
   });
@@ -64,7 +64,7 @@ AgentService::Reactor* AgentService::Freeze(Context* context, const v1::FreezeRe
 
 AgentService::Reactor* AgentService::Promise(Context* context, const v1::PromiseRequest* request,
                                              v1::PromiseReply* reply) {
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): moved beside an auto, unseen
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved; the check misses that
   const auto ask = [this](election::PromiseAsked asked, auto done) {
     options_.port->OnPromise(std::move(asked), std::move(done));
   };
@@ -81,7 +81,7 @@ AgentService::Reactor* AgentService::BrokerFacts(Context* context, const v1::Bro
   return EndNow(absl::OkStatus());
 }
 
-// ---- people: reading ----
+// ---- admin: reading ----
 
 void AgentService::AuditRead(const Context& context, const char* method) {
   if (!options_.audit_reads || !options_.audit_reads()) return;

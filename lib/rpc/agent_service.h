@@ -1,4 +1,5 @@
-// mainstay.v1.Agent over a Port (callback API). Only for lib/rpc: includes gRPC.
+// The agent's gRPC service, mainstay.v1.Agent (callback API): calls between peers, status and admin requests.
+// Only for lib/rpc: includes gRPC.
 #ifndef MAINSTAY_LIB_RPC_AGENT_SERVICE_H_
 #define MAINSTAY_LIB_RPC_AGENT_SERVICE_H_
 
@@ -54,7 +55,7 @@ class AgentService : public v1::Agent::CallbackService {
   Reactor* Broker(Context*, const v1::BrokerRequest*, v1::AdminReply*) override;
 
  private:
-  // A question that a function of the options answers.
+  // Serves a read-only method with a callback from Server::Options.
   template <typename Request, typename Reply>
   Reactor* Read(Context* context, const char* method, const Request* request, Reply* reply,
                 const std::function<absl::StatusOr<Reply>(const Request&)>& answer);
@@ -68,7 +69,7 @@ class AgentService : public v1::Agent::CallbackService {
   void AuditRead(const Context& context, const char* method);
   void Submit(const AdminCommand& command, const std::string& method);
 
-  // What the loop's late answers need: they may come when the service is gone.
+  // State shared with the loop's callbacks, which may run after the service is destroyed.
   struct Shared {
     IdempotencyCache answers;
     std::mutex mu;

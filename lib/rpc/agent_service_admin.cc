@@ -19,7 +19,7 @@ std::string Content(const AdminCommand& c) {
                       c.time_ms, "|", c.backup, "|", c.job, "|", c.order.archive, "|", c.order.full);
 }
 
-// "" or why what the caller believes of the cluster is wrong.
+// Compares the leader and epoch that the caller expects with the actual ones. Returns the mismatch, or "".
 std::string CheckExpected(const v1::RequestMeta& meta, const StatusView& now) {
   if (!meta.expected_leader().empty() && meta.expected_leader() != now.leader) {
     return absl::StrCat("you expected ", meta.expected_leader(), " to lead, but ",

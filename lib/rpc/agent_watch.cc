@@ -23,7 +23,7 @@
 namespace mainstay::rpc {
 namespace {
 
-constexpr int kTakenAtOnce = 64;  // statuses that are taken before the loop's other tasks have a turn
+constexpr int kTakenAtOnce = 64;  // statuses handled before yielding to the loop's other tasks
 
 }  // namespace
 
@@ -55,7 +55,7 @@ class AgentWatch::Impl : public std::enable_shared_from_this<AgentWatch::Impl> {
   void OnStatus(uint64_t run, const std::string& address, v1::Status status);
   std::optional<News> NewsOf(uint64_t run);
   void TakeNews();
-  // So many agents tell more rarely, so that what comes in a second is bounded.
+  // The interval grows with the number of agents, to bound the statuses per second.
   Duration Interval() const {
     const auto agents = static_cast<int64_t>(agents_.size());
     return std::max(options_.interval, Duration(std::chrono::seconds(1)) * agents / options_.most_a_second);
@@ -66,7 +66,7 @@ class AgentWatch::Impl : public std::enable_shared_from_this<AgentWatch::Impl> {
   void Ended(const std::string& address, uint64_t run, const absl::Status& why);
   void EndOpening(Agent* agent);
   void SetTimer(Agent* agent, Duration wait, std::function<void()> task);
-  // On the loop, if this is still there then.
+  // Runs `task` on the loop, unless this object is closed or destroyed by then.
   void Post(std::function<void()> task) {
     options_.post([weak = weak_from_this(), task = std::move(task)] {
       if (const auto self = weak.lock(); self != nullptr && !self->closed_) task();
@@ -75,7 +75,7 @@ class AgentWatch::Impl : public std::enable_shared_from_this<AgentWatch::Impl> {
 
   const Options options_;
   std::map<std::string, Agent> agents_;
-  std::deque<std::string> waiting_;  // for a free place to open; may name some that were dropped
+  std::deque<std::string> waiting_;  // for a free slot; may include dropped agents
   size_t opening_ = 0;
   uint64_t runs_ = 0;
   bool closed_ = false;
@@ -84,12 +84,12 @@ class AgentWatch::Impl : public std::enable_shared_from_this<AgentWatch::Impl> {
   std::condition_variable idle_;
   std::unordered_set<Stream*> streams_;  // not done yet
 
-  // By run, what the loop has not taken yet: the newest of each, so a loop that is slower than ten thousand
-  // agents is late for none of them by more than one turn.
+  // The newest unprocessed status of each stream, by run. Older ones are replaced, so a loop that cannot keep
+  // up with ten thousand agents is at most one round behind for each.
   std::mutex news_mu_;
   std::unordered_map<uint64_t, News> news_;
-  std::deque<uint64_t> news_order_;  // may name some that were taken
-  bool news_told_ = false;           // the loop will look
+  std::deque<uint64_t> news_order_;  // may include runs that were already handled
+  bool news_told_ = false;           // the loop has been notified
 };
 
 // Lives until gRPC is done with it.
@@ -122,8 +122,8 @@ class AgentWatch::Impl::Stream : public grpc::ClientReadReactor<v1::Status> {
   }
   void OnDone(const grpc::Status& status) override {
     const std::shared_ptr<Impl> owner = owner_;
-    // Destroyed on the loop: were its channel the process's
-    // last on this thread of gRPC, the thread would end itself.
+    // Destroy the stream on the loop: releasing the process's last channel on a gRPC thread would make that
+    // thread join itself.
     owner->Post([raw = owner.get(), address = address_, run = run_, why = FromGrpc(status),
                  last = std::move(self_)] { raw->Ended(address, run, why); });
     std::lock_guard lock(owner->mu_);
@@ -224,7 +224,7 @@ void AgentWatch::Impl::OnStatus(uint64_t run, const std::string& address, v1::St
   {
     std::lock_guard lock(news_mu_);
     const auto [it, fresh] = news_.try_emplace(run);
-    it->second.status.swap(next);  // the former one goes without the lock
+    it->second.status.swap(next);  // the old status is freed outside the lock
     if (fresh) {
       it->second.address = address;
       news_order_.push_back(run);

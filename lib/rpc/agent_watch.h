@@ -1,18 +1,17 @@
-// One stream of statuses from each of many agents (Agent.Watch), without a thread for any of them.
+// The coordinator's status streams (Agent.Watch): one per agent, with reconnection, and no thread per agent.
 //
 //   AgentWatch watch({.post = ..., .at = ..., .cancel = ..., .heard = ..., .failed = ...});
-//   watch.Watch("unix:/run/a.sock");   // until Drop, again and again
+//   watch.Watch("unix:/run/a.sock");   // reconnects until Drop
 //
-// A stream that ends or cannot be opened is `failed`, and tried again after a pause that doubles up to
-// max_pause, each with chance in it, so that ten thousand agents do not come back in one moment; at most
-// max_opening are being opened at a time. A connection whose other end vanished is found by gRPC's keepalive
-// within 11 s.
+// A stream that ends or cannot be opened is reported to `failed` and retried. The backoff doubles up to
+// max_pause and has jitter, so that ten thousand agents do not reconnect together; at most max_opening
+// streams are being opened at a time. gRPC's keepalive detects a dead connection within 11 s.
 //
-// Flow: of each agent the newest status waits for the loop, and what it replaces is forgotten. The loop takes
-// some and then does what else it has to do.
-// Thread rules: everything belongs to the loop that `post` leads to, `heard` and `failed` are called on it.
-// The destructor ends all streams and waits for that (milliseconds). Errors: `failed` gets address, cause
-// and, where the agent is to blame, what to do.
+// Flow control: only each agent's newest status is queued. The loop handles them in batches, between its
+// other tasks.
+// Thread rules: use it on the loop behind `post`, where `heard` and `failed` run. The destructor ends all
+// streams and waits for them (milliseconds).
+// Errors: `failed` gets the address, the cause and, if the agent is at fault, the remedy.
 #ifndef MAINSTAY_LIB_RPC_AGENT_WATCH_H_
 #define MAINSTAY_LIB_RPC_AGENT_WATCH_H_
 
@@ -38,11 +37,11 @@ class AgentWatch {
     std::function<void(const std::string& address, const absl::Status& why)> failed;
     TlsFor tls;                                   // empty: plaintext, this machine only
     Duration interval = std::chrono::seconds(1);  // at most one status per interval and agent
-    int most_a_second = 5000;                     // statuses of all; beyond, the interval grows
+    int most_a_second = 5000;                     // statuses of all agents; above it the interval grows
     Duration first_pause = std::chrono::milliseconds(250);
     Duration max_pause = std::chrono::seconds(10);
-    Duration first_status = std::chrono::seconds(5);  // an agent that says nothing for so long is given up
-    Duration stream_age = std::chrono::minutes(30);   // then it is reopened, so that certificates count again
+    Duration first_status = std::chrono::seconds(5);  // timeout for a stream's first status
+    Duration stream_age = std::chrono::minutes(30);   // then reopened, to verify certificates again
     size_t max_opening = 64;
   };
   explicit AgentWatch(Options options);
@@ -50,7 +49,7 @@ class AgentWatch {
   AgentWatch(const AgentWatch&) = delete;
   AgentWatch& operator=(const AgentWatch&) = delete;
 
-  // Fine for one that is watched already.
+  // Does nothing if the address is already watched.
   void Watch(const std::string& address);
   void Drop(const std::string& address);
 

@@ -1,4 +1,5 @@
-// What the services' methods have in common. Only for lib/rpc: includes gRPC.
+// Helpers for both gRPC services: call deadlines, the caller's name for the audit log, immediate replies.
+// Only for lib/rpc: includes gRPC.
 #ifndef MAINSTAY_LIB_RPC_CALL_PARTS_H_
 #define MAINSTAY_LIB_RPC_CALL_PARTS_H_
 
@@ -15,8 +16,8 @@ namespace mainstay::rpc {
 
 // The caller's deadline on the own clock; an error when there is none or it is more than 10 minutes away.
 absl::StatusOr<MonoTime> CallDeadline(grpc::CallbackServerContext* context);
-// Who calls: the name in its certificate or of its token, "local" without TLS. `cluster`: of this server, ""
-// : a coordinator's.
+// The caller's name from its certificate or token; "local" without TLS. `cluster` is this server's cluster,
+// or "" on a coordinator.
 std::string Actor(const grpc::CallbackServerContext& context, const std::string& cluster,
                   TokenAuthorizer* tokens = nullptr);
 // A call that is answered already.

@@ -10,8 +10,8 @@
 namespace mainstay::rpc {
 
 void KeepCallbackThreads() {
-  // A channel takes its share of the queue at its first call. Without credentials this one fails each call at
-  // once and never connects. Never destroyed, and not a leak: it is reachable.
+  // A channel acquires its reference to the queue at its first call. Without credentials this one fails each
+  // call at once and never connects. It is never destroyed, but stays reachable, so leak checkers accept it.
   static const auto* const keeper = [] {
     auto* channel = new std::shared_ptr<grpc::Channel>(grpc::CreateChannel("", nullptr));
     grpc::GenericStub stub(*channel);

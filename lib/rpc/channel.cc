@@ -16,28 +16,26 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, TlsFiles*
   UseTimerEngine();
   KeepCallbackThreads();
   grpc::ChannelArguments args;
-  // A failover must not wait for a back-off: gRPC's own goes
-  // up to 2 min, and its connection attempts last 20 s.
+  // A failover must not wait for a backoff: gRPC's default grows to 2 min, and its connection attempts last
+  // 20 s.
   args.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
   args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 500);
   args.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1000);
   args.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1000);
-  // A connection whose other end vanished without a word: what is sent and not acknowledged for a second ends
-  // it (the time-out is TCP_USER_TIMEOUT, too, and that is looked at by the kernel with each report); a
-  // watcher, which sends nothing, pings.
+  // Detects dead connections. The keepalive timeout also sets TCP_USER_TIMEOUT, so a report that is not
+  // acknowledged within a second closes the connection. Watchers send nothing and rely on pings.
   args.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10000);
   args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 1000);
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  // Messages of some hundred bytes need no measuring of the
-  // bandwidth: it costs a ping and its answer for each.
+  // Messages have a few hundred bytes, so skip bandwidth probing, which costs a ping for each.
   args.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
   if (read_ahead > 0) args.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, read_ahead);
   args.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
   args.SetInt(GRPC_ARG_ENABLE_PER_MESSAGE_COMPRESSION, 0);  // as in server.cc
   args.SetInt(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
   if (by == DeadlineBy::kCaller) args.SetInt(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 0);
-  // Own connection: dropping the channel closes it. No proxy
-  // of the environment, no TXT look-ups, no hidden retries.
+  // Use a private connection, so that dropping the channel closes it. No proxy from the environment, no TXT
+  // lookups, no hidden retries.
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   args.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);

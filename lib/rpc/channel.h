@@ -1,4 +1,5 @@
-// Channels to agents, all with the same manners. Only for lib/rpc: includes gRPC.
+// Creates gRPC client channels with common settings: TLS, keepalive, reconnect backoff, message size. Only
+// for lib/rpc: includes gRPC.
 #ifndef MAINSTAY_LIB_RPC_CHANNEL_H_
 #define MAINSTAY_LIB_RPC_CHANNEL_H_
 
@@ -16,17 +17,17 @@ namespace mainstay::rpc {
 
 inline constexpr int kMaxMessageBytes = 256 * 1024;
 
-// Who ends a call at its deadline. kCaller: whoever makes the calls, by TryCancel; gRPC's own timer wakes two
-// threads for each call, whether it was answered or not.
+// Who enforces a call's deadline. With kCaller the caller cancels it by TryCancel, which avoids gRPC's timer:
+// that wakes two threads for each call, answered or not.
 enum class DeadlineBy : uint8_t { kGrpc, kCaller };
-// `tls`: null for plaintext; a unix socket never has it (its file mode
-// protects it). `name`: in the server's certificate, "" : tls's peer_name.
-// `read_ahead`: bytes of a stream that may wait here unread; 0: gRPC's 64 KiB.
+// `tls`: null for plaintext; unix sockets never use TLS (their file mode protects them).
+// `name`: expected in the server's certificate; "": the peer_name of `tls`.
+// `read_ahead`: unread bytes to buffer per stream; 0: gRPC's 64 KiB.
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, TlsFiles* tls,
                                            DeadlineBy by = DeadlineBy::kGrpc, const std::string& name = "",
                                            int read_ahead = 0);
-// To one of ten thousand agents. When the machine is too slow for them all, statuses wait at the agents,
-// which then tell the newest, and not here: old ones, 64 KiB of each agent.
+// For a coordinator with thousands of agents. With a small read-ahead, an overloaded coordinator does not
+// buffer 64 KiB of stale statuses per agent: the agents wait, and then send their newest.
 inline std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const TlsFor& tls) {
   const TlsTarget target = tls ? tls(address) : TlsTarget();
   return MakeChannel(address, target.files.get(), DeadlineBy::kGrpc, target.name, 4096);

@@ -1,6 +1,6 @@
-// Calls of people to a coordinator. Blocking, each with its time-out; no gRPC in this header. Errors: the
-// coordinator's own (coordinator.proto), kUnavailable (nobody answers, or another replica makes changes),
-// kDeadlineExceeded. Thread rules: one thread at a time per client.
+// The gRPC client with which the command line calls a coordinator. Calls block, each with a timeout; no gRPC
+// in this header. Errors: the coordinator's own (coordinator.proto), kUnavailable (no connection, or another
+// replica is the leader), kDeadlineExceeded.
 #ifndef MAINSTAY_LIB_RPC_COORDINATOR_CLIENT_H_
 #define MAINSTAY_LIB_RPC_COORDINATOR_CLIENT_H_
 
@@ -36,8 +36,8 @@ class CoordinatorClient {
   absl::StatusOr<v1::EditConfigReply> EditConfig(const v1::EditConfigRequest& request, Duration timeout);
   absl::StatusOr<v1::ListBackupsReply> ListBackups(const v1::ListBackupsRequest& request, Duration timeout);
 
-  // Each event to `each` until that returns false, the stream
-  // ends or `timeout`. OK when it ended in good order.
+  // Passes each event to `each` until that returns false, the stream ends or `timeout` expires. Returns OK if
+  // the stream ended normally or `each` stopped it.
   using Each = std::function<bool(const v1::Progress&)>;
   absl::Status Change(const v1::ClusterRef& cluster, const coordinator::PlanRequest& ask, Duration timeout,
                       const Each& each);

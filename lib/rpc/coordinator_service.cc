@@ -23,7 +23,7 @@ constexpr size_t kEventsAtATime = 100;
 using PlanFeed = FeedCall<v1::Progress>;
 using ClusterFeed = FeedCall<v1::ClusterEvent>;
 
-// What one client was told of one plan.
+// The state of a plan as last sent to one client.
 struct SentProgress {
   bool begun = false;
   v1::Plan plan;

@@ -1,7 +1,7 @@
-// mainstay.v1.Coordinator over a CoordinatorPort (callback API). Only for lib/rpc: includes gRPC.
+// The coordinator's gRPC service, mainstay.v1.Coordinator (callback API). Only for lib/rpc: includes gRPC.
 //
-// Who may call what is decided before a method is reached, by the server's table of methods and roles; until
-// a server has certificates it listens for this machine alone. Bounds: kMaxStreams streams at a time.
+// The server authorizes each call by the table in rights.h before it reaches a method; without TLS it listens
+// only locally. Bounds: kMaxStreams concurrent streams.
 #ifndef MAINSTAY_LIB_RPC_COORDINATOR_SERVICE_H_
 #define MAINSTAY_LIB_RPC_COORDINATOR_SERVICE_H_
 

@@ -1,8 +1,8 @@
-// gRPC 1.51 sizes its thread pools by the node's CPUs, not the container's: 53 threads on a 64-core machine.
-// And its timers live in two lists a CPU, each of which wakes a thread once a second, timers or none.
-// With archives the linker puts these in place of its count and of the CPU that a thread runs on
-// (--wrap, cmake/MainstayDeps.cmake). Both, always: what is kept for each CPU is as long as the count and is
-// indexed by the other, which in gRPC's own form asks the machine and not the count.
+// Limits gRPC's threads and idle wake-ups by reporting one CPU. gRPC 1.51 sizes its thread pools by the
+// node's CPUs, not the container's (53 threads on a 64-core machine), and keeps two timer lists per CPU, each
+// of which wakes a thread every second. With static libraries the linker substitutes these functions (--wrap,
+// cmake/MainstayDeps.cmake). Always wrap both: per-CPU arrays are sized by the count and indexed by the
+// current CPU, which gRPC would otherwise get from the machine.
 extern "C" unsigned __wrap_gpr_cpu_num_cores();
 extern "C" unsigned __wrap_gpr_cpu_current_cpu();
 extern "C" unsigned __wrap_gpr_cpu_num_cores() { return 1; }

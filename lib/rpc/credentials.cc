@@ -17,10 +17,9 @@
 namespace mainstay::rpc {
 namespace {
 
-// TLS 1.2 is not to be had. gRPC 1.51 cannot be told so (its credentials know a lowest version, which is not
-// looked at where certificates are fetched), but it takes a list of ciphers for 1.2: the only one here is for
-// keys that both ends know beforehand, and there are none. 1.3 has ciphers of its own. Before main: gRPC
-// reads it once, and there is no other thread yet.
+// Disables TLS 1.2. gRPC 1.51 ignores the minimum version when certificates come from a fetcher, but accepts
+// a cipher list for 1.2. The only cipher listed needs pre-shared keys, and there are none; TLS 1.3 has its
+// own ciphers. This runs before main, because gRPC reads the variable once and no other thread exists yet.
 [[maybe_unused]] const int kNoTls12 = setenv("GRPC_SSL_CIPHER_SUITES", "PSK-AES256-GCM-SHA384", 1);
 
 constexpr uint32_t kCallsOfBusy = 256;  // members make one or two a second
@@ -59,10 +58,10 @@ std::string Header(const grpc_metadata* md, size_t count, const char* key) {
   return "";
 }
 
-// Somebody without a certificate: the judge's word, whenever it comes.
+// Authorizes a caller without a certificate by its token. The result may arrive later.
 void AuthorizeToken(const ServerAuth& auth, std::string token, const std::string& method,
                     grpc_process_auth_metadata_done_cb done, void* call) {
-  // `door` may be gone when the answer comes.
+  // `auth` may be destroyed before the result arrives.
   auth.tokens->Authorize(
       std::move(token), method,
       [refused = auth.refused, method, done, call](const absl::Status& may, const std::string& name) {
@@ -74,7 +73,7 @@ void AuthorizeToken(const ServerAuth& auth, std::string token, const std::string
       });
 }
 
-// May the caller do that? The chain of its certificate was verified in the handshake.
+// Authorizes one call. The handshake has already verified the caller's certificate chain.
 void CheckCall(void* user_data, grpc_auth_context* context, const grpc_metadata* md, size_t num_md,
                grpc_process_auth_metadata_done_cb done, void* call) {
   auto* state = static_cast<ServerState*>(user_data);
@@ -105,7 +104,7 @@ void CheckCall(void* user_data, grpc_auth_context* context, const grpc_metadata*
 
 void DestroyState(void* state) { delete static_cast<ServerState*>(state); }
 
-// gRPC's C++ has no way to the fetcher of its C interface.
+// gRPC's C++ API does not expose the certificate fetcher of its C API.
 class ReloadingTls : public grpc::ServerCredentials {
  public:
   explicit ReloadingTls(ServerAuth auth) {

@@ -1,10 +1,11 @@
-// TLS at both ends of our connections, with certificates that change under way. Only for lib/rpc: includes gRPC.
+// Mutual TLS for gRPC servers and clients, with certificate rotation and authorization of each call. Only for
+// lib/rpc: includes gRPC.
 //
-// The server takes TLS 1.3 only. It asks TlsFiles at each handshake, without thread or timer; connections
-// that exist go on. A client without a certificate of tls.ca is refused in the handshake. Before each call
-// the table of rights.h is asked what the role in the certificate may: PERMISSION_DENIED, or UNIMPLEMENTED
-// for a method without a row (health and reflection have theirs). The client checks chain and name of the
-// server in the handshake; its channels are recreated when TlsMaterial::generation rose.
+// The server accepts only TLS 1.3. It asks TlsFiles at each handshake, without a thread or timer; existing
+// connections are unaffected. Unless tokens are enabled, the handshake refuses clients without a certificate
+// signed by tls.ca. Each call is checked against the table in rights.h and may fail with PERMISSION_DENIED,
+// or UNIMPLEMENTED for an unlisted method (health and reflection are listed). Clients verify the server's
+// chain and name; their channels are recreated when TlsMaterial::generation increases.
 #ifndef MAINSTAY_LIB_RPC_CREDENTIALS_H_
 #define MAINSTAY_LIB_RPC_CREDENTIALS_H_
 
@@ -21,7 +22,7 @@
 
 namespace mainstay::rpc {
 
-// Who a server takes for whom.
+// How a server identifies and authorizes its callers.
 struct ServerAuth {
   std::shared_ptr<TlsFiles> files;  // kept as long as any handshake may ask
   std::string cluster;              // "" : a coordinator's (rights.h, Identify)
@@ -29,15 +30,15 @@ struct ServerAuth {
   // A call that was refused; any thread, must be quick. May be empty.
   std::function<void(const Caller& who, const std::string& method, const std::string& why)> refused;
   std::function<void()> busy;  // after each few hundred calls; any thread, must be quick. May be empty
-  // Not null: callers without a certificate are asked for a
-  // token ("authorization: Bearer ..."). Outlives the server.
+  // If set, callers without a certificate may send a token ("authorization: Bearer ..."). Must outlive the
+  // server.
   TokenAuthorizer* tokens = nullptr;
 };
 std::shared_ptr<grpc::ServerCredentials> ServerTls(ServerAuth auth);
 std::shared_ptr<grpc::ChannelCredentials> ClientTls(const TlsMaterial& material);
 
-// gRPC's own messages: through Log, at most one in ten seconds (a port scanner makes one with each try). The
-// first caller wins; `quiet`: none at all, for a command line that says itself what went wrong.
+// Routes gRPC's errors through Log, at most one in ten seconds (a port scanner causes one per attempt). Only
+// the first call has an effect. `quiet` drops them all, for the command line, which reports errors itself.
 void RouteGrpcLog(bool quiet);
 
 }  // namespace mainstay::rpc

@@ -1,5 +1,5 @@
-// A stream that is fed by asking again and again: what to send next, and whether that was all. What a slow
-// reader misses is not asked for, so nothing queues up. Only for lib/rpc: includes gRPC.
+// A gRPC server stream that polls for its next batch of messages. It polls only after the previous batch was
+// sent, so nothing queues up for a slow reader. Only for lib/rpc: includes gRPC.
 #ifndef MAINSTAY_LIB_RPC_FEED_CALL_H_
 #define MAINSTAY_LIB_RPC_FEED_CALL_H_
 
@@ -30,11 +30,11 @@ class FeedCall : public grpc::ServerWriteReactor<Message>,
     bool last = false;
   };
   using Done = std::function<void(absl::StatusOr<Batch>)>;
-  // Asked for the next portion: at once, then `pause` after the one before was sent. Calls `done` once, on
-  // any thread. An error ends the stream.
+  // Fetches the next batch: at once, then `pause` after the one before was sent. Calls `done` once, on any
+  // thread. An error ends the stream.
   using Ask = std::function<void(Done done)>;
 
-  // `streams` was counted up by the caller and is counted down at the end.
+  // The caller has incremented `streams`; it is decremented when the call ends.
   static FeedCall* Start(Ask ask, Duration pause, std::shared_ptr<std::atomic<int>> streams) {
     auto call = std::shared_ptr<FeedCall>(new FeedCall(std::move(ask), pause, std::move(streams)));
     call->self_ = call;

@@ -1,11 +1,11 @@
-// The parts of gRPC that an agent uses, and no others. gRPC registers all it has at start: xDS and its three
-// hundred message types, eight load balancers, call credentials of a cloud. Everything registered is linked,
-// so a third of the program was code that can never run, and the kernel counts the pages between as resident.
+// Registers only the parts of gRPC that an agent uses, to reduce binary size and memory. By default gRPC
+// registers, and so links, everything: xDS with its three hundred message types, eight load balancers, cloud
+// credentials. That dead code was a third of the program, and its pages counted as resident.
 //
-// With archives the linker puts this in place of gRPC's own list (--wrap,
-// cmake/MainstayDeps.cmake). Its order is that of gRPC 1.51's grpc_plugin_registry.cc,
-// which no header declares; another gRPC fails to link here, or at the first call in
-// test/unit/rpc. Left out on purpose: the HTTP CONNECT proxy (channel.cc forbids it).
+// With static libraries the linker puts this in place of gRPC's own list (--wrap, cmake/MainstayDeps.cmake).
+// Its order is that of gRPC 1.51's grpc_plugin_registry.cc, which no header declares; another gRPC fails to
+// link here, or at the first call in test/unit/rpc. Left out on purpose: the HTTP CONNECT proxy (channel.cc
+// forbids it).
 namespace grpc_core {
 
 class CoreConfiguration {

@@ -23,7 +23,8 @@ struct Health::State : std::enable_shared_from_this<State> {
 
   void CheckStallLocked() {
     const MonoTime now = BootClock().Now();
-    // An agent that waited for its volume did not turn until now: it has its time from here.
+    // Count from the server's start at the earliest: the loop does not run while the agent waits for its
+    // volume.
     const MonoTime turned = std::max(turned_at(), made_at);
     const bool stands = now - turned > stalled_after;
     if (std::exchange(stalled, stands) != stands) {
@@ -41,7 +42,7 @@ struct Health::State : std::enable_shared_from_this<State> {
     const MonoTime now = BootClock().Now();
     const MonoTime due = std::max(turned_at(), made_at) + stalled_after;
     const Duration wait = stalled ? kStallCheckInterval : std::clamp(due - now, Duration(), stalled_after);
-    // A new one each time: this one may be the one that rings.
+    // Use a new alarm each time: this may run in the old alarm's callback.
     alarm = std::make_unique<grpc::Alarm>();
     alarm->Set(DeadlineIn(wait + std::chrono::milliseconds(1)), [weak = weak_from_this()](bool ok) {
       if (const auto self = weak.lock(); ok && self != nullptr) self->Ring();
@@ -84,7 +85,7 @@ Health::~Health() {
 
 void Health::Set(const std::string& name, bool serving) {
   std::lock_guard lock(state_->mu);
-  state_->CheckStallLocked();  // usually called by the loop: it turns again
+  state_->CheckStallLocked();  // usually called by the loop, which ends a stall
   const auto [it, fresh] = state_->requested.emplace(name, serving);
   if (!fresh && std::exchange(it->second, serving) == serving) return;
   state_->service->SetServingStatus(name, serving && !state_->stalled);

@@ -1,7 +1,7 @@
-// What the gRPC health service says of each service: what was set, and "not serving" for all of them while
-// the agent's loop stands still. The loop itself cannot tell that (HTTP's probes are answered by it, so they
-// time out); an alarm on a thread of gRPC looks, about once in `stalled_after` and every second in a stall.
-// Only for lib/rpc: includes gRPC.
+// The gRPC health service (liveness, readiness): reports the status set for each service, and NOT_SERVING for
+// all while the main loop is stalled. A stalled loop cannot report that itself (HTTP probes just time out),
+// so an alarm on a gRPC thread checks about once per `stalled_after`, and every second during a stall. Only
+// for lib/rpc: includes gRPC.
 //
 // Thread rules: made and destroyed by one thread, Set from any. `service` and what `turned_at` asks must
 // outlive it. After the destructor returned neither is used.
@@ -27,12 +27,12 @@ class Health {
   Health(const Health&) = delete;
   Health& operator=(const Health&) = delete;
 
-  // Tells whoever watches, when something changes.
+  // Notifies health watchers if the status changes.
   void Set(const std::string& name, bool serving);
 
  private:
   struct State;
-  const std::shared_ptr<State> state_;  // an alarm that rings may outlive this object
+  const std::shared_ptr<State> state_;  // a running alarm may outlive this object
 };
 
 }  // namespace mainstay::rpc

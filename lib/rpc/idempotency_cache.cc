@@ -5,7 +5,7 @@
 namespace mainstay::rpc {
 
 void IdempotencyCache::Expire(MonoTime now) {
-  // Running ones stay, whatever their age: forgetting one would do its thing twice.
+  // Never evict a running request: a retry would execute it twice.
   for (auto it = order_.begin(); it != order_.end();) {
     const Entry& e = entries_[*it];
     const bool refused = e.answer && e.answer->status == election::AdminStatus::kRefused;

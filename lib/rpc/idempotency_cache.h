@@ -1,5 +1,6 @@
-// Idempotency: the same id again gets the same answer, and the thing is done once. A request that repeats a
-// running one waits for it. Refusals are replayed too, as agent.proto promises: a new attempt needs a new id.
+// Idempotency of admin requests: a repeated id gets the same answer, and the request is executed once. A
+// repetition of a running request waits for it. Refusals are replayed too, as agent.proto promises: a new
+// attempt needs a new id.
 //
 // Bounds: the last kMaxAnswers ids; of a running one at most kMaxWaiters repetitions. Only refusals, which did
 // nothing, also expire with time: a coordinator that resumes a plan an hour later must not repeat a restart.
@@ -33,11 +34,11 @@ class IdempotencyCache {
     kNew,       // do it, then call Finish
     kRepeated,  // `deliver` was or will be called
   };
-  // `content` tells whether a repetition is one: another request under the same id is refused
-  // (kInvalidArgument). kResourceExhausted: too many are running or waiting.
+  // `content` identifies the request: a different one under the same id is refused (kInvalidArgument).
+  // kResourceExhausted: too many are running or waiting.
   absl::Status Begin(const std::string& id, const std::string& content, MonoTime now, Deliver deliver,
                      Verdict* verdict);
-  // The answer to a kNew one: kept, and delivered to those who wait (also the first).
+  // Stores the answer to a kNew request and delivers it to all waiters, including the first caller.
   void Finish(const std::string& id, const AdminAnswer& answer);
 
  private:

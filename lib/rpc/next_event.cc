@@ -1,9 +1,8 @@
-// The threads of gRPC's callback API ask for the next event a second at a time and sleep for 100 ms when
-// there was none (1.51, completion_queue_cc.cc). Idle, that is four wake-ups a second; and while both sleep,
-// nobody reads: a request for a freeze waits up to 100 ms for its turn in a failover. With archives the
-// linker puts this in place (--wrap, cmake/MainstayDeps.cmake): they wait until there is an event; the
-// queue's end is one. The other callers (the threads of the synchronous API) wait ten seconds at a time, and
-// go on doing so.
+// Removes idle wake-ups and failover latency from gRPC's callback threads. They poll for one second and then
+// sleep for 100 ms if there was no event (1.51, completion_queue_cc.cc). That is four wake-ups a second, and
+// while both threads sleep, a freeze request waits up to 100 ms. With static libraries the linker substitutes
+// this function (--wrap, cmake/MainstayDeps.cmake), which waits until an event arrives; the queue's shutdown
+// is one. The threads of the synchronous API wait ten seconds at a time and are unaffected.
 #include <grpc/grpc.h>
 #include <grpc/support/time.h>
 

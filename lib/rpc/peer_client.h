@@ -1,14 +1,14 @@
-// Calls to the other members' agents. One channel per address, made at first use, dropped by Keep() when the
-// member is gone.
+// The gRPC client for calls between agents: heartbeat reports, freeze and promise. It has one channel per
+// address, created at first use and dropped by Keep() when the member is gone.
 //
 //   PeerClient peers({.cluster = "pg", .post = [&](auto f) { asio::post(loop, std::move(f)); }});
 //   peers.Report("127.0.0.1:7400", Describe(state, now), 500ms, [](absl::StatusOr<election::PeerReport> r) {});
 //
 // A broken connection is tried again after 100 ms, at most every second; a call on one fails at once
-// (kUnavailable) instead of waiting, so that silence is known within the heartbeat. Thread rules: any thread,
-// with Options::at the loop only. Every call is answered exactly once, through `post`, at the latest at its
-// timeout; also when the client is destroyed (kCancelled). The destructor waits for the calls' ends (a few
-// ms). Bounds: at most kMaxCallsPerPeer calls outstanding per address, then kResourceExhausted.
+// (kUnavailable) instead of waiting, so that the failure is known within one heartbeat. Thread rules: any
+// thread, with Options::at the loop only. Every call is answered exactly once, through `post`, at the latest
+// at its timeout; also when the client is destroyed (kCancelled). The destructor waits for the calls' ends (a
+// few ms). Bounds: at most kMaxCallsPerPeer calls outstanding per address, then kResourceExhausted.
 #ifndef MAINSTAY_LIB_RPC_PEER_CLIENT_H_
 #define MAINSTAY_LIB_RPC_PEER_CLIENT_H_
 
@@ -40,8 +40,8 @@ class PeerClient {
     // Null: plaintext. Otherwise for every address but unix sockets; a change of the files makes new
     // channels, and calls under way end on the old ones.
     std::shared_ptr<TlsFiles> tls;
-    // With TLS a channel is recreated after this long, well before the server would end its connection for
-    // its age: a call that leaves while the server says so would fail.
+    // With TLS a channel is recreated after this long, well before the server's maximum connection age: a
+    // call sent while the server closes the connection would fail.
     Duration renew_channel = std::chrono::minutes(30);
   };
   explicit PeerClient(Options options);

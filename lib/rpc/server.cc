@@ -36,8 +36,7 @@ constexpr size_t kMemoryQuota = 8 << 20;
 constexpr int kMaxConnectionGraceMs = 10 * 60 * 1000;  // the longest call
 constexpr int kKeepaliveTimeoutMs = 3000;
 
-// gRPC unlinks whatever socket it finds at a path before
-// it binds: find out first whether somebody answers on it.
+// gRPC unlinks any socket at its path before it binds, so check first whether another process listens there.
 bool SomebodyListens(const std::string& path) {
   UniqueFd fd(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   struct sockaddr_un address = {};
@@ -65,8 +64,8 @@ void SetBounds(grpc::ServerBuilder* builder) {
   // timer of the server for the same moment wakes two threads for each report.
   builder->AddChannelArgument(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 0);
   builder->AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);
-  // gRPC 1.51 unpacks a message before it looks at its size: 65 KB asked for 64 MB. Refused
-  // (UNIMPLEMENTED); ours are too small to gain by it.
+  // gRPC 1.51 decompresses a message before it checks the size: 65 KB could allocate 64 MB. So compressed
+  // messages are refused (UNIMPLEMENTED); ours are too small to benefit.
   builder->AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_COMPRESSION, 0);
   builder->AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
   // By default two agents could share a port, each getting half of the calls.
@@ -84,7 +83,7 @@ std::function<MonoTime()> TurnedAt(const Server::Options& options) {
   return [port = options.port] { return port->LoopTurnedAt(); };
 }
 
-// Refused calls, told once a second at most: whoever knocks all day shall not fill the log.
+// Logs refused calls at most once a second, so that a persistent client cannot fill the log.
 class Refusals {
  public:
   explicit Refusals(std::function<void(const CallRecord&)> audit) : audit_(std::move(audit)) {}
@@ -153,7 +152,7 @@ class ServerImpl : public Server {
     if (status.ok() && !admin_.empty()) status = AddSocket(&builder, admin_, &admin_port);
     if (!status.ok()) return status;
     builder.RegisterService(service_.get());
-    const mode_t before = umask(0177);  // a unix socket is born 0600: no moment at which others may connect
+    const mode_t before = umask(0177);  // unix sockets are 0600 from their creation
     server_ = builder.BuildAndStart();
     umask(before);
     if (!server_ || unix_port <= 0 || admin_port <= 0) {

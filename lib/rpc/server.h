@@ -1,7 +1,7 @@
-// A gRPC server: mainstay.v1.Agent over a Port or mainstay.v1.Coordinator over a CoordinatorPort, health and
-// reflection. Callback API, gRPC's own threads (capped to 1 CPU's worth: cpu_cap.cc). Other machines reach it
-// only by mutual TLS, where the caller's role decides about each call (rights.h); a second, local socket may
-// serve the command line beside it: who may open it may do everything.
+// The gRPC server of an agent (mainstay.v1.Agent) or a coordinator (mainstay.v1.Coordinator), with health and
+// reflection. It uses the callback API on gRPC's own threads (capped in cpu_cap.cc). Remote clients need TLS,
+// and their role authorizes each call (rights.h). An optional local admin socket serves the command line;
+// anyone who can open it may do everything.
 //
 // Bounds: 512 connections, 128 of them from one address (acceptor.h), message 256 KiB, 64 streams per
 // connection, 32 watchers, memory quota 8 MiB. Every call needs a deadline (unary at most 10 min). Thread
@@ -22,10 +22,11 @@
 
 namespace mainstay::rpc {
 
-// One call of a changing (or, if asked for, reading) method, for the audit log: before it is done and after.
+// An audit log entry for a call that changes something (optionally also for reads), written at its start and
+// at its end.
 struct CallRecord {
   bool started = true;              // false: ended
-  bool read = false;                // it only reads: told once, when it is answered
+  bool read = false;                // a read is logged only once, when it is answered
   std::string audit_id = UuidV7();  // copies keep it: the same when it began and ended
   std::string method;               // "/mainstay.v1.Agent/Switchover"
   AdminCommand command;
@@ -45,9 +46,9 @@ class Server {
     std::string address;                // "127.0.0.1:7400" (port 0: any) or "unix:/path" (mode 0600)
     std::shared_ptr<TlsFiles> tls;  // for `address` unless it is a unix socket; null: plaintext, local only
     std::string admin_address;      // "unix:/path" (mode 0600), plaintext; "" : none
-    // With TLS: after about this long a connection is recreated, so that a certificate that
-    // expired, or an authority that was taken away, does not live on in it. Calls under way
-    // go on. Members' own channels are younger (PeerClient::Options::renew_channel).
+    // With TLS, connections are closed after about this long, so that an expired certificate or a removed
+    // authority loses access. Running calls continue. Members renew their channels earlier
+    // (PeerClient::Options::renew_channel).
     Duration max_connection_age = std::chrono::hours(1);
     std::string cluster;
     std::string member;
@@ -58,7 +59,7 @@ class Server {
     // The loop did not turn for so long (Port::LoopTurnedAt): the health service says NOT_SERVING of all.
     Duration stalled_after = std::chrono::seconds(10);
     std::function<void(const CallRecord&)> audit;  // any thread, must be quick; may be empty
-    std::function<bool()> audit_reads;             // whether reading calls are told, too; the same
+    std::function<bool()> audit_reads;             // whether to audit reads too; same rules as `audit`
     // Answers of Agent.TailLog and Agent.GetSettings: any thread, may read a file. Empty: UNIMPLEMENTED.
     std::function<absl::StatusOr<v1::TailLogReply>(const v1::TailLogRequest&)> tail_log;
     std::function<absl::StatusOr<v1::SettingsReply>(const v1::SettingsRequest&)> settings;
@@ -66,8 +67,8 @@ class Server {
   static absl::StatusOr<std::unique_ptr<Server>> Start(Options options);
   virtual ~Server() = default;              // ends all calls (at most 1 s)
   virtual std::string address() const = 0;  // with the real port
-  // Of the health service: "" and the service's name; and others by name. Cheap when nothing changes. While
-  // the loop stands still all of them are NOT_SERVING, whatever was set.
+  // Set the health status: SetServing for "" and this server's service, SetHealth for any service by name.
+  // Cheap when nothing changes. While the loop is stalled, all services are NOT_SERVING regardless.
   virtual void SetServing(bool serving) = 0;
   virtual void SetHealth(const std::string& service, bool serving) = 0;
 };

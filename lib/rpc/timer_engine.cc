@@ -22,7 +22,7 @@ using grpc_event_engine::experimental::MemoryAllocatorFactory;
 
 using Turn = std::pair<MonoTime, uint64_t>;
 
-// Outlives the engine when the last task ends it: then its thread ends by itself.
+// Shared with the thread, because a task may destroy the engine; the thread then exits by itself.
 struct Shared {
   std::mutex mutex;
   std::condition_variable changed;

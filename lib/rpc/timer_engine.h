@@ -1,9 +1,9 @@
-// What gRPC wants done later (reconnecting after a back-off, closing what is idle) by one thread that sleeps
-// until then. gRPC 1.51's own engine for it looks at its timers twice a second, timers or none, and keeps a
-// pool of threads beside: a tenth of what an idle agent spends.
+// A gRPC EventEngine that runs timers (reconnect backoff, idle timeouts) on one sleeping thread, to save idle
+// CPU. gRPC 1.51's own engine wakes twice a second even without timers and keeps a thread pool: a tenth of an
+// idle agent's CPU time.
 //
-// Call UseTimerEngine before the first server or channel; again is fine. With another gRPC than 1.51, whose
-// engines do more, it does nothing. Thread rules: any thread.
+// Call UseTimerEngine before creating the first server or channel; repeated calls are harmless. It does
+// nothing with versions other than gRPC 1.51, whose engines have more duties.
 #ifndef MAINSTAY_LIB_RPC_TIMER_ENGINE_H_
 #define MAINSTAY_LIB_RPC_TIMER_ENGINE_H_
 

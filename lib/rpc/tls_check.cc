@@ -1,4 +1,4 @@
-// Do a key, a certificate and authorities belong together? OpenSSL's answers as sentences.
+// Validates TLS files: key matches certificate, names, key usage, expiry and signer, with readable errors.
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -69,7 +69,7 @@ bool HoldsName(X509* leaf, const std::string& peer_name) {
                          X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1;
 }
 
-// Of a member: it serves and calls.
+// A member's certificate must be valid for both server and client use.
 absl::Status CheckMember(X509* leaf, const std::string& peer_name) {
   if (!HoldsName(leaf, peer_name)) {
     return Wrong(
@@ -85,7 +85,7 @@ absl::Status CheckMember(X509* leaf, const std::string& peer_name) {
   return absl::OkStatus();
 }
 
-// Of a person. `peer_name`: "" while it is not known.
+// Checks a user's client certificate. `peer_name`: "" while it is not known.
 absl::Status CheckCaller(X509* leaf, const std::string& pem, const std::string& peer_name) {
   if (!peer_name.empty() && Identities(certs::ReadNames(pem)).empty() && !HoldsName(leaf, peer_name)) {
     return Wrong(
@@ -109,7 +109,7 @@ absl::Status CheckKey(const X509* leaf, const std::string& key_pem) {
   return match ? absl::OkStatus() : Wrong("tls.key does not belong to the first certificate of tls.cert");
 }
 
-// "" or why our own authorities do not accept our own certificate. Times are judged elsewhere.
+// "" or why our own authorities do not accept our own certificate. CheckTls checks the dates.
 std::string CheckSigner(const std::vector<Certificate>& chain, const std::vector<Certificate>& authorities) {
   const Store store(X509_STORE_new());
   const StoreContext context(X509_STORE_CTX_new());

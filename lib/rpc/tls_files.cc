@@ -60,11 +60,11 @@ std::shared_ptr<const TlsMaterial> TlsFiles::Current() {
   const Marks before = StatFiles();
   if (before == seen_) return current_;
   absl::StatusOr<TlsMaterial> read = Read();
-  if (!(StatFiles() == before)) {  // somebody is writing
+  if (!(StatFiles() == before)) {  // the files changed while we read them
     next_check_ = now + std::min(kRecheckDelay, options_.poll_interval);
     return current_;
   }
-  seen_ = before;  // judged once, whatever comes out
+  seen_ = before;  // check each version once, valid or not
   const int64_t wall = UnixMillis() / 1000;
   if (read.ok() && read->expires <= wall && current_->expires > wall) {
     read = absl::FailedPreconditionError(

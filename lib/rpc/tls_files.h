@@ -1,13 +1,13 @@
-// Certificate, key and authorities of an agent (or of an administrator) from files, read again when they
-// change: cert-manager and the kubelet replace them while we run.
+// TLS certificate reload: reads the certificate, key and authorities of an agent or administrator from files,
+// and again when cert-manager or the kubelet rotates them.
 //
 //   absl::StatusOr<std::shared_ptr<TlsFiles>> tls = TlsFiles::Open(
 //       {.ca = "ca.crt", .cert = "tls.crt", .key = "tls.key", .peer_name = "agent.pg.mainstay"});
 //   std::shared_ptr<const TlsMaterial> now = (*tls)->Current();
 //
-// There is no thread and no timer: Current() looks at the files' status, at most every `look_every`. Files
-// that are half written, do not belong together or are worse than what is in use are not taken: the old ones
-// stay in force, the log and Problem() say why, and the next change is looked at again.
+// There is no thread or timer: Current() checks the files at most once per `poll_interval`. Files that are
+// half written or do not match are rejected, and so is an expired certificate while the current one is valid.
+// The old ones then stay in force until the next change; the log and Problem() say why.
 //
 // Errors: FailedPrecondition, NotFound and PermissionDenied name the file and what to do. Key material is
 // never in a message. Thread rules: thread-safe. Units: seconds since 1970 for what certificates say.
@@ -29,9 +29,9 @@ struct TlsOptions {
   std::string ca;    // PEM files
   std::string cert;  // leaf first, then its chain
   std::string key;
-  std::string peer_name;    // DNS name in the certificate of whoever is dialled, and of our own unless...
-  bool calls_only = false;  // ...it is a person's: good for calling, and says a role (rights.h); or there is
-                            // none, when `cert` is empty: a token does
+  std::string peer_name;    // DNS name required in the server's certificate, and in ours unless calls_only
+  bool calls_only = false;  // a user's client certificate with a role (rights.h); `cert` may be empty
+                            // if a token is used
   Duration poll_interval = std::chrono::seconds(10);
 };
 
@@ -40,21 +40,21 @@ struct TlsMaterial {
   std::string cert;
   std::string key;
   uint64_t generation = 1;  // rises with each change that was taken
-  std::string subject;      // of the leaf, for people
+  std::string subject;      // of the leaf, for messages
   int64_t issued = 0;       // of the leaf
   int64_t expires = 0;      // the same
   int64_t ca_issued = 0;    // of the authority that ends first
   int64_t ca_expires = 0;   // the same
-  std::string warning;      // usable, but: expired, signed by somebody else
+  std::string warning;      // usable, but expired, not yet valid or of an unknown signer
 };
 
-// Judges texts of PEM: do they belong together, and are they good for both ends of a connection?
-// FailedPrecondition says what is wrong; what only others will mind (expired, unknown signer) is in
-// `warning`. `calls_only`: for the calling end alone.
+// Checks that the PEM texts belong together and are valid for server and client use (`calls_only`: client use
+// only). Fails with FailedPrecondition. Problems that only peers will reject (expired, unknown signer) go
+// into `warning`.
 absl::StatusOr<TlsMaterial> CheckTls(const std::string& ca, const std::string& cert, const std::string& key,
                                      const std::string& peer_name, int64_t now, bool calls_only = false);
 
-// When the first certificate of a text of PEM begins and ends to be valid; zeros: there is none.
+// The validity period of the first certificate in a PEM text; zeros if there is none.
 struct TlsDates {
   int64_t issued = 0, expires = 0;
 };
@@ -70,7 +70,7 @@ class TlsFiles {
   const TlsOptions& options() const { return options_; }
 
  private:
-  // Of the three files: which they are and when they were written.
+  // A file's identity and timestamps, to detect changes.
   struct Mark {
     uint64_t device = 0, inode = 0;
     int64_t size = 0, modified = 0, changed = 0;
@@ -93,13 +93,13 @@ class TlsFiles {
   std::string problem_;
 };
 
-// With which certificate an address is dialled, and by which name the server there is known.
+// The client certificate and the expected server name for one address.
 struct TlsTarget {
   std::shared_ptr<TlsFiles> files;  // null: plaintext
   std::string name;                 // "" : files' peer_name
 };
 using TlsFor = std::function<TlsTarget(const std::string& address)>;
-// The same for all; null: plaintext.
+// Uses the same files for every address; null: plaintext.
 inline TlsFor SameTls(std::shared_ptr<TlsFiles> files) {
   return [files = std::move(files)](const std::string&) { return TlsTarget{files, ""}; };
 }

@@ -1,7 +1,7 @@
 // One unary call that may be answered later, from any thread, or never. Only for lib/rpc: includes gRPC.
 //
-// gRPC waits for Finish for ever, also after the client is gone; here a cancelled call (deadline, lost
-// connection, shutdown) ends by itself and a late answer is dropped.
+// gRPC waits for Finish for ever, even after the client is gone. This class finishes a cancelled call
+// (deadline, lost connection, shutdown) itself and drops a late answer.
 #ifndef MAINSTAY_LIB_RPC_UNARY_CALL_H_
 #define MAINSTAY_LIB_RPC_UNARY_CALL_H_
 
@@ -20,7 +20,7 @@ class UnaryCall : public grpc::ServerUnaryReactor, public std::enable_shared_fro
     call->self_ = call;
     return call;
   }
-  // `fill` writes the reply: only when the call is still there. True: it was.
+  // If the call has not ended yet, runs `fill` to write the reply, finishes the call and returns true.
   bool End(const grpc::Status& status, const std::function<void()>& fill = {}) {
     std::lock_guard lock(mu_);
     if (ended_) return false;

@@ -25,7 +25,7 @@ void WatchCall::Changed() {
   ScheduleLocked();
 }
 
-// The write itself runs on a thread of gRPC: whoever published must not wait for it.
+// The write runs on a gRPC thread, so that the publisher does not wait for it.
 void WatchCall::ScheduleLocked() {
   if (ended_ || scheduled_ || writing_ || !dirty_) return;
   scheduled_ = true;
@@ -68,7 +68,7 @@ void WatchCall::EndLocked(const grpc::Status& status) {
 }
 
 void WatchCall::OnDone() {
-  port_->Unsubscribe(subscription_);  // afterwards nobody calls Changed
+  port_->Unsubscribe(subscription_);  // Changed is not called after this
   alarm_.Cancel();
   watchers_->fetch_sub(1);
   const auto last = std::move(self_);  // may destroy this

@@ -1,5 +1,5 @@
-// One stream of statuses: the newest view at once and after each change, at most one an interval; what a slow
-// reader misses is skipped, never queued. Only for lib/rpc: includes gRPC.
+// The server side of Agent.Watch: sends the newest status at once and after each change, at most once per
+// interval. A slow reader skips statuses; none are queued. Only for lib/rpc: includes gRPC.
 #ifndef MAINSTAY_LIB_RPC_WATCH_CALL_H_
 #define MAINSTAY_LIB_RPC_WATCH_CALL_H_
 
@@ -18,7 +18,7 @@ namespace mainstay::rpc {
 class WatchCall : public grpc::ServerWriteReactor<v1::Status>,
                   public std::enable_shared_from_this<WatchCall> {
  public:
-  // `watchers` was counted up by the caller and is counted down at the end.
+  // The caller has incremented `watchers`; it is decremented when the call ends.
   static WatchCall* Start(Port* port, bool decisions, Duration interval,
                           std::shared_ptr<std::atomic<int>> watchers);
   void OnWriteDone(bool ok) override;

@@ -1,4 +1,4 @@
-// What operators may do: each change is shown before it is made, as the coordinator itself plans it.
+// Operator actions (switchover, failover, restart, ...). Each is previewed by a dry run and then confirmed.
 import {h, nameOf} from './dom.js';
 import {post, newId} from './net.js';
 
@@ -14,7 +14,7 @@ export function allow(role) {
   right = RIGHTS.indexOf(role);
 }
 
-// Of the whole cluster.
+// Actions on the whole cluster.
 export function clusterVerbs(reply, context) {
   if (right < 1) return [];
   const {engine, leader, paused, members_up: up, members} = reply.summary;
@@ -37,7 +37,7 @@ export function clusterVerbs(reply, context) {
 const failover = (target) => ({verb: 'failover', target, title: target ? `Fail over to ${target}` : 'Fail over to the best replica', button: 'Fail over',
   text: 'Without the consent of the former primary.', options: [['accept_loss', 'Continue even though acknowledged writes may be lost']], danger: (o) => o.accept_loss});
 
-// Of one member.
+// Actions on one member.
 export function memberVerbs(m, context) {
   if (right < 1) return [];
   const name = m.view.member;

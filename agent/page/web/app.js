@@ -1,4 +1,4 @@
-// Puts the parts together: the stream of all clusters, which one is shown, the keys.
+// The page's entry point: the event stream of all clusters, routing and keyboard shortcuts.
 import {h, say, mark} from './dom.js';
 import {get, stream, whenTokenIsNeeded} from './net.js';
 import * as list from './list.js';
@@ -16,7 +16,8 @@ const hashKey = () => {
   return parts.length === 2 && parts[1] ? parts.join('/') : '';
 };
 
-// By the address, so that a cluster can be linked to; a single one needs no list.
+// Routes by the URL's fragment, so that clusters can be linked to. A single cluster is shown without the
+// list.
 function route() {
   const alone = synced && list.clusters.size === 1;
   const key = hashKey() || (alone ? [...list.clusters.keys()][0] : '');
@@ -40,7 +41,7 @@ async function introduce() {
   }
 }
 
-// Agents that were found and never heard belong to no cluster yet.
+// Discovered agents that have never reported belong to no cluster yet.
 async function tellUnheard() {
   const box = document.getElementById('unheard');
   try {
@@ -93,7 +94,7 @@ document.addEventListener('click', (e) => {
   }
 });
 document.getElementById('help').addEventListener('click', help);
-document.querySelector('.skip').addEventListener('click', (e) => {  // the address says which cluster
+document.querySelector('.skip').addEventListener('click', (e) => {  // keep the URL: it selects the cluster
   e.preventDefault();
   document.getElementById('detail').focus();
 });

@@ -1,4 +1,4 @@
-// One cluster, refreshed every second; and the map of all when none is chosen.
+// The detail view of one cluster, refreshed every second, and the overview shown when none is selected.
 import {h, say, mark, keyed, span, plain, HEALTH, nameOf} from './dom.js';
 import {get, stream} from './net.js';
 import {clusters, worstFirst} from './list.js';
@@ -10,7 +10,7 @@ const WORTH_NAMING = 12;
 const pane = document.getElementById('detail');
 let key = '';
 let feed = null;
-let plan = null;  // what runs, or has just ended
+let plan = null;  // the running or just ended plan
 let offered = '';
 
 // ---- one cluster ----
@@ -99,7 +99,7 @@ export function planBegun(of, begun) {
   drawPlan();
   if (ended(plan)) return;
   const mine = key;
-  const look = async () => {  // the stream tells once a second, and nothing of a plan that has ended meanwhile
+  const look = async () => {  // the stream is slower and omits ended plans
     if (mine !== key || !plan || plan.id !== begun.id || ended(plan)) return;
     await findPlan(begun.id);
     setTimeout(look, 400);
@@ -117,7 +117,7 @@ async function findPlan(id) {
     plan = found;
     drawPlan();
   } catch {
-    // the next look, or the stream, tells
+    // the next poll or the stream updates it
   }
 }
 
@@ -147,7 +147,7 @@ function drawPlan() {
     }}, 'End it');
   const now = JSON.stringify([plan.state, plan.steps.map((s) => [s.state, s.message])]);
   const old = planBox.firstChild;
-  if (old && old.dataset.now === now && old.dataset.id === of) {  // the times alone
+  if (old && old.dataset.now === now && old.dataset.id === of) {  // update only the times
     plan.steps.forEach((s, i) => say(old.querySelectorAll('li .num')[i], s.elapsed ? span(s.elapsed) : ''));
     return;
   }
@@ -157,7 +157,7 @@ function drawPlan() {
     plan.message ? h('p', {class: 'message'}, plan.message) : null));
 }
 
-// ---- all of them ----
+// ---- overview ----
 
 const headline = h('h1');
 const attentionTitle = h('h2', {class: 'part'}, 'To look at');

@@ -1,4 +1,4 @@
-// Small tools to make and change what is shown. Text is always text: nothing here takes markup.
+// DOM and formatting helpers. Strings are always inserted as text, never as markup.
 
 // h('button', {class: 'first', onclick: f}, 'Do it')
 export function h(tag, attributes, ...children) {
@@ -21,7 +21,7 @@ export function mark(node, classes) {
   if (node.className !== classes) node.className = classes;
 }
 
-// The children of `parent` are those of `items`, in their order; nodes are kept by key.
+// Makes the children of `parent` match `items`, in order, reusing nodes by key.
 export function keyed(parent, items, keyOf, make, update) {
   const old = new Map();
   for (const child of parent.children) old.set(child.dataset.key, child);
@@ -64,7 +64,7 @@ export const clock = (date) => date.toLocaleTimeString([], {hour: '2-digit', min
 export const day = (date) => date.toLocaleDateString([], {weekday: 'long', day: 'numeric', month: 'long', year: 'numeric'});
 
 export const HEALTH = {ok: 'healthy', degraded: 'degraded', no_leader: 'no leader', unknown: 'not heard'};
-// What the command line would tell next, this page shows itself.
+// Removes a trailing hint to run a `mainstay` command: the page shows that information itself.
 export const plain = (problem) => problem.replace(/; `mainstay [^`]*`[^;]*$/, '');
 export const keyFor = (ref) => `${ref.namespace}/${ref.name}`;
 export const nameOf = (key) => (key.startsWith('/') ? key.slice(1) : key);

@@ -1,9 +1,9 @@
-// The clusters: counted, filtered, and only those rows in the document that can be seen.
+// The list of clusters: counts, filter and search. Only the visible rows are in the document.
 import {h, say, mark, keyed, plain, HEALTH, keyFor, nameOf} from './dom.js';
 
 const ROW = 54;
 const SPARE = 6;  // rows above and below what can be seen
-const ORDER = ['no_leader', 'degraded', 'unknown', 'ok'];  // what needs somebody first
+const ORDER = ['no_leader', 'degraded', 'unknown', 'ok'];  // most urgent first
 
 const rows = document.getElementById('rows');
 const canvas = document.getElementById('canvas');
@@ -58,7 +58,8 @@ export function select(key) {
   draw();
 }
 
-// A part of the coordinator's view. `whole`: what is not in it is gone.
+// Applies an update. `seen` collects the keys of the initial sync; when that ends, other clusters are
+// removed.
 export function take(part, seen) {
   for (const c of part.clusters) {
     c.key = keyFor(c);

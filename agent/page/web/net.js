@@ -1,4 +1,4 @@
-// Questions to the coordinator. A token, where one is needed, is kept for this tab alone.
+// HTTP requests and event streams to the coordinator. A sign-in token is kept for this tab only.
 
 const TOKEN = 'mainstay.token';
 let askForToken = null;  // a promise while the dialog is open
@@ -49,8 +49,8 @@ export async function post(what, body) {
   }));
 }
 
-// Server-sent events, by fetch: it can carry a token. Opened again, with a growing pause, until closed; not while
-// the page is hidden. `on.open`, `on.down(why)`, and on[NAME](data) for each event.
+// Server-sent events through fetch, which can send a token. Reconnects with backoff until closed, but not
+// while the page is hidden. Calls `on.open`, `on.down(why)`, and on[NAME](data) for each event.
 export function stream(path, on) {
   let controller = null;
   let pause = 500;
@@ -119,7 +119,7 @@ export function stream(path, on) {
   };
 }
 
-// An idempotency id: asked twice, done once.
+// An idempotency id: a repeated request is executed once.
 export function newId() {
   const random = crypto.getRandomValues(new Uint8Array(12));
   return `page-${Array.from(random, (b) => b.toString(16).padStart(2, '0')).join('')}`;

@@ -1,4 +1,4 @@
-// What happened and why: decisions of the members, terms, losses and plans in one line of time, newest first.
+// A cluster's timeline, newest first: the members' decisions, takeovers, lost writes and plans.
 import {h, say, keyed, bytes, clock, day, span} from './dom.js';
 import {get} from './net.js';
 
@@ -27,7 +27,7 @@ export function open(key) {
   say(trouble, 'Asking the members');
 }
 
-// With each view of the cluster; asks the members only when one of them has decided something since.
+// Called for each update of the cluster. Queries the members only if a decision or the plan has changed.
 export async function update(reply) {
   const newest = reply.members.map((m) => (m.last_decision ? `${m.member}${m.last_decision.time}${m.last_decision.row}` : m.link)).join();
   const mark = `${cluster} ${newest} ${reply.summary.plan_id}`;
@@ -63,7 +63,7 @@ function pastOf(reply) {
   return out;
 }
 
-// The same decision again and again is one line.
+// Folds a member's repeated decisions into one line.
 function fold(items) {
   const out = [];
   const last = new Map();

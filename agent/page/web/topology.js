@@ -1,4 +1,4 @@
-// Who leads, who follows, and how far behind: a card for each member, a line for each stream.
+// The replication topology: a card for the primary and each replica, with state, lag and remaining lease.
 import {h, say, mark, keyed, bytes, span} from './dom.js';
 import {memberVerbs} from './actions.js';
 
@@ -8,11 +8,11 @@ const stub = h('div', {class: 'stub'});
 const tree = h('div', {class: 'topology'}, leaderSide, stub, followers);
 const peers = h('div', {class: 'peers'});
 export const topology = h('div', {}, tree, peers);
-const longest = new Map();  // of each cluster's permission: what the bar is full at
+const longest = new Map();  // longest lease margin seen per primary: the bar's full length
 
 const lsn = (n) => `${Math.floor(n / 2 ** 32).toString(16).toUpperCase()}/${(n % 2 ** 32).toString(16).toUpperCase()}`;
 
-// What it does, and whether that is as it should be.
+// Returns the member's state as text, and whether that state is healthy.
 function stateOf(m) {
   const {view, status, leads} = m;
   if (view.link !== 'up') {
@@ -59,8 +59,8 @@ function drawLease(box, margin, key) {
   const bar = box.querySelector('i');
   bar.style.transition = 'none';
   bar.style.transform = `scaleX(${part})`;
-  if (!bar.isConnected) return;  // drawn for the first time: it runs from the next view on
-  bar.getBoundingClientRect();  // so that the two are not taken for one change
+  if (!bar.isConnected) return;  // first draw: the animation starts with the next update
+  bar.getBoundingClientRect();  // forces a reflow, so that the two transforms are not merged
   bar.style.transition = `transform ${Math.max(0, margin)}s linear`;
   bar.style.transform = 'scaleX(0)';
 }
@@ -83,7 +83,7 @@ function update(node, m, context) {
   drawMenu(top, m, context);
 }
 
-// The menu is kept while it offers the same: it may be open.
+// Keeps the menu while its entries are unchanged, because it may be open.
 function drawMenu(top, m, context) {
   const verbs = memberVerbs(m, context);
   const offers = verbs.map((v) => v.label).join('|');
@@ -100,10 +100,10 @@ function drawMenu(top, m, context) {
   top.append(menu);
 }
 
-// How a follower hangs on the leader, and how far behind it is.
+// A replica's replication mode, its lag, and the style of its line.
 function edgeOf(m, context) {
   const {view, status} = m;
-  const known = context.leader && view.link === 'up';  // behind whom, and as of when?
+  const known = context.leader && view.link === 'up';  // lag needs a primary and a current report
   const lag = !known ? '' : view.lag_bytes === undefined ? 'lag not known' : `${bytes(view.lag_bytes)} behind`;
   if (view.link !== 'up' || view.fenced || !status.database || !status.database.streaming_from) return ['no stream', lag, 'cut'];
   return context.sync.includes(view.member) ? ['writes wait for it', lag, 'sync'] : ['asynchronous', lag, ''];

@@ -1,4 +1,4 @@
-// Addresses as people write them: "host:port", "[::1]:port", "unix:/path".
+// Validates and normalizes listen and peer addresses: "host:port", IPv6 "[::1]:port", "unix:/path".
 #ifndef MAINSTAY_LIB_RPC_PORT_ADDRESS_H_
 #define MAINSTAY_LIB_RPC_PORT_ADDRESS_H_
 
@@ -17,8 +17,8 @@ bool IsWildcardAddress(const std::string& address);
 // "fd00::7:7400" -> "[fd00::7]:7400", as a pod's IPv6 address and a port come out of an environment variable
 // ($(POD_IP):7400); every other address as it is.
 std::string BracketIpv6(const std::string& address);
-// Where to listen so that others get in by `advertised`: 0.0.0.0 becomes [::], which is both families, if that is
-// an IPv6 address.
+// The listen address that makes `advertised` reachable: if that is IPv6, 0.0.0.0 becomes [::] (both
+// families).
 std::string ListenFor(const std::string& advertised, const std::string& listen);
 
 }  // namespace mainstay::rpc

@@ -1,4 +1,4 @@
-// Administrators' requests to an agent and its answers, as plain data.
+// Admin requests to an agent (switchover, failover, restart, backup, ...) and their answers, as plain data.
 #ifndef MAINSTAY_LIB_RPC_PORT_ADMIN_COMMAND_H_
 #define MAINSTAY_LIB_RPC_PORT_ADMIN_COMMAND_H_
 
@@ -25,11 +25,11 @@ enum class AdminVerb : uint8_t {
   kRestart,
   kReload,
   kReinit,       // to the engine of this member
-  kBroker,       // RabbitMQ's definitions, of its maintenance leader
+  kBroker,       // RabbitMQ's definitions; handled by the maintenance leader
   kRestoreData,  // to the engine of this member, then to the core
   kBackup,
   kPrepareRestore,
-  kEndBackupJob,  // to what makes backups beside this primary
+  kEndBackupJob,  // these three: to the agent's backup jobs
 };
 // Of kBroker.
 enum class BrokerTask : uint8_t { kTopology, kApplyTopology, kBackup, kRestore, kFlags, kEnableFlags };
@@ -45,7 +45,7 @@ struct BackupOrder {
 };
 
 struct AdminCommand {
-  std::string id;  // idempotency id: the same id again gets the same answer and the thing is done once
+  std::string id;  // idempotency id: a repeated request gets the same answer and is executed once
   AdminVerb verb = AdminVerb::kPause;
   election::Name target;
   bool accept_loss = false;  // kFailover; of RabbitMQ also kForget, kReinit
@@ -54,34 +54,34 @@ struct AdminCommand {
   std::string definitions;                                           // kBroker, kRestore: JSON
   int64_t time_ms = 0;                                               // kPrepareRestore: Unix
   std::string backup;  // kPrepareRestore: from this one; "" : the best
-  // kEndBackupJob: which. kRestoreData: only what this kPrepareRestore made; "" : whoever made them.
+  // kEndBackupJob: the job to end. kRestoreData: the kPrepareRestore whose data must be used; "": any.
   std::string job;
-  BackupOrder order;  // kBackup, of a standby; without an archive: the primary is asked
-  MonoTime deadline;  // of the caller, own clock: not yet begun by then -> do not begin
-  std::string actor;  // who, for the audit log: "local", later the certificate's name
+  BackupOrder order;  // kBackup on a standby; a request to the primary has no archive
+  MonoTime deadline;  // the caller's, on our clock; do not start after it
+  std::string actor;  // for the audit log: "local", or the caller's name
   std::string peer;   // from where: "ipv4:127.0.0.1:4711", "unix:"
   std::string reason;
 };
-// What whoever asks believes of the cluster: refused when it is otherwise.
+// The leader and epoch that the caller expects; the request is refused if they differ.
 struct Expectation {
-  election::Name leader;      // "" : whoever leads
+  election::Name leader;      // "": any
   election::Epoch epoch = 0;  // 0: any
 };
 struct AdminAnswer {
   election::AdminStatus status = election::AdminStatus::kFailed;
   std::string message;            // says what to do next unless done
-  std::vector<std::string> left;  // of kBroker: what is otherwise than it shall be, a sentence each
+  std::vector<std::string> left;  // kBroker: remaining differences from the declared state
 };
 
-// What the storage is asked for.
+// A query to the backup storage.
 struct BackupQuestion {
-  int64_t restore_ms = 0;  // what restoring that time would take; 0: which backups there are
+  int64_t restore_ms = 0;  // preview a restore to this time; 0: list the backups
   std::string backup;      // of restore_ms: from this one; "" : the best
 };
 struct BackupAnswer {
   std::string where;    // the storage, without credentials
-  std::string catalog;  // JSON of `mainstay backup list`, by zstd
-  std::string plan;     // of restore_ms, for people
+  std::string catalog;  // zstd-compressed JSON of `mainstay backup list`
+  std::string plan;     // readable preview of the restore to restore_ms
 };
 
 }  // namespace mainstay::rpc

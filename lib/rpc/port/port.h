@@ -1,6 +1,6 @@
-// What an agent offers to the outside, as plain data: the seam between the API servers (HTTP, gRPC) and the
-// sidecar's loop. Nothing here knows gRPC or protobuf. AgentApi (agent/sidecar) and RabbitmqApi
-// (agent/rabbitmq) implement Port; lib/rpc and agent/http call it.
+// The agent's API as a C++ interface, between the HTTP and gRPC servers and the agent's loop. Nothing here
+// depends on gRPC or protobuf. AgentApi (agent/driver) and RabbitmqApi (agent/rabbitmq) implement it; lib/rpc
+// and agent/http call it.
 //
 // Thread rules: every method of Port may be called from any thread and returns at once. Answers may come on
 // any thread, each exactly once.
@@ -43,9 +43,10 @@ class Port {
   virtual void OnFreeze(election::FreezeAsked asked, std::function<void(election::FreezeAnswered)> done) = 0;
   virtual void OnPromise(election::PromiseAsked asked,
                          std::function<void(election::PromiseAnswered)> done) = 0;
-  // RabbitMQ's alone; of others kUnimplemented. kUnavailable: nothing fresh is known. Answered at once.
+  // RabbitMQ only; other engines return kUnimplemented. kUnavailable: no fresh facts are known. Does not
+  // block.
   virtual absl::StatusOr<std::string> BrokerFacts();
-  // PostgreSQL's alone; of others kUnimplemented. Takes as long as the storage does, until `deadline` at most.
+  // PostgreSQL only; other engines answer kUnimplemented. Waits for the storage, until `deadline` at most.
   virtual void ReadBackups(BackupQuestion question, MonoTime deadline,
                            std::function<void(absl::StatusOr<BackupAnswer>)> done);
 };

@@ -23,7 +23,7 @@ constexpr uint8_t kAdmins = Bits(Role::kAdmin);
 constexpr uint8_t kOperators = kAdmins | Bits(Role::kOperator);
 constexpr uint8_t kViewers = kOperators | Bits(Role::kViewer);
 constexpr uint8_t kMembers = Bits(Role::kAgent);
-// Who speaks for people that it asked itself.
+// Roles that may forward a request for a user whom they authenticated.
 constexpr uint8_t kDeputies = kMembers | Bits(Role::kCoordinator);
 
 bool IsClusterName(absl::string_view s) {
@@ -85,12 +85,12 @@ Role ParseRole(absl::string_view text) {
 
 const std::vector<Right>& Rights() {
   static const auto* const rights = new std::vector<Right>{
-      // Members among each other.
+      // Calls between members.
       {"/mainstay.v1.Agent/Report", kMembers},
       {"/mainstay.v1.Agent/Freeze", kMembers},
       {"/mainstay.v1.Agent/Promise", kMembers},
       {"/mainstay.v1.Agent/BrokerFacts", kMembers},
-      // People at an agent, and who hands on what they asked.
+      // Users' calls to an agent, direct or forwarded.
       {"/mainstay.v1.Agent/GetStatus", kViewers | kDeputies},
       {"/mainstay.v1.Agent/Watch", kViewers | kDeputies},
       {"/mainstay.v1.Agent/Why", kViewers | kDeputies},
@@ -113,8 +113,8 @@ const std::vector<Right>& Rights() {
       {"/mainstay.v1.Agent/Reinit", kAdmins | kDeputies},
       {"/mainstay.v1.Agent/PrepareRestore", kAdmins | kDeputies},
       {"/mainstay.v1.Agent/RestoreData", kAdmins | kDeputies},
-      {"/mainstay.v1.Agent/Broker", kAdmins | kDeputies},  // users with their passwords are declared by it
-      // People at a coordinator.
+      {"/mainstay.v1.Agent/Broker", kAdmins | kDeputies},  // it can set users and their passwords
+      // Users' calls to a coordinator.
       {"/mainstay.v1.Coordinator/ListClusters", kViewers},
       {"/mainstay.v1.Coordinator/GetCluster", kViewers},
       {"/mainstay.v1.Coordinator/WatchClusters", kViewers},
@@ -138,7 +138,7 @@ const std::vector<Right>& Rights() {
       {"/mainstay.v1.Coordinator/Reinitialize", kAdmins},
       {"/mainstay.v1.Coordinator/EditConfig", kAdmins},
       {"/mainstay.v1.Coordinator/Restore", kAdmins},
-      // Of every server.
+      // Services of every server.
       {"/grpc.health.v1.Health/Check", kViewers | kDeputies},
       {"/grpc.health.v1.Health/Watch", kViewers | kDeputies},
       {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kAdmins},

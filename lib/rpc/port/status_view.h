@@ -1,4 +1,5 @@
-// What an agent tells of itself and its cluster, as plain data. A StatusView is immutable once published.
+// The data behind `mainstay status`: an agent's view of itself and its cluster (lock, replication lag, lost
+// writes, backups). A StatusView is immutable once published.
 #ifndef MAINSTAY_LIB_RPC_PORT_STATUS_VIEW_H_
 #define MAINSTAY_LIB_RPC_PORT_STATUS_VIEW_H_
 
@@ -24,7 +25,7 @@ struct MemberView {
   election::DbState state = election::DbState::kUnknown;
   uint32_t timeline = 0;
   uint64_t offset = 0;
-  std::optional<uint64_t> lag_bytes;  // behind the leader, when known
+  std::optional<uint64_t> lag_bytes;  // behind the primary, when known
   bool voter = false;                 // in the sync set of the record
   bool sync = false;                  // the primary's database waits for it now
   int32_t priority = 100;
@@ -42,7 +43,7 @@ struct DecisionView {
   std::string sentence;
   std::string facts;
   election::Epoch epoch = 0;
-  int64_t unix_ms = 0;  // wall clock, for people
+  int64_t unix_ms = 0;  // wall clock, for display
 };
 inline constexpr size_t kMaxDecisions = 256;
 
@@ -52,7 +53,7 @@ struct LockView {
   std::string problem;
   std::string version;
   MonoTime record_changed_at;  // own clock; the distant past: never seen
-  MonoTime permitted_until;    // leader only; the distant past otherwise
+  MonoTime permitted_until;    // lock holder only; the distant past otherwise
   int64_t renewal = 0;
 };
 
@@ -65,7 +66,7 @@ struct ReplicaView {
   bool sync = false;
 };
 
-// A line of log that the database left for the next one (PostgreSQL's timelines).
+// A PostgreSQL timeline that ended when the next one began.
 struct FormerTimeline {
   uint32_t timeline = 0;
   uint64_t end = 0;
@@ -74,22 +75,21 @@ struct FormerTimeline {
 };
 using FormerTimelines = std::shared_ptr<const std::vector<FormerTimeline>>;  // oldest first; null: none known
 
-// Acknowledged writes that a failover left behind, as far
-// as one member can tell. What is not known stays empty.
+// Acknowledged writes that a failover lost, as far as one member knows. Unknown fields stay empty.
 struct LossView {
-  // "takeover": told by the successor when it was opened, from what it last heard of the primary before.
-  // "rejoin": told by the member that lost them, when it joined its successor.
+  // "takeover": reported by the new primary when it opened, from the old primary's last report.
+  // "rejoin": reported by the member that lost the writes, when it joined the new primary.
   std::string found;
-  int64_t unix_ms = 0;              // when it was found
-  election::Epoch epoch = 0;        // of the term whose end is lost; 0: not known
-  election::Name from;              // who led then; "" : not known
-  election::Name leader;            // whose data the cluster goes on with
-  std::optional<uint64_t> bytes;    // of log
-  bool at_least = false;            // there may have been more than `bytes`
-  int64_t since_ms = 0;             // made after this: what was written until then is kept; 0: not known
-  int64_t until_ms = 0;             // and before this; 0: not known
-  std::optional<uint64_t> changes;  // keys or rows written or deleted, at most so many
-  std::optional<int64_t> keys_here, keys_there;  // that the lost data had, and the leader's
+  int64_t unix_ms = 0;                           // when it was found
+  election::Epoch epoch = 0;                     // of the term whose end is lost; 0: not known
+  election::Name from;                           // the old primary; "": not known
+  election::Name leader;                         // the new primary
+  std::optional<uint64_t> bytes;                 // of log
+  bool at_least = false;                         // there may have been more than `bytes`
+  int64_t since_ms = 0;                          // writes until this time were kept; 0: not known
+  int64_t until_ms = 0;                          // the lost writes precede this time; 0: not known
+  std::optional<uint64_t> changes;               // keys or rows written or deleted, at most so many
+  std::optional<int64_t> keys_here, keys_there;  // key counts of the lost data and of the new primary
 };
 inline constexpr size_t kMaxLosses = 16;
 
@@ -123,12 +123,12 @@ struct DatabaseView {
 
 // What the last restore drill found.
 struct DrillView {
-  int64_t proven_ms = 0;  // when the last one ended that found no problem; 0: there was none
+  int64_t proven_ms = 0;  // when the last successful drill ended; 0: none
   int64_t target_ms = 0;  // the second that it restored; 0: the newest state
   int64_t took_ms = 0;
-  int64_t failed_ms = 0;  // when a later one ended that did; 0: there was none
-  std::string problem;    // that it found
-  int64_t again_ms = 0;   // how often there should be one; 0: nobody knows
+  int64_t failed_ms = 0;  // when a later, failed drill ended; 0: none
+  std::string problem;    // of that failed drill
+  int64_t again_ms = 0;   // the expected interval between drills; 0: not known
 };
 inline bool IsOverdue(const DrillView& d, int64_t unix_ms) {
   return d.again_ms != 0 && d.proven_ms != 0 && unix_ms - d.proven_ms > 2 * d.again_ms;
@@ -139,29 +139,29 @@ inline bool IsOverdue(const DrillView& d, int64_t unix_ms) {
 struct ArchiveView {
   std::string where;  // the storage, without credentials
   std::string id;
-  uint64_t stored = 0, flushed = 0;  // the log up to here is stored; and there is so much
+  uint64_t stored = 0, flushed = 0;  // WAL positions: archived, and flushed by the server
   int64_t complete_ms = 0;           // what was acknowledged until then is stored
   int64_t uploaded_ms = 0;           // the latest restorable time: earlier than complete_ms while `idle`
   bool idle = false;                 // no client writes, so uploads are rare
   bool overwrites = false;           // the storage has no conditional writes
   int64_t created_ms = 0;            // of the archive
   int64_t started_ms = 0;            // when this member began to archive
-  int64_t since_ms = 0;              // from then on any second can be restored
+  int64_t since_ms = 0;              // the earliest restorable time
   std::string problem;               // why WAL is not stored; "" : it is
   int64_t failing_ms = 0;            // since when
-  uint64_t cap = 0;                  // so much WAL waits at most, then the server gives it up; 0: no limit
+  uint64_t cap = 0;                  // the server drops unarchived WAL beyond this; 0: no limit
 
   std::string backup;  // the newest complete base backup; "" : there is none
   int64_t backup_ms = 0, backup_took_ms = 0;
   uint64_t backup_bytes = 0, backup_stored_bytes = 0;
   Duration backup_interval{};  // 0: none by schedule
   bool backing_up = false;
-  std::string backup_problem;  // of the last one by schedule; "" : it went well
-  std::string not_expired;     // why old ones could not be deleted
-  std::string bad_source;      // a member that could not be read for one, and why
-  std::string other_cluster;   // that writes to the same place
+  std::string backup_problem;  // of the last scheduled backup; "": it succeeded
+  std::string not_expired;     // why old backups could not be deleted
+  std::string bad_source;      // a member that could not be backed up, and why
+  std::string other_cluster;   // another cluster that writes to the same location
 
-  // Why this archive does not go on where the one before ended. "" : there was none, or none is kept.
+  // Why there is a gap between the previous archive and this one. "": no gap, or no previous archive is kept.
   std::string gap;
   int64_t gap_from_ms = 0, gap_to_ms = 0;  // what was written in between cannot be restored
   DrillView drill;
@@ -174,15 +174,16 @@ inline bool IsBackupOverdue(const ArchiveView& a, int64_t unix_ms) {
          std::chrono::milliseconds(unix_ms - last_ms) > 2 * a.backup_interval;
 }
 
-// Logical dumps by schedule (docs/BACKUP.md#logical-dumps), as the primary's agent and that which makes them know them.
+// Scheduled logical dumps (docs/BACKUP.md#logical-dumps), as known to the primary's agent and to the agent
+// that makes them.
 struct DumpView {
-  int64_t since_ms = 0;   // this agent looks since then (Unix)
+  int64_t since_ms = 0;   // when this agent began to monitor dumps (Unix)
   int64_t newest_ms = 0;  // when the newest complete one was begun; 0: there is none
   Duration interval{};
   std::string problem;  // of the last one that was made here; "" : it went well
 };
 
-// None was made for two times the interval.
+// True if no dump was made for twice the interval.
 inline bool IsOverdue(const DumpView& d, int64_t unix_ms) {
   const int64_t last_ms = d.newest_ms != 0 ? d.newest_ms : d.since_ms;
   return unix_ms - last_ms > 2 * std::chrono::duration_cast<std::chrono::milliseconds>(d.interval).count();
@@ -199,23 +200,23 @@ struct DurabilityView {
   election::SyncNames sync;  // what the database waits for now
 };
 
-// Of RabbitMQ, which has no primary: what its node is at (docs/RABBITMQ.md).
+// The state of a RabbitMQ node; RabbitMQ has no primary (docs/RABBITMQ.md).
 struct BrokerView {
   std::string node;   // "rabbit@a"
   std::string state;  // "running", "blocked", ...
   std::string sentence;
   std::vector<std::string> notes;
   bool live = false, ready = false, started = false;
-  std::string live_why, ready_why, started_why;  // a line each, also when it is so
+  std::string live_why, ready_why, started_why;  // one line each, also when the check passes
   std::string cluster_id;                        // "" : not known
   std::vector<std::string> members, running;     // nodes of its cluster, as it sees them
-  std::vector<std::string> work;                 // what is done to the cluster, a sentence each
+  std::vector<std::string> work;                 // maintenance in progress, a sentence each
   std::string requested;                         // "restart", "drain", "anew": asked for, and not over yet
   std::vector<std::string> upkeep;               // declarations, backups, feature flags: a sentence each
-  std::vector<std::string> drift;                // otherwise than declared, a sentence each
+  std::vector<std::string> drift;                // differences from the declared state, a sentence each
 };
 
-// What the agent does, or did lately, for somebody who asked: a base backup, or data of an earlier time.
+// A running or recent job that was requested: a base backup, or preparing a point-in-time restore.
 struct BackupJobView {
   std::string id;         // of the command
   bool restores = false;  // kPrepareRestore
@@ -233,7 +234,7 @@ struct StatusView {
   election::Role role = election::Role::kUnknown;
   std::string phase;  // election::ToString(Phase)
   election::Epoch epoch = 0;
-  election::Name leader;  // "" when nobody is known to lead
+  election::Name leader;  // "" if no primary (RabbitMQ: leader) is known
   LockView lock;
   DatabaseView database;
   DurabilityView durability;
@@ -246,7 +247,7 @@ struct StatusView {
   LossesView losses;
   std::shared_ptr<const BrokerView> broker;    // null: another engine
   std::shared_ptr<const ArchiveView> archive;  // null: this member does not archive now
-  std::shared_ptr<const DumpView> dumps;       // null: this member has nothing to do with them
+  std::shared_ptr<const DumpView> dumps;       // null: this member has no part in dumps
   std::vector<BackupJobView> backup_jobs;      // newest last
   std::vector<DecisionView> decisions;         // newest last
   std::vector<std::string> warnings;           // sentences that say what to do

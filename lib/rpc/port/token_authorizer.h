@@ -1,10 +1,10 @@
-// People who are known by a token instead of a certificate: the seam between our servers (credentials.h, and
-// whoever serves HTTP) and who can tell, agent/coordinator/kube_tokens.h.
+// Interface for authorizing users by bearer token instead of a certificate. The gRPC (credentials.h) and HTTP
+// servers call it; agent/coordinator/kube_tokens.h implements it.
 //
-// Thread rules: every method from any thread, at once. `done` comes once, on any thread, also when the judge
-// ends. Errors: OK is "may"; kUnauthenticated (the token is nobody's), kPermissionDenied (of somebody who may
-// not), kUnavailable and kResourceExhausted (nobody can tell now): the caller's answer as it is. A token is
-// never in a message.
+// Thread rules: methods may be called from any thread and return at once. `done` runs once, on any thread,
+// also at shutdown. Results, to be passed to the caller unchanged: OK (allowed), kUnauthenticated (invalid
+// token), kPermissionDenied (valid token without the right), kUnavailable and kResourceExhausted (cannot be
+// checked now). Messages never contain a token.
 #ifndef MAINSTAY_LIB_RPC_PORT_TOKEN_AUTHORIZER_H_
 #define MAINSTAY_LIB_RPC_PORT_TOKEN_AUTHORIZER_H_
 
@@ -20,9 +20,9 @@ class TokenAuthorizer {
  public:
   virtual ~TokenAuthorizer() = default;
   using Done = std::function<void(const absl::Status& may, const std::string& name)>;
-  // May whoever has `token` call `method` ("/mainstay.v1.Coordinator/Switchover", a row of rights.h)?
+  // May the holder of `token` call `method` ("/mainstay.v1.Coordinator/Switchover", a row of rights.h)?
   virtual void Authorize(std::string token, std::string method, Done done) = 0;
-  // Who that is, of somebody who was judged lately; "" otherwise.
+  // The user name of a recently authorized token; "" otherwise.
   virtual std::string NameOf(const std::string& token) = 0;
 };
 

@@ -239,8 +239,8 @@ absl::StatusOr<std::string> FromProto(const v1::BrokerFactsReply& in) {
 
 namespace {
 
-// Agents older than the field say that they lead in their refusal alone. They read ours, too: the core keeps
-// the words (RefuseFreeze).
+// Agents that predate the `leads` field signal it only by "I lead" in the refusal. They match our refusals
+// too, so the core must keep these words (RefuseFreeze).
 bool Leads(const v1::FreezeReply& in) {
   return in.has_leads() ? in.leads() : !in.frozen() && absl::StrContains(in.refusal(), "I lead");
 }
@@ -344,7 +344,7 @@ v1::Durability ToProto(election::Durability in) {
   return v1::DURABILITY_UNSPECIFIED;
 }
 
-// The same order, from 1.
+// Both enums have the same order; protobuf's starts at 1.
 absl::StatusOr<BrokerTask> FromProto(v1::BrokerTask in) {
   if (in < v1::BROKER_TASK_TOPOLOGY || in > v1::BROKER_TASK_ENABLE_FLAGS)
     return Wrong("task", absl::StrCat(static_cast<int>(in)), "this agent does not know it; upgrade it");

@@ -1,5 +1,5 @@
-// mainstay.v1 <-> plain data. What comes in is checked: names, sizes, ranges; the error (kInvalidArgument)
-// names field, value and remedy. What goes out is taken as it is.
+// Converts between mainstay.v1 protobuf messages and plain data. Incoming messages are validated (names,
+// sizes, ranges); the kInvalidArgument error names field, value and remedy. Outgoing data are not validated.
 #ifndef MAINSTAY_LIB_RPC_WIRE_CONVERT_H_
 #define MAINSTAY_LIB_RPC_WIRE_CONVERT_H_
 

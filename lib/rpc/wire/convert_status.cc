@@ -1,4 +1,4 @@
-// StatusView -> mainstay.v1.Status.
+// Converts an agent's StatusView to the protobuf message behind `mainstay status`, mainstay.v1.Status.
 #include "google/protobuf/util/time_util.h"
 #include "lib/rpc/wire/convert.h"
 

@@ -1,6 +1,6 @@
-// Messages as JSON for tools: fields in their order and by their names; numbers stay numbers (protobuf's own
-// JSON makes texts of 64-bit ones), a Duration is seconds, a Timestamp is RFC 3339, an enum is its short name
-// in lower case ("primary", "unknown").
+// Prints protobuf messages as JSON for tools, with fields in declaration order and under their own names.
+// Numbers stay numbers (protobuf's own JSON quotes 64-bit ones), a Duration is seconds, a Timestamp is RFC
+// 3339, an enum is its short name in lower case ("primary", "unknown").
 #ifndef MAINSTAY_LIB_RPC_WIRE_JSON_H_
 #define MAINSTAY_LIB_RPC_WIRE_JSON_H_
 
