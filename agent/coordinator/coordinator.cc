@@ -319,7 +319,8 @@ void Coordinator::Reload() {
   if (finder_ == nullptr) return;
   const LoadedCoordinator next = LoadCoordinator(source_);
   if (!next.ok()) {
-    Log(LogLevel::kError, "coordinator", "the configuration is refused, the former one stays in force",
+    Log(LogLevel::kError, "coordinator",
+        "the configuration is invalid, so the previous one stays in force; fix it and reload",
         {{"problems", next.Problems()}});
     return;
   }
@@ -329,7 +330,7 @@ void Coordinator::Reload() {
   settings_.log = next.settings.log;
   SetLogOptions(settings_.log);
   FindListed();
-  Log(LogLevel::kInfo, "coordinator", "the configuration was read again",
+  Log(LogLevel::kInfo, "coordinator", "the configuration was reloaded",
       {{"note", "agents, directory and log are in force; other settings wait for a restart"}});
 }
 

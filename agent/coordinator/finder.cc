@@ -22,7 +22,7 @@ absl::StatusOr<std::vector<std::string>> ListSockets(const std::string& director
   fs::recursive_directory_iterator it(directory, fs::directory_options::skip_permission_denied, error);
   if (error)
     return absl::UnavailableError(
-        absl::StrCat("cannot list ", directory, ": ", error.message(), "; make it, or change `directory`"));
+        absl::StrCat("cannot list ", directory, ": ", error.message(), "; create it, or change `directory`"));
   std::vector<std::string> out;
   for (; it != fs::recursive_directory_iterator(); it.increment(error)) {
     if (error) return absl::UnavailableError(absl::StrCat("cannot list ", directory, ": ", error.message()));

@@ -39,7 +39,7 @@ const char* VerbOf(const std::string& method) {
 class Once {
  public:
   explicit Once(rpc::TokenAuthorizer::Done done) : done_(std::move(done)) {}
-  ~Once() { Say(absl::UnavailableError("the coordinator ends"), ""); }
+  ~Once() { Say(absl::UnavailableError("the coordinator is shutting down; try again"), ""); }
   void Say(const absl::Status& may, const std::string& name) {
     if (const auto done = std::exchange(done_, nullptr)) done(may, name);
   }
@@ -79,8 +79,8 @@ void KubeTokens::Stop() {
 void KubeTokens::Authorize(std::string token, std::string method, Done done) {
   const std::string verb = VerbOf(method);
   const std::string digest = token.empty() || token.size() > kMaxToken ? "" : Digest(token);
-  if (digest.empty()) return done(absl::UnauthenticatedError("that is not a token"), "");
-  if (verb.empty()) return done(absl::PermissionDeniedError("that is for members only"), "");
+  if (digest.empty()) return done(absl::UnauthenticatedError("the token is empty or too long"), "");
+  if (verb.empty()) return done(absl::PermissionDeniedError("only members may call this method"), "");
   std::string name;
   if (const auto known = Cached(digest, verb, &name)) return done(*known, name);
   const auto once = std::make_shared<Once>(std::move(done));

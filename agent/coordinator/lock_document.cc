@@ -26,8 +26,8 @@ constexpr size_t kMaxLock = 4 << 20;
 
 absl::Status OutOfReach(const std::string& where) {
   return absl::FailedPreconditionError(
-      absl::StrCat("it is kept beside the cluster's lock, and ",
-                   where.empty() ? "none is" : absl::StrCat(where, " is not"),
+      absl::StrCat("plans and shared settings are stored beside the cluster's lock, and ",
+                   where.empty() ? "no lock is" : absl::StrCat(where, " is not"),
                    " within this coordinator's reach; ask an agent for each step instead (--address)"));
 }
 
@@ -55,7 +55,7 @@ absl::Status CheckWhose(const LockPlace& lock, const std::string& directory) {
   };
   if (!other("cluster", lock.cluster) && !other("cluster_id", lock.data)) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      absl::StrCat(directory, " on this coordinator's machine is the lock of another cluster than ",
+      absl::StrCat(directory, " on this coordinator's machine is the lock of another cluster, not of ",
                    lock.cluster, "; run a coordinator where the lock of ", lock.cluster, " is"));
 }
 
@@ -84,7 +84,7 @@ absl::StatusOr<std::unique_ptr<lease::Store>> OpenStore(const LockPlace& lock, c
 }
 
 absl::Status NotAnswered(const lease::StoreAnswer& answer) {
-  return absl::UnavailableError(absl::StrCat(answer.detail, "; nothing was begun"));
+  return absl::UnavailableError(absl::StrCat(answer.detail, "; try again"));
 }
 
 }  // namespace

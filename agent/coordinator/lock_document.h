@@ -25,8 +25,8 @@ namespace mainstay::agent {
 struct LockPlace {
   std::string where;             // LockStatus.where
   kube::Client* kube = nullptr;  // null: no Kubernetes is configured
-  std::string cluster;           // "": not known; `data` is the database's system id
-  std::string data;
+  std::string cluster;           // the cluster's name; "": not known
+  std::string data;              // the database's system id; "": not known
 };
 struct LockDocument {
   std::string text;

@@ -135,7 +135,7 @@ void Planner::Begin(const ClusterKey& key, const PlanRequest& ask, const Done<Pl
   PlanStatus seen = StatusOf(key, *plan);
   seen.dry_run = ask.meta.dry_run();
   if (!seen.dry_run) {
-    Log(LogLevel::kInfo, "coordinator", "a plan begins",
+    Log(LogLevel::kInfo, "coordinator", "starting a plan",
         {{"cluster", key.ToString()},
          {"plan", plan->id()},
          {"verb", plan->verb()},
@@ -195,7 +195,7 @@ absl::StatusOr<v1::Plan> Planner::Cancel(const ClusterKey& key, const std::strin
 absl::Status Planner::MayChange() const {
   absl::Status may = parts_.may_change();
   if (may.ok() && !leads_)
-    return absl::UnavailableError("this replica has only just become the leader; try again");
+    return absl::UnavailableError("this coordinator has only just become the leader; try again");
   return may;
 }
 

@@ -101,7 +101,7 @@ void Planner::Record(const ClusterKey& key, std::function<void(const absl::Statu
     auto written = WritePlans(where, recorded, version, BootClock().Now() + kStorePatience);
     loop->Post([took, written = std::move(written)] { took(written); });
   });
-  if (!taken) took(absl::UnavailableError("too many records are being written"));
+  if (!taken) took(absl::UnavailableError("too many records are being written; try again"));
 }
 
 // Records the running plan, with retries, and then calls `then`.
@@ -119,7 +119,7 @@ void Planner::TryRecord(const ClusterKey& key, std::function<void()> then) {
     }
     if (absl::IsAborted(status)) {
       // Another coordinator took over the plan; its record is authoritative.
-      Log(LogLevel::kWarn, "coordinator", "another coordinator has the plan now",
+      Log(LogLevel::kWarn, "coordinator", "another coordinator took over the plan",
           {{"cluster", key.ToString()}, {"plan", running->run.plan().id()}});
       ClusterPlans& plans = clusters_[key];
       plans.running.reset();

@@ -70,7 +70,7 @@ void Planner::BeginPlanned(const ClusterKey& key, v1::Plan plan, const Done<Plan
   Record(key, [this, key, id = plans.planned->id(), done](const absl::Status& status) {
     ClusterPlans& now = clusters_[key];
     if (!now.planned || now.planned->id() != id)
-      return done(absl::AbortedError("it was cancelled meanwhile"));
+      return done(absl::AbortedError("the plan was cancelled while it was being saved"));
     if (status.ok()) {
       Log(LogLevel::kInfo, "coordinator", "a plan was scheduled",
           {{"cluster", key.ToString()}, {"plan", id}});

@@ -56,7 +56,8 @@ class Answers {
 // Why `member` cannot accept the settings; "" if it can.
 std::string WhyNot(const std::string& member, const absl::StatusOr<v1::SettingsReply>& answer) {
   if (!answer.ok())
-    return absl::StrCat(member, " did not judge it: ", std::string(answer.status().message()), "\n");
+    return absl::StrCat(member, " could not validate the settings: ", std::string(answer.status().message()),
+                        "\n");
   if (answer->shared_file().empty())
     return absl::StrCat(member,
                         " reads no shared settings; set `shared_settings` in its configuration (with Helm: "

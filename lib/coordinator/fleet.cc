@@ -193,7 +193,7 @@ absl::StatusOr<ClusterKey> Fleet::Resolve(const v1::ClusterRef& ref) const {
     return absl::InvalidArgumentError(absl::StrCat(why, ". To look at one: --cluster ", found[0]));
   if (found.size() > 1)
     return absl::InvalidArgumentError(absl::StrCat("cluster ", Cut(ref.name(), 64),
-                                                   " is there more than once: ", absl::StrJoin(found, ", "),
+                                                   " exists more than once: ", absl::StrJoin(found, ", "),
                                                    "; name one of these"));
   if (untried_ > 0 || clusters_.empty()) return TooEarly();
   return absl::NotFoundError(absl::StrCat("no cluster ", Cut(ref.namespace_(), 64),

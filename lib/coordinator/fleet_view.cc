@@ -43,7 +43,7 @@ std::string Trouble(const ClusterNow& cluster, const Member& m) {
     return absl::StrCat(m.name, " is ", s.broker().state().empty() ? "not ready" : s.broker().state());
   }
   if (s.database().state() != v1::DB_STATE_RUNNING)
-    return absl::StrCat("the database of ", m.name, " does not run");
+    return absl::StrCat("the database of ", m.name, " is not running");
   if (s.database().verdict() == v1::VERDICT_HUNG) return absl::StrCat("the database of ", m.name, " hangs");
   if (cluster.leader != &m && s.database().streaming_from().empty())
     return absl::StrCat(m.name, " is not streaming");
@@ -56,7 +56,7 @@ std::string SyncTrouble(const ClusterNow& cluster) {
   const int goal = SyncGoal(cluster);
   if (d.wished() != d.in_force() && (goal > 0 || d.wished() == v1::DURABILITY_ASYNC))
     return "the durability in force is not the requested one";
-  if (d.sync_k() < goal) return absl::StrCat("writes wait for ", d.sync_k(), " of ", goal, " standbys");
+  if (d.sync_k() < goal) return absl::StrCat("writes wait for ", d.sync_k(), " of ", goal, " replicas");
   return "";
 }
 
@@ -70,7 +70,7 @@ void AssessHealth(const ClusterNow& cluster, v1::ClusterSummary* out) {
   }
   if (cluster.leader == nullptr && !IsRabbit(cluster)) {
     out->set_health(v1::CLUSTER_HEALTH_NO_LEADER);
-    out->set_problem("no reachable member is the leader; run `mainstay why` for the reason");
+    out->set_problem("no reachable member is the primary; run `mainstay why` for the reason");
     return;
   }
   std::string problem;

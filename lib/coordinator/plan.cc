@@ -58,7 +58,7 @@ absl::Status CheckMeta(const v1::ChangeMeta& meta) {
   const std::string& id = meta.id();
   if (id.size() < 8 || id.size() > kMaxPlanId || !std::all_of(id.begin(), id.end(), IsIdCharacter))
     return absl::InvalidArgumentError(
-        absl::StrCat("meta.id = ", Cut(id, 80), ": want 8 to ", kMaxPlanId,
+        absl::StrCat("meta.id = ", Cut(id, 80), ": expected 8 to ", kMaxPlanId,
                      " of A-Z a-z 0-9 . _ -; use a new one for each change, such as a UUID"));
   if (meta.reason().size() > kMaxReason)
     return absl::InvalidArgumentError(
@@ -81,10 +81,10 @@ std::string LeaderAndEpoch(const ClusterNow& cluster) {
 
 absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterNow& cluster) {
   if (!meta.expected_leader().empty() && meta.expected_leader() != cluster.leader_name())
-    return absl::FailedPreconditionError(
-        absl::StrCat("you expected ", Cut(meta.expected_leader(), 64), " to lead ", cluster.key.ToString(),
-                     ", but ", cluster.leader == nullptr ? "nobody" : cluster.leader_name(),
-                     " does; check `mainstay status` and try again"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "you expected ", Cut(meta.expected_leader(), 64), " to be the ", LeaderWord(cluster), " of ",
+        cluster.key.ToString(), ", but ", cluster.leader == nullptr ? "no member" : cluster.leader_name(),
+        " is; check `mainstay status` and try again"));
   if (meta.expected_epoch() != 0 && meta.expected_epoch() != cluster.epoch)
     return absl::FailedPreconditionError(absl::StrCat("you expected epoch ", meta.expected_epoch(), " of ",
                                                       cluster.key.ToString(), ", but it is ", cluster.epoch,

@@ -35,7 +35,8 @@ absl::Status NoSuchMember(const std::string& name, const ClusterNow& cluster) {
 }
 
 absl::Status NotHeard(const Member& m) {
-  const std::string why = m.agent == nullptr ? "its agent is not known here" : m.agent->problem;
+  const std::string why =
+      m.agent == nullptr ? "this coordinator has not discovered its agent" : m.agent->problem;
   return absl::FailedPreconditionError(
       absl::StrCat(m.name, " is unreachable", why.empty() ? "" : ": ", why, "; is its agent running?"));
 }
@@ -256,7 +257,7 @@ absl::Status AddSteps(const PlanRequest& ask, const ClusterNow& cluster, int64_t
     case AdminVerb::kEndBackupJob:
       break;
   }
-  return absl::UnimplementedError(absl::StrCat("a coordinator has no ", rpc::ToString(ask.verb)));
+  return absl::UnimplementedError(absl::StrCat("a coordinator does not support ", rpc::ToString(ask.verb)));
 }
 
 }  // namespace

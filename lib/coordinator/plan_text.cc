@@ -24,13 +24,13 @@ absl::Status Wrong(const std::string& what) {
 std::string Problem(const v1::Plan& plan) {
   v1::ChangeMeta meta;
   meta.set_id(plan.id());
-  if (!CheckMeta(meta).ok()) return "one has no usable id";
+  if (!CheckMeta(meta).ok()) return "a plan has no usable id";
   if (plan.cluster().name().empty()) return absl::StrCat(plan.id(), " has no cluster");
   if (plan.steps_size() == 0 || plan.steps_size() > kMaxSteps)
-    return absl::StrCat(plan.id(), " has ", plan.steps_size(), " steps; want 1 to ", kMaxSteps);
+    return absl::StrCat(plan.id(), " has ", plan.steps_size(), " steps; expected 1 to ", kMaxSteps);
   for (int i = 0; i < plan.steps_size(); ++i) {
     if (plan.steps(i).number() != i + 1)
-      return absl::StrCat(plan.id(), ": step ", i + 1, " has another number");
+      return absl::StrCat(plan.id(), ": step ", i + 1, " has the wrong number");
   }
   return "";
 }
@@ -60,7 +60,7 @@ absl::StatusOr<std::vector<v1::Plan>> DecodePlans(const std::string& text) {
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;
   const auto parsed = google::protobuf::util::JsonStringToMessage(text, &list, options);
-  if (!parsed.ok()) return Wrong(absl::StrCat("no JSON of plans: ", Cut(std::string(parsed.message()), 200)));
+  if (!parsed.ok()) return Wrong(absl::StrCat("invalid JSON: ", Cut(std::string(parsed.message()), 200)));
   std::vector<v1::Plan> out;
   int running = 0;
   int planned = 0;
@@ -69,9 +69,9 @@ absl::StatusOr<std::vector<v1::Plan>> DecodePlans(const std::string& text) {
     (WaitsForItsTime(plan) ? planned : running) += HasEnded(plan.state()) ? 0 : 1;
     out.push_back(std::move(plan));
   }
-  if (running > 1) return Wrong("more than one runs");
-  if (planned > 1) return Wrong("more than one is scheduled");
-  if (out.size() > kMaxEndedPlans) return Wrong(absl::StrCat("more than ", kMaxEndedPlans));
+  if (running > 1) return Wrong("more than one plan is running");
+  if (planned > 1) return Wrong("more than one plan is scheduled");
+  if (out.size() > kMaxEndedPlans) return Wrong(absl::StrCat("more than ", kMaxEndedPlans, " plans"));
   return out;
 }
 

@@ -75,7 +75,7 @@ absl::Status ParseServer(const std::string& url, ClusterConfig* out) {
     if (port.find(':') != absl::string_view::npos)
       return BadServer(url, "is an IPv6 address without brackets");
   }
-  if (!IsHost(host)) return BadServer(url, "has no sound host");
+  if (!IsHost(host)) return BadServer(url, "has no valid host");
   out->port = 443;
   if (!port.empty())
     MAINSTAY_RETURN_IF_ERROR(ParsePort(port, absl::StrCat("server ", Cut(url, 200)), &out->port));

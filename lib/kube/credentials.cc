@@ -101,7 +101,7 @@ absl::StatusOr<std::string> Credentials::Token() {
   if (!IsToken(token)) {
     return absl::FailedPreconditionError(
         absl::StrCat("the token", token_.source.file.empty() ? "" : " in ", token_.source.file,
-                     " has characters that no token has (spaces, control characters); write it again"));
+                     " contains invalid characters (spaces, control characters); write it again"));
   }
   return std::string(token);
 }

@@ -105,9 +105,9 @@ class Reader {
         {"auth-provider", "is not supported; put a token or a client certificate into the user"},
         {"username", "passwords are not supported; put a token or a client certificate into the user"},
         {"password", "passwords are not supported; put a token or a client certificate into the user"},
-        {"as", "impersonation is not supported; use a user of its own"},
-        {"as-uid", "impersonation is not supported; use a user of its own"},
-        {"as-groups", "impersonation is not supported; use a user of its own"},
+        {"as", "impersonation is not supported; use a dedicated user"},
+        {"as-uid", "impersonation is not supported; use a dedicated user"},
+        {"as-groups", "impersonation is not supported; use a dedicated user"},
     };
     for (const UnsupportedKey& r : kRefused) {
       const YAML::Node at = u[r.key];

@@ -148,7 +148,8 @@ Watch::Item Watch::Next(MonoTime deadline) {
       item.got = io.io == Io::kInterrupted ? Outcome::kInterrupted : Outcome::kTimeout;
       return item;
     }
-    if (io.io == Io::kTimeout) return End(Outcome::kEnded, reason::kTimeout, "silent beyond its time");
+    if (io.io == Io::kTimeout)
+      return End(Outcome::kEnded, reason::kTimeout, "the server stayed silent past the timeout");
     return End(Outcome::kFailed, reason::kUnreachable, io.text);
   }
 }

@@ -133,7 +133,8 @@ grpc::ServerWriteReactor<v1::Status>* AgentService::Watch(Context* context, cons
   if (watchers_->fetch_add(1) >= kMaxWatchers) {
     watchers_->fetch_sub(1);
     return RefuseStream<v1::Status>(grpc::Status(
-        grpc::StatusCode::RESOURCE_EXHAUSTED, absl::StrCat("there are ", kMaxWatchers, " watchers already")));
+        grpc::StatusCode::RESOURCE_EXHAUSTED,
+        absl::StrCat("there are ", kMaxWatchers, " watchers already; end some, or try again later")));
   }
   return WatchCall::Start(options_.port, request->decisions(), std::max(asked, kShortestInterval), watchers_);
 }
@@ -144,7 +145,7 @@ AgentService::Reactor* AgentService::Read(
     const std::function<absl::StatusOr<Reply>(const Request&)>& answer) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   AuditRead(*context, method);
-  if (!answer) return EndNow(absl::UnimplementedError(absl::StrCat("this agent has no ", method)));
+  if (!answer) return EndNow(absl::UnimplementedError(absl::StrCat("this agent does not support ", method)));
   absl::StatusOr<Reply> out = answer(*request);
   if (!out.ok()) return EndNow(out.status());
   *reply = *std::move(out);

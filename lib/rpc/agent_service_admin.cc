@@ -22,9 +22,10 @@ std::string Content(const AdminCommand& c) {
 // Compares the leader and epoch that the caller expects with the actual ones. Returns the mismatch, or "".
 std::string CheckExpected(const v1::RequestMeta& meta, const StatusView& now) {
   if (!meta.expected_leader().empty() && meta.expected_leader() != now.leader) {
-    return absl::StrCat("you expected ", meta.expected_leader(), " to lead, but ",
-                        now.leader.empty() ? "nobody" : now.leader,
-                        " does; check `mainstay status` and try again");
+    return absl::StrCat("you expected ", meta.expected_leader(), " to be the ",
+                        now.engine == "rabbitmq" ? "leader" : "primary", ", but ",
+                        now.leader.empty() ? "no member" : now.leader,
+                        " is; check `mainstay status` and try again");
   }
   if (meta.expected_epoch() != 0 && meta.expected_epoch() != now.epoch) {
     return absl::StrCat("you expected epoch ", meta.expected_epoch(), ", but it is ", now.epoch,

@@ -277,10 +277,10 @@ void AgentWatch::Impl::Ended(const std::string& address, uint64_t run, const abs
   OpenWaiting();
   if (of_age) return;
   const bool mute = !agent.heard && absl::IsCancelled(why);
-  options_.failed(address, mute ? absl::DeadlineExceededError(
-                                      "it accepted the connection and said nothing; is it stopped?")
-                           : why.ok() ? absl::UnavailableError("it ended the stream")
-                                      : why);
+  options_.failed(
+      address, mute ? absl::DeadlineExceededError("the agent sent no status in time; check whether it hangs")
+               : why.ok() ? absl::UnavailableError("the agent closed the stream")
+                          : why);
 }
 
 void AgentWatch::Impl::Close() {

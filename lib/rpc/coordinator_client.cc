@@ -191,7 +191,7 @@ absl::Status CoordinatorClient::Change(const v1::ClusterRef& cluster, const coor
     case AdminVerb::kEndBackupJob:
       break;
   }
-  return absl::UnimplementedError(absl::StrCat("a coordinator has no ", ToString(ask.verb),
+  return absl::UnimplementedError(absl::StrCat("a coordinator does not support ", ToString(ask.verb),
                                                "; ask an agent: --address instead of --coordinator"));
 }
 

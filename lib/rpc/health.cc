@@ -32,7 +32,7 @@ struct Health::State : std::enable_shared_from_this<State> {
         Log(LogLevel::kError, "agent", "the main loop is stalled: the health service reports not serving",
             {{"since", now - turned}});
       } else {
-        Log(LogLevel::kInfo, "agent", "the loop turns again");
+        Log(LogLevel::kInfo, "agent", "the main loop is running again");
       }
       for (const auto& [name, serving] : requested) service->SetServingStatus(name, serving && !stalled);
     }

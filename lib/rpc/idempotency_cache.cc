@@ -43,7 +43,8 @@ absl::Status IdempotencyCache::Begin(const std::string& id, const std::string& c
     *verdict = Verdict::kRepeated;
     if (!it->second.answer) {
       if (it->second.waiters.size() >= kMaxWaiters) {
-        return absl::ResourceExhaustedError(absl::StrCat("meta.id: ", id, " is being waited for already"));
+        return absl::ResourceExhaustedError(
+            absl::StrCat("meta.id: ", id, " has too many callers waiting for it; try again later"));
       }
       it->second.waiters.push_back(std::move(deliver));
       return absl::OkStatus();

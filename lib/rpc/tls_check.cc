@@ -79,8 +79,8 @@ absl::Status CheckMember(X509* leaf, const std::string& peer_name) {
   if (X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, 0) != 1 ||
       X509_check_purpose(leaf, X509_PURPOSE_SSL_CLIENT, 0) != 1) {
     return Wrong(
-        "the certificate of tls.cert is not for both ends of a connection; issue it with the extended key "
-        "usages serverAuth and clientAuth, or with none");
+        "the certificate of tls.cert is not valid for both server and client use; issue it with the extended "
+        "key usages serverAuth and clientAuth, or with none");
   }
   return absl::OkStatus();
 }
@@ -94,7 +94,8 @@ absl::Status CheckCaller(X509* leaf, const std::string& pem, const std::string& 
   }
   if (X509_check_purpose(leaf, X509_PURPOSE_SSL_CLIENT, 0) != 1) {
     return Wrong(
-        "the certificate is not for callers; issue it with the extended key usage clientAuth, or none");
+        "the certificate is not valid for client use; issue it with the extended key usage clientAuth, or "
+        "none");
   }
   return absl::OkStatus();
 }
@@ -164,8 +165,9 @@ absl::StatusOr<TlsMaterial> CheckTls(const std::string& ca, const std::string& c
   } else if (NotYetValid(chain[0].get(), now)) {
     out.warning = "the certificate is not valid yet: other members refuse it; check the clocks";
   } else if (!signer.empty()) {
-    out.warning = absl::StrCat("tls.ca does not accept the certificate of tls.cert (", signer,
-                               "): other members with the same authorities refuse it");
+    out.warning = absl::StrCat(
+        "tls.ca does not accept the certificate of tls.cert (", signer,
+        "): other members with the same authorities refuse it; add its signer to tls.ca, or reissue it");
   }
   return out;
 }

@@ -121,11 +121,11 @@ class ManyClusters(unittest.TestCase):
         with Browser() as b:
             b.wait("the port is open", self.answers, BOUND)
             b.open(f"http://127.0.0.1:{self.port}/")
-            b.wait("all are there", lambda: f"of {MANY} clusters need a look" in b.text("#detail"), BOUND)
+            b.wait("all are there", lambda: f"of {MANY} clusters need attention" in b.text("#detail"), BOUND)
             b.wait("all were heard", lambda: b.run("return document.querySelectorAll('.count').length") >= 3, BOUND)
             b.open(f"http://127.0.0.1:{self.port}/")
             began = time.monotonic()
-            b.wait("all are there again", lambda: f"of {MANY} clusters need a look" in b.text("#detail"))
+            b.wait("all are there again", lambda: f"of {MANY} clusters need attention" in b.text("#detail"))
             say(f"{MANY} clusters after {time.monotonic() - began:.2f} s")
             self.assertLess(b.count(".row"), 60, "only rows that can be seen are in the document")
             keep(b, "fleet")

@@ -27,9 +27,9 @@ export function clusterVerbs(reply, context) {
   if (engine !== 'rabbitmq' && !leader && up > 0 && right > 1) add('Fail over', failover(''));
   add('Restart all', {verb: 'restart', title: 'Restart all databases, one after the other', button: 'Restart',
     text: 'Replicas first, the primary last, after a switchover.', options: [['pending_only', 'Only those with settings that wait for a restart']]});
-  add('Reload', {verb: 'reload', title: 'Read the configuration again', button: 'Reload', text: 'Every member reads its files again. Nothing is restarted.'});
+  add('Reload', {verb: 'reload', title: 'Reload the configuration', button: 'Reload', text: 'Every member reads its files again. Nothing is restarted.'});
   if (engine === 'rabbitmq') return out;
-  if (paused) add('Resume', {verb: 'resume', title: 'Automatic failover again', button: 'Resume', text: 'A failed primary is replaced automatically again.'});
+  if (paused) add('Resume', {verb: 'resume', title: 'Resume automatic failover', button: 'Resume', text: 'A failed primary is replaced automatically again.'});
   else add('Pause', {verb: 'pause', title: 'No automatic failover until you resume', button: 'Pause', text: 'A primary that dies is not replaced meanwhile.'});
   return out;
 }
@@ -77,7 +77,7 @@ function confirm(spec) {
   });
   const go = h('button', {class: 'first'}, spec.button);
   const form = h('form', {method: 'dialog'}, h('h2', {id: 'dialog-title'}, spec.title), h('p', {class: 'muted'}, `${name}. ${spec.text}`), boxes, preview,
-    h('label', {}, 'Reason', reason), warning, h('div', {class: 'end'}, h('button', {type: 'button', onclick: () => dialog.close()}, 'Leave it'), go));
+    h('label', {}, 'Reason', reason), warning, h('div', {class: 'end'}, h('button', {type: 'button', onclick: () => dialog.close()}, 'Cancel'), go));
   let round = 0;
   let possible = false;
 
@@ -94,7 +94,7 @@ function confirm(spec) {
     const mine = round += 1;
     possible = false;
     settle();
-    preview.replaceChildren(h('h3', {}, 'Asking what would happen'));
+    preview.replaceChildren(h('h3', {}, 'Loading the preview'));
     try {
       const plan = await post('change', request({dry_run: true}));
       if (mine !== round) return;

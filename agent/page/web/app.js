@@ -47,7 +47,7 @@ async function tellUnheard() {
   try {
     const {unheard, incomplete} = await get('clusters', {limit: 1});
     box.hidden = !unheard.length && !incomplete;
-    say(box, unheard.length ? `${unheard.length}${unheard.length === 100 ? ' or more' : ''} agents have never reported` : 'Not every agent was tried yet');
+    say(box, unheard.length ? `${unheard.length}${unheard.length === 100 ? ' or more' : ''} agents have never reported` : 'Still connecting to agents');
     box.title = unheard.slice(0, 5).map((a) => `${a.address}: ${a.problem}`).join('\n');
   } catch {
     box.hidden = true;
@@ -77,8 +77,8 @@ function keys(e) {
 function help() {
   const row = (key, what) => [h('dt', {}, key.map((k) => h('kbd', {}, k))), h('dd', {}, what)];
   dialog.replaceChildren(h('form', {method: 'dialog'}, h('h2', {id: 'dialog-title'}, 'Keys'),
-    h('dl', {}, row(['/'], 'find a cluster'), row(['j', 'k'], 'the next one, the one before'), row(['Tab', 'Enter'], 'to a decision, and open it'),
-      row(['Esc'], 'close, or back to all clusters'), row(['?'], 'this')),
+    h('dl', {}, row(['/'], 'find a cluster'), row(['j', 'k'], 'next, previous cluster'), row(['Tab', 'Enter'], 'select and open a decision'),
+      row(['Esc'], 'close, or back to all clusters'), row(['?'], 'show this help')),
     h('div', {class: 'end'}, h('button', {class: 'first'}, 'Close'))));
   dialog.showModal();
 }

@@ -65,7 +65,7 @@ function draw(reply) {
   say(badge.lastChild, HEALTH[s.health]);
   paused.hidden = !s.paused;
   const own = reply.statuses.find((o) => o.member === s.leader);
-  const told = [s.engine, `epoch ${s.epoch}`, `${s.members_up} of ${s.members} members heard`, own && s.engine !== 'rabbitmq' ? durability(own.durability) : ''];
+  const told = [s.engine, `epoch ${s.epoch}`, `${s.members_up} of ${s.members} members reachable`, own && s.engine !== 'rabbitmq' ? durability(own.durability) : ''];
   keyed(facts, told.filter(Boolean), (t) => t.replace(/\d+/g, '#'), () => h('span'), say);
   problem.hidden = !s.problem;
   mark(problem, `problem ${s.health}`);
@@ -78,7 +78,7 @@ function draw(reply) {
 
 function durability(d) {
   if (!d || d.in_force === 'async') return 'durability async: the primary acknowledges alone';
-  return `durability ${d.in_force}: ${d.sync_k} of ${d.sync_names.length} standbys acknowledge each write`;
+  return `durability ${d.in_force}: ${d.sync_k} of ${d.sync_names.length} replicas acknowledge each write`;
 }
 
 function drawVerbs(reply) {
@@ -144,7 +144,7 @@ function drawPlan() {
       } catch (error) {
         e.target.replaceWith(h('span', {class: 'muted'}, error.message));
       }
-    }}, 'End it');
+    }}, 'Cancel plan');
   const now = JSON.stringify([plan.state, plan.steps.map((s) => [s.state, s.message])]);
   const old = planBox.firstChild;
   if (old && old.dataset.now === now && old.dataset.id === of) {  // update only the times
@@ -160,7 +160,7 @@ function drawPlan() {
 // ---- overview ----
 
 const headline = h('h1');
-const attentionTitle = h('h2', {class: 'part'}, 'To look at');
+const attentionTitle = h('h2', {class: 'part'}, 'Needs attention');
 const attention = h('div', {class: 'attention'});
 const others = h('p', {class: 'others muted'});
 const map = h('div', {class: 'map', 'aria-hidden': 'true'});
@@ -181,7 +181,7 @@ export function drawOverview() {
   if (overview.parentNode !== pane) return;
   const all = [...clusters.values()];
   const bad = all.filter((c) => c.health !== 'ok').sort(worstFirst);
-  say(headline, all.length === 0 ? 'No cluster is known yet' : bad.length === 0 ? `All ${all.length} clusters are healthy` : `${bad.length} of ${all.length} clusters need a look`);
+  say(headline, all.length === 0 ? 'No cluster is known yet' : bad.length === 0 ? `All ${all.length} clusters are healthy` : `${bad.length} of ${all.length} clusters need attention`);
   attentionTitle.hidden = attention.hidden = !bad.length;
   keyed(attention, bad.slice(0, WORTH_NAMING), (c) => c.key, (c) => h('a', {href: linkTo(c.key)}, h('i'), h('b', {}, nameOf(c.key)), h('span')), (node, c) => {
     mark(node.children[0], `health ${c.health}`);

@@ -63,7 +63,7 @@ export function span(seconds) {
 export const clock = (date) => date.toLocaleTimeString([], {hour: '2-digit', minute: '2-digit', second: '2-digit', hour12: false});
 export const day = (date) => date.toLocaleDateString([], {weekday: 'long', day: 'numeric', month: 'long', year: 'numeric'});
 
-export const HEALTH = {ok: 'healthy', degraded: 'degraded', no_leader: 'no leader', unknown: 'not heard'};
+export const HEALTH = {ok: 'healthy', degraded: 'degraded', no_leader: 'no primary', unknown: 'unreachable'};
 // Removes a trailing hint to run a `mainstay` command: the page shows that information itself.
 export const plain = (problem) => problem.replace(/; `mainstay [^`]*`[^;]*$/, '');
 export const keyFor = (ref) => `${ref.namespace}/${ref.name}`;

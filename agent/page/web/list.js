@@ -112,7 +112,8 @@ function drawCounts() {
 function lineOf(c) {
   if (c.plan) return 'A plan is under way';
   if (c.problem) return plain(c.problem);
-  return `${c.leader ? `${c.leader} leads` : 'in service'}${c.paused ? ', paused' : ''}`;
+  const role = c.engine === 'rabbitmq' ? 'maintenance leader' : 'primary';
+  return `${c.leader ? `${c.leader} is ${role}` : 'in service'}${c.paused ? ', paused' : ''}`;
 }
 
 function draw() {

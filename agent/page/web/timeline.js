@@ -24,7 +24,7 @@ export function open(key) {
   decisions = plans = rest = [];
   asked = '';
   list.replaceChildren();
-  say(trouble, 'Asking the members');
+  say(trouble, 'Loading decisions');
 }
 
 // Called for each update of the cluster. Queries the members only if a decision or the plan has changed.
@@ -39,7 +39,7 @@ export async function update(reply) {
   if (mine !== cluster) return;
   if (why.status === 'fulfilled') {
     decisions = why.value.members.flatMap((m) => m.decisions.map((d) => ({...d, member: m.member})));
-    say(trouble, why.value.members.filter((m) => m.problem).map((m) => `${m.member} was not asked: ${m.problem}`).join(' · '));
+    say(trouble, why.value.members.filter((m) => m.problem).map((m) => `${m.member} could not be queried: ${m.problem}`).join(' · '));
   } else {
     say(trouble, why.reason.message);
   }
@@ -72,7 +72,7 @@ function fold(items) {
     if (before && before.row === d.row && before.text === d.sentence) {
       before.times += 1;
       before.facts['First at'] = clock(new Date(d.time));
-      before.facts['As often as'] = `${before.times} times`;
+      before.facts['Occurred'] = `${before.times} times`;
       continue;
     }
     const item = {kind: 'decision', time: d.time, who: d.member, text: d.sentence, row: d.row, times: 1, facts: {Because: d.facts, Rule: d.row, Epoch: d.epoch}};

@@ -16,7 +16,7 @@ const lsn = (n) => `${Math.floor(n / 2 ** 32).toString(16).toUpperCase()}/${(n %
 function stateOf(m) {
   const {view, status, leads} = m;
   if (view.link !== 'up') {
-    const since = view.age === undefined ? 'was never heard' : `not heard for ${span(view.age)}`;
+    const since = view.age === undefined ? 'has never reported' : `no report for ${span(view.age)}`;
     return [view.link === 'unknown' ? 'only other members report it' : since, false];
   }
   if (view.fenced) return ['fenced: its database is kept stopped', false];
@@ -26,7 +26,7 @@ function stateOf(m) {
   if (db.verdict === 'hung') return ['its database hangs', false];
   if (db.state !== 'running') return [`its database is ${db.state === 'unknown' ? 'not known yet' : db.state}`, false];
   if (leads) return [db.writable ? 'accepts writes' : 'does not accept writes', db.writable];
-  return db.streaming_from ? [`streams from ${db.streaming_from}`, true] : ['streams from nobody', false];
+  return db.streaming_from ? [`streams from ${db.streaming_from}`, true] : ['is not streaming', false];
 }
 
 function detailsOf(m, engine) {
@@ -55,7 +55,7 @@ function drawLease(box, margin, key) {
   longest.set(key, full);
   const part = Math.max(0, margin / full);
   mark(box, part < 0.25 ? 'lease short' : 'lease');
-  say(box.querySelector('b'), margin > 0 ? span(margin) : 'no longer');
+  say(box.querySelector('b'), margin > 0 ? span(margin) : 'expired');
   const bar = box.querySelector('i');
   bar.style.transition = 'none';
   bar.style.transform = `scaleX(${part})`;
@@ -92,7 +92,7 @@ function drawMenu(top, m, context) {
   if (old) old.remove();
   if (!verbs.length) return;
   const menu = h('details', {class: 'menu', 'data-offers': offers},
-    h('summary', {'aria-label': `What can be done to ${m.view.member}`, title: 'Actions'}, '\u22ef'),
+    h('summary', {'aria-label': `Actions for ${m.view.member}`, title: 'Actions'}, '\u22ef'),
     h('div', {}, verbs.map((v) => h('button', {onclick: () => {
       menu.open = false;
       v.run();

@@ -239,7 +239,7 @@ Caller Identify(const CertificateNames& names, const std::string& cluster, const
   if (!all.empty()) {
     return {Role::kNone, all[0].name,
             cluster.empty() ? absl::StrCat("the caller's certificate is for cluster ", all[0].cluster,
-                                           " alone; a coordinator wants one for all clusters")
+                                           " alone; a coordinator requires one for all clusters")
                             : absl::StrCat("the caller's certificate is for cluster ", all[0].cluster,
                                            "; this is cluster ", cluster)};
   }

@@ -46,7 +46,7 @@ TEST(Fleet, AMemberThatIsLostOrLags) {
   ReportStatus(&fleet, Healthy("pg", "c", "a", 5), At(30));
   ReportStatus(&fleet, Healthy("pg", "a", "a", 5), At(30),
                [](v1::Status* st) { st->mutable_durability()->set_sync_k(0); });
-  EXPECT_THAT(fleet.Summary(kPg, At(30)).problem(), HasSubstr("0 of 1 standbys"));
+  EXPECT_THAT(fleet.Summary(kPg, At(30)).problem(), HasSubstr("0 of 1 replicas"));
 }
 
 TEST(Fleet, NobodyLeadsOnceThePermissionRanOutOrTheLeaderIsNotHeard) {

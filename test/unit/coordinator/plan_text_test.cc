@@ -58,7 +58,7 @@ TEST(PlanText, DamageIsTold) {
   EXPECT_THAT(problem(absl::StrReplaceAll(good, {{"\"number\":1", "\"number\":7"}})), HasSubstr("step 1"));
   EXPECT_THAT(problem(EncodePlans(
                   {APlan("running-1", v1::STEP_STATE_RUNNING), APlan("running-2", v1::STEP_STATE_RUNNING)})),
-              HasSubstr("more than one runs"));
+              HasSubstr("more than one plan is running"));
   problem(std::string(kMaxPlansBytes + 1, ' '));
   // A newer release's field is passed over.
   EXPECT_TRUE(DecodePlans(absl::StrReplaceAll(good, {{"\"verb\"", "\"new_field\":1,\"verb\""}})).ok());

@@ -59,7 +59,7 @@ TEST_F(KubeClient, WithoutATokenNothingIsSent) {
   WriteText("token", "two words");
   const auto bad = Client::Create(Config(), {});
   EXPECT_THAT(std::string(bad.status().message()),
-              AllOf(HasSubstr("characters that no token has"), Not(HasSubstr("words"))));
+              AllOf(HasSubstr("contains invalid characters"), Not(HasSubstr("words"))));
   ClusterConfig config = Config();
   config.token.file = dir_ + "/none";
   EXPECT_THAT(std::string(Client::Create(config, {}).status().message()), HasSubstr("none"));

@@ -123,7 +123,7 @@ TEST(Admin, ExpectationsAreChecked) {
   meta.set_expected_leader("b");
   auto reply = client.Call(Command(AdminVerb::kSwitchover, "expect-01"), meta, seconds(5));
   EXPECT_EQ(reply->status(), v1::ADMIN_STATUS_REFUSED);
-  EXPECT_THAT(reply->message(), HasSubstr("expected b to lead"));
+  EXPECT_THAT(reply->message(), HasSubstr("expected b to be the primary"));
   meta.set_expected_leader("a");
   meta.set_expected_epoch(6);
   EXPECT_EQ(client.Call(Command(AdminVerb::kSwitchover, "expect-02"), meta, seconds(5))->status(),

@@ -202,7 +202,7 @@ TEST_F(Watching, OneThatSaysNothingIsGivenUp) {
   Begin({.first_status = milliseconds(200)});
   Watch(address);
   ASSERT_TRUE(Wait([&] { return !failed_[address].empty(); }));
-  EXPECT_THAT(failed_[address].front(), HasSubstr("said nothing"));
+  EXPECT_THAT(failed_[address].front(), HasSubstr("sent no status in time"));
   close(fd);
 }
 

@@ -159,7 +159,7 @@ TEST_F(RolesTest, ACoordinatorAnswersWhoMay) {
   const auto one =
       Call(Channel((*server)->address(), name, Role::kAdmin, "pg"), "/mainstay.v1.Coordinator/ListClusters");
   EXPECT_EQ(one.error_code(), grpc::StatusCode::PERMISSION_DENIED);
-  EXPECT_THAT(one.error_message(), ::testing::HasSubstr("a coordinator wants one for all clusters"));
+  EXPECT_THAT(one.error_message(), ::testing::HasSubstr("a coordinator requires one for all clusters"));
 }
 
 // Whether a handshake of that version only comes through, with a certificate that is fine.
