@@ -22,7 +22,7 @@ absl::StatusOr<std::vector<std::string>> ListSockets(const std::string& director
   fs::recursive_directory_iterator it(directory, fs::directory_options::skip_permission_denied, error);
   if (error)
     return absl::UnavailableError(
-        absl::StrCat("cannot list ", directory, ": ", error.message(), "; make it, or change `directory`"));
+        absl::StrCat("cannot list ", directory, ": ", error.message(), "; create it, or change `directory`"));
   std::vector<std::string> out;
   for (; it != fs::recursive_directory_iterator(); it.increment(error)) {
     if (error) return absl::UnavailableError(absl::StrCat("cannot list ", directory, ": ", error.message()));
@@ -49,7 +49,7 @@ void Finder::Configure(std::vector<std::string> agents, std::string directory) {
 void Finder::Poll() {
   loop_->Cancel(std::exchange(timer_, 0));
   if (directory_.empty()) return;
-  // A listing that hangs keeps the place: no second one is begun.
+  // The worker's queue is bounded, so listings do not pile up behind a hung one.
   worker_.Run([this, alive = std::weak_ptr<bool>(alive_), loop = loop_, directory = directory_] {
     auto sockets = ListSockets(directory);
     loop->Post([this, alive, directory, sockets = std::move(sockets)] {

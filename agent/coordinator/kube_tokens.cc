@@ -21,7 +21,7 @@ std::string Digest(const std::string& token) {
   return {reinterpret_cast<const char*>(out), size};
 }
 
-// Of the weakest role that may.
+// The RBAC verb of the weakest role that may call `method`; "" if no user role may.
 const char* VerbOf(const std::string& method) {
   switch (rpc::LeastRole(method)) {
     case rpc::Role::kViewer:
@@ -39,7 +39,7 @@ const char* VerbOf(const std::string& method) {
 class Once {
  public:
   explicit Once(rpc::TokenAuthorizer::Done done) : done_(std::move(done)) {}
-  ~Once() { Say(absl::UnavailableError("the coordinator ends"), ""); }
+  ~Once() { Say(absl::UnavailableError("the coordinator is shutting down; try again"), ""); }
   void Say(const absl::Status& may, const std::string& name) {
     if (const auto done = std::exchange(done_, nullptr)) done(may, name);
   }
@@ -79,8 +79,8 @@ void KubeTokens::Stop() {
 void KubeTokens::Authorize(std::string token, std::string method, Done done) {
   const std::string verb = VerbOf(method);
   const std::string digest = token.empty() || token.size() > kMaxToken ? "" : Digest(token);
-  if (digest.empty()) return done(absl::UnauthenticatedError("that is not a token"), "");
-  if (verb.empty()) return done(absl::PermissionDeniedError("that is for members only"), "");
+  if (digest.empty()) return done(absl::UnauthenticatedError("the token is empty or too long"), "");
+  if (verb.empty()) return done(absl::PermissionDeniedError("only members may call this method"), "");
   std::string name;
   if (const auto known = Cached(digest, verb, &name)) return done(*known, name);
   const auto once = std::make_shared<Once>(std::move(done));
@@ -114,7 +114,7 @@ std::optional<absl::Status> KubeTokens::Cached(const std::string& digest, const 
 void KubeTokens::Ask(const std::string& token, const std::string& digest, const std::string& verb,
                      const Done& done) {
   std::string name;
-  if (const auto known = Cached(digest, verb, &name)) return done(*known, name);  // somebody asked before us
+  if (const auto known = Cached(digest, verb, &name)) return done(*known, name);  // cached meanwhile
   TokenUser person;
   {
     std::lock_guard lock(mu_);
@@ -153,7 +153,7 @@ absl::StatusOr<KubeTokens::TokenUser> KubeTokens::Review(const std::string& toke
   if (user == status->end() || !user->is_object()) return out;
   const auto name = user->find("username");
   if (name == user->end() || !name->is_string() || name->get_ref<const std::string&>().empty()) return out;
-  // A server that knows nothing of audiences leaves them out: the token may be for somebody else.
+  // An API server without audience support omits the field; the token may then be meant for another service.
   if (!options_.audience.empty()) {
     const auto audiences = status->find("audiences");
     const bool ours =

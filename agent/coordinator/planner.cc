@@ -22,14 +22,10 @@ using coordinator::Question;
 
 namespace {
 
-constexpr Duration kStorePatience = std::chrono::seconds(5);  // one access to a record
-constexpr Duration kStorePause = std::chrono::milliseconds(500);
-constexpr Duration kReadPause = std::chrono::seconds(5);  // before a record that cannot be read is read again
-constexpr Duration kRecordPatience = std::chrono::seconds(60);  // then a plan that cannot be recorded ends
-constexpr int kMaxLeaderPolls = 8;                              // before there is none
+constexpr int kMaxLeaderPolls = 8;  // then the cluster counts as having no primary
 constexpr Duration kLeaderPollInterval = std::chrono::milliseconds(250);
-constexpr Duration kCall = std::chrono::seconds(55);     // one question; less than kAskPatience
-constexpr Duration kSwapCall = std::chrono::minutes(6);  // the same of kSwapPatience
+constexpr Duration kCall = std::chrono::seconds(55);     // one request; less than kAskPatience
+constexpr Duration kSwapCall = std::chrono::minutes(6);  // RestoreData; less than kSwapPatience
 
 }  // namespace
 
@@ -40,7 +36,7 @@ absl::Status OfOlderAgent(const absl::Status& status, const std::string& member)
                    "the coordinator's release, Mainstay " MAINSTAY_VERSION ", or a newer one"));
 }
 
-// In the table of clusters.
+// Shows the running plan in the list of clusters.
 void Planner::Show(const ClusterKey& key, const std::string& plan) const {
   if (parts_.records) parts_.fleet->SetPlan(key, plan);
 }
@@ -57,7 +53,7 @@ LockPlace Planner::LockOf(const ClusterKey& key) const {
     if (teller == nullptr && m.up()) teller = &m;
   }
   if (teller == nullptr || teller->status() == nullptr) return {};
-  // An agent tells it: never an object of another namespace than its own.
+  // The location comes from an agent, so refuse objects outside that agent's namespace.
   const std::string& where = teller->status()->lock().where();
   const bool kube = !absl::StartsWith(where, "file:");
   if (kube && !absl::StrContains(where, absl::StrCat(":", key.ns, "/"))) return {};
@@ -70,131 +66,10 @@ PlanStatus Planner::StatusOf(const ClusterKey& key, const v1::Plan& plan) const 
   return {.plan = plan, .leader = now.leader_name(), .epoch = now.epoch};
 }
 
-// ---- the record ----
-
-void Planner::WithRecord(const ClusterKey& key, std::function<void(const absl::Status&)> then) {
-  ClusterPlans& plans = clusters_[key];
-  if (plans.read || !parts_.records) return then(absl::OkStatus());
-  plans.waiting.push_back(std::move(then));
-  Read(key);
-}
-
-void Planner::Read(const ClusterKey& key) {
-  ClusterPlans& plans = clusters_[key];
-  if (plans.reading) return;
-  plans.reading = true;
-  const bool taken = parts_.worker->Run([this, key, where = LockOf(key), term = term_, loop = parts_.loop] {
-    auto record = ReadPlans(where, BootClock().Now() + kStorePatience);
-    loop->Post([this, key, term, record = std::move(record)] {
-      if (term == term_) TookRecord(key, record);
-    });
-  });
-  if (!taken) TookRecord(key, absl::ResourceExhaustedError("too many records are being read; try again"));
-}
-
-void Planner::TookRecord(const ClusterKey& key, absl::StatusOr<PlanRecord> record) {
-  ClusterPlans& plans = clusters_[key];
-  plans.reading = false;
-  plans.read = record.ok();
-  plans.read_again = parts_.loop->Now() + kReadPause;
-  if (record.ok()) {
-    plans.version = record->version;
-    std::vector<v1::Plan> unrecorded = std::move(plans.ended);
-    plans.ended.clear();
-    plans.planned.reset();
-    for (v1::Plan& plan : record->plans) {
-      if (HasEnded(plan.state())) {
-        plans.ended.push_back(std::move(plan));
-      } else if (coordinator::WaitsForItsTime(plan)) {
-        plans.planned = std::move(plan);
-      } else if (plans.running == nullptr) {
-        Log(LogLevel::kInfo, "coordinator", "resuming a plan",
-            {{"cluster", key.ToString()}, {"plan", plan.id()}, {"verb", plan.verb()}});
-        Show(key, plan.id());
-        plans.running = std::make_shared<ActivePlan>(std::move(plan));
-      }
-    }
-    for (v1::Plan& plan : unrecorded) {
-      if (!IsRecorded(plan)) plans.ended.push_back(std::move(plan));
-    }
-    Arm();
-  }
-  for (const auto& then : std::exchange(plans.waiting, {})) then(record.status());
-}
-
-// Writes all of the cluster's recorded plans.
-void Planner::Record(const ClusterKey& key, std::function<void(const absl::Status&)> then) {
-  ClusterPlans& plans = clusters_[key];
-  if (plans.writing) {
-    plans.writes.emplace_back([this, key, then = std::move(then)] { Record(key, then); });
-    return;
-  }
-  plans.writing = true;
-  std::vector<v1::Plan> recorded;
-  if (plans.planned) recorded.push_back(*plans.planned);
-  if (plans.running != nullptr && IsRecorded(plans.running->run.plan()))
-    recorded.push_back(plans.running->run.plan());
-  for (const v1::Plan& plan : plans.ended) {
-    if (IsRecorded(plan)) recorded.push_back(plan);
-  }
-  const auto took = [this, key, term = term_,
-                     then = std::move(then)](const absl::StatusOr<std::string>& version) {
-    if (term != term_) return;
-    ClusterPlans& now = clusters_[key];
-    now.writing = false;
-    if (version.ok()) now.version = *version;
-    then(version.status());
-    if (now.writing || now.writes.empty()) return;
-    const auto next = std::move(now.writes.front());
-    now.writes.pop_front();
-    next();
-  };
-  const bool taken = parts_.worker->Run([where = LockOf(key), recorded = std::move(recorded),
-                                         version = plans.version, took, loop = parts_.loop] {
-    auto written = WritePlans(where, recorded, version, BootClock().Now() + kStorePatience);
-    loop->Post([took, written = std::move(written)] { took(written); });
-  });
-  if (!taken) took(absl::UnavailableError("too many records are being written"));
-}
-
-// Records the plan that runs, again and again if it must be, and then goes on.
-void Planner::TryRecord(const ClusterKey& key, std::function<void()> then) {
-  const std::shared_ptr<ActivePlan> running = RunningOf(key);
-  if (!IsRecorded(running->run.plan())) return then();
-  running->busy = true;
-  Record(key, [this, key, running, then = std::move(then)](const absl::Status& status) mutable {
-    if (RunningOf(key) != running) return;
-    running->busy = false;
-    const MonoTime now = parts_.loop->Now();
-    if (status.ok()) {
-      running->trouble = MonoTime();
-      return then();
-    }
-    if (absl::IsAborted(status)) {
-      // Another coordinator goes on with it: what it wrote is the truth.
-      Log(LogLevel::kWarn, "coordinator", "another coordinator has the plan now",
-          {{"cluster", key.ToString()}, {"plan", running->run.plan().id()}});
-      ClusterPlans& plans = clusters_[key];
-      plans.running.reset();
-      plans.read = false;
-      return Read(key);
-    }
-    if (running->trouble.is_past()) running->trouble = now;
-    if (now - running->trouble > kRecordPatience) {
-      running->run.Fail(
-          absl::StrCat("it cannot be recorded, so nothing more was done: ", std::string(status.message())));
-      return End(key);
-    }
-    running->busy = true;  // until it is tried again
-    parts_.loop->At(now + kStorePause, [this, key, running, then = std::move(then)] {
-      if (RunningOf(key) == running) TryRecord(key, then);
-    });
-  });
-}
-
 // ---- beginning ----
 
-// A repetition finds its plan; another request under the same id is refused. True: `done` was called.
+// Answers a repeated request with its plan, and refuses a different request with the same id. Returns true if
+// it called `done`.
 bool Planner::FindSame(const ClusterPlans& plans, const ClusterKey& key, const PlanRequest& ask,
                        const Done<PlanStatus>& done) const {
   std::vector<const v1::Plan*> known;
@@ -223,7 +98,7 @@ void Planner::Change(const ClusterKey& key, const PlanRequest& ask, const Done<P
   if (absl::Status status = coordinator::CheckMeta(ask.meta); !status.ok()) return done(status);
   if (absl::Status status = MayChange(); !status.ok()) return done(status);
   WithRecord(key, [this, key, ask, done](const absl::Status& status) {
-    // One question needs no record: it goes on when that is out of reach.
+    // Plans that are not recorded can run even if the record is unreachable.
     const bool recorded = ask.verb == rpc::AdminVerb::kSwitchover || ask.verb == rpc::AdminVerb::kRestart ||
                           ask.verb == rpc::AdminVerb::kPrepareRestore;
     if (!status.ok() && recorded && !ask.meta.dry_run()) return done(status);
@@ -243,7 +118,7 @@ void Planner::Begin(const ClusterKey& key, const PlanRequest& ask, const Done<Pl
   }
   const coordinator::ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
   absl::StatusOr<v1::Plan> plan = coordinator::MakePlan(ask, now, UnixMillis());
-  // The news of a renewed lease may be a moment behind the end of the former one.
+  // The report of a lease renewal may arrive just after the previous lease seems to have expired.
   if (absl::IsFailedPrecondition(plan.status()) && now.leader == nullptr && looks < kMaxLeaderPolls) {
     parts_.loop->At(parts_.loop->Now() + kLeaderPollInterval, [this, key, ask, done, looks] {
       const absl::Status may = MayChange();
@@ -260,7 +135,7 @@ void Planner::Begin(const ClusterKey& key, const PlanRequest& ask, const Done<Pl
   PlanStatus seen = StatusOf(key, *plan);
   seen.dry_run = ask.meta.dry_run();
   if (!seen.dry_run) {
-    Log(LogLevel::kInfo, "coordinator", "a plan begins",
+    Log(LogLevel::kInfo, "coordinator", "starting a plan",
         {{"cluster", key.ToString()},
          {"plan", plan->id()},
          {"verb", plan->verb()},
@@ -314,13 +189,13 @@ absl::StatusOr<v1::Plan> Planner::Cancel(const ClusterKey& key, const std::strin
   return plan;
 }
 
-// ---- going on ----
+// ---- running ----
 
-// A plan that begins before the recorded ones were looked for would be taken for one of those.
+// Refuses until Lead(true) was called: a plan started earlier would be mistaken for a recorded one.
 absl::Status Planner::MayChange() const {
   absl::Status may = parts_.may_change();
   if (may.ok() && !leads_)
-    return absl::UnavailableError("this replica has only just become the leader; try again");
+    return absl::UnavailableError("this coordinator has only just become the leader; try again");
   return may;
 }
 
@@ -332,13 +207,13 @@ void Planner::Lead(bool leads) {
     for (const auto& then : std::exchange(plans.waiting, {}))
       then(absl::UnavailableError("another replica of the coordinator makes changes now; try again"));
   }
-  clusters_.clear();  // the records know better from here on
+  clusters_.clear();  // the records are authoritative from now on
   if (!leads) return;
   for (const ClusterKey& key : parts_.fleet->Keys()) Heard(key);
 }
 
 void Planner::Heard(const ClusterKey& key) {
-  // Plans beside the lock of one that shares its name wait for a coordinator that knows it alone.
+  // Do not resume plans while another cluster has the same name.
   if (!leads_ || !parts_.records || parts_.fleet->HasNamesake(key)) return;
   ClusterPlans& plans = clusters_[key];
   if (plans.read || plans.reading || parts_.loop->Now() < plans.read_again) return;
@@ -363,7 +238,7 @@ void Planner::Send(const ClusterKey& key, const Question& question) {
     running->run.Answered(answer, parts_.loop->Now());
     Drive(key);
   };
-  // It may have stopped leading while the record was written.
+  // This replica may have lost leadership while the record was written.
   if (absl::Status status = MayChange(); !status.ok()) return answered(status);
   const Duration patience = question.command.verb == rpc::AdminVerb::kRestoreData ? kSwapCall : kCall;
   parts_.forward->Call(
@@ -385,7 +260,7 @@ void Planner::End(const ClusterKey& key) {
   const v1::Plan& plan = running->run.plan();
   if (const auto q = running->run.EndJob(parts_.fleet->Now(key, parts_.loop->Now())); q && MayChange().ok())
     parts_.forward->Call(q->address, q->command, {}, kCall, [](const absl::StatusOr<rpc::AdminAnswer>&) {});
-  // Recorded first: whoever reads that it ended may begin another.
+  // Record the end before releasing the cluster: a client that sees it may start another plan.
   const auto last = [this, key, running] {
     ClusterPlans& now = clusters_[key];
     const v1::Plan& ended = running->run.plan();

@@ -17,7 +17,7 @@ Duration ToDuration(const google::protobuf::Duration& d) {
 
 bool IsRabbit(const ClusterNow& cluster) { return cluster.engine == "rabbitmq"; }
 
-// The lag of a member as the leader sees it, or else as it sees itself.
+// A member's lag as the primary reports it, or else as the member does.
 bool LagOf(const ClusterNow& cluster, const Member& member, uint64_t* lag) {
   if (cluster.leader == &member) return false;
   for (const Member* teller : {cluster.leader, &member}) {
@@ -32,7 +32,7 @@ bool LagOf(const ClusterNow& cluster, const Member& member, uint64_t* lag) {
   return false;
 }
 
-// "" or what is not as it should be with one member.
+// The member's problem; "" if it is healthy.
 std::string Trouble(const ClusterNow& cluster, const Member& m) {
   if (!m.up()) return absl::StrCat(m.name, m.status() == nullptr ? " has never reported" : " is unreachable");
   const v1::Status& s = *m.status();
@@ -43,7 +43,7 @@ std::string Trouble(const ClusterNow& cluster, const Member& m) {
     return absl::StrCat(m.name, " is ", s.broker().state().empty() ? "not ready" : s.broker().state());
   }
   if (s.database().state() != v1::DB_STATE_RUNNING)
-    return absl::StrCat("the database of ", m.name, " does not run");
+    return absl::StrCat("the database of ", m.name, " is not running");
   if (s.database().verdict() == v1::VERDICT_HUNG) return absl::StrCat("the database of ", m.name, " hangs");
   if (cluster.leader != &m && s.database().streaming_from().empty())
     return absl::StrCat(m.name, " is not streaming");
@@ -56,7 +56,7 @@ std::string SyncTrouble(const ClusterNow& cluster) {
   const int goal = SyncGoal(cluster);
   if (d.wished() != d.in_force() && (goal > 0 || d.wished() == v1::DURABILITY_ASYNC))
     return "the durability in force is not the requested one";
-  if (d.sync_k() < goal) return absl::StrCat("writes wait for ", d.sync_k(), " of ", goal, " standbys");
+  if (d.sync_k() < goal) return absl::StrCat("writes wait for ", d.sync_k(), " of ", goal, " replicas");
   return "";
 }
 
@@ -70,7 +70,7 @@ void AssessHealth(const ClusterNow& cluster, v1::ClusterSummary* out) {
   }
   if (cluster.leader == nullptr && !IsRabbit(cluster)) {
     out->set_health(v1::CLUSTER_HEALTH_NO_LEADER);
-    out->set_problem("no reachable member is the leader; run `mainstay why` for the reason");
+    out->set_problem("no reachable member is the primary; run `mainstay why` for the reason");
     return;
   }
   std::string problem;
@@ -83,7 +83,7 @@ void AssessHealth(const ClusterNow& cluster, v1::ClusterSummary* out) {
   out->set_problem(problem);
 }
 
-// Of two agents that say they are the same member: the one that is up, then the one heard last.
+// Chooses between two agents that claim to be the same member: the one that is up, then the latest to report.
 bool Better(const Agent& a, const Agent& b) {
   const bool up = a.link == v1::AGENT_LINK_UP;
   if (up != (b.link == v1::AGENT_LINK_UP)) return up;
@@ -112,7 +112,7 @@ bool Leads(const Agent& agent, MonoTime now) {
   if (agent.link != v1::AGENT_LINK_UP || agent.status == nullptr) return false;
   const v1::Status& s = *agent.status;
   if (s.role() != v1::ROLE_PRIMARY) return false;
-  if (s.paused()) return true;  // nobody else may lead then, whatever the lock says
+  if (s.paused()) return true;  // a pause prevents failover, even if the lease has expired
   return s.lock().has_remaining() && ToDuration(s.lock().remaining()) > now - agent.heard_at;
 }
 

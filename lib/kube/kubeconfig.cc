@@ -1,4 +1,5 @@
-// A kubeconfig (YAML or JSON). yaml-cpp throws: nothing leaves this file.
+// Parses a kubeconfig (YAML or JSON) and refuses unsupported or insecure settings. No exception of yaml-cpp
+// leaves this file.
 #include <yaml-cpp/yaml.h>
 
 #include "absl/strings/ascii.h"
@@ -104,9 +105,9 @@ class Reader {
         {"auth-provider", "is not supported; put a token or a client certificate into the user"},
         {"username", "passwords are not supported; put a token or a client certificate into the user"},
         {"password", "passwords are not supported; put a token or a client certificate into the user"},
-        {"as", "impersonation is not supported; use a user of its own"},
-        {"as-uid", "impersonation is not supported; use a user of its own"},
-        {"as-groups", "impersonation is not supported; use a user of its own"},
+        {"as", "impersonation is not supported; use a dedicated user"},
+        {"as-uid", "impersonation is not supported; use a dedicated user"},
+        {"as-groups", "impersonation is not supported; use a dedicated user"},
     };
     for (const UnsupportedKey& r : kRefused) {
       const YAML::Node at = u[r.key];
@@ -170,7 +171,7 @@ absl::StatusOr<ClusterConfig> ParseKubeconfig(const std::string& text, const std
   try {
     return reader.Read(YAML::Load(text), context);
   } catch (const std::exception& e) {
-    // Its text may quote a line, and a line may be a token: only where it was.
+    // Report only the line number: the exception's text may quote a token.
     const auto* yaml = dynamic_cast<const YAML::Exception*>(&e);
     return reader.Problem("", yaml == nullptr
                                   ? absl::StrCat("cannot be read")

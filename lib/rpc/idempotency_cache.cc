@@ -5,7 +5,7 @@
 namespace mainstay::rpc {
 
 void IdempotencyCache::Expire(MonoTime now) {
-  // Running ones stay, whatever their age: forgetting one would do its thing twice.
+  // Never evict a running request: a retry would execute it twice.
   for (auto it = order_.begin(); it != order_.end();) {
     const Entry& e = entries_[*it];
     const bool refused = e.answer && e.answer->status == election::AdminStatus::kRefused;
@@ -43,7 +43,8 @@ absl::Status IdempotencyCache::Begin(const std::string& id, const std::string& c
     *verdict = Verdict::kRepeated;
     if (!it->second.answer) {
       if (it->second.waiters.size() >= kMaxWaiters) {
-        return absl::ResourceExhaustedError(absl::StrCat("meta.id: ", id, " is being waited for already"));
+        return absl::ResourceExhaustedError(
+            absl::StrCat("meta.id: ", id, " has too many callers waiting for it; try again later"));
       }
       it->second.waiters.push_back(std::move(deliver));
       return absl::OkStatus();

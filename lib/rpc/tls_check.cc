@@ -1,4 +1,4 @@
-// Do a key, a certificate and authorities belong together? OpenSSL's answers as sentences.
+// Validates TLS files: key matches certificate, names, key usage, expiry and signer, with readable errors.
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -69,7 +69,7 @@ bool HoldsName(X509* leaf, const std::string& peer_name) {
                          X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1;
 }
 
-// Of a member: it serves and calls.
+// A member's certificate must be valid for both server and client use.
 absl::Status CheckMember(X509* leaf, const std::string& peer_name) {
   if (!HoldsName(leaf, peer_name)) {
     return Wrong(
@@ -79,13 +79,13 @@ absl::Status CheckMember(X509* leaf, const std::string& peer_name) {
   if (X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, 0) != 1 ||
       X509_check_purpose(leaf, X509_PURPOSE_SSL_CLIENT, 0) != 1) {
     return Wrong(
-        "the certificate of tls.cert is not for both ends of a connection; issue it with the extended key "
-        "usages serverAuth and clientAuth, or with none");
+        "the certificate of tls.cert is not valid for both server and client use; issue it with the extended "
+        "key usages serverAuth and clientAuth, or with none");
   }
   return absl::OkStatus();
 }
 
-// Of a person. `peer_name`: "" while it is not known.
+// Checks a user's client certificate. `peer_name`: "" while it is not known.
 absl::Status CheckCaller(X509* leaf, const std::string& pem, const std::string& peer_name) {
   if (!peer_name.empty() && Identities(certs::ReadNames(pem)).empty() && !HoldsName(leaf, peer_name)) {
     return Wrong(
@@ -94,7 +94,8 @@ absl::Status CheckCaller(X509* leaf, const std::string& pem, const std::string& 
   }
   if (X509_check_purpose(leaf, X509_PURPOSE_SSL_CLIENT, 0) != 1) {
     return Wrong(
-        "the certificate is not for callers; issue it with the extended key usage clientAuth, or none");
+        "the certificate is not valid for client use; issue it with the extended key usage clientAuth, or "
+        "none");
   }
   return absl::OkStatus();
 }
@@ -109,7 +110,7 @@ absl::Status CheckKey(const X509* leaf, const std::string& key_pem) {
   return match ? absl::OkStatus() : Wrong("tls.key does not belong to the first certificate of tls.cert");
 }
 
-// "" or why our own authorities do not accept our own certificate. Times are judged elsewhere.
+// "" or why our own authorities do not accept our own certificate. CheckTls checks the dates.
 std::string CheckSigner(const std::vector<Certificate>& chain, const std::vector<Certificate>& authorities) {
   const Store store(X509_STORE_new());
   const StoreContext context(X509_STORE_CTX_new());
@@ -164,8 +165,9 @@ absl::StatusOr<TlsMaterial> CheckTls(const std::string& ca, const std::string& c
   } else if (NotYetValid(chain[0].get(), now)) {
     out.warning = "the certificate is not valid yet: other members refuse it; check the clocks";
   } else if (!signer.empty()) {
-    out.warning = absl::StrCat("tls.ca does not accept the certificate of tls.cert (", signer,
-                               "): other members with the same authorities refuse it");
+    out.warning = absl::StrCat(
+        "tls.ca does not accept the certificate of tls.cert (", signer,
+        "): other members with the same authorities refuse it; add its signer to tls.ca, or reissue it");
   }
   return out;
 }

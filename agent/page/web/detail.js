@@ -1,4 +1,4 @@
-// One cluster, refreshed every second; and the map of all when none is chosen.
+// The detail view of one cluster, refreshed every second, and the overview shown when none is selected.
 import {h, say, mark, keyed, span, plain, HEALTH, nameOf} from './dom.js';
 import {get, stream} from './net.js';
 import {clusters, worstFirst} from './list.js';
@@ -10,7 +10,7 @@ const WORTH_NAMING = 12;
 const pane = document.getElementById('detail');
 let key = '';
 let feed = null;
-let plan = null;  // what runs, or has just ended
+let plan = null;  // the running or just ended plan
 let offered = '';
 
 // ---- one cluster ----
@@ -65,7 +65,7 @@ function draw(reply) {
   say(badge.lastChild, HEALTH[s.health]);
   paused.hidden = !s.paused;
   const own = reply.statuses.find((o) => o.member === s.leader);
-  const told = [s.engine, `epoch ${s.epoch}`, `${s.members_up} of ${s.members} members heard`, own && s.engine !== 'rabbitmq' ? durability(own.durability) : ''];
+  const told = [s.engine, `epoch ${s.epoch}`, `${s.members_up} of ${s.members} members reachable`, own && s.engine !== 'rabbitmq' ? durability(own.durability) : ''];
   keyed(facts, told.filter(Boolean), (t) => t.replace(/\d+/g, '#'), () => h('span'), say);
   problem.hidden = !s.problem;
   mark(problem, `problem ${s.health}`);
@@ -78,7 +78,7 @@ function draw(reply) {
 
 function durability(d) {
   if (!d || d.in_force === 'async') return 'durability async: the primary acknowledges alone';
-  return `durability ${d.in_force}: ${d.sync_k} of ${d.sync_names.length} standbys acknowledge each write`;
+  return `durability ${d.in_force}: ${d.sync_k} of ${d.sync_names.length} replicas acknowledge each write`;
 }
 
 function drawVerbs(reply) {
@@ -99,7 +99,7 @@ export function planBegun(of, begun) {
   drawPlan();
   if (ended(plan)) return;
   const mine = key;
-  const look = async () => {  // the stream tells once a second, and nothing of a plan that has ended meanwhile
+  const look = async () => {  // the stream is slower and omits ended plans
     if (mine !== key || !plan || plan.id !== begun.id || ended(plan)) return;
     await findPlan(begun.id);
     setTimeout(look, 400);
@@ -117,7 +117,7 @@ async function findPlan(id) {
     plan = found;
     drawPlan();
   } catch {
-    // the next look, or the stream, tells
+    // the next poll or the stream updates it
   }
 }
 
@@ -144,10 +144,10 @@ function drawPlan() {
       } catch (error) {
         e.target.replaceWith(h('span', {class: 'muted'}, error.message));
       }
-    }}, 'End it');
+    }}, 'Cancel plan');
   const now = JSON.stringify([plan.state, plan.steps.map((s) => [s.state, s.message])]);
   const old = planBox.firstChild;
-  if (old && old.dataset.now === now && old.dataset.id === of) {  // the times alone
+  if (old && old.dataset.now === now && old.dataset.id === of) {  // update only the times
     plan.steps.forEach((s, i) => say(old.querySelectorAll('li .num')[i], s.elapsed ? span(s.elapsed) : ''));
     return;
   }
@@ -157,10 +157,10 @@ function drawPlan() {
     plan.message ? h('p', {class: 'message'}, plan.message) : null));
 }
 
-// ---- all of them ----
+// ---- overview ----
 
 const headline = h('h1');
-const attentionTitle = h('h2', {class: 'part'}, 'To look at');
+const attentionTitle = h('h2', {class: 'part'}, 'Needs attention');
 const attention = h('div', {class: 'attention'});
 const others = h('p', {class: 'others muted'});
 const map = h('div', {class: 'map', 'aria-hidden': 'true'});
@@ -181,7 +181,7 @@ export function drawOverview() {
   if (overview.parentNode !== pane) return;
   const all = [...clusters.values()];
   const bad = all.filter((c) => c.health !== 'ok').sort(worstFirst);
-  say(headline, all.length === 0 ? 'No cluster is known yet' : bad.length === 0 ? `All ${all.length} clusters are healthy` : `${bad.length} of ${all.length} clusters need a look`);
+  say(headline, all.length === 0 ? 'No cluster is known yet' : bad.length === 0 ? `All ${all.length} clusters are healthy` : `${bad.length} of ${all.length} clusters need attention`);
   attentionTitle.hidden = attention.hidden = !bad.length;
   keyed(attention, bad.slice(0, WORTH_NAMING), (c) => c.key, (c) => h('a', {href: linkTo(c.key)}, h('i'), h('b', {}, nameOf(c.key)), h('span')), (node, c) => {
     mark(node.children[0], `health ${c.health}`);

@@ -1,4 +1,4 @@
-// What happened and why: decisions of the members, terms, losses and plans in one line of time, newest first.
+// A cluster's timeline, newest first: the members' decisions, takeovers, lost writes and plans.
 import {h, say, keyed, bytes, clock, day, span} from './dom.js';
 import {get} from './net.js';
 
@@ -24,10 +24,10 @@ export function open(key) {
   decisions = plans = rest = [];
   asked = '';
   list.replaceChildren();
-  say(trouble, 'Asking the members');
+  say(trouble, 'Loading decisions');
 }
 
-// With each view of the cluster; asks the members only when one of them has decided something since.
+// Called for each update of the cluster. Queries the members only if a decision or the plan has changed.
 export async function update(reply) {
   const newest = reply.members.map((m) => (m.last_decision ? `${m.member}${m.last_decision.time}${m.last_decision.row}` : m.link)).join();
   const mark = `${cluster} ${newest} ${reply.summary.plan_id}`;
@@ -39,7 +39,7 @@ export async function update(reply) {
   if (mine !== cluster) return;
   if (why.status === 'fulfilled') {
     decisions = why.value.members.flatMap((m) => m.decisions.map((d) => ({...d, member: m.member})));
-    say(trouble, why.value.members.filter((m) => m.problem).map((m) => `${m.member} was not asked: ${m.problem}`).join(' · '));
+    say(trouble, why.value.members.filter((m) => m.problem).map((m) => `${m.member} could not be queried: ${m.problem}`).join(' · '));
   } else {
     say(trouble, why.reason.message);
   }
@@ -63,7 +63,7 @@ function pastOf(reply) {
   return out;
 }
 
-// The same decision again and again is one line.
+// Folds a member's repeated decisions into one line.
 function fold(items) {
   const out = [];
   const last = new Map();
@@ -72,7 +72,7 @@ function fold(items) {
     if (before && before.row === d.row && before.text === d.sentence) {
       before.times += 1;
       before.facts['First at'] = clock(new Date(d.time));
-      before.facts['As often as'] = `${before.times} times`;
+      before.facts['Occurred'] = `${before.times} times`;
       continue;
     }
     const item = {kind: 'decision', time: d.time, who: d.member, text: d.sentence, row: d.row, times: 1, facts: {Because: d.facts, Rule: d.row, Epoch: d.epoch}};
