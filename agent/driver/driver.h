@@ -34,6 +34,7 @@
 #include "agent/driver/store_runner.h"
 #include "agent/driver/timelines.h"
 #include "agent/driver/view.h"
+#include "agent/driver/view_board.h"
 #include "agent/driver/worker.h"
 #include "lib/election/core.h"
 

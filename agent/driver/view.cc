@@ -5,9 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/str_join.h"
-#include "agent/driver/archive_health.h"
-#include "agent/driver/dump_health.h"
+#include "agent/driver/status_warnings.h"
 #include "lib/base/strings.h"
 #include "lib/election/core.h"
 
@@ -130,86 +128,6 @@ void FillMembers(const State& s, const engine::Details& details, const ViewExtra
   }
 }
 
-}  // namespace
-
-std::string Located(const std::string& problem, const std::map<std::string, std::string>& origins) {
-  const auto at = origins.find(problem.substr(0, problem.find_first_of(" :")));
-  return at == origins.end() ? problem : at->second + ": " + problem;
-}
-
-namespace {
-
-void FillWarnings(const State& s, const engine::Details& details, const ViewExtras& extras, MonoTime now,
-                  rpc::StatusView* v) {
-  auto warn = [v](std::string text) { v->warnings.push_back(std::move(text)); };
-  if (!extras.shim.connected && s.set->database) {
-    warn(
-        "The shim does not answer: the database cannot be started, stopped or fenced by this agent. Check "
-        "its container's log.");
-  }
-  if (extras.engine_stuck)
-    warn("A database operation of this agent hangs: check the database's log and its file system.");
-  if (s.store_failures > 0) {
-    warn("The lock does not answer (" + std::to_string(s.store_failures) +
-         " requests in a row): " + extras.store_problem +
-         ". Check the connection to the Kubernetes API server, or the lock's directory.");
-  }
-  if (s.lock == election::LockView::kDamaged) {
-    warn("The lock is unreadable: " + s.lock_problem +
-         ". Nobody is elected until it is repaired or deleted.");
-  }
-  if (v->paused) warn("Paused: automatic failover is off. Run `mainstay resume` to turn it on.");
-  if (v->fenced) warn("This member is fenced: its database stays stopped until `mainstay unfence`.");
-  if (v->durability.requested != v->durability.in_force && s.view != nullptr) {
-    warn(std::string("Durability in force is ") + ToString(v->durability.in_force) + ", but " +
-         ToString(v->durability.requested) +
-         " was requested. If this lasts, check that the standbys are streaming, and run `mainstay why`.");
-  }
-  if (v->durability.in_force == election::Durability::kGuarded && s.view != nullptr &&
-      s.view->voters.empty() && s.lead) {
-    warn("No standby acknowledges writes: a failover now would need an administrator. Bring a standby back.");
-  }
-  if (v->leader.empty() && s.lock == election::LockView::kAbsent && s.db.empty && !s.set->expected.empty()) {
-    warn(
-        "There is no cluster yet. It is created when more than half of the members are up and have no "
-        "data: " +
-        s.set->self.name + ", " + absl::StrJoin(s.set->expected, ", ") + ".");
-  } else if (v->leader.empty() && now < election::NextOpeningAt(s)) {
-    warn("There is no primary: the last " + std::to_string(s.view->failed_openings.size()) +
-         " promotions failed. The next try is in " +
-         std::to_string((election::NextOpeningAt(s) - now) / std::chrono::seconds(1) + 1) +
-         " s; run `mainstay failover` to try now.");
-  } else if (v->leader.empty() && s.lock != election::LockView::kUnread) {
-    warn("There is no primary." +
-         (s.attempt.verdict.empty() ? std::string() : " No failover yet: " + s.attempt.verdict + "."));
-  }
-  if (extras.failure.times > 1) warn("On this member, " + Sentence(extras.failure) + ".");
-  if (!extras.refused.empty()) warn(extras.refused);
-  for (const std::string& doubt : extras.doubts) warn(Located(doubt, extras.origins));
-  if (!extras.unseen_role.empty()) {
-    warn("The pods' labels are out of date, so Services may send clients to the wrong member: " +
-         extras.unseen_role + ". The agent keeps trying.");
-  }
-  for (const std::string& problem : details.problems) warn(Located(problem, extras.origins) + ".");
-  for (const std::string& danger : extras.dangers) warn(danger);
-  if (extras.archive != nullptr) {
-    for (std::string& w : ArchiveWarnings(*extras.archive, extras.unix_ms)) warn(std::move(w));
-    for (std::string& r : ArchiveRisks(*extras.archive, extras.unix_ms)) v->risks.push_back(std::move(r));
-  }
-  if (extras.dumps != nullptr)
-    for (std::string& w : DumpWarnings(*extras.dumps, extras.unix_ms)) warn(std::move(w));
-  if (!details.restart_due.empty()) {
-    warn("This database needs one more restart for " + details.restart_due +
-         ", because standbys must not have lower values than the primary. It restarts automatically when all "
-         "other members are healthy.");
-  }
-  if (s.db.verdict == election::Verdict::kHung)
-    warn("The database is hung: it runs, but its probe does not complete. Check its log and its volume.");
-  if (s.lead && s.fence_until < now + s.set->renew) {
-    warn("The fence may not be armed: the shim has not confirmed the last deadlines. Check its log.");
-  }
-}
-
 rpc::DatabaseView Database(const State& s, const engine::Details& details, const ViewExtras& extras) {
   rpc::DatabaseView db;
   db.state = s.db.state;
@@ -326,35 +244,6 @@ std::string ViewKey(const State& s, const ViewExtras& extras, uint64_t decisions
     add((p.report.leads ? 1 : 0) + (p.report.db_running ? 2 : 0) + (p.report.empty ? 4 : 0));
   key += s.db.streaming_from;
   return key;
-}
-
-// ---- the board ----
-
-std::shared_ptr<const rpc::StatusView> ViewBoard::Get() const {
-  std::lock_guard<std::mutex> lock(mutex_);
-  return view_;
-}
-
-void ViewBoard::Put(rpc::StatusView view) {
-  view.serial = ++serial_;
-  auto next = std::make_shared<const rpc::StatusView>(std::move(view));
-  {
-    std::lock_guard<std::mutex> lock(mutex_);
-    view_.swap(next);
-  }
-  std::lock_guard<std::mutex> lock(subscribers_mutex_);
-  for (auto& [id, changed] : subscribers_) changed();
-}
-
-uint64_t ViewBoard::Subscribe(std::function<void()> changed) {
-  std::lock_guard<std::mutex> lock(subscribers_mutex_);
-  subscribers_.emplace(next_, std::move(changed));
-  return next_++;
-}
-
-void ViewBoard::Unsubscribe(uint64_t subscription) {
-  std::lock_guard<std::mutex> lock(subscribers_mutex_);
-  subscribers_.erase(subscription);
 }
 
 }  // namespace mainstay::agent

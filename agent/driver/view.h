@@ -1,13 +1,10 @@
-// Builds this member's status and its warnings from the core's state. Pure.
-//
-// Thread rules: BuildView on the loop; ViewBoard from any thread.
+// Builds this member's status (`mainstay status`) from the core's state: role, members, replication lag, lock,
+// durability. The warnings come from status_warnings.h.
 #ifndef MAINSTAY_AGENT_DRIVER_VIEW_H_
 #define MAINSTAY_AGENT_DRIVER_VIEW_H_
 
-#include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "agent/driver/dangers.h"
@@ -27,9 +24,6 @@ struct OperationFailure {
 };
 // "following the primary failed 3 times: ..."; "" : none did.
 std::string Sentence(const OperationFailure& failure);
-
-// With the file and line of the setting that a problem begins with.
-std::string Located(const std::string& problem, const std::map<std::string, std::string>& origins);
 
 // What the core's state does not say.
 struct ViewExtras {
@@ -61,24 +55,6 @@ rpc::StatusView BuildView(const election::State& state, const Journal& journal,
 
 // The part of a view whose change is worth telling at once. Cheap: built after every step.
 std::string ViewKey(const election::State& state, const ViewExtras& extras, uint64_t decisions);
-
-// Where the newest view hangs.
-class ViewBoard {
- public:
-  ViewBoard() : view_(std::make_shared<rpc::StatusView>()) {}
-  std::shared_ptr<const rpc::StatusView> Get() const;
-  void Put(rpc::StatusView view);  // gives it its serial, tells the subscribers
-  uint64_t Subscribe(std::function<void()> changed);
-  void Unsubscribe(uint64_t subscription);
-
- private:
-  mutable std::mutex mutex_;  // of view_
-  std::shared_ptr<const rpc::StatusView> view_;
-  uint64_t serial_ = 0;
-  std::mutex subscribers_mutex_;  // held while they are told, so that Unsubscribe waits for them
-  std::map<uint64_t, std::function<void()>> subscribers_;
-  uint64_t next_ = 1;
-};
 
 }  // namespace mainstay::agent
 

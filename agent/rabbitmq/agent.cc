@@ -13,7 +13,7 @@
 #include "agent/config/doubtful.h"
 #include "agent/config/watch.h"
 #include "agent/driver/start_memory.h"
-#include "agent/driver/view.h"
+#include "agent/driver/status_warnings.h"
 #include "agent/driver/worker.h"
 #include "agent/http/api_servers.h"
 #include "agent/rabbitmq/access_watch.h"

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "agent/driver/loop.h"
-#include "agent/driver/view.h"
+#include "agent/driver/view_board.h"
 #include "lib/rpc/port/port.h"
 
 namespace mainstay::agent {
