@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "agent/config/accepted.h"
 #include "agent/http/api_servers.h"
 #include "agent/sidecar/process.h"
 #include "lib/base/log.h"
@@ -25,6 +26,26 @@ absl::StatusOr<Reloaded> ReloadConfig(const SidecarOptions& options, Config* con
   }
   files->Watch(WatchedFiles(options.source, *config));
   return Reloaded{std::move(loaded), std::move(change)};
+}
+
+void KeepConfigInForce(const ConfigSource& source, const Config& config, const char* const* environment) {
+  const absl::Status kept = KeepAccepted(source, config, environment);
+  if (!kept.ok())
+    Log(mainstay::LogLevel::kWarn, "config",
+        "no copy of this configuration could be kept: an error in the file would keep the next agent from "
+        "starting",
+        {{"error", kept}});
+}
+
+void LogWarnings(const LoadedConfig& loaded) {
+  for (const std::string& warning : loaded.warnings) Log(mainstay::LogLevel::kWarn, "config", warning);
+}
+
+void KeepWatch(Loop* loop, ConfigWatch* files, std::function<void()> changed) {
+  loop->At(loop->Now() + kConfigPollInterval, [loop, files, changed = std::move(changed)] {
+    if (files->Poll()) changed();
+    KeepWatch(loop, files, changed);
+  });
 }
 
 }  // namespace mainstay::agent
