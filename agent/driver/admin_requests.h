@@ -1,4 +1,5 @@
-// Administrators' requests that wait for an answer of the core (or of the engine).
+// Tracks pending admin requests (switchover, failover, restart, ...) until the core or the engine answers
+// them or they time out.
 //
 // Every request is answered exactly once: by its answer, or at its deadline. Nothing is remembered afterwards:
 // rpc::IdempotencyCache answers repeated ids before they get here, and the agent's own requests have unique ids.
@@ -24,7 +25,7 @@ class AdminRequests {
  public:
   static constexpr size_t kMaxOpen = 16;
   using Done = std::function<void(rpc::AdminAnswer)>;
-  // Does the thing; the answer comes through Answer(command.id, ...).
+  // Executes the command; its result arrives through Answer(command.id, ...).
   using Begin = std::function<void(const rpc::AdminCommand&)>;
   using Ended = std::function<void(const rpc::AdminCommand&, const rpc::AdminAnswer&)>;
 
@@ -32,9 +33,9 @@ class AdminRequests {
       : loop_(loop), begin_(std::move(begin)), ended_(std::move(ended)) {}
 
   void Submit(const rpc::AdminCommand& command, Done done);
-  // Fine for ids that nobody waits for.
+  // Ignores ids that are not pending.
   void Answer(const std::string& id, election::AdminStatus status, std::string message);
-  // Answers all that is open: the agent ends.
+  // Fails all pending requests, at shutdown.
   void Close();
 
  private:

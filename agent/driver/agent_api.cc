@@ -2,7 +2,7 @@
 
 #include <utility>
 
-// A peer's call that is dropped here is not answered: its own deadline tells the caller.
+// A peer's call that is dropped here gets no answer; the caller times out.
 namespace mainstay::agent {
 
 bool AgentApi::Enter(std::function<void()> task) {

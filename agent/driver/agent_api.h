@@ -1,7 +1,7 @@
-// The agent's thread-safe API, for gRPC's threads: rpc::Port over a Driver.
+// The agent's thread-safe API: implements rpc::Port by posting admin requests and peers' calls to the Driver
+// on the loop.
 //
-// Thread rules: any thread, as rpc::Port says. Close() on the
-// loop before the driver goes; later calls are not answered.
+// Thread rules: any thread, as for rpc::Port.
 #ifndef MAINSTAY_AGENT_DRIVER_AGENT_API_H_
 #define MAINSTAY_AGENT_DRIVER_AGENT_API_H_
 
@@ -17,7 +17,7 @@ namespace mainstay::agent {
 
 class AgentApi : public rpc::Port {
  public:
-  // `turned_at` says when the loop last turned (any thread).
+  // `turned_at` returns when the event loop last ran; it is called from any thread.
   AgentApi(Loop* loop, Driver* driver, std::function<MonoTime()> turned_at)
       : loop_(loop), driver_(driver), turned_at_(std::move(turned_at)) {}
 
@@ -39,8 +39,7 @@ class AgentApi : public rpc::Port {
   void OnPromise(election::PromiseAsked asked, std::function<void(election::PromiseAnswered)> done) override;
 
  private:
-  // At most kMaxWaiting calls wait for the loop: when it is stopped (the agent is frozen), peers must not
-  // fill its memory.
+  // Limits the calls queued for the loop, so that peers cannot fill the memory while the loop is stalled.
   static constexpr int kMaxWaiting = 256;
   bool Enter(std::function<void()> task);  // false: too many wait, `task` is dropped
 

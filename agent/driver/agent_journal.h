@@ -1,5 +1,5 @@
-// What every agent logs and audits, RabbitMQ's too: its start and stop, reloads, exits of its server, and the
-// entries of `mainstay why`. Journal (journal.h) adds the election's.
+// Log lines and audit events common to all agents, including RabbitMQ's: start, stop, reloads, server exits,
+// and the entries of `mainstay why`. Journal (journal.h) adds those of the election.
 //
 // Thread rules: loop only. Nothing here blocks: both logs drop rather than wait.
 #ifndef MAINSTAY_AGENT_DRIVER_AGENT_JOURNAL_H_
@@ -22,21 +22,21 @@ class AgentJournal {
   virtual ~AgentJournal() = default;
 
   const std::deque<rpc::DecisionView>& decisions() const { return decisions_; }
-  uint64_t decided() const { return decided_; }  // counts all of them
+  uint64_t decided() const { return decided_; }  // total count, including evicted entries
 
-  // What `mainstay why` tells besides: an operation on the database that keeps this member from its role, ...
+  // Adds an entry to `mainstay why` that is not an election decision, such as a failing database operation.
   void Note(const std::string& row, const std::string& sentence, election::Epoch epoch);
   virtual void Exited(const DatabaseExit& exit, election::Epoch epoch);
   void ShimChanged(const ShimFacts& facts, bool other_shim);
   void Configured(const std::string& lines, bool ok);
   void Life(const char* action, audit::Stage stage, const std::string& msg);  // "agent.start", "agent.stop"
-  // What still has a started line and will never be told the end of.
+  // Logs every unfinished "started" event as abandoned.
   virtual void Close(const char* why);
 
  protected:
-  // A started line that waits for its end: both have one id, and no started line is left alone.
+  // A "started" audit event that awaits its end event. Both share one id, and every start gets an end.
   struct Pair {
-    uint64_t of = 0;  // the request or operation
+    uint64_t of = 0;  // id of the request or operation
     audit::Event event;
     MonoTime began;
     bool open() const { return !event.id.empty(); }

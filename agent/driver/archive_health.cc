@@ -8,8 +8,8 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr int64_t kReportFailingAfterMs = 30'000;  // an outage that is worth a line of its own
-constexpr int64_t kSlowMs = 5 * 60'000;            // behind without an error
+constexpr int64_t kReportFailingAfterMs = 30'000;  // shorter outages are not logged
+constexpr int64_t kSlowMs = 5 * 60'000;            // warn of this lag even without an error
 constexpr int64_t kReportGapForMs = 24 * 3600'000;
 
 std::string MegaBytes(uint64_t bytes) { return absl::StrCat((bytes + (1 << 20) - 1) >> 20, " MB"); }

@@ -1,4 +1,5 @@
-// What `mainstay status` warns of where WAL is archived, and which changes of it are worth a line in the logs.
+// Warnings of `mainstay status` about WAL archiving, base backups and restore drills, and the log events for
+// changes of their state.
 //
 //   for (const ArchiveNews& n : watch.Observe(view, unix_ms)) journal.Archive(n, epoch);
 #ifndef MAINSTAY_AGENT_DRIVER_ARCHIVE_HEALTH_H_
@@ -12,21 +13,21 @@
 
 namespace mainstay::agent {
 
-// Sentences with the remedy.
+// Each warning includes the remedy.
 std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix_ms);
-// What only `status --check` tells.
+// Risks that only `status --check` reports.
 std::vector<std::string> ArchiveRisks(const rpc::ArchiveView& a, int64_t unix_ms);
 
 struct ArchiveNews {
-  const char* action =
-      "";  // of the audit log: "archive.begin", "archive.store", "backup.make", "backup.drill"
+  // Audit action: "archive.begin", "archive.store", "backup.make", "backup.drill".
+  const char* action = "";
   bool ok = true;
   std::string text;
 };
 
 class ArchiveWatch {
  public:
-  // Null: this member does not archive.
+  // Returns the events since the last call. `now` is null if this member does not archive.
   std::vector<ArchiveNews> Observe(const rpc::ArchiveView* now, int64_t unix_ms);
 
  private:

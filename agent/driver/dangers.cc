@@ -10,10 +10,12 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr uint64_t kLeastFree = 20;  // of a disk less than 5 % free: when monitoring usually wakes people
+constexpr uint64_t kLeastFree = 20;  // warn below 1/20 (5 %) free, a common alert threshold
 constexpr int64_t kDay = 24 * 3600;
-constexpr int64_t kMostNotice = 14 * kDay;  // of certificates that live for months
-constexpr int64_t kNoticeShare = 5;         // of shorter ones; who renews by itself did so at a third
+constexpr int64_t kMostNotice = 14 * kDay;  // warning period for long-lived certificates
+// Short-lived certificates: warn in the last fifth of their life. Automatic renewal happens with a third
+// left.
+constexpr int64_t kNoticeShare = 5;
 
 }  // namespace
 

@@ -1,7 +1,7 @@
-// Early warnings: a volume that fills up, a certificate that expires. Told while there is time.
+// Early warnings of `mainstay status`: the data volume is nearly full, or a TLS certificate or CA expires
+// soon.
 //
-// Thread rules: pure functions, but VolumeSpace, which may block
-// on a disk that hangs. Units: bytes, seconds since 1970.
+// VolumeSpace may block on a hung disk. Units: bytes, seconds since 1970.
 #ifndef MAINSTAY_AGENT_DRIVER_DANGERS_H_
 #define MAINSTAY_AGENT_DRIVER_DANGERS_H_
 
@@ -24,7 +24,7 @@ struct CertificateDates {
   int64_t server_issued = 0, server_expires = 0;  // of the database, for its clients
 };
 
-// Sentences with the remedy, as `mainstay status` shows them.
+// Each warning includes the remedy.
 std::vector<std::string> Dangers(const std::string& data_dir, const DiskSpace& room,
                                  const CertificateDates& dates, int64_t now);
 

@@ -13,14 +13,13 @@ using std::chrono::milliseconds;
 
 namespace {
 
-// A request to the lock that takes longer than a renewal is
-// due has no use; below that, be patient with slow disks.
+// A lock request that outlasts the renewal interval is useless. The minimum allows for slow disks.
 Duration StoreTimeout(const election::Settings& settings) {
   return std::max<Duration>(milliseconds(500), settings.renew);
 }
 
 constexpr Duration kFailureReportDelay = std::chrono::seconds(30);
-// A failure that goes on is told again, perhaps with another reason.
+// A lasting failure is reported again, since its reason may have changed.
 constexpr Duration kFailureReportInterval = std::chrono::minutes(10);
 
 }  // namespace
@@ -109,14 +108,14 @@ void Driver::SetDangers(std::vector<std::string> dangers, const DiskSpace& room)
   if (changed) PublishView();
 }
 
-// What fails again and again is what people look for in the status, in `why` and at the pod.
+// Reports a repeatedly failing database operation in the status, in `mainstay why` and as a pod Event.
 void Driver::NoteOutcome(const election::EngineDone& done) {
   const std::string operation = ToString(done.op);
   if (!done.ok) {
     const int before = extras_.failure.operation == operation ? extras_.failure.times : 0;
     extras_.failure = {operation, done.detail, before + 1};
-    // Standbys fail to follow until the primary is open, in every failover and longer during bootstrap.
-    // What goes on is told, and now and then again.
+    // Replicas fail to follow until the primary is open, in every failover and longer during bootstrap. So
+    // report only a failure that lasts, and repeat it at intervals.
     const MonoTime now = parts_.loop->Now();
     if (before == 0) report_failure_at_ = now + kFailureReportDelay;
     if (now < report_failure_at_) return;
@@ -158,8 +157,7 @@ void Driver::Drain() {
 }
 
 void Driver::Take(const Event& event) {
-  // The time is taken before the step: whatever the step
-  // allows from "now" on counts from before anything is sent.
+  // Read the clock before the step, so that any permission it grants counts from before the request is sent.
   const MonoTime now = parts_.loop->Now();
   const bool led = state_.lead;
   const auto phase = state_.phase;
@@ -205,7 +203,7 @@ std::vector<election::Name> Driver::Others() const {
   for (const election::Member& m : state_.view->members) {
     if (m.name != state_.set->self.name) names.push_back(m.name);
   }
-  // The former primary first, also one that was forgotten meanwhile: its pod may still wear the label.
+  // The former primary comes first, even if it was forgotten since: its pod may still have the primary label.
   election::Name former;
   for (const election::HistoryEntry& h : state_.view->history) {
     if (h.holder != state_.set->self.name) former = h.holder;
@@ -240,14 +238,14 @@ void Driver::OnShim(const ShimFacts& facts, bool other_shim) {
   const bool back = facts.connected && !extras_.shim.connected;
   extras_.shim = facts;
   OnPodEnding(facts, other_shim);
-  // What was armed while nobody listened is told again; it can only extend.
-  // (Not once this database was closed in good order: it goes on as a standby, which nothing shall kill.)
+  // Resend a deadline that was set while the shim was disconnected; this can only extend it. Skip this after
+  // a clean demotion: the database now runs as a replica and must not be killed.
   const bool may_write = state_.lead || state_.db.writable || state_.open_epoch != 0;
   if (back && may_write && armed_until_ > parts_.loop->Now() && armed_until_ > facts.armed_until) {
     parts_.fence->Arm(armed_until_, armed_epoch_);
   }
   if (other_shim && facts.connected && !facts.running) {
-    // Another shim: the database of the one before is gone with it.
+    // A new shim: the previous shim's database died with it.
     DatabaseExit exit;
     exit.at = parts_.loop->Now();
     exit.detail = "its shim ended";
@@ -257,10 +255,9 @@ void Driver::OnShim(const ShimFacts& facts, bool other_shim) {
   engine_.OnShim(facts);
 }
 
-// A second before another shim could tell. The last backends may have microseconds
-// to live, in which one could acknowledge a write: with a sync set that is safe,
-// because nobody takes over before enough of the voters are frozen. Without one it
-// is not taken for evidence: the next shim, or the deadline, proves the end.
+// Detects the database's death about a second before a new shim could. The last backends may live for
+// microseconds more and acknowledge a write. With a sync set that is safe, because a takeover first freezes
+// enough voters. Without one, wait for the next shim or the deadline to prove that the database is gone.
 void Driver::OnShimEnded() {
   if (state_.view == nullptr || state_.view->durability == election::Durability::kAsync ||
       state_.view->voters.empty())
@@ -296,7 +293,7 @@ void Driver::CheckArchive() {
   }
 }
 
-// (The archive's own lines tell of base backups.)
+// Logs finished restore jobs only; CheckArchive logs base backups.
 void Driver::CheckBackupJobs() {
   std::vector<rpc::BackupJobView> now = backups_->Jobs();
   for (const rpc::BackupJobView& job : now) {
@@ -313,7 +310,7 @@ void Driver::CheckBackupJobs() {
 void Driver::PublishView() {
   viewed_at_ = parts_.loop->Now();
   const engine::Details details = parts_.engine->LastDetails();
-  // While clients that want the primary are led here readers are not, and the other way round.
+  // A former primary gets no replica label while Services may still route the primary's clients to it.
   if (news_.role == election::Role::kReplica && news_.former_primary != details.former_primary) {
     news_.former_primary = details.former_primary;
     parts_.publisher->Publish(news_);
@@ -329,7 +326,7 @@ void Driver::PublishView() {
   if (archive_) CheckArchive();
   if (backups_ != nullptr) CheckBackupJobs();
   rpc::StatusView view = BuildView(state_, journal_, details, extras_, viewed_at_);
-  store_.dates().Fill(&view.history);  // of this member's own term, as the core has it
+  store_.dates().Fill(&view.history);  // adds the dates that the core lacks for its own term
   board_.Put(std::move(view));
   CheckDueRestart(details, viewed_at_);
 }

@@ -1,15 +1,16 @@
-// The driver: owns the core's state, feeds it events, does its actions, keeps its time. It decides nothing.
+// The driver connects the election core to the lock, the database, the shim and the peers. It owns the core's
+// state, feeds it events, executes its actions and runs its timer. It decides nothing.
 //
-// One event at a time: Step, then its actions in their order, then the next event; events that come out of an
-// action wait their turn. So a request leaves only after the Step that asked for it returned, and once.
+// Events are handled one at a time: Step, then its actions in order. Events caused by an action are queued.
+// So each request is sent once, and only after the Step that asked for it has returned.
 //
 //   lock      StoreRunner  -> StoreDone        watch  -> RecordSeen
 //   database  EngineRunner -> DbReport, EngineDone
 //   fence     FencePort    -> FenceArmed, exits
 //   members   PeerHub      -> PeerReport, FreezeAnswered, PromiseAnswered
-//   people    AdminRequests -> AdminAsked; the engine's own verbs (restart, reload, reinit) go to EngineRunner
+//   admin     AdminRequests -> AdminAsked; restart, reload and reinit go to EngineRunner
 //
-// Thread rules: everything on the loop's thread; AgentApi (agent_api.h) is the door for other threads.
+// Thread rules: loop only; other threads go through AgentApi (agent_api.h).
 #ifndef MAINSTAY_AGENT_DRIVER_DRIVER_H_
 #define MAINSTAY_AGENT_DRIVER_DRIVER_H_
 
@@ -81,38 +82,40 @@ class Driver : public FenceSink {
   void OnShim(const ShimFacts& facts, bool other_shim) override;
   void OnShimEnded() override;
 
-  // Of AgentApi, already on the loop.
+  // Called by AgentApi, on the loop.
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done);
   void OnReport(const election::PeerReport& report, const std::function<void(election::PeerReport)>& done);
   void OnFreeze(const election::FreezeAsked& asked, std::function<void(election::FreezeAnswered)> done);
   void OnPromise(const election::PromiseAsked& asked, std::function<void(election::PromiseAnswered)> done);
 
-  // Called for `reload`; empty: the engine's parameters only. Gives "" or what is wrong.
+  // Called by `mainstay reload`; returns "" or the error. If unset, only the engine's parameters are
+  // reloaded.
   void SetReload(std::function<std::string()> reload) { reload_ = std::move(reload); }
-  // Why the configuration's file is not in force; "" : it is.
+  // Why the configuration file was rejected; "" if it is in force.
   void SetRefused(std::string problems);
-  // Settings that are in force, but hardly as they were meant.
+  // Warnings about settings that are valid but probably mistakes.
   void SetDoubts(std::vector<std::string> doubts) { extras_.doubts = std::move(doubts); }
   // Where each setting was read: "/etc/mainstay.yaml:12" by its path.
   void SetOrigins(std::map<std::string, std::string> origins) { extras_.origins = std::move(origins); }
   void SetDangers(std::vector<std::string> dangers, const DiskSpace& room);
-  // What is known of the archive, null while this member does not archive: asked with each view, must be quick.
+  // Source of the WAL archive's status; it returns null while this member does not archive. It is called for
+  // each view, so it must be fast.
   void SetArchive(std::function<std::shared_ptr<const rpc::ArchiveView>()> archive) {
     archive_ = std::move(archive);
   }
-  // The same of logical dumps.
+  // The same for logical dumps.
   void SetDumps(std::function<std::shared_ptr<const rpc::DumpView>()> dumps) { dumps_ = std::move(dumps); }
   // Null: no backups.
   void SetBackups(BackupPort* backups) { backups_ = backups; }
-  // Other members that the configuration names from now on: their peer addresses by name.
+  // Replaces the configured members: peer addresses by name.
   void SetConfigured(const std::map<election::Name, std::string>& configured);
   EngineRunner& engine_runner() { return engine_; }
   Journal& journal() { return journal_; }
   ViewBoard& board() { return board_; }
   const election::State& state() const { return state_; }
-  // The agent ends: hand over first.
+  // Begins the agent's shutdown; a primary hands over first.
   void Leave();
-  // After Leave: nothing is left to hand over.
+  // After Leave: whether the handover is complete, or none was needed.
   bool HandedOver() const;
 
  private:
@@ -145,7 +148,7 @@ class Driver : public FenceSink {
   void OnPodEnding(const ShimFacts& facts, bool other_shim);
   void ReportPodWaits(const std::vector<election::Name>& whom);
   void EndPod();
-  std::vector<election::Name> Unwell() const;  // other members that do not take part
+  std::vector<election::Name> Unwell() const;  // other members that are down or unhealthy
   void ShutDownWhenHandedOver();
   election::Epoch EpochNow() const;
   std::vector<election::Name> Others() const;  // the former primary, then the other members
@@ -179,13 +182,13 @@ class Driver : public FenceSink {
   TimerId wake_timer_ = 0;
   MonoTime wake_at_ = MonoTime::Never();
   int hasty_wakes_ = 0;
-  MonoTime armed_until_;  // what the shim was last told, for a shim that reconnects
+  MonoTime armed_until_;  // last deadline sent; resent when the shim reconnects
   election::Epoch armed_epoch_ = 0;
-  std::vector<election::Member> members_;  // as the engine was told them
-  bool leaving_ = false;                   // the agent ends
-  bool pod_ending_ = false;                // the database's container was told to end
-  bool pod_end_reported_ = false;          // nothing leads here any more
-  bool shut_down_ = false;                 // and the database was told to stop
+  std::vector<election::Member> members_;  // as last passed to the engine
+  bool leaving_ = false;                   // the agent is shutting down
+  bool pod_ending_ = false;                // the database's container is terminating
+  bool pod_end_reported_ = false;          // the end of the handover was logged
+  bool shut_down_ = false;                 // the shim was asked to stop the database
   std::string why_;                        // the last decision's sentence
   RoleNews news_;                          // as published last
   std::string view_key_;

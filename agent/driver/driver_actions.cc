@@ -1,4 +1,5 @@
-// The core's actions, carried out by the driver.
+// Executes the election core's actions: lock requests, fence deadlines, database operations, peer messages
+// and role changes.
 #include "agent/driver/driver.h"
 
 #include <utility>

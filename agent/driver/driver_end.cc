@@ -1,4 +1,5 @@
-// Shutdown: a terminating pod hands over first; the agent can also exit alone.
+// Graceful shutdown: when the pod terminates or the agent gets SIGTERM, a primary hands over (switchover)
+// first.
 #include <algorithm>
 #include <utility>
 
@@ -9,13 +10,13 @@ namespace mainstay::agent {
 
 using election::Phase;
 
-// The container of the database was told to end, usually with its pod: positive evidence, seconds before the
-// database stops. The shim leaves time for a handover (--term-wait). When another shim comes in its place it
-// was the container alone, and this member takes part again.
+// The database's container is terminating, usually with its pod. This is known seconds before the database
+// stops, because the shim leaves time for a handover (--term-wait). If a new shim connects, only the
+// container was restarted, and this member rejoins.
 void Driver::OnPodEnding(const ShimFacts& facts, bool other_shim) {
   if (facts.ending && !pod_ending_) {
     pod_ending_ = true;
-    // What is left until then is for the handover.
+    // Reserve time for the handover before the shim stops the database.
     const Duration handover = options_.settings->handover + std::chrono::seconds(2);
     pod_end_.Begin(facts.stop_at.is_past() ? MonoTime() : facts.stop_at - handover);
   } else if (pod_ending_ && !facts.ending && other_shim) {
@@ -52,8 +53,8 @@ std::vector<election::Name> Driver::Unwell() const {
   return out;
 }
 
-// Nothing leads here any more, so nobody waits for this database: the shim ends as soon as it has stopped. A
-// handover has stopped it already, and a shim that went with it has none; both are the end as well.
+// Once this member is not the primary, stop the database; the shim exits when it has stopped. The pod's end
+// is also logged as complete if the handover already stopped the database, or the shim is gone.
 void Driver::ShutDownWhenHandedOver() {
   if (!pod_ending_ || !HandedOver()) return;
   if (!std::exchange(pod_end_reported_, true))

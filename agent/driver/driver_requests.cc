@@ -1,4 +1,5 @@
-// Handles requests of administrators (such as reinit and reload) and of other members.
+// Dispatches admin requests (switchover, failover, restart, reinit, reload, restore, backup) and peers' calls
+// (report, freeze, promise).
 #include "agent/driver/driver.h"
 
 #include <utility>
@@ -69,14 +70,13 @@ void Driver::BeginAdmin(const rpc::AdminCommand& command) {
       return;
   }
   Handle(std::move(asked));
-  // A switchover that waits for what the database says of
-  // its standbys need not wait for the next probe's turn.
+  // A pending switchover needs the replicas' current state: probe now instead of at the next interval.
   const auto& admin = state_.admin;
   if (admin.has_value() && admin->kind == election::AdminKind::kSwitchover && state_.phase == Phase::kPrimary)
     engine_.ProbeNow();
 }
 
-// The engine looks for the restored data first: without them the database is not even stopped.
+// Checks first that the restored data exist; if not, the database is not stopped.
 void Driver::BeginRestore(const rpc::AdminCommand& command) {
   election::AdminAsked asked;
   asked.id = command.id;
@@ -84,7 +84,7 @@ void Driver::BeginRestore(const rpc::AdminCommand& command) {
   asked.kind = election::AdminKind::kRestore;
   engine_.FindRestored(command.job, command.deadline, [this, asked](const absl::Status& status) {
     if (status.ok()) return Handle(asked);
-    // In place already: asked again, by whoever did not hear the answer.
+    // AlreadyExists: the data are in place, and the caller retried because it missed the answer.
     admin_.Answer(
         asked.id,
         absl::IsAlreadyExists(status) ? election::AdminStatus::kDone : election::AdminStatus::kRefused,

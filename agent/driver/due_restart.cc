@@ -10,7 +10,7 @@ using std::chrono::minutes;
 using std::chrono::seconds;
 
 constexpr Duration kSettleTime = seconds(10);  // longer than a rolling update pauses between two members
-constexpr Duration kTurn = seconds(3);         // a standby is back within that
+constexpr Duration kTurn = seconds(3);         // time allowed for each standby's restart
 constexpr Duration kAgain = minutes(10);
 
 }  // namespace

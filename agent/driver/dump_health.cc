@@ -9,7 +9,7 @@ bool MakesDumps(const rpc::StatusView& view) {
   const rpc::MemberView* best = nullptr;
   for (const rpc::MemberView& m : view.members) {
     if (m.role != election::Role::kReplica || m.state != election::DbState::kRunning) continue;
-    // One that never leads has the most time for it.
+    // Prefer a no_failover standby: it never becomes primary, so it has the most time for dumps.
     if (best == nullptr || (m.no_failover && !best->no_failover)) best = &m;
   }
   if (best != nullptr) return best->name == view.member;

@@ -1,4 +1,5 @@
-// Logical dumps by schedule: which member makes them, and what people are told of them.
+// Scheduled logical dumps: which member makes them, and the warnings and log events for failed or overdue
+// dumps.
 #ifndef MAINSTAY_AGENT_DRIVER_DUMP_HEALTH_H_
 #define MAINSTAY_AGENT_DRIVER_DUMP_HEALTH_H_
 
@@ -11,16 +12,17 @@
 
 namespace mainstay::agent {
 
-// Whether this member is the one: all see the same members, and two at once would only make two dumps.
+// Whether this member makes the dumps. All members choose from the same list; if two disagree, the only cost
+// is an extra dump.
 bool MakesDumps(const rpc::StatusView& view);
 
-// Sentences with the remedy.
+// Each warning includes the remedy.
 std::vector<std::string> DumpWarnings(const rpc::DumpView& d, int64_t unix_ms);
 
-// What is worth a line in the logs.
+// Reports when dumps start to fail and when they recover.
 class DumpWatch {
  public:
-  // Null: this member has nothing to do with dumps.
+  // `now` is null if this member neither makes nor monitors dumps.
   std::vector<ArchiveNews> Observe(const rpc::DumpView* now);
 
  private:

@@ -1,4 +1,4 @@
-// The election's enums as logs, metrics and the status spell them.
+// Names of the election's enums in logs, metrics and the status.
 #ifndef MAINSTAY_AGENT_DRIVER_ELECTION_NAMES_H_
 #define MAINSTAY_AGENT_DRIVER_ELECTION_NAMES_H_
 

@@ -1,4 +1,5 @@
-// What the jobs of the engine's worker are: their names, deadlines, effects on the database, and their execution.
+// The database operations (bootstrap, follow, promote, stop, ...) that EngineRunner runs: their names,
+// timeouts, side effects and execution.
 #include <string>
 #include <utility>
 
@@ -61,7 +62,7 @@ Duration EngineDeadlines::Of(EngineOp op) const {
   return remember;
 }
 
-// An operation during which the database ends as a part of it.
+// Whether the job may stop the database on purpose.
 bool EngineRunner::ExpectsExit(const Job& job) {
   if (job.kind == Kind::kTask) return job.task == EngineTask::kRestart || job.task == EngineTask::kReinit;
   if (job.kind != Kind::kOp) return false;
@@ -82,7 +83,7 @@ bool EngineRunner::ExpectsExit(const Job& job) {
   return false;
 }
 
-// An operation that may start the database at any moment, whatever was known of it before.
+// Whether the job may start the database at any moment, regardless of its last known state.
 bool EngineRunner::MayStart(const Job& job) {
   if (job.kind == Kind::kTask) return job.task == EngineTask::kRestart || job.task == EngineTask::kReinit;
   if (job.kind != Kind::kOp) return false;

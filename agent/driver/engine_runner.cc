@@ -30,10 +30,10 @@ EngineRunner::EngineRunner(Loop* loop, Worker* worker, engine::Engine* engine, F
 
 void EngineRunner::Start() {
   stopped_ = false;
-  // The shim's word comes first, within milliseconds, and begins the first probe (OnShim): an agent that was
-  // restarted beside a running primary and knows of its database, but not yet that the fence still stands,
-  // would take its own term for broken and hold the record for a lease without renewing the fence. Without a
-  // shim, after a while.
+  // Normally the shim connects within milliseconds and triggers the first probe (OnShim). The order matters:
+  // an agent restarted beside a running primary that saw the database before the armed fence would consider
+  // its term broken, and hold the record for a lease without renewing the fence. This timer is the fallback
+  // if no shim connects.
   ProbeIn(std::max<Duration>(options_.probe_interval, kShimPatience));
 }
 
@@ -54,7 +54,7 @@ void EngineRunner::SetProbe(Duration interval, Duration timeout, Duration hung_a
   tracker_.set_thresholds(options_.health);
 }
 
-// ---- what is to be done ----
+// ---- queueing ----
 
 void EngineRunner::Do(election::EngineRequest op, std::string cluster_id) {
   Job job;
@@ -72,11 +72,10 @@ void EngineRunner::Do(election::EngineRequest op, std::string cluster_id) {
     const EngineOp wanted = next_op_->op.op;
     const bool patient =
         wanted == EngineOp::kRemember || wanted == EngineOp::kSetSync || wanted == EngineOp::kCheckpoint;
-    // House-keeping never cuts off what an administrator asked for (a restart): it waits until that ends, by
-    // its own deadline.
+    // Housekeeping never cancels an admin task such as a restart. It waits for the task, within a time limit.
     if (current_->kind == Kind::kTask && patient) return;
     if (current_->kind == Kind::kProbe) {
-      // Usually done in a few ms: worth waiting for. Not when the database hangs.
+      // A probe usually takes a few ms, so wait briefly; cancel it if the database hangs.
       const uint64_t serial = current_->serial;
       loop_->At(loop_->Now() + milliseconds(30), [this, serial] {
         if (current_.has_value() && current_->serial == serial) Supersede();
@@ -89,7 +88,7 @@ void EngineRunner::Do(election::EngineRequest op, std::string cluster_id) {
   Dispatch();
 }
 
-// What runs may ignore its cancellation: the one that waits for it is answered for as well.
+// The running job may ignore its cancellation, so the queued operation needs a timeout too.
 void EngineRunner::BoundWait(const election::EngineRequest& op) {
   const Duration patience = std::min<Duration>(options_.deadlines.Of(op.op), std::chrono::seconds(5));
   loop_->At(loop_->Now() + patience + std::chrono::seconds(1), [this, id = op.id] {
@@ -123,8 +122,8 @@ void EngineRunner::ProbeNow() {
   Dispatch();
 }
 
-// Cancels what runs. Again and again until it returned: a
-// Cancel that comes before the worker has begun is lost.
+// Cancels the running job, repeatedly until it returns: a Cancel before the worker has started the job is
+// lost.
 void EngineRunner::Supersede() {
   if (!current_.has_value() || current_->superseded) return;
   current_->superseded = true;
@@ -142,9 +141,9 @@ void EngineRunner::KeepCancelling() {
   recancel_ = loop_->At(loop_->Now() + milliseconds(100), [this] { KeepCancelling(); });
 }
 
-// The worker is busy: nothing that it does may delay a kill. The engine's own
-// Kill follows when the worker is free (what it did in between must not live
-// on); when it does not become free in time, the shim's word is the answer.
+// Kills through the shim, because the busy worker must not delay a kill. The engine's own Kill follows once
+// the worker is free, to stop anything started meanwhile. If the worker stays busy, the shim's result is the
+// answer.
 void EngineRunner::KillPast() {
   const uint64_t id = next_op_->op.id;
   kill_serial_ = id;
@@ -171,7 +170,7 @@ void EngineRunner::AnswerOp(const election::EngineRequest& op, bool ok, std::str
   loop_->Post([this, done = std::move(done)] { sink_.done(done, Duration(0)); });
 }
 
-// ---- the worker's turn ----
+// ---- dispatch ----
 
 void EngineRunner::Dispatch() {
   if (current_.has_value()) return;
@@ -225,13 +224,13 @@ void EngineRunner::Launch(Job job) {
   }
 }
 
-// ---- what came of it ----
+// ---- results ----
 
 void EngineRunner::Finished(uint64_t serial, Outcome outcome) {
   if (!current_.has_value() || current_->serial != serial) return;
   Job job = *std::exchange(current_, std::nullopt);
-  // The shim tells of ends, not of starts: a thread that hangs after this one must not pass for a stopped
-  // database, or the lock would be given up beside one that writes.
+  // The shim reports exits, not starts. If the worker hangs later, the database must not count as stopped, or
+  // the lock would be released while it still accepts writes.
   if (MayStart(job)) gone_ = false;
   loop_->Cancel(std::exchange(overdue_, 0));
   loop_->Cancel(std::exchange(recancel_, 0));
@@ -239,7 +238,6 @@ void EngineRunner::Finished(uint64_t serial, Outcome outcome) {
     stuck_ = false;
     Log(LogLevel::kWarn, "engine", "the engine's thread is back", {{"after", loop_->Now() - job.began}});
   }
-  // The next operation goes first: what the core makes of this answer comes after it anyway.
   switch (job.kind) {
     case Kind::kProbe:
       if (!job.superseded && !job.answered) FinishedProbe(job, std::move(outcome.report));
@@ -260,21 +258,21 @@ void EngineRunner::Finished(uint64_t serial, Outcome outcome) {
 void EngineRunner::FinishedProbe(const Job& job, DbReport report) {
   const MonoTime now = loop_->Now();
   report.at = job.began;
-  // No answer says nothing of the standbys. "None streams" would take them out of the sync set, and then
-  // nobody could take over from a database that hangs.
+  // A probe without an answer says nothing about the replicas. Reporting none would remove them from the sync
+  // set, and then none could take over from a hung primary.
   const bool mute =
       report.verdict == election::Verdict::kUnknown || report.verdict == election::Verdict::kHung;
   if (mute && report.writable && last_.writable && report.standbys.empty()) report.standbys = last_.standbys;
   if (sink_.probed) sink_.probed(now - job.began);
-  // The shim tells of ends, not of starts.
+  // The shim reports exits, not starts.
   if (report.state == DbState::kRunning || report.state == DbState::kStarting) gone_ = false;
   EvaluateProbe(std::move(report), now);
 }
 
 void EngineRunner::EvaluateProbe(DbReport report, MonoTime ended) {
   report.verdict = tracker_.Add({report.at, ended, report.state, report.verdict});
-  // Engines tell of traffic while there is a stream; that it broke does not unmake what was seen of it.
-  // Suspicion wants both lock and stream silent for S.
+  // Engines report traffic only while the stream exists, so keep the last time after it breaks: suspicion
+  // requires both the lock and the stream to be silent for election.suspicion.
   report.stream_at = std::max(report.stream_at, last_.stream_at);
   last_ = report;
   sink_.report(std::move(report));
@@ -285,7 +283,7 @@ void EngineRunner::FinishedOp(const Job& job, EngineDone done) {
   switch (job.op.op) {
     case EngineOp::kSetSync:
     case EngineOp::kCheckpoint:
-      // A database that does not answer an operation was looked at, too.
+      // A timed-out operation counts as a failed probe.
       if (!done.ok && now >= job.deadline) {
         tracker_.Add({job.began, now, last_.state, election::Verdict::kUnknown});
       }
@@ -294,7 +292,7 @@ void EngineRunner::FinishedOp(const Job& job, EngineDone done) {
       break;
     default:
       tracker_.Reset();
-      break;  // started, stopped or changed its role: judged afresh
+      break;  // started, stopped or changed its role: forget earlier probes
   }
   sink_.done(std::move(done), now - job.began);
 }
@@ -357,11 +355,11 @@ void EngineRunner::TickProbe() {
   EvaluateProbe(std::move(report), now);
 }
 
-// ---- the shim's word ----
+// ---- shim events ----
 
 void EngineRunner::OnExit(const DatabaseExit& exit) {
   gone_ = true;
-  // A probe that is under way may have seen the database alive: its answer is older than this fact.
+  // Discard a running probe: it may have seen the database before the exit.
   if (current_.has_value() && current_->kind == Kind::kProbe) current_->answered = true;
   if (!current_.has_value() || !ExpectsExit(*current_)) {
     DbReport report = last_;

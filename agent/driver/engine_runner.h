@@ -1,13 +1,13 @@
-// Operations and probes of the database, one at a time on the engine's worker, seen from the loop.
+// Runs database operations and health probes, one at a time, on the engine's worker thread, with timeouts and
+// cancellation.
 //
-// - The core's operation supersedes one that runs: that is cancelled and its end is told to nobody.
-// - Kill does not queue: when the worker is busy or hangs, the shim is told directly, past it.
-// - A probe follows each `probe_interval`, after each operation, and whenever something happened (ProbeNow).
-// - Every operation has a deadline by its kind, and more time as long as it proves that it gets on
-//   (Engine::Progress). A job that ignores its deadline is answered for (ok = false), the worker counts as
-//   stuck: probes are then judged as failed without it, so a hung database is still found out.
-// - The end of the database that nobody asked for is told at once (kDead), also in the middle of an
-//   operation.
+// - An operation of the core cancels the running job, whose result is discarded.
+// - Kill does not queue: if the worker is busy or hung, the request goes directly to the shim.
+// - A probe runs every `probe_interval`, after each operation, and on ProbeNow.
+// - Each kind of operation has a deadline, extended while it makes progress (Engine::Progress). A job that
+//   overruns it is reported as failed and the worker counts as stuck. Probes then fail without running, so a
+//   hung database is still detected.
+// - An unexpected exit of the database is reported at once (kDead), even during an operation.
 //
 // Thread rules: loop only; the engine is called on the worker only (Cancel from the loop).
 #ifndef MAINSTAY_AGENT_DRIVER_ENGINE_RUNNER_H_
@@ -68,11 +68,11 @@ class EngineRunner {
   void Start();  // begins to probe
   void Stop();   // no more probes; what runs is cancelled
   void Do(election::EngineRequest op, std::string cluster_id);
-  // Waits for its turn behind the core's operations, at most kMaxTasks; a core's operation cancels it.
+  // Queues the task (at most kMaxTasks) behind the core's operations, which may also cancel it.
   void DoTask(EngineTask task, MonoTime deadline, std::function<void(absl::Status)> done) {
     AddTask(task, "", deadline, std::move(done));
   }
-  // The same of Engine::FindRestored.
+  // The same for Engine::FindRestored.
   void FindRestored(const std::string& prepared_by, MonoTime deadline,
                     std::function<void(absl::Status)> done) {
     AddTask(EngineTask::kFindRestored, prepared_by, deadline, std::move(done));
@@ -100,8 +100,8 @@ class EngineRunner {
     std::function<void(absl::Status)> task_done;
     MonoTime began;
     MonoTime deadline;
-    uint64_t progress = 0;    // Engine::Progress when it was looked at last
-    bool superseded = false;  // cancelled, its end is told to nobody
+    uint64_t progress = 0;    // Engine::Progress at the last check
+    bool superseded = false;  // cancelled; its result is discarded
     bool answered = false;
   };
   struct Outcome {
@@ -149,13 +149,13 @@ class EngineRunner {
   TimerId overdue_ = 0;
   TimerId next_probe_ = 0;
   TimerId recancel_ = 0;
-  uint64_t kill_serial_ = 0;  // of a Kill told to the shim directly
+  uint64_t kill_serial_ = 0;  // id of the Kill sent directly to the shim
 
   health::Tracker tracker_;
   election::DbReport last_;
   ShimFacts shim_;
-  bool gone_ =
-      false;  // by the shim's word nothing of the database runs, and nothing was begun that starts it
+  // The shim reported that no database process runs, and no job may have started one since.
+  bool gone_ = false;
 };
 
 }  // namespace mainstay::agent

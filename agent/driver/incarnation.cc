@@ -26,7 +26,7 @@ void Incarnation::Begin(std::optional<uint64_t> shim_nonce) {
   if (!shim_nonce.has_value()) return;
   std::string recalled = Recall(*shim_nonce);
   id_ = recalled.empty() ? "s" + Hex(*shim_nonce) : std::move(recalled);
-  // What is made of the shim's nonce alone needs no file.
+  // An id derived from the shim's nonce needs no file.
   known_ = *shim_nonce;
 }
 
@@ -34,7 +34,7 @@ void Incarnation::Connected(uint64_t shim_nonce) {
   if (shim_nonce == 0 || shim_nonce == known_) return;
   const absl::Status status = AtomicWriteFile(file_, Hex(shim_nonce) + " " + id_ + "\n");
   if (!status.ok()) {
-    // Then a restarted agent is another holder: it waits for the lease and reopens the database.
+    // Without the file a restarted agent is a new holder: it waits for the lease and reopens the database.
     Log(LogLevel::kWarn, "agent", "the incarnation could not be saved", {{"error", status}});
     return;
   }

@@ -1,10 +1,11 @@
-// What tells this incarnation of a member from others: the run of its shim, that is of everything that may
-// still write. An agent that restarts beside its shim is the same holder (the engine's lock on the data
-// directory keeps a second one out), so it finds its lock and takes the running database over; with another
-// shim no database of before lives, and a record that names the former one is another's.
+// The incarnation id lets a restarted agent resume its primary without a failover. It identifies one run of
+// the shim, and so all processes that may still write. An agent restarted beside the same shim is the same
+// lock holder and adopts the running database (the engine's lock on the data directory keeps a second agent
+// out). With a new shim the old database is dead, and a record naming the old incarnation belongs to another
+// holder.
 //
-// In a pod the agent comes first and its shim later: then the incarnation is made up, and remembered beside
-// the shim's socket under the nonce of the first shim that connects. That folder lives as long as the pod.
+// In a pod the agent starts before its shim. It then generates the id and saves it beside the shim's socket,
+// with the nonce of the first shim that connects. That directory lives as long as the pod.
 //
 // Thread rules: before the loop runs, then on it.
 #ifndef MAINSTAY_AGENT_DRIVER_INCARNATION_H_
@@ -18,17 +19,17 @@ namespace mainstay::agent {
 
 class Incarnation {
  public:
-  // `nonce`: of this process, used where there is nothing to go by.
+  // `nonce` identifies this process; it becomes the id if no shim answers at startup.
   Incarnation(const std::string& shim_socket, std::string nonce)
       : file_(FileOf(shim_socket)), id_(std::move(nonce)) {}
 
   // An agent ran in this pod (or beside this socket) before.
   static bool RanBefore(const std::string& shim_socket);
 
-  // The shim that answers now, if one does. To be called once, before id() is used.
+  // Call once, before id(), with the nonce of the shim if one answers.
   void Begin(std::optional<uint64_t> shim_nonce);
   const std::string& id() const { return id_; }
-  // Each shim that connects: it belongs to this incarnation from now on.
+  // Call for each shim that connects; it becomes part of this incarnation.
   void Connected(uint64_t shim_nonce);
 
  private:
@@ -37,7 +38,7 @@ class Incarnation {
 
   const std::string file_;
   std::string id_;
-  uint64_t known_ = 0;  // what the file says already
+  uint64_t known_ = 0;  // the shim nonce that needs no saving
 };
 
 }  // namespace mainstay::agent

@@ -1,7 +1,7 @@
-// The seams of the sidecar: what the driver needs of the world, so that tests can bring their own (test/unit/sidecar).
+// The driver's interfaces to the shim, the peers, pod labels and backups. Tests substitute fakes
+// (test/unit/sidecar).
 //
-// Thread rules: every method is called on the loop's thread
-// and returns at once; answers come on the loop's thread.
+// Thread rules: every method is called on the loop and returns at once; callbacks run on the loop.
 #ifndef MAINSTAY_AGENT_DRIVER_INTERFACES_H_
 #define MAINSTAY_AGENT_DRIVER_INTERFACES_H_
 
@@ -22,38 +22,37 @@ namespace mainstay::agent {
 
 // ---- the fence (the shim) ----
 
-// What the shim said last.
+// The shim's last reported state.
 struct ShimFacts {
   bool connected = false;
   bool running = false;  // database processes exist
-  bool ending = false;   // told to end: the container, usually the whole pod, goes away
+  bool ending = false;   // the container is terminating, usually with its pod
   MonoTime armed_until;  // the distant past: not armed
-  MonoTime stop_at;      // ending: when it stops the database by itself; the distant past: not known
+  MonoTime stop_at;      // if ending: when the shim stops the database; the distant past: unknown
 };
 
 enum class ExitKind : uint8_t {
-  kUnasked,  // it died: positive evidence, all of its processes are gone
-  kAsked,    // somebody asked for it (stop, kill)
+  kUnasked,  // it died unexpectedly; all of its processes are gone
+  kAsked,    // it was stopped or killed on request
   kFenced,   // the deadline passed
 };
 struct DatabaseExit {
   ExitKind kind = ExitKind::kUnasked;
-  MonoTime at;         // the last process was gone
+  MonoTime at;         // when the last process exited
   Duration latency{};  // kFenced: from the deadline to the last process gone
-  std::string detail;  // "signal 9", for people
+  std::string detail;  // human-readable: "signal 9"
 };
 
-// Told by the fence.
+// Receives the shim's events.
 class FenceSink {
  public:
   virtual ~FenceSink() = default;
   virtual void OnArmed(MonoTime until, election::Epoch epoch) = 0;
   virtual void OnExit(const DatabaseExit& exit) = 0;
-  // Connected (again), lost, or other facts. `other_shim`: not
-  // the one of before, so its database is another one, too.
+  // The shim connected, disconnected or changed state. `other_shim`: it is a new shim, so the previous
+  // database process is gone.
   virtual void OnShim(const ShimFacts& facts, bool other_shim) = 0;
-  // The shim was killed and was PID 1 of its namespace:
-  // the kernel kills the database with it, within moments.
+  // The shim was killed while PID 1 of its namespace, so the kernel kills the database within moments.
   virtual void OnShimEnded() = 0;
 };
 
@@ -62,10 +61,10 @@ class FencePort {
   virtual ~FencePort() = default;
   // "Kill everything at `until` unless extended." Confirmed by FenceSink::OnArmed only.
   virtual void Arm(MonoTime until, election::Epoch epoch) = 0;
-  // SIGKILL to everything at once, past the engine's worker. `done` (once, within `patience`): true when
-  // nothing is left.
+  // Sends SIGKILL to all database processes, bypassing the engine's worker. `done` is called once, within
+  // `patience`, with true if none is left.
   virtual void Kill(Duration patience, std::function<void(bool)> done) = 0;
-  // Asks for a clean shutdown past the engine's worker. No answer: the exit tells.
+  // Requests a clean shutdown, bypassing the engine's worker. FenceSink::OnExit reports the result.
   virtual void Shutdown() = 0;
 };
 
@@ -85,52 +84,52 @@ class PeerLink {
   virtual void Keep(const std::vector<std::string>& addresses) = 0;
 };
 
-// ---- who is told of the role besides status and metrics: a pod's label, a Service's endpoints ----
+// ---- publishing the role: pod labels, and so the Services' endpoints ----
 struct RoleNews {
   election::Role role = election::Role::kUnknown;
   election::Epoch epoch = 0;
   std::vector<election::Name> others;  // all other members of the record
   std::string why;                     // the decision's sentence
-  bool former_primary =
-      false;  // a replica to which clients of the primary may still be led: not for readers yet
+  // A replica that may still get the primary's clients, and so must not get readers yet.
+  bool former_primary = false;
 };
 class RolePublisher {
  public:
   virtual ~RolePublisher() = default;
-  // The database is about to be opened for writing here: none of `others` (the former primary first) shall be
-  // seen as primary any more. `released`: the former one gave up by itself and answers clients at once.
+  // Called before the database is opened for writes: none of `others` (the former primary first) may stay
+  // marked as primary. `released`: the former primary stepped down, so it rejects clients at once.
   virtual void Opening(const std::vector<election::Name>& others, bool released) = 0;
-  // Both are bounded and retried by the implementation and never block.
+  // Opening and Publish never block; the implementation bounds and retries their work.
   virtual void Publish(const RoleNews& news) = 0;
-  // What keeps the last of these from being seen, for people; "" : nothing. Any thread.
+  // Why the latest role could not be published; "" if it was. Any thread.
   virtual std::string Problem() const { return ""; }
-  // Something that people should see where they look at the pod.
+  // Posts a warning Event on the pod.
   virtual void Warn(const std::string& reason, const std::string& note) {
     static_cast<void>(reason);
     static_cast<void>(note);
   }
-  // Which of these members are being taken away, by whoever runs them, or are gone: told on any thread. What
-  // cannot be learned is not leaving; a newer question takes the place of one that has no answer yet.
+  // Finds out which of `members` are being deleted or are gone; `done` runs on any thread. A member whose
+  // state is unknown counts as not leaving. A new call replaces an unanswered one.
   virtual void AskLeaving(std::vector<election::Name> members,
                           std::function<void(std::vector<election::Name>)> done) {
-    members.clear();  // of nobody is it known
+    members.clear();  // unknown for all of them
     std::exchange(done, nullptr)(std::move(members));
   }
 };
-// Where nobody else is to be told: one machine.
+// For clusters without Kubernetes: publishes nothing.
 class NoRolePublisher : public RolePublisher {
  public:
   void Opening(const std::vector<election::Name>&, bool) override {}
   void Publish(const RoleNews&) override {}
 };
 
-// ---- backups that people ask for (PostgreSQL) ----
+// ---- backups and restores on request (PostgreSQL) ----
 inline constexpr char kNoBackups[] = "this cluster has no backups: set backup.url (docs/BACKUP.md)";
 
 class BackupPort {
  public:
   virtual ~BackupPort() = default;
-  // kBackup, kPrepareRestore, kEndBackupJob: whether it has begun. Jobs tell how it goes on.
+  // kBackup, kPrepareRestore, kEndBackupJob: returns whether it was accepted. Jobs() shows the progress.
   virtual rpc::AdminAnswer Ask(const rpc::AdminCommand& command) = 0;
   virtual std::vector<rpc::BackupJobView> Jobs() const = 0;  // oldest first
   // Any thread; as rpc::Port::ReadBackups.

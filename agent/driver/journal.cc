@@ -45,7 +45,7 @@ void Journal::Decide(const election::Decision& decision, election::Epoch epoch) 
   Write(event);
 }
 
-// ---- the rest ----
+// ---- archive, role and admin events ----
 
 void Journal::Archive(const ArchiveNews& news, election::Epoch epoch) {
   Note(news.action, news.text, epoch);

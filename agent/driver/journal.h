@@ -1,6 +1,5 @@
-// What an agent with an election logs: each decision as a line in the operational log, a line in the audit
-// log, a count and an entry of the ring behind `mainstay why`; lock, role and fence changes as audit events
-// with their stages.
+// Logs and audits the election. Each decision goes to the operational log, the audit log, a metric and the
+// history of `mainstay why`. Changes of the lock, role and fence become audit events with stages.
 //
 // Thread rules: loop only. Nothing here blocks: both logs drop rather than wait.
 #ifndef MAINSTAY_AGENT_DRIVER_JOURNAL_H_
@@ -40,10 +39,10 @@ class Journal : public AgentJournal {
 
   void Decide(const election::Decision& decision, election::Epoch epoch);
 
-  // The lock. `before` is the state that the request was made in, `after` the one with its answer.
+  // The lock. `before` is the state in which the request was made.
   void LockSent(const election::State& state, const election::Record& next);
   void LockDone(const election::State& before, const election::StoreDone& done, Duration took);
-  // The right to write ended otherwise than by giving the lock up.
+  // The permission to write ended without a release of the lock.
   void LockLost(const election::State& state);
   void History(const DataHistory& before, const election::State& state);
 
@@ -52,7 +51,7 @@ class Journal : public AgentJournal {
   void EngineEnded(const election::State& state, const election::EngineDone& done, Duration took);
   void Exited(const DatabaseExit& exit, election::Epoch epoch) override;
 
-  // `sync`: this cluster's writes are acknowledged with standbys only.
+  // `sync`: writes are acknowledged only once replicas have them.
   void Lost(const rpc::LossView& loss, bool sync);
   void Archive(const ArchiveNews& news, election::Epoch epoch);
   void Role(election::Role role, election::Epoch epoch);

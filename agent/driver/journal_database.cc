@@ -1,4 +1,4 @@
-// The journal's lines about the database.
+// Logs and audits database operations (promotion, demotion, rejoin, ...) and exits, with their metrics.
 #include "agent/driver/journal.h"
 
 #include <utility>
@@ -13,7 +13,7 @@ using election::EngineOp;
 
 namespace {
 
-// The operations that change what this member is: "" for the others.
+// The audit action of an operation; "" for those that are not audited.
 const char* RoleAction(EngineOp op) {
   switch (op) {
     case EngineOp::kBootstrap:

@@ -1,4 +1,4 @@
-// The journal's lines about the lock.
+// Logs and audits the acquisition, renewal, release and loss of the lock (lease), with their metrics.
 #include "agent/driver/journal.h"
 
 #include <utility>
@@ -41,7 +41,7 @@ void Journal::LockLost(const election::State& state) {
   Log(LogLevel::kWarn, "store", "the right to write ended", {{"row", last_row_}});
 }
 
-// Whose history this member's data are of decides who may lead next: told whenever it changes.
+// Logs each change of the data's lineage, because it decides which member may become primary.
 void Journal::History(const DataHistory& before, const election::State& state) {
   const election::PersistentState& m = state.memory;
   if (DataHistory(m) == before) return;
@@ -74,7 +74,7 @@ void Journal::LockDone(const election::State& before, const election::StoreDone&
     instruments_->renew_seconds.Observe(took);
     if (!ok) instruments_->renew_failures.Add({ToString(done.outcome)});
     if (ok && !reported_renew_failed_) return;
-    if (ok == !reported_renew_failed_) return;  // told already
+    if (ok == !reported_renew_failed_) return;  // already reported
     reported_renew_failed_ = !ok;
     audit::Event event = Event(ok ? Stage::kCompleted : Stage::kFailed, "lease.renew",
                                ok ? "The lock is renewed again" : "The lock could not be renewed");

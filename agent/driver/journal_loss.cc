@@ -1,4 +1,4 @@
-// The account of a loss: one line, with every figure, and what is not known said to be unknown.
+// Logs and audits data loss after a failover: one line with all figures, which says so if one is unknown.
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -40,7 +40,7 @@ std::string Sentence(const rpc::LossView& l, bool withheld) {
 }  // namespace
 
 void Journal::Lost(const rpc::LossView& l, bool sync) {
-  // Keep-alives of the replication are log, too: no key was changed, so no client's write is lost.
+  // Replication keep-alives also advance the log. If no key changed, no client's write was lost.
   const bool harmless = l.changes.has_value() && *l.changes == 0 && !l.at_least;
   const bool withheld = sync && l.found == "rejoin";
   audit::Event event = Event(audit::Stage::kCompleted, "data.loss", Sentence(l, withheld));

@@ -1,5 +1,5 @@
-// The loop: the one thread that owns all state of the agent.
-// Timers on CLOCK_BOOTTIME and a mailbox for everybody else.
+// The event loop: the one thread that owns all state of the agent. It runs timers on CLOCK_BOOTTIME and tasks
+// posted by other threads.
 //
 //   loop.Post([this] { ... });                              // any thread
 //   TimerId t = loop.At(loop.Now() + 500ms, [this] {...});  // loop thread; once
@@ -7,8 +7,7 @@
 // Boost.Asio's own timers run on CLOCK_MONOTONIC, which stands still in a suspend; so AsioLoop has one
 // timerfd on BOOTTIME for all timers. Tests bring a loop with simulated time (test/unit/sidecar/sim_loop.h).
 //
-// Thread rules: Post and Now from any thread; everything
-// else on the loop's thread only. Callbacks must not block.
+// Thread rules: Post and Now from any thread; everything else on the loop. Callbacks must not block.
 #ifndef MAINSTAY_AGENT_DRIVER_LOOP_H_
 #define MAINSTAY_AGENT_DRIVER_LOOP_H_
 
@@ -31,9 +30,9 @@ class Loop {
   virtual ~Loop() = default;
   virtual MonoTime Now() const = 0;
   virtual void Post(std::function<void()> task) = 0;
-  // Runs `task` once at `when` (at once when that is past). Never: never.
+  // Runs `task` once at `when`: at once if that is past, never if it is MonoTime::Never().
   virtual TimerId At(MonoTime when, std::function<void()> task) = 0;
-  // Fine for timers that ran already and for 0.
+  // Ignores 0 and timers that have already run.
   virtual void Cancel(TimerId id) = 0;
 };
 
@@ -50,8 +49,8 @@ class AsioLoop : public Loop {
   TimerId At(MonoTime when, std::function<void()> task) override;
   void Cancel(TimerId id) override;
 
-  // When a timer last ran (any thread), and how late the
-  // latest-running one was since the last call (loop thread).
+  // turned_at: when a timer last ran (any thread). TakeMaxLag: the largest timer delay since the last call
+  // (loop only).
   MonoTime turned_at() const { return MonoTime::FromNanos(turned_at_.load(std::memory_order_relaxed)); }
   Duration TakeMaxLag();
 

@@ -28,7 +28,7 @@ void Losses::Observe(const election::State& state, MonoTime now, int64_t unix_ms
   term_.acknowledged_alone = r.durability == election::Durability::kAsync;
   term_.handed_over = r.release.released && r.release.complete;
   for (const election::Peer& p : state.peers) {
-    // A position counts only while its member leads that very term.
+    // A position counts only if its member reported it as primary of this term.
     if (p.report.name == term_.holder && p.report.leads && p.report.record_epoch == r.epoch)
       term_.reported = std::max(term_.reported, p.report.position.offset);
   }
@@ -61,7 +61,7 @@ void Losses::Rejoined(const election::State& state, const engine::Details& detai
   }
 }
 
-// Nothing to tell after a handover, nor where a failover waits for everything that was acknowledged.
+// Nothing is lost after a handover, or when a failover waited for all acknowledged writes.
 void Losses::Opened(const election::State& state, const election::EngineDone& done, int64_t unix_ms) {
   const bool accepted = state.forced_loss;
   if (term_.epoch == 0 || term_.handed_over || (!term_.acknowledged_alone && !accepted)) return;
@@ -74,7 +74,7 @@ void Losses::Opened(const election::State& state, const election::EngineDone& do
   if (term_.reported > done.offset) out.bytes = term_.reported - done.offset;
   out.at_least = true;
   out.since_ms = term_.heard_ms;
-  out.until_ms = unix_ms;  // the fence: from here on the one before acknowledges nothing
+  out.until_ms = unix_ms;  // the old primary is fenced and acknowledges nothing later
   term_ = Term();
   Add(std::move(out));
 }

@@ -1,12 +1,12 @@
-// What failovers cost, as this member can tell: what it lost itself (the engine's accounts, exact where the
-// process lived on), and, when it was opened after a primary that did not hand over, what it lacks of what it
-// last heard of that.
+// Accounts for data lost in failovers, as seen by this member: the writes it discarded when it rejoined (from
+// the engine; exact if the process survived) and, after a promotion without a handover, how far it was behind
+// the old primary's last reported position.
 //
-//   losses.Observe(state, details, now);         // with every step: whom it streams from, what others report
-//   losses.Opened(state, done, now);          // a promotion ended well
-//   for (const rpc::LossView& l : losses.TakeNew()) journal.Lost(l);
+//   losses.Observe(state, now, unix_ms);   // after every step
+//   losses.Opened(state, done, unix_ms);   // after a successful promotion
+//   for (const rpc::LossView& l : losses.TakeNew()) journal.Lost(l, sync);
 //
-// Bounded; kept in memory. Thread rules: the loop's.
+// The history is bounded and kept in memory. Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_DRIVER_LOSSES_H_
 #define MAINSTAY_AGENT_DRIVER_LOSSES_H_
 
@@ -20,7 +20,7 @@ namespace mainstay::agent {
 
 class Losses {
  public:
-  // Cheap; with every step. `unix_ms` is now.
+  // Cheap; call it after every step. `unix_ms` is the current time.
   void Observe(const election::State& state, MonoTime now, int64_t unix_ms);
   void Rejoined(const election::State& state, const engine::Details& details);
   void Opened(const election::State& state, const election::EngineDone& done, int64_t unix_ms);
@@ -37,7 +37,7 @@ class Losses {
     election::Name holder;
     bool acknowledged_alone = false;  // durability async
     bool handed_over = false;         // its log's end is known
-    uint64_t reported = 0;            // the furthest position that its holder told
+    uint64_t reported = 0;            // the furthest position that its holder reported
     int64_t heard_ms = 0;             // when its stream was last heard here
   };
   Term term_;

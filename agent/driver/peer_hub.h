@@ -1,10 +1,11 @@
-// Talking to the other members: heartbeats, notices, freezes, promises.
+// Sends heartbeats, notifications, and freeze and promise requests to the other members.
 //
-// Who is asked: the members of the record, those that the configuration names, and whoever reported, at the
-// newest address known. One report per member is under way at a time; a notice that comes meanwhile is merged
-// into the next one, sent at once when that returns. A report is answered with the receiver's, so of two
-// members only one starts the exchange each interval; the other one does when it heard nothing for one and a
-// half. Answering costs more than asking: who starts goes round (of pg-0, pg-1 and pg-2 each asks one).
+// Peers are the members in the record, those in the configuration, and any that sent a report, each at its
+// newest known address. One report per peer is in flight at a time; a notification that comes meanwhile is
+// merged into the next report, which is sent as soon as the first returns. The reply to a report is the
+// receiver's report, so only one of two members starts the exchange each interval; the other starts it after
+// 1.5 intervals of silence. Answering costs more than asking, so the roles are spread evenly (of pg-0, pg-1
+// and pg-2, each asks one).
 //
 // Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_DRIVER_PEER_HUB_H_
@@ -42,11 +43,11 @@ class PeerHub {
 
   void Start();
   void Stop();
-  // Takes the addresses out of what the core knows. Call when the record or the peers changed; cheap.
+  // Updates the peer addresses from the core's state. Cheap; call it when the record or the peers changed.
   void Learn(const election::State& state);
   // Other members that the configuration names.
   void Configure(std::map<election::Name, std::string> configured, const election::State& state);
-  // A report of `name` came in.
+  // Notes an incoming report.
   void Heard(const election::PeerReport& report);
 
   void Notify(const election::Notify& notify);
@@ -58,8 +59,8 @@ class PeerHub {
     std::string address;
     MonoTime heard;
     bool in_flight = false;
-    bool again = false;         // send once more when the one under way has returned,
-    bool lock_changed = false;  // with these flags
+    bool again = false;         // send another report when the one in flight returns
+    bool lock_changed = false;  // flag of that next report, as is `take`
     bool take = false;
   };
   bool Learned(const election::State& state) const;
@@ -76,8 +77,8 @@ class PeerHub {
   metrics::AgentInstruments* const instruments_;
   election::Name self_;
   std::map<election::Name, Member> members_;
-  std::string kept_;  // the addresses that the link was told to keep
-  // What was learned from last time: most steps change neither.
+  std::string kept_;  // the addresses last passed to PeerLink::Keep
+  // The inputs of the last Learn; most steps change neither.
   std::shared_ptr<const election::Record> learned_record_;
   std::vector<std::pair<election::Name, std::string>> learned_peers_;
   bool running_ = false;

@@ -29,7 +29,7 @@ void PodEnd::Poll() {
     told_.go();
     return;
   }
-  // No answer in time: as if none of them were leaving.
+  // If the API server does not answer in time, assume that none of them is leaving.
   const uint64_t round = ++round_;
   timer_ = loop_->At(std::min(latest_, loop_->Now() + std::chrono::seconds(3)), [this] { Poll(); });
   const std::weak_ptr<PodEnd*> self = self_;

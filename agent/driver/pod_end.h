@@ -1,14 +1,14 @@
-// The end of a pod waits until the other members are well: nobody goes down beside a member that is down
-// already, as far as there is time. Kubernetes itself does not look: an update of a StatefulSet takes the
-// highest ordinal, whatever the lower ones are like.
+// Delays a pod's termination, within its grace period, until the other members are healthy, so that a rolling
+// update does not take down a second member. Kubernetes does not check this: a StatefulSet update takes the
+// highest ordinal regardless of the state of the lower ones.
 //
 //   PodEnd end(loop, publisher, {.unwell = ..., .waits = ..., .go = ...});
-//   end.Begin(latest);  // told to end; `go` comes when all others are well, at `latest` in any case
-//   end.Withdraw();     // it was the container alone
+//   end.Begin(latest);  // on termination; calls `go` when all others are healthy, or at `latest`
+//   end.Withdraw();     // only the container was restarted
 //
-// Members whose pods are going away as well are not waited for: then somebody takes the cluster down.
+// It does not wait for members whose pods are terminating too: then the cluster is being shut down.
 //
-// Thread rules: the loop's.
+// Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_DRIVER_POD_END_H_
 #define MAINSTAY_AGENT_DRIVER_POD_END_H_
 
@@ -25,8 +25,8 @@ namespace mainstay::agent {
 class PodEnd {
  public:
   struct Callbacks {
-    std::function<std::vector<election::Name>()> unwell;                 // other members, of now
-    std::function<void(const std::vector<election::Name>& whom)> waits;  // once, when it does
+    std::function<std::vector<election::Name>()> unwell;  // the other members that are unhealthy now
+    std::function<void(const std::vector<election::Name>& whom)> waits;  // called once, if it has to wait
     std::function<void()> go;                                            // once
   };
   PodEnd(Loop* loop, RolePublisher* publisher, Callbacks told)
@@ -43,9 +43,9 @@ class PodEnd {
   Loop* const loop_;
   RolePublisher* const publisher_;
   const Callbacks told_;
-  // What the publisher's answer finds again; gone with this.
+  // The publisher's callback holds this weakly, so a late answer is dropped.
   std::shared_ptr<PodEnd*> self_ = std::make_shared<PodEnd*>(this);
-  uint64_t round_ = 0;  // of the question whose answer counts
+  uint64_t round_ = 0;  // identifies the latest AskLeaving call; older answers are ignored
   TimerId timer_ = 0;
   MonoTime latest_;
   bool waiting_ = false, said_ = false;

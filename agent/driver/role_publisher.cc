@@ -78,22 +78,22 @@ struct LabelPublisher::Shared {
   Options options;
   std::mutex mutex;
   std::condition_variable wake;
-  // What shall be, under `mutex`.
-  std::vector<std::string> off;         // pods that must not have the label `primary`
-  std::vector<std::string> others;      // all other members, for the second look
-  std::optional<election::Role> role;   // published
-  std::optional<election::Role> rest;   // its label; none for a former primary
-  std::optional<election::Role> label;  // what the label shall say: `role`, or already kPrimary while opening
-  bool own_first = false;               // the own label before `off`
-  bool said = true;                     // it is so, as far as we know
-  MonoTime undo_at = MonoTime::Never();  // an opening that came to nothing
+  // The desired state, guarded by `mutex`.
+  std::vector<std::string> off;          // pods that must not have the label `primary`
+  std::vector<std::string> others;       // all other members, for the recheck
+  std::optional<election::Role> role;    // published
+  std::optional<election::Role> rest;    // its label; none for a former primary
+  std::optional<election::Role> label;   // desired label: `role`, or kPrimary while opening
+  bool own_first = false;                // set the own label before clearing those of `off`
+  bool said = true;                      // the own label is believed to be current
+  MonoTime undo_at = MonoTime::Never();  // when to reset `label` to `rest`
   std::deque<Pending> events;
   MonoTime next_check = MonoTime::Never();
   MonoTime say_again = MonoTime::Never();
   bool touch = false;                                        // FetchFiles was called
   std::vector<std::string> maybe_leaving;                    // AskLeaving's question
-  std::function<void(std::vector<election::Name>)> leaving;  // and who asked; empty: none
-  std::string problem;                                       // why labels are not as they shall be
+  std::function<void(std::vector<election::Name>)> leaving;  // its callback; empty: none
+  std::string problem;                                       // why the labels could not be updated
   bool stopping = false;
   bool done = false;
 
@@ -147,11 +147,10 @@ struct LabelPublisher::Shared {
     lock.lock();
   }
 
-  // One round of calls, `lock` held around them only. OK: nothing failed. The former
-  // primary's label and the own one follow each other without anything in between, but
-  // kube-proxy may see the first change alone and then lets a second pass. In that second
-  // the Service has no member, or two. Two are better where the former primary turns clients
-  // away at once: every other attempt succeeds. One that fell silent would let them wait.
+  // One round of API calls; `lock` is released during each call. Returns OK if none failed. The former
+  // primary's label and the own one change back to back, but kube-proxy may see the first change alone and
+  // then wait a second. Meanwhile the Service has no member, or two. Two are better if the former primary
+  // rejects clients at once: every other attempt succeeds. An unresponsive one would make them wait.
   absl::Status Round(std::unique_lock<std::mutex>& lock) {
     absl::Status worst;
     if (own_first) worst.Update(SayOwn(lock));
@@ -200,7 +199,7 @@ struct LabelPublisher::Shared {
         pause = options.retry_least;
         continue;
       }
-      if (done) break;  // Stop's patience is over
+      if (done) break;  // Stop timed out
       uint64_t held = 0;
       if (limiter.Allow(now, &held)) {
         Log(LogLevel::kWarn, "kubernetes", "the pod's role label could not be updated; trying again",
@@ -243,18 +242,18 @@ void LabelPublisher::Publish(const RoleNews& news) {
   s.role = news.role;
   s.rest = former ? election::Role::kUnknown : news.role;
   if (former && s.label == election::Role::kPrimary) {
-    // Whoever leads next takes it off together with setting its own: one change of the Service instead of
-    // two, between which kube-proxy lets a second pass.
+    // Let the next primary remove this label while it sets its own. The Service then changes once instead of
+    // twice, and kube-proxy waits a second between two changes.
     s.said = true;
     s.undo_at = std::min(s.undo_at, now + s.options.leave);
   } else {
-    // What an opening has said already needs no saying again.
+    // Do not set a label again that Opening has already set.
     s.said = s.said && s.label == s.rest;
     s.label = s.rest;
     s.undo_at = MonoTime::Never();
   }
   s.others = Without(s.options.self, news.others);
-  s.off.clear();  // of a term that did not come about
+  s.off.clear();  // left from an opening that failed
   s.problem.clear();
   s.next_check = s.say_again = MonoTime::Never();
   if (news.role == election::Role::kPrimary) {

@@ -1,20 +1,22 @@
-// Tells the world outside who is primary: the label of the pods, which Services select, and Events.
+// Publishes the role to Kubernetes: sets the pods' role label, by which Services route to the primary and the
+// replicas, and posts Events.
 //
 //   LabelPublisher publisher(std::make_unique<KubePodApi>(...), {.self = "pg-0"});
 //   publisher.Opening({"pg-1", "pg-2"}, true);                // before a promotion; the former primary first
 //   publisher.Publish({.role = Role::kPrimary, .epoch = 7, .why = "..."});
 //
-// Level-based: it keeps what shall be, and works until it is so. When the database is about to be opened the
-// label `primary` is taken off the former primary (whose agent may be frozen) and set here, in that order and
-// within milliseconds, so that a Service changes once: kube-proxy lets a second pass between two changes. The
-// database accepts no write until it is open, and sessions that come early live through the promotion. An
-// opening that comes to nothing is undone. What a late writer spoils is put right by a second look at the
-// others; the own label is said again now and then, since people edit labels. Nothing waits for it: a
-// promotion must not depend on the API server.
+// Level-triggered: it keeps the desired state and retries until it is reached. Just before the database is
+// opened, it removes the label `primary` from the former primary (whose agent may be frozen) and sets it
+// here, within milliseconds, so that the Service changes once: kube-proxy waits a second between two changes.
+// The database accepts no write until it is open, and early sessions survive the promotion. If the opening
+// fails, the label is reverted. A later recheck of the other pods corrects delayed label writes, and the own
+// label is rewritten periodically in case it was edited by hand. Nothing waits for this class: a promotion
+// must not depend on the API server.
 //
-// Bounds: each call of the API 2 s; a failed one is tried again after 0.2 s to 5 s, for ever; at most 16
-// Events wait, each is tried three times. Thread rules: Opening, Publish and Stop on the loop; one thread of
-// its own does the calls.
+// Bounds: each API call 2 s; a failed one is retried forever, after 0.2 s to 5 s; at most 16 Events are
+// queued, each tried three times.
+//
+// Thread rules: Opening, Publish and Stop on the loop; a dedicated thread makes the calls.
 #ifndef MAINSTAY_AGENT_DRIVER_ROLE_PUBLISHER_H_
 #define MAINSTAY_AGENT_DRIVER_ROLE_PUBLISHER_H_
 
@@ -36,21 +38,20 @@ struct RoleEvent {
   bool warning = false;
 };
 
-// The pods as far as the publisher needs them. Blocking; any one thread.
+// The pod operations that the publisher needs. They block; call them from one thread.
 class PodApi {
  public:
   virtual ~PodApi() = default;
-  // A pod that is gone needs neither: OK.
-  // Sets the role label, whatever it was; an empty `role` removes it.
+  // Sets the role label; an empty `role` removes it. Returns OK if the pod is gone.
   virtual absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) = 0;
-  // Removes it when it is `role`; with another one nothing is to be done, which is OK.
+  // Removes the label if its value is `role`. Returns OK if it has another value or the pod is gone.
   virtual absl::Status TakeOff(const std::string& pod, const std::string& role, MonoTime deadline) = 0;
   virtual absl::Status PostEvent(const RoleEvent& event, MonoTime deadline) = 0;
-  // It is gone, or about to go.
+  // Whether the pod is gone or terminating.
   virtual absl::StatusOr<bool> IsLeaving(const std::string& pod, MonoTime deadline) = 0;
-  // Changes something harmless of it, so that its kubelet looks at it now.
+  // Makes a harmless change to the pod, so that its kubelet syncs it now.
   virtual absl::Status Touch(const std::string& pod, MonoTime deadline) = 0;
-  // A running call returns soon.
+  // Makes a running call return soon.
   virtual void Interrupt() = 0;
 };
 
@@ -62,10 +63,10 @@ class LabelPublisher : public RolePublisher {
     Duration call_timeout = std::chrono::seconds(2);
     Duration retry_least = std::chrono::milliseconds(200);
     Duration retry_most = std::chrono::seconds(5);
-    Duration undo = std::chrono::seconds(15);  // an opening that is not followed by a role
-    Duration leave = std::chrono::seconds(3);  // to the next primary to take the label `primary` off here
-    Duration second_look = std::chrono::seconds(10);  // at the others' labels, after becoming primary
-    Duration say_again = std::chrono::minutes(10);    // the own label, while primary
+    Duration undo = std::chrono::seconds(15);  // revert an Opening that no Publish follows
+    Duration leave = std::chrono::seconds(3);  // time for the next primary to remove our `primary` label
+    Duration second_look = std::chrono::seconds(10);  // recheck the others' labels after a promotion
+    Duration say_again = std::chrono::minutes(10);    // rewrite the own label while primary
   };
   LabelPublisher(std::unique_ptr<PodApi> api, Options options);
   ~LabelPublisher() override;
@@ -77,11 +78,11 @@ class LabelPublisher : public RolePublisher {
                   std::function<void(std::vector<election::Name>)> done) override;
   std::string Problem() const override;
 
-  // Kubernetes brings a changed ConfigMap into a running pod within a minute or two, and at once when
-  // something of the pod itself changes. Tried once: without it the file comes later.
+  // Makes the kubelet update mounted ConfigMaps now, by touching the pod; otherwise that takes a minute or
+  // two. Tried once, since a failure only delays the update.
   void FetchFiles();
 
-  // Waits until all is said, at most `patience`, then ends the thread.
+  // Waits up to `patience` for pending updates, then stops the thread.
   void Stop(Duration patience);
 
  private:

@@ -18,10 +18,11 @@ namespace {
 constexpr Duration kEvery = std::chrono::seconds(10);
 constexpr size_t kGrowth = size_t{1} << 20;
 constexpr int kTimesAfterGrowth = 3;
-constexpr int kCalmAtMost = 60;  // intervals: some kernels tell what is resident only roughly
+constexpr int kCalmAtMost = 60;  // intervals; some kernels report the resident size only roughly
 
-// Never a segment that was ever writable (relocated constants among them): what was written is in no file.
-// Text relocations would be such writes, too; the program and glibc have none, others say so (DT_TEXTREL).
+// Only segments that were never writable may be dropped (so not relocated constants): written pages are in no
+// file. Text relocations are such writes too. This program and glibc have none; other objects declare them
+// (DT_TEXTREL).
 bool HasTextRelocations(const dl_phdr_info& object) {
   for (int i = 0; i < object.dlpi_phnum; ++i) {
     const ElfW(Phdr)& p = object.dlpi_phdr[i];
@@ -70,7 +71,7 @@ bool GiveBackPace::Due(size_t resident_bytes) {
 }
 
 void KeepMemorySmall(Loop* loop, GiveBackPace pace) {
-  // Where it cannot be read, it is always worth it.
+  // If the resident size cannot be read, always release.
   if (pace.Due(ResidentBytes().value_or(std::numeric_limits<size_t>::max()))) GiveBackStartMemory();
   loop->At(loop->Now() + kEvery, [loop, pace] { KeepMemorySmall(loop, pace); });
 }

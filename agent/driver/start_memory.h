@@ -1,10 +1,10 @@
-// What only the start needed is given back: pages of code and of constants that were read while the agent
-// read its configuration, bootstrapped or joined (they stay in the page cache and come back when they are used),
-// and the allocator's free pages. The kernel counts all of them as resident for as long as the process lives.
+// Keeps the agent's resident memory (RSS) small. It releases the allocator's free pages, and the code and
+// constant pages that only startup, bootstrap or joining needed; those stay in the page cache and fault back
+// in on use. Otherwise the kernel counts them all as resident for the life of the process.
 //
-//   KeepMemorySmall(&loop);  // looks every ten seconds and gives back where GiveBackPace says so
+//   KeepMemorySmall(&loop);  // checks every ten seconds; GiveBackPace decides when to release
 //
-// Giving back takes ~0.5 ms, and the working set faults in again: an idle agent does without.
+// Releasing takes ~0.5 ms and the working set then faults in again, so an idle agent rarely does it.
 //
 // Thread rules: GiveBackStartMemory any thread, while others run; KeepMemorySmall on the loop's thread.
 #ifndef MAINSTAY_AGENT_DRIVER_START_MEMORY_H_
@@ -19,19 +19,19 @@ namespace mainstay::agent {
 // The bytes of code and constants that were unmapped (an upper bound: whole segments).
 size_t GiveBackStartMemory();
 
-// When it is worth it. Asked at equal intervals with what is resident.
+// Decides when to release memory. Call Due at regular intervals with the resident size.
 class GiveBackPace {
  public:
   bool Due(size_t resident_bytes);
 
  private:
-  // A start, a bootstrap or a failover may still be under way after one time, so there are several.
+  // Release several times: a start, bootstrap or failover may still be running after the first.
   int times_left_ = 6;
   int calm_ = 0;        // intervals since the last time
   size_t settled_ = 0;  // what was resident an interval after the last time: the working set
 };
 
-// Gives back at once and from then on, for as long as the loop runs.
+// Releases memory now and then periodically, for as long as the loop runs.
 void KeepMemorySmall(Loop* loop, GiveBackPace pace = {});
 
 }  // namespace mainstay::agent

@@ -14,7 +14,7 @@ namespace mainstay::agent {
 void FillWarnings(const election::State& s, const engine::Details& details, const ViewExtras& extras,
                   MonoTime now, rpc::StatusView* v);
 
-// With the file and line of the setting that a problem begins with.
+// Prefixes `problem` with the file and line of the setting whose name it begins with.
 std::string Located(const std::string& problem, const std::map<std::string, std::string>& origins);
 
 }  // namespace mainstay::agent

@@ -69,7 +69,7 @@ void StoreRunner::Send(Request request) {
   loop_->Cancel(timeout_);
   waiting_ = id;
   sent_ = request.sent;
-  // The store keeps its deadline; this one is for a store that does not (a file system that hangs).
+  // Stores enforce the deadline themselves; this timer covers one that cannot (a hung file system).
   timeout_ = loop_->At(request.deadline + options_.timeout / 4, [this, id, op] {
     StoreDone done;
     done.problem = "no answer within " + std::to_string(options_.timeout.count() / 1'000'000) +
@@ -134,13 +134,13 @@ struct StoreWatcher::Shared {
     std::lock_guard<std::mutex> lock(mutex);
     return stopping;
   }
-  // After a failed look: not at once again, the store may fail at full speed.
+  // Backs off after a failed read, so that a store that fails fast causes no busy loop.
   void Rest(Duration d) {
     std::unique_lock<std::mutex> lock(mutex);
     wake.wait_for(lock, d, [this] { return stopping; });
   }
   void Run() {
-    std::string seen;  // "" : absent, which is also what WaitChange wants to hear before the first look
+    std::string seen;  // "": absent, which is also the right value for the first Await
     while (!Stopping()) {
       const MonoTime now = loop->Now();
       const auto answer = store->Await(seen, now + std::chrono::seconds(30), timeout);
@@ -153,7 +153,7 @@ struct StoreWatcher::Shared {
       }
       const std::string version = read.outcome == StoreOutcome::kNotFound ? "" : read.version;
       if (version == seen) {
-        Rest(std::chrono::milliseconds(20));  // rung for nothing
+        Rest(std::chrono::milliseconds(20));  // spurious wakeup
         continue;
       }
       seen = version;

@@ -1,14 +1,14 @@
-// Requests to the lock, run on the store's worker: each is answered exactly once, at the latest at its deadline.
+// Reads, writes and watches the lock (ConfigMap, Lease or file) off the loop. Each request is answered
+// exactly once, even if the store hangs.
 //
 //   StoreRunner runner(&loop, &worker, &store, {.timeout = 2s}, [&](election::StoreDone d) { driver.Handle(d); });
 //   runner.Update(action.id, action.record, action.if_version);
 //
-// A request that could not be sent before its deadline (the worker hung in an earlier one) is not sent at
-// all; one that hangs is answered kUnknown. Nothing is sent twice: whether to try again is the core's
-// decision. acquireTime: kept per epoch, as read; the first write of an epoch that was not read stamps it.
+// A request still queued at its deadline (behind a hung one) is not sent; one that hangs is answered
+// kUnknown. Nothing is sent twice: the core decides about retries. acquireTime is kept per epoch, as read;
+// the first write of an epoch that was not read sets it.
 //
-// Thread rules: loop only; the store is called on the worker
-// only. Outlives the worker's jobs (stop the worker first).
+// Thread rules: loop only; the store is called only on the worker. Stop the worker before destroying this.
 #ifndef MAINSTAY_AGENT_DRIVER_STORE_RUNNER_H_
 #define MAINSTAY_AGENT_DRIVER_STORE_RUNNER_H_
 
@@ -68,8 +68,8 @@ class StoreRunner {
 // Decodes what a store answered to a Read.
 election::StoreDone ToStoreDone(const lease::StoreAnswer& answer, int64_t* acquire_unix_ms);
 
-// Waits for changes of the lock on a thread of its own and
-// posts what is there. A hint only; runs until stopped.
+// Watches the lock on its own thread until stopped, and posts each new version. The core treats this only as
+// a hint.
 class StoreWatcher {
  public:
   using Sink = std::function<void(election::RecordSeen)>;

@@ -4,7 +4,7 @@
 
 namespace mainstay::agent {
 
-// The record's base is the epoch whose promotion began the log that its holder's database goes on with.
+// The record's base is the epoch of the promotion that began the holder's current timeline.
 Timelines::Pair Timelines::Current(const election::State& s) {
   if (s.view == nullptr || s.view->base == 0 || s.db.timeline == 0) return {};
   const bool leads = s.lead && s.open_epoch == s.view->epoch && s.db.writable;

@@ -1,8 +1,8 @@
-// Which promotion began which timeline of the database: the record numbers terms (epochs), the database
-// numbers its timelines, and only somebody who sees both at the same time knows which belong together. For
-// people (Patroni's /history); kept in memory, so an agent knows of the changes since it started and of the one before.
+// Maps the database's timelines to the epochs of the promotions that began them, for Patroni's /history. The
+// record numbers epochs and the database numbers timelines, so the agent pairs them by observing both. The
+// map is kept in memory: it covers the promotions since the agent started and the last one before.
 //
-// Thread rules: the loop's.
+// Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_DRIVER_TIMELINES_H_
 #define MAINSTAY_AGENT_DRIVER_TIMELINES_H_
 
@@ -19,10 +19,11 @@ namespace mainstay::agent {
 
 class Timelines {
  public:
-  // Record and database are looked at at different moments: what is seen together must stay so for this long.
+  // The record and the database are read at different moments, so a pair counts only once it is stable this
+  // long.
   static constexpr Duration kSettled = std::chrono::seconds(5);
 
-  // Cheap; with every view.
+  // Cheap; call it for every view.
   void Observe(const election::State& state, const engine::FormerTimelines& former, MonoTime now);
   // Null: none is known. The same pointer until something changed.
   const rpc::FormerTimelines& former() const { return former_; }

@@ -38,7 +38,7 @@ Name Leader(const State& s, MonoTime now) {
   for (const election::Peer& p : s.peers) {
     if (p.report.leads && now - p.at < s.set->suspicion) return p.report.name;
   }
-  // Nobody says so now; the record does, as long as it runs.
+  // No member currently claims to be primary: use the record's holder until its lease expires.
   if (s.view != nullptr && s.lock == election::LockView::kPresent && !s.view->release.released &&
       now - s.seen_at < s.view->lease) {
     return s.view->holder_name;
@@ -77,7 +77,7 @@ rpc::MemberView Other(const State& s, const Name& name, MonoTime now) {
     m.db_address = r.self.db_address;
     if (now - p.at >= s.set->suspicion) {
       m.detail = "silent";
-      continue;  // what it said is too old for its state
+      continue;  // its report is too old to show a state
     }
     m.state = r.db_running ? election::DbState::kRunning : election::DbState::kStopped;
     m.role = r.leads ? Role::kPrimary : Role::kReplica;

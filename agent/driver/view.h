@@ -1,5 +1,5 @@
-// Builds this member's status (`mainstay status`) from the core's state: role, members, replication lag, lock,
-// durability. The warnings come from status_warnings.h.
+// Builds this member's status (`mainstay status`) from the core's state: role, members, replication lag,
+// lock, durability. The warnings come from status_warnings.h.
 #ifndef MAINSTAY_AGENT_DRIVER_VIEW_H_
 #define MAINSTAY_AGENT_DRIVER_VIEW_H_
 
@@ -25,7 +25,7 @@ struct OperationFailure {
 // "following the primary failed 3 times: ..."; "" : none did.
 std::string Sentence(const OperationFailure& failure);
 
-// What the core's state does not say.
+// Status inputs that are not in the core's state.
 struct ViewExtras {
   std::string engine;  // "postgresql"
   std::string agent_version;
@@ -34,9 +34,9 @@ struct ViewExtras {
   ShimFacts shim;
   bool engine_stuck = false;
   std::string store_problem;        // of the last failed request
-  std::string refused;              // what to say of the configuration's file; "" : it is in force
-  std::vector<std::string> doubts;  // of settings that are in force (agent/config/doubtful.h)
-  std::string unseen_role;          // why others are not told of the role; "" : they are
+  std::string refused;              // warning about a rejected configuration file; "": none
+  std::vector<std::string> doubts;  // warnings about settings in force (agent/config/doubtful.h)
+  std::string unseen_role;          // why the role label could not be set; "": it is set
   OperationFailure failure;
   std::map<std::string, std::string> origins;  // of settings, by path
   std::vector<std::string> dangers;            // dangers.h
@@ -45,7 +45,7 @@ struct ViewExtras {
   rpc::FormerTimelines former_timelines;
   rpc::LossesView losses;
   std::shared_ptr<const rpc::ArchiveView> archive;  // null: this member does not archive
-  std::shared_ptr<const rpc::DumpView> dumps;       // null: nor does it look after dumps
+  std::shared_ptr<const rpc::DumpView> dumps;       // null: it neither makes nor monitors dumps
   std::vector<rpc::BackupJobView> backup_jobs;
   int64_t unix_ms = 0;  // now
 };
@@ -53,7 +53,7 @@ struct ViewExtras {
 rpc::StatusView BuildView(const election::State& state, const Journal& journal,
                           const engine::Details& details, const ViewExtras& extras, MonoTime now);
 
-// The part of a view whose change is worth telling at once. Cheap: built after every step.
+// A fingerprint of the fields whose change must be published at once. Cheap: built after every step.
 std::string ViewKey(const election::State& state, const ViewExtras& extras, uint64_t decisions);
 
 }  // namespace mainstay::agent

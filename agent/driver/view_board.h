@@ -18,7 +18,7 @@ class ViewBoard {
  public:
   ViewBoard() : view_(std::make_shared<rpc::StatusView>()) {}
   std::shared_ptr<const rpc::StatusView> Get() const;
-  void Put(rpc::StatusView view);  // gives it its serial, tells the subscribers
+  void Put(rpc::StatusView view);  // assigns the serial number and notifies subscribers
   uint64_t Subscribe(std::function<void()> changed);
   void Unsubscribe(uint64_t subscription);
 
@@ -26,7 +26,7 @@ class ViewBoard {
   mutable std::mutex mutex_;  // of view_
   std::shared_ptr<const rpc::StatusView> view_;
   uint64_t serial_ = 0;
-  std::mutex subscribers_mutex_;  // held while they are told, so that Unsubscribe waits for them
+  std::mutex subscribers_mutex_;  // held during callbacks, so that Unsubscribe waits for them
   std::map<uint64_t, std::function<void()>> subscribers_;
   uint64_t next_ = 1;
 };

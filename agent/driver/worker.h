@@ -1,10 +1,11 @@
-// A worker: one thread that does blocking things, one after the other, so that the loop never blocks.
+// A worker thread that runs blocking jobs in order, so that the event loop never blocks.
 //
 //   ThreadWorker store("store", 4);
 //   if (!store.Run([] { ...blocks, with a deadline of its own... })) answer "busy" now;
 //
-// The queue is bounded: Run says false instead of waiting. Stop drops what waits, and joins; a job that never
-// returns is left behind after `patience` (its thread is detached: the process is about to end anyway).
+// The queue is bounded: Run returns false instead of waiting. Stop drops queued jobs and joins the thread; if
+// a job still runs after `patience`, the thread is detached (the process is about to exit anyway).
+//
 // Thread rules: Run from any thread; Stop once.
 #ifndef MAINSTAY_AGENT_DRIVER_WORKER_H_
 #define MAINSTAY_AGENT_DRIVER_WORKER_H_

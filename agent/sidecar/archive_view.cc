@@ -43,7 +43,7 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   out->bad_source = backups.bad_source;
   out->other_cluster = backups.other_cluster;
   const backup::ArchiveSummary& known = backups.archive;
-  if (known.info.id != archive.archive) return out;  // the backups are of another one, or not read yet
+  if (known.info.id != archive.archive) return out;  // the summary is of another archive, or unread
   out->id = archive.archive;
   out->created_ms = known.info.created_ms;
   out->drill = MakeDrillView(backups.drills);

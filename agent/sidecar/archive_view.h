@@ -1,4 +1,4 @@
-// What is shown of the archive: from the archiver, the base backups and the configuration.
+// Builds the status of WAL archiving, base backups and restore drills for `mainstay status` and the metrics.
 #ifndef MAINSTAY_AGENT_SIDECAR_ARCHIVE_VIEW_H_
 #define MAINSTAY_AGENT_SIDECAR_ARCHIVE_VIEW_H_
 

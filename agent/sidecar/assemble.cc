@@ -44,7 +44,7 @@ engine::postgres::Settings PostgresSettings(const Config& config) {
   return s;
 }
 
-// One at a time: the engine has one worker.
+// Audits clones and rewinds. One id is enough: the engine has one worker, so they never overlap.
 template <typename DataWork>
 std::function<void(const DataWork&)> DataWorkAuditor(audit::Log* log) {
   if (log == nullptr) return nullptr;
@@ -72,7 +72,7 @@ std::function<void(const DataWork&)> DataWorkAuditor(audit::Log* log) {
   };
 }
 
-// What the server's log told last of itself, not of a client's doing: why it ended. Any thread.
+// The server's last logged error that no client caused; it explains an exit. Any thread.
 class LastError {
  public:
   void Set(const std::string& message) {
@@ -124,7 +124,7 @@ engine::postgres::Options PostgresOptions(const Config& config, audit::Log* log,
   o.refused_writes = std::move(refused);
   o.last_error = [last_error = std::move(last_error)] { return last_error->Get(); };
   o.settings = PostgresSettings(config);
-  // A new session costs the database a process: with every other probe is often enough.
+  // Each new session costs the database a process, so log in at most every other probe.
   o.login_interval = std::max<Duration>(o.login_interval, config.probe_interval * 2);
   return o;
 }
@@ -142,7 +142,7 @@ engine::redis::Settings RedisSettings(const Config& config) {
   return s;
 }
 
-// Sessions of the agent itself are among them.
+// Audits the disconnection of clients. The counts include the agent's own sessions.
 std::function<void(int64_t, int64_t)> DisconnectAuditor(audit::Log* log) {
   if (log == nullptr) return nullptr;
   return [log](int64_t normal, int64_t subscribers) {
@@ -194,7 +194,7 @@ BuiltEngine Built(std::unique_ptr<E> engine, MakeSettings settings) {
 }  // namespace
 
 engine::redis::MetricsLogin RedisLogin(const Config& config) {
-  engine::redis::Options beside;  // its password lies beside the data
+  engine::redis::Options beside;  // the password's path derives from the data directory
   beside.data_dir = config.redis.data_dir;
   return {.socket = config.redis.socket,
           .user = engine::redis::kAgentUser,
@@ -257,8 +257,8 @@ absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(const Config& confi
   options.ns = client->config().ns;
   options.name = config.kubernetes.lock_name;
   options.labels["mainstay.io/cluster"] = config.cluster;
-  // By this label Argo CD knows what belongs to an application,
-  // and deletes what its charts do not have: the lock.
+  // The lock must not have this label: Argo CD would count it as part of the application and prune it, since
+  // no chart contains it.
   options.former_labels["app.kubernetes.io/instance"] = config.cluster;
   return lease::OpenKubeStore(client, std::move(options));
 }

@@ -1,7 +1,5 @@
-// The parts that the sidecar takes from the configuration:
-// settings with an identity, the engine, its deadlines.
-//
-// Thread rules: plain functions; before the loop runs, or on it.
+// Builds the agent's parts from the configuration: the PostgreSQL or Redis engine and its timeouts, the
+// Kubernetes client, lock and label publisher, and the driver's options.
 #ifndef MAINSTAY_AGENT_SIDECAR_ASSEMBLE_H_
 #define MAINSTAY_AGENT_SIDECAR_ASSEMBLE_H_
 
@@ -24,18 +22,18 @@ namespace mainstay::agent {
 
 struct BuiltEngine {
   std::unique_ptr<engine::Engine> engine;
-  // Takes over reloadable parameters (in force at the next Reload); what is wrong, or OK.
+  // Passes reloadable parameters to the engine, which applies them at its next Reload, or returns the error.
   std::function<absl::Status(const Config&)> configure;
   std::shared_ptr<const std::atomic<int64_t>> own_kills;  // Redis: calls of CLIENT KILL by the engine
-  std::function<void(const audit::DatabaseLine&)>
-      log_line;  // what wants to see the log; any thread, may be empty
+  // Receives each line of the database's log, on any thread. May be empty.
+  std::function<void(const audit::DatabaseLine&)> log_line;
 };
-// `log` may be null: nobody is told of clones and the like then.
+// `log` may be null; clones and rewinds are then not audited.
 absl::StatusOr<BuiltEngine> BuildEngine(const Config& config, audit::Log* log);
-// Of the agent's user over the unix socket.
+// The login of the agent's Redis user over the unix socket.
 engine::redis::MetricsLogin RedisLogin(const Config& config);
 
-// The client of the API server, the lock over it and what it is told of our role.
+// The Kubernetes API client, and the lock and role publisher that use it.
 absl::StatusOr<std::unique_ptr<kube::Client>> BuildKubeClient(const Config& config);
 absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(const Config& config, kube::Client* client);
 std::unique_ptr<LabelPublisher> BuildLabelPublisher(const Config& config, kube::Client* client);

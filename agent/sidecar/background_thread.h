@@ -1,7 +1,7 @@
-// A thread of the agent's own that works beside the loop, never in anybody's way: it is left behind when it
-// does not end in time, so it is held by a shared pointer, and by itself.
+// Base class for the agent's background threads (backups, WAL archiving, log relay). A thread that does not
+// stop in time is detached, so it holds a shared pointer to its own object.
 //
-// Thread rules: Start and Stop once, from the loop's; Wake from any; the protected part from Run.
+// Thread rules: Start and Stop once, on the loop; Wake from any thread; the protected members from Run.
 #ifndef MAINSTAY_AGENT_SIDECAR_BACKGROUND_THREAD_H_
 #define MAINSTAY_AGENT_SIDECAR_BACKGROUND_THREAD_H_
 
@@ -30,8 +30,8 @@ class BackgroundThread {
 
  protected:
   virtual void Run() = 0;      // until `stopping`
-  virtual void Interrupt() {}  // what Run may wait in, by Stop
-  bool Pause(Duration most);   // False: told to end.
+  virtual void Interrupt() {}  // called by Stop to unblock Run
+  bool Pause(Duration most);   // false: Stop was called
 
   std::atomic<bool> stopping{false};
 

@@ -24,18 +24,18 @@ using rpc::AdminVerb;
 
 constexpr Duration kJobPollInterval = std::chrono::milliseconds(200);  // while there is something to do
 constexpr Duration kIdle = std::chrono::hours(1);
-constexpr Duration kBeginPatience = std::chrono::minutes(2);  // for the archive, before a backup of it
+constexpr Duration kBeginPatience = std::chrono::minutes(2);  // how long a backup waits for the archive
 
 }  // namespace
 
 struct BackupJobs::Shared : BackgroundThread {
   struct Job {
     rpc::BackupJobView view;
-    uint64_t before = 0;  // of a backup: BackupRun::ended when it was asked for
-    bool joined = false;  // somebody else's backup was under way
+    uint64_t before = 0;  // backups: BackupRun::ended at the time of the request
+    bool joined = false;  // it waits for a backup that was already running
     MonoTime since;
-    std::vector<std::string> arguments;  // of a process that has not begun
-    election::Epoch ordered_in = 0;      // of a backup that this standby makes for the primary
+    std::vector<std::string> arguments;  // of its process; empty once that is started
+    election::Epoch ordered_in = 0;      // epoch of the primary that requested it; 0: none did
     bool cancel = false;
   };
   struct Question {
@@ -51,7 +51,7 @@ struct BackupJobs::Shared : BackgroundThread {
   AdminAnswer BeginOrdered(const rpc::AdminCommand& command, const rpc::StatusView& view);
   AdminAnswer End(const std::string& id);
   Job* Find(const std::string& id);  // with `mutex` held; null: not known
-  Job& Add(const std::string& id);   // the same
+  Job& Add(const std::string& id);   // with `mutex` held
   void Finish(Job* job, bool ok, const std::string& message);
   void Advance(Job* job, HelperProcess* process);  // starts it, or notes its progress or its end
   void PollBackup(Job* job);
@@ -67,7 +67,7 @@ struct BackupJobs::Shared : BackgroundThread {
 
   const Config config;
   const Parts parts;
-  // Of the thread.
+  // Used only by the background thread.
   HelperProcess copier, restorer, cleaner, reader;
   std::optional<Question> reading;
 
@@ -83,7 +83,8 @@ BackupJobs::Shared::Job* BackupJobs::Shared::Find(const std::string& id) {
   return it == jobs.end() ? nullptr : &*it;
 }
 
-// (Four at most are under way: a restore, a backup, an ordered one and the one that it replaces.)
+// An ended job to evict always exists: at most four run (a restore, a backup, a backup for the primary and
+// the one that it replaces).
 BackupJobs::Shared::Job& BackupJobs::Shared::Add(const std::string& id) {
   if (jobs.size() >= kMaxListedJobs)
     jobs.erase(std::find_if(jobs.begin(), jobs.end(), [](const Job& job) { return job.view.ended; }));
@@ -135,7 +136,7 @@ AdminAnswer BackupJobs::Shared::BeginOrdered(const rpc::AdminCommand& command, c
     return {AdminStatus::kRefused, "archive: not the id of an archive"};
   if (view.role != election::Role::kReplica || view.epoch == 0)
     return {AdminStatus::kRefused, "it is not a standby"};
-  // The primary follows one backup at a time: it has lost track of an earlier one.
+  // The primary tracks one backup at a time, so it has lost track of any earlier one: cancel that.
   for (Job& job : jobs) {
     if (job.view.ended || job.ordered_in == 0) continue;
     if (std::exchange(job.cancel, true)) return {AdminStatus::kRefused, "its last backup is still ending"};
@@ -153,7 +154,7 @@ AdminAnswer BackupJobs::Shared::End(const std::string& id) {
     job->cancel = true;
     return {AdminStatus::kDone, job->view.ended ? "it has ended already" : "it ends"};
   }
-  // The request to begin it may come yet.
+  // Remember the id: the request that starts the job may still arrive.
   Job& job = Add(id);
   job.view.ended = true;
   job.view.message = "it was cancelled before it began";
@@ -194,7 +195,7 @@ void BackupJobs::Shared::PollBackup(Job* job) {
   const BackupRun run = parts.schedule->run();
   if (run.ended != job->before) return Finish(job, run.ok, WithoutVerb(run.said));
   if (job->cancel) {
-    if (!job->joined) parts.schedule->Cancel();  // the schedule's own goes on
+    if (!job->joined) parts.schedule->Cancel();  // a backup that it only joined continues
     return Finish(job, false, "it was cancelled");
   }
   if (run.running) {
@@ -222,7 +223,7 @@ void BackupJobs::Shared::PollRestore(Job* job) {
   if (begun && job->view.ended && !job->view.ok) CleanUp();
 }
 
-// The primary needs the room for its WAL.
+// Deletes the files of a failed restore: the primary needs the space for its WAL.
 void BackupJobs::Shared::CleanUp() {
   std::vector<std::string> arguments = Beside();
   arguments.insert(arguments.begin(), {"mainstay", "restore", "--worker", "--forget"});
@@ -242,7 +243,7 @@ std::vector<std::string> BackupJobs::Shared::RestoreArguments(const rpc::AdminCo
   return out;
 }
 
-// ---- what the storage has ----
+// ---- queries of the storage ----
 
 std::vector<std::string> BackupJobs::Shared::ReadArguments(const rpc::BackupQuestion& question) const {
   std::vector<std::string> out = {"mainstay", "backup", "list", "--worker"};
@@ -293,7 +294,8 @@ void BackupJobs::Shared::PollReads() {
 
 // ---- the thread ----
 
-// Looked at without the lock, for which the loop may wait: starting and killing a process takes time.
+// Polls copies of the jobs without the mutex: starting or killing a process is slow and must not block the
+// loop.
 void BackupJobs::Shared::PollJobs() {
   std::vector<Job> open;
   {
@@ -334,7 +336,7 @@ BackupJobs::BackupJobs(const Config& config, Parts parts)
     : shared_(std::make_shared<Shared>(config, std::move(parts))) {}
 BackupJobs::~BackupJobs() { Stop(std::chrono::seconds(1)); }
 
-// (Its processes end with the thread that starts them.)
+// The helper processes die with the thread that starts them.
 void BackupJobs::Start() { BackgroundThread::Start(shared_, "backup-jobs", 0); }
 bool BackupJobs::Stop(Duration patience) { return shared_->Stop(patience); }
 

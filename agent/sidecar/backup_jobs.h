@@ -1,14 +1,16 @@
-// What people ask of this member's backups, by a coordinator: a base backup now (BackupSchedule makes it), the data
-// of an earlier time beside the present ones, and what the storage has. Each is done by a process of its own, whose
-// memory goes with it, and which ends with the agent. On a standby: the base backup that the primary orders.
+// Backup jobs requested through a coordinator: an immediate base backup (made by BackupSchedule), a
+// point-in-time restore into a separate directory, and listing the backups. On a standby: the base backup
+// that the primary requests. Each runs in a helper process, which frees its memory on exit and dies with the
+// agent.
 //
 //   BackupJobs jobs(config, {.look = ..., .archive = ..., .schedule = &schedule});
 //   jobs.Start();
-//   jobs.Ask(command)      // begins; Jobs() tells how far it is
+//   jobs.Ask(command);  // starts a job; Jobs() shows its progress
 //   jobs.Stop(seconds(1));
 //
-// Bounds: one backup and one restore at a time, kMaxReads questions. Thread rules: Start and Stop the owner's
-// thread, everything else any.
+// Bounds: one backup and one restore at a time, kMaxReads queued queries.
+//
+// Thread rules: Start and Stop on the owner's thread, everything else from any thread.
 #ifndef MAINSTAY_AGENT_SIDECAR_BACKUP_JOBS_H_
 #define MAINSTAY_AGENT_SIDECAR_BACKUP_JOBS_H_
 
@@ -27,10 +29,10 @@ namespace mainstay::agent {
 class BackupJobs : public BackupPort {
  public:
   static constexpr size_t kMaxReads = 8;
-  static constexpr size_t kMaxListedJobs = 5;  // jobs that are told of
+  static constexpr size_t kMaxListedJobs = 5;  // jobs listed in the status
   struct Parts {
     std::function<std::shared_ptr<const rpc::StatusView>()> look;  // any thread, answers at once
-    std::function<backup::ArchiveStatus()> archive;                // the same
+    std::function<backup::ArchiveStatus()> archive;                // any thread, answers at once
     BackupSchedule* schedule = nullptr;
   };
   BackupJobs(const Config& config, Parts parts);

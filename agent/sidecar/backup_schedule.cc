@@ -28,8 +28,8 @@ namespace {
 constexpr Duration kTurnEvery = std::chrono::seconds(1);
 constexpr Duration kStorageRetryDelay = std::chrono::seconds(30);  // when it did not answer
 constexpr Duration kStoragePollInterval = std::chrono::minutes(5);
-constexpr Duration kStandbyPatience = std::chrono::minutes(2);  // before the primary itself is read
-constexpr Duration kAvoid = std::chrono::hours(24);             // a member that could not be read
+constexpr Duration kStandbyPatience = std::chrono::minutes(2);  // then back up the primary instead
+constexpr Duration kAvoid = std::chrono::hours(24);             // how long to avoid a member that failed
 
 }  // namespace
 
@@ -84,13 +84,13 @@ struct BackupSchedule::Shared : BackgroundThread {
   const Config config;
   const StatusSource look;
   const Archive archive;
-  // Of the thread.
-  std::string known_archive;  // that is written to
+  // Used only by the background thread.
+  std::string known_archive;  // id of the archive being written
   MonoTime due, due_since = MonoTime::Never();
   MonoTime next_check;
   bool look_at_all = false;
-  int failed = 0;                               // in a row: the reason may be one of incremental backups
-  BackupSource source;                          // that is read, or was last
+  int failed = 0;                               // failures in a row; two force a full backup
+  BackupSource source;                          // of the running or last backup
   std::map<std::string, MonoTime> bad_sources;  // members that could not be read, and when
   StandbyBackup standby;
   HelperProcess worker, expirer;
@@ -171,14 +171,14 @@ void BackupSchedule::Shared::Begin(const std::string& archive_id) {
   run.running = true;
 }
 
-// Whoever has a damaged page fails each time: the next one is read instead.
+// A member with a damaged page fails every time, so the next backup reads another member.
 void BackupSchedule::Shared::SourceEnded(const HelperProcess::End& end, BackupStatus* next) {
   if (!end.ok) {
     bad_sources[source.member] = BootClock().Now();
     next->bad_source = absl::StrCat(source.member, ": ", end.said);
     return;
   }
-  if (bad_sources.count(source.member) > 0) bad_sources.clear();  // so it was not theirs, but of the storage
+  if (bad_sources.count(source.member) > 0) bad_sources.clear();  // so the storage was at fault
   if (bad_sources.empty()) next->bad_source.clear();
 }
 
@@ -252,12 +252,12 @@ void BackupSchedule::Shared::Turn() {
   }
   if (!now.active || now.complete_ms == 0) return;
   if (now.archive != known_archive) {
-    Kill("a new archive began meanwhile");  // what it waits for will never be archived
+    Kill("a new archive began meanwhile");  // the WAL that the backup waits for will never be archived
     known_archive = now.archive;
     next_check = MonoTime();
   }
   if (BootClock().Now() >= next_check) {
-    const bool read = PollStorage(now.archive).ok();  // the archiver tells of a storage that does not answer
+    const bool read = PollStorage(now.archive).ok();  // the archiver reports an unreachable storage
     next_check = BootClock().Now() + (read ? kStoragePollInterval : kStorageRetryDelay);
   }
   if (status.running || now.archive != status.archive.info.id) return;
@@ -283,7 +283,7 @@ BackupSchedule::BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFil
     : shared_(std::make_shared<Shared>(config, std::move(tls), std::move(look), std::move(archive))) {}
 BackupSchedule::~BackupSchedule() { Stop(std::chrono::seconds(1)); }
 
-// (The process of a backup has the priority of the thread that starts it.)
+// Normal priority, because the backup process inherits this thread's.
 void BackupSchedule::Start() { BackgroundThread::Start(shared_, "backups", 0); }
 bool BackupSchedule::Stop(Duration patience) { return shared_->Stop(patience); }
 

@@ -1,13 +1,13 @@
-// Base backups by schedule, and the first one of each archive. While this member leads, it has a standby make them
-// (standby_backup.h), or else a process of its own (`mainstay backup`). Then it deletes what backup.keep no longer
-// needs, which only the primary does. All that ends when this agent ends or leads no more. Also looks every few
-// minutes which backups there are, whoever made them.
+// Scheduled base backups and their retention, plus the first backup of each archive. The primary's agent has
+// a standby make each backup (standby_backup.h), or else runs `mainstay backup` itself. Then it deletes what
+// backup.keep no longer needs. All this stops when the agent exits or the member is no longer primary. It
+// also lists the storage every few minutes, to see backups made by others.
 //
 //   BackupSchedule schedule(config, tls, [port] { return port->Snapshot(); }, [archive] { return archive->status(); });
 //   schedule.Start();
 //   schedule.Stop(seconds(1));
 //
-// Thread rules: the owner's thread; status and what follows it from any.
+// Thread rules: Start and Stop on the owner's thread, everything else from any thread.
 #ifndef MAINSTAY_AGENT_SIDECAR_BACKUP_SCHEDULE_H_
 #define MAINSTAY_AGENT_SIDECAR_BACKUP_SCHEDULE_H_
 
@@ -28,26 +28,26 @@ namespace mainstay::agent {
 
 struct BackupStatus {
   bool running = false;
-  std::string problem;             // of the last one; "" : it went well
+  std::string problem;             // error of the last backup; "": it succeeded
   std::string not_expired;         // why old ones could not be deleted
   std::string bad_source;          // a member that could not be read, and why; another one was
-  std::string other_cluster;       // that writes to the same place
+  std::string other_cluster;       // another cluster that writes to the same place
   backup::ArchiveSummary archive;  // without an id: not read yet
   backup::DrillLog drills;
 };
 
-// The base backup that is being made, or was made last, whoever asked for it.
+// The running or last base backup, scheduled or requested.
 struct BackupRun {
-  uint64_t ended = 0;  // so many have ended
+  uint64_t ended = 0;  // number of finished backups
   bool running = false;
-  std::string doing;  // how far it is
+  std::string doing;  // progress text
   bool ok = false;    // of the last one that ended
-  std::string said;   // the same: the result, or why it failed
+  std::string said;   // its result, or why it failed
 };
 
 class BackupSchedule {
  public:
-  // Both are asked on this one's thread and answer at once.
+  // Both are called on the schedule's thread and must not block.
   using StatusSource = std::function<std::shared_ptr<const rpc::StatusView>()>;
   using Archive = std::function<backup::ArchiveStatus()>;
   BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, StatusSource look,
@@ -61,9 +61,9 @@ class BackupSchedule {
   bool Stop(Duration patience);
   BackupStatus status() const;
 
-  // Begins one now, if none is under way. `run` tells of it.
+  // Starts a backup now, unless one is running. run() shows its progress.
   void Request();
-  // What was requested and has not begun will not; kills one that has.
+  // Drops a pending request and kills a running backup.
   void Cancel();
   BackupRun run() const;
 
@@ -78,8 +78,8 @@ struct BackupSource {
   uint16_t port = 0;
   std::string agent_address;
 };
-// The server to read: the streaming standby that is nearest, else the own one. `failed`: those that could not be read,
-// and when; they come last, the oldest failure first.
+// Chooses the server to back up: the streaming standby with the least lag, else this member. Members in
+// `failed` (with the time of their failure) come last, the oldest failure first.
 BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::string, MonoTime>& failed = {});
 
 }  // namespace mainstay::agent

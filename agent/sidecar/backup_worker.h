@@ -1,4 +1,5 @@
-// The arguments of the `mainstay backup` processes that this agent starts.
+// Builds the command lines of the `mainstay backup` helper processes: base backup, retention, storage
+// options.
 #ifndef MAINSTAY_AGENT_SIDECAR_BACKUP_WORKER_H_
 #define MAINSTAY_AGENT_SIDECAR_BACKUP_WORKER_H_
 
@@ -10,7 +11,7 @@
 
 namespace mainstay::agent {
 
-// Adds the options for where the backups lie, how to reach them and who can read them.
+// Adds the storage's URL, the cluster, credentials, CA and encryption recipients.
 void AddStorage(const Config& config, std::vector<std::string>* arguments);
 
 // Equal on members whose backups go to the same place and can be read by the same keys.

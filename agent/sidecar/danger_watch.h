@@ -1,4 +1,5 @@
-// Looks for dangers (dangers.h) of a running agent: its data's volume, its certificates and the database's.
+// Checks the free space of the data volume and the expiry of the agent's and the database's TLS certificates
+// (dangers.h).
 #ifndef MAINSTAY_AGENT_SIDECAR_DANGER_WATCH_H_
 #define MAINSTAY_AGENT_SIDECAR_DANGER_WATCH_H_
 
@@ -22,8 +23,8 @@ struct DangerSources {
   std::function<std::string()> server_certificate;  // PEM, "" : none; called on the worker
 };
 
-// One look, on `worker`, because a volume may hang: no answer then, and what was found last stays. `found` is
-// called on the loop's thread.
+// Runs one check on `worker`, because the volume may hang; then `found` is not called and the last result
+// stays. `found` runs on the loop.
 void CheckForDangers(Loop* loop, Worker* worker, DangerSources sources,
                      std::function<void(std::vector<std::string> dangers, const DiskSpace& room)> found);
 

@@ -49,10 +49,10 @@ struct DumpSchedule::Shared : BackgroundThread {
 
   const Config config;
   const StatusSource look;
-  // Of the thread.
+  // Used only by the background thread.
   rpc::DumpView known;
   MonoTime next_check, not_before;
-  bool read = false;  // the storage has told what there is
+  bool read = false;  // the dumps in the storage were listed
   HelperProcess worker;
   net::Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
 
@@ -133,7 +133,7 @@ void DumpSchedule::Shared::Turn() {
   known.interval = config.backup.dump_interval;
   if (const auto end = worker.Ended()) End(*end);
   if (BootClock().Now() >= next_check) {
-    // A storage that does not answer is told of by the archiver.
+    // The archiver reports an unreachable storage.
     next_check = BootClock().Now() + (PollStorage().ok() ? kDumpsPollInterval : kDumpsRetryDelay);
   }
   Say(std::make_shared<rpc::DumpView>(known));

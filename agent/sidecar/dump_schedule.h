@@ -1,5 +1,6 @@
-// Logical dumps by schedule (backup.dumps): on one standby, or on the primary when there is no other member, a process of
-// its own (`mainstay backup dump`) makes them and deletes the oldest. The primary's agent looks whether they are made.
+// Scheduled logical dumps (backup.dumps) and their retention. One standby, or the primary if it is the only
+// member, runs `mainstay backup dump`, which also deletes the oldest dumps. The primary's agent checks that
+// dumps are being made.
 //
 //   DumpSchedule dumps(config, [port] { return port->Snapshot(); });
 //   dumps.Start();
@@ -19,8 +20,8 @@ namespace mainstay::agent {
 
 class DumpSchedule {
  public:
-  using StatusSource =
-      std::function<std::shared_ptr<const rpc::StatusView>()>;  // any thread, answers at once
+  // Called from any thread; must not block.
+  using StatusSource = std::function<std::shared_ptr<const rpc::StatusView>()>;
   DumpSchedule(const Config& config, StatusSource look);
   ~DumpSchedule();
   DumpSchedule(const DumpSchedule&) = delete;
@@ -29,7 +30,7 @@ class DumpSchedule {
   void Start();
   // False: the thread did not end in time and was left behind.
   bool Stop(Duration patience);
-  // Null: this member neither makes dumps nor leads.
+  // Null: this member is not the primary and makes no dumps.
   std::shared_ptr<const rpc::DumpView> view() const;
 
  private:

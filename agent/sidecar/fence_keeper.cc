@@ -89,7 +89,7 @@ void FenceKeeper::OnFenceEvent(const shim::FenceEvent& event) {
     facts_.armed_until = armed->until;
     sink_->OnArmed(armed->until, armed->epoch);
   } else if (const auto* refused = std::get_if<shim::Refused>(&event)) {
-    // kShorter is the usual one: another Arm overtook it. All others mean that the fence does not stand.
+    // kShorter is common: a later Arm overtook this one. Any other code means that the fence is not armed.
     const bool harmless = refused->code == shim::wire::Code::kShorter;
     Log(harmless ? LogLevel::kDebug : LogLevel::kWarn, "shim", "deadline refused",
         {{"why", shim::wire::ToString(refused->code)}, {"epoch", refused->epoch}});

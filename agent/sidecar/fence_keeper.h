@@ -1,8 +1,8 @@
 // Sends the fence's deadline to the shim, and kills the database even when the engine's thread hangs.
 //
-// Arming never blocks (a frame on a unix socket); a lost connection is tried again (FenceLink::next_try), the
-// shim holds its deadline meanwhile. Kill uses a connection and a thread of its own, made at first use:
-// killing waits for the last process.
+// Arming never blocks (one frame on a unix socket). A lost connection is retried (FenceLink::next_try) while
+// the shim keeps its deadline. Kill waits for the last process, so it has its own connection and thread,
+// created on first use.
 //
 // Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_SIDECAR_FENCE_KEEPER_H_
@@ -27,9 +27,9 @@ class FenceKeeper : public FencePort {
   FenceKeeper(boost::asio::io_context& io, Loop* loop, std::string socket);
   ~FenceKeeper() override;
 
-  // `on_shim` hears the nonce of each shim that connects, before the sink does.
+  // `on_shim` gets the nonce of each shim that connects, before the sink is called.
   void Start(FenceSink* sink, std::function<void(uint64_t)> on_shim);
-  // Told to nobody from here on. False: a kill is still under way and its thread was left behind.
+  // Stops calling the sink. False: a kill is still running and its thread was left behind.
   bool Stop(Duration patience);
 
   void Arm(MonoTime until, election::Epoch epoch) override;

@@ -15,7 +15,7 @@ namespace mainstay::agent {
 
 constexpr size_t kMaxSaid = 64 * 1024;
 constexpr size_t kMaxWords = 600;
-constexpr size_t kMaxData = 192 * 1024;  // it goes on in a message of gRPC
+constexpr size_t kMaxData = 192 * 1024;  // must fit into a gRPC message
 
 absl::Status HelperProcess::Start(std::vector<std::string> arguments, Output output) {
   output_ = output;
@@ -27,7 +27,7 @@ absl::Status HelperProcess::Start(std::vector<std::string> arguments, Output out
   posix_spawn_file_actions_init(&files);
   posix_spawn_file_actions_adddup2(&files, said_.get(), STDOUT_FILENO);
   posix_spawn_file_actions_adddup2(&files, said_.get(), STDERR_FILENO);
-  // Our threads block signals, and a child begins with what they block.
+  // Our threads block signals, and a child would inherit that mask.
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t none;

@@ -1,10 +1,9 @@
-// A process of this agent's own program that does what takes memory or time. Both go with it, and it goes with the agent.
+// Runs the agent's own binary as a child process for slow or memory-hungry work (backups, dumps, restores).
+// Its memory is freed when it exits, and it dies with the agent.
 //
 //   HelperProcess helper;
 //   MAINSTAY_RETURN_IF_ERROR(helper.Start({"mainstay", "backup", "--worker", ...}));
 //   every second: if (const auto end = helper.Ended()) { ... end->ok, end->said ... }
-//
-// Thread rules: one thread.
 #ifndef MAINSTAY_AGENT_SIDECAR_HELPER_PROCESS_H_
 #define MAINSTAY_AGENT_SIDECAR_HELPER_PROCESS_H_
 
@@ -26,19 +25,19 @@ class HelperProcess {
     bool ok = false;
     std::string said;  // the beginning of its output; never "" when it failed
   };
-  enum class Output : uint8_t { kWords, kData };  // kData: where it went well, all of it, as it is
+  enum class Output : uint8_t { kWords, kData };  // kData: on success, return the whole output unchanged
 
   HelperProcess() = default;
   ~HelperProcess() { Kill(); }
   HelperProcess(const HelperProcess&) = delete;
   HelperProcess& operator=(const HelperProcess&) = delete;
 
-  // It has the priority of the thread that starts it.
+  // The process inherits the calling thread's priority.
   absl::Status Start(std::vector<std::string> arguments, Output output = Output::kWords);
   bool running() const { return pid_ > 0; }
-  // The first line of its output so far: those that `--worker` runs write there how far they are.
+  // The first line of the output so far, where `--worker` commands write their progress.
   std::string Doing() const;
-  std::optional<End> Ended();  // once
+  std::optional<End> Ended();  // returns the result once, after the exit
   void Kill();
 
  private:

@@ -14,8 +14,8 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr Duration kQuiet = milliseconds(50);        // nothing more for this long: the last line is whole
-constexpr Duration kFirstPause = milliseconds(200);  // between attempts to connect; doubles up to
+constexpr Duration kQuiet = milliseconds(50);        // after this silence the last line is complete
+constexpr Duration kFirstPause = milliseconds(200);  // between connection attempts; doubles each time
 constexpr Duration kLastPause = seconds(10);
 constexpr Duration kMissingReportInterval = seconds(1);  // at most one line about missing lines a second
 
@@ -37,7 +37,7 @@ struct LogRelay::Shared : OutputThread {
   const NewParser new_parser;
   std::function<void(const audit::DatabaseLine&)> seen;  // may be empty
 
-  // Of the thread alone.
+  // Used only by the background thread.
   std::unique_ptr<audit::LogParser> parser;
   audit::LogParser::Sink sink;
   audit::DroppedLines limited, overflowed;
@@ -63,14 +63,14 @@ void LogRelay::Shared::Run() {
   }
 }
 
-// Until the connection breaks. True: something came over it.
+// Relays until the connection breaks. Returns whether any data arrived.
 bool LogRelay::Shared::Serve() {
   bool any = false;
   parser->Gap(sink);
   parser = new_parser();  // a fresh connection begins with a fresh line
   for (;;) {
     const MonoTime now = BootClock().Now();
-    // Only while something waits to be told is there a time to wake up at.
+    // Set a timeout only while a partial line or a report of dropped lines is pending.
     MonoTime until = MonoTime::Never();
     if (parser->pending()) until = now + kQuiet;
     if (limited.lines + overflowed.bytes + overflowed.lines > 0)
@@ -92,7 +92,7 @@ bool LogRelay::Shared::Serve() {
 
 void LogRelay::Shared::Take(const shim::LogBytes& chunk) {
   TakeOptions();
-  // Out of the middle of a long line: that tells its size and that it is not whole.
+  // If bytes were lost inside a long line, the parser counts them and marks the line as incomplete.
   const bool inside = chunk.lost_lines == 0 && chunk.lost_bytes > 0 && parser->Miss(chunk.lost_bytes);
   if (chunk.lost_bytes > 0 && !inside) {
     parser->Gap(sink);
@@ -106,7 +106,7 @@ void LogRelay::Shared::Take(const shim::LogBytes& chunk) {
 void LogRelay::Shared::Line(const audit::DatabaseLine& line) {
   if (seen) seen(line);
   if (audit::WeightOf(line) < least) return;
-  // pgaudit's lines are never held back: whoever installs it wants all of them.
+  // pgaudit's lines are never rate-limited: an audit trail must be complete.
   if (audit::ClassOf(line) != audit::LogClass::kAudit && !limit.Allow(BootClock().Now())) {
     ++limited.lines;
     limited.bytes += line.bytes();

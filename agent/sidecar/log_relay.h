@@ -1,13 +1,14 @@
-// The database's log on its way through the agent: bytes from the shim, parsed, counted, limited, secrets
-// taken out, as JSON lines (mainstay.log/v1, docs/AUDIT.md) on standard output.
+// Relays the database's log from the shim to standard output as JSON lines (mainstay.log/v1, docs/AUDIT.md):
+// parsed, counted, rate-limited, and with passwords redacted.
 //
-// One thread of its own at a lower priority, asleep while the database says nothing. It keeps no queue: when
-// standard output is not read it waits, its connection to the shim fills up, and the shim drops and counts.
-// So a flood or a stuck reader costs neither the loop nor the database anything, and memory stays as it is.
-// What is missing is told by a line of class "dropped" as soon as something can be told.
+// It runs on a low-priority thread that sleeps while the database logs nothing. It has no queue: if standard
+// output is not read it waits, its connection to the shim fills up, and the shim drops and counts lines. So a
+// flood or a stuck reader slows neither the loop nor the database, and memory does not grow. A line of class
+// "dropped" reports the gap as soon as output is possible again.
 //
-// Counted in audit::Log::database_lines. Thread rules: Configure
-// from any thread; Start and Stop once, from the loop's.
+// Lines are counted in audit::Log::database_lines.
+//
+// Thread rules: Configure from any thread; Start and Stop once, on the loop.
 #ifndef MAINSTAY_AGENT_SIDECAR_LOG_RELAY_H_
 #define MAINSTAY_AGENT_SIDECAR_LOG_RELAY_H_
 
@@ -31,7 +32,7 @@ class LogRelay {
   LogRelay& operator=(const LogRelay&) = delete;
 
   void Configure(const LogRelayOptions& options);
-  // Called with each line on the relay's thread, before any is held back. Before Start.
+  // `seen` gets every line, before filtering, on the relay's thread. Call Watch before Start.
   void Watch(std::function<void(const audit::DatabaseLine&)> seen);
   void Start();
   // False: the thread did not end in time and was left behind.

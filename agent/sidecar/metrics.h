@@ -1,11 +1,10 @@
-// Puts the collector of the database's metrics together from a configuration.
+// Sets up the Prometheus collector of PostgreSQL's or Redis' metrics, including custom queries, from the
+// configuration.
 //
-//   DatabaseMetrics metrics(config);         // PostgreSQL or Redis; engine fake: nothing to scrape
-//   ApiServers::Start(..., metrics.scraper());    // null then
-//   metrics.Configure(config);               // after a reload; reads the file of own queries again
+//   DatabaseMetrics metrics(config);
+//   ApiServers::Start(..., metrics.scraper());  // null for the fake engine
+//   metrics.Configure(config);                  // after a reload; rereads the custom queries
 //   metrics.Stop(seconds(1));
-//
-// Thread rules: the owner's thread.
 #ifndef MAINSTAY_AGENT_SIDECAR_METRICS_H_
 #define MAINSTAY_AGENT_SIDECAR_METRICS_H_
 
@@ -28,7 +27,7 @@ class DatabaseMetrics {
   explicit DatabaseMetrics(const Config& config);
   ~DatabaseMetrics();
 
-  // What is wrong with the file of own queries (it is not used then) is logged, and shown on /metrics.
+  // An invalid file of custom queries is ignored; the error is logged and shown on /metrics.
   void Configure(const Config& config);
   metrics::Scraper* scraper() const { return scraper_.get(); }
   // False: its thread was left behind.

@@ -1,4 +1,5 @@
-// A background thread that takes lines to standard output beside the audit log.
+// Base class for the threads that write database log lines to standard output, with a minimum level and a
+// rate limit.
 //
 // Thread rules: as background_thread.h; Configure from any thread.
 #ifndef MAINSTAY_AGENT_SIDECAR_OUTPUT_THREAD_H_
@@ -16,7 +17,7 @@
 
 namespace mainstay::agent {
 
-// Lines a second, with a burst. What is over it is held back until a second later.
+// A token bucket of lines per second. Once it is empty, all lines are refused for one second.
 class LogLimit {
  public:
   void Set(int64_t rate, int64_t burst) {
@@ -46,7 +47,7 @@ class OutputThread : public BackgroundThread {
 
  protected:
   void TakeOptions();  // into `least` and `limit`, if they changed
-  // Waits for the reader of standard output, for as long as it takes. False: told to end.
+  // Writes a line, waiting as long as standard output is blocked. False: Stop was called.
   bool Put(const std::function<std::string(const audit::Identity&, uint64_t, int64_t)>& format);
 
   audit::Log* const out;

@@ -1,12 +1,12 @@
-// What an agent prints on standard output (docs/AUDIT.md): the audit log, the database's log and, of Redis,
-// its slow log, ACL log and latency events.
+// Sets up the agent's standard output (docs/AUDIT.md): the audit log, the database's log and, for Redis, the
+// slow log, ACL log and latency events.
 //
-//   Outputs out(config, boot);       // before anything that tells something
-//   out.WatchRings(config, kills);   // Redis: when its engine is there
+//   Outputs out(config, boot);       // before anything that logs
+//   out.WatchRings(config, kills);   // Redis only, once its engine exists
 //   out.Start();                     // threads
-//   bool all = out.Stop(seconds(1)); // and waits until everything is written
+//   bool all = out.Stop(seconds(1)); // also flushes the output
 //
-// Thread rules: the loop's; what audit() gives takes lines from any thread.
+// Thread rules: loop only; the log that audit() returns accepts lines from any thread.
 #ifndef MAINSTAY_AGENT_SIDECAR_OUTPUTS_H_
 #define MAINSTAY_AGENT_SIDECAR_OUTPUTS_H_
 
@@ -23,7 +23,7 @@
 
 namespace mainstay::agent {
 
-// Of the database's log: from which weight on and how much.
+// The minimum level and the rate limit of the database's log.
 LogRelayOptions RelayOptions(const Config& config);
 
 class Outputs {
@@ -32,11 +32,11 @@ class Outputs {
   Outputs(const Config& config, const std::string& boot);
 
   audit::Log* audit() const { return audit_; }  // null: switched off
-  // Where lines beside the relayed log go; null: the database's log is switched off.
+  // The log for additional database lines; null if the database's log is switched off.
   audit::Log* database_log() const { return relay_ == nullptr ? nullptr : log_.get(); }
   // `own_kills`: calls of CLIENT KILL by the engine.
   void WatchRings(const Config& config, std::shared_ptr<const std::atomic<int64_t>> own_kills);
-  // Sees each line of the database's log, also those that are not passed on. Before Start.
+  // `line` gets every line of the database's log, including filtered ones. Call before Start.
   void WatchLog(std::function<void(const audit::DatabaseLine&)> line);
   void Start();
   void Configure(const Config& config);

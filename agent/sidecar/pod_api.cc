@@ -12,10 +12,10 @@ absl::Status ToStatus(const kube::Result& result) {
   return result.ok() ? absl::OkStatus() : absl::UnavailableError(result.error.message);
 }
 
-// Said by the API server itself: a proxy's 404 says nothing of the pod.
+// Only the API server's own 404 counts: a proxy's says nothing about the pod.
 bool IsGone(const kube::Result& result) { return result.IsNotFound() && result.error.reason == "NotFound"; }
 
-// One that is gone has no label to be set or taken off.
+// A deleted pod has no label to change, so that counts as success.
 absl::Status OfPod(const kube::Result& result) {
   return IsGone(result) ? absl::OkStatus() : ToStatus(result);
 }
@@ -39,8 +39,8 @@ absl::Status KubePodApi::TakeOff(const std::string& pod, const std::string& role
       Json::array({{{"op", "test"}, {"path", path}, {"value", role}}, {{"op", "remove"}, {"path", path}}});
   const kube::Result result = client_->Patch(Pod(pod), kube::PatchType::kJson, patch, {.deadline = deadline});
   if (result.ok() || result.error.code != 422) return OfPod(result);
-  // The test failed, so it has another value; or a policy
-  // or webhook refuses the change, which says 422 as well.
+  // 422 means that the label has another value, or that a policy or webhook refused the change. Read the pod
+  // to find out which.
   const kube::Result now = client_->Get(Pod(pod), {.deadline = deadline});
   if (!now.ok()) return OfPod(now);
   if (kube::TextAt(*now.object, "metadata", "labels", options_.role_label) != role) return absl::OkStatus();

@@ -1,7 +1,8 @@
-// PodApi over the Kubernetes API: patches of the role label and of one annotation, Events of events.k8s.io/v1.
+// Implements PodApi with the Kubernetes API: patches the pod's role label and one annotation, and creates
+// Events (events.k8s.io/v1).
 //
-// Rights (Role): pods get, patch by resourceNames of the members; events (events.k8s.io) create.
-// Thread rules: as PodApi; the client must outlive it.
+// RBAC: get and patch on the members' pods (by resourceNames); create on events (events.k8s.io).
+// Thread rules: as PodApi. The client must outlive this object.
 #ifndef MAINSTAY_AGENT_SIDECAR_POD_API_H_
 #define MAINSTAY_AGENT_SIDECAR_POD_API_H_
 

@@ -1,4 +1,4 @@
-// What every agent does with its own process, whatever its engine.
+// Process setup for every agent: log level and format, and hardening against core dumps and debuggers.
 //
 // Thread rules: the main thread, before others are started; SetLog also on the loop.
 #ifndef MAINSTAY_AGENT_SIDECAR_PROCESS_H_
@@ -8,9 +8,9 @@
 
 namespace mainstay::agent {
 
-// The operational log, as the configuration wants it.
+// Applies the configured level and format to the operational log.
 void SetLog(const Config& config);
-// No core file and no debugger of the same user: passwords and certificates are in this memory.
+// Disables core dumps and ptrace by the same user: this process holds passwords and certificates.
 void Harden();
 
 }  // namespace mainstay::agent

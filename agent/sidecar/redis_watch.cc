@@ -22,7 +22,7 @@ namespace {
 
 constexpr size_t kSteps = std::size(redis::kRingSteps);
 
-// What the server's logs are read with.
+// The INFO values needed to interpret the server's logs.
 struct Counters {
   std::string run_id;
   int64_t now_ms = 0;
@@ -30,7 +30,7 @@ struct Counters {
   redis::KillReader::Counters kills;
 };
 
-// Of the first `sections` replies, which are INFO's.
+// Parses the first `sections` replies, which answer INFO commands.
 Counters ReadCounters(const std::vector<redis::Reply>& replies, size_t sections) {
   Counters out;
   const auto number = [](absl::string_view text) {
@@ -123,7 +123,7 @@ struct RedisWatch::Shared : OutputThread {
 
   const RedisWatchOptions options;
 
-  // Of the thread alone.
+  // Used only by the background thread.
   redis::MetricsSession session;
   redis::SlowReader slow;
   redis::DeniedReader denied;
@@ -138,7 +138,7 @@ void RedisWatch::Shared::Run() {
     if (stopping) break;
     TakeOptions();
     const absl::Status status = Turn(BootClock().Now() + options.patience);
-    // A server that is not there, loads or hangs is the probe's business.
+    // The health probe reports a server that is down, loading or hung.
     if (status.ok() || absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status) ||
         absl::IsNotFound(status))  // (no password yet: not bootstrapped)
       continue;
@@ -155,9 +155,9 @@ absl::StatusOr<std::vector<redis::Reply>> RedisWatch::Shared::Ask(
 
 absl::Status RedisWatch::Shared::Turn(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(session.Ready(deadline));
-  // Answers to a turn that was given up are of no use.
+  // Discard the replies to a poll that timed out.
   if (session.busy()) MAINSTAY_RETURN_IF_ERROR(session.Take(deadline).status());
-  // All of a quiet turn in one round trip, so that it wakes this process up once. The counters come first.
+  // A poll that finds nothing new takes one round trip, and so one wakeup. The counters come first.
   const std::string few = absl::StrCat(redis::kRingSteps[0]);
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<redis::Reply> replies, Ask({{"INFO", "server"},
                                                                           {"INFO", "stats"},

@@ -30,12 +30,13 @@ absl::StatusOr<Reloaded> ReloadConfig(
     const SidecarOptions& options, Config* config, ApiServers* servers, ConfigWatch* files,
     const std::function<absl::Status(const Config&)>& configure_engine = nullptr);
 
-// Keeps a copy of the configuration in force, for a start with an error in the file. A failure is logged.
+// Saves a copy of the configuration in force, as a fallback if the file is invalid at the next start. A
+// failure is logged.
 void KeepConfigInForce(const ConfigSource& source, const Config& config, const char* const* environment);
-// What the configuration was warned of, to the log: at a start it is on standard error already.
+// Logs the configuration's warnings after a reload. At startup they are already on standard error.
 void LogWarnings(const LoadedConfig& loaded);
-// Looks at the files of the configuration for as long as the loop runs: Kubernetes swaps those of a ConfigMap or
-// Secret and signals nobody.
+// Polls the configuration's files for as long as the loop runs: Kubernetes swaps the files of a ConfigMap or
+// Secret without a signal.
 void KeepWatch(Loop* loop, ConfigWatch* files, std::function<void()> changed);
 
 }  // namespace mainstay::agent

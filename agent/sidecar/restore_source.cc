@@ -21,7 +21,7 @@ namespace {
 
 constexpr Duration kPlanPatience = std::chrono::minutes(5);
 
-// Beside the data: the server reads WAL from there while it recovers, and keeps tablespaces there.
+// A path beside the data directory for restored tablespaces and for the WAL that recovery reads.
 std::string Beside(const Config& config) { return config.postgresql.data_dir + ".restored"; }
 
 void RemoveAll(const std::string& path) {
@@ -38,7 +38,7 @@ absl::StatusOr<std::string> FreeWalFolder(const Config& config) {
   }
   if (folder.empty()) return folder;
   const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
-  if (data.Bootstrapping() && engine::postgres::LinkedWal(data.path()) == folder)  // and that was interrupted
+  if (data.Bootstrapping() && engine::postgres::LinkedWal(data.path()) == folder)  // interrupted bootstrap
     MAINSTAY_RETURN_IF_ERROR(engine::postgres::RemoveWal(folder, BootClock().Now() + kPlanPatience));
   if (!engine::postgres::DataDir(folder, config.name).HasFiles()) return folder;
   return absl::FailedPreconditionError(

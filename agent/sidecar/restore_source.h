@@ -1,6 +1,7 @@
-// Bootstrap when restore.cluster is set: data from an archive instead of initdb.
+// Bootstraps a new cluster from a backup (point-in-time recovery) instead of initdb, when restore.cluster is
+// set.
 //
-// Runs on the engine's worker. Errors: what cannot be restored, and what can (lib/backup/catalog.h).
+// Runs on the engine's worker. Errors say what cannot be restored and what can (lib/backup/catalog.h).
 #ifndef MAINSTAY_AGENT_SIDECAR_RESTORE_SOURCE_H_
 #define MAINSTAY_AGENT_SIDECAR_RESTORE_SOURCE_H_
 

@@ -15,7 +15,7 @@ namespace mainstay::agent {
 namespace {
 
 constexpr size_t kMaxPasswordFile = 4096;
-// What is certain now may not be a moment later, though nothing is published: looked at again.
+// Leases and reports expire without any status change, so the view is also rebuilt periodically.
 constexpr Duration kRepublishInterval = std::chrono::milliseconds(500);
 
 std::optional<sentinel::Address> ToAddress(const std::string& host_port) {
@@ -98,7 +98,7 @@ SentinelPort::~SentinelPort() {
 absl::Status SentinelPort::Listen(boost::asio::io_context& io, sentinel::Server::Options options) {
   MAINSTAY_ASSIGN_OR_RETURN(server_, sentinel::Server::Start(io, std::move(options)));
   subscription_ = port_->Subscribe([this, alive = alive_, waits = waits_] {
-    if (waits->exchange(true)) return;  // one look for many changes
+    if (waits->exchange(true)) return;  // coalesce changes
     loop_->Post([this, alive, waits] {
       waits->store(false);
       if (*alive) Publish();

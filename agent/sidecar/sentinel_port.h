@@ -1,12 +1,12 @@
-// The port for clients that know only Sentinel (lib/sentinel), fed with what this agent knows of the cluster.
+// Serves the Redis Sentinel protocol (lib/sentinel) from this agent's status, so that Sentinel clients can
+// discover the primary.
 //
-//   ASSIGN(sentinel_, SentinelPort::Start(io, &loop, config, &port));   // null when none is configured
+//   auto sentinel = SentinelPort::Start(io, &loop, config, &port);  // null when none is configured
 //
 // It names a primary only while that is certain: this member's own lease is valid, or the primary reported a
 // valid lease within election.suspicion. Otherwise clients get no address and ask again.
 //
-// Thread rules: the loop's thread. `loop` and `port` must
-// outlive it. Errors: those of sentinel::Server::Start.
+// Thread rules: loop only. `loop` and `port` must outlive it. Errors: those of sentinel::Server::Start.
 #ifndef MAINSTAY_AGENT_SIDECAR_SENTINEL_PORT_H_
 #define MAINSTAY_AGENT_SIDECAR_SENTINEL_PORT_H_
 
@@ -24,7 +24,7 @@
 
 namespace mainstay::agent {
 
-// Pure. `port` is that of the other members' Sentinel ports: the same everywhere.
+// `port` is the Sentinel port number, which is the same on all members.
 sentinel::View ToSentinelView(const rpc::StatusView& status, uint16_t port, Duration suspicion, MonoTime now);
 
 class SentinelPort {

@@ -48,7 +48,8 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// All of an agent. Members are destroyed from the last to the first: what calls others goes before them.
+// Owns all parts of an agent. Members are destroyed in reverse order, so each is declared after those it
+// calls.
 class Sidecar {
  public:
   explicit Sidecar(const SidecarOptions& options)
@@ -87,7 +88,7 @@ class Sidecar {
   metrics::AgentInstruments instruments_;
   std::unique_ptr<kube::Client> kube_;  // null: another lock
   std::unique_ptr<RolePublisher> publisher_;
-  LabelPublisher* labels_ = nullptr;  // publisher_, when it is one
+  LabelPublisher* labels_ = nullptr;  // publisher_ on Kubernetes, else null
   Incarnation incarnation_;
   std::unique_ptr<Outputs> outputs_;
   std::unique_ptr<lease::Store> store_;
@@ -105,7 +106,7 @@ class Sidecar {
   std::unique_ptr<SentinelPort> sentinel_;  // null: none
   std::unique_ptr<StoreWatcher> watcher_;
   std::unique_ptr<WalArchive> archive_;      // null: no backups
-  std::unique_ptr<BackupSchedule> backups_;  // the same
+  std::unique_ptr<BackupSchedule> backups_;  // null: no backups
   std::unique_ptr<DumpSchedule> dumps_;      // null: no dumps by schedule
   std::unique_ptr<BackupJobs> jobs_;         // null: no backups
   bool ending_ = false;
@@ -114,8 +115,8 @@ class Sidecar {
   int code_ = kExitStopped;
 };
 
-// The data's volume may come up after us (another container
-// makes it): patient, but not silent, and SIGTERM ends it.
+// The data volume may appear later (another container prepares it). Waits for it, with a warning, until
+// SIGTERM.
 absl::StatusOr<election::PersistentState> Sidecar::LoadPersistentState() {
   LogLimiter limiter(seconds(10));
   for (;;) {
@@ -284,7 +285,7 @@ void Sidecar::OnSignal(int signal) {
 
 void Sidecar::AwaitHandover(MonoTime until) {
   if (driver_->HandedOver()) {
-    // The others are being told that the lock is free: let that leave.
+    // Leave time to notify the other members that the lock is free.
     loop_.At(loop_.Now() + milliseconds(was_leading_ ? 200 : 0), [this] { End(kExitStopped); });
   } else if (loop_.Now() >= until) {
     Log(mainstay::LogLevel::kError, "agent",
@@ -338,7 +339,8 @@ void Sidecar::KeepConfig() {
   });
 }
 
-// Whoever asks for a reload changed something: what a ConfigMap holds may be on its way.
+// A reload that found no change suggests that a ConfigMap update has not reached the pod yet: fetch it and
+// check again.
 void Sidecar::AwaitFiles() {
   if (labels_ == nullptr) return;
   labels_->FetchFiles();
@@ -351,15 +353,15 @@ void Sidecar::AwaitFiles() {
 
 void Sidecar::ReloadAs(const std::string& what, const std::string& actor) {
   rpc::AdminCommand command;
-  command.id =
-      what + "-" + nonce_ + "-" + std::to_string(++reloads_);  // also when the one before was refused
+  // The id must be new even if the previous reload was refused.
+  command.id = what + "-" + nonce_ + "-" + std::to_string(++reloads_);
   command.verb = rpc::AdminVerb::kReload;
   command.deadline = loop_.Now() + seconds(30);
   command.actor = actor;
   driver_->Submit(command, [](const rpc::AdminAnswer&) {});
 }
 
-// ---- the end ----
+// ---- shutdown ----
 
 int Sidecar::Finish() {
   sentinel_.reset();

@@ -1,11 +1,13 @@
-// The sidecar: one database's agent, put together from its parts (docs/THREADS.md) and run until it is told to stop.
+// The agent's main function for PostgreSQL and Redis: builds its parts (docs/THREADS.md), runs them, and
+// handles signals and shutdown.
 //
 //   return RunSidecar({.config = loaded.config, .source = source, .environment = environ});
 //
-// Signals: SIGTERM, SIGINT end it (a primary hands over first, bounded by election.handover;
-// twice: at once), SIGHUP reads the configuration again. The database is left running: the
-// shim's deadline bounds what it may do without an agent. Thread rules: call it from the
-// main thread, before any other thread was started (signals are blocked here).
+// SIGTERM and SIGINT stop the agent; a primary hands over first, bounded by election.handover. A second
+// signal stops it at once. SIGHUP reloads the configuration. The database is left running: the shim's
+// deadline bounds what it may do without an agent.
+//
+// Thread rules: call it from the main thread, before any other thread is started (signals are blocked here).
 #ifndef MAINSTAY_AGENT_SIDECAR_SIDECAR_H_
 #define MAINSTAY_AGENT_SIDECAR_SIDECAR_H_
 
@@ -19,17 +21,17 @@
 namespace mainstay::agent {
 
 struct SidecarOptions {
-  Config config;        // loaded and without problems
-  std::string refused;  // problems of the file in whose place `config` is in force; "" : none
+  Config config;                               // loaded and without problems
+  std::string refused;                         // errors of the file, if `config` is the fallback; else ""
   std::map<std::string, std::string> origins;  // where each setting comes from: LoadedConfig::origin
   ConfigSource source;                         // read again on SIGHUP and by `mainstay reload`
   const char* const* environment = nullptr;    // as for LoadConfig
 };
 
 // Exit codes of RunSidecar.
-inline constexpr int kExitStopped = 0;  // in good order
-inline constexpr int kExitCannotStart =
-    1;  // a port is taken, the lock's directory is missing, ...: said on stderr
+inline constexpr int kExitStopped = 0;  // clean shutdown
+// A port is in use, the lock's directory is missing, ...; the reason is on standard error.
+inline constexpr int kExitCannotStart = 1;
 inline constexpr int kExitHandoverLate = 3;  // stopped, but the handover was not finished within its bound
 inline constexpr int kExitForced = 4;        // stopped by a second signal
 

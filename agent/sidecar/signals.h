@@ -1,4 +1,4 @@
-// The signals that end a process or make it read its configuration again, as calls on its loop.
+// Delivers SIGTERM, SIGINT (shutdown) and SIGHUP (reload) as callbacks on the event loop.
 //
 //   Signals signals(io, [this](int signal) { ... });   // SIGTERM, SIGINT, SIGHUP
 //

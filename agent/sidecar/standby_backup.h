@@ -1,7 +1,7 @@
-// A base backup that a standby's agent makes for this primary (BackupJobs there). It reads its own files, so the
-// primary spends no CPU on it, and the data cross the network once, compressed.
+// Delegates a base backup from the primary to a standby's agent (BackupJobs there). The standby reads its own
+// files, so the primary spends no CPU on it, and the data cross the network once, compressed.
 //
-// Thread rules: one thread; each call may block it for some seconds.
+// Each call may block for some seconds.
 #ifndef MAINSTAY_AGENT_SIDECAR_STANDBY_BACKUP_H_
 #define MAINSTAY_AGENT_SIDECAR_STANDBY_BACKUP_H_
 
@@ -24,10 +24,10 @@ class StandbyBackup {
   explicit StandbyBackup(std::shared_ptr<rpc::TlsFiles> tls);
   ~StandbyBackup();
 
-  // Fails when that agent is away, of an older version, or configured for another storage.
+  // Fails if that agent is unreachable, of an older version, or configured for another storage.
   absl::Status Start(const std::string& member, const std::string& address, const rpc::BackupOrder& order);
   bool running() const { return client_ != nullptr; }
-  std::optional<HelperProcess::End> Ended();  // asks the standby; tells the end once
+  std::optional<HelperProcess::End> Ended();  // polls the standby; returns the result once
   const std::string& doing() const { return doing_; }
   void Cancel();
 

@@ -22,9 +22,9 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr Duration kLeaderCheckInterval = std::chrono::seconds(1);  // whether this member leads
+constexpr Duration kLeaderCheckInterval = std::chrono::seconds(1);  // whether this member is primary
 constexpr Duration kKeepWalInterval = std::chrono::seconds(5);
-constexpr Duration kKeepPatience = std::chrono::seconds(30);  // with one request of the leader
+constexpr Duration kKeepPatience = std::chrono::seconds(30);  // timeout of one request to the primary
 
 // A write that one upload just missed must be stored within `lag`, so the next upload has to end by then.
 Duration UploadInterval(Duration lag, Duration last_took) {
@@ -45,7 +45,7 @@ backup::ServerLogin Login(const PostgresqlConfig& p) {
   return {.host = p.socket_dir, .port = p.port, .user = p.superuser, .password_file = p.password_file};
 }
 
-// How this member's agent logs in to the leader's database; nothing: nobody is known to lead.
+// The login to the primary's database; nullopt if no other member is known to be primary.
 std::optional<backup::ServerLogin> LeaderLogin(const PostgresqlConfig& p, const rpc::StatusView& view) {
   for (const rpc::MemberView& member : view.members) {
     if (member.name != view.leader || member.name == view.member) continue;
@@ -60,7 +60,7 @@ std::optional<backup::ServerLogin> LeaderLogin(const PostgresqlConfig& p, const 
 // This standby's copy of the archive's slot.
 struct SlotCopy {
   backup::Slot slot;
-  ino_t folder = 0;  // another one: the slot was made again, in other data
+  ino_t folder = 0;  // inode; it changes if the slot is recreated in new data
 };
 std::optional<SlotCopy> FindSlotCopy(const std::string& data_dir) {
   std::optional<SlotCopy> out;
@@ -104,14 +104,14 @@ struct WalArchive::Shared : BackgroundThread {
   const PostgresqlConfig postgresql;
   const StatusSource look;
   backup::PostgresPrimary primary;
-  // Of the thread, on a standby.
+  // Used only by the background thread, on a standby.
   bool was_standby = false;
   MonoTime next_keep_check;
   struct RetainedWal {
     std::string slot;
     ino_t folder = 0;
     election::Epoch epoch = 0;
-    uint64_t until = 0;  // all WAL before is there, or archived
+    uint64_t until = 0;  // all earlier WAL is kept here or archived
   };
   std::optional<RetainedWal> kept;
 
@@ -119,7 +119,7 @@ struct WalArchive::Shared : BackgroundThread {
   std::unique_ptr<store::ObjectStore> store;
   std::unique_ptr<backup::WalArchiver> archiver;
   std::unique_ptr<backup::PostgresPrimary> leader;  // while WAL is copied from it
-  backup::ArchiveStatus unopened;                   // while there is none
+  backup::ArchiveStatus unopened;                   // the status while there is no archiver
 };
 
 void WalArchive::Shared::Turn() {
@@ -148,7 +148,8 @@ void WalArchive::Shared::Turn() {
   }
 }
 
-// Asks each leader once, and again for each copy of the slot that the server makes: from then on it keeps WAL itself.
+// Copies unarchived WAL once per primary, and again whenever the local copy of the slot is recreated. From
+// then on the slot retains WAL.
 void WalArchive::Shared::KeepWalOfLeader(const rpc::StatusView& view) {
   if (BootClock().Now() < next_keep_check) return;
   next_keep_check = BootClock().Now() + kKeepWalInterval;
@@ -156,7 +157,7 @@ void WalArchive::Shared::KeepWalOfLeader(const rpc::StatusView& view) {
   if (!copy) return;
   const std::string& dir = archiver_options.kept_dir;
   if (kept && kept->slot == copy->slot.name && kept->folder == copy->folder && kept->epoch == view.epoch) {
-    // It has moved further, so all before is archived.
+    // The slot has advanced past the copied WAL, so that WAL is archived.
     if (copy->slot.restart > kept->until) backup::RemoveUnarchivedWal(dir);
     return;
   }
@@ -191,7 +192,7 @@ void WalArchive::Shared::Run() {
     if (!view->database.writable) {
       next = MonoTime();
       pause = poll_interval;
-      // pg_rewind may be at work, and fails over files that come and go.
+      // pg_rewind may be running, and it fails if files appear or vanish.
       if (view->database.streaming_from.empty()) continue;
       was_standby = true;
       KeepWalOfLeader(*view);

@@ -1,5 +1,5 @@
-// Runs the archiver of the write-ahead log (lib/backup/wal_archiver.h) beside a PostgreSQL that leads, where
-// backup.url is set. Beside a standby, keeps what WAL the next primary would lack (lib/backup/kept_wal.h).
+// Runs WAL archiving (lib/backup/wal_archiver.h) on a PostgreSQL primary when backup.url is set. On a
+// standby, it keeps the unarchived WAL that it would need after a failover (lib/backup/kept_wal.h).
 //
 //   WalArchive archive(config, [port] { return port->Snapshot(); });
 //   archive.Start();
@@ -23,8 +23,8 @@ namespace mainstay::agent {
 
 class WalArchive {
  public:
-  using StatusSource =
-      std::function<std::shared_ptr<const rpc::StatusView>()>;  // any thread, answers at once
+  // Called from any thread; must not block.
+  using StatusSource = std::function<std::shared_ptr<const rpc::StatusView>()>;
   WalArchive(const Config& config, StatusSource look);
   ~WalArchive();
   WalArchive(const WalArchive&) = delete;
