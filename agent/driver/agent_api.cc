@@ -21,7 +21,7 @@ void AgentApi::Submit(rpc::AdminCommand command, std::function<void(rpc::AdminAn
   const auto task = [this, command = std::move(command), done] { driver_->Submit(command, done); };
   if (!Enter(task))
     done({election::AdminStatus::kRefused,
-          "the agent is too busy to take requests: is it stopped or starved?"});
+          "the agent is too busy to take requests; check whether it is stopped or short of CPU"});
 }
 
 void AgentApi::ReadBackups(rpc::BackupQuestion question, MonoTime deadline,

@@ -77,7 +77,7 @@ void AgentJournal::Keep(rpc::DecisionView decision) {
 void AgentJournal::Configured(const std::string& lines, bool ok) {
   const std::string changes(absl::StripTrailingAsciiWhitespace(lines));
   Log(ok ? LogLevel::kInfo : LogLevel::kError, "config",
-      ok ? "configuration read again" : "configuration not taken over",
+      ok ? "configuration read again" : "configuration rejected; correct the file and reload",
       {{"changes", changes.empty() ? "none" : changes}});
   audit::Event event = Event(ok ? Stage::kCompleted : Stage::kFailed, "config.change",
                              changes.empty() ? "Nothing changed" : changes);
@@ -121,7 +121,7 @@ void AgentJournal::Exited(const DatabaseExit& exit, election::Epoch epoch) {
 
 void AgentJournal::ShimChanged(const ShimFacts& facts, bool other_shim) {
   Log(facts.connected ? LogLevel::kInfo : LogLevel::kWarn, "shim",
-      facts.connected ? "connected" : "connection lost: it still holds its deadline",
+      facts.connected ? "connected" : "connection lost; the shim still enforces its deadline",
       {{"database_runs", facts.running}, {"another_shim", other_shim}});
   audit::Event event = Event(facts.connected ? Stage::kCompleted : Stage::kFailed,
                              facts.connected ? "shim.connected" : "shim.lost",

@@ -36,7 +36,7 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
   } else if (const int64_t since = rpc::BehindSince(a); since != 0 && unix_ms - since > kSlowMs) {
     out.push_back(absl::StrCat(
         "The archive is ", (unix_ms - since) / 60'000, " minutes and ", MegaBytes(behind), " behind: ",
-        a.where, " takes WAL more slowly than it is written. Look at the storage and the network."));
+        a.where, " accepts WAL more slowly than it is written. Check the storage and the network."));
   }
   if (a.cap != 0 && behind > a.cap / 2) {
     out.push_back(
@@ -59,11 +59,12 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
                                ". Give one of them another backup.url; if it is gone, delete its folder."));
   }
   if (rpc::IsBackupOverdue(a, unix_ms)) {
-    out.push_back(absl::StrCat(
-        a.backup_ms != 0 ? "The newest base backup is from " : "The archive has no base backup and is from ",
-        FormatUtcSeconds(a.backup_ms != 0 ? a.backup_ms : a.created_ms),
-        ", older than twice backup.interval. `mainstay backup` makes one now and says "
-        "what is wrong."));
+    out.push_back(
+        absl::StrCat(a.backup_ms != 0 ? "The newest base backup is from "
+                                      : "The archive has no base backup and was created at ",
+                     FormatUtcSeconds(a.backup_ms != 0 ? a.backup_ms : a.created_ms),
+                     ", more than twice backup.interval ago. `mainstay backup` makes one now and says "
+                     "what is wrong."));
   }
   if (a.drill.failed_ms != 0) {
     out.push_back(absl::StrCat(
@@ -71,7 +72,7 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
         ". `mainstay backup verify` reads the backup again; `mainstay backup --full` makes another."));
   } else if (rpc::IsOverdue(a.drill, unix_ms)) {
     out.push_back(absl::StrCat("No restore drill has ended since ", FormatUtcSeconds(a.drill.proven_ms),
-                               ": look at the job that runs `mainstay backup drill`."));
+                               ": check the job that runs `mainstay backup drill`."));
   }
   if (!a.gap.empty() && a.backup.empty())
     out.push_back(

@@ -29,7 +29,7 @@ void Driver::OnPodEnding(const ShimFacts& facts, bool other_shim) {
 void Driver::ReportPodWaits(const std::vector<election::Name>& whom) {
   journal_.Life("pod.end", audit::Stage::kStarted,
                 "the database's container is terminating: it waits for " + absl::StrJoin(whom, ", ") +
-                    " to be well first");
+                    " to be healthy first");
 }
 
 void Driver::EndPod() {

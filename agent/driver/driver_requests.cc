@@ -10,7 +10,7 @@ using election::Phase;
 
 void Driver::Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
   if (!running_) {
-    done({election::AdminStatus::kRefused, "the agent is ending"});
+    done({election::AdminStatus::kRefused, "the agent is shutting down; ask another member"});
     return;
   }
   admin_.Submit(command, std::move(done));
@@ -116,7 +116,7 @@ void Driver::BeginTask(const rpc::AdminCommand& command, EngineTask task) {
     said = "started cloning from the primary; `mainstay status` shows the progress";
   if (task == EngineTask::kReload && reload_) {
     const std::string problem = reload_();
-    if (!problem.empty()) return refuse("configuration not taken over: " + problem);
+    if (!problem.empty()) return refuse("configuration rejected: " + problem);
     said = "configuration read again; see `mainstay status` for parameters that wait for a restart";
   }
   engine_.DoTask(task, command.deadline, [this, id, said](const absl::Status& status) {

@@ -28,8 +28,8 @@ void Driver::CheckDueRestart(const engine::Details& details, MonoTime now) {
   election::Decision why;
   why.row = "restart_due";
   why.sentence =
-      !setting
-          ? "restart the standby's database: it reads copies of the primary's logical slots at its start only"
+      !setting ? "restart the standby's database: it loads the copies of the primary's logical slots only at "
+                 "startup"
       : state_.lead
           ? "restart the database in its role: its settings could not be lowered while it was a standby"
           : "restart the database in its role: its settings had been raised to the primary's, and lower ones "

@@ -103,7 +103,7 @@ void EngineRunner::BoundWait(const election::EngineRequest& op) {
 void EngineRunner::AddTask(EngineTask task, const std::string& prepared_by, MonoTime deadline,
                            std::function<void(absl::Status)> done) {
   if (tasks_.size() >= kMaxTasks) {
-    done(absl::ResourceExhaustedError("other requests wait for this database already: try again later"));
+    done(absl::ResourceExhaustedError("too many requests are queued for this database: try again later"));
     return;
   }
   Job job;
@@ -236,7 +236,8 @@ void EngineRunner::Finished(uint64_t serial, Outcome outcome) {
   loop_->Cancel(std::exchange(recancel_, 0));
   if (stuck_) {
     stuck_ = false;
-    Log(LogLevel::kWarn, "engine", "the engine's thread is back", {{"after", loop_->Now() - job.began}});
+    Log(LogLevel::kWarn, "engine", "the engine's thread no longer hangs",
+        {{"after", loop_->Now() - job.began}});
   }
   switch (job.kind) {
     case Kind::kProbe:
@@ -317,8 +318,7 @@ void EngineRunner::Overdue(uint64_t serial, Duration bound) {
   const char* what = current_->kind == Kind::kProbe ? "probe"
                      : current_->kind == Kind::kOp  ? ToString(current_->op.op)
                                                     : "request";
-  Log(LogLevel::kError, "engine",
-      "the engine's thread does not return: the database or its file system hangs",
+  Log(LogLevel::kError, "engine", "a database operation hangs: check the database's log and its file system",
       {{"in", what}, {"for", loop_->Now() - current_->began}});
   const bool told = current_->superseded;
   const Job job = *current_;

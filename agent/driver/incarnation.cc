@@ -35,7 +35,10 @@ void Incarnation::Connected(uint64_t shim_nonce) {
   const absl::Status status = AtomicWriteFile(file_, Hex(shim_nonce) + " " + id_ + "\n");
   if (!status.ok()) {
     // Without the file a restarted agent is a new holder: it waits for the lease and reopens the database.
-    Log(LogLevel::kWarn, "agent", "the incarnation could not be saved", {{"error", status}});
+    Log(LogLevel::kWarn, "agent",
+        "the incarnation could not be saved: a restarted agent would wait for the lease to expire; check the "
+        "directory of the shim's socket",
+        {{"error", status}});
     return;
   }
   known_ = shim_nonce;

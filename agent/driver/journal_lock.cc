@@ -45,7 +45,7 @@ void Journal::LockLost(const election::State& state) {
 void Journal::History(const DataHistory& before, const election::State& state) {
   const election::PersistentState& m = state.memory;
   if (DataHistory(m) == before) return;
-  Log(LogLevel::kInfo, "election", "the data's history",
+  Log(LogLevel::kInfo, "election", "the data's lineage changed",
       {{"epoch", m.lineage},
        {"before", before.lineage},
        {"held", m.held},
@@ -102,7 +102,8 @@ void Journal::LockDone(const election::State& before, const election::StoreDone&
   after.epoch = before.store.record == nullptr ? 0 : before.store.record->epoch;
   event.after = after;
   lock_pair_.of == done.id ? End(&lock_pair_, std::move(event)) : Write(event);
-  Log(ok ? LogLevel::kInfo : LogLevel::kWarn, "store", acquire ? "lock taken?" : "lock given up?",
+  Log(ok ? LogLevel::kInfo : LogLevel::kWarn, "store",
+      acquire ? "lock acquisition finished" : "lock release finished",
       {{"outcome", ToString(done.outcome)}, {"problem", done.problem}, {"took", took}});
 }
 

@@ -165,7 +165,9 @@ struct LabelPublisher::Shared {
       const absl::Status status = api->Touch(options.self, Deadline());
       lock.lock();
       if (!status.ok())
-        Log(LogLevel::kInfo, "kubernetes", "changed settings reach this pod later", {{"error", status}});
+        Log(LogLevel::kInfo, "kubernetes",
+            "cannot annotate the pod: a changed ConfigMap may take a minute or two to arrive",
+            {{"error", status}});
     }
     if (leaving) AnswerLeaving(lock);
     while (!events.empty()) {

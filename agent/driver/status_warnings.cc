@@ -33,7 +33,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   }
   if (s.lock == election::LockView::kDamaged) {
     warn("The lock is unreadable: " + s.lock_problem +
-         ". Nobody is elected until it is repaired or deleted.");
+         ". No primary is elected until it is repaired or deleted.");
   }
   if (v->paused) warn("Paused: automatic failover is off. Run `mainstay resume` to turn it on.");
   if (v->fenced) warn("This member is fenced: its database stays stopped until `mainstay unfence`.");

@@ -110,11 +110,11 @@ AdminAnswer BackupJobs::Shared::Begin(const rpc::AdminCommand& command) {
   }
   if (!view->database.writable)
     return {AdminStatus::kRefused, view->leader.empty() || view->leader == view->member
-                                       ? "there is no primary that could do it now; see `mainstay status`"
+                                       ? "there is no writable primary; see `mainstay status`"
                                        : absl::StrCat("not the primary: ask ", view->leader)};
   Job& job = Add(command.id);
   job.view.restores = restores;
-  job.view.message = "it begins";
+  job.view.message = "starting";
   if (restores) {
     job.arguments = RestoreArguments(command);
     return {AdminStatus::kAccepted, absl::StrCat("the data as of ", FormatUtcMillis(command.time_ms),
@@ -125,15 +125,14 @@ AdminAnswer BackupJobs::Shared::Begin(const rpc::AdminCommand& command) {
   job.joined = run.running;
   if (!run.running) parts.schedule->Request();
   return {AdminStatus::kAccepted,
-          run.running ? "a base backup is under way already, and this waits for it" : "a base backup begins"};
+          run.running ? "a base backup is already running; waiting for it" : "a base backup begins"};
 }
 
 // With `mutex` held.
 AdminAnswer BackupJobs::Shared::BeginOrdered(const rpc::AdminCommand& command, const rpc::StatusView& view) {
   if (command.order.storage != StorageHash(config))
     return {AdminStatus::kRefused, "its backup.url or backup.recipients differ from the primary's"};
-  if (!backup::IsId(command.order.archive))
-    return {AdminStatus::kRefused, "archive: not the id of an archive"};
+  if (!backup::IsId(command.order.archive)) return {AdminStatus::kRefused, "archive: expected an archive id"};
   if (view.role != election::Role::kReplica || view.epoch == 0)
     return {AdminStatus::kRefused, "it is not a standby"};
   // The primary tracks one backup at a time, so it has lost track of any earlier one: cancel that.
@@ -152,7 +151,7 @@ AdminAnswer BackupJobs::Shared::End(const std::string& id) {
   const std::lock_guard<std::mutex> lock(mutex);
   if (Job* job = Find(id); job != nullptr) {
     job->cancel = true;
-    return {AdminStatus::kDone, job->view.ended ? "it has ended already" : "it ends"};
+    return {AdminStatus::kDone, job->view.ended ? "it has ended already" : "cancelling the job"};
   }
   // Remember the id: the request that starts the job may still arrive.
   Job& job = Add(id);
@@ -208,7 +207,7 @@ void BackupJobs::Shared::PollBackup(Job* job) {
   job->view.message = absl::StrCat("waiting: ", why);
   if (BootClock().Now() - job->since < kBeginPatience) return;
   parts.schedule->Cancel();
-  Finish(job, false, absl::StrCat("no backup was begun, ", why));
+  Finish(job, false, absl::StrCat("the backup did not start: ", why));
 }
 
 void BackupJobs::Shared::PollRestore(Job* job) {

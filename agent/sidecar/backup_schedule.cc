@@ -140,7 +140,7 @@ absl::Status BackupSchedule::Shared::StartCopy(const std::string& archive_id) {
     const absl::Status asked = standby.Start(source.member, source.agent_address, order);
     if (asked.ok()) return absl::OkStatus();
     Log(mainstay::LogLevel::kWarn, "backup",
-        "the standby's agent makes no backup; reading its server from here",
+        "the standby's agent did not start the backup; reading the standby over the network instead",
         {{"standby", source.member}, {"error", asked}});
   }
   return worker.Start(BackupArguments(config, order, source.host, source.port));
@@ -207,7 +207,7 @@ void BackupSchedule::Shared::End(const HelperProcess::End& end, const std::strin
   } else {
     due = BootClock().Now() + again.Next();
     next.problem = end.said;
-    Log(mainstay::LogLevel::kError, "backup", "a base backup failed; it is tried again",
+    Log(mainstay::LogLevel::kError, "backup", "a base backup failed; the agent will retry",
         {{"error", next.problem}});
   }
   Say(next);
@@ -275,7 +275,7 @@ void BackupSchedule::Shared::Turn() {
 
 void BackupSchedule::Shared::Run() {
   while (Pause(kTurnEvery)) Turn();
-  Kill("the agent ends");
+  Kill("the agent is shutting down");
 }
 
 BackupSchedule::BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, StatusSource look,

@@ -114,7 +114,7 @@ void DumpSchedule::Shared::End(const HelperProcess::End& end) {
   }
   not_before = BootClock().Now() + again.Next();
   known.problem = end.said;
-  Log(mainstay::LogLevel::kError, "backup", "a logical dump failed; it is tried again",
+  Log(mainstay::LogLevel::kError, "backup", "a logical dump failed; the agent will retry",
       {{"error", end.said}});
 }
 

@@ -52,8 +52,7 @@ void LogRelay::Shared::Run() {
     if (status.ok()) {
       if (Serve()) pause = kFirstPause;
     } else if (shim::RefusalCode(status) == shim::wire::Code::kNoLog) {
-      Log(LogLevel::kInfo, "log",
-          "the database's log is not passed on: the shim was told to write it to a file (--log)");
+      Log(LogLevel::kInfo, "log", "the database's log is not relayed: the shim writes it to a file (--log)");
       link.Next(MonoTime::Never()).IgnoreError();  // until that shim ends
     }
     link.Close();

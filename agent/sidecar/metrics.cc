@@ -37,7 +37,8 @@ engine::postgres::MetricsSettings ToSettings(const Config& config) {
   LoadedQueries loaded = LoadQueries(m.queries, m.queries_prefix);
   s.queries_refused = !loaded.ok();
   for (const std::string& problem : loaded.problems) {
-    Log(mainstay::LogLevel::kError, "metrics", "the file of own queries is not used", {{"problem", problem}});
+    Log(mainstay::LogLevel::kError, "metrics", "the file of custom queries is ignored; correct it and reload",
+        {{"problem", problem}});
   }
   s.queries = std::move(loaded.queries);
   return s;

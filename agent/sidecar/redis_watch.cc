@@ -233,7 +233,7 @@ void RedisWatch::Shared::ReportEntries(const redis::RingTurn& turn, const char* 
   if (turn.missing > 0)
     Missing(turn.missing, "ring-overflow",
             absl::StrCat(turn.missing, " entries of the ", ring,
-                         " are missing here: the server forgot them before they were read"));
+                         " are missing here: the server discarded them before they were read"));
   uint64_t limited = 0;
   for (const RingEvent& e : turn.events) {
     if (stopping) return;

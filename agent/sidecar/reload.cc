@@ -32,8 +32,8 @@ void KeepConfigInForce(const ConfigSource& source, const Config& config, const c
   const absl::Status kept = KeepAccepted(source, config, environment);
   if (!kept.ok())
     Log(mainstay::LogLevel::kWarn, "config",
-        "no copy of this configuration could be kept: an error in the file would keep the next agent from "
-        "starting",
+        "cannot save a fallback copy of the configuration: an error in the file would keep the next agent "
+        "from starting",
         {{"error", kept}});
 }
 

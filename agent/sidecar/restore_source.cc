@@ -76,7 +76,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
        {"backup", plan.backup.id},
        {"time", FormatUtcMillis(r.time_ms == 0 ? plan.wal.complete_ms : r.time_ms)}});
   if (r.time_ms == 0 && !plan.wal.missing.empty()) {
-    Log(mainstay::LogLevel::kError, "backup", "what was written later is lost: WAL is missing",
+    Log(mainstay::LogLevel::kError, "backup", "WAL has a gap: writes after it cannot be restored",
         {{"missing", plan.wal.missing}});
   }
   backup::Restore restore(plan, dir, store.get(), Beside(config));

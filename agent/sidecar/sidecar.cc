@@ -138,7 +138,7 @@ void Sidecar::BeginIncarnation() {
   shim::Client client(config_.shim_socket);
   const absl::StatusOr<shim::State> state = client.GetState(loop_.Now() + seconds(1));
   if (state.ok()) return incarnation_.Begin(state->nonce);
-  Log(mainstay::LogLevel::kInfo, "agent", "the shim does not answer yet: a new incarnation",
+  Log(mainstay::LogLevel::kInfo, "agent", "the shim does not answer yet: starting as a new incarnation",
       {{"error", state.status()}});
 }
 

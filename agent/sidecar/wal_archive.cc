@@ -144,7 +144,7 @@ void WalArchive::Shared::Turn() {
   if (status.ok() || absl::IsCancelled(status)) return;
   if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
     Log(mainstay::LogLevel::kError, "backup",
-        "WAL could not be archived: it stays with the database, and is tried again", {{"error", status}});
+        "WAL could not be archived: the database keeps it and the agent will retry", {{"error", status}});
   }
 }
 

@@ -47,7 +47,7 @@ TEST(ArchiveHealth, Warnings) {
   a.backup_ms = kNowMs - 49 * kHourMs;
   a.backup_problem = "the disk is full";
   EXPECT_THAT(ArchiveWarnings(a, kNowMs), ElementsAre(HasSubstr("failed: the disk is full"),
-                                                      HasSubstr("older than twice backup.interval")));
+                                                      HasSubstr("more than twice backup.interval ago")));
   a.backup_problem.clear();
   a.backup_interval = {};
   EXPECT_THAT(ArchiveWarnings(a, kNowMs), IsEmpty()) << "only people make backups";
