@@ -49,10 +49,10 @@ struct DumpSchedule::Shared : BackgroundThread {
 
   const Config config;
   const StatusSource look;
-  // Of the thread.
+  // Used only by the background thread.
   rpc::DumpView known;
   MonoTime next_check, not_before;
-  bool read = false;  // the storage has told what there is
+  bool read = false;  // the dumps in the storage were listed
   HelperProcess worker;
   net::Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
 
@@ -114,7 +114,7 @@ void DumpSchedule::Shared::End(const HelperProcess::End& end) {
   }
   not_before = BootClock().Now() + again.Next();
   known.problem = end.said;
-  Log(mainstay::LogLevel::kError, "backup", "a logical dump failed; it is tried again",
+  Log(mainstay::LogLevel::kError, "backup", "a logical dump failed; the agent will retry",
       {{"error", end.said}});
 }
 
@@ -133,7 +133,7 @@ void DumpSchedule::Shared::Turn() {
   known.interval = config.backup.dump_interval;
   if (const auto end = worker.Ended()) End(*end);
   if (BootClock().Now() >= next_check) {
-    // A storage that does not answer is told of by the archiver.
+    // The archiver reports an unreachable storage.
     next_check = BootClock().Now() + (PollStorage().ok() ? kDumpsPollInterval : kDumpsRetryDelay);
   }
   Say(std::make_shared<rpc::DumpView>(known));

@@ -1,4 +1,7 @@
-// The part of a configuration reload that all agents share. Call it on the loop.
+// Configuration reload, shared by all agents: watches the files, applies changes, and saves the last good
+// configuration as a fallback for the next start.
+//
+// Thread rules: the loop; KeepConfigInForce from any thread.
 #ifndef MAINSTAY_AGENT_SIDECAR_RELOAD_H_
 #define MAINSTAY_AGENT_SIDECAR_RELOAD_H_
 
@@ -8,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
 #include "agent/config/watch.h"
+#include "agent/driver/loop.h"
 #include "agent/sidecar/sidecar.h"
 
 namespace mainstay::agent {
@@ -25,6 +29,15 @@ struct Reloaded {
 absl::StatusOr<Reloaded> ReloadConfig(
     const SidecarOptions& options, Config* config, ApiServers* servers, ConfigWatch* files,
     const std::function<absl::Status(const Config&)>& configure_engine = nullptr);
+
+// Saves a copy of the configuration in force, as a fallback if the file is invalid at the next start. A
+// failure is logged.
+void KeepConfigInForce(const ConfigSource& source, const Config& config, const char* const* environment);
+// Logs the configuration's warnings after a reload. At startup they are already on standard error.
+void LogWarnings(const LoadedConfig& loaded);
+// Polls the configuration's files for as long as the loop runs: Kubernetes swaps the files of a ConfigMap or
+// Secret without a signal.
+void KeepWatch(Loop* loop, ConfigWatch* files, std::function<void()> changed);
 
 }  // namespace mainstay::agent
 

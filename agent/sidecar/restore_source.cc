@@ -21,7 +21,7 @@ namespace {
 
 constexpr Duration kPlanPatience = std::chrono::minutes(5);
 
-// Beside the data: the server reads WAL from there while it recovers, and keeps tablespaces there.
+// A path beside the data directory for restored tablespaces and for the WAL that recovery reads.
 std::string Beside(const Config& config) { return config.postgresql.data_dir + ".restored"; }
 
 void RemoveAll(const std::string& path) {
@@ -38,7 +38,7 @@ absl::StatusOr<std::string> FreeWalFolder(const Config& config) {
   }
   if (folder.empty()) return folder;
   const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
-  if (data.Bootstrapping() && engine::postgres::LinkedWal(data.path()) == folder)  // and that was interrupted
+  if (data.Bootstrapping() && engine::postgres::LinkedWal(data.path()) == folder)  // interrupted bootstrap
     MAINSTAY_RETURN_IF_ERROR(engine::postgres::RemoveWal(folder, BootClock().Now() + kPlanPatience));
   if (!engine::postgres::DataDir(folder, config.name).HasFiles()) return folder;
   return absl::FailedPreconditionError(
@@ -76,7 +76,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
        {"backup", plan.backup.id},
        {"time", FormatUtcMillis(r.time_ms == 0 ? plan.wal.complete_ms : r.time_ms)}});
   if (r.time_ms == 0 && !plan.wal.missing.empty()) {
-    Log(mainstay::LogLevel::kError, "backup", "what was written later is lost: WAL is missing",
+    Log(mainstay::LogLevel::kError, "backup", "WAL has a gap: writes after it cannot be restored",
         {{"missing", plan.wal.missing}});
   }
   backup::Restore restore(plan, dir, store.get(), Beside(config));
