@@ -1,4 +1,5 @@
 # The binary `mainstay`: agent, coordinator and admin verbs.
+add_subdirectory(instruments)
 add_subdirectory(config)
 add_subdirectory(patroni)
 add_subdirectory(page)

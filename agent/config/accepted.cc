@@ -18,7 +18,7 @@ namespace {
 constexpr size_t kMaxAcceptedBytes = 1 << 20;
 
 // The shared settings that were in force are saved next to the copy of the member's own file.
-std::string SharedBeside(const std::string& path) {
+std::string SharedCopyPath(const std::string& path) {
   return absl::StrCat(absl::StripSuffix(path, ".yaml"), ".shared.yaml");
 }
 
@@ -49,10 +49,10 @@ absl::Status KeepAccepted(const ConfigSource& source, const Config& config, cons
   if (!shared.ok()) return absl::OkStatus();
   now.shared = *shared;
   if (source.file.empty())
-    return LoadConfig(now, environment).ok() ? Keep(SharedBeside(path), *shared) : absl::OkStatus();
+    return LoadConfig(now, environment).ok() ? Keep(SharedCopyPath(path), *shared) : absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string text, schema::ReadConfigFile(source.file));
   if (!LoadConfigText(text, source.file, now, environment).ok()) return absl::OkStatus();
-  MAINSTAY_RETURN_IF_ERROR(Keep(SharedBeside(path), *shared));
+  MAINSTAY_RETURN_IF_ERROR(Keep(SharedCopyPath(path), *shared));
   MAINSTAY_RETURN_IF_ERROR(Keep(path, text));
   NoteAcceptedPath(source.file, path, environment);
   return absl::OkStatus();
@@ -61,7 +61,7 @@ absl::Status KeepAccepted(const ConfigSource& source, const Config& config, cons
 LoadedConfig LoadAccepted(const ConfigSource& source, LoadedConfig refused, const char* const* environment) {
   for (const std::string& path : AcceptedPlaces(source.file, refused.config, environment)) {
     ConfigSource kept = source;
-    kept.shared = ReadFile(SharedBeside(path), kMaxAcceptedBytes).value_or("");
+    kept.shared = ReadFile(SharedCopyPath(path), kMaxAcceptedBytes).value_or("");
     LoadedConfig accepted = LoadConfig(kept, environment);  // when only the shared settings have an error
     const auto copy = ReadFile(path, kMaxAcceptedBytes);
     for (const ConfigSource* with : {&source, static_cast<const ConfigSource*>(&kept)})
@@ -72,7 +72,7 @@ LoadedConfig LoadAccepted(const ConfigSource& source, LoadedConfig refused, cons
   }
   // An earlier version accepted a file with several YAML documents, and saved no copy.
   ConfigSource before = source;
-  before.as_before = true;
+  before.first_document_only = true;
   LoadedConfig accepted = LoadConfig(before, environment);
   if (!accepted.ok()) return refused;
   accepted.refused = refused.Problems();

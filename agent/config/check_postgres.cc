@@ -68,7 +68,7 @@ class PostgresqlChecker {
       return CheckListenHost(host, false).empty();
     });
     for (const std::string& host : hosts) {
-      // The server starts if one address is valid; the others then only cause a warning (doubtful.h).
+      // The server starts if one address is valid; the others then only cause a warning (config_warnings.h).
       if (const std::string problem = CheckListenHost(host, false); !problem.empty() && !one)
         add_("postgresql.listen_addresses", host, problem,
              "write 127.0.0.1,::1 or *; postgresql.port has the port");

@@ -9,7 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "agent/config/check.h"
-#include "agent/config/doubtful.h"
+#include "agent/config/config_warnings.h"
 #include "agent/config/schema.h"
 #include "agent/config/shared.h"
 #include "mainstay/v1/config.pb.h"
@@ -148,7 +148,7 @@ LoadedConfig Load(const absl::StatusOr<std::string>* text, const std::string& na
                   const ConfigSource& source, const char* const* environment) {
   auto message = std::make_shared<v1::AgentConfig>();
   Trace trace;
-  trace.as_before = source.as_before;
+  trace.first_document_only = source.first_document_only;
   LoadedConfig out;
   schema::ApplyPresets(message.get(), &trace);
   if (text != nullptr && text->ok())
@@ -180,7 +180,7 @@ LoadedConfig Load(const absl::StatusOr<std::string>* text, const std::string& na
     trace.problems.push_back({0, name, "", "", "the file is empty", "write its settings again"});
   }
   out.config = ConvertConfig(message);
-  for (std::string& doubt : DoubtfulValues(out.config)) out.warnings.push_back(std::move(doubt));
+  for (std::string& doubt : ConfigWarnings(out.config)) out.warnings.push_back(std::move(doubt));
   const std::string timing = unread ? "" : election::CheckTiming(out.config.settings);
   for (absl::string_view line : absl::StrSplit(timing, '\n', absl::SkipEmpty())) {
     ConfigProblem problem{0, name, "election", "", std::string(line), ""};

@@ -254,7 +254,8 @@ struct ConfigSource {
   std::string file;                                        // "" : none
   std::vector<std::pair<std::string, std::string>> flags;  // path, value; later ones win
   std::optional<std::string> shared;  // validate these shared settings instead of the stored ones
-  bool as_before = false;  // read only the first document of a file with several, as former versions did
+  bool first_document_only =
+      false;  // read only the first document of a file with several, as former versions did
 };
 
 struct LoadedConfig {

@@ -3,7 +3,7 @@
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
 #include "lib/base/wall_clock.h"
-#include "lib/rpc/port/address.h"
+#include "lib/rpc/api/address.h"
 #include "mainstay/v1/config.pb.h"
 
 namespace mainstay::agent {

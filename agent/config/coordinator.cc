@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/check.h"
 #include "agent/config/schema.h"
-#include "lib/rpc/port/address.h"
+#include "lib/rpc/api/address.h"
 #include "mainstay/v1/config.pb.h"
 
 namespace mainstay::agent {

@@ -29,7 +29,7 @@ struct Trace {
   std::map<std::string, int> line;
   std::vector<ConfigProblem> problems;
   std::vector<std::string> warnings;  // sentences
-  bool as_before = false;             // ConfigSource::as_before
+  bool first_document_only = false;   // ConfigSource::first_document_only
 };
 
 // Where a text comes from.
@@ -85,7 +85,7 @@ std::string AlwaysQuoteYaml(const std::string& text);
 std::string WithPlainBlanks(const std::string& text);
 // Describes a look-alike character or invalid UTF-8 in `text`: "has a no-break space (U+00A0)"; "" if there
 // is none.
-std::string NotTyped(const std::string& text);
+std::string DescribeOddCharacter(const std::string& text);
 
 // The nearest of `words` to `word`, "" when none is near.
 std::string Nearest(const std::string& word, const std::vector<std::string>& words);

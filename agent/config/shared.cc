@@ -51,9 +51,9 @@ void CheckShared(schema::Trace* trace) {
   }
 }
 
-schema::Trace Read(const std::string& text, v1::AgentConfig* message, bool as_before = false) {
+schema::Trace Read(const std::string& text, v1::AgentConfig* message, bool first_document_only = false) {
   schema::Trace trace;
-  trace.as_before = as_before;
+  trace.first_document_only = first_document_only;
   schema::ReadYaml(message, text, {.name = kName, .file = true}, &trace);
   CheckShared(&trace);
   return trace;
@@ -101,7 +101,7 @@ std::string ShownSetting(const std::string& path, const std::string& value) {
   return name == "credentials" ? value : audit::Redact(ShownValue(name, value));
 }
 
-std::string PrintForPeople(const Config& config, const std::map<std::string, std::string>* origin) {
+std::string PrintRedactedConfig(const Config& config, const std::map<std::string, std::string>* origin) {
   if (config.message == nullptr) return "";
   v1::AgentConfig shown = *config.message;
   HideSecrets(&shown);
@@ -126,7 +126,7 @@ absl::StatusOr<std::string> ReadSharedSettings(const std::string& file) {
 
 void ApplySharedSettings(const std::string& text, v1::AgentConfig* message, schema::Trace* trace) {
   if (text.empty()) return;
-  schema::Trace own = Read(text, message, trace->as_before);
+  schema::Trace own = Read(text, message, trace->first_document_only);
   for (ConfigProblem& p : own.problems) trace->problems.push_back(std::move(p));
   trace->warnings.insert(trace->warnings.end(), own.warnings.begin(), own.warnings.end());
   for (auto& [path, origin] : own.origin) trace->origin[path] = std::move(origin);

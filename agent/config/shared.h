@@ -34,7 +34,7 @@ void ApplySharedSettings(const std::string& text, v1::AgentConfig* message, sche
 std::string ShownSetting(const std::string& path, const std::string& value);
 // The configuration as YAML for display, with secrets as ***. If `origin` is given, a comment names the
 // origin of each value.
-std::string PrintForPeople(const Config& config, const std::map<std::string, std::string>* origin);
+std::string PrintRedactedConfig(const Config& config, const std::map<std::string, std::string>* origin);
 
 // Returns `text` with the (path, value) pairs of `set` applied and the paths of `removed` deleted. A
 // kInvalidArgument error lists all problems.

@@ -121,7 +121,7 @@ std::string WithPlainBlanks(const std::string& text) {
   return out;
 }
 
-std::string NotTyped(const std::string& text) {
+std::string DescribeOddCharacter(const std::string& text) {
   if (const std::string like = LookAlike(text, false); !like.empty()) return absl::StrCat("has ", like);
   if (const std::string like = LookAlike(text.substr(0, 3), true); !like.empty())
     return absl::StrCat("begins with ", like);

@@ -97,7 +97,7 @@ class Reader {
 
   void Scalar(Message* message, const FieldDescriptor* field, const std::string& path,
               const std::string& text, const YAML::Node& where) {
-    if (!WasTyped(where, path, text)) return;
+    if (!CheckCharacters(where, path, text)) return;
     const std::string wrong = SetScalar(message, field, text);
     if (!wrong.empty()) return Problem(where, path, text, wrong, absl::StrCat("write ", Syntax(field)));
     Origin(path, where);
@@ -151,9 +151,9 @@ class Reader {
     trace_->problems.push_back({line, source_.name, path, Cut(value, 80), message, remedy});
   }
 
-  bool WasTyped(const YAML::Node& where, const std::string& path, const std::string& text,
-                bool prose = false) {
-    const std::string odd = NotTyped(text);
+  bool CheckCharacters(const YAML::Node& where, const std::string& path, const std::string& text,
+                       bool prose = false) {
+    const std::string odd = DescribeOddCharacter(text);
     if (prose && !odd.empty() && odd != "is not UTF-8") {
       const int line = source_.file && where.IsDefined() ? where.Mark().line + 1 : 0;
       const ConfigProblem told{line,          source_.name, path,
@@ -217,7 +217,7 @@ class Reader {
   void MapEntry(Message* message, const FieldDescriptor* field, const std::string& key,
                 const std::string& value, const std::string& path, const YAML::Node& where) {
     if (value.size() > kMaxText) return Problem(where, path, value, "is too long", "shorten it");
-    if (!WasTyped(where, path, value, IsProse(field, value))) return;
+    if (!CheckCharacters(where, path, value, IsProse(field, value))) return;
     const Reflection* reflection = message->GetReflection();
     const FieldDescriptor* key_field = field->message_type()->map_key();
     const FieldDescriptor* value_field = field->message_type()->map_value();
@@ -252,7 +252,7 @@ class Reader {
         Problem(node[i], item, "", "must be a single value", "write a string");
       } else if (node[i].Scalar().size() > kMaxText) {
         Problem(node[i], item, node[i].Scalar(), "is too long", "shorten it");
-      } else if (WasTyped(node[i], item, node[i].Scalar())) {
+      } else if (CheckCharacters(node[i], item, node[i].Scalar())) {
         reflection->AddString(message, field, node[i].Scalar());
       }
     }
@@ -352,7 +352,7 @@ void ReadYaml(Message* root, const std::string& text, const Source& source, Trac
   try {
     int more = 0;
     const std::string plain = WithPlainBlanks(text);
-    const YAML::Node node = trace->as_before ? YAML::Load(plain) : LoadOne(plain, &more);
+    const YAML::Node node = trace->first_document_only ? YAML::Load(plain) : LoadOne(plain, &more);
     if (more > 0) return trace->problems.push_back({more, source.name, "", "", kMore, kMoreRemedy});
     if (node.IsNull()) return;  // an empty file
     Reader(root->GetDescriptor(), source, trace).Mapping(root, "", node);

@@ -22,7 +22,7 @@ constexpr Duration kForTheWayBack = std::chrono::milliseconds(200);  // reserved
 constexpr Duration kPlanPatience = std::chrono::minutes(5);          // for a storage that is slow
 
 // Prefers the primary's agent, but any reachable agent can read the storage.
-absl::StatusOr<coordinator::Member> WhoReads(const coordinator::ClusterNow& cluster) {
+absl::StatusOr<coordinator::Member> ChooseReader(const coordinator::ClusterState& cluster) {
   if (cluster.engine == "rabbitmq")
     return absl::FailedPreconditionError(
         "this is for PostgreSQL; `mainstay broker backup` keeps RabbitMQ's definitions");
@@ -59,12 +59,12 @@ absl::Status AddBackups(const std::string& catalog, v1::ListBackupsReply* out) {
 
 void BackupReader::Ask(const ClusterKey& key, const v1::ReadBackupsRequest& request, Duration patience,
                        const Done<v1::ReadBackupsReply>& done) {
-  const auto member = WhoReads(fleet_->Now(key, loop_->Now()));
+  const auto member = ChooseReader(fleet_->Now(key, loop_->Now()));
   if (!member.ok()) return done(member.status());
   forward_->ReadBackups(
       member->address, request, patience,
       [done, name = member->name, loop = loop_](absl::StatusOr<v1::ReadBackupsReply> answer) {
-        if (!answer.ok()) answer = OfOlderAgent(answer.status(), name);
+        if (!answer.ok()) answer = ExplainUnimplemented(answer.status(), name);
         loop->Post([done, answer = std::move(answer)] { done(answer); });
       });
 }

@@ -81,7 +81,7 @@ class Coordinator {
   absl::Status MayChange() const;
   void PollLock();
   void Turn();
-  void Heard(const std::string& address, std::shared_ptr<const v1::Status> status);
+  void OnStatus(const std::string& address, std::shared_ptr<const v1::Status> status);
   void Failed(const std::string& address, const absl::Status& why);
   void Reload();
   int Finish();
@@ -203,7 +203,8 @@ absl::Status Coordinator::Build() {
       .post = [this](std::function<void()> task) { loop_.Post(std::move(task)); },
       .at = [this](MonoTime when, std::function<void()> task) { return loop_.At(when, std::move(task)); },
       .cancel = [this](uint64_t id) { loop_.Cancel(id); },
-      .heard = [this](const std::string& a, std::shared_ptr<const v1::Status> s) { Heard(a, std::move(s)); },
+      .heard = [this](const std::string& a,
+                      std::shared_ptr<const v1::Status> s) { OnStatus(a, std::move(s)); },
       .failed = [this](const std::string& a, const absl::Status& why) { Failed(a, why); },
       .tls = tls});
   finder_ = std::make_unique<Finder>(
@@ -255,7 +256,7 @@ absl::Status Coordinator::Build() {
 
 absl::Status Coordinator::BuildPage() {
   if (settings_.listen_http.empty()) return absl::OkStatus();
-  page_ = std::make_unique<page::Page>(page::Page::Options{.port = api_.get(),
+  page_ = std::make_unique<page::Page>(page::Page::Options{.api = api_.get(),
                                                            .name = settings_.name,
                                                            .version = MAINSTAY_VERSION,
                                                            .authorize = page::MakeAuthorizer(tokens_.get())});
@@ -267,7 +268,7 @@ absl::Status Coordinator::BuildPage() {
   if (tls_ != nullptr) {
     options.tls = [tls = tls_] {
       const auto now = tls->Current();
-      return http::TlsTexts{now->ca, now->cert, now->key, now->generation};
+      return http::TlsPems{now->ca, now->cert, now->key, now->generation};
     };
   }
   MAINSTAY_ASSIGN_OR_RETURN(
@@ -304,9 +305,9 @@ void Coordinator::Turn() {
   loop_.At(loop_.Now() + kTurn, [this] { Turn(); });
 }
 
-void Coordinator::Heard(const std::string& address, std::shared_ptr<const v1::Status> status) {
-  fleet_.Heard(address, std::move(status), loop_.Now());
-  if (const auto key = fleet_.ClusterOf(address)) planner_->Heard(*key);
+void Coordinator::OnStatus(const std::string& address, std::shared_ptr<const v1::Status> status) {
+  fleet_.OnStatus(address, std::move(status), loop_.Now());
+  if (const auto key = fleet_.ClusterOf(address)) planner_->OnStatus(*key);
 }
 
 void Coordinator::Failed(const std::string& address, const absl::Status& why) {

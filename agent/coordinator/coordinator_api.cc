@@ -9,7 +9,7 @@
 namespace mainstay::agent {
 
 using coordinator::ClusterKey;
-using coordinator::ClusterNow;
+using coordinator::ClusterState;
 using coordinator::Member;
 using coordinator::PlanStatus;
 
@@ -28,14 +28,14 @@ void KeepNewest(Repeated* list, int limit) {
 struct WhyRound {
   v1::CoordinatorWhyReply reply;
   size_t left = 0;
-  rpc::CoordinatorPort::Done<v1::CoordinatorWhyReply> done;
+  rpc::CoordinatorInterface::Done<v1::CoordinatorWhyReply> done;
 };
 
 // Collects the members' log lines until the last answer arrives.
 struct LogRound {
   std::vector<v1::LogLine> lines;
   size_t left = 0;
-  rpc::CoordinatorPort::Done<std::vector<v1::LogLine>> done;
+  rpc::CoordinatorInterface::Done<std::vector<v1::LogLine>> done;
 
   void Add(const std::string& member, const absl::StatusOr<v1::TailLogReply>& answer,
            v1::TailLogRequest* next) {
@@ -104,7 +104,7 @@ absl::StatusOr<v1::HistoryReply> CoordinatorApi::HistoryNow(const v1::HistoryReq
   if (request.limit() < 0 || request.limit() > coordinator::kMaxPage)
     return absl::InvalidArgumentError(
         absl::StrCat("limit = ", request.limit(), " is out of bounds; give 1 to ", coordinator::kMaxPage));
-  const ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
+  const ClusterState now = parts_.fleet->Now(key, parts_.loop->Now());
   // Use the primary's history; without a primary, that of the member with the highest epoch.
   const Member* teller = now.leader;
   for (const Member& m : now.members) {
@@ -127,7 +127,7 @@ void CoordinatorApi::History(v1::HistoryRequest request, Done<v1::HistoryReply> 
 
 void CoordinatorApi::AskWhy(const ClusterKey& key, const v1::CoordinatorWhyRequest& request,
                             MonoTime deadline, Done<v1::CoordinatorWhyReply> done) {
-  const ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
+  const ClusterState now = parts_.fleet->Now(key, parts_.loop->Now());
   if (!request.member().empty() && now.Find(request.member()) == nullptr)
     return done(absl::NotFoundError(absl::StrCat(request.member(), " is not a member of ", key.ToString(),
                                                  "; `mainstay status` lists them")));
@@ -176,7 +176,7 @@ void CoordinatorApi::Why(v1::CoordinatorWhyRequest request, MonoTime deadline,
 
 // ---- logs and configuration ----
 
-void CoordinatorApi::AskLogs(const ClusterNow& now, const std::shared_ptr<rpc::LogCursor>& cursor,
+void CoordinatorApi::AskLogs(const ClusterState& now, const std::shared_ptr<rpc::LogCursor>& cursor,
                              Done<std::vector<v1::LogLine>> done) {
   auto round = std::make_shared<LogRound>();
   round->done = std::move(done);
@@ -209,7 +209,7 @@ void CoordinatorApi::Logs(std::shared_ptr<rpc::LogCursor> cursor, Done<std::vect
   parts_.loop->Post([this, cursor = std::move(cursor), done = std::move(done)] {
     const auto key = parts_.fleet->Resolve(cursor->request.cluster());
     if (!key.ok()) return done(key.status());
-    const ClusterNow now = parts_.fleet->Now(*key, parts_.loop->Now());
+    const ClusterState now = parts_.fleet->Now(*key, parts_.loop->Now());
     const std::string& member = cursor->request.member();
     if (!member.empty() && now.Find(member) == nullptr)
       return done(absl::NotFoundError(

@@ -15,13 +15,13 @@
 #include "agent/coordinator/planner.h"
 #include "agent/coordinator/shared_settings.h"
 #include "agent/driver/loop.h"
-#include "lib/coordinator/coordinator_port.h"
+#include "lib/coordinator/coordinator_interface.h"
 #include "lib/coordinator/fleet.h"
 #include "lib/rpc/admin_forward.h"
 
 namespace mainstay::agent {
 
-class CoordinatorApi : public rpc::CoordinatorPort {
+class CoordinatorApi : public rpc::CoordinatorInterface {
  public:
   struct Parts {
     Loop* loop = nullptr;
@@ -62,7 +62,7 @@ class CoordinatorApi : public rpc::CoordinatorPort {
   absl::StatusOr<v1::HistoryReply> HistoryNow(const v1::HistoryRequest& request) const;
   void AskWhy(const coordinator::ClusterKey& key, const v1::CoordinatorWhyRequest& request, MonoTime deadline,
               Done<v1::CoordinatorWhyReply> done);
-  void AskLogs(const coordinator::ClusterNow& now, const std::shared_ptr<rpc::LogCursor>& cursor,
+  void AskLogs(const coordinator::ClusterState& now, const std::shared_ptr<rpc::LogCursor>& cursor,
                Done<std::vector<v1::LogLine>> done);
 
   // Newest first.

@@ -53,7 +53,7 @@ void Finder::Poll() {
   worker_.Run([this, alive = std::weak_ptr<bool>(alive_), loop = loop_, directory = directory_] {
     auto sockets = ListSockets(directory);
     loop->Post([this, alive, directory, sockets = std::move(sockets)] {
-      if (!alive.expired() && directory == directory_) Took(sockets);
+      if (!alive.expired() && directory == directory_) OnList(sockets);
     });
   });
   timer_ = loop_->At(loop_->Now() + kDiscoveryInterval, [this] {
@@ -62,7 +62,7 @@ void Finder::Poll() {
   });
 }
 
-void Finder::Took(const absl::StatusOr<std::vector<std::string>>& sockets) {
+void Finder::OnList(const absl::StatusOr<std::vector<std::string>>& sockets) {
   if (sockets.ok()) {
     sockets_ = *sockets;
     return Settle();

@@ -30,7 +30,7 @@ class Finder {
 
  private:
   void Poll();
-  void Took(const absl::StatusOr<std::vector<std::string>>& sockets);
+  void OnList(const absl::StatusOr<std::vector<std::string>>& sockets);
   void Settle();
 
   Loop* const loop_;

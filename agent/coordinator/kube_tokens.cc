@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/strings.h"
-#include "lib/rpc/port/rights.h"
+#include "lib/rpc/api/rights.h"
 
 namespace mainstay::agent {
 namespace {

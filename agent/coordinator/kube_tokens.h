@@ -25,7 +25,7 @@
 #include "lib/base/json.h"
 #include "lib/base/time.h"
 #include "lib/kube/object.h"
-#include "lib/rpc/port/token_authorizer.h"
+#include "lib/rpc/api/token_authorizer.h"
 
 namespace mainstay::agent {
 

@@ -42,7 +42,7 @@ absl::StatusOr<std::unique_ptr<lease::Store>> OpenKube(const LockPlace& lock, ab
 }
 
 // On another machine the same path is another directory, perhaps with the lock of another cluster.
-absl::Status CheckWhose(const LockPlace& lock, const std::string& directory) {
+absl::Status CheckLockOwner(const LockPlace& lock, const std::string& directory) {
   const auto text = ReadFile(absl::StrCat(directory, "/lock.json"), kMaxLock);
   const auto file = text.ok() ? ParseJson(*text, kMaxLock) : absl::StatusOr<Json>(text.status());
   const auto state = file.ok() ? JsonView(&*file, "lock").String("state", kMaxLock)
@@ -71,7 +71,7 @@ absl::StatusOr<std::unique_ptr<lease::Store>> OpenStore(const LockPlace& lock, c
     return absl::FailedPreconditionError(absl::StrCat(
         directory,
         " holds no lock that this coordinator can see; run it on the same machine, as the same user"));
-  MAINSTAY_RETURN_IF_ERROR(CheckWhose(lock, directory));
+  MAINSTAY_RETURN_IF_ERROR(CheckLockOwner(lock, directory));
   const std::string own = absl::StrCat(directory, "/", name);
   MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<lease::FileStore> store, lease::FileStore::Open(own));
   // Agents read some of these documents, so give them to the lock's owner.

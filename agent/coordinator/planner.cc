@@ -12,13 +12,13 @@
 
 namespace mainstay::agent {
 
+using coordinator::AgentRequest;
 using coordinator::ClusterKey;
 using coordinator::HasEnded;
 using coordinator::IsRecorded;
 using coordinator::Next;
 using coordinator::PlanRequest;
 using coordinator::PlanStatus;
-using coordinator::Question;
 
 namespace {
 
@@ -29,7 +29,7 @@ constexpr Duration kSwapCall = std::chrono::minutes(6);  // RestoreData; less th
 
 }  // namespace
 
-absl::Status OfOlderAgent(const absl::Status& status, const std::string& member) {
+absl::Status ExplainUnimplemented(const absl::Status& status, const std::string& member) {
   if (!absl::IsUnimplemented(status)) return status;
   return absl::UnimplementedError(
       absl::StrCat("the agent of ", member, " is older than this coordinator and cannot do it: update it to ",
@@ -47,7 +47,7 @@ std::shared_ptr<Planner::ActivePlan> Planner::RunningOf(const ClusterKey& key) c
 }
 
 LockPlace Planner::LockOf(const ClusterKey& key) const {
-  const coordinator::ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
+  const coordinator::ClusterState now = parts_.fleet->Now(key, parts_.loop->Now());
   const coordinator::Member* teller = now.leader;
   for (const coordinator::Member& m : now.members) {
     if (teller == nullptr && m.up()) teller = &m;
@@ -62,7 +62,7 @@ LockPlace Planner::LockOf(const ClusterKey& key) const {
 }
 
 PlanStatus Planner::StatusOf(const ClusterKey& key, const v1::Plan& plan) const {
-  const coordinator::ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
+  const coordinator::ClusterState now = parts_.fleet->Now(key, parts_.loop->Now());
   return {.plan = plan, .leader = now.leader_name(), .epoch = now.epoch};
 }
 
@@ -116,7 +116,7 @@ void Planner::Begin(const ClusterKey& key, const PlanRequest& ask, const Done<Pl
         ", is under way: wait for it to finish (`mainstay plans`), or cancel it (`mainstay cancel ",
         other.id(), "`)")));
   }
-  const coordinator::ClusterNow now = parts_.fleet->Now(key, parts_.loop->Now());
+  const coordinator::ClusterState now = parts_.fleet->Now(key, parts_.loop->Now());
   absl::StatusOr<v1::Plan> plan = coordinator::MakePlan(ask, now, UnixMillis());
   // The report of a lease renewal may arrive just after the previous lease seems to have expired.
   if (absl::IsFailedPrecondition(plan.status()) && now.leader == nullptr && looks < kMaxLeaderPolls) {
@@ -209,12 +209,12 @@ void Planner::Lead(bool leads) {
   }
   clusters_.clear();  // the records are authoritative from now on
   if (!leads) return;
-  for (const ClusterKey& key : parts_.fleet->Keys()) Heard(key);
+  for (const ClusterKey& key : parts_.fleet->Keys()) OnStatus(key);
 }
 
-void Planner::Heard(const ClusterKey& key) {
+void Planner::OnStatus(const ClusterKey& key) {
   // Do not resume plans while another cluster has the same name.
-  if (!leads_ || !parts_.records || parts_.fleet->HasNamesake(key)) return;
+  if (!leads_ || !parts_.records || parts_.fleet->HasNameConflict(key)) return;
   ClusterPlans& plans = clusters_[key];
   if (plans.read || plans.reading || parts_.loop->Now() < plans.read_again) return;
   Read(key);
@@ -229,7 +229,7 @@ void Planner::Drive(const ClusterKey& key) {
   TryRecord(key, [this, key, question = std::move(next.question)] { Send(key, question); });
 }
 
-void Planner::Send(const ClusterKey& key, const Question& question) {
+void Planner::Send(const ClusterKey& key, const AgentRequest& question) {
   const std::shared_ptr<ActivePlan> running = RunningOf(key);
   if (HasEnded(running->run.plan().state())) return End(key);  // cancelled while it was recorded
   const uint64_t asked = ++running->asked;
@@ -244,7 +244,7 @@ void Planner::Send(const ClusterKey& key, const Question& question) {
   parts_.forward->Call(
       question.address, question.command, question.expected, patience,
       [answered, member = question.member, loop = parts_.loop](absl::StatusOr<rpc::AdminAnswer> answer) {
-        if (!answer.ok()) answer = OfOlderAgent(answer.status(), member);
+        if (!answer.ok()) answer = ExplainUnimplemented(answer.status(), member);
         loop->Post([answered, answer = std::move(answer)] { answered(answer); });
       });
 }

@@ -31,7 +31,7 @@
 namespace mainstay::agent {
 
 // Turns kUnimplemented into advice to upgrade the agent. Other statuses are returned unchanged.
-absl::Status OfOlderAgent(const absl::Status& status, const std::string& member);
+absl::Status ExplainUnimplemented(const absl::Status& status, const std::string& member);
 
 class Planner {
  public:
@@ -66,7 +66,7 @@ class Planner {
   // Sets whether this replica is the leader.
   void Lead(bool leads);
   // Call when an agent of this cluster has reported: loads the cluster's plans if necessary.
-  void Heard(const coordinator::ClusterKey& key);
+  void OnStatus(const coordinator::ClusterKey& key);
   // The cluster's lock as reported by its primary, or else by any reachable member.
   LockPlace LockOf(const coordinator::ClusterKey& key) const;
 
@@ -99,7 +99,7 @@ class Planner {
   void Show(const coordinator::ClusterKey& key, const std::string& plan) const;
   void WithRecord(const coordinator::ClusterKey& key, std::function<void(const absl::Status&)> then);
   void Read(const coordinator::ClusterKey& key);
-  void TookRecord(const coordinator::ClusterKey& key, absl::StatusOr<PlanRecord> record);
+  void OnRecord(const coordinator::ClusterKey& key, absl::StatusOr<PlanRecord> record);
   void Begin(const coordinator::ClusterKey& key, const coordinator::PlanRequest& ask,
              const Done<coordinator::PlanStatus>& done, int looks = 0);
   bool FindSame(const ClusterPlans& plans, const coordinator::ClusterKey& key,
@@ -108,7 +108,7 @@ class Planner {
   void Record(const coordinator::ClusterKey& key, std::function<void(const absl::Status&)> then);
   void TryRecord(const coordinator::ClusterKey& key, std::function<void()> then);
   void Drive(const coordinator::ClusterKey& key);
-  void Send(const coordinator::ClusterKey& key, const coordinator::Question& question);
+  void Send(const coordinator::ClusterKey& key, const coordinator::AgentRequest& question);
   void End(const coordinator::ClusterKey& key);
   void BeginPlanned(const coordinator::ClusterKey& key, v1::Plan plan,
                     const Done<coordinator::PlanStatus>& done);

@@ -33,13 +33,13 @@ void Planner::Read(const ClusterKey& key) {
   const bool taken = parts_.worker->Run([this, key, where = LockOf(key), term = term_, loop = parts_.loop] {
     auto record = ReadPlans(where, BootClock().Now() + kStorePatience);
     loop->Post([this, key, term, record = std::move(record)] {
-      if (term == term_) TookRecord(key, record);
+      if (term == term_) OnRecord(key, record);
     });
   });
-  if (!taken) TookRecord(key, absl::ResourceExhaustedError("too many records are being read; try again"));
+  if (!taken) OnRecord(key, absl::ResourceExhaustedError("too many records are being read; try again"));
 }
 
-void Planner::TookRecord(const ClusterKey& key, absl::StatusOr<PlanRecord> record) {
+void Planner::OnRecord(const ClusterKey& key, absl::StatusOr<PlanRecord> record) {
   ClusterPlans& plans = clusters_[key];
   plans.reading = false;
   plans.read = record.ok();

@@ -146,7 +146,7 @@ class PodFinder::Watcher {
       *version = kube::MetaText(*page.object, "resourceVersion");
       options.continue_from = kube::MetaText(*page.object, "continue");
     } while (!options.continue_from.empty() && !Stopping());
-    OnLoop([finder = finder_, ns = ns_, found = std::move(found)] { finder->Took(ns, found); });
+    OnLoop([finder = finder_, ns = ns_, found = std::move(found)] { finder->OnList(ns, found); });
     return !Stopping();
   }
 
@@ -235,7 +235,7 @@ bool PodFinder::Stop(Duration patience) {
   return all;
 }
 
-void PodFinder::Took(const std::string& ns, const Pods& pods) {
+void PodFinder::OnList(const std::string& ns, const Pods& pods) {
   std::vector<std::string> gone;
   for (const auto& [name, agent] : known_[ns]) {
     if (pods.count(name) == 0) gone.push_back(name);

@@ -60,7 +60,7 @@ class PodFinder {
   class Watcher;                                 // of one namespace
   using Pods = std::map<std::string, PodAgent>;  // by name
 
-  void Took(const std::string& ns, const Pods& pods);  // a complete list
+  void OnList(const std::string& ns, const Pods& pods);  // a complete list
   void Changed(const std::string& ns, const std::string& pod, std::optional<PodAgent> agent);
 
   Loop* const loop_;

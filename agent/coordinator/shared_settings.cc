@@ -15,7 +15,7 @@
 
 namespace mainstay::agent {
 
-using coordinator::ClusterNow;
+using coordinator::ClusterState;
 using coordinator::Member;
 
 namespace {
@@ -73,7 +73,7 @@ absl::StatusOr<SharedSettings::ClusterSnapshot> SharedSettings::TakeSnapshot(con
                                                                              MonoTime deadline) const {
   ClusterSnapshot snapshot;
   MAINSTAY_ASSIGN_OR_RETURN(snapshot.key, parts_.fleet->Resolve(cluster));
-  const ClusterNow now = parts_.fleet->Now(snapshot.key, parts_.loop->Now());
+  const ClusterState now = parts_.fleet->Now(snapshot.key, parts_.loop->Now());
   snapshot.leader = now.leader_name();
   snapshot.lock = parts_.planner->LockOf(snapshot.key);
   snapshot.deadline = deadline - kWayBack;

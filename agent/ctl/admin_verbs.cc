@@ -8,7 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "agent/ctl/cluster.h"
 #include "agent/ctl/confirm.h"
-#include "agent/ctl/data.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
 #include "lib/base/random.h"
@@ -24,7 +24,7 @@ using rpc::AdminVerb;
 constexpr Duration kPoll = std::chrono::milliseconds(50);
 
 // True if the verb goes to the named member. All other verbs go to the primary (RabbitMQ: the leader).
-bool IsOfMember(AdminVerb verb) {
+bool TargetsMember(AdminVerb verb) {
   switch (verb) {
     case AdminVerb::kFence:
     case AdminVerb::kUnfence:
@@ -60,14 +60,14 @@ void AppendLeft(const v1::AdminReply& reply, std::string* json) {
 // One run of a verb.
 class Run {
  public:
-  Run(rpc::AdminCommand command, const Common& common, const Program& program)
+  Run(rpc::AdminCommand command, const CommonFlags& common, const Program& program)
       : command_(std::move(command)),
         common_(common),
         program_(program),
         end_(BootClock().Now() + common.timeout) {}
 
   int Go() {
-    if (IsOfMember(command_.verb) && command_.target.empty())
+    if (TargetsMember(command_.verb) && command_.target.empty())
       return Say(kExitUsage, "which member? Give its name, or use --coordinator for all members");
     const Seeds seeds = FindSeeds(common_, program_);
     if (!seeds.problem.empty()) return Say(kExitUsage, seeds.problem);
@@ -109,7 +109,7 @@ class Run {
 
   // Chooses the agent that gets the request.
   int Choose() {
-    if (IsOfMember(command_.verb)) {
+    if (TargetsMember(command_.verb)) {
       const auto& known = cluster_.members[command_.target];
       if (known.own == nullptr && cluster_.closed) return Closed(command_.target);
       if (known.own == nullptr) {
@@ -149,8 +149,9 @@ class Run {
   }
 
   int Confirm() const {
-    const std::string typed = CanLose(command_) ? cluster_.best->cluster() : "";
-    if (Confirmed(QuestionOf(command_, old_leader_, cluster_.best->engine()), typed, common_, program_))
+    const std::string typed = CanLoseData(command_) ? cluster_.best->cluster() : "";
+    if (Confirmed(ConfirmationPrompt(command_, old_leader_, cluster_.best->engine()), typed, common_,
+                  program_))
       return kExitOk;
     return Say(kExitRefused, "not confirmed; nothing was done");
   }
@@ -174,7 +175,7 @@ class Run {
         "\nmainstay ", verb, ": the operation continues; follow it with `mainstay status --watch`\n"));
     Progress progress(program_, verb);
     progress_ = &progress;
-    progress.Doing("waiting for the agent's answer");
+    progress.SetActivity("waiting for the agent's answer");
     const int code = Ask();
     progress_ = nullptr;
     return code;
@@ -244,14 +245,14 @@ class Run {
   int Done(const std::string& text, const v1::AdminReply* reply = nullptr) const {
     const std::string took = FormatDuration(BootClock().Now() - began_);
     progress_->Clear();
-    if (IsData(common_)) {
+    if (IsMachineReadable(common_)) {
       std::string json =
           absl::StrCat("{\"verb\":\"", rpc::ToString(command_.verb), "\",\"ok\":true,\"message\":");
       AppendJsonString(&json, text);
       if (reply != nullptr && command_.verb == AdminVerb::kBroker) AppendLeft(*reply, &json);
       absl::StrAppend(&json,
                       ",\"took_s\":", std::chrono::duration<double>(BootClock().Now() - began_).count(), "}");
-      *program_.out << AsData(json, common_);
+      *program_.out << FormatMachineReadable(json, common_);
     } else {
       *program_.out << rpc::ToString(command_.verb) << ": " << text << " (" << took << ")\n";
     }
@@ -262,7 +263,7 @@ class Run {
   int Await() {
     int gone = 0;
     std::vector<std::string> addresses = cluster_.Addresses();
-    progress_->Doing("waiting until another member accepts writes");
+    progress_->SetActivity("waiting until another member accepts writes");
     while (BootClock().Now() < end_) {
       const Cluster now = Discover(addresses, false, std::chrono::milliseconds(500), tls_);
       if (now.reachable() && now.epoch > old_epoch_ && now.leader_answers) {
@@ -289,7 +290,7 @@ class Run {
   }
 
   rpc::AdminCommand command_;
-  const Common& common_;
+  const CommonFlags& common_;
   const Program& program_;
   const MonoTime end_;
   std::vector<std::string> seeds_;
@@ -309,7 +310,7 @@ int PrintFailure(const Program& program, const char* verb, int code, const std::
   return code;
 }
 
-int RunAdminVerb(rpc::AdminCommand command, const Common& common, const Program& program) {
+int RunAdminVerb(rpc::AdminCommand command, const CommonFlags& common, const Program& program) {
   return Run(std::move(command), common, program).Go();
 }
 

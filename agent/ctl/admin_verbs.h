@@ -6,7 +6,7 @@
 #include <string>
 
 #include "agent/ctl/ctl.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::ctl {
 
@@ -15,7 +15,7 @@ int PrintFailure(const Program& program, const char* verb, int code, const std::
 
 // Chooses the agent, asks for confirmation if needed, sends the request and waits for its outcome. Returns
 // the exit code.
-int RunAdminVerb(rpc::AdminCommand command, const Common& common, const Program& program);
+int RunAdminVerb(rpc::AdminCommand command, const CommonFlags& common, const Program& program);
 
 }  // namespace mainstay::ctl
 

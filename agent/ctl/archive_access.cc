@@ -7,7 +7,7 @@
 #include <CLI/CLI.hpp>
 #include <ostream>
 
-#include "agent/ctl/data.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/table.h"
 #include "lib/backup/decrypting_store.h"
 #include "lib/backup/restore_plan.h"
@@ -39,11 +39,11 @@ int FailRestore(const absl::Status& status, const Program& program) {
   return FailVerb("restore", absl::DataLossError(advised), program);
 }
 
-absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const Common& common, bool needs_config,
+absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags& common, bool needs_config,
                                     const Program& program) {
   Archive out;
   const bool told = !flags.url.empty() && !flags.cluster.empty();
-  if (const std::string file = ConfigAtHand(common, program); needs_config || (!told && !file.empty())) {
+  if (const std::string file = FindConfigFile(common, program); needs_config || (!told && !file.empty())) {
     agent::LoadedConfig loaded = agent::LoadConfig({.file = file, .flags = {}}, program.environment);
     if (!loaded.ok()) return absl::InvalidArgumentError(loaded.Problems());
     out.config = std::move(loaded.config);
@@ -69,7 +69,7 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const Common& comm
 
 void YieldToDatabase() { setpriority(PRIO_PROCESS, 0, 10); }
 
-void BeWorker() {
+void BecomeWorker() {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   YieldToDatabase();
 }
@@ -84,7 +84,7 @@ void AddWorker(CLI::App* app, BackupFlags* f) {
   app->add_option("--recipient", f->recipients)->group("");
 }
 
-void AddStorage(CLI::App* app, BackupFlags* f, Common* common) {
+void AddStorage(CLI::App* app, BackupFlags* f, CommonFlags* common) {
   app->add_option("--config", common->config_file,
                   "the agent's configuration file; its backup settings are used");
   app->add_option("--url", f->url,
@@ -100,7 +100,7 @@ void AddIdentity(CLI::App* app, BackupFlags* f) {
                   "file with the private key of an encrypted archive; restore.identity by default");
 }
 
-void AddFormat(CLI::App* app, Common* common) {
+void AddFormat(CLI::App* app, CommonFlags* common) {
   app->add_option("-o,--output", common->output, "text, wide, json or yaml")
       ->check(CLI::IsMember({"text", "wide", "json", "yaml"}))
       ->capture_default_str();

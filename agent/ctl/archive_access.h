@@ -25,7 +25,7 @@ struct Archive {
   std::optional<agent::Config> config;
   std::unique_ptr<store::ObjectStore> store;
 };
-absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const Common& common, bool needs_config,
+absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags& common, bool needs_config,
                                     const Program& program);
 
 // Prints the error and returns the exit code for it.
@@ -34,15 +34,15 @@ int FailVerb(const std::string& verb, const absl::Status& status, const Program&
 int FailRestore(const absl::Status& status, const Program& program);
 
 // Call in a worker that an agent started: lowers its priority and makes it die with the agent.
-void BeWorker();
+void BecomeWorker();
 // Lowers the priority of this process.
 void YieldToDatabase();
 
 // Options that several backup verbs share.
 void AddWorker(CLI::App* app, BackupFlags* f);
-void AddStorage(CLI::App* app, BackupFlags* f, Common* common);
+void AddStorage(CLI::App* app, BackupFlags* f, CommonFlags* common);
 void AddIdentity(CLI::App* app, BackupFlags* f);
-void AddFormat(CLI::App* app, Common* common);
+void AddFormat(CLI::App* app, CommonFlags* common);
 
 }  // namespace mainstay::ctl
 

@@ -20,8 +20,9 @@ std::string Range(const v1::Archive& a, int64_t now) {
   std::string out = absl::StrCat("every second since ", At(a.restorable_from()), " can be restored");
   if (a.has_restorable_to()) {
     const int64_t age = std::max<int64_t>(0, now - a.restorable_to().seconds());
-    absl::StrAppend(&out, ", up to ", age < 60 ? absl::StrCat(age, "s") : Ago(static_cast<double>(age)),
-                    " ago", a.idle() ? " (no writes since)" : "");
+    absl::StrAppend(&out, ", up to ",
+                    age < 60 ? absl::StrCat(age, "s") : FormatSeconds(static_cast<double>(age)), " ago",
+                    a.idle() ? " (no writes since)" : "");
   }
   return out;
 }
@@ -38,7 +39,7 @@ std::string Proven(const v1::RestoreDrill& drill) {
   if (!drill.has_proven()) return "";
   return absl::StrCat("; proven ", At(drill.proven()), " by a restore of ",
                       drill.has_target() ? At(drill.target()) : "the newest state", " that took ",
-                      Ago(Seconds(drill.restored_in())));
+                      FormatSeconds(Seconds(drill.restored_in())));
 }
 
 }  // namespace
@@ -60,9 +61,10 @@ std::string ArchiveLines(const Cluster& cluster, bool wide) {
   const v1::BaseBackup& b = a->newest_backup();
   const std::string more = absl::StrCat(
       "archive ", a->id(), ", ", Bytes(a->behind_bytes()), " of WAL pending; newest base backup ",
-      !a->has_newest_backup() ? "none"
-                              : absl::StrCat(b.id(), ", ", Bytes(b.bytes()), ", stored as ",
-                                             Bytes(b.stored_bytes()), ", took ", Ago(Seconds(b.took()))),
+      !a->has_newest_backup()
+          ? "none"
+          : absl::StrCat(b.id(), ", ", Bytes(b.bytes()), ", stored as ", Bytes(b.stored_bytes()), ", took ",
+                         FormatSeconds(Seconds(b.took()))),
       a->overwrites()
           ? "; the storage has no conditional writes, so each name is looked up before it is written"
           : "");

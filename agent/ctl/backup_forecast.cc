@@ -16,8 +16,8 @@ constexpr uint64_t kAssumedRate = 100 << 20;
 
 // How long `bytes` take, when `then_bytes` took `then_ms`.
 std::string TimeFor(uint64_t bytes, uint64_t then_bytes, int64_t then_ms) {
-  return Ago(static_cast<double>(then_ms) / 1000 * static_cast<double>(bytes) /
-             static_cast<double>(std::max<uint64_t>(then_bytes, 1)));
+  return FormatSeconds(static_cast<double>(then_ms) / 1000 * static_cast<double>(bytes) /
+                       static_cast<double>(std::max<uint64_t>(then_bytes, 1)));
 }
 
 std::string TimeToRead(const backup::RestorePlan& plan) {
@@ -28,7 +28,8 @@ std::string TimeToRead(const backup::RestorePlan& plan) {
 }
 
 std::string SizeAndTime(const backup::BackupInfo& b) {
-  return absl::StrCat(Ago(static_cast<double>(b.ended_ms - b.started_ms) / 1000), " for ", Bytes(b.bytes()));
+  return absl::StrCat(FormatSeconds(static_cast<double>(b.ended_ms - b.started_ms) / 1000), " for ",
+                      Bytes(b.bytes()));
 }
 
 std::string TimeByDrill(const backup::BackupInfo& b, const backup::DrillResult& drill) {

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/archive_access.h"
-#include "agent/ctl/data.h"
 #include "agent/ctl/drill_verb.h"
 #include "agent/ctl/dump_verbs.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
 #include "lib/backup/catalog.h"
@@ -21,7 +21,7 @@ namespace {
 
 absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Program& program) {
   Progress progress(program, "backup list");
-  progress.Doing("listing the storage");
+  progress.SetActivity("listing the storage");
   store::ObjectStore* const store = archive.store.get();
   const auto until = [] { return BootClock().Now() + kListPatience; };
   backup::Listing out;
@@ -34,15 +34,15 @@ absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Progra
 // `name`: also print the archive's id, for a listing with several archives.
 std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
   std::string out;
-  for (const backup::Stretch& stretch : entry.stretches) {
-    const int64_t from = entry.backups[stretch.first].ended_ms + 999, to = backup::NewestSecond(stretch);
+  for (const backup::RecoveryWindow& window : entry.windows) {
+    const int64_t from = entry.backups[window.first].ended_ms + 999, to = backup::NewestSecond(window);
     if (to < from) {
       absl::StrAppend(&out, "The state of ", FormatUtcSeconds(from), " can be restored");
     } else {
       absl::StrAppend(&out, "Every second from ", FormatUtcSeconds(from), " to ", FormatUtcSeconds(to),
                       " can be restored");
     }
-    absl::StrAppend(&out, &stretch == &entry.stretches.back()
+    absl::StrAppend(&out, &window == &entry.windows.back()
                               ? absl::StrCat(" (", Bytes(entry.wal_stored_bytes), " of WAL",
                                              name ? " in " + entry.info.id : "", ").\n")
                               : ".\n");
@@ -69,10 +69,10 @@ std::string OtherClusters(const backup::Catalog& catalog) {
 }  // namespace
 
 int PrintListing(const backup::Listing& listing, const std::string& cluster, const std::string& where,
-                 const Common& common, const Program& program) {
+                 const CommonFlags& common, const Program& program) {
   const backup::Catalog* const catalog = &listing.catalog;
-  if (IsData(common)) {
-    *program.out << AsData(DumpJson(backup::ListingJson(listing)), common);
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(DumpJson(backup::ListingJson(listing)), common);
     return kExitOk;
   }
   Table table({"BACKUP", "TAKEN", "SIZE", "STORED", "BUILDS ON", "ARCHIVE"}, 5, WidthOf(common));
@@ -95,10 +95,10 @@ int PrintListing(const backup::Listing& listing, const std::string& cluster, con
   return kExitOk;
 }
 
-int RunBackupList(const BackupFlags& flags, const Common& common, const Program& program) {
+int RunBackupList(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
   if (!archive.ok()) return FailVerb("backup list", archive.status(), program);
-  if (flags.worker) BeWorker();
+  if (flags.worker) BecomeWorker();
   const absl::StatusOr<backup::Listing> listing = ReadListing(*archive, program);
   if (!listing.ok()) return FailVerb("backup list", listing.status(), program);
   if (!flags.worker)

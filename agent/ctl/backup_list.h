@@ -10,11 +10,11 @@
 
 namespace mainstay::ctl {
 
-int RunBackupList(const BackupFlags& flags, const Common& common, const Program& program);
+int RunBackupList(const BackupFlags& flags, const CommonFlags& common, const Program& program);
 
 // Prints the listing. `where` names the storage.
 int PrintListing(const backup::Listing& listing, const std::string& cluster, const std::string& where,
-                 const Common& common, const Program& program);
+                 const CommonFlags& common, const Program& program);
 
 }  // namespace mainstay::ctl
 

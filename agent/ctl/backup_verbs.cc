@@ -15,9 +15,9 @@
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/backup_forecast.h"
 #include "agent/ctl/backup_list.h"
-#include "agent/ctl/data.h"
 #include "agent/ctl/drill_verb.h"
 #include "agent/ctl/dump_verbs.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/restore_in_place.h"
 #include "agent/ctl/restore_verb.h"
@@ -75,7 +75,7 @@ absl::Status Expire(const Archive& archive, const std::string& id, Duration keep
                               BootClock().Now() + kListPatience);
 }
 
-int Make(const BackupFlags& flags, const Common& common, const Program& program) {
+int Make(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const auto keep = agent::schema::ParseDurationText(flags.expire);
   if (!flags.expire.empty() && (!keep || *keep < std::chrono::hours(1))) {
     return FailVerb("backup",
@@ -84,7 +84,7 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
   }
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, !flags.worker, program);
   if (!archive.ok()) return FailVerb("backup", archive.status(), program);
-  flags.worker ? BeWorker() : YieldToDatabase();
+  flags.worker ? BecomeWorker() : YieldToDatabase();
   if (flags.worker && flags.host.empty()) {  // retention only, which the primary runs after a backup
     const absl::Status expired = keep ? Expire(*archive, flags.archive, *keep) : absl::OkStatus();
     return expired.ok() ? kExitOk : FailVerb("backup", expired, program);
@@ -94,16 +94,16 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
   backup::MakeBackup make(*options, archive->store.get());
   const OnInterrupt interrupted(
       "\nmainstay backup: interrupted; an unfinished backup is not listed, and its parts expire\n");
-  if (!flags.worker && !IsData(common))
+  if (!flags.worker && !IsMachineReadable(common))
     ForecastBackup(*archive, make.DataBytes(), options->max_rate, program);
   Progress progress(program, "backup", flags.worker);
-  progress.Doing("waiting for the server's checkpoint");
-  const absl::StatusOr<backup::BackupInfo> made =
-      make.Run([&](const backup::BackupProgress& now) { progress.Counting(now.doing, now.bytes, now.of); });
+  progress.SetActivity("waiting for the server's checkpoint");
+  const absl::StatusOr<backup::BackupInfo> made = make.Run(
+      [&](const backup::BackupProgress& now) { progress.SetByteProgress(now.doing, now.bytes, now.of); });
   progress.Clear();
   if (!made.ok()) return FailVerb("backup", made.status(), program);
-  if (IsData(common)) {
-    *program.out << AsData(backup::ToJson(*made), common);
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(backup::ToJson(*made), common);
   } else {
     *program.out << made->id << " is complete: " << Bytes(made->bytes()) << ", stored as "
                  << Bytes(made->stored_bytes())
@@ -123,7 +123,7 @@ int Make(const BackupFlags& flags, const Common& common, const Program& program)
 
 // ---- backup verify ----
 
-int Verify(const BackupFlags& flags, const Common& common, const Program& program) {
+int Verify(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
   if (!archive.ok()) return FailVerb("backup verify", archive.status(), program);
   const absl::StatusOr<backup::RestorePlan> plan = PlanFromArchive(*archive, 0, flags.backup);
@@ -131,9 +131,10 @@ int Verify(const BackupFlags& flags, const Common& common, const Program& progra
   const OnInterrupt interrupted("\nmainstay backup verify: interrupted, nothing was changed\n");
   ForecastVerify(*plan, program);
   Progress progress(program, "backup verify");
-  const absl::Status good = backup::VerifyBackup(
-      *plan, archive->store.get(),
-      [&](const backup::RestoreProgress& now) { progress.Counting(now.doing, now.stored_bytes, now.of); });
+  const absl::Status good =
+      backup::VerifyBackup(*plan, archive->store.get(), [&](const backup::RestoreProgress& now) {
+        progress.SetByteProgress(now.doing, now.stored_bytes, now.of);
+      });
   progress.Clear();
   if (!good.ok()) return FailVerb("backup verify", good, program);
   *program.out << plan->backup.id << " and the WAL after it are intact: " << Bytes(plan->stored_bytes())
@@ -143,7 +144,7 @@ int Verify(const BackupFlags& flags, const Common& common, const Program& progra
 
 }  // namespace
 
-void AddBackupVerbs(CLI::App* root, BackupFlags* f, Common* common, std::string* verb) {
+void AddBackupVerbs(CLI::App* root, BackupFlags* f, CommonFlags* common, std::string* verb) {
   CLI::App* backup = root->add_subcommand("backup", "PostgreSQL: make a base backup now, from this member");
   AddStorage(backup, f, common);
   AddFormat(backup, common);
@@ -194,7 +195,7 @@ bool IsBackupVerb(const std::string& verb) {
   return false;
 }
 
-int RunBackupVerb(const std::string& verb, const BackupFlags& flags, const Common& common,
+int RunBackupVerb(const std::string& verb, const BackupFlags& flags, const CommonFlags& common,
                   const Program& program) {
   if (verb == "backup") return Make(flags, common, program);
   if (verb == "backup drill") return RunDrill(flags, common, program);

@@ -47,9 +47,9 @@ struct BackupFlags {
 };
 
 // Adds the verbs to the grammar; parsing stores the chosen one in `verb`.
-void AddBackupVerbs(CLI::App* root, BackupFlags* flags, Common* common, std::string* verb);
+void AddBackupVerbs(CLI::App* root, BackupFlags* flags, CommonFlags* common, std::string* verb);
 bool IsBackupVerb(const std::string& verb);
-int RunBackupVerb(const std::string& verb, const BackupFlags& flags, const Common& common,
+int RunBackupVerb(const std::string& verb, const BackupFlags& flags, const CommonFlags& common,
                   const Program& program);
 
 }  // namespace mainstay::ctl

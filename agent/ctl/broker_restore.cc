@@ -15,7 +15,7 @@ constexpr size_t kPart = 160 * 1024;  // bytes per call; an agent accepts 256 Ki
 
 }  // namespace
 
-int RunRestore(rpc::AdminCommand command, const std::string& file, const Common& common,
+int RunRestore(rpc::AdminCommand command, const std::string& file, const CommonFlags& common,
                const Program& program) {
   const auto problem = [&](const absl::Status& status) {
     *program.err << "mainstay broker: " << file << ": " << status.message() << "\n";

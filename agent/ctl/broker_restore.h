@@ -5,13 +5,13 @@
 #include <string>
 
 #include "agent/ctl/ctl.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::ctl {
 
 // Sends the file's definitions in as many calls as needed. Each call is idempotent, so the command can be
 // repeated. Returns the exit code.
-int RunRestore(rpc::AdminCommand command, const std::string& file, const Common& common,
+int RunRestore(rpc::AdminCommand command, const std::string& file, const CommonFlags& common,
                const Program& program);
 
 }  // namespace mainstay::ctl

@@ -134,7 +134,7 @@ absl::Status RenewLeaf(const CertsFlags& flags, const Authority& authority, cons
 
 absl::Status RenewAuthority(const CertsFlags& flags, const std::vector<Entry>& entries,
                             Authority* authority) {
-  MAINSTAY_ASSIGN_OR_RETURN(*authority, authority->Prolong(Days(flags, kAuthorityDays), Now()));
+  MAINSTAY_ASSIGN_OR_RETURN(*authority, authority->Renew(Days(flags, kAuthorityDays), Now()));
   MAINSTAY_RETURN_IF_ERROR(Put(flags.dir + "/ca.crt", authority->cert()));
   for (const Entry& entry : entries) {
     if (entry.name != "ca")
@@ -271,7 +271,8 @@ int CertsStatus(const CertsFlags& flags, const Program& program) {
     const std::string state = State(e, now);
     fine = fine && state == "ok";
     const bool ca = e.name == "ca";
-    const std::string left = e.seen.until > now ? Ago(static_cast<double>(e.seen.until - now)) : "-";
+    const std::string left =
+        e.seen.until > now ? FormatSeconds(static_cast<double>(e.seen.until - now)) : "-";
     table.Add(
         {e.name, ca ? "" : e.seen.identity.cluster, ca ? "authority" : rpc::ToString(e.seen.identity.role),
          e.problem.empty() ? Day(e.seen.until) : "-", left, state},

@@ -23,18 +23,18 @@
 #include "agent/ctl/certs_verbs.h"
 #include "agent/ctl/cluster.h"
 #include "agent/ctl/completion.h"
+#include "agent/ctl/completion_names.h"
 #include "agent/ctl/config_edit_verbs.h"
 #include "agent/ctl/config_verbs.h"
 #include "agent/ctl/contexts.h"
 #include "agent/ctl/coordinator_backups.h"
 #include "agent/ctl/coordinator_verbs.h"
 #include "agent/ctl/ctl.h"
-#include "agent/ctl/data.h"
 #include "agent/ctl/flags.h"
 #include "agent/ctl/grammar.h"
 #include "agent/ctl/list_options.h"
 #include "agent/ctl/logs_verb.h"
-#include "agent/ctl/names.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/plan_verbs.h"
 #include "agent/ctl/render_status.h"
 #include "agent/ctl/render_why.h"
@@ -47,7 +47,7 @@ namespace mainstay::ctl {
 namespace {
 
 // Calls `show` once, or repeatedly with --watch. Each round is buffered and printed at once, against flicker.
-int Again(const CommandLine& p, const Program& program, const std::function<int(const Program&)>& show) {
+int RunOrWatch(const CommandLine& p, const Program& program, const std::function<int(const Program&)>& show) {
   const auto interval = agent::schema::ParseDurationText(p.status.interval);
   if (!interval || *interval < std::chrono::milliseconds(100)) {
     *program.err << "mainstay: --interval " << p.status.interval
@@ -72,8 +72,8 @@ int Again(const CommandLine& p, const Program& program, const std::function<int(
 
 int PrintStatus(const Cluster& cluster, const CommandLine& p, const Program& program) {
   const bool all = p.status.check == "all";
-  *program.out << (IsData(p.common)
-                       ? AsData(StatusJson(cluster, !p.status.watch, all), p.common)
+  *program.out << (IsMachineReadable(p.common)
+                       ? FormatMachineReadable(StatusJson(cluster, !p.status.watch, all), p.common)
                        : RenderStatus(cluster, UseColour(program), p.common.output == "wide", all));
   if (p.status.check.empty()) return kExitOk;
   const bool good = cluster.leader_answers && cluster.members.at(cluster.leader).own->database().writable();
@@ -90,14 +90,14 @@ int ShowStatusOf(const CommandLine& p, const Program& program) {
 
 int ShowStatus(const CommandLine& p, const Program& program) {
   if (!Coordinators(p.common, program).empty())
-    return Again(p, program, [&p](const Program& to) { return ShowStatusOf(p, to); });
+    return RunOrWatch(p, program, [&p](const Program& to) { return ShowStatusOf(p, to); });
   const Seeds seeds = FindSeeds(p.common, program);
   if (!seeds.problem.empty()) {
     *program.err << "mainstay status: " << seeds.problem;
     return kExitUsage;
   }
   std::vector<std::string> addresses = seeds.addresses;
-  return Again(p, program, [&](const Program& to) {
+  return RunOrWatch(p, program, [&](const Program& to) {
     const Cluster cluster =
         Discover(addresses, false, std::min<Duration>(kPatience, p.common.timeout), seeds.tls);
     if (const int code = CheckAnswers("status", cluster, seeds, p.common, to); code != kExitOk) return code;
@@ -134,8 +134,8 @@ int ShowWhy(const CommandLine& p, const Program& program) {
     }
   }
   const auto decisions = CollectDecisions(cluster, p.member, p.limit);
-  *program.out << (IsData(p.common) ? AsData(DecisionsJson(decisions), p.common)
-                                    : RenderDecisions(decisions, UseColour(program)));
+  *program.out << (IsMachineReadable(p.common) ? FormatMachineReadable(DecisionsJson(decisions), p.common)
+                                               : RenderDecisions(decisions, UseColour(program)));
   return kExitOk;
 }
 
@@ -206,7 +206,7 @@ int ChangeCluster(CommandLine p, const Program& program) {
 
 // Runs the verbs that contact no agent or coordinator, and so work even with a broken contexts file. Returns
 // nullopt for other verbs.
-std::optional<int> RunAlone(const CommandLine& p, const Program& program) {
+std::optional<int> RunLocalVerb(const CommandLine& p, const Program& program) {
   if (p.verb == "agent") return RunAgent(p.agent, program);
   if (p.verb == "coordinator") return RunCoordinator(p.agent, program);
   if (p.verb == "fsm") return ShowFsm(p, program);
@@ -241,16 +241,16 @@ int Dispatch(CommandLine p, const Program& program) {
     if (!other.ok()) return FailVerb(p.verb, other.status(), program);
     return (*other ? RunCoordinatorBackupVerb : RunBackupVerb)(p.verb, p.backup, p.common, program);
   }
-  if (const std::optional<int> code = RunAlone(p, program)) return *code;
+  if (const std::optional<int> code = RunLocalVerb(p, program)) return *code;
   if (const absl::Status status = ApplyContext(&p.common, program); !status.ok()) {
     *program.err << "mainstay: " << std::string(status.message()) << "\n";
     return kExitUsage;
   }
   if (p.is_admin) return ChangeCluster(std::move(p), program);
   if (p.verb == "clusters")
-    return Again(p, program, [&p](const Program& to) { return ShowClusters(p.common, to); });
+    return RunOrWatch(p, program, [&p](const Program& to) { return ShowClusters(p.common, to); });
   if (p.verb == "plans")
-    return Again(p, program, [&p](const Program& to) { return ShowPlans(p.common, to); });
+    return RunOrWatch(p, program, [&p](const Program& to) { return ShowPlans(p.common, to); });
   if (p.verb == "follow") return FollowPlan(p.plan, p.common, program);
   if (p.verb == "cancel") return CancelPlan(p.plan, p.common, program);
   if (p.verb == "status") return ShowStatus(p, program);

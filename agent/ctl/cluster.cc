@@ -11,7 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "agent/ctl/table.h"
 #include "lib/rpc/admin_client.h"
-#include "lib/rpc/port/address.h"
+#include "lib/rpc/api/address.h"
 #include "lib/rpc/wire/json.h"
 
 namespace mainstay::ctl {
@@ -264,7 +264,7 @@ std::string UnreachableMessage(const Seeds& seeds, const Cluster& cluster) {
                                : "\n");
 }
 
-int CheckAnswers(const char* verb, const Cluster& cluster, const Seeds& seeds, const Common& common,
+int CheckAnswers(const char* verb, const Cluster& cluster, const Seeds& seeds, const CommonFlags& common,
                  const Program& program) {
   if (!cluster.reachable()) {
     *program.err << "mainstay " << verb << ": " << UnreachableMessage(seeds, cluster);

@@ -28,11 +28,12 @@ struct Seeds {
   std::string problem;                 // not empty: the configuration or a certificate cannot be read
   std::shared_ptr<rpc::TlsFiles> tls;  // null: none
 };
-Seeds FindSeeds(const Common& common, const Program& program);
+Seeds FindSeeds(const CommonFlags& common, const Program& program);
 // Credentials for a remote coordinator, from flags and environment only. The TLS files are null if none are
 // given.
-absl::StatusOr<std::string> CoordinatorToken(const Common& common, const Program& program);  // "" : none
-absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> CoordinatorTls(const Common& common, const Program& program);
+absl::StatusOr<std::string> CoordinatorToken(const CommonFlags& common, const Program& program);  // "" : none
+absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> CoordinatorTls(const CommonFlags& common,
+                                                              const Program& program);
 
 // One address that was asked.
 struct Answer {
@@ -82,7 +83,7 @@ Cluster FromCoordinator(v1::GetClusterReply reply);
 std::string UnreachableMessage(const Seeds& seeds, const Cluster& cluster);
 // Returns kExitOk, or prints an error and returns its code if no agent answers or the agents belong to
 // another cluster than --cluster names.
-int CheckAnswers(const char* verb, const Cluster& cluster, const Seeds& seeds, const Common& common,
+int CheckAnswers(const char* verb, const Cluster& cluster, const Seeds& seeds, const CommonFlags& common,
                  const Program& program);
 
 }  // namespace mainstay::ctl

@@ -9,11 +9,11 @@
 #include "agent/config/schema.h"
 #include "agent/config/shared.h"
 #include "agent/ctl/admin_verbs.h"
-#include "agent/ctl/ask_coordinator.h"
 #include "agent/ctl/cluster.h"
 #include "agent/ctl/confirm.h"
+#include "agent/ctl/coordinator_retry.h"
 #include "agent/ctl/coordinator_verbs.h"
-#include "agent/ctl/data.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/table.h"
 #include "lib/base/json.h"
 #include "lib/base/random.h"
@@ -23,14 +23,14 @@
 namespace mainstay::ctl {
 namespace {
 
-void PrintConfigReply(const v1::GetConfigReply& reply, const Common& common, const Program& program) {
-  if (IsData(common)) {
-    *program.out << AsData(DumpJson(OrderedJson{{"member", reply.member()},
-                                                {"version", reply.version()},
-                                                {"where", reply.where()},
-                                                {"shared", reply.shared()},
-                                                {"yaml", reply.yaml()}}),
-                           common);
+void PrintConfigReply(const v1::GetConfigReply& reply, const CommonFlags& common, const Program& program) {
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(DumpJson(OrderedJson{{"member", reply.member()},
+                                                               {"version", reply.version()},
+                                                               {"where", reply.where()},
+                                                               {"shared", reply.shared()},
+                                                               {"yaml", reply.yaml()}}),
+                                          common);
     return;
   }
   *program.out << "# In force at " << Printable(reply.member()) << "; secrets are ***.\n" << reply.yaml();
@@ -41,14 +41,15 @@ void PrintConfigReply(const v1::GetConfigReply& reply, const Common& common, con
     *program.out << "#   " << line << "\n";
 }
 
-absl::StatusOr<v1::GetConfigReply> AskConfig(const std::string& member, const Common& common,
+absl::StatusOr<v1::GetConfigReply> AskConfig(const std::string& member, const CommonFlags& common,
                                              const Program& program) {
-  return AskAny<v1::GetConfigReply>(common, program, kToRead, [&](rpc::CoordinatorClient* c, Duration left) {
-    v1::GetConfigRequest request;
-    *request.mutable_cluster() = RefOf(common);
-    request.set_member(member);
-    return c->GetConfig(request, left);
-  });
+  return AskAny<v1::GetConfigReply>(common, program, kReadPatience,
+                                    [&](rpc::CoordinatorClient* c, Duration left) {
+                                      v1::GetConfigRequest request;
+                                      *request.mutable_cluster() = RefOf(common);
+                                      request.set_member(member);
+                                      return c->GetConfig(request, left);
+                                    });
 }
 
 // Returns the shared settings after the requested edit.
@@ -69,20 +70,20 @@ absl::StatusOr<std::string> Wanted(const EditFlags& flags, const std::string& no
   return agent::EditSharedSettings(now, set, flags.unset);
 }
 
-int PrintEditResult(const v1::EditConfigReply& reply, const Common& common, const Program& program) {
+int PrintEditResult(const v1::EditConfigReply& reply, const CommonFlags& common, const Program& program) {
   const auto join = [](const auto& list) {
     std::string out;
     for (const std::string& s : list) absl::StrAppend(&out, out.empty() ? "" : ", ", Printable(s));
     return out;
   };
-  if (IsData(common)) {
+  if (IsMachineReadable(common)) {
     OrderedJson out = {{"diff", reply.diff()}, {"version", reply.version()}, {"dry_run", common.dry_run}};
     out["in_force"] = std::vector<std::string>(reply.in_force().begin(), reply.in_force().end());
     out["waiting"] = std::vector<std::string>(reply.waiting().begin(), reply.waiting().end());
     out["pending_restart"] =
         std::vector<std::string>(reply.pending_restart().begin(), reply.pending_restart().end());
     out["refused"] = std::vector<std::string>(reply.refused().begin(), reply.refused().end());
-    *program.out << AsData(DumpJson(out), common);
+    *program.out << FormatMachineReadable(DumpJson(out), common);
     return reply.refused().empty() ? kExitOk : kExitFailed;
   }
   if (common.dry_run) {
@@ -109,7 +110,7 @@ int PrintEditResult(const v1::EditConfigReply& reply, const Common& common, cons
 
 }  // namespace
 
-int ShowConfig(const std::string& member, const Common& common, const Program& program) {
+int ShowConfig(const std::string& member, const CommonFlags& common, const Program& program) {
   if (!Coordinators(common, program).empty()) {
     const auto reply = AskConfig(member, common, program);
     if (!reply.ok()) return ExplainCoordinator("config show", reply.status(), common, program);
@@ -143,7 +144,7 @@ int ShowConfig(const std::string& member, const Common& common, const Program& p
   return kExitOk;
 }
 
-int EditConfig(const EditFlags& flags, const Common& common, const Program& program) {
+int EditConfig(const EditFlags& flags, const CommonFlags& common, const Program& program) {
   if (Coordinators(common, program).empty())
     return PrintFailure(
         program, "config edit", kExitUsage,
@@ -163,12 +164,12 @@ int EditConfig(const EditFlags& flags, const Common& common, const Program& prog
   const auto ask = [&](bool dry_run) {
     request.mutable_meta()->set_dry_run(dry_run);
     return AskAny<v1::EditConfigReply>(
-        common, program, kWhileOneTakesOver,
+        common, program, kTakeoverPatience,
         [&](rpc::CoordinatorClient* c, Duration left) { return c->EditConfig(request, left); });
   };
   auto reply = ask(true);
   if (!reply.ok()) return ExplainCoordinator("config edit", reply.status(), common, program);
-  if (!IsData(common))
+  if (!IsMachineReadable(common))
     *program.out << (reply->diff().empty() ? "no setting changes on the member that was compared\n"
                                            : reply->diff());
   if (common.dry_run) return PrintEditResult(*reply, common, program);

@@ -10,14 +10,14 @@
 
 namespace mainstay::ctl {
 
-int ShowConfig(const std::string& member, const Common& common, const Program& program);
+int ShowConfig(const std::string& member, const CommonFlags& common, const Program& program);
 
 struct EditFlags {
   std::vector<std::string> set;  // path=value
   std::vector<std::string> unset;
   std::string file;
 };
-int EditConfig(const EditFlags& flags, const Common& common, const Program& program);
+int EditConfig(const EditFlags& flags, const CommonFlags& common, const Program& program);
 
 }  // namespace mainstay::ctl
 

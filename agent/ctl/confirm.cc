@@ -42,8 +42,8 @@ std::string RestoreQuestion(int64_t time_ms) {
                       "? THEY WILL LOSE ALL LATER WRITES; only the archive keeps those.");
 }
 
-std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_leader,
-                       const std::string& engine) {
+std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::string& old_leader,
+                               const std::string& engine) {
   if (engine == "rabbitmq" && command.verb != AdminVerb::kBroker) return BrokerQuestion(command);
   const std::string to = command.target.empty() ? "the best replica" : command.target;
   const std::string leader = old_leader.empty() ? "nobody" : old_leader;
@@ -82,13 +82,13 @@ std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_
   return "";
 }
 
-bool CanLose(const rpc::AdminCommand& command) {
+bool CanLoseData(const rpc::AdminCommand& command) {
   return command.verb == AdminVerb::kReinit || command.verb == AdminVerb::kPrepareRestore ||
          ((command.verb == AdminVerb::kFailover || command.verb == AdminVerb::kForget) &&
           command.accept_loss);
 }
 
-bool Confirmed(const std::string& question, const std::string& typed, const Common& common,
+bool Confirmed(const std::string& question, const std::string& typed, const CommonFlags& common,
                const Program& program) {
   if (question.empty() || common.yes || !program.in_is_terminal || !program.read_line) return true;
   if (typed.empty()) {

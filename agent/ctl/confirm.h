@@ -6,19 +6,19 @@
 #include <string>
 
 #include "agent/ctl/ctl.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::ctl {
 
 // The prompt for `command`; "" if it needs no confirmation.
-std::string QuestionOf(const rpc::AdminCommand& command, const std::string& old_leader,
-                       const std::string& engine);
+std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::string& old_leader,
+                               const std::string& engine);
 // The question before a restore in place to that time (milliseconds since 1970).
 std::string RestoreQuestion(int64_t time_ms);
 // True if the command can lose data; the user must then type the cluster's name to confirm it.
-bool CanLose(const rpc::AdminCommand& command);
+bool CanLoseData(const rpc::AdminCommand& command);
 // Prompts on a terminal. Without one, or with --yes, returns true. `typed`: the required answer; "" : y.
-bool Confirmed(const std::string& question, const std::string& typed, const Common& common,
+bool Confirmed(const std::string& question, const std::string& typed, const CommonFlags& common,
                const Program& program);
 
 }  // namespace mainstay::ctl

@@ -8,14 +8,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "agent/ctl/data.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/table.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/rpc/port/address.h"
+#include "lib/rpc/api/address.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -78,7 +78,7 @@ absl::Status NoSuch(const std::string& name, const Contexts& contexts) {
       absl::StrCat("no context ", Printable(Cut(name, 64)), "; ", KnownNames(contexts)));
 }
 
-bool SaysWhom(const Common& common, const Program& program) {
+bool HasExplicitTarget(const CommonFlags& common, const Program& program) {
   if (!common.addresses.empty() || !common.coordinators.empty() || !common.config_file.empty()) return true;
   for (const char* name :
        {"MAINSTAY_COORDINATOR", "MAINSTAY_ADDRESS", "MAINSTAY_CONFIG", "MAINSTAY_LISTEN_ADMIN"}) {
@@ -87,7 +87,7 @@ bool SaysWhom(const Common& common, const Program& program) {
   return false;
 }
 
-void FillFrom(const Context& context, const std::string& name, Common* common) {
+void FillFrom(const Context& context, const std::string& name, CommonFlags* common) {
   const bool elsewhere = !common->addresses.empty();  // they may belong to another cluster
   if (common->addresses.empty() && common->coordinators.empty()) {
     common->addresses = context.addresses;
@@ -109,7 +109,7 @@ void FillFrom(const Context& context, const std::string& name, Common* common) {
   if (common->tls_name.empty()) common->tls_name = context.tls_name;
 }
 
-absl::StatusOr<Context> ToContext(const Common& common, const Program& program) {
+absl::StatusOr<Context> ToContext(const CommonFlags& common, const Program& program) {
   Context out;
   out.coordinators = Flat(common.coordinators);
   out.addresses = Flat(common.addresses);
@@ -134,9 +134,9 @@ absl::StatusOr<Context> ToContext(const Common& common, const Program& program) 
   return out;
 }
 
-void ListContexts(const Contexts& contexts, const Common& common, const Program& program) {
-  if (IsData(common)) {
-    *program.out << AsData(EncodeContexts(contexts), common);
+void ListContexts(const Contexts& contexts, const CommonFlags& common, const Program& program) {
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(EncodeContexts(contexts), common);
     return;
   }
   Table table({"", "CONTEXT", "CLUSTER", "ASKS", "CERTIFICATE"}, 3, WidthOf(common));
@@ -157,7 +157,8 @@ void ListContexts(const Contexts& contexts, const Common& common, const Program&
 
 // Changes `contexts` and returns the message to print.
 absl::StatusOr<std::string> ChangeContexts(const std::string& verb, const std::string& name,
-                                           const Common& common, const Program& program, Contexts* contexts) {
+                                           const CommonFlags& common, const Program& program,
+                                           Contexts* contexts) {
   if (!IsContextName(name))
     return absl::InvalidArgumentError(
         absl::StrCat(Printable(Cut(name, 64)), " is not a valid name; write 1 to 64 letters, digits, - _ ."));
@@ -247,9 +248,9 @@ absl::Status WriteContexts(const std::string& file, const Contexts& contexts) {
   return AtomicWriteFile(target, EncodeContexts(contexts));
 }
 
-absl::Status ApplyContext(Common* common, const Program& program) {
+absl::Status ApplyContext(CommonFlags* common, const Program& program) {
   std::string name = common->context.empty() ? Getenv(program, "MAINSTAY_CONTEXT") : common->context;
-  if (name.empty() && SaysWhom(*common, program)) return absl::OkStatus();
+  if (name.empty() && HasExplicitTarget(*common, program)) return absl::OkStatus();
   const std::string file = ContextsFile(program);
   if (file.empty()) return absl::OkStatus();
   const absl::StatusOr<Contexts> contexts = ReadContexts(file);
@@ -267,7 +268,7 @@ absl::Status ApplyContext(Common* common, const Program& program) {
   return absl::OkStatus();
 }
 
-int RunContextVerb(const std::string& verb, const std::string& name, const Common& common,
+int RunContextVerb(const std::string& verb, const std::string& name, const CommonFlags& common,
                    const Program& program) {
   const auto fail = [&](const absl::Status& why) {
     *program.err << "mainstay context " << verb << ": " << std::string(why.message()) << "\n";

@@ -37,10 +37,10 @@ absl::StatusOr<Contexts> DecodeContexts(const std::string& text);
 // Fills in what the command line left open from a context: --context, else $MAINSTAY_CONTEXT, else the
 // current one if neither flags nor environment name an address. If this user may not read the default file (a
 // container's HOME), that is only a warning, unless a context is named.
-absl::Status ApplyContext(Common* common, const Program& program);
+absl::Status ApplyContext(CommonFlags* common, const Program& program);
 
 // `context add|use|list|remove`: `verb` is the second word. `add` saves the values of `common`.
-int RunContextVerb(const std::string& verb, const std::string& name, const Common& common,
+int RunContextVerb(const std::string& verb, const std::string& name, const CommonFlags& common,
                    const Program& program);
 
 }  // namespace mainstay::ctl

@@ -5,12 +5,12 @@
 
 #include "agent/config/schema.h"
 #include "agent/ctl/archive_access.h"
-#include "agent/ctl/ask_coordinator.h"
 #include "agent/ctl/backup_forecast.h"
 #include "agent/ctl/backup_list.h"
 #include "agent/ctl/contexts.h"
+#include "agent/ctl/coordinator_retry.h"
 #include "agent/ctl/coordinator_verbs.h"
-#include "agent/ctl/data.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/plan_verbs.h"
 #include "agent/ctl/restore_in_place.h"
 #include "agent/ctl/restore_verb.h"
@@ -21,8 +21,8 @@ namespace {
 
 constexpr Duration kUntilItEnds = std::chrono::hours(24 * 7);
 
-absl::StatusOr<v1::ListBackupsReply> AskForBackups(const Common& common, const Program& program) {
-  return AskAny<v1::ListBackupsReply>(common, program, kToRead,
+absl::StatusOr<v1::ListBackupsReply> AskForBackups(const CommonFlags& common, const Program& program) {
+  return AskAny<v1::ListBackupsReply>(common, program, kReadPatience,
                                       [&](rpc::CoordinatorClient* c, Duration left) {
                                         v1::ListBackupsRequest request;
                                         *request.mutable_cluster() = RefOf(common);
@@ -31,15 +31,15 @@ absl::StatusOr<v1::ListBackupsReply> AskForBackups(const Common& common, const P
 }
 
 // Returns an empty listing for JSON or YAML output, which has no forecast, and on errors.
-backup::Listing ListForForecast(Common common, const Program& program) {
-  if (IsData(common)) return {};
+backup::Listing ListForForecast(CommonFlags common, const Program& program) {
+  if (IsMachineReadable(common)) return {};
   common.timeout = std::min(common.timeout, kForecastPatience);
   const auto reply = AskForBackups(common, program);
   if (!reply.ok()) return {};
   return backup::UnpackListing(reply->catalog()).value_or(backup::Listing());
 }
 
-int List(const Common& common, const Program& program) {
+int List(const CommonFlags& common, const Program& program) {
   const auto reply = AskForBackups(common, program);
   if (!reply.ok()) return ExplainCoordinator("backup list", reply.status(), common, program);
   const auto listing = backup::UnpackListing(reply->catalog());
@@ -48,7 +48,7 @@ int List(const Common& common, const Program& program) {
                       common, program);
 }
 
-int Restore(const BackupFlags& flags, const Common& common, const Program& program) {
+int Restore(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   if (flags.time.empty())
     return FailVerb("restore", absl::InvalidArgumentError("--in-place needs --time"), program);
   const absl::StatusOr<int64_t> time = ReadPastTime(flags.time);
@@ -56,10 +56,10 @@ int Restore(const BackupFlags& flags, const Common& common, const Program& progr
   rpc::AdminCommand command;
   command.verb = rpc::AdminVerb::kPrepareRestore;
   command.time_ms = *time;
-  Common plan = common;
+  CommonFlags plan = common;
   plan.dry_run = true;
   plan.timeout = std::min<Duration>(common.timeout, kListPatience);
-  const bool quiet = IsData(common) && !flags.dry_run;  // one document only
+  const bool quiet = IsMachineReadable(common) && !flags.dry_run;  // one document only
   std::ostringstream unread;
   Program first = program;
   if (quiet) first.out = &unread;
@@ -79,20 +79,20 @@ absl::Status Check(const BackupFlags& flags) {
 
 }  // namespace
 
-absl::StatusOr<bool> ByCoordinator(const std::string& verb, const BackupFlags& flags, Common* common,
+absl::StatusOr<bool> ByCoordinator(const std::string& verb, const BackupFlags& flags, CommonFlags* common,
                                    const Program& program) {
   if (verb != "backup" && verb != "backup list" && (verb != "restore" || !flags.in_place)) return false;
   if (flags.worker || !flags.url.empty() || !common->config_file.empty()) return false;
   const bool told = !common->coordinators.empty() || !common->context.empty() ||
                     !Getenv(program, "MAINSTAY_COORDINATOR").empty();
-  if (!told && !ConfigAtHand(*common, program).empty()) return false;
+  if (!told && !FindConfigFile(*common, program).empty()) return false;
   MAINSTAY_RETURN_IF_ERROR(ApplyContext(common, program));
   return !Coordinators(*common, program).empty();
 }
 
-int RunCoordinatorBackupVerb(const std::string& verb, const BackupFlags& flags, const Common& given,
+int RunCoordinatorBackupVerb(const std::string& verb, const BackupFlags& flags, const CommonFlags& given,
                              const Program& program) {
-  Common common = given;
+  CommonFlags common = given;
   if (const absl::Status wrong = Check(flags); !wrong.ok()) return FailVerb(verb, wrong, program);
   if (!flags.cluster.empty()) common.cluster = flags.cluster;
   common.timeout = verb == "backup list" ? kListPatience : kUntilItEnds;

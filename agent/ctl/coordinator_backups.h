@@ -13,9 +13,9 @@ namespace mainstay::ctl {
 
 // Returns true if the verb should go through a coordinator: flags or environment name one, or the saved
 // context does and no member's configuration is available. Applies the context to `common`.
-absl::StatusOr<bool> ByCoordinator(const std::string& verb, const BackupFlags& flags, Common* common,
+absl::StatusOr<bool> ByCoordinator(const std::string& verb, const BackupFlags& flags, CommonFlags* common,
                                    const Program& program);
-int RunCoordinatorBackupVerb(const std::string& verb, const BackupFlags& flags, const Common& given,
+int RunCoordinatorBackupVerb(const std::string& verb, const BackupFlags& flags, const CommonFlags& given,
                              const Program& program);
 
 }  // namespace mainstay::ctl

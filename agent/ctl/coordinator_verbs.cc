@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "agent/ctl/ask_coordinator.h"
-#include "agent/ctl/data.h"
+#include "agent/ctl/coordinator_retry.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/render_why.h"
 #include "agent/ctl/table.h"
 #include "lib/base/strings.h"
@@ -24,7 +24,7 @@ Colour ColourOf(v1::ClusterHealth health) {
 
 }  // namespace
 
-std::vector<std::string> Coordinators(const Common& common, const Program& program) {
+std::vector<std::string> Coordinators(const CommonFlags& common, const Program& program) {
   std::vector<std::string> out;
   for (const std::string& list : common.coordinators) {
     for (absl::string_view one : absl::StrSplit(list, ',', absl::SkipEmpty())) out.emplace_back(one);
@@ -33,7 +33,7 @@ std::vector<std::string> Coordinators(const Common& common, const Program& progr
   return absl::StrSplit(Getenv(program, "MAINSTAY_COORDINATOR"), ',', absl::SkipEmpty());
 }
 
-int ExplainCoordinator(const char* verb, const absl::Status& status, const Common& common,
+int ExplainCoordinator(const char* verb, const absl::Status& status, const CommonFlags& common,
                        const Program& program) {
   const std::string message = Printable(std::string(status.message()));
   const auto say = [&](int code, const std::string& text) {
@@ -62,14 +62,14 @@ int ExplainCoordinator(const char* verb, const absl::Status& status, const Commo
   }
 }
 
-absl::StatusOr<Cluster> AskCoordinator(const Common& common, const Program& program) {
-  auto reply =
-      AskAny<v1::GetClusterReply>(common, program, kToRead, [&](rpc::CoordinatorClient* c, Duration left) {
-        v1::GetClusterRequest request;
-        *request.mutable_cluster() = RefOf(common);
-        request.set_statuses(true);
-        return c->GetCluster(request, left);
-      });
+absl::StatusOr<Cluster> AskCoordinator(const CommonFlags& common, const Program& program) {
+  auto reply = AskAny<v1::GetClusterReply>(common, program, kReadPatience,
+                                           [&](rpc::CoordinatorClient* c, Duration left) {
+                                             v1::GetClusterRequest request;
+                                             *request.mutable_cluster() = RefOf(common);
+                                             request.set_statuses(true);
+                                             return c->GetCluster(request, left);
+                                           });
   if (!reply.ok()) return reply.status();
   const std::string name = NameOf(reply->summary().cluster());
   Cluster cluster = FromCoordinator(*std::move(reply));
@@ -78,10 +78,10 @@ absl::StatusOr<Cluster> AskCoordinator(const Common& common, const Program& prog
   return cluster;
 }
 
-int ShowClusters(const Common& common, const Program& program) {
+int ShowClusters(const CommonFlags& common, const Program& program) {
   v1::ListClustersReply all;
   do {
-    auto reply = AskAny<v1::ListClustersReply>(common, program, kToRead,
+    auto reply = AskAny<v1::ListClustersReply>(common, program, kReadPatience,
                                                [&](rpc::CoordinatorClient* c, Duration left) {
                                                  v1::ListClustersRequest request;
                                                  request.set_page_size(coordinator::kMaxPage);
@@ -92,8 +92,8 @@ int ShowClusters(const Common& common, const Program& program) {
     all.clear_next_page_token();
     all.MergeFrom(*reply);
   } while (!all.next_page_token().empty());
-  if (IsData(common)) {
-    *program.out << AsData(rpc::MessageToJson(all, true), common);
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(rpc::MessageToJson(all, true), common);
     return kExitOk;
   }
   Table table({"CLUSTER", "ENGINE", "HEALTH", "LEADER", "EPOCH", "UP", "LAG", "PROBLEM"}, 7, WidthOf(common));
@@ -120,7 +120,7 @@ int ShowClusters(const Common& common, const Program& program) {
   return kExitOk;
 }
 
-std::vector<std::string> ClusterNames(const Common& common, const Program& program) {
+std::vector<std::string> ClusterNames(const CommonFlags& common, const Program& program) {
   std::vector<std::string> out;
   const auto reply =
       AskAny<v1::ListClustersReply>(common, program, kOnce, [&](rpc::CoordinatorClient* c, Duration left) {
@@ -133,8 +133,9 @@ std::vector<std::string> ClusterNames(const Common& common, const Program& progr
   return out;
 }
 
-int CoordinatorWhy(const std::string& member, size_t limit, const Common& common, const Program& program) {
-  const auto reply = AskAny<v1::CoordinatorWhyReply>(common, program, kToRead,
+int CoordinatorWhy(const std::string& member, size_t limit, const CommonFlags& common,
+                   const Program& program) {
+  const auto reply = AskAny<v1::CoordinatorWhyReply>(common, program, kReadPatience,
                                                      [&](rpc::CoordinatorClient* c, Duration left) {
                                                        v1::CoordinatorWhyRequest request;
                                                        *request.mutable_cluster() = RefOf(common);
@@ -151,8 +152,8 @@ int CoordinatorWhy(const std::string& member, size_t limit, const Common& common
     for (const v1::Decision& d : m.decisions()) decisions.push_back({m.member(), d});
   }
   KeepLast(&decisions, limit);
-  *program.out << (IsData(common) ? AsData(DecisionsJson(decisions), common)
-                                  : RenderDecisions(decisions, UseColour(program)));
+  *program.out << (IsMachineReadable(common) ? FormatMachineReadable(DecisionsJson(decisions), common)
+                                             : RenderDecisions(decisions, UseColour(program)));
   return kExitOk;
 }
 

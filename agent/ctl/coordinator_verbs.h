@@ -13,16 +13,17 @@
 namespace mainstay::ctl {
 
 // The addresses of --coordinator, or of $MAINSTAY_COORDINATOR if no agent is named. Empty: use an agent.
-std::vector<std::string> Coordinators(const Common& common, const Program& program);
+std::vector<std::string> Coordinators(const CommonFlags& common, const Program& program);
 
-int ShowClusters(const Common& common, const Program& program);
-int CoordinatorWhy(const std::string& member, size_t limit, const Common& common, const Program& program);
+int ShowClusters(const CommonFlags& common, const Program& program);
+int CoordinatorWhy(const std::string& member, size_t limit, const CommonFlags& common,
+                   const Program& program);
 // For shell completion; empty if no coordinator answers.
-std::vector<std::string> ClusterNames(const Common& common, const Program& program);
+std::vector<std::string> ClusterNames(const CommonFlags& common, const Program& program);
 // Fetches the cluster's status from the first coordinator that answers.
-absl::StatusOr<Cluster> AskCoordinator(const Common& common, const Program& program);
+absl::StatusOr<Cluster> AskCoordinator(const CommonFlags& common, const Program& program);
 // Prints the error and returns the exit code for it.
-int ExplainCoordinator(const char* verb, const absl::Status& status, const Common& common,
+int ExplainCoordinator(const char* verb, const absl::Status& status, const CommonFlags& common,
                        const Program& program);
 
 }  // namespace mainstay::ctl

@@ -44,7 +44,7 @@ int Main(const std::vector<std::string>& arguments, const Program& program);
 // ---- internal to agent/ctl ----
 
 // Options shared by the verbs that connect to a cluster.
-struct Common {
+struct CommonFlags {
   std::vector<std::string> addresses;               // --address
   std::vector<std::string> coordinators;            // --coordinator
   std::string cluster;                              // --cluster: NAME or NAMESPACE/NAME
@@ -64,7 +64,7 @@ struct Common {
 
 std::string Getenv(const Program& program, const std::string& name);
 // The configuration file that a call without --config uses; "" : none.
-std::string ConfigAtHand(const Common& common, const Program& program);
+std::string FindConfigFile(const CommonFlags& common, const Program& program);
 bool UseColour(const Program& program);  // a terminal, and NO_COLOR is not set
 
 }  // namespace mainstay::ctl

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/schema.h"
 #include "agent/ctl/archive_access.h"
-#include "agent/ctl/data.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/restore_verb.h"
 #include "agent/ctl/table.h"
@@ -64,8 +64,8 @@ absl::StatusOr<backup::Drill::Options> DrillOptions(const BackupFlags& flags, co
 std::string DescribeDrill(const backup::DrillResult& r) {
   std::string out =
       absl::StrCat("proven: ", r.target_ms == 0 ? "the newest state" : FormatUtcSeconds(r.target_ms),
-                   " was restored from ", r.backup, " in ", Ago(static_cast<double>(r.restored_ms) / 1000),
-                   " (", Bytes(r.bytes), "); ",
+                   " was restored from ", r.backup, " in ",
+                   FormatSeconds(static_cast<double>(r.restored_ms) / 1000), " (", Bytes(r.bytes), "); ",
                    r.blocks == 0 ? "this cluster has no page checksums"
                                  : absl::StrCat("the checksums of all ", r.blocks, " pages are right"));
   if (r.checks > 0)
@@ -81,14 +81,14 @@ std::string DrillLine(const backup::DrillLog& log) {
   if (!log.good.id.empty())
     out = absl::StrCat("Proven ", FormatUtcSeconds(log.good.ended_ms), " by a restore drill of ",
                        log.good.backup, ": ", Bytes(log.good.bytes), " in ",
-                       Ago(static_cast<double>(log.good.restored_ms) / 1000), ".\n");
+                       FormatSeconds(static_cast<double>(log.good.restored_ms) / 1000), ".\n");
   if (!log.last.problem.empty())
     absl::StrAppend(&out, "The drill of ", FormatUtcSeconds(log.last.ended_ms),
                     " found a problem: ", Printable(log.last.problem), "\n");
   return out;
 }
 
-void AddDrillVerb(CLI::App* backup, BackupFlags* f, Common* common, std::string* verb) {
+void AddDrillVerb(CLI::App* backup, BackupFlags* f, CommonFlags* common, std::string* verb) {
   CLI::App* drill = backup->add_subcommand(
       "drill", "restore the newest backup to a random second in another place, and check the data");
   AddStorage(drill, f, common);
@@ -118,7 +118,7 @@ void AddDrillVerb(CLI::App* backup, BackupFlags* f, Common* common, std::string*
   drill->callback([verb] { *verb = kVerb; });
 }
 
-int RunDrill(const BackupFlags& flags, const Common& common, const Program& program) {
+int RunDrill(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
   if (!archive.ok()) return FailVerb(kVerb, archive.status(), program);
   absl::StatusOr<backup::Drill::Options> options = DrillOptions(flags, *archive);
@@ -148,11 +148,13 @@ int RunDrill(const BackupFlags& flags, const Common& common, const Program& prog
   const OnInterrupt left("\nmainstay backup drill: interrupted; the next drill deletes its files\n");
   Progress progress(program, kVerb);
   const backup::DrillResult result =
-      backup::Drill(*options, archive->store.get()).Run([&](const std::string& now) { progress.Doing(now); });
+      backup::Drill(*options, archive->store.get()).Run([&](const std::string& now) {
+        progress.SetActivity(now);
+      });
   progress.Clear();
-  if (IsData(common)) *program.out << AsData(backup::ToJson(result), common);
+  if (IsMachineReadable(common)) *program.out << FormatMachineReadable(backup::ToJson(result), common);
   if (!result.problem.empty()) return FailVerb(kVerb, absl::DataLossError(result.problem), program);
-  if (!IsData(common)) *program.out << DescribeDrill(result) << "\n";
+  if (!IsMachineReadable(common)) *program.out << DescribeDrill(result) << "\n";
   if (flags.keep == 0 || !flags.with_dump) return kExitOk;
   const absl::Status expired =
       backup::ExpireDumps(archive->store.get(), archive->cluster, result.system_id, flags.keep, UnixMillis());

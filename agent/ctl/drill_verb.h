@@ -10,10 +10,10 @@
 
 namespace mainstay::ctl {
 
-void AddDrillVerb(CLI::App* backup, BackupFlags* flags, Common* common, std::string* verb);
+void AddDrillVerb(CLI::App* backup, BackupFlags* flags, CommonFlags* common, std::string* verb);
 // The results of the last drills, for `backup list`; "" if there was none.
 std::string DrillLine(const backup::DrillLog& log);
-int RunDrill(const BackupFlags& flags, const Common& common, const Program& program);
+int RunDrill(const BackupFlags& flags, const CommonFlags& common, const Program& program);
 
 }  // namespace mainstay::ctl
 

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/archive_access.h"
-#include "agent/ctl/data.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
 #include "lib/backup/postgres/make_dump.h"
@@ -45,12 +45,13 @@ size_t Databases(const backup::DumpInfo& dump) {
 }
 
 void ShowProgress(Progress* progress, const backup::BackupProgress& now) {
-  progress->Doing(absl::StrCat(now.doing, ": ", Bytes(now.bytes), ", stored as ", Bytes(now.stored_bytes)));
+  progress->SetActivity(
+      absl::StrCat(now.doing, ": ", Bytes(now.bytes), ", stored as ", Bytes(now.stored_bytes)));
 }
 
 }  // namespace
 
-void AddDumpVerbs(CLI::App* backup, BackupFlags* f, Common* common, std::string* verb) {
+void AddDumpVerbs(CLI::App* backup, BackupFlags* f, CommonFlags* common, std::string* verb) {
   CLI::App* dump = backup->add_subcommand(
       "dump",
       "make a logical dump now, from this standby: globals, and a file for pg_restore of each database");
@@ -71,11 +72,11 @@ void AddDumpVerbs(CLI::App* backup, BackupFlags* f, Common* common, std::string*
   fetch->callback([verb] { *verb = "backup fetch"; });
 }
 
-int RunDump(const BackupFlags& flags, const Common& common, const Program& program) {
+int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const std::string verb = "backup dump";
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, !flags.worker, program);
   if (!archive.ok()) return FailVerb(verb, archive.status(), program);
-  if (flags.worker) BeWorker();
+  if (flags.worker) BecomeWorker();
   const absl::StatusOr<backup::MakeDump::Options> options = DumpOptions(flags, *archive);
   if (!options.ok()) return FailVerb(verb, options.status(), program);
   backup::MakeDump make(*options, archive->store.get());
@@ -84,8 +85,8 @@ int RunDump(const BackupFlags& flags, const Common& common, const Program& progr
       make.Run([&](const backup::BackupProgress& now) { ShowProgress(&progress, now); });
   progress.Clear();
   if (!made.ok()) return FailVerb(verb, made.status(), program);
-  if (IsData(common)) {
-    *program.out << AsData(backup::ToJson(*made), common);
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(backup::ToJson(*made), common);
   } else {
     *program.out << made->id << " is complete: " << Databases(*made) << " databases, " << Bytes(made->bytes())
                  << ", stored as " << Bytes(made->stored_bytes())
@@ -97,7 +98,7 @@ int RunDump(const BackupFlags& flags, const Common& common, const Program& progr
   return expired.ok() ? kExitOk : FailVerb(verb, expired, program);
 }
 
-int RunFetch(const BackupFlags& flags, const Common& common, const Program& program) {
+int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const std::string verb = "backup fetch";
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
   if (!archive.ok()) return FailVerb(verb, archive.status(), program);
@@ -141,7 +142,7 @@ int RunFetch(const BackupFlags& flags, const Common& common, const Program& prog
   return kExitOk;
 }
 
-std::string DumpsTable(const std::vector<backup::DumpInfo>& dumps, const Common& common,
+std::string DumpsTable(const std::vector<backup::DumpInfo>& dumps, const CommonFlags& common,
                        const Program& program) {
   if (dumps.empty()) return "";
   Table table({"DUMP", "TAKEN", "SIZE", "STORED", "DATABASES"}, 4, WidthOf(common));

@@ -10,12 +10,12 @@
 
 namespace mainstay::ctl {
 
-void AddDumpVerbs(CLI::App* backup, BackupFlags* flags, Common* common, std::string* verb);
-int RunDump(const BackupFlags& flags, const Common& common, const Program& program);
-int RunFetch(const BackupFlags& flags, const Common& common, const Program& program);
+void AddDumpVerbs(CLI::App* backup, BackupFlags* flags, CommonFlags* common, std::string* verb);
+int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& program);
+int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program& program);
 
 // The table of dumps in `backup list`.
-std::string DumpsTable(const std::vector<backup::DumpInfo>& dumps, const Common& common,
+std::string DumpsTable(const std::vector<backup::DumpInfo>& dumps, const CommonFlags& common,
                        const Program& program);
 
 }  // namespace mainstay::ctl

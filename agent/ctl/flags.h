@@ -14,7 +14,7 @@
 #include "agent/ctl/ctl.h"
 #include "agent/ctl/logs_verb.h"
 #include "agent/ctl/plan_verbs.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace CLI {
 class App;
@@ -31,7 +31,7 @@ struct StatusFlags {
 
 // Options of verbs that were not chosen keep these defaults.
 struct CommandLine {
-  Common common;
+  CommonFlags common;
   std::string timeout = "30s";
   StatusFlags status;
   rpc::AdminCommand command;

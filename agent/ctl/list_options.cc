@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "lib/rpc/port/address.h"
+#include "lib/rpc/api/address.h"
 
 namespace mainstay::ctl {
 namespace {

@@ -9,10 +9,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/admin_verbs.h"
-#include "agent/ctl/ask_coordinator.h"
 #include "agent/ctl/cluster.h"
+#include "agent/ctl/coordinator_retry.h"
 #include "agent/ctl/coordinator_verbs.h"
-#include "agent/ctl/data.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/table.h"
 #include "lib/base/json.h"
 #include "lib/base/wall_clock.h"
@@ -29,14 +29,15 @@ std::string TextOf(const Json& line, const char* key) {
   return it == line.end() || !it->is_string() ? "" : Printable(it->get<std::string>());
 }
 
-void Print(const v1::LogLine& line, const Common& common, const Program& program) {
+void Print(const v1::LogLine& line, const CommonFlags& common, const Program& program) {
   if (!line.problem().empty()) {
     *program.err << "mainstay logs: " << Printable(line.member())
                  << " cannot be read: " << Printable(line.problem()) << "\n";
     return;
   }
-  if (IsData(common)) {
-    *program.out << (common.output == "yaml" ? "---\n" : "") << AsData(line.json(), common) << std::flush;
+  if (IsMachineReadable(common)) {
+    *program.out << (common.output == "yaml" ? "---\n" : "") << FormatMachineReadable(line.json(), common)
+                 << std::flush;
     return;
   }
   const absl::StatusOr<Json> json = ParseJson(line.json(), kMaxLine);
@@ -56,7 +57,7 @@ void Print(const v1::LogLine& line, const Common& common, const Program& program
 // Reads the logs directly from the agents; --follow polls each for its new lines.
 class AgentLogs {
  public:
-  AgentLogs(std::string member, const LogFlags& flags, const Common& common, const Program& program)
+  AgentLogs(std::string member, const LogFlags& flags, const CommonFlags& common, const Program& program)
       : member_(std::move(member)), flags_(flags), common_(common), program_(program) {}
 
   int Go() {
@@ -114,7 +115,7 @@ class AgentLogs {
 
   const std::string member_;
   const LogFlags& flags_;
-  const Common& common_;
+  const CommonFlags& common_;
   const Program& program_;
   std::map<std::string, v1::TailLogRequest> next_;
   bool heard_ = false;
@@ -122,11 +123,12 @@ class AgentLogs {
 
 }  // namespace
 
-int ShowLogs(const std::string& member, const LogFlags& flags, const Common& common, const Program& program) {
+int ShowLogs(const std::string& member, const LogFlags& flags, const CommonFlags& common,
+             const Program& program) {
   if (Coordinators(common, program).empty()) return AgentLogs(member, flags, common, program).Go();
   bool begun = false;
   const absl::Status status =
-      EachCoordinator(common, program, kToRead, [&](rpc::CoordinatorClient* c, Duration left) {
+      EachCoordinator(common, program, kReadPatience, [&](rpc::CoordinatorClient* c, Duration left) {
         v1::LogsRequest request;
         *request.mutable_cluster() = RefOf(common);
         request.set_member(member);

@@ -13,7 +13,8 @@ struct LogFlags {
   int32_t lines = 20;
   bool follow = false;
 };
-int ShowLogs(const std::string& member, const LogFlags& flags, const Common& common, const Program& program);
+int ShowLogs(const std::string& member, const LogFlags& flags, const CommonFlags& common,
+             const Program& program);
 
 }  // namespace mainstay::ctl
 

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "agent/ctl/ask_coordinator.h"
 #include "agent/ctl/confirm.h"
+#include "agent/ctl/coordinator_retry.h"
 #include "agent/ctl/coordinator_verbs.h"
-#include "agent/ctl/data.h"
+#include "agent/ctl/output_format.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
 #include "lib/base/json.h"
@@ -26,9 +26,9 @@ namespace {
 std::string StateWord(v1::StepState state) { return WordOf(v1::StepState_descriptor(), state); }
 
 std::string LineOfStep(const v1::Step& step, int steps) {
-  return absl::StrCat("  ", step.number(), "/", steps, " ", StateWord(step.state()), ": ",
-                      Printable(step.message()),
-                      step.has_elapsed() ? absl::StrCat(" (", Ago(Seconds(step.elapsed())), ")") : "");
+  return absl::StrCat(
+      "  ", step.number(), "/", steps, " ", StateWord(step.state()), ": ", Printable(step.message()),
+      step.has_elapsed() ? absl::StrCat(" (", FormatSeconds(Seconds(step.elapsed())), ")") : "");
 }
 
 constexpr Duration kLongestCall = std::chrono::minutes(9);
@@ -36,24 +36,25 @@ constexpr Duration kLongestCall = std::chrono::minutes(9);
 // Submits one change to a coordinator and follows its plan to the end.
 class Change {
  public:
-  Change(const char* verb, const rpc::AdminCommand& command, const Common& common, const Program& program)
+  Change(const char* verb, const rpc::AdminCommand& command, const CommonFlags& common,
+         const Program& program)
       : verb_(verb), command_(command), common_(common), program_(program), progress_(program, verb) {}
 
   // Follows a plan that is already running.
   int Follow(const std::string& id) {
     began_ = BootClock().Now();
     ask_.meta.set_id(id);
-    const OnInterrupt goes_on(GoesOn());
+    const OnInterrupt goes_on(InterruptMessage());
     v1::FollowPlanRequest request;
     *request.mutable_cluster() = RefOf(common_);
     request.set_id(id);
     return Ended(UntilItEnds([&](rpc::CoordinatorClient* client, Duration left) {
-      return client->FollowPlan(request, left, [this](const v1::Progress& p) { return Took(p); });
+      return client->FollowPlan(request, left, [this](const v1::Progress& p) { return OnProgress(p); });
     }));
   }
 
   int Go(const ChangeFlags& flags) {
-    Common soon = common_;  // a backup's timeout may be days: too long for this query
+    CommonFlags soon = common_;  // a backup's timeout may be days: too long for this query
     soon.timeout = std::min<Duration>(common_.timeout, std::chrono::seconds(30));
     const auto cluster = AskCoordinator(soon, program_);
     if (!cluster.ok()) return Explain(cluster.status());
@@ -76,7 +77,7 @@ class Change {
     ask_.pending_only = flags.pending_only;
     preview_ = flags.preview;
     ask_.at_unix_ms = flags.at_unix_ms;
-    const std::string typed = CanLose(command_) && cluster->reachable() ? cluster->best->cluster() : "";
+    const std::string typed = CanLoseData(command_) && cluster->reachable() ? cluster->best->cluster() : "";
     if (!common_.dry_run && !Confirmed(Question(*cluster), typed, common_, program_))
       return Say(kExitRefused, "not confirmed; nothing was done");
     return Run();
@@ -99,17 +100,18 @@ class Change {
       return absl::StrCat("Restart all databases of ", Printable(name),
                           ", one after the other, the primary last? Connections will be closed.");
     const std::string question =
-        QuestionOf(command_, cluster.leader, cluster.reachable() ? cluster.best->engine() : "");
+        ConfirmationPrompt(command_, cluster.leader, cluster.reachable() ? cluster.best->engine() : "");
     return question.empty() ? "" : absl::StrCat("Cluster ", Printable(name), ": ", question);
   }
 
   // Retrying with the same id is safe: the coordinator creates the plan once and resumes reporting on it.
   int Run() {
     began_ = BootClock().Now();
-    const OnInterrupt goes_on(common_.dry_run ? "\n" : GoesOn());
-    progress_.Doing("waiting for the coordinator's answer");
+    const OnInterrupt goes_on(common_.dry_run ? "\n" : InterruptMessage());
+    progress_.SetActivity("waiting for the coordinator's answer");
     return Ended(UntilItEnds([this](rpc::CoordinatorClient* client, Duration left) {
-      return client->Change(RefOf(common_), ask_, left, [this](const v1::Progress& p) { return Took(p); });
+      return client->Change(RefOf(common_), ask_, left,
+                            [this](const v1::Progress& p) { return OnProgress(p); });
     }));
   }
 
@@ -117,10 +119,10 @@ class Change {
   // continues the plan.
   absl::Status UntilItEnds(const std::function<absl::Status(rpc::CoordinatorClient*, Duration)>& call) {
     for (;;) {
-      Common one = common_;
+      CommonFlags one = common_;
       one.timeout = std::min<Duration>(Left(), kLongestCall);
       heard_ = false;
-      absl::Status status = EachCoordinator(one, program_, kWhileOneTakesOver, call);
+      absl::Status status = EachCoordinator(one, program_, kTakeoverPatience, call);
       const bool broken = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
       if (!heard_ || ended_ || !broken || Left() < std::chrono::seconds(1)) return status;
     }
@@ -128,7 +130,7 @@ class Change {
   Duration Left() const { return common_.timeout - (BootClock().Now() - began_); }
 
   // The message printed on ^C.
-  std::string GoesOn() const {
+  std::string InterruptMessage() const {
     const std::string of = common_.cluster.empty() ? "" : absl::StrCat(" --cluster ", common_.cluster);
     return absl::StrCat("\nmainstay ", verb_, ": it continues as plan ", ask_.meta.id(),
                         "\n  mainstay follow ", ask_.meta.id(), of,
@@ -148,7 +150,7 @@ class Change {
     return Explain(status);
   }
 
-  bool Took(const v1::Progress& p) {
+  bool OnProgress(const v1::Progress& p) {
     heard_ = true;
     // Updates of a long job only change the progress line; they print no new lines.
     const bool same = p.has_step() && p.step().kind() == v1::STEP_KIND_WAIT_JOB &&
@@ -171,7 +173,7 @@ class Change {
     if (p.has_step()) running_ = p.step().number();
     if (p.has_step() && text() && !same) *program_.out << LineOfStep(p.step(), steps_) << "\n" << std::flush;
     if (p.has_step())
-      progress_.Doing(
+      progress_.SetActivity(
           absl::StrCat("step ", p.step().number(), " of ", steps_, ", ", Printable(p.step().message())));
     if (p.has_end()) {
       ended_ = true;
@@ -180,7 +182,7 @@ class Change {
     return true;
   }
 
-  bool text() const { return !IsData(common_); }
+  bool text() const { return !IsMachineReadable(common_); }
 
   int ReportOutcome() {
     if (!ended_) Print("accepted as plan " + ask_.meta.id());
@@ -208,12 +210,12 @@ class Change {
     out["leader"] = end_.leader();
     out["epoch"] = end_.epoch();
     out["took_s"] = std::chrono::duration<double>(took).count();
-    *program_.out << AsData(DumpJson(out), common_);
+    *program_.out << FormatMachineReadable(DumpJson(out), common_);
   }
 
   const char* const verb_;  // for messages
   const rpc::AdminCommand& command_;
-  const Common& common_;
+  const CommonFlags& common_;
   const Program& program_;
   coordinator::PlanRequest ask_;
   MonoTime began_;
@@ -226,23 +228,24 @@ class Change {
 
 }  // namespace
 
-int RunCoordinatorVerb(const rpc::AdminCommand& command, const ChangeFlags& flags, const Common& common,
+int RunCoordinatorVerb(const rpc::AdminCommand& command, const ChangeFlags& flags, const CommonFlags& common,
                        const Program& program) {
   const char* const verb =
       command.verb == rpc::AdminVerb::kPrepareRestore ? "restore" : rpc::ToString(command.verb);
   return Change(verb, command, common, program).Go(flags);
 }
 
-int ShowPlans(const Common& common, const Program& program) {
-  const auto reply =
-      AskAny<v1::ListPlansReply>(common, program, kToRead, [&](rpc::CoordinatorClient* c, Duration left) {
-        v1::ListPlansRequest request;
-        if (!common.cluster.empty()) *request.mutable_cluster() = RefOf(common);
-        return c->ListPlans(request, left);
-      });
+int ShowPlans(const CommonFlags& common, const Program& program) {
+  const auto reply = AskAny<v1::ListPlansReply>(common, program, kReadPatience,
+                                                [&](rpc::CoordinatorClient* c, Duration left) {
+                                                  v1::ListPlansRequest request;
+                                                  if (!common.cluster.empty())
+                                                    *request.mutable_cluster() = RefOf(common);
+                                                  return c->ListPlans(request, left);
+                                                });
   if (!reply.ok()) return ExplainCoordinator("plans", reply.status(), common, program);
-  if (IsData(common)) {
-    *program.out << AsData(rpc::MessageToJson(*reply, true), common);
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(rpc::MessageToJson(*reply, true), common);
     return kExitOk;
   }
   for (const v1::Plan& plan : reply->plans()) {
@@ -258,13 +261,13 @@ int ShowPlans(const Common& common, const Program& program) {
   return kExitOk;
 }
 
-int FollowPlan(const std::string& id, const Common& common, const Program& program) {
+int FollowPlan(const std::string& id, const CommonFlags& common, const Program& program) {
   const rpc::AdminCommand none;
   return Change("follow", none, common, program).Follow(id);
 }
 
-int CancelPlan(const std::string& id, const Common& common, const Program& program) {
-  const auto reply = AskAny<v1::CancelPlanReply>(common, program, kWhileOneTakesOver,
+int CancelPlan(const std::string& id, const CommonFlags& common, const Program& program) {
+  const auto reply = AskAny<v1::CancelPlanReply>(common, program, kTakeoverPatience,
                                                  [&](rpc::CoordinatorClient* c, Duration left) {
                                                    v1::CancelPlanRequest request;
                                                    *request.mutable_cluster() = RefOf(common);
@@ -277,7 +280,7 @@ int CancelPlan(const std::string& id, const Common& common, const Program& progr
   return kExitOk;
 }
 
-std::vector<std::string> PlanNames(const Common& common, const Program& program) {
+std::vector<std::string> PlanNames(const CommonFlags& common, const Program& program) {
   std::vector<std::string> out;
   const auto reply = AskAny<v1::ListPlansReply>(
       common, program, kOnce,

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "agent/ctl/ctl.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::ctl {
 
@@ -19,15 +19,15 @@ struct ChangeFlags {
   bool preview = false;    // this dry run precedes the confirmation prompt and the real run
   int64_t at_unix_ms = 0;  // of switchover: not before; 0: now
 };
-int RunCoordinatorVerb(const rpc::AdminCommand& command, const ChangeFlags& flags, const Common& common,
+int RunCoordinatorVerb(const rpc::AdminCommand& command, const ChangeFlags& flags, const CommonFlags& common,
                        const Program& program);
 
-int ShowPlans(const Common& common, const Program& program);
+int ShowPlans(const CommonFlags& common, const Program& program);
 // Prints a running plan's progress until it ends.
-int FollowPlan(const std::string& id, const Common& common, const Program& program);
-int CancelPlan(const std::string& id, const Common& common, const Program& program);
+int FollowPlan(const std::string& id, const CommonFlags& common, const Program& program);
+int CancelPlan(const std::string& id, const CommonFlags& common, const Program& program);
 // For shell completion: the ids of unfinished plans; empty if no coordinator answers.
-std::vector<std::string> PlanNames(const Common& common, const Program& program);
+std::vector<std::string> PlanNames(const CommonFlags& common, const Program& program);
 
 }  // namespace mainstay::ctl
 

@@ -66,7 +66,7 @@ Progress::~Progress() {
   if (drawer_.joinable()) drawer_.join();
 }
 
-void Progress::Doing(const std::string& what) {
+void Progress::SetActivity(const std::string& what) {
   std::lock_guard lock(mu_);
   if (what == what_) return;
   if (worker_) ReportToAgent(what);
@@ -77,7 +77,7 @@ void Progress::Doing(const std::string& what) {
   what_ = what;
 }
 
-void Progress::Counting(const std::string& what, uint64_t bytes, uint64_t of) {
+void Progress::SetByteProgress(const std::string& what, uint64_t bytes, uint64_t of) {
   const MonoTime now = BootClock().Now();
   if (std::exchange(of_, of) != of || bytes < first_bytes_) {
     first_at_ = now;
@@ -86,10 +86,10 @@ void Progress::Counting(const std::string& what, uint64_t bytes, uint64_t of) {
   std::string text = absl::StrCat(what, ": ", Bytes(bytes), of == 0 || bytes > of ? "" : " of " + Bytes(of));
   if (bytes > first_bytes_ && bytes < of && now - first_at_ >= kQuick) {
     const double left = static_cast<double>(of - bytes) / static_cast<double>(bytes - first_bytes_);
-    absl::StrAppend(&text, " (", Ago(std::chrono::duration<double>(now - first_at_).count() * left),
+    absl::StrAppend(&text, " (", FormatSeconds(std::chrono::duration<double>(now - first_at_).count() * left),
                     " left)");
   }
-  Doing(text);
+  SetActivity(text);
   if (program_.out_is_terminal || worker_ || now - line_at_ < kLineEvery) return;
   line_at_ = now;
   *program_.err << verb_ << ": " << text << "\n" << std::flush;
@@ -112,7 +112,7 @@ void Progress::Draw() {
     changed_.wait_for(lock, kRedraw);
     const Duration spent = BootClock().Now() - since_;
     if (ended_ || what_.empty() || spent < kQuick) continue;
-    const std::string time = Ago(std::chrono::duration<double>(spent).count());
+    const std::string time = FormatSeconds(std::chrono::duration<double>(spent).count());
     const size_t room = 78 - std::min<size_t>(60, verb_.size() + time.size());
     *program_.err << kWipe << verb_ << ": " << Cut(what_, room) << " " << time << std::flush;
     shown_ = true;

@@ -1,8 +1,8 @@
 // The progress line of slow verbs, and the handling of ^C.
 //
 //   Progress progress(program, "restart");
-//   progress.Doing("waiting for b");          after 2 s, on a terminal: one line that counts the seconds
-//   progress.Clear();                         before anything else is printed; nothing is drawn until the next Doing
+//   progress.SetActivity("waiting for b");          after 2 s, on a terminal: one line that counts the seconds
+//   progress.Clear();                         before anything else is printed; nothing is drawn until the next SetActivity
 //
 // Thread rules: used from one thread. On a terminal it starts another one, which draws.
 #ifndef MAINSTAY_AGENT_CTL_PROGRESS_H_
@@ -29,10 +29,10 @@ class Progress {
   ~Progress();
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
-  void Doing(const std::string& what);
+  void SetActivity(const std::string& what);
   // For work that may take hours: also shows the bytes done and the time left (`of`: the total, 0 if
   // unknown). Without a terminal, as in `kubectl exec` or a job, it prints a line every 10 s.
-  void Counting(const std::string& what, uint64_t bytes, uint64_t of);
+  void SetByteProgress(const std::string& what, uint64_t bytes, uint64_t of);
   void Clear();
 
  private:
@@ -46,7 +46,7 @@ class Progress {
   std::condition_variable changed_;
   std::string what_;
   MonoTime since_;
-  // For Counting: the speed is measured since `first_at_`, when `first_bytes_` of `of_` were done.
+  // For SetByteProgress: the speed is measured since `first_at_`, when `first_bytes_` of `of_` were done.
   MonoTime first_at_, line_at_ = BootClock().Now();
   uint64_t first_bytes_ = 0, of_ = 0;
   bool shown_ = false;

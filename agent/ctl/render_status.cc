@@ -51,7 +51,9 @@ std::string MemberTable(const Cluster& cluster, bool colours, bool wide) {
     if (!row.in_record() && detail.empty()) detail = "not in the record yet";
     std::string priority = row.no_failover() ? "never" : absl::StrCat(row.priority());
     // A member that answered is current; otherwise show when the others last heard from it.
-    const std::string age = known.own != nullptr ? "now" : row.has_age() ? Ago(Seconds(row.age())) : "never";
+    const std::string age = known.own != nullptr ? "now"
+                            : row.has_age()      ? FormatSeconds(Seconds(row.age()))
+                                                 : "never";
     std::vector<std::string> cells = {Printable(name),
                                       known.own == nullptr && row.role() == v1::ROLE_UNSPECIFIED
                                           ? "-"
@@ -76,9 +78,9 @@ std::string LockLine(const Cluster& cluster) {
   std::string out =
       absl::StrCat(Printable(lock.where()), ": ", WordOf(v1::LockHealth_descriptor(), lock.health()));
   if (lock.has_record_age())
-    absl::StrAppend(&out, ", record changed ", Ago(Seconds(lock.record_age())), " ago");
+    absl::StrAppend(&out, ", record changed ", FormatSeconds(Seconds(lock.record_age())), " ago");
   if (lock.has_remaining())
-    absl::StrAppend(&out, ", lease valid for ", Ago(Seconds(lock.remaining())), " more");
+    absl::StrAppend(&out, ", lease valid for ", FormatSeconds(Seconds(lock.remaining())), " more");
   if (!lock.problem().empty()) absl::StrAppend(&out, "; ", Printable(lock.problem()));
   return out;
 }

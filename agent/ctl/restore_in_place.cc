@@ -26,7 +26,7 @@ constexpr Duration kSwapPatience =
 constexpr char kWalMoves[] = "pg_wal moves into the data directory: ";
 
 // Fails unless this member is the primary, because the data are prepared on the primary's volumes.
-absl::Status BesidePrimary(const agent::Config& config, const Common& common, const Program& program) {
+absl::Status RequirePrimary(const agent::Config& config, const CommonFlags& common, const Program& program) {
   const Seeds seeds = FindSeeds(common, program);
   if (!seeds.problem.empty()) return absl::InvalidArgumentError(seeds.problem);
   const Cluster cluster =
@@ -45,7 +45,7 @@ absl::Status BesidePrimary(const agent::Config& config, const Common& common, co
 // their volumes.
 void PrintFormerData(const agent::Config& config, const Program& program) {
   const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
-  const std::vector<std::string> former = data.OldOnes();
+  const std::vector<std::string> former = data.OldDirectories();
   if (!former.empty()) *program.out << "Once you no longer need the previous data, delete:\n";
   for (const std::string& old : former) {
     for (const std::string& folder : engine::postgres::FoldersOfFormer(old, data.path()))
@@ -66,7 +66,7 @@ void AddRestoreWorker(CLI::App* app, BackupFlags* f) {
 }
 
 int ForgetRestore(const BackupFlags& flags, const Program& program) {
-  BeWorker();
+  BecomeWorker();
   const absl::Status done =
       backup::InPlace({flags.data_dir, flags.shim, flags.member}, {}, nullptr).RemoveLeftovers();
   return done.ok() ? kExitOk : FailVerb("restore", done, program);
@@ -76,11 +76,12 @@ int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, st
                    const Program& program) {
   backup::InPlace restore({flags.data_dir, flags.shim, flags.member}, plan, store);
   Progress progress(program, "restore", true);
-  progress.Doing("checking for free space beside the current data");
+  progress.SetActivity("checking for free space beside the current data");
   absl::Status done = restore.Check();
   if (done.ok())
-    done = restore.Run(
-        [&](const backup::RestoreProgress& now) { progress.Counting(now.doing, now.stored_bytes, now.of); });
+    done = restore.Run([&](const backup::RestoreProgress& now) {
+      progress.SetByteProgress(now.doing, now.stored_bytes, now.of);
+    });
   if (done.ok()) {
     done = AtomicWriteFile(
         engine::postgres::DataDir(flags.data_dir, flags.member).Earlier() + engine::postgres::kPreparedByFile,
@@ -95,7 +96,7 @@ int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, st
   return kExitOk;
 }
 
-absl::Status CheckConsent(const BackupFlags& flags, const Common& common, const Program& program) {
+absl::Status CheckConsent(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   if (!flags.in_place || flags.dry_run || flags.worker || common.yes || program.in_is_terminal)
     return absl::OkStatus();
   return absl::InvalidArgumentError(
@@ -104,8 +105,9 @@ absl::Status CheckConsent(const BackupFlags& flags, const Common& common, const 
 }
 
 absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::RestorePlan& plan,
-                                   store::ObjectStore* store, const Common& common, const Program& program) {
-  MAINSTAY_RETURN_IF_ERROR(BesidePrimary(config, common, program));
+                                   store::ObjectStore* store, const CommonFlags& common,
+                                   const Program& program) {
+  MAINSTAY_RETURN_IF_ERROR(RequirePrimary(config, common, program));
   backup::InPlace restore({config.postgresql.data_dir, config.shim_socket, config.name}, plan, store);
   MAINSTAY_RETURN_IF_ERROR(restore.Check());
   if (!restore.why_wal_moves().empty()) *program.err << kWalMoves << restore.why_wal_moves() << "\n";
@@ -120,8 +122,9 @@ absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::Re
           restore.Cancel();
         });
     Progress progress(program, "restore");
-    prepared = restore.Run(
-        [&](const backup::RestoreProgress& now) { progress.Counting(now.doing, now.stored_bytes, now.of); });
+    prepared = restore.Run([&](const backup::RestoreProgress& now) {
+      progress.SetByteProgress(now.doing, now.stored_bytes, now.of);
+    });
   }
   if (interrupted || !prepared.ok()) {
     const absl::Status removed = restore.RemoveLeftovers();  // the primary needs the room
@@ -135,7 +138,7 @@ absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::Re
   rpc::AdminCommand command;
   command.verb = rpc::AdminVerb::kRestoreData;
   command.target = config.name;
-  Common patient = common;
+  CommonFlags patient = common;
   patient.timeout = std::max<Duration>(common.timeout, kSwapPatience);
   const int code = RunAdminVerb(command, patient, program);
   if (code == kExitOk) PrintFormerData(config, program);

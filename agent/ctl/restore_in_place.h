@@ -16,11 +16,12 @@ namespace mainstay::ctl {
 
 // Without a terminal (a script, or `kubectl exec` without -it), requires --yes, because later writes are
 // lost.
-absl::Status CheckConsent(const BackupFlags& flags, const Common& common, const Program& program);
+absl::Status CheckConsent(const BackupFlags& flags, const CommonFlags& common, const Program& program);
 
 // Returns the exit code once the agent was asked to swap the data, or after ^C; before that, the error.
 absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::RestorePlan& plan,
-                                   store::ObjectStore* store, const Common& common, const Program& program);
+                                   store::ObjectStore* store, const CommonFlags& common,
+                                   const Program& program);
 
 // The worker's part of a restore through a coordinator: prepares the restored data but does not swap them in.
 int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, store::ObjectStore* store,

@@ -75,8 +75,9 @@ absl::Status RestoreTo(const std::string& dir, const backup::RestorePlan& plan, 
       "\nmainstay restore: interrupted, the directory is incomplete; the same command starts over\n");
   MAINSTAY_ASSIGN_OR_RETURN(const FileLock lock, ClaimDirectories(restore, mark, program));
   Progress progress(program, "restore");
-  MAINSTAY_RETURN_IF_ERROR(restore.Run(
-      [&](const backup::RestoreProgress& now) { progress.Counting(now.doing, now.stored_bytes, now.of); }));
+  MAINSTAY_RETURN_IF_ERROR(restore.Run([&](const backup::RestoreProgress& now) {
+    progress.SetByteProgress(now.doing, now.stored_bytes, now.of);
+  }));
   progress.Clear();
   if (absl::Status safe = backup::CheckNewTablespaces(plan, restore); !safe.ok()) {
     MAINSTAY_RETURN_IF_ERROR(DeleteCopied(restore));  // this copy must never be started

@@ -21,11 +21,11 @@ absl::StatusOr<backup::RestorePlan> PlanFromArchive(const Archive& archive, int6
   if (!own.empty()) {
     MAINSTAY_ASSIGN_OR_RETURN(catalog, backup::OwnArchives(catalog, own));
   }
-  if (!backup.empty()) MAINSTAY_RETURN_IF_ERROR(backup::KeepOnly(backup, &catalog));
+  if (!backup.empty()) MAINSTAY_RETURN_IF_ERROR(backup::SelectBackup(backup, &catalog));
   return backup::PlanRestore(archive.store.get(), catalog, target_ms, until);
 }
 
-int RunRestore(const BackupFlags& flags, const Common& common, const Program& program) {
+int RunRestore(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   if (flags.forget) return ForgetRestore(flags, program);
   int64_t target_ms = 0;
   if (!flags.time.empty()) {
@@ -45,7 +45,7 @@ int RunRestore(const BackupFlags& flags, const Common& common, const Program& pr
   const absl::StatusOr<Archive> archive =
       OpenArchive(flags, common, flags.in_place && !flags.worker, program);
   if (!archive.ok()) return FailVerb("restore", archive.status(), program);
-  if (flags.worker) BeWorker();
+  if (flags.worker) BecomeWorker();
   const std::string data_dir = archive->config ? archive->config->postgresql.data_dir : flags.data_dir;
   const absl::StatusOr<backup::RestorePlan> plan =
       PlanFromArchive(*archive, target_ms, flags.backup, flags.in_place ? data_dir : "");

@@ -14,7 +14,7 @@
 
 namespace mainstay::ctl {
 
-int RunRestore(const BackupFlags& flags, const Common& common, const Program& program);
+int RunRestore(const BackupFlags& flags, const CommonFlags& common, const Program& program);
 
 // If `own` is a data directory, only the archives of its cluster are considered.
 absl::StatusOr<backup::RestorePlan> PlanFromArchive(const Archive& archive, int64_t target_ms,

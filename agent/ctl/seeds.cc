@@ -11,8 +11,8 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/certs/authority.h"
-#include "lib/rpc/port/address.h"
-#include "lib/rpc/port/rights.h"
+#include "lib/rpc/api/address.h"
+#include "lib/rpc/api/rights.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -40,7 +40,7 @@ void FromConfig(const std::string& file, const std::string& from, const Program&
   for (const auto& member : c.members) out->addresses.push_back(member.peer);
 }
 
-void FromFlag(const Common& common, Seeds* out) {
+void FromFlag(const CommonFlags& common, Seeds* out) {
   out->from = common.from.empty() ? "--address" : common.from;
   for (const std::string& a : common.addresses) {
     for (const std::string& one : SplitList(a)) out->addresses.push_back(one);
@@ -52,7 +52,7 @@ void FromFlag(const Common& common, Seeds* out) {
   }
 }
 
-void FindAddresses(const Common& common, const Program& program, Seeds* out) {
+void FindAddresses(const CommonFlags& common, const Program& program, Seeds* out) {
   if (!common.addresses.empty()) return FromFlag(common, out);
   if (!common.config_file.empty()) return FromConfig(common.config_file, "--config", program, out);
   if (const std::string list = Getenv(program, "MAINSTAY_ADDRESS"); !list.empty()) {
@@ -78,7 +78,7 @@ std::string Value(const std::string& flag, const Program& program, const char* v
 }
 
 // From flags and environment.
-rpc::TlsOptions ExplicitTls(const Common& common, const Program& program) {
+rpc::TlsOptions ExplicitTls(const CommonFlags& common, const Program& program) {
   rpc::TlsOptions tls;
   tls.calls_only = true;
   tls.ca = Value(common.tls_ca, program, "MAINSTAY_TLS_CA");
@@ -103,7 +103,7 @@ std::string NameFromCertificate(const std::string& path) {
 }
 
 // TLS files and peer name from flags and environment, completed from the configuration file if there is one.
-rpc::TlsOptions FindTls(const Common& common, const Program& program) {
+rpc::TlsOptions FindTls(const CommonFlags& common, const Program& program) {
   rpc::TlsOptions tls = ExplicitTls(common, program);
   tls.peer_name = Value(common.tls_name, program, "MAINSTAY_TLS_PEER_NAME");
   const bool told = !tls.ca.empty() || !tls.cert.empty() || !tls.key.empty();
@@ -111,7 +111,7 @@ rpc::TlsOptions FindTls(const Common& common, const Program& program) {
       tls.peer_name.empty() && !cluster.empty())
     tls.peer_name = absl::StrCat("agent.", cluster, ".mainstay");
   if (tls.peer_name.empty() && !tls.cert.empty()) tls.peer_name = NameFromCertificate(tls.cert);
-  const std::string file = told && !tls.peer_name.empty() ? "" : ConfigAtHand(common, program);
+  const std::string file = told && !tls.peer_name.empty() ? "" : FindConfigFile(common, program);
   if (file.empty()) return tls;
   // An invalid configuration is reported only where its addresses are needed (FromConfig).
   const agent::LoadedConfig loaded = agent::LoadConfig({.file = file, .flags = {}}, program.environment);
@@ -149,27 +149,28 @@ void OpenCertificates(rpc::TlsOptions tls, Seeds* out) {
 
 }  // namespace
 
-std::string ConfigAtHand(const Common& common, const Program& program) {
+std::string FindConfigFile(const CommonFlags& common, const Program& program) {
   if (!common.config_file.empty()) return common.config_file;
   if (std::string file = Getenv(program, "MAINSTAY_CONFIG"); !file.empty()) return file;
   return access(kUsualConfig, R_OK) == 0 ? kUsualConfig : "";
 }
 
-Seeds FindSeeds(const Common& common, const Program& program) {
+Seeds FindSeeds(const CommonFlags& common, const Program& program) {
   Seeds out;
   FindAddresses(common, program, &out);
   if (out.problem.empty()) OpenCertificates(FindTls(common, program), &out);
   return out;
 }
 
-absl::StatusOr<std::string> CoordinatorToken(const Common& common, const Program& program) {
+absl::StatusOr<std::string> CoordinatorToken(const CommonFlags& common, const Program& program) {
   const std::string path = Value(common.token_file, program, "MAINSTAY_TOKEN_FILE");
   if (path.empty()) return "";
   MAINSTAY_ASSIGN_OR_RETURN(const std::string token, ReadTextFile(path, kMaxToken));
   return std::string(absl::StripAsciiWhitespace(token));
 }
 
-absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> CoordinatorTls(const Common& common, const Program& program) {
+absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> CoordinatorTls(const CommonFlags& common,
+                                                              const Program& program) {
   rpc::TlsOptions tls = ExplicitTls(common, program);
   tls.peer_name = common.tls_name.empty() ? "coordinator.mainstay" : common.tls_name;
   const bool token = !Value(common.token_file, program, "MAINSTAY_TOKEN_FILE").empty();

@@ -37,10 +37,10 @@ namespace {
 constexpr int kRounds = 8;  // PostgreSQL reports unknown names first, then invalid values
 constexpr char kErl[] = "/usr/bin/erl";
 constexpr size_t kMaxDefinitions = size_t{64} << 20;
-constexpr Duration kPatience = std::chrono::seconds(10);
+constexpr Duration kServerCheckTimeout = std::chrono::seconds(10);
 
 // Runs a program and returns its standard error. Sets `ok` if it exits with 0.
-std::string Ask(std::vector<std::string> words, bool* ok) {
+std::string RunForStderr(std::vector<std::string> words, bool* ok) {
   *ok = false;
   int pipe[2];
   if (pipe2(pipe, O_CLOEXEC) != 0) return "";
@@ -60,7 +60,7 @@ std::string Ask(std::vector<std::string> words, bool* ok) {
   if (spawned != 0) return "";
   writing.reset();
   std::string said;
-  const MonoTime until = BootClock().Now() + kPatience;
+  const MonoTime until = BootClock().Now() + kServerCheckTimeout;
   bool open = true;
   while (open && BootClock().Now() < until) {
     pollfd waiting = {reading.get(), POLLIN, 0};
@@ -131,7 +131,7 @@ std::vector<std::string> RefusedByPostgres(const agent::PostgresqlConfig& config
     bool ok = false;
     // -C must come first: only then does postgres run as root.
     const std::string said =
-        Ask({program, "-C", "port", "-D", scratch.folder(), "-c", "config_file=" + path}, &ok);
+        RunForStderr({program, "-C", "port", "-D", scratch.folder(), "-c", "config_file=" + path}, &ok);
     if (ok || said.empty() || !guard.Refuse(said, text)) break;
   }
   for (std::string& problem : guard.Problems()) out.push_back(std::move(problem));
@@ -160,7 +160,8 @@ std::vector<std::string> RefusedByRedis(const agent::Config& whole) {
     if (path.empty()) break;
     bool ok = false;
     // Redis exits at this unknown directive, or at an earlier invalid line, so it never starts serving.
-    const auto trial = engine::redis::ReadTrial(Ask({program, path, "--mainstay-check"}, &ok));
+    const auto trial =
+        engine::redis::ReadConfParseError(RunForStderr({program, path, "--mainstay-check"}, &ok));
     if (trial.has_value()) server = trial->server;
     if (!trial.has_value() || static_cast<size_t>(trial->line) > names.size()) break;
     guard.Refuse(names[static_cast<size_t>(trial->line) - 1], trial->words);
@@ -171,7 +172,8 @@ std::vector<std::string> RefusedByRedis(const agent::Config& whole) {
     const engine::redis::Exposure exposure{whole.settings.self.db_address, config.bind, &config.parameters,
                                            server};
     const engine::redis::AclUsers clients = engine::redis::ClientUsers(users, have_file);
-    const std::string why = WhyAlone(clients, exposure), exposed = WhyExposed(clients, have_file, exposure);
+    const std::string why = WhyUnreachable(clients, exposure),
+                      exposed = WhyExposed(clients, have_file, exposure);
     if (!why.empty() && !whole.members.empty()) out.push_back(why);
     if (!exposed.empty()) out.push_back(exposed);
   };
@@ -185,7 +187,8 @@ std::vector<std::string> RefusedByRedis(const agent::Config& whole) {
     out.push_back(absl::StrCat("redis.users_file: ", users.status().message()));
     return out;
   }
-  const engine::redis::ParsedUsers told = engine::redis::ReadAllOf(config.users_file, *users, read);
+  const engine::redis::ParsedUsers told =
+      engine::redis::ReadUsersWithPasswords(config.users_file, *users, read);
   for (const auto& [user, problem] : told.problems) out.push_back(problem);
   alone(told.users, true);
   return out;
@@ -222,11 +225,11 @@ std::string AskRabbitmqParser(const std::map<std::string, std::string>& paramete
   question.resize(question.size() - 1);  // drops the final full stop
   bool ok = false;
   // Erlang's own reports go to standard output, so the result is written to standard error.
-  return Ask({kErl, "-noinput", "-boot", "start_clean", "-eval",
-              absl::StrCat("[code:add_path(D) || D <- filelib:wildcard(\"", plugins,
-                           "/*/ebin\")], Parameters = [", pairs, "], Lines = ", question,
-                           ", [io:put_chars(standard_error, [L, 10]) || L <- Lines], halt().")},
-             &ok);
+  return RunForStderr({kErl, "-noinput", "-boot", "start_clean", "-eval",
+                       absl::StrCat("[code:add_path(D) || D <- filelib:wildcard(\"", plugins,
+                                    "/*/ebin\")], Parameters = [", pairs, "], Lines = ", question,
+                                    ", [io:put_chars(standard_error, [L, 10]) || L <- Lines], halt().")},
+                      &ok);
 }
 
 std::vector<std::string> RefusedByRabbitmq(const agent::RabbitmqConfig& config) {

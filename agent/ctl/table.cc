@@ -107,7 +107,7 @@ std::string Bytes(uint64_t bytes) {
   return absl::StrFormat("%.*f %s", value < 10 ? 1 : 0, value, kUnits[unit]);
 }
 
-std::string Ago(double seconds) {
+std::string FormatSeconds(double seconds) {
   if (seconds < 0) seconds = 0;
   if (seconds < 10) return absl::StrFormat("%.1fs", seconds);
   const int64_t s = static_cast<int64_t>(seconds);

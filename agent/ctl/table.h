@@ -41,7 +41,7 @@ std::string Printable(const std::string& text);
 
 // "512 B", "1.2 MB" (1024), "12s", "3m10s", "2d4h"; LSN "0/5000060".
 std::string Bytes(uint64_t bytes);
-std::string Ago(double seconds);
+std::string FormatSeconds(double seconds);
 std::string Lsn(uint64_t offset);
 
 }  // namespace mainstay::ctl

@@ -17,7 +17,7 @@
 #include "agent/driver/loop.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 

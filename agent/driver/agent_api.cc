@@ -24,7 +24,7 @@ void AgentApi::Submit(rpc::AdminCommand command, std::function<void(rpc::AdminAn
           "the agent is too busy to take requests; check whether it is stopped or short of CPU"});
 }
 
-void AgentApi::ReadBackups(rpc::BackupQuestion question, MonoTime deadline,
+void AgentApi::ReadBackups(rpc::BackupQuery question, MonoTime deadline,
                            std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) {
   if (backups_ != nullptr) return backups_->Read(std::move(question), deadline, std::move(done));
   done(absl::FailedPreconditionError(kNoBackups));

@@ -1,7 +1,7 @@
-// The agent's thread-safe API: implements rpc::Port by posting admin requests and peers' calls to the Driver
+// The agent's thread-safe API: implements rpc::AgentInterface by posting admin requests and peers' calls to the Driver
 // on the loop.
 //
-// Thread rules: any thread, as for rpc::Port.
+// Thread rules: any thread, as for rpc::AgentInterface.
 #ifndef MAINSTAY_AGENT_DRIVER_AGENT_API_H_
 #define MAINSTAY_AGENT_DRIVER_AGENT_API_H_
 
@@ -11,11 +11,11 @@
 
 #include "agent/driver/driver.h"
 #include "agent/driver/loop.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
-class AgentApi : public rpc::Port {
+class AgentApi : public rpc::AgentInterface {
  public:
   // `turned_at` returns when the event loop last ran; it is called from any thread.
   AgentApi(Loop* loop, Driver* driver, std::function<MonoTime()> turned_at)
@@ -29,8 +29,8 @@ class AgentApi : public rpc::Port {
   void Unsubscribe(uint64_t subscription) override { driver_->board().Unsubscribe(subscription); }
 
   // Before the first call; null: no backups.
-  void SetBackups(BackupPort* backups) { backups_ = backups; }
-  void ReadBackups(rpc::BackupQuestion question, MonoTime deadline,
+  void SetBackups(BackupControl* backups) { backups_ = backups; }
+  void ReadBackups(rpc::BackupQuery question, MonoTime deadline,
                    std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) override;
 
   void Submit(rpc::AdminCommand command, std::function<void(rpc::AdminAnswer)> done) override;
@@ -46,7 +46,7 @@ class AgentApi : public rpc::Port {
   Loop* const loop_;
   Driver* const driver_;
   const std::function<MonoTime()> turned_at_;
-  BackupPort* backups_ = nullptr;
+  BackupControl* backups_ = nullptr;
   const std::shared_ptr<std::atomic<int>> waiting_ = std::make_shared<std::atomic<int>>(0);
 };
 

@@ -74,7 +74,7 @@ void AgentJournal::Keep(rpc::DecisionView decision) {
   if (decisions_.size() > rpc::kMaxDecisions) decisions_.pop_front();
 }
 
-void AgentJournal::Configured(const std::string& lines, bool ok) {
+void AgentJournal::ConfigReloaded(const std::string& lines, bool ok) {
   const std::string changes(absl::StripTrailingAsciiWhitespace(lines));
   Log(ok ? LogLevel::kInfo : LogLevel::kError, "config",
       ok ? "configuration read again" : "configuration rejected; correct the file and reload",
@@ -86,7 +86,7 @@ void AgentJournal::Configured(const std::string& lines, bool ok) {
   Write(event);
 }
 
-void AgentJournal::Life(const char* action, Stage stage, const std::string& msg) {
+void AgentJournal::Lifecycle(const char* action, Stage stage, const std::string& msg) {
   audit::Event event = Event(stage, action, msg);
   event.actor.type = "system";
   Pair& pair = life_pairs_[action];

@@ -11,7 +11,7 @@
 
 #include "agent/driver/interfaces.h"
 #include "lib/audit/audit.h"
-#include "lib/rpc/port/status_view.h"
+#include "lib/rpc/api/status_view.h"
 
 namespace mainstay::agent {
 
@@ -28,8 +28,9 @@ class AgentJournal {
   void Note(const std::string& row, const std::string& sentence, election::Epoch epoch);
   virtual void Exited(const DatabaseExit& exit, election::Epoch epoch);
   void ShimChanged(const ShimFacts& facts, bool other_shim);
-  void Configured(const std::string& lines, bool ok);
-  void Life(const char* action, audit::Stage stage, const std::string& msg);  // "agent.start", "agent.stop"
+  void ConfigReloaded(const std::string& lines, bool ok);
+  void Lifecycle(const char* action, audit::Stage stage,
+                 const std::string& msg);  // "agent.start", "agent.stop"
   // Logs every unfinished "started" event as abandoned.
   virtual void Close(const char* why);
 

@@ -91,8 +91,8 @@ std::vector<std::string> ArchiveRisks(const rpc::ArchiveView& a, int64_t unix_ms
   return out;
 }
 
-std::vector<ArchiveNews> ArchiveWatch::Observe(const rpc::ArchiveView* now, int64_t unix_ms) {
-  std::vector<ArchiveNews> out;
+std::vector<ArchiveEvent> ArchiveWatch::Observe(const rpc::ArchiveView* now, int64_t unix_ms) {
+  std::vector<ArchiveEvent> out;
   if (now == nullptr) {
     *this = ArchiveWatch();
     return out;

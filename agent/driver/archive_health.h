@@ -1,7 +1,7 @@
 // Warnings of `mainstay status` about WAL archiving, base backups and restore drills, and the log events for
 // changes of their state.
 //
-//   for (const ArchiveNews& n : watch.Observe(view, unix_ms)) journal.Archive(n, epoch);
+//   for (const ArchiveEvent& n : watch.Observe(view, unix_ms)) journal.Archive(n, epoch);
 #ifndef MAINSTAY_AGENT_DRIVER_ARCHIVE_HEALTH_H_
 #define MAINSTAY_AGENT_DRIVER_ARCHIVE_HEALTH_H_
 
@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
@@ -18,7 +18,7 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
 // Risks that only `status --check` reports.
 std::vector<std::string> ArchiveRisks(const rpc::ArchiveView& a, int64_t unix_ms);
 
-struct ArchiveNews {
+struct ArchiveEvent {
   // Audit action: "archive.begin", "archive.store", "backup.make", "backup.drill".
   const char* action = "";
   bool ok = true;
@@ -28,7 +28,7 @@ struct ArchiveNews {
 class ArchiveWatch {
  public:
   // Returns the events since the last call. `now` is null if this member does not archive.
-  std::vector<ArchiveNews> Observe(const rpc::ArchiveView* now, int64_t unix_ms);
+  std::vector<ArchiveEvent> Observe(const rpc::ArchiveView* now, int64_t unix_ms);
 
  private:
   std::string archive_, backup_, backup_problem_;

@@ -64,7 +64,7 @@ Driver::Driver(DriverOptions options, DriverParts parts, election::PersistentSta
             journal_.AdminEnded(rpc::ToString(command.verb), command.id, answer.status, answer.message);
           }),
       pod_end_(parts.loop, parts.publisher,
-               {.unwell = [this] { return Unwell(); },
+               {.unwell = [this] { return UnhealthyMembers(); },
                 .waits = [this](const std::vector<election::Name>& whom) { ReportPodWaits(whom); },
                 .go = [this] { EndPod(); }}),
       freezes_(parts.loop),
@@ -101,7 +101,7 @@ void Driver::SetRefused(std::string problems) {
   PublishView();
 }
 
-void Driver::SetDangers(std::vector<std::string> dangers, const DiskSpace& room) {
+void Driver::SetResourceWarnings(std::vector<std::string> dangers, const DiskSpace& room) {
   const bool changed = dangers != extras_.dangers;
   extras_.dangers = std::move(dangers);
   extras_.room = room;
@@ -184,9 +184,9 @@ void Driver::SetWake(MonoTime wake) {
   const MonoTime now = parts_.loop->Now();
   if (wake <= now) {
     // The core may ask for "at once"; never let that become a busy loop that starves the fence.
-    wake = now + (++hasty_wakes_ < 100 ? Duration(milliseconds(1)) : Duration(milliseconds(50)));
+    wake = now + (++immediate_wakes_ < 100 ? Duration(milliseconds(1)) : Duration(milliseconds(50)));
   } else if (wake - now > milliseconds(5)) {
-    hasty_wakes_ = 0;
+    immediate_wakes_ = 0;
   }
   if (wake_timer_ != 0 && wake == wake_at_) return;
   parts_.loop->Cancel(wake_timer_);
@@ -282,12 +282,12 @@ void Driver::SetConfigured(const std::map<election::Name, std::string>& configur
 
 void Driver::CheckArchive() {
   extras_.archive = archive_();
-  std::vector<ArchiveNews> all = archive_watch_.Observe(extras_.archive.get(), extras_.unix_ms);
+  std::vector<ArchiveEvent> all = archive_watch_.Observe(extras_.archive.get(), extras_.unix_ms);
   if (dumps_) {
     extras_.dumps = dumps_();
-    for (ArchiveNews& news : dump_watch_.Observe(extras_.dumps.get())) all.push_back(std::move(news));
+    for (ArchiveEvent& news : dump_watch_.Observe(extras_.dumps.get())) all.push_back(std::move(news));
   }
-  for (const ArchiveNews& news : all) {
+  for (const ArchiveEvent& news : all) {
     journal_.Archive(news, EpochNow());
     if (!news.ok) parts_.publisher->Warn("ArchiveFailed", news.text);
   }
@@ -315,7 +315,7 @@ void Driver::PublishView() {
     news_.former_primary = details.former_primary;
     parts_.publisher->Publish(news_);
   }
-  extras_.unseen_role = parts_.publisher->Problem();
+  extras_.label_problem = parts_.publisher->Problem();
   timelines_.Observe(state_, details.former_timelines, viewed_at_);
   extras_.former_timelines = timelines_.former();
   losses_.Rejoined(state_, details);

@@ -6,7 +6,7 @@
 //
 //   lock      StoreRunner  -> StoreDone        watch  -> RecordSeen
 //   database  EngineRunner -> DbReport, EngineDone
-//   fence     FencePort    -> FenceArmed, exits
+//   fence     FenceControl    -> FenceArmed, exits
 //   members   PeerHub      -> PeerReport, FreezeAnswered, PromiseAnswered
 //   admin     AdminRequests -> AdminAsked; restart, reload and reinit go to EngineRunner
 //
@@ -31,7 +31,7 @@
 #include "agent/driver/losses.h"
 #include "agent/driver/peer_hub.h"
 #include "agent/driver/pending_replies.h"
-#include "agent/driver/pod_end.h"
+#include "agent/driver/pod_termination.h"
 #include "agent/driver/store_runner.h"
 #include "agent/driver/timelines.h"
 #include "agent/driver/view.h"
@@ -56,7 +56,7 @@ struct DriverParts {
   lease::Store* store = nullptr;
   Worker* engine_worker = nullptr;
   engine::Engine* engine = nullptr;
-  FencePort* fence = nullptr;
+  FenceControl* fence = nullptr;
   PeerLink* peers = nullptr;
   RolePublisher* publisher = nullptr;
   metrics::AgentInstruments* instruments = nullptr;
@@ -94,10 +94,10 @@ class Driver : public FenceSink {
   // Why the configuration file was rejected; "" if it is in force.
   void SetRefused(std::string problems);
   // Warnings about settings that are valid but probably mistakes.
-  void SetDoubts(std::vector<std::string> doubts) { extras_.doubts = std::move(doubts); }
+  void SetConfigWarnings(std::vector<std::string> doubts) { extras_.doubts = std::move(doubts); }
   // Where each setting was read: "/etc/mainstay.yaml:12" by its path.
   void SetOrigins(std::map<std::string, std::string> origins) { extras_.origins = std::move(origins); }
-  void SetDangers(std::vector<std::string> dangers, const DiskSpace& room);
+  void SetResourceWarnings(std::vector<std::string> dangers, const DiskSpace& room);
   // Source of the WAL archive's status; it returns null while this member does not archive. It is called for
   // each view, so it must be fast.
   void SetArchive(std::function<std::shared_ptr<const rpc::ArchiveView>()> archive) {
@@ -106,7 +106,7 @@ class Driver : public FenceSink {
   // The same for logical dumps.
   void SetDumps(std::function<std::shared_ptr<const rpc::DumpView>()> dumps) { dumps_ = std::move(dumps); }
   // Null: no backups.
-  void SetBackups(BackupPort* backups) { backups_ = backups; }
+  void SetBackups(BackupControl* backups) { backups_ = backups; }
   // Replaces the configured members: peer addresses by name.
   void SetConfigured(const std::map<election::Name, std::string>& configured);
   EngineRunner& engine_runner() { return engine_; }
@@ -148,7 +148,7 @@ class Driver : public FenceSink {
   void OnPodEnding(const ShimFacts& facts, bool other_shim);
   void ReportPodWaits(const std::vector<election::Name>& whom);
   void EndPod();
-  std::vector<election::Name> Unwell() const;  // other members that are down or unhealthy
+  std::vector<election::Name> UnhealthyMembers() const;  // other members that are down or unhealthy
   void ShutDownWhenHandedOver();
   election::Epoch EpochNow() const;
   std::vector<election::Name> Others() const;  // the former primary, then the other members
@@ -160,7 +160,7 @@ class Driver : public FenceSink {
   EngineRunner engine_;
   PeerHub peers_;
   AdminRequests admin_;
-  PodEnd pod_end_;
+  PodTermination pod_end_;
   PendingReplies<election::FreezeAnswered> freezes_;
   PendingReplies<election::PromiseAnswered> promises_;
   ViewBoard board_;
@@ -171,7 +171,7 @@ class Driver : public FenceSink {
   std::function<std::string()> reload_;
   std::function<std::shared_ptr<const rpc::ArchiveView>()> archive_;
   std::function<std::shared_ptr<const rpc::DumpView>()> dumps_;
-  BackupPort* backups_ = nullptr;
+  BackupControl* backups_ = nullptr;
   ArchiveWatch archive_watch_;
   DumpWatch dump_watch_;
 
@@ -181,7 +181,7 @@ class Driver : public FenceSink {
   bool running_ = false;
   TimerId wake_timer_ = 0;
   MonoTime wake_at_ = MonoTime::Never();
-  int hasty_wakes_ = 0;
+  int immediate_wakes_ = 0;
   MonoTime armed_until_;  // last deadline sent; resent when the shim reconnects
   election::Epoch armed_epoch_ = 0;
   std::vector<election::Member> members_;  // as last passed to the engine
@@ -190,7 +190,7 @@ class Driver : public FenceSink {
   bool pod_end_reported_ = false;          // the end of the handover was logged
   bool shut_down_ = false;                 // the shim was asked to stop the database
   std::string why_;                        // the last decision's sentence
-  RoleNews news_;                          // as published last
+  RoleUpdate news_;                        // as published last
   std::string view_key_;
   MonoTime report_failure_at_;
   MonoTime viewed_at_;

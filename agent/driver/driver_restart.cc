@@ -20,7 +20,7 @@ void Driver::CheckDueRestart(const engine::Details& details, MonoTime now) {
                    !leaving_ && !pod_ending_ && extras_.shim.connected && state_.view != nullptr &&
                    !state_.view->paused && state_.db.verdict == election::Verdict::kOk;
   if (!facts.due.empty() && facts.possible) {
-    facts.others_well = Unwell().empty();
+    facts.others_well = UnhealthyMembers().empty();
     for (const election::Member& m : state_.view->members)
       facts.turn += !state_.lead && m.name != state_.view->holder_name && m.name < state_.set->self.name;
   }

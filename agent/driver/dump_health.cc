@@ -30,7 +30,7 @@ std::vector<std::string> DumpWarnings(const rpc::DumpView& d, int64_t unix_ms) {
   return out;
 }
 
-std::vector<ArchiveNews> DumpWatch::Observe(const rpc::DumpView* now) {
+std::vector<ArchiveEvent> DumpWatch::Observe(const rpc::DumpView* now) {
   const std::string before = problem_;
   problem_ = now == nullptr ? "" : now->problem;
   if (problem_ == before || now == nullptr) return {};

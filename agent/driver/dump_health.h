@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "agent/driver/archive_health.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
@@ -23,7 +23,7 @@ std::vector<std::string> DumpWarnings(const rpc::DumpView& d, int64_t unix_ms);
 class DumpWatch {
  public:
   // `now` is null if this member neither makes nor monitors dumps.
-  std::vector<ArchiveNews> Observe(const rpc::DumpView* now);
+  std::vector<ArchiveEvent> Observe(const rpc::DumpView* now);
 
  private:
   std::string problem_;

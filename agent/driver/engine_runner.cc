@@ -18,7 +18,7 @@ namespace {
 constexpr Duration kShimPatience = std::chrono::seconds(1);
 }  // namespace
 
-EngineRunner::EngineRunner(Loop* loop, Worker* worker, engine::Engine* engine, FencePort* fence,
+EngineRunner::EngineRunner(Loop* loop, Worker* worker, engine::Engine* engine, FenceControl* fence,
                            Options options, Sink sink)
     : loop_(loop),
       worker_(worker),
@@ -63,7 +63,7 @@ void EngineRunner::Do(election::EngineRequest op, std::string cluster_id) {
   job.cluster_id = std::move(cluster_id);
   next_op_ = std::move(job);
   if (current_.has_value()) {
-    if (next_op_->op.op == EngineOp::kKill) KillPast();
+    if (next_op_->op.op == EngineOp::kKill) KillViaShim();
     if (stuck_ && next_op_->op.op != EngineOp::kKill) {
       const election::EngineRequest refused = std::exchange(next_op_, std::nullopt)->op;
       AnswerOp(refused, false, "the engine's thread hangs in an earlier operation");
@@ -144,7 +144,7 @@ void EngineRunner::KeepCancelling() {
 // Kills through the shim, because the busy worker must not delay a kill. The engine's own Kill follows once
 // the worker is free, to stop anything started meanwhile. If the worker stays busy, the shim's result is the
 // answer.
-void EngineRunner::KillPast() {
+void EngineRunner::KillViaShim() {
   const uint64_t id = next_op_->op.id;
   kill_serial_ = id;
   fence_->Kill(options_.deadlines.kill, [this, id](bool killed) {

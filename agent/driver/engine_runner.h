@@ -62,7 +62,7 @@ class EngineRunner {
     std::function<void(election::EngineDone, Duration took)> done;
     std::function<void(Duration took)> probed;
   };
-  EngineRunner(Loop* loop, Worker* worker, engine::Engine* engine, FencePort* fence, Options options,
+  EngineRunner(Loop* loop, Worker* worker, engine::Engine* engine, FenceControl* fence, Options options,
                Sink sink);
 
   void Start();  // begins to probe
@@ -123,7 +123,7 @@ class EngineRunner {
                std::function<void(absl::Status)> done);
   void Supersede();
   void KeepCancelling();
-  void KillPast();
+  void KillViaShim();
   void BoundWait(const election::EngineRequest& op);
   void ProbeIn(Duration wait);
   void TickProbe();
@@ -135,7 +135,7 @@ class EngineRunner {
   Loop* const loop_;
   Worker* const worker_;
   engine::Engine* const engine_;
-  FencePort* const fence_;
+  FenceControl* const fence_;
   Options options_;
   const Sink sink_;
 

@@ -16,7 +16,7 @@
 #include "lib/base/time.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
@@ -56,9 +56,9 @@ class FenceSink {
   virtual void OnShimEnded() = 0;
 };
 
-class FencePort {
+class FenceControl {
  public:
-  virtual ~FencePort() = default;
+  virtual ~FenceControl() = default;
   // "Kill everything at `until` unless extended." Confirmed by FenceSink::OnArmed only.
   virtual void Arm(MonoTime until, election::Epoch epoch) = 0;
   // Sends SIGKILL to all database processes, bypassing the engine's worker. `done` is called once, within
@@ -85,7 +85,7 @@ class PeerLink {
 };
 
 // ---- publishing the role: pod labels, and so the Services' endpoints ----
-struct RoleNews {
+struct RoleUpdate {
   election::Role role = election::Role::kUnknown;
   election::Epoch epoch = 0;
   std::vector<election::Name> others;  // all other members of the record
@@ -100,7 +100,7 @@ class RolePublisher {
   // marked as primary. `released`: the former primary stepped down, so it rejects clients at once.
   virtual void Opening(const std::vector<election::Name>& others, bool released) = 0;
   // Opening and Publish never block; the implementation bounds and retries their work.
-  virtual void Publish(const RoleNews& news) = 0;
+  virtual void Publish(const RoleUpdate& news) = 0;
   // Why the latest role could not be published; "" if it was. Any thread.
   virtual std::string Problem() const { return ""; }
   // Posts a warning Event on the pod.
@@ -120,20 +120,20 @@ class RolePublisher {
 class NoRolePublisher : public RolePublisher {
  public:
   void Opening(const std::vector<election::Name>&, bool) override {}
-  void Publish(const RoleNews&) override {}
+  void Publish(const RoleUpdate&) override {}
 };
 
 // ---- backups and restores on request (PostgreSQL) ----
 inline constexpr char kNoBackups[] = "this cluster has no backups: set backup.url (docs/BACKUP.md)";
 
-class BackupPort {
+class BackupControl {
  public:
-  virtual ~BackupPort() = default;
+  virtual ~BackupControl() = default;
   // kBackup, kPrepareRestore, kEndBackupJob: returns whether it was accepted. Jobs() shows the progress.
   virtual rpc::AdminAnswer Ask(const rpc::AdminCommand& command) = 0;
   virtual std::vector<rpc::BackupJobView> Jobs() const = 0;  // oldest first
-  // Any thread; as rpc::Port::ReadBackups.
-  virtual void Read(rpc::BackupQuestion question, MonoTime deadline,
+  // Any thread; as rpc::AgentInterface::ReadBackups.
+  virtual void Read(rpc::BackupQuery question, MonoTime deadline,
                     std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) = 0;
 };
 

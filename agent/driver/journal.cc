@@ -47,7 +47,7 @@ void Journal::Decide(const election::Decision& decision, election::Epoch epoch) 
 
 // ---- archive, role and admin events ----
 
-void Journal::Archive(const ArchiveNews& news, election::Epoch epoch) {
+void Journal::Archive(const ArchiveEvent& news, election::Epoch epoch) {
   Note(news.action, news.text, epoch);
   audit::Event event = Event(news.ok ? Stage::kCompleted : Stage::kFailed, news.action, news.text);
   event.reason.clear();

@@ -13,12 +13,12 @@
 #include "agent/driver/archive_health.h"
 #include "agent/driver/election_names.h"
 #include "agent/driver/interfaces.h"
+#include "agent/instruments/agent_instruments.h"
 #include "lib/audit/audit.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"
 #include "lib/election/state.h"
-#include "lib/metrics/agent_instruments.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
@@ -53,7 +53,7 @@ class Journal : public AgentJournal {
 
   // `sync`: writes are acknowledged only once replicas have them.
   void Lost(const rpc::LossView& loss, bool sync);
-  void Archive(const ArchiveNews& news, election::Epoch epoch);
+  void Archive(const ArchiveEvent& news, election::Epoch epoch);
   void Role(election::Role role, election::Epoch epoch);
   void AdminEnded(const std::string& verb, const std::string& id, election::AdminStatus status,
                   const std::string& message);

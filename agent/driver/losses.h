@@ -14,7 +14,7 @@
 
 #include "lib/election/state.h"
 #include "lib/engine/engine.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 

@@ -20,10 +20,10 @@
 
 #include "agent/driver/interfaces.h"
 #include "agent/driver/loop.h"
+#include "agent/instruments/agent_instruments.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"
 #include "lib/election/state.h"
-#include "lib/metrics/agent_instruments.h"
 
 namespace mainstay::agent {
 

@@ -39,7 +39,7 @@ std::vector<std::string> Without(const std::string& self, const std::vector<elec
   return out;
 }
 
-RoleEvent EventOf(const std::string& self, const RoleNews& news) {
+RoleEvent EventOf(const std::string& self, const RoleUpdate& news) {
   RoleEvent event;
   switch (news.role) {
     case election::Role::kPrimary:
@@ -89,8 +89,8 @@ struct LabelPublisher::Shared {
   MonoTime undo_at = MonoTime::Never();  // when to reset `label` to `rest`
   std::deque<Pending> events;
   MonoTime next_check = MonoTime::Never();
-  MonoTime say_again = MonoTime::Never();
-  bool touch = false;                                        // FetchFiles was called
+  MonoTime relabel = MonoTime::Never();
+  bool touch = false;                                        // RefreshMountedFiles was called
   std::vector<std::string> maybe_leaving;                    // AskLeaving's question
   std::function<void(std::vector<election::Name>)> leaving;  // its callback; empty: none
   std::string problem;                                       // why the labels could not be updated
@@ -111,20 +111,20 @@ struct LabelPublisher::Shared {
       off = others;
       next_check = MonoTime::Never();
     }
-    if (now >= say_again) {
+    if (now >= relabel) {
       said = false;
-      say_again = now + options.say_again;
+      relabel = now + options.relabel;
     }
   }
 
-  absl::Status TakeOff(std::unique_lock<std::mutex>& lock, const std::string& pod) {
+  absl::Status RemoveRoleLabel(std::unique_lock<std::mutex>& lock, const std::string& pod) {
     lock.unlock();
-    const absl::Status status = api->TakeOff(pod, kPrimary, Deadline());
+    const absl::Status status = api->RemoveRoleLabel(pod, kPrimary, Deadline());
     lock.lock();
     if (status.ok()) off.erase(std::remove(off.begin(), off.end(), pod), off.end());
     return status;
   }
-  absl::Status SayOwn(std::unique_lock<std::mutex>& lock) {
+  absl::Status SetOwnLabel(std::unique_lock<std::mutex>& lock) {
     if (said || !label.has_value()) return absl::OkStatus();
     const election::Role wanted = *label;
     lock.unlock();
@@ -153,11 +153,11 @@ struct LabelPublisher::Shared {
   // rejects clients at once: every other attempt succeeds. An unresponsive one would make them wait.
   absl::Status Round(std::unique_lock<std::mutex>& lock) {
     absl::Status worst;
-    if (own_first) worst.Update(SayOwn(lock));
+    if (own_first) worst.Update(SetOwnLabel(lock));
     const std::vector<std::string> taken = off;
     for (size_t i = 0; i < std::max<size_t>(taken.size(), 1); ++i) {
-      if (i < taken.size()) worst.Update(TakeOff(lock, taken[i]));
-      if (i == 0) worst.Update(SayOwn(lock));
+      if (i < taken.size()) worst.Update(RemoveRoleLabel(lock, taken[i]));
+      if (i == 0) worst.Update(SetOwnLabel(lock));
     }
     problem = std::string(worst.message());
     if (std::exchange(touch, false)) {
@@ -192,7 +192,7 @@ struct LabelPublisher::Shared {
       const MonoTime now = BootClock().Now();
       Periodic(now);
       if (Idle()) {
-        const MonoTime next = std::min({undo_at, next_check, say_again, now + std::chrono::minutes(1)});
+        const MonoTime next = std::min({undo_at, next_check, relabel, now + std::chrono::minutes(1)});
         wake.wait_for(lock, next - now, [this] { return stopping || !Idle(); });
         continue;
       }
@@ -235,7 +235,7 @@ void LabelPublisher::Opening(const std::vector<election::Name>& others, bool rel
   s.wake.notify_all();
 }
 
-void LabelPublisher::Publish(const RoleNews& news) {
+void LabelPublisher::Publish(const RoleUpdate& news) {
   const MonoTime now = BootClock().Now();
   std::lock_guard<std::mutex> lock(shared_->mutex);
   Shared& s = *shared_;
@@ -257,11 +257,11 @@ void LabelPublisher::Publish(const RoleNews& news) {
   s.others = Without(s.options.self, news.others);
   s.off.clear();  // left from an opening that failed
   s.problem.clear();
-  s.next_check = s.say_again = MonoTime::Never();
+  s.next_check = s.relabel = MonoTime::Never();
   if (news.role == election::Role::kPrimary) {
     s.off = s.others;
-    s.next_check = now + s.options.second_look;
-    s.say_again = now + s.options.say_again;
+    s.next_check = now + s.options.recheck_after;
+    s.relabel = now + s.options.relabel;
   }
   if (!same && s.options.events) {
     if (s.events.size() >= kMaxEvents) s.events.pop_front();
@@ -292,7 +292,7 @@ std::string LabelPublisher::Problem() const {
   return shared_->problem;
 }
 
-void LabelPublisher::FetchFiles() {
+void LabelPublisher::RefreshMountedFiles() {
   std::lock_guard<std::mutex> lock(shared_->mutex);
   shared_->touch = true;
   shared_->wake.notify_all();

@@ -45,7 +45,8 @@ class PodApi {
   // Sets the role label; an empty `role` removes it. Returns OK if the pod is gone.
   virtual absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) = 0;
   // Removes the label if its value is `role`. Returns OK if it has another value or the pod is gone.
-  virtual absl::Status TakeOff(const std::string& pod, const std::string& role, MonoTime deadline) = 0;
+  virtual absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role,
+                                       MonoTime deadline) = 0;
   virtual absl::Status PostEvent(const RoleEvent& event, MonoTime deadline) = 0;
   // Whether the pod is gone or terminating.
   virtual absl::StatusOr<bool> IsLeaving(const std::string& pod, MonoTime deadline) = 0;
@@ -65,14 +66,14 @@ class LabelPublisher : public RolePublisher {
     Duration retry_most = std::chrono::seconds(5);
     Duration undo = std::chrono::seconds(15);  // revert an Opening that no Publish follows
     Duration leave = std::chrono::seconds(3);  // time for the next primary to remove our `primary` label
-    Duration second_look = std::chrono::seconds(10);  // recheck the others' labels after a promotion
-    Duration say_again = std::chrono::minutes(10);    // rewrite the own label while primary
+    Duration recheck_after = std::chrono::seconds(10);  // recheck the others' labels after a promotion
+    Duration relabel = std::chrono::minutes(10);        // rewrite the own label while primary
   };
   LabelPublisher(std::unique_ptr<PodApi> api, Options options);
   ~LabelPublisher() override;
 
   void Opening(const std::vector<election::Name>& others, bool released) override;
-  void Publish(const RoleNews& news) override;
+  void Publish(const RoleUpdate& news) override;
   void Warn(const std::string& reason, const std::string& note) override;
   void AskLeaving(std::vector<election::Name> members,
                   std::function<void(std::vector<election::Name>)> done) override;
@@ -80,7 +81,7 @@ class LabelPublisher : public RolePublisher {
 
   // Makes the kubelet update mounted ConfigMaps now, by touching the pod; otherwise that takes a minute or
   // two. Tried once, since a failure only delays the update.
-  void FetchFiles();
+  void RefreshMountedFiles();
 
   // Waits up to `patience` for pending updates, then stops the thread.
   void Stop(Duration patience);

@@ -11,7 +11,7 @@ namespace mainstay::agent {
 
 using election::State;
 
-std::string Located(const std::string& problem, const std::map<std::string, std::string>& origins) {
+std::string WithSettingOrigin(const std::string& problem, const std::map<std::string, std::string>& origins) {
   const auto at = origins.find(problem.substr(0, problem.find_first_of(" :")));
   return at == origins.end() ? problem : at->second + ": " + problem;
 }
@@ -62,12 +62,12 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   }
   if (extras.failure.times > 1) warn("On this member, " + Sentence(extras.failure) + ".");
   if (!extras.refused.empty()) warn(extras.refused);
-  for (const std::string& doubt : extras.doubts) warn(Located(doubt, extras.origins));
-  if (!extras.unseen_role.empty()) {
+  for (const std::string& doubt : extras.doubts) warn(WithSettingOrigin(doubt, extras.origins));
+  if (!extras.label_problem.empty()) {
     warn("The pods' labels are out of date, so Services may send clients to the wrong member: " +
-         extras.unseen_role + ". The agent keeps trying.");
+         extras.label_problem + ". The agent keeps trying.");
   }
-  for (const std::string& problem : details.problems) warn(Located(problem, extras.origins) + ".");
+  for (const std::string& problem : details.problems) warn(WithSettingOrigin(problem, extras.origins) + ".");
   for (const std::string& danger : extras.dangers) warn(danger);
   if (extras.archive != nullptr) {
     for (std::string& w : ArchiveWarnings(*extras.archive, extras.unix_ms)) warn(std::move(w));

@@ -15,7 +15,7 @@ void FillWarnings(const election::State& s, const engine::Details& details, cons
                   MonoTime now, rpc::StatusView* v);
 
 // Prefixes `problem` with the file and line of the setting whose name it begins with.
-std::string Located(const std::string& problem, const std::map<std::string, std::string>& origins);
+std::string WithSettingOrigin(const std::string& problem, const std::map<std::string, std::string>& origins);
 
 }  // namespace mainstay::agent
 

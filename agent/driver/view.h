@@ -7,12 +7,12 @@
 #include <memory>
 #include <string>
 
-#include "agent/driver/dangers.h"
 #include "agent/driver/interfaces.h"
 #include "agent/driver/journal.h"
+#include "agent/driver/resource_warnings.h"
 #include "lib/election/state.h"
 #include "lib/engine/engine.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
@@ -35,11 +35,11 @@ struct ViewExtras {
   bool engine_stuck = false;
   std::string store_problem;        // of the last failed request
   std::string refused;              // warning about a rejected configuration file; "": none
-  std::vector<std::string> doubts;  // warnings about settings in force (agent/config/doubtful.h)
-  std::string unseen_role;          // why the role label could not be set; "": it is set
+  std::vector<std::string> doubts;  // warnings about settings in force (agent/config/config_warnings.h)
+  std::string label_problem;        // why the role label could not be set; "": it is set
   OperationFailure failure;
   std::map<std::string, std::string> origins;  // of settings, by path
-  std::vector<std::string> dangers;            // dangers.h
+  std::vector<std::string> dangers;            // resource_warnings.h
   DiskSpace room;                              // on the data's volume
   MonoTime started_at;
   rpc::FormerTimelines former_timelines;

@@ -10,7 +10,7 @@
 #include <memory>
 #include <mutex>
 
-#include "lib/rpc/port/status_view.h"
+#include "lib/rpc/api/status_view.h"
 
 namespace mainstay::agent {
 

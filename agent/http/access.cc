@@ -54,7 +54,7 @@ absl::Status HttpAccess::Configure(const Config& config) {
   return absl::OkStatus();
 }
 
-bool HttpAccess::Knows(const std::string& authorization) const {
+bool HttpAccess::PasswordMatches(const std::string& authorization) const {
   if (authorization.size() > kMaxAuthorization || !absl::StartsWithIgnoreCase(authorization, "Basic "))
     return false;
   std::string given;
@@ -85,7 +85,7 @@ std::optional<http::Response> HttpAccess::Refuse(const http::Request& request, H
   }
   if (tls_ && !request.tls && !IsLoopbackHost(host))
     return Forbidden("passwords are accepted only over TLS: use https");
-  if (Knows(request.authorization)) {
+  if (PasswordMatches(request.authorization)) {
     *actor = {user_, "basic", rpc::Role::kAdmin};
     return std::nullopt;
   }

@@ -4,7 +4,7 @@
 // The rules, in order:
 // 1. An address outside http.allow gets 403.
 // 2. A unix socket allows everything; its file mode protects it.
-// 3. A client certificate allows what its role may do over gRPC (lib/rpc/port/rights.h).
+// 3. A client certificate allows what its role may do over gRPC (lib/rpc/api/rights.h).
 // 4. http.user with its password, compared in constant time, is an administrator (401 if missing or wrong).
 // With http.tls, a password is accepted only over TLS or from loopback (else 403).
 // 5. If none of these is configured: 403.
@@ -21,7 +21,7 @@
 #include "agent/config/allow_list.h"
 #include "agent/config/config.h"
 #include "lib/http/server.h"
-#include "lib/rpc/port/rights.h"
+#include "lib/rpc/api/rights.h"
 
 namespace mainstay::agent {
 
@@ -39,7 +39,7 @@ class HttpAccess {
   std::optional<http::Response> Refuse(const http::Request& request, HttpActor* actor) const;
 
  private:
-  bool Knows(const std::string& authorization) const;
+  bool PasswordMatches(const std::string& authorization) const;
 
   std::string cluster_, member_name_;
   std::vector<Network> allow_;

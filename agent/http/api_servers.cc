@@ -36,13 +36,13 @@ std::string ScheduleFile(const Config& config) {
 
 class ApiServersImpl : public ApiServers {
  public:
-  ApiServersImpl(boost::asio::io_context& loop, const Config& config, Port* port,
+  ApiServersImpl(boost::asio::io_context& loop, const Config& config, AgentInterface* api,
                  const metrics::AgentInstruments* instruments, audit::Log* log,
                  const std::shared_ptr<rpc::TlsFiles>& tls, metrics::Scraper* scraper, ApiExtras extras)
       : loop_(loop),
         config_(config),
         extras_(std::move(extras)),
-        port_(port),
+        api_(api),
         log_(log),
         tls_(tls),
         metrics_(
@@ -63,14 +63,14 @@ class ApiServersImpl : public ApiServers {
                    if (extras_.families) extras_.families(view, now, w);
                  }}),
         changes_({.loop = &loop,
-                  .port = port,
+                  .api = api,
                   .audit = AuditSink(),
                   .tls = tls,
                   .schedule_file = ScheduleFile(config),
                   .options = &patroni_}) {}
 
   ~ApiServersImpl() override {
-    if (subscription_ != 0) port_->Unsubscribe(subscription_);
+    if (subscription_ != 0) api_->Unsubscribe(subscription_);
   }
 
   absl::Status Listen() {
@@ -93,7 +93,7 @@ class ApiServersImpl : public ApiServers {
     options.tls = tls_;
     options.cluster = config_.cluster;
     options.member = config_.name;
-    options.port = port_;
+    options.api = api_;
     options.stalled_after = kStalledAfter;
     options.audit = AuditSink();
     options.tail_log = [tail = AuditTail(log_)](const auto& request) { return tail.TailLog(request); };
@@ -104,7 +104,7 @@ class ApiServersImpl : public ApiServers {
     grpc_ = *std::move(grpc);
     grpc_->SetServing(true);
     PublishHealth();
-    subscription_ = port_->Subscribe([this, &loop = loop_, alive = std::weak_ptr<bool>(alive_)] {
+    subscription_ = api_->Subscribe([this, &loop = loop_, alive = std::weak_ptr<bool>(alive_)] {
       boost::asio::post(loop, [this, alive] {
         if (!alive.expired()) PublishHealth();
       });
@@ -133,7 +133,7 @@ class ApiServersImpl : public ApiServers {
     return [log = log_](const rpc::CallRecord& call) { log->Write(ToEvent(call)); };
   }
 
-  static http::TlsTexts ToTexts(rpc::TlsFiles& tls) {
+  static http::TlsPems ToTexts(rpc::TlsFiles& tls) {
     const auto now = tls.Current();
     return {now->ca, now->cert, now->key, now->generation};
   }
@@ -145,7 +145,7 @@ class ApiServersImpl : public ApiServers {
   // Mirrors the HTTP probes in the gRPC health service. Called on every change, because Watch depends on
   // that.
   void PublishHealth() {
-    const auto view = port_->Snapshot();
+    const auto view = api_->Snapshot();
     const patroni::Facts f = FactsOf(*view, BootClock().Now());
     grpc_->SetHealth("readiness", serving_ && AllOk(ReadyChecks(*view, serving_)));
     grpc_->SetHealth("startup", AllOk(StartChecks(*view)));
@@ -159,13 +159,13 @@ class ApiServersImpl : public ApiServers {
     std::string check;
     const Route* route = FindRoute(request.path, config_.http.patroni, &check);
     if (route == nullptr && request.path == "/") {
-      return reply(Landing(*port_->Snapshot()));
+      return reply(Landing(*api_->Snapshot()));
     }
     if (route == nullptr) {
       return reply(
           {.status = 404, .body = "not found; try /livez /readyz /startupz /metrics /status /decisions\n"});
     }
-    if (!Takes(*route, request.method)) {
+    if (!AllowsMethod(*route, request.method)) {
       return reply({.status = 405,
                     .body = absl::StrCat("only ", AllowHeader(*route), "\n"),
                     .headers = {{"Allow", AllowHeader(*route)}}});
@@ -183,18 +183,18 @@ class ApiServersImpl : public ApiServers {
       };
     }
     if (route->page == Page::kMetrics)
-      return metrics_.Answer(request, *port_->Snapshot(), BootClock().Now(), http_->counters(), reply);
+      return metrics_.Answer(request, *api_->Snapshot(), BootClock().Now(), http_->counters(), reply);
     reply(Answer(*route, request, check));
   }
 
   http::Response Answer(const Route& route, const http::Request& request, const std::string& check) const {
-    const auto view = port_->Snapshot();
+    const auto view = api_->Snapshot();
     const MonoTime now = BootClock().Now();
     switch (route.page) {
       case Page::kLive:
       case Page::kPatroniLiveness:
         return ProbeAnswer(request, "livez", check,
-                           LiveChecks(*view, port_->LoopTurnedAt(), now, kStalledAfter));
+                           LiveChecks(*view, api_->LoopTurnedAt(), now, kStalledAfter));
       case Page::kReady:
         return ProbeAnswer(request, "readyz", check, ReadyChecks(*view, serving_));
       case Page::kStart:
@@ -213,7 +213,7 @@ class ApiServersImpl : public ApiServers {
   boost::asio::io_context& loop_;
   Config config_;
   const ApiExtras extras_;
-  Port* const port_;
+  AgentInterface* const api_;
   audit::Log* const log_;
   const std::shared_ptr<SettingsReader> settings_reader_ =
       std::make_shared<SettingsReader>(extras_.source, extras_.environment, config_);
@@ -241,13 +241,13 @@ absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> OpenTls(const Config& config) {
 }
 
 absl::StatusOr<std::unique_ptr<ApiServers>> ApiServers::Start(boost::asio::io_context& loop,
-                                                              const Config& config, Port* port,
+                                                              const Config& config, AgentInterface* api,
                                                               const metrics::AgentInstruments* instruments,
                                                               audit::Log* log,
                                                               const std::shared_ptr<rpc::TlsFiles>& tls,
                                                               metrics::Scraper* scraper, ApiExtras extras) {
   auto servers =
-      std::make_unique<ApiServersImpl>(loop, config, port, instruments, log, tls, scraper, std::move(extras));
+      std::make_unique<ApiServersImpl>(loop, config, api, instruments, log, tls, scraper, std::move(extras));
   if (absl::Status status = servers->Listen(); !status.ok()) return status;
   return std::unique_ptr<ApiServers>(std::move(servers));
 }

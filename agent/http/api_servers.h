@@ -1,4 +1,4 @@
-// Starts the agent's HTTP and gRPC servers, and routes HTTP requests. Both servers use the same Port.
+// Starts the agent's HTTP and gRPC servers, and routes HTTP requests. Both servers use the same AgentInterface.
 //
 //   absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> tls = OpenTls(config);  // null: none is configured
 //   auto servers = ApiServers::Start(loop, config, &port, &instruments, &audit_log, *tls);
@@ -6,7 +6,7 @@
 //
 // Routes: agent/http/routes.h, docs/ENDPOINTS.md. gRPC health: "" and mainstay.v1.Agent (the agent serves),
 // readiness, startup, liveness, primary, replica.
-// Thread rules: Start and the destructor on the loop's thread; destroy before the Port.
+// Thread rules: Start and the destructor on the loop's thread; destroy before the AgentInterface.
 #ifndef MAINSTAY_AGENT_HTTP_API_SERVERS_H_
 #define MAINSTAY_AGENT_HTTP_API_SERVERS_H_
 
@@ -17,13 +17,13 @@
 
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
+#include "agent/instruments/agent_instruments.h"
 #include "lib/audit/audit.h"
 #include "lib/base/time.h"
 #include "lib/http/server.h"
-#include "lib/metrics/agent_instruments.h"
 #include "lib/metrics/metrics.h"
 #include "lib/metrics/scraper.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {
@@ -31,7 +31,7 @@ namespace mainstay::agent {
 using rpc::AdminAnswer;
 using rpc::AdminCommand;
 using rpc::AdminVerb;
-using rpc::Port;
+using rpc::AgentInterface;
 using rpc::StatusView;
 
 // Engine-specific additions and overrides. The callbacks run on the loop's thread.
@@ -53,7 +53,7 @@ absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> OpenTls(const Config& config);
 class ApiServers {
  public:
   static absl::StatusOr<std::unique_ptr<ApiServers>> Start(
-      boost::asio::io_context& loop, const Config& config, Port* port,
+      boost::asio::io_context& loop, const Config& config, AgentInterface* api,
       const metrics::AgentInstruments* instruments, audit::Log* log,
       const std::shared_ptr<rpc::TlsFiles>& tls = nullptr, metrics::Scraper* scraper = nullptr,
       ApiExtras extras = {});

@@ -58,7 +58,7 @@ patroni::Facts HttpChanges::FactsNow(const rpc::StatusView& view) const {
 void HttpChanges::Answer(const http::Request& request, http::Reply reply) {
   auto job = std::make_shared<Job>();
   job->method = absl::StrCat(http::ToString(request.method), " ", request.path);
-  job->view = parts_.port->Snapshot();
+  job->view = parts_.api->Snapshot();
   if (std::optional<http::Response> refused = access_.Refuse(request, &job->actor)) {
     Denied(request, *refused, "");
     return reply(*std::move(refused));
@@ -115,7 +115,7 @@ void HttpChanges::Dispatch(const std::shared_ptr<Job>& job) {
 
 void HttpChanges::Run(const std::shared_ptr<Job>& job, AdminCommand command, bool of_leader,
                       AnswerFn answered) {
-  const auto view = parts_.port->Snapshot();
+  const auto view = parts_.api->Snapshot();
   command.id = "http-" + RandomHex(8);
   command.actor = job->actor.name;
   command.peer = GrpcPeer(job->request.peer);
@@ -139,16 +139,16 @@ void HttpChanges::Run(const std::shared_ptr<Job>& job, AdminCommand command, boo
       answered(answer);
     });
   };
-  if (!of_leader || view->role == election::Role::kPrimary) return parts_.port->Submit(command, end);
+  if (!of_leader || view->role == election::Role::kPrimary) return parts_.api->Submit(command, end);
   const bool leaderless = command.verb == AdminVerb::kFailover;
   const election::Name& to = leaderless ? command.target : view->leader;
-  if (to == view->member) return parts_.port->Submit(command, end);
-  Hand(command, to, leaderless ? "" : view->leader, end);
+  if (to == view->member) return parts_.api->Submit(command, end);
+  Forward(command, to, leaderless ? "" : view->leader, end);
 }
 
-void HttpChanges::Hand(const AdminCommand& command, const std::string& to, const std::string& expected,
-                       const AnswerFn& answered) {
-  const auto view = parts_.port->Snapshot();
+void HttpChanges::Forward(const AdminCommand& command, const std::string& to, const std::string& expected,
+                          const AnswerFn& answered) {
+  const auto view = parts_.api->Snapshot();
   std::string address;
   for (const rpc::MemberView& m : view->members) {
     if (m.name == to) address = m.peer_address;
@@ -174,18 +174,18 @@ void HttpChanges::Switchover(const std::shared_ptr<Job>& job, bool failover) {
   if (Forbids(job, failover ? AdminVerb::kFailover : AdminVerb::kSwitchover)) return;
   const auto asked = patroni::ReadSwitchover(job->request, FactsNow(*job->view), failover);
   if (asked.refusal) return job->reply(Plain(*asked.refusal));
-  const patroni::SwitchoverAsk& ask = asked.value;
+  const patroni::SwitchoverRequest& ask = asked.value;
   if (!ask.at_unix_ms) return Switch(job, ask);
   Schedules next = schedules_;
   next.switchover = {*ask.at_unix_ms, ask.leader, ask.candidate, job->actor.name};
-  Keep(std::move(next), [job](const absl::Status& status) {
+  PersistSchedules(std::move(next), [job](const absl::Status& status) {
     job->reply(status.ok()
                    ? Plain(202, "Switchover scheduled")
                    : Plain(503, absl::StrCat("the schedule could not be saved: ", status.ToString())));
   });
 }
 
-void HttpChanges::Switch(const std::shared_ptr<Job>& job, const patroni::SwitchoverAsk& ask) {
+void HttpChanges::Switch(const std::shared_ptr<Job>& job, const patroni::SwitchoverRequest& ask) {
   AdminCommand command;
   command.verb = ask.failover ? AdminVerb::kFailover : AdminVerb::kSwitchover;
   command.target = ask.candidate;
@@ -194,7 +194,7 @@ void HttpChanges::Switch(const std::shared_ptr<Job>& job, const patroni::Switcho
   const std::string noun = ask.failover ? "Failover" : "Switchover";
   Run(job, command, true,
       [this, job, word, noun, was = job->view->leader, to = ask.candidate](const AdminAnswer& answer) {
-        const std::string now = parts_.port->Snapshot()->leader;
+        const std::string now = parts_.api->Snapshot()->leader;
         switch (answer.status) {
           case AdminStatus::kDone:
           case AdminStatus::kAccepted: {
@@ -229,7 +229,7 @@ void HttpChanges::Restart(const std::shared_ptr<Job>& job) {
     Schedules next = schedules_;
     next.restart = what;
     next.restart->actor = job->actor.name;
-    return Keep(std::move(next), [job](const absl::Status& status) {
+    return PersistSchedules(std::move(next), [job](const absl::Status& status) {
       job->reply(status.ok()
                      ? Plain(202, "Restart scheduled")
                      : Plain(503, absl::StrCat("the schedule could not be saved: ", status.ToString())));
@@ -325,7 +325,7 @@ void HttpChanges::Unschedule(const std::shared_ptr<Job>& job, bool restart) {
   if (restart ? !next.restart : !next.switchover)
     return job->reply(Plain(404, restart ? "no restarts are scheduled" : "no switchover is scheduled"));
   restart ? next.restart.reset() : next.switchover.reset();
-  Keep(std::move(next), [job, restart](const absl::Status& status) {
+  PersistSchedules(std::move(next), [job, restart](const absl::Status& status) {
     if (!status.ok()) return job->reply(Plain(503, absl::StrCat("not removed: ", status.ToString())));
     job->reply(Plain(200, restart ? "scheduled restart deleted" : "scheduled switchover deleted"));
   });

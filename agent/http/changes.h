@@ -15,12 +15,12 @@
 
 #include "agent/config/config.h"
 #include "agent/http/access.h"
-#include "agent/patroni/ask.h"
+#include "agent/patroni/requests.h"
 #include "agent/patroni/schedule.h"
 #include "lib/base/log.h"
 #include "lib/http/server.h"
 #include "lib/rpc/admin_forward.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/server.h"
 
 namespace mainstay::agent {
@@ -29,7 +29,7 @@ class HttpChanges {
  public:
   struct Parts {
     boost::asio::io_context* loop = nullptr;
-    rpc::Port* port = nullptr;
+    rpc::AgentInterface* api = nullptr;
     std::function<void(const rpc::CallRecord&)> audit;  // may be empty
     std::shared_ptr<rpc::TlsFiles> tls;                 // of the members' connections; null: none
     std::string schedule_file;                          // "" : schedules are not persisted
@@ -62,7 +62,7 @@ class HttpChanges {
   bool Forbids(const std::shared_ptr<Job>& job, rpc::AdminVerb verb);
   void Dispatch(const std::shared_ptr<Job>& job);
   void Switchover(const std::shared_ptr<Job>& job, bool failover);
-  void Switch(const std::shared_ptr<Job>& job, const patroni::SwitchoverAsk& ask);
+  void Switch(const std::shared_ptr<Job>& job, const patroni::SwitchoverRequest& ask);
   void Restart(const std::shared_ptr<Job>& job);
   void Reload(const std::shared_ptr<Job>& job);
   void Reinitialize(const std::shared_ptr<Job>& job);
@@ -72,10 +72,10 @@ class HttpChanges {
   // Runs `command` on this member and writes its audit lines. With `of_leader` it is forwarded to the primary
   // or, for a failover, to the target.
   void Run(const std::shared_ptr<Job>& job, rpc::AdminCommand command, bool of_leader, AnswerFn answered);
-  void Hand(const rpc::AdminCommand& command, const std::string& to, const std::string& expected,
-            const AnswerFn& answered);
+  void Forward(const rpc::AdminCommand& command, const std::string& to, const std::string& expected,
+               const AnswerFn& answered);
 
-  void Keep(Schedules next, std::function<void(const absl::Status&)> done);
+  void PersistSchedules(Schedules next, std::function<void(const absl::Status&)> done);
   void ArmSchedule();
   void Due();
   void RunRestart(const ScheduledRestart& what);

@@ -35,7 +35,7 @@ void HttpChanges::Load() {
 
 // Saves the schedules on a short-lived thread, because a disk that hangs must not block the loop. Only one
 // save runs at a time.
-void HttpChanges::Keep(Schedules next, std::function<void(const absl::Status&)> done) {
+void HttpChanges::PersistSchedules(Schedules next, std::function<void(const absl::Status&)> done) {
   if (saving_) return done(absl::UnavailableError("the disk is busy with an earlier change; try again"));
   saving_ = true;
   StartThread("schedule", [this, gate = gate_, file = parts_.schedule_file, next = std::move(next),
@@ -81,7 +81,7 @@ void HttpChanges::Due() {
     next.restart.reset();
   }
   if (tasks.empty() || saving_) return ArmSchedule();
-  Keep(std::move(next), [tasks](const absl::Status& status) {
+  PersistSchedules(std::move(next), [tasks](const absl::Status& status) {
     if (!status.ok()) {
       Log(LogLevel::kError, "http", "a scheduled operation is delayed: the schedule could not be updated",
           {{"error", status}});
@@ -109,7 +109,7 @@ std::shared_ptr<HttpChanges::Job> HttpChanges::ScheduledJob(const char* method, 
   auto job = std::make_shared<Job>();
   job->method = absl::StrCat(method, " (scheduled)");
   job->actor = {actor, "schedule"};
-  job->view = parts_.port->Snapshot();
+  job->view = parts_.api->Snapshot();
   job->reply = [method](const http::Response& response) {
     Log(response.status < 300 ? LogLevel::kInfo : LogLevel::kWarn, "http", "a scheduled operation ended",
         {{"what", method}, {"answer", response.body}});
@@ -124,7 +124,7 @@ void HttpChanges::RunSwitchover(const ScheduledSwitchover& what) {
   if (job->view->paused) return Drop(job, AdminVerb::kSwitchover, "the cluster is paused");
   if (job->view->leader != what.leader)
     return Drop(job, AdminVerb::kSwitchover, absl::StrCat(what.leader, " is no longer the primary"));
-  patroni::SwitchoverAsk ask;
+  patroni::SwitchoverRequest ask;
   ask.leader = what.leader;
   ask.candidate = what.candidate;
   Switch(job, ask);

@@ -8,7 +8,7 @@
 
 #include "lib/base/time.h"
 #include "lib/http/server.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 

@@ -17,13 +17,13 @@
 #include <memory>
 #include <utility>
 
+#include "agent/instruments/agent_instruments.h"
 #include "lib/audit/audit.h"
 #include "lib/base/time.h"
 #include "lib/http/server.h"
-#include "lib/metrics/agent_instruments.h"
 #include "lib/metrics/metrics.h"
 #include "lib/metrics/scraper.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {

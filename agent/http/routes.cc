@@ -82,7 +82,7 @@ const Route* FindRoute(std::string path, bool patroni, std::string* check) {
   return nullptr;
 }
 
-bool Takes(const Route& route, http::Method method) {
+bool AllowsMethod(const Route& route, http::Method method) {
   const std::string word = http::IsSafe(method) ? "GET" : http::ToString(method);
   for (absl::string_view one : absl::StrSplit(route.methods, ' ')) {
     if (one == word) return true;

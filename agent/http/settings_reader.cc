@@ -26,7 +26,7 @@ absl::StatusOr<v1::SettingsReply> SettingsReader::Settings(const v1::SettingsReq
   if (request.has_candidate()) source.shared = request.candidate();
   const LoadedConfig next = LoadConfig(source, environment_);
   if (!request.has_candidate()) {
-    out.set_yaml(audit::Redact(PrintForPeople(now, &next.origin)));
+    out.set_yaml(audit::Redact(PrintRedactedConfig(now, &next.origin)));
     out.set_shared(ReadSharedSettings(out.shared_file()).value_or(""));
     return out;
   }

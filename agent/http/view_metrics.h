@@ -5,7 +5,7 @@
 
 #include "lib/base/time.h"
 #include "lib/metrics/metrics.h"
-#include "lib/rpc/port/status_view.h"
+#include "lib/rpc/api/status_view.h"
 
 namespace mainstay::agent {
 

@@ -7,7 +7,7 @@
 #include "absl/strings/strip.h"
 #include "lib/base/strings.h"
 #include "lib/certs/authority.h"
-#include "lib/rpc/port/rights.h"
+#include "lib/rpc/api/rights.h"
 
 namespace mainstay::page {
 namespace {

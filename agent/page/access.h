@@ -9,11 +9,11 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/http/server.h"
-#include "lib/rpc/port/token_authorizer.h"
+#include "lib/rpc/api/token_authorizer.h"
 
 namespace mainstay::page {
 
-// Decides whether the sender of `request` may call `method`, a row of lib/rpc/port/rights.h. Calls `done`
+// Decides whether the sender of `request` may call `method`, a row of lib/rpc/api/rights.h. Calls `done`
 // once, with the caller's name or the refusal.
 using Verdict = std::function<void(absl::StatusOr<std::string> name)>;
 using Authorizer = std::function<void(const http::Request& request, const std::string& method, Verdict done)>;

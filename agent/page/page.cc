@@ -44,7 +44,7 @@ http::Response JsonAnswer(std::string body) {
 }
 
 template <typename T>
-rpc::CoordinatorPort::Done<T> AsJson(http::Reply reply) {
+rpc::CoordinatorInterface::Done<T> AsJson(http::Reply reply) {
   return [reply = std::move(reply)](const absl::StatusOr<T>& answer) {
     reply(answer.ok() ? JsonAnswer(rpc::MessageToJson(*answer, false)) : ErrorAnswer(answer.status()));
   };
@@ -65,33 +65,33 @@ struct Reader {
 };
 
 // All clusters, then each one that changed.
-std::function<void(http::Piece)> OverviewFeed(rpc::CoordinatorPort* port) {
+std::function<void(http::Piece)> OverviewFeed(rpc::CoordinatorInterface* api) {
   v1::WatchClustersRequest request;
   request.set_members(true);
   auto reader = std::make_shared<Reader>();
   reader->cursor = std::make_shared<coordinator::Cursor>(request);
-  return [port, reader](const http::Piece& piece) {
-    port->Events(reader->cursor, kEventsAtATime,
-                 [reader, piece](const absl::StatusOr<std::vector<v1::ClusterEvent>>& events) {
-                   if (!events.ok()) return piece(std::nullopt, false);
-                   if (!events->empty()) {
-                     reader->quiet = 0;
-                     return piece(Event("clusters", Overview(*events)), events->size() >= kEventsAtATime);
-                   }
-                   if (++reader->quiet < kQuietRounds) return piece("", false);
-                   reader->quiet = 0;
-                   piece(": nothing new\n\n", false);
-                 });
+  return [api, reader](const http::Piece& piece) {
+    api->Events(reader->cursor, kEventsAtATime,
+                [reader, piece](const absl::StatusOr<std::vector<v1::ClusterEvent>>& events) {
+                  if (!events.ok()) return piece(std::nullopt, false);
+                  if (!events->empty()) {
+                    reader->quiet = 0;
+                    return piece(Event("clusters", Overview(*events)), events->size() >= kEventsAtATime);
+                  }
+                  if (++reader->quiet < kQuietRounds) return piece("", false);
+                  reader->quiet = 0;
+                  piece(": nothing new\n\n", false);
+                });
   };
 }
 
 // Sends one cluster in every round, because positions, lags and lease margins change constantly.
-std::function<void(http::Piece)> ClusterFeed(rpc::CoordinatorPort* port, v1::ClusterRef ref) {
-  return [port, ref = std::move(ref)](const http::Piece& piece) {
+std::function<void(http::Piece)> ClusterFeed(rpc::CoordinatorInterface* api, v1::ClusterRef ref) {
+  return [api, ref = std::move(ref)](const http::Piece& piece) {
     v1::GetClusterRequest request;
     *request.mutable_cluster() = ref;
     request.set_statuses(true);
-    port->Get(request, [piece](const absl::StatusOr<v1::GetClusterReply>& reply) {
+    api->Get(request, [piece](const absl::StatusOr<v1::GetClusterReply>& reply) {
       if (reply.ok()) return piece(Event("cluster", rpc::MessageToJson(*reply, false)), false);
       std::string text;
       AppendJsonString(&text, std::string(reply.status().message()));
@@ -181,40 +181,40 @@ void Page::AnswerRead(const http::Request& request, const std::string& what, htt
     v1::ListClustersRequest list;
     list.set_page_size(Limit(request, coordinator::kMaxPage));
     list.set_page_token(request.Param("page").value_or(""));
-    return options_.port->List(list, AsJson<v1::ListClustersReply>(std::move(reply)));
+    return options_.api->List(list, AsJson<v1::ListClustersReply>(std::move(reply)));
   }
   if (what == "cluster") {
     v1::GetClusterRequest get;
     *get.mutable_cluster() = RefOf(request);
     get.set_statuses(request.Param("statuses").has_value());
-    return options_.port->Get(get, AsJson<v1::GetClusterReply>(std::move(reply)));
+    return options_.api->Get(get, AsJson<v1::GetClusterReply>(std::move(reply)));
   }
   if (what == "history") {
     v1::HistoryRequest history;
     *history.mutable_cluster() = RefOf(request);
-    return options_.port->History(history, AsJson<v1::HistoryReply>(std::move(reply)));
+    return options_.api->History(history, AsJson<v1::HistoryReply>(std::move(reply)));
   }
   if (what == "why") {
     v1::CoordinatorWhyRequest why;
     *why.mutable_cluster() = RefOf(request);
     why.set_member(request.Param("member").value_or(""));
     why.set_limit(Limit(request, kMaxDecisions));
-    return options_.port->Why(why, BootClock().Now() + kPatience,
-                              AsJson<v1::CoordinatorWhyReply>(std::move(reply)));
+    return options_.api->Why(why, BootClock().Now() + kPatience,
+                             AsJson<v1::CoordinatorWhyReply>(std::move(reply)));
   }
   if (what == "backups") {
     v1::ListBackupsRequest list;
     *list.mutable_cluster() = RefOf(request);
-    return options_.port->ListBackups(
-        list, BootClock().Now() + kStoragePatience,
-        [reply = std::move(reply)](absl::StatusOr<v1::ListBackupsReply> answer) {
-          if (answer.ok()) answer->clear_catalog();  // compressed; the page does not use it
-          AsJson<v1::ListBackupsReply>(reply)(answer);
-        });
+    return options_.api->ListBackups(list, BootClock().Now() + kStoragePatience,
+                                     [reply = std::move(reply)](absl::StatusOr<v1::ListBackupsReply> answer) {
+                                       if (answer.ok())
+                                         answer->clear_catalog();  // compressed; the page does not use it
+                                       AsJson<v1::ListBackupsReply>(reply)(answer);
+                                     });
   }
   v1::ListPlansRequest plans;
   if (request.Param("cluster")) *plans.mutable_cluster() = RefOf(request);
-  options_.port->ListPlans(plans, AsJson<v1::ListPlansReply>(std::move(reply)));
+  options_.api->ListPlans(plans, AsJson<v1::ListPlansReply>(std::move(reply)));
 }
 
 void Page::Change(const http::Request& request, http::Reply reply) const {
@@ -227,12 +227,12 @@ void Page::Change(const http::Request& request, http::Reply reply) const {
                       reply = std::move(reply)](const absl::StatusOr<std::string>& name) mutable {
                        if (!name.ok()) return reply(ErrorAnswer(name.status()));
                        change.ask.actor = *name;
-                       options_.port->Change(change.cluster, change.ask,
-                                             [reply](const absl::StatusOr<coordinator::PlanStatus>& seen) {
-                                               reply(seen.ok()
-                                                         ? JsonAnswer(rpc::MessageToJson(seen->plan, false))
-                                                         : ErrorAnswer(seen.status()));
-                                             });
+                       options_.api->Change(change.cluster, change.ask,
+                                            [reply](const absl::StatusOr<coordinator::PlanStatus>& seen) {
+                                              reply(seen.ok()
+                                                        ? JsonAnswer(rpc::MessageToJson(seen->plan, false))
+                                                        : ErrorAnswer(seen.status()));
+                                            });
                      });
 }
 
@@ -244,7 +244,7 @@ void Page::Cancel(const http::Request& request, http::Reply reply) const {
       request, MethodNamed("CancelPlan"),
       [this, cancel = *cancel, reply = std::move(reply)](const absl::StatusOr<std::string>& name) {
         if (!name.ok()) return reply(ErrorAnswer(name.status()));
-        options_.port->Cancel(cancel, *name, AsJson<v1::CancelPlanReply>(reply));
+        options_.api->Cancel(cancel, *name, AsJson<v1::CancelPlanReply>(reply));
       });
 }
 
@@ -252,7 +252,7 @@ void Page::Events(const http::Request& request, const http::Reply& reply) const 
   const bool one = request.Param("cluster").has_value();
   reply({.content_type = "text/event-stream",
          .body = ": mainstay\n\n",
-         .feed = one ? ClusterFeed(options_.port, RefOf(request)) : OverviewFeed(options_.port)});
+         .feed = one ? ClusterFeed(options_.api, RefOf(request)) : OverviewFeed(options_.api)});
 }
 
 }  // namespace mainstay::page

@@ -15,7 +15,7 @@
 #include <string>
 
 #include "agent/page/access.h"
-#include "lib/coordinator/coordinator_port.h"
+#include "lib/coordinator/coordinator_interface.h"
 #include "lib/http/server.h"
 
 namespace mainstay::page {
@@ -23,7 +23,7 @@ namespace mainstay::page {
 class Page {
  public:
   struct Options {
-    rpc::CoordinatorPort* port = nullptr;
+    rpc::CoordinatorInterface* api = nullptr;
     std::string name;     // of this replica
     std::string version;  // of this release
     Authorizer authorize;

@@ -4,7 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "agent/patroni/ask.h"
+#include "agent/patroni/requests.h"
 #include "lib/base/json.h"
 #include "lib/base/strings.h"
 
@@ -52,7 +52,7 @@ struct ConfigPatch {
 
 // Adds one setting to `wanted`; null resets it to its default. Returns "" or the problem.
 std::string Take(const std::string& key, const Json& value, const Facts& f, ConfigPatch* wanted) {
-  std::optional<bool> truth = value.is_null() ? std::optional<bool>(false) : Truth(value);
+  std::optional<bool> truth = value.is_null() ? std::optional<bool>(false) : ParseBool(value);
   if (key == "pause" || key == "synchronous_mode" || key == "synchronous_mode_strict") {
     if (key == "synchronous_mode" && value == "quorum") truth = true;
     if (key == "synchronous_mode" && value.is_null()) truth = f.options.durability != Durability::kAsync;
@@ -83,8 +83,8 @@ std::string ConfigTag(const Facts& f) {
   return absl::StrCat("\"", absl::Hex(hash, absl::kZeroPad16), "\"");
 }
 
-ParseResult<ConfigAsk> ReadConfig(const http::Request& request, const Facts& f, bool replace) {
-  ParseResult<ConfigAsk> out;
+ParseResult<ConfigRequest> ReadConfig(const http::Request& request, const Facts& f, bool replace) {
+  ParseResult<ConfigRequest> out;
   const auto refuse = [&out](int status, std::string text) {
     out.refusal = Refusal{status, std::move(text)};
     return out;

@@ -9,7 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "lib/rpc/port/address.h"
+#include "lib/rpc/api/address.h"
 
 namespace mainstay::agent::patroni {
 namespace {
@@ -141,7 +141,7 @@ const rpc::MemberView* Find(const rpc::StatusView& v, const election::Name& name
   return nullptr;
 }
 
-std::optional<bool> Truth(const Json& value) {
+std::optional<bool> ParseBool(const Json& value) {
   if (value.is_boolean()) return value.get<bool>();
   std::string text;
   if (value.is_number_integer()) text = std::to_string(value.get<int64_t>());

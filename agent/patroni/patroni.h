@@ -17,7 +17,7 @@
 #include "lib/base/json.h"
 #include "lib/http/server.h"
 #include "lib/metrics/metrics.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent::patroni {
 
@@ -68,7 +68,7 @@ int ServerVersion(const std::string& version);
 // A member by its name; null: none.
 const rpc::MemberView* Find(const rpc::StatusView& v, const election::Name& name);
 // As Patroni's parse_bool: true, "true", "on", "yes", "1", 1, and their opposites; absent: none of them.
-std::optional<bool> Truth(const Json& value);
+std::optional<bool> ParseBool(const Json& value);
 // The requested durability. Only the primary knows it; other members return the one in force.
 election::Durability RequestedDurability(const Facts& f);
 // When the lock was last known to answer, in seconds since 1970; 0: never.

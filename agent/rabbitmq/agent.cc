@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "agent/config/accepted.h"
-#include "agent/config/doubtful.h"
+#include "agent/config/config_warnings.h"
 #include "agent/config/watch.h"
-#include "agent/driver/start_memory.h"
+#include "agent/driver/memory_trim.h"
 #include "agent/driver/status_warnings.h"
 #include "agent/driver/worker.h"
 #include "agent/http/api_servers.h"
@@ -26,13 +26,13 @@
 #include "agent/rabbitmq/node/standalone_node.h"
 #include "agent/rabbitmq/node/view.h"
 #include "agent/rabbitmq/pod_event.h"
-#include "agent/rabbitmq/settings_asker.h"
+#include "agent/rabbitmq/settings_validator.h"
 #include "agent/sidecar/assemble.h"
-#include "agent/sidecar/danger_watch.h"
 #include "agent/sidecar/fence_keeper.h"
 #include "agent/sidecar/outputs.h"
 #include "agent/sidecar/process.h"
 #include "agent/sidecar/reload.h"
+#include "agent/sidecar/resource_watch.h"
 #include "agent/sidecar/signals.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
@@ -91,7 +91,7 @@ class RabbitAgent {
   int Finish();
 
   void StartFailed(int times, const std::string& why);
-  void CheckForDangers();
+  void CheckResources();
 
   const SidecarOptions options_;
   Config config_;
@@ -110,12 +110,12 @@ class RabbitAgent {
   std::unique_ptr<DefinitionsManager> definitions_manager_;
   std::unique_ptr<DefinitionsLoader> loader_;
   std::shared_ptr<rabbitmq::SettingsGuard> settings_;
-  std::unique_ptr<SettingsAsker> asker_;
+  std::unique_ptr<SettingsValidator> validator_;
   std::shared_ptr<rpc::TlsFiles> tls_;       // null: without TLS
   ThreadWorker volume_worker_{"volume", 4};  // also posts Kubernetes Events
   std::vector<std::string> dangers_;
   DiskSpace room_;
-  std::unique_ptr<RabbitmqApi> port_;
+  std::unique_ptr<RabbitmqApi> api_;
   std::unique_ptr<EventWatch> events_;   // null: none are reported
   std::unique_ptr<AccessWatch> access_;  // null: there is no HTTP access log
   std::unique_ptr<metrics::Scraper> scraper_;
@@ -166,7 +166,7 @@ absl::Status RabbitAgent::Build() {
   parts.changed = [this] { Changed(); };
   parts.ending = [this] { maintenance_->OnEnding([this] { shim_->Shutdown(); }); };
   node_ = std::make_unique<Node>(config_, parts);
-  asker_ = std::make_unique<SettingsAsker>(config_, &loop_, settings_, [this] { Show(); });
+  validator_ = std::make_unique<SettingsValidator>(config_, &loop_, settings_, [this] { Show(); });
   MAINSTAY_ASSIGN_OR_RETURN(const std::shared_ptr<rpc::TlsFiles> tls, OpenTls(config_));
   tls_ = tls;
   MAINSTAY_RETURN_IF_ERROR(BuildMaintenance(tls));
@@ -179,7 +179,7 @@ absl::Status RabbitAgent::Build() {
                                [config = config_](const std::string& reason, const std::string& note) {
                                  PostPodEvent(config, reason, note);
                                }});
-  port_ = std::make_unique<RabbitmqApi>(
+  api_ = std::make_unique<RabbitmqApi>(
       &loop_, [this] { return loop_.turned_at(); },
       [this](const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
         Submit(command, std::move(done));
@@ -194,9 +194,9 @@ absl::Status RabbitAgent::Build() {
   scraper_ = std::make_unique<metrics::Scraper>(std::make_shared<rabbitmq::Relay>(RelayOf(config_)),
                                                 metrics::Scraper::Options());
   pages_ = std::make_unique<rabbitmq::DetailPages>(rabbitmq::DetailPages::Options{.relay = RelayOf(config_)});
-  MAINSTAY_ASSIGN_OR_RETURN(api_servers_,
-                            ApiServers::Start(io_, config_, port_.get(), nullptr, outputs_->audit(), tls,
-                                              scraper_.get(), Extras()));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      api_servers_,
+      ApiServers::Start(io_, config_, api_.get(), nullptr, outputs_->audit(), tls, scraper_.get(), Extras()));
   return absl::OkStatus();
 }
 
@@ -221,10 +221,10 @@ ApiExtras RabbitAgent::Extras() {
 }
 
 int RabbitAgent::Run() {
-  journal_->Life("agent.start", audit::Stage::kCompleted,
-                 "agent of " + config_.name + " in cluster " + config_.cluster + ": gRPC " +
-                     api_servers_->grpc_address() + ", HTTP " + api_servers_->http_address() + ", broker " +
-                     config_.rabbitmq.node);
+  journal_->Lifecycle("agent.start", audit::Stage::kCompleted,
+                      "agent of " + config_.name + " in cluster " + config_.cluster + ": gRPC " +
+                          api_servers_->grpc_address() + ", HTTP " + api_servers_->http_address() +
+                          ", broker " + config_.rabbitmq.node);
   outputs_->Start();
   if (events_ != nullptr) events_->Start();
   if (access_ != nullptr) access_->Start();
@@ -234,9 +234,9 @@ int RabbitAgent::Run() {
   shim_->Start(node_.get(), [](uint64_t) {});
   api_servers_->SetServing(true);
   KeepMemorySmall(&loop_);
-  if (refused_.empty()) KeepConfigInForce(options_.source, config_, options_.environment);
-  KeepWatch(&loop_, &config_watch_, [this] { Reload(); });
-  CheckForDangers();
+  if (refused_.empty()) SaveLastGoodConfig(options_.source, config_, options_.environment);
+  WatchConfigFiles(&loop_, &config_watch_, [this] { Reload(); });
+  CheckResources();
   io_.run();
   return Finish();
 }
@@ -247,7 +247,7 @@ void RabbitAgent::Changed() {
   maintenance_->OnNode(*node_->View());
   definitions_manager_->OnNode();
   loader_->OnNode();
-  asker_->OnNode(*node_->View());
+  validator_->OnNode(*node_->View());
   const std::string key = ViewKey(*node_->View()) + maintenance_->ShownKey();
   if (key == shown_key_ && loop_.Now() - shown_at_ < kShowEvery) return;
   shown_key_ = key;
@@ -264,8 +264,9 @@ void RabbitAgent::Show() {
   view.broker = std::make_shared<const rpc::BrokerView>(std::move(broker));
   for (std::string& w : loader_->Warnings()) view.warnings.push_back(std::move(w));
   for (const std::string& problem : settings_->Problems())
-    view.warnings.push_back(Located(problem, origins_) + ".");
-  for (const std::string& doubt : DoubtfulValues(config_)) view.warnings.push_back(Located(doubt, origins_));
+    view.warnings.push_back(WithSettingOrigin(problem, origins_) + ".");
+  for (const std::string& doubt : ConfigWarnings(config_))
+    view.warnings.push_back(WithSettingOrigin(doubt, origins_));
   view.warnings.insert(view.warnings.end(), dangers_.begin(), dangers_.end());
   view.database.pending_restart = settings_->Pending();
   view.disk_total = room_.total;
@@ -275,7 +276,7 @@ void RabbitAgent::Show() {
   view.started_at = started_at_;
   maintenance_->FillStatus(&view);
   shown_at_ = loop_.Now();
-  port_->Put(std::move(view));
+  api_->Put(std::move(view));
 }
 
 // ---- warnings ----
@@ -289,18 +290,18 @@ void RabbitAgent::StartFailed(int times, const std::string& why) {
     volume_worker_.Run([config = config_, sentence] { PostPodEvent(config, "OperationFailed", sentence); });
 }
 
-void RabbitAgent::CheckForDangers() {
+void RabbitAgent::CheckResources() {
   const auto file = config_.rabbitmq.parameters.find("ssl_options.certfile");
   const std::string certificate = file == config_.rabbitmq.parameters.end() ? "" : file->second;
-  agent::CheckForDangers(&loop_, &volume_worker_,
-                         {config_.rabbitmq.data_dir, tls_,
-                          // Only if the agent can read the broker's file.
-                          [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }},
-                         [this](std::vector<std::string> dangers, const DiskSpace& room) {
-                           room_ = room;
-                           dangers_ = std::move(dangers);
-                         });
-  loop_.At(loop_.Now() + kDangerCheckInterval, [this] { CheckForDangers(); });
+  agent::CheckResources(&loop_, &volume_worker_,
+                        {config_.rabbitmq.data_dir, tls_,
+                         // Only if the agent can read the broker's file.
+                         [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }},
+                        [this](std::vector<std::string> dangers, const DiskSpace& room) {
+                          room_ = room;
+                          dangers_ = std::move(dangers);
+                        });
+  loop_.At(loop_.Now() + kResourceCheckInterval, [this] { CheckResources(); });
 }
 
 // ---- admin requests ----
@@ -323,7 +324,7 @@ std::string RabbitAgent::Reload() {
   const absl::StatusOr<Reloaded> next = ReloadConfig(options_, &config_, api_servers_.get(), &config_watch_);
   if (!next.ok()) {
     refused_ = std::string(next.status().message());
-    journal_->Configured(refused_, false);
+    journal_->ConfigReloaded(refused_, false);
     return refused_;
   }
   refused_.clear();
@@ -334,8 +335,8 @@ std::string RabbitAgent::Reload() {
   origins_ = next->loaded.origin;
   LogWarnings(next->loaded);
   maintenance_->Configure(config_);
-  journal_->Configured(next->change.ToString(), true);
-  KeepConfigInForce(options_.source, config_, options_.environment);
+  journal_->ConfigReloaded(next->change.ToString(), true);
+  SaveLastGoodConfig(options_.source, config_, options_.environment);
   return "";
 }
 
@@ -348,7 +349,8 @@ void RabbitAgent::OnSignal(int signal) {
   }
   if (ending_) code_ = kExitForced;
   if (!ending_) {
-    journal_->Life("agent.stop", audit::Stage::kStarted, "agent shutting down; the broker keeps running");
+    journal_->Lifecycle("agent.stop", audit::Stage::kStarted,
+                        "agent shutting down; the broker keeps running");
     if (api_servers_ != nullptr) api_servers_->SetServing(false);
   }
   ending_ = true;
@@ -359,7 +361,7 @@ int RabbitAgent::Finish() {
   api_servers_.reset();  // no more calls from outside
   bool all = definitions_manager_->End(seconds(1));
   all = loader_->End(seconds(1)) && all;
-  all = asker_->End(seconds(1)) && all;
+  all = validator_->End(seconds(1)) && all;
   all = volume_worker_.Stop(seconds(1)) && all;
   all = maintenance_->End(seconds(1)) && all;
   all = node_->End(seconds(1)) && all;
@@ -367,8 +369,8 @@ int RabbitAgent::Finish() {
   all = scraper_->Stop(seconds(1)) && all;
   all = (events_ == nullptr || events_->Stop(seconds(1))) && all;
   all = (access_ == nullptr || access_->Stop(seconds(1))) && all;
-  journal_->Life("agent.stop", code_ == kExitStopped ? audit::Stage::kCompleted : audit::Stage::kFailed,
-                 "the agent ends");
+  journal_->Lifecycle("agent.stop", code_ == kExitStopped ? audit::Stage::kCompleted : audit::Stage::kFailed,
+                      "the agent ends");
   journal_->Close("the agent ended first");
   all = outputs_->Stop(seconds(1)) && all;
   if (!all) _exit(code_);  // a thread that hangs still uses what would be destroyed now

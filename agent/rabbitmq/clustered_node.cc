@@ -131,7 +131,7 @@ rabbitmq::cluster::MaintainerOptions ClusteredNode::MakeOptions() {
   return o;
 }
 
-void ClusteredNode::Begin(NodePort* node) {
+void ClusteredNode::Begin(NodeControl* node) {
   node_ = node;
   broker_ =
       std::make_unique<ShimBroker>(parts_.loop, node, config_.shim_socket, config_.rabbitmq.stop_timeout);
@@ -143,7 +143,7 @@ void ClusteredNode::Begin(NodePort* node) {
     // The volume is missing or the disk metadata are damaged: report it and leave the broker alone.
     Log(LogLevel::kError, "rabbitmq",
         "cluster maintenance could not start; fix the error and restart the agent", {{"error", status}});
-    node_->SetDoing(std::string(status.message()));
+    node_->SetActivity(std::string(status.message()));
     maintainer_.reset();
   }
 }
@@ -160,9 +160,9 @@ void ClusteredNode::Configure(const Config& config) {
 void ClusteredNode::OnNode(const NodeView& view) {
   if (maintainer_ == nullptr) return;
   const MaintainerStatus s = maintainer_->Status();
-  node_->SetWaits(view.blank && absl::StartsWith(s.own_row, "wait."));
-  node_->SetDoing(s.own_row == "run" ? "" : s.own_sentence);
-  node_->SetTakenOut(s.in_service ? "" : s.own_sentence);
+  node_->SetWaitingForCluster(view.blank && absl::StartsWith(s.own_row, "wait."));
+  node_->SetActivity(s.own_row == "run" ? "" : s.own_sentence);
+  node_->SetOutOfService(s.in_service ? "" : s.own_sentence);
   if (may_stop_ && view.shim_connected && !view.running) std::exchange(may_stop_, nullptr)();
 }
 
@@ -181,7 +181,7 @@ void ClusteredNode::AskLeader(Request request, std::function<void(rpc::AdminAnsw
   });
 }
 
-const char* ClusteredNode::OfThisMember(const rpc::AdminCommand& command) {
+const char* ClusteredNode::SubmitLocalRequest(const rpc::AdminCommand& command) {
   switch (command.verb) {
     case rpc::AdminVerb::kRestart:
       maintainer_->RequestRestart(RestartKind::kRestart);
@@ -217,7 +217,7 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
                                              config_.name, "` adds it again, without its data")});
   // On a blank member, reinit applies to the whole cluster, so the leader decides.
   const bool reinitialize = command.verb == rpc::AdminVerb::kReinit && s.facts.blank;
-  if (const char* accepted = reinitialize ? nullptr : OfThisMember(command))
+  if (const char* accepted = reinitialize ? nullptr : SubmitLocalRequest(command))
     return done({AdminStatus::kAccepted, accepted});
   const bool force = command.verb == rpc::AdminVerb::kFailover;
   if (!force && !reinitialize && command.verb != rpc::AdminVerb::kForget)

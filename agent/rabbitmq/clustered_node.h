@@ -42,7 +42,7 @@ class ClusteredNode : public Maintenance {
   ClusteredNode(const Config& config, Parts parts);
   ~ClusteredNode() override;
 
-  void Begin(NodePort* node) override;
+  void Begin(NodeControl* node) override;
   void Configure(const Config& config) override;
   void OnNode(const NodeView& view) override;
   void OnEnding(std::function<void()> may_stop) override;
@@ -58,7 +58,7 @@ class ClusteredNode : public Maintenance {
   rabbitmq::cluster::MaintainerOptions MakeOptions();
   // Submits a command that concerns this member's own broker and returns the reply text; null for other
   // commands.
-  const char* OfThisMember(const rpc::AdminCommand& command);
+  const char* SubmitLocalRequest(const rpc::AdminCommand& command);
   void AskLeader(rabbitmq::cluster::Request request, std::function<void(rpc::AdminAnswer)> done);
 
   const Config config_;
@@ -66,7 +66,7 @@ class ClusteredNode : public Maintenance {
   erlang::Session session_;
   std::unique_ptr<ShimBroker> broker_;
   std::shared_ptr<rabbitmq::cluster::Maintainer> maintainer_;
-  NodePort* node_ = nullptr;
+  NodeControl* node_ = nullptr;
   std::function<void()> may_stop_;  // set while the container terminates and its broker still runs
 };
 

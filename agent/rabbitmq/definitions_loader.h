@@ -26,7 +26,7 @@ class DefinitionsLoader {
   struct Parts {
     Loop* loop = nullptr;
     audit::Log* audit = nullptr;  // null: none
-    NodePort* node = nullptr;
+    NodeControl* node = nullptr;
     std::function<void()> changed;  // the status has changed
     // Posts a Kubernetes Event; called on a worker thread. May be empty.
     std::function<void(const std::string& reason, const std::string& note)> event;

@@ -116,7 +116,8 @@ DefinitionsManager::Result DefinitionsManager::OfTopology(const Job& job, bool a
   erlang::Session session(ClientOf(job.config));
   rabbitmq::Declarer declarer(&session);
   const rabbitmq::Declaration declared{*text, ReadSecret, may_go};
-  auto report = apply ? rabbitmq::Repaired(&declarer, declared) : rabbitmq::Compared(&declarer, declared);
+  auto report =
+      apply ? rabbitmq::RepairTopology(&declarer, declared) : rabbitmq::CompareTopology(&declarer, declared);
   out.status = absl::IsInvalidArgument(report.status())
                    ? absl::InvalidArgumentError(
                          absl::StrCat(job.config.topology_file, ": ", report.status().message()))
@@ -173,7 +174,7 @@ DefinitionsManager::Result DefinitionsManager::OfRestore(const Job& job) {
       own = std::string(absl::StripAsciiWhitespace(*text));
   erlang::Session session(ClientOf(job.config));
   rabbitmq::Declarer declarer(&session);
-  auto report = rabbitmq::Restored(&declarer, *definitions, own);
+  auto report = rabbitmq::RestoreDefinitions(&declarer, *definitions, own);
   out.status = report.status();
   if (!report.ok()) return out;
   out.answer = {AdminStatus::kDone,

@@ -20,7 +20,7 @@
 #include "agent/rabbitmq/node/interfaces.h"
 #include "lib/audit/audit.h"
 #include "lib/metrics/metrics.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
@@ -29,7 +29,7 @@ class DefinitionsManager {
   struct Parts {
     Loop* loop = nullptr;
     audit::Log* audit = nullptr;  // null: none
-    NodePort* node = nullptr;
+    NodeControl* node = nullptr;
     std::function<bool()> leads;
     std::function<void()> changed;  // the status has changed
   };

@@ -14,7 +14,7 @@
 namespace mainstay::agent {
 
 using amqp::Event;
-using amqp::Trouble;
+using amqp::ProbeError;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
@@ -34,8 +34,8 @@ struct EventWatch::Shared : OutputThread {
   void Run() override;
   void Interrupt() override;
   void Close();
-  Trouble Open();
-  Trouble Serve();
+  ProbeError Open();
+  ProbeError Serve();
   bool WriteAudit(const Event& event);
   void Note(bool connected, std::string problem);
 
@@ -58,7 +58,7 @@ void EventWatch::Shared::Close() {
     const std::lock_guard<std::mutex> lock(mutex);
     socket = -1;
   }
-  connection.CloseKindly(BootClock().Now() + milliseconds(200));
+  connection.CloseGracefully(BootClock().Now() + milliseconds(200));
 }
 
 void EventWatch::Shared::Note(bool connected, std::string problem) {
@@ -67,22 +67,23 @@ void EventWatch::Shared::Note(bool connected, std::string problem) {
   counts.problem = std::move(problem);
 }
 
-Trouble EventWatch::Shared::Open() {
+ProbeError EventWatch::Shared::Open() {
   const MonoTime deadline = BootClock().Now() + kOpen;
   const absl::StatusOr<amqp::Login> login = options.login();
   if (!login.ok())
     return {.failure = amqp::Failure::kLocal, .code = 0, .text = std::string(login.status().message())};
   amqp::Step step = amqp::Step::kConnect;
-  if (Trouble t = connection.Open(options.endpoint, *login, deadline, &step); !t.ok()) return t;
+  if (ProbeError t = connection.Open(options.endpoint, *login, deadline, &step); !t.ok()) return t;
   {
     const std::lock_guard<std::mutex> lock(mutex);
     socket = connection.fd();
   }
   if (stopping) return {};
-  if (Trouble t = connection.OpenChannel(deadline); !t.ok()) return t;
-  if (Trouble t = connection.DeclareShared(options.queue, deadline); !t.ok()) return t;
+  if (ProbeError t = connection.OpenChannel(deadline); !t.ok()) return t;
+  if (ProbeError t = connection.DeclareShared(options.queue, deadline); !t.ok()) return t;
   for (const std::string& key : audit::RabbitEventKeys()) {
-    if (Trouble t = connection.Bind(options.queue.name, options.exchange, key, deadline); !t.ok()) return t;
+    if (ProbeError t = connection.Bind(options.queue.name, options.exchange, key, deadline); !t.ok())
+      return t;
   }
   return connection.Consume(options.queue.name, deadline, false);
 }
@@ -99,10 +100,10 @@ bool EventWatch::Shared::WriteAudit(const Event& event) {
   return true;
 }
 
-Trouble EventWatch::Shared::Serve() {
+ProbeError EventWatch::Shared::Serve() {
   while (!stopping) {
     Event event;
-    Trouble t = connection.Next(BootClock().Now() + kListen, &event);
+    ProbeError t = connection.Next(BootClock().Now() + kListen, &event);
     if (t.failure == amqp::Failure::kTimeout) continue;
     if (!t.ok()) return t;
     switch (event.kind) {
@@ -127,7 +128,7 @@ void EventWatch::Shared::Run() {
   LogLimiter limiter(std::chrono::minutes(1));
   Duration pause = kFirstPause;
   while (!stopping) {
-    Trouble t = Open();
+    ProbeError t = Open();
     if (t.ok()) {
       pause = kFirstPause;
       Note(true, "");

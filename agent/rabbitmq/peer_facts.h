@@ -15,7 +15,7 @@
 
 namespace mainstay::agent {
 
-class PeerFacts : public rabbitmq::cluster::PeersPort {
+class PeerFacts : public rabbitmq::cluster::PeerDirectory {
  public:
   // `addresses`: by member.
   PeerFacts(std::string cluster, std::string self, std::map<std::string, std::string> addresses,

@@ -14,13 +14,13 @@ constexpr Duration kStart = std::chrono::seconds(10);  // to write the files and
 
 }  // namespace
 
-ShimBroker::ShimBroker(Loop* loop, NodePort* node, const std::string& socket, Duration stop_patience)
+ShimBroker::ShimBroker(Loop* loop, NodeControl* node, const std::string& socket, Duration stop_patience)
     : loop_(loop),
-      node_(std::make_shared<std::atomic<NodePort*>>(node)),
+      node_(std::make_shared<std::atomic<NodeControl*>>(node)),
       stop_patience_(stop_patience),
       shim_(socket) {}
 
-absl::StatusOr<rabbitmq::cluster::BrokerPort::Process> ShimBroker::GetProcess() {
+absl::StatusOr<rabbitmq::cluster::BrokerControl::Process> ShimBroker::GetProcess() {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(BootClock().Now() + kGetState));
   pause_.Saw(state.running(), BootClock().Now());
   // The run's id does not change when only the agent restarts.
@@ -28,11 +28,12 @@ absl::StatusOr<rabbitmq::cluster::BrokerPort::Process> ShimBroker::GetProcess() 
   return Process{true, absl::StrCat(absl::Hex(state.nonce), "-", state.starts)};
 }
 
-absl::Status ShimBroker::OnLoop(std::function<void(NodePort*, NodePort::Done)> what, Duration timeout) {
+absl::Status ShimBroker::OnLoop(std::function<void(NodeControl*, NodeControl::Done)> what, Duration timeout) {
   auto answer = std::make_shared<std::promise<absl::Status>>();
   std::future<absl::Status> future = answer->get_future();
   loop_->Post([node = node_, answer, what = std::move(what)] {
-    if (NodePort* const n = *node) return what(n, [answer](const absl::Status& s) { answer->set_value(s); });
+    if (NodeControl* const n = *node)
+      return what(n, [answer](const absl::Status& s) { answer->set_value(s); });
     answer->set_value(absl::CancelledError("the agent is shutting down"));
   });
   if (future.wait_for(timeout) != std::future_status::ready)
@@ -43,8 +44,8 @@ absl::Status ShimBroker::OnLoop(std::function<void(NodePort*, NodePort::Done)> w
 absl::Status ShimBroker::Start(const rabbitmq::cluster::StartPlan& plan) {
   if (!pause_.Due(BootClock().Now()))
     return absl::UnavailableError("it has just exited and will be restarted after a delay");
-  const absl::Status status =
-      OnLoop([plan](NodePort* node, NodePort::Done done) { node->Start(plan, std::move(done)); }, kStart);
+  const absl::Status status = OnLoop(
+      [plan](NodeControl* node, NodeControl::Done done) { node->Start(plan, std::move(done)); }, kStart);
   if (!status.ok()) pause_.Failed(BootClock().Now());
   return status;
 }
@@ -52,7 +53,7 @@ absl::Status ShimBroker::Start(const rabbitmq::cluster::StartPlan& plan) {
 absl::Status ShimBroker::Stop() {
   // Does not wait: GetProcess sees the exit. A stop that is already in progress is just as good.
   loop_->Post([node = node_, patience = stop_patience_] {
-    if (NodePort* const n = *node) n->Stop(patience, [](const absl::Status&) {});
+    if (NodeControl* const n = *node) n->Stop(patience, [](const absl::Status&) {});
   });
   return absl::OkStatus();
 }

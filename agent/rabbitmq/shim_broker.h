@@ -11,16 +11,16 @@
 
 #include "agent/driver/loop.h"
 #include "agent/rabbitmq/node/interfaces.h"
-#include "agent/rabbitmq/node/start_pause.h"
+#include "agent/rabbitmq/node/restart_backoff.h"
 #include "lib/rabbitmq/cluster/interfaces.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::agent {
 
-class ShimBroker : public rabbitmq::cluster::BrokerPort {
+class ShimBroker : public rabbitmq::cluster::BrokerControl {
  public:
   // `node` is used on the loop alone, until Close.
-  ShimBroker(Loop* loop, NodePort* node, const std::string& socket, Duration stop_patience);
+  ShimBroker(Loop* loop, NodeControl* node, const std::string& socket, Duration stop_patience);
 
   absl::StatusOr<Process> GetProcess() override;
   // kUnavailable: the broker just exited and the restart backoff has not elapsed.
@@ -29,13 +29,13 @@ class ShimBroker : public rabbitmq::cluster::BrokerPort {
   void Close() { *node_ = nullptr; }
 
  private:
-  absl::Status OnLoop(std::function<void(NodePort*, NodePort::Done)> what, Duration timeout);
+  absl::Status OnLoop(std::function<void(NodeControl*, NodeControl::Done)> what, Duration timeout);
 
   Loop* const loop_;
-  const std::shared_ptr<std::atomic<NodePort*>> node_;
+  const std::shared_ptr<std::atomic<NodeControl*>> node_;
   const Duration stop_patience_;
   shim::Client shim_;
-  StartPause pause_;
+  RestartBackoff pause_;
 };
 
 }  // namespace mainstay::agent

@@ -17,7 +17,7 @@ namespace mainstay::shimd {
 namespace {
 
 constexpr int64_t kKillAgain = 5 * kMilli;
-constexpr int64_t kLastQuestion = kSecond;
+constexpr int64_t kControldataGrace = kSecond;
 constexpr int kReapsPerTurn = 256;
 
 struct StartFailure {
@@ -75,7 +75,7 @@ void PostgresArguments(const Options& o, wire::StartKind kind, const char** argv
 
 // A PID namespace that the shim created still shows the host's /proc, where the broker's PID is another
 // process or none. RabbitMQ reads its memory use there and cannot boot without it, so it gets its own /proc.
-bool GiveProc() {
+bool MountPrivateProc() {
   return unshare(CLONE_NEWNS) == 0 && mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0 &&
          mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, nullptr) == 0;
 }
@@ -89,7 +89,7 @@ bool GiveProc() {
     _exit(127);
   };
   setsid();
-  if (o.engine == Engine::kRabbitmq && mode == wire::Mode::kNamespace && !GiveProc())
+  if (o.engine == Engine::kRabbitmq && mode == wire::Mode::kNamespace && !MountPrivateProc())
     fail(wire::Code::kExec, errno);
   if (!BecomeDatabaseUser(o, mode, shim)) fail(wire::Code::kExec, errno);
   if (dup2(null, 0) < 0 || (log >= 0 && (dup2(log, 1) < 0 || dup2(log, 2) < 0)))
@@ -264,7 +264,7 @@ void Shim::ReportExit(int64_t now) {
 
 // No child is left.
 void Shim::Finish(int64_t now) {
-  if (fencing_ && !NoStrangers(mode_, *options_)) return;  // retried at kill_again_
+  if (fencing_ && !NoForeignProcesses(mode_, *options_)) return;  // retried at kill_again_
   const bool fenced = fencing_;
   killing_ = false;
   fencing_ = false;
@@ -273,7 +273,7 @@ void Shim::Finish(int64_t now) {
     // The agent stopped this primary. Stay alive briefly so that it can ask where the log ends, which
     // shortens the handover.
     if (terminating_ && !stop_sent_ && !fenced && db_.stop_asked && deadline_.armed())
-      leave_at_ = now + kLastQuestion;
+      leave_at_ = now + kControldataGrace;
     ReportExit(now);
   }
   if (fenced) {

@@ -112,7 +112,7 @@ void Shim::WatchLog(bool on) {
 }
 
 // The ring is full. New output may wait in the pipe as long as the pipe has plenty of room.
-bool Shim::MayWait() {
+bool Shim::LogMayWaitInPipe() {
   int unread = 0;
   if (ioctl(log_pipe_, FIONREAD, &unread) != 0 || unread > log_high_) return false;
   // Back off while the pipe's content does not change.
@@ -129,7 +129,7 @@ void Shim::ReadLog() {
   for (int i = 0; i < kLogReads && !all; ++i) {
     size_t room = sizeof frame_;
     char* to = ring_.Room(&room);
-    if (to == nullptr && MayWait()) {
+    if (to == nullptr && LogMayWaitInPipe()) {
       pause = log_wait_;
       all = true;
       break;
@@ -176,10 +176,10 @@ void Shim::FlushLog() {
 }
 
 void Shim::ServeLogTime(int64_t now) {
-  if (now >= log_again_) GoOnWithLog();
+  if (now >= log_again_) ResumeLog();
 }
 
-void Shim::GoOnWithLog() {
+void Shim::ResumeLog() {
   if (log_pipe_ < 0) return;
   log_again_ = kNever;
   WatchLog(true);
@@ -191,14 +191,14 @@ bool Shim::DispatchReadLog(int index, uint32_t seq) {
   if (Alive(log_reader_) && log_reader_.index != index) Drop(log_reader_.index);
   if (!Reply(index, seq, wire::Code::kOk)) return false;
   log_reader_ = RefOf(index);
-  SayOnError("mainstay-shim: the database's log goes to the agent, which prints it as JSON lines\n");
+  WriteToStderr("mainstay-shim: the database's log goes to the agent, which prints it as JSON lines\n");
   FlushLog();
   return true;
 }
 
 void Shim::LogReaderGone() {
   log_reader_ = PeerRef{};
-  SayOnError("mainstay-shim: no agent reads the database's log: it follows here\n");
+  WriteToStderr("mainstay-shim: no agent reads the database's log: it follows here\n");
   log_again_ = BootNow();
 }
 
@@ -208,6 +208,6 @@ void Shim::CloseLog() {
   for (int i = 0; i < 4; ++i) ReadLog();
 }
 
-void Shim::SayOnError(const char* text) { WriteError(error_output_, text, strlen(text)); }
+void Shim::WriteToStderr(const char* text) { WriteError(error_output_, text, strlen(text)); }
 
 }  // namespace mainstay::shimd

@@ -117,7 +117,7 @@ void Shim::ServeEvent(uint64_t tag, uint32_t events) {
       if (!Alive(PeerRef{index, static_cast<uint16_t>(tag >> 32)})) break;
       if ((events & EPOLLOUT) != 0) {
         FlushTool();
-        GoOnWithLog();
+        ResumeLog();
       }
       if ((events & EPOLLIN) != 0) {
         ServePeer(index);

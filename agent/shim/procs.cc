@@ -159,7 +159,7 @@ void KillAll(Mode mode) {
   });
 }
 
-bool NoStrangers(Mode mode, const Options& o) {
+bool NoForeignProcesses(Mode mode, const Options& o) {
   if (mode != Mode::kContainer) return true;  // only our descendants can be in our namespace or tree
   if (kill(-1, 0) != 0 && errno == ESRCH) return true;
   // A process is left. If the shim is root, kill(-1) reached it and it is still dying. Otherwise only

@@ -21,7 +21,7 @@ void KillAll(shim::wire::Mode mode);
 
 // True when no process that a client could be connected to is left. Only valid after waitpid said ECHILD: it
 // looks for processes that came into our PID namespace from outside (kubectl exec).
-bool NoStrangers(shim::wire::Mode mode, const Options& options);
+bool NoForeignProcesses(shim::wire::Mode mode, const Options& options);
 
 // Is `pid` a descendant of this process (by /proc)?
 bool DescendsFromUs(pid_t pid);

@@ -123,12 +123,12 @@ class Shim {
   void ReadLog();
   void FlushLog();
   void ServeLogTime(int64_t now);
-  void GoOnWithLog();
-  bool MayWait();
+  void ResumeLog();
+  bool LogMayWaitInPipe();
   bool DispatchReadLog(int index, uint32_t seq);
   void LogReaderGone();
   void CloseLog();
-  void SayOnError(const char* text);
+  void WriteToStderr(const char* text);
 
   // server.cc
   void Listen();

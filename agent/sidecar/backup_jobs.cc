@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/sidecar/background_thread.h"
-#include "agent/sidecar/backup_worker.h"
+#include "agent/sidecar/backup_arguments.h"
 #include "agent/sidecar/helper_process.h"
 #include "lib/backup/layout.h"
 #include "lib/base/log.h"
@@ -39,7 +39,7 @@ struct BackupJobs::Shared : BackgroundThread {
     bool cancel = false;
   };
   struct Question {
-    rpc::BackupQuestion question;
+    rpc::BackupQuery question;
     MonoTime deadline;
     std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done;
   };
@@ -61,9 +61,9 @@ struct BackupJobs::Shared : BackgroundThread {
   void PollReads();
   bool Busy() const;
   void CleanUp();
-  std::vector<std::string> Beside() const;
+  std::vector<std::string> LocalMemberArguments() const;
   std::vector<std::string> RestoreArguments(const rpc::AdminCommand& command) const;
-  std::vector<std::string> ReadArguments(const rpc::BackupQuestion& question) const;
+  std::vector<std::string> ReadArguments(const rpc::BackupQuery& question) const;
 
   const Config config;
   const Parts parts;
@@ -177,7 +177,7 @@ void BackupJobs::Shared::Advance(Job* job, HelperProcess* process) {
     if (!started.ok()) Finish(job, false, std::string(started.message()));
     return;
   }
-  if (const auto end = process->Ended()) return Finish(job, end->ok, WithoutVerb(end->said));
+  if (const auto end = process->Ended()) return Finish(job, end->ok, StripCommandPrefix(end->said));
   if (const std::string doing = process->Doing(); !doing.empty()) job->view.message = doing;
 }
 
@@ -192,7 +192,7 @@ void BackupJobs::Shared::PollOrdered(Job* job) {
 void BackupJobs::Shared::PollBackup(Job* job) {
   if (job->ordered_in != 0) return PollOrdered(job);
   const BackupRun run = parts.schedule->run();
-  if (run.ended != job->before) return Finish(job, run.ok, WithoutVerb(run.said));
+  if (run.ended != job->before) return Finish(job, run.ok, StripCommandPrefix(run.said));
   if (job->cancel) {
     if (!job->joined) parts.schedule->Cancel();  // a backup that it only joined continues
     return Finish(job, false, "it was cancelled");
@@ -224,14 +224,14 @@ void BackupJobs::Shared::PollRestore(Job* job) {
 
 // Deletes the files of a failed restore: the primary needs the space for its WAL.
 void BackupJobs::Shared::CleanUp() {
-  std::vector<std::string> arguments = Beside();
+  std::vector<std::string> arguments = LocalMemberArguments();
   arguments.insert(arguments.begin(), {"mainstay", "restore", "--worker", "--forget"});
   if (const absl::Status started = cleaner.Start(std::move(arguments)); !started.ok())
     Log(mainstay::LogLevel::kWarn, "backup", "cannot remove the files left by a restore",
         {{"error", started}});
 }
 
-std::vector<std::string> BackupJobs::Shared::Beside() const {
+std::vector<std::string> BackupJobs::Shared::LocalMemberArguments() const {
   return {"--shim", config.shim_socket, "--data-dir", config.postgresql.data_dir, "--member", config.name};
 }
 
@@ -244,7 +244,7 @@ std::vector<std::string> BackupJobs::Shared::RestoreArguments(const rpc::AdminCo
 
 // ---- queries of the storage ----
 
-std::vector<std::string> BackupJobs::Shared::ReadArguments(const rpc::BackupQuestion& question) const {
+std::vector<std::string> BackupJobs::Shared::ReadArguments(const rpc::BackupQuery& question) const {
   std::vector<std::string> out = {"mainstay", "backup", "list", "--worker"};
   if (question.restore_ms != 0) {
     out = {"mainstay",
@@ -254,7 +254,7 @@ std::vector<std::string> BackupJobs::Shared::ReadArguments(const rpc::BackupQues
            "--dry-run",
            "--time",
            FormatUtcMillis(question.restore_ms)};
-    const std::vector<std::string> beside = Beside();
+    const std::vector<std::string> beside = LocalMemberArguments();
     out.insert(out.end(), beside.begin(), beside.end());
     if (!question.backup.empty()) out.insert(out.end(), {"--backup", question.backup});
     if (!config.restore.identity.empty()) out.insert(out.end(), {"--identity", config.restore.identity});
@@ -273,7 +273,7 @@ void BackupJobs::Shared::PollReads() {
     if (late) {
       asked.done(absl::DeadlineExceededError("the storage did not answer in time"));
     } else if (!end->ok) {
-      asked.done(absl::FailedPreconditionError(WithoutVerb(end->said)));
+      asked.done(absl::FailedPreconditionError(StripCommandPrefix(end->said)));
     } else {
       rpc::BackupAnswer answer;
       answer.where = config.backup.url.substr(0, config.backup.url.find('?'));
@@ -353,7 +353,7 @@ std::vector<rpc::BackupJobView> BackupJobs::Jobs() const {
   return out;
 }
 
-void BackupJobs::Read(rpc::BackupQuestion question, MonoTime deadline,
+void BackupJobs::Read(rpc::BackupQuery question, MonoTime deadline,
                       std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) {
   {
     const std::lock_guard<std::mutex> lock(shared_->mutex);

@@ -26,7 +26,7 @@
 
 namespace mainstay::agent {
 
-class BackupJobs : public BackupPort {
+class BackupJobs : public BackupControl {
  public:
   static constexpr size_t kMaxReads = 8;
   static constexpr size_t kMaxListedJobs = 5;  // jobs listed in the status
@@ -46,7 +46,7 @@ class BackupJobs : public BackupPort {
 
   rpc::AdminAnswer Ask(const rpc::AdminCommand& command) override;
   std::vector<rpc::BackupJobView> Jobs() const override;
-  void Read(rpc::BackupQuestion question, MonoTime deadline,
+  void Read(rpc::BackupQuery question, MonoTime deadline,
             std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) override;
 
  private:

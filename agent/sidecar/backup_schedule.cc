@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/sidecar/background_thread.h"
-#include "agent/sidecar/backup_worker.h"
+#include "agent/sidecar/backup_arguments.h"
 #include "agent/sidecar/helper_process.h"
 #include "agent/sidecar/standby_backup.h"
 #include "lib/base/log.h"
@@ -76,7 +76,7 @@ struct BackupSchedule::Shared : BackgroundThread {
   // Learns which backups there are, and when the next one is due.
   absl::Status PollStorage(const std::string& archive_id);
   void SourceEnded(const HelperProcess::End& end, BackupStatus* next);
-  void Say(const BackupStatus& next) {
+  void PublishStatus(const BackupStatus& next) {
     const std::lock_guard<std::mutex> lock(mutex);
     status = next;
   }
@@ -130,12 +130,12 @@ absl::Status BackupSchedule::Shared::PollStorage(const std::string& archive_id) 
       due = due + std::min(config.backup.interval, config.backup.interval - age);
     next.problem.clear();
   }
-  Say(next);
+  PublishStatus(next);
   return absl::OkStatus();
 }
 
 absl::Status BackupSchedule::Shared::StartCopy(const std::string& archive_id) {
-  const rpc::BackupOrder order{archive_id, failed > 1, StorageHash(config)};
+  const rpc::BackupJobRequest order{archive_id, failed > 1, StorageHash(config)};
   if (!source.host.empty()) {
     const absl::Status asked = standby.Start(source.member, source.agent_address, order);
     if (asked.ok()) return absl::OkStatus();
@@ -166,7 +166,7 @@ void BackupSchedule::Shared::Begin(const std::string& archive_id) {
       {{"archive", archive_id}, {"from", source.member}});
   BackupStatus next = status;
   next.running = true;
-  Say(next);
+  PublishStatus(next);
   const std::lock_guard<std::mutex> lock(mutex);
   run.running = true;
 }
@@ -210,7 +210,7 @@ void BackupSchedule::Shared::End(const HelperProcess::End& end, const std::strin
     Log(mainstay::LogLevel::kError, "backup", "a base backup failed; the agent will retry",
         {{"error", next.problem}});
   }
-  Say(next);
+  PublishStatus(next);
   Ended(end.ok, end.said);
 }
 
@@ -222,13 +222,13 @@ void BackupSchedule::Shared::Kill(const std::string& why) {
   Ended(false, why);
   BackupStatus next = status;
   next.running = false;
-  Say(next);
+  PublishStatus(next);
 }
 
 void BackupSchedule::Shared::Turn() {
   if (!look()->database.writable) {
     Kill("this member is no longer the primary");
-    if (!known_archive.empty()) Say({});
+    if (!known_archive.empty()) PublishStatus({});
     known_archive.clear();
     bad_sources.clear();
     requested = false;
@@ -236,7 +236,7 @@ void BackupSchedule::Shared::Turn() {
   }
   const backup::ArchiveStatus now = archive();
   if (const auto end = standby.running() ? standby.Ended() : worker.Ended()) Copied(*end);
-  if (const auto end = expirer.Ended()) End(copied, end->ok ? "" : WithoutVerb(end->said));
+  if (const auto end = expirer.Ended()) End(copied, end->ok ? "" : StripCommandPrefix(end->said));
   if (cancelled.exchange(false) && status.running) {
     Kill("it was cancelled");
     due = std::max(due, BootClock().Now() + again.Next());

@@ -21,7 +21,7 @@
 #include "lib/backup/drill_log.h"
 #include "lib/backup/summary.h"
 #include "lib/backup/wal_archiver.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {

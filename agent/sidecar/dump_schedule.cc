@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/driver/dump_health.h"
 #include "agent/sidecar/background_thread.h"
-#include "agent/sidecar/backup_worker.h"
+#include "agent/sidecar/backup_arguments.h"
 #include "agent/sidecar/helper_process.h"
 #include "lib/backup/dumps.h"
 #include "lib/base/log.h"
@@ -42,7 +42,7 @@ struct DumpSchedule::Shared : BackgroundThread {
   void End(const HelperProcess::End& end);
   absl::Status PollStorage();
   std::vector<std::string> Arguments() const;
-  void Say(std::shared_ptr<const rpc::DumpView> next) {
+  void PublishStatus(std::shared_ptr<const rpc::DumpView> next) {
     const std::lock_guard<std::mutex> lock(mutex);
     view = std::move(next);
   }
@@ -127,7 +127,7 @@ void DumpSchedule::Shared::Turn() {
   }
   if (!here && !now->database.writable) {
     known.since_ms = 0;
-    return Say(nullptr);
+    return PublishStatus(nullptr);
   }
   if (known.since_ms == 0) known.since_ms = UnixMillis();
   known.interval = config.backup.dump_interval;
@@ -136,7 +136,7 @@ void DumpSchedule::Shared::Turn() {
     // The archiver reports an unreachable storage.
     next_check = BootClock().Now() + (PollStorage().ok() ? kDumpsPollInterval : kDumpsRetryDelay);
   }
-  Say(std::make_shared<rpc::DumpView>(known));
+  PublishStatus(std::make_shared<rpc::DumpView>(known));
   const Duration age = std::chrono::milliseconds(UnixMillis() - known.newest_ms);
   if (!here || !read || worker.running() || age < known.interval || BootClock().Now() < not_before) return;
   const absl::Status started = worker.Start(Arguments());

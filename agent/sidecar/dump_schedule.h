@@ -14,7 +14,7 @@
 #include <memory>
 
 #include "agent/config/config.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 

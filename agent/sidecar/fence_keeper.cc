@@ -123,14 +123,14 @@ void FenceKeeper::Arm(MonoTime until, election::Epoch epoch) {
   loop_->Post([this] { Turn(); });
 }
 
-void FenceKeeper::NeedKiller() {
+void FenceKeeper::EnsureKillWorker() {
   if (killer_ != nullptr) return;
   killer_ = std::make_unique<ThreadWorker>("shim-kill", 4);
   kill_client_ = std::make_shared<shim::Client>(socket_);
 }
 
 void FenceKeeper::Shutdown() {
-  NeedKiller();
+  EnsureKillWorker();
   killer_->Run([client = kill_client_] {
     const absl::Status status =
         client->Signal(shim::SignalKind::kFast, std::nullopt, BootClock().Now() + std::chrono::seconds(1));
@@ -140,7 +140,7 @@ void FenceKeeper::Shutdown() {
 }
 
 void FenceKeeper::Kill(Duration patience, std::function<void(bool)> done) {
-  NeedKiller();
+  EnsureKillWorker();
   auto shared = std::make_shared<std::function<void(bool)>>(std::move(done));
   const bool queued = killer_->Run([this, client = kill_client_, patience, shared] {
     const absl::Status status = client->Kill(BootClock().Now() + patience);

@@ -22,7 +22,7 @@
 
 namespace mainstay::agent {
 
-class FenceKeeper : public FencePort {
+class FenceKeeper : public FenceControl {
  public:
   FenceKeeper(boost::asio::io_context& io, Loop* loop, std::string socket);
   ~FenceKeeper() override;
@@ -37,7 +37,7 @@ class FenceKeeper : public FencePort {
   void Shutdown() override;
 
  private:
-  void NeedKiller();
+  void EnsureKillWorker();
   void Turn();   // reads what is there, reconnects
   void Watch();  // for the next event
   void OnFenceEvent(const shim::FenceEvent& event);

@@ -64,13 +64,13 @@ Outputs::Outputs(const Config& config, const std::string& boot) {
   relay_->Configure(RelayOptions(config));
 }
 
-void Outputs::WatchRings(const Config& config, std::shared_ptr<const std::atomic<int64_t>> own_kills) {
+void Outputs::WatchRedisLogs(const Config& config, std::shared_ptr<const std::atomic<int64_t>> own_kills) {
   if (relay_ == nullptr || config.engine != EngineKind::kRedis) return;
   RedisWatchOptions watch;
   watch.login = RedisLogin(config);
   watch.own_kills = std::move(own_kills);
-  rings_ = std::make_unique<RedisWatch>(std::move(watch), log_.get());
-  rings_->Configure(RelayOptions(config));
+  redis_logs_ = std::make_unique<RedisWatch>(std::move(watch), log_.get());
+  redis_logs_->Configure(RelayOptions(config));
 }
 
 void Outputs::WatchLog(std::function<void(const audit::DatabaseLine&)> line) {
@@ -79,16 +79,16 @@ void Outputs::WatchLog(std::function<void(const audit::DatabaseLine&)> line) {
 
 void Outputs::Start() {
   if (relay_ != nullptr) relay_->Start();
-  if (rings_ != nullptr) rings_->Start();
+  if (redis_logs_ != nullptr) redis_logs_->Start();
 }
 
 void Outputs::Configure(const Config& config) {
   if (relay_ != nullptr) relay_->Configure(RelayOptions(config));
-  if (rings_ != nullptr) rings_->Configure(RelayOptions(config));
+  if (redis_logs_ != nullptr) redis_logs_->Configure(RelayOptions(config));
 }
 
 bool Outputs::Stop(Duration patience) {
-  bool all = rings_ == nullptr || rings_->Stop(patience);
+  bool all = redis_logs_ == nullptr || redis_logs_->Stop(patience);
   all = (relay_ == nullptr || relay_->Stop(patience)) && all;
   if (log_ != nullptr) log_->Flush(BootClock().Now() + patience);
   return all;

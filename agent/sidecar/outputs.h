@@ -2,7 +2,7 @@
 // slow log, ACL log and latency events.
 //
 //   Outputs out(config, boot);       // before anything that logs
-//   out.WatchRings(config, kills);   // Redis only, once its engine exists
+//   out.WatchRedisLogs(config, kills);   // Redis only, once its engine exists
 //   out.Start();                     // threads
 //   bool all = out.Stop(seconds(1)); // also flushes the output
 //
@@ -35,7 +35,7 @@ class Outputs {
   // The log for additional database lines; null if the database's log is switched off.
   audit::Log* database_log() const { return relay_ == nullptr ? nullptr : log_.get(); }
   // `own_kills`: calls of CLIENT KILL by the engine.
-  void WatchRings(const Config& config, std::shared_ptr<const std::atomic<int64_t>> own_kills);
+  void WatchRedisLogs(const Config& config, std::shared_ptr<const std::atomic<int64_t>> own_kills);
   // `line` gets every line of the database's log, including filtered ones. Call before Start.
   void WatchLog(std::function<void(const audit::DatabaseLine&)> line);
   void Start();
@@ -46,8 +46,8 @@ class Outputs {
  private:
   std::unique_ptr<audit::Log> log_;  // null: nothing is printed
   audit::Log* audit_ = nullptr;
-  std::unique_ptr<LogRelay> relay_;    // null: the database's log is not passed on
-  std::unique_ptr<RedisWatch> rings_;  // null: another engine, or not passed on
+  std::unique_ptr<LogRelay> relay_;         // null: the database's log is not passed on
+  std::unique_ptr<RedisWatch> redis_logs_;  // null: another engine, or not passed on
 };
 
 }  // namespace mainstay::agent

@@ -32,7 +32,7 @@ absl::Status KubePodApi::SetRole(const std::string& pod, const std::string& role
   return OfPod(client_->Patch(Pod(pod), kube::PatchType::kMerge, patch, {.deadline = deadline}));
 }
 
-absl::Status KubePodApi::TakeOff(const std::string& pod, const std::string& role, MonoTime deadline) {
+absl::Status KubePodApi::RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime deadline) {
   const std::string path =
       "/metadata/labels/" + absl::StrReplaceAll(options_.role_label, {{"~", "~0"}, {"/", "~1"}});
   const Json patch =

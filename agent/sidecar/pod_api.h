@@ -29,7 +29,7 @@ class KubePodApi : public PodApi {
   KubePodApi(kube::Client* client, Options options) : client_(client), options_(std::move(options)) {}
 
   absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) override;
-  absl::Status TakeOff(const std::string& pod, const std::string& role, MonoTime deadline) override;
+  absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime deadline) override;
   absl::Status PostEvent(const RoleEvent& event, MonoTime deadline) override;
   absl::StatusOr<bool> IsLeaving(const std::string& pod, MonoTime deadline) override;
   absl::Status Touch(const std::string& pod, MonoTime deadline) override;

@@ -5,7 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "lib/audit/redis_text.h"
+#include "lib/audit/redis_redact.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/redis/text/info.h"
@@ -14,13 +14,13 @@
 namespace mainstay::agent {
 
 namespace redis = engine::redis;
-using redis::RingEvent;
+using redis::ServerLogEntry;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 namespace {
 
-constexpr size_t kSteps = std::size(redis::kRingSteps);
+constexpr size_t kSteps = std::size(redis::kLogFetchSizes);
 
 // The INFO values needed to interpret the server's logs.
 struct Counters {
@@ -53,16 +53,16 @@ Counters ReadCounters(const std::vector<redis::Reply>& replies, size_t sections)
   return out;
 }
 
-std::string Message(const RingEvent& e) {
+std::string Message(const ServerLogEntry& e) {
   switch (e.kind) {
-    case RingEvent::Kind::kSlow:
+    case ServerLogEntry::Kind::kSlow:
       return audit::RedisCommandText(e.words);
-    case RingEvent::Kind::kDenied:
+    case ServerLogEntry::Kind::kDenied:
       return absl::StrCat(e.reason == "auth" ? "login refused" : absl::StrCat("refused: ", e.reason),
                           e.count > 1 ? absl::StrCat(", ", e.count, " times") : "");
-    case RingEvent::Kind::kLatency:
+    case ServerLogEntry::Kind::kLatency:
       return absl::StrCat("latency event ", e.object);
-    case RingEvent::Kind::kKill:
+    case ServerLogEntry::Kind::kKill:
       return absl::StrCat(e.count, e.object == "CLIENT KILL"
                                        ? " calls of CLIENT KILL; the caller is unknown"
                                        : " clients were disconnected by maxmemory-clients");
@@ -70,34 +70,34 @@ std::string Message(const RingEvent& e) {
   return "";
 }
 
-audit::DatabaseLine ToLine(const RingEvent& e) {
+audit::DatabaseLine ToLine(const ServerLogEntry& e) {
   audit::DatabaseLine line;
   line.unix_us = e.unix_ms * 1000;
-  line.severity = e.kind == RingEvent::Kind::kDenied ? "warning" : "notice";
+  line.severity = e.kind == ServerLogEntry::Kind::kDenied ? "warning" : "notice";
   line.user = e.user;
   line.remote = e.address;
   line.application = e.name;
   line.message.Append(Message(e));
-  audit::RingFacts ring;
+  audit::ServerLogFields ring;
   ring.id = e.id;
   ring.count = e.count;
   ring.reason = e.reason;
   ring.context = e.context;
   ring.object = e.object;
-  ring.completeness = e.kind == RingEvent::Kind::kKill ? "sampled" : e.gapped ? "gapped" : "full";
+  ring.completeness = e.kind == ServerLogEntry::Kind::kKill ? "sampled" : e.gapped ? "gapped" : "full";
   switch (e.kind) {
-    case RingEvent::Kind::kSlow:
+    case ServerLogEntry::Kind::kSlow:
       line.clazz = audit::LogClass::kSlowQuery;
       line.duration_ms = e.took_ms;
       break;
-    case RingEvent::Kind::kDenied:
+    case ServerLogEntry::Kind::kDenied:
       line.clazz = audit::LogClass::kDenied;
       break;
-    case RingEvent::Kind::kLatency:
+    case ServerLogEntry::Kind::kLatency:
       line.clazz = audit::LogClass::kLatency;
       line.duration_ms = e.took_ms;
       break;
-    case RingEvent::Kind::kKill:
+    case ServerLogEntry::Kind::kKill:
       line.clazz = audit::LogClass::kKill;
       break;
   }
@@ -118,7 +118,7 @@ struct RedisWatch::Shared : OutputThread {
   absl::Status ReadSlow(const Counters& counters, const redis::Reply& newest, MonoTime deadline);
   absl::Status ReadDenied(const Counters& counters, const redis::Reply& newest, MonoTime deadline);
   absl::Status ReadLatency(const Counters& counters, const redis::Reply& latest, MonoTime deadline);
-  void ReportEntries(const redis::RingTurn& turn, const char* ring);
+  void ReportEntries(const redis::ServerLogBatch& turn, const char* ring);
   void Missing(uint64_t lines, const char* reason, std::string msg);
 
   const RedisWatchOptions options;
@@ -126,7 +126,7 @@ struct RedisWatch::Shared : OutputThread {
   // Used only by the background thread.
   redis::MetricsSession session;
   redis::SlowReader slow;
-  redis::DeniedReader denied;
+  redis::AclLogReader denied;
   redis::LatencyReader latency;
   redis::KillReader kills;
 };
@@ -158,7 +158,7 @@ absl::Status RedisWatch::Shared::Turn(MonoTime deadline) {
   // Discard the replies to a poll that timed out.
   if (session.busy()) MAINSTAY_RETURN_IF_ERROR(session.Take(deadline).status());
   // A poll that finds nothing new takes one round trip, and so one wakeup. The counters come first.
-  const std::string few = absl::StrCat(redis::kRingSteps[0]);
+  const std::string few = absl::StrCat(redis::kLogFetchSizes[0]);
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<redis::Reply> replies, Ask({{"INFO", "server"},
                                                                           {"INFO", "stats"},
                                                                           {"INFO", "errorstats"},
@@ -170,7 +170,7 @@ absl::Status RedisWatch::Shared::Turn(MonoTime deadline) {
   const Counters counters = ReadCounters(replies, 4);
   if (counters.run_id.empty()) return absl::OkStatus();  // BUSY, or it loads
   const int64_t own = options.own_kills == nullptr ? 0 : options.own_kills->load();
-  redis::RingTurn turn;
+  redis::ServerLogBatch turn;
   kills.Read(counters.run_id, counters.kills, own, &turn);
   ReportEntries(turn, "");
   MAINSTAY_RETURN_IF_ERROR(ReadSlow(counters, replies[4], deadline));
@@ -180,15 +180,15 @@ absl::Status RedisWatch::Shared::Turn(MonoTime deadline) {
 
 absl::Status RedisWatch::Shared::ReadSlow(const Counters& counters, const redis::Reply& newest,
                                           MonoTime deadline) {
-  redis::RingTurn turn;
+  redis::ServerLogBatch turn;
   const auto enough = [&](size_t i, const redis::Reply& reply) {
-    return slow.Read(counters.run_id, static_cast<size_t>(redis::kRingSteps[i]), i + 1 == kSteps, reply,
+    return slow.Read(counters.run_id, static_cast<size_t>(redis::kLogFetchSizes[i]), i + 1 == kSteps, reply,
                      &turn) == redis::Want::kNothing;
   };
   bool all = enough(0, newest);
   for (size_t i = 1; i < kSteps && !all; ++i) {
     MAINSTAY_ASSIGN_OR_RETURN(const std::vector<redis::Reply> replies,
-                              Ask({{"SLOWLOG", "GET", absl::StrCat(redis::kRingSteps[i])}}, deadline));
+                              Ask({{"SLOWLOG", "GET", absl::StrCat(redis::kLogFetchSizes[i])}}, deadline));
     all = enough(i, replies[0]);
   }
   ReportEntries(turn, "slow log");
@@ -197,17 +197,18 @@ absl::Status RedisWatch::Shared::ReadSlow(const Counters& counters, const redis:
 
 absl::Status RedisWatch::Shared::ReadDenied(const Counters& counters, const redis::Reply& newest,
                                             MonoTime deadline) {
-  redis::RingTurn turn;
+  redis::ServerLogBatch turn;
   const auto enough = [&](size_t i, const Counters& at, const redis::Reply& reply) {
-    return denied.Read(counters.run_id, static_cast<size_t>(redis::kRingSteps[i]), i + 1 == kSteps, at.now_ms,
-                       at.refused, reply, &turn) == redis::Want::kNothing;
+    return denied.Read(counters.run_id, static_cast<size_t>(redis::kLogFetchSizes[i]), i + 1 == kSteps,
+                       at.now_ms, at.refused, reply, &turn) == redis::Want::kNothing;
   };
   bool all = enough(0, counters, newest);
   for (size_t i = 1; i < kSteps && !all; ++i) {
-    MAINSTAY_ASSIGN_OR_RETURN(
-        const std::vector<redis::Reply> replies,
-        Ask({{"INFO", "server"}, {"INFO", "errorstats"}, {"ACL", "LOG", absl::StrCat(redis::kRingSteps[i])}},
-            deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<redis::Reply> replies,
+                              Ask({{"INFO", "server"},
+                                   {"INFO", "errorstats"},
+                                   {"ACL", "LOG", absl::StrCat(redis::kLogFetchSizes[i])}},
+                                  deadline));
     const Counters now = ReadCounters(replies, 2);
     if (now.run_id.empty()) break;
     all = enough(i, now, replies[2]);
@@ -223,23 +224,23 @@ absl::Status RedisWatch::Shared::ReadLatency(const Counters& counters, const red
   std::vector<redis::MetricsSession::Words> commands;
   for (const std::string& event : events) commands.push_back({"LATENCY", "HISTORY", event});
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<redis::Reply> replies, Ask(commands, deadline));
-  redis::RingTurn turn;
+  redis::ServerLogBatch turn;
   for (size_t i = 0; i < events.size(); ++i) latency.Read(events[i], counters.now_ms, replies[i], &turn);
   ReportEntries(turn, "latency monitor");
   return absl::OkStatus();
 }
 
-void RedisWatch::Shared::ReportEntries(const redis::RingTurn& turn, const char* ring) {
+void RedisWatch::Shared::ReportEntries(const redis::ServerLogBatch& turn, const char* ring) {
   if (turn.missing > 0)
     Missing(turn.missing, "ring-overflow",
             absl::StrCat(turn.missing, " entries of the ", ring,
                          " are missing here: the server discarded them before they were read"));
   uint64_t limited = 0;
-  for (const RingEvent& e : turn.events) {
+  for (const ServerLogEntry& e : turn.events) {
     if (stopping) return;
     const audit::DatabaseLine line = ToLine(e);
     if (audit::WeightOf(line) < least) continue;
-    if (e.kind != RingEvent::Kind::kDenied && !limit.Allow(BootClock().Now())) {
+    if (e.kind != ServerLogEntry::Kind::kDenied && !limit.Allow(BootClock().Now())) {
       ++limited;
       continue;
     }

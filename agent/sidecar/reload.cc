@@ -28,7 +28,7 @@ absl::StatusOr<Reloaded> ReloadConfig(const SidecarOptions& options, Config* con
   return Reloaded{std::move(loaded), std::move(change)};
 }
 
-void KeepConfigInForce(const ConfigSource& source, const Config& config, const char* const* environment) {
+void SaveLastGoodConfig(const ConfigSource& source, const Config& config, const char* const* environment) {
   const absl::Status kept = KeepAccepted(source, config, environment);
   if (!kept.ok())
     Log(mainstay::LogLevel::kWarn, "config",
@@ -41,10 +41,10 @@ void LogWarnings(const LoadedConfig& loaded) {
   for (const std::string& warning : loaded.warnings) Log(mainstay::LogLevel::kWarn, "config", warning);
 }
 
-void KeepWatch(Loop* loop, ConfigWatch* files, std::function<void()> changed) {
+void WatchConfigFiles(Loop* loop, ConfigWatch* files, std::function<void()> changed) {
   loop->At(loop->Now() + kConfigPollInterval, [loop, files, changed = std::move(changed)] {
     if (files->Poll()) changed();
-    KeepWatch(loop, files, changed);
+    WatchConfigFiles(loop, files, changed);
   });
 }
 

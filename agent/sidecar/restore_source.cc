@@ -22,7 +22,7 @@ namespace {
 constexpr Duration kPlanPatience = std::chrono::minutes(5);
 
 // A path beside the data directory for restored tablespaces and for the WAL that recovery reads.
-std::string Beside(const Config& config) { return config.postgresql.data_dir + ".restored"; }
+std::string RestoreWorkDir(const Config& config) { return config.postgresql.data_dir + ".restored"; }
 
 void RemoveAll(const std::string& path) {
   std::error_code error;
@@ -79,7 +79,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
     Log(mainstay::LogLevel::kError, "backup", "WAL has a gap: writes after it cannot be restored",
         {{"missing", plan.wal.missing}});
   }
-  backup::Restore restore(plan, dir, store.get(), Beside(config));
+  backup::Restore restore(plan, dir, store.get(), RestoreWorkDir(config));
   RemoveAll(restore.WalDir());  // left by an interrupted bootstrap
   RemoveAll(restore.TablespaceDir());
   const MonoTime begun = BootClock().Now();
@@ -103,7 +103,7 @@ void BootstrapFromArchive(const Config& config, engine::postgres::Options* optio
                               const std::function<void(std::string)>& say) {
     return RestoreInto(config, dir, major, say);
   };
-  options->restored = [config] { RemoveAll(Beside(config) + ".wal"); };
+  options->restored = [config] { RemoveAll(RestoreWorkDir(config) + ".wal"); };
 }
 
 }  // namespace mainstay::agent

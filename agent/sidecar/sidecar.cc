@@ -11,14 +11,14 @@
 #include <utility>
 
 #include "agent/config/accepted.h"
-#include "agent/config/doubtful.h"
+#include "agent/config/config_warnings.h"
 #include "agent/config/watch.h"
 #include "agent/driver/agent_api.h"
 #include "agent/driver/driver.h"
 #include "agent/driver/incarnation.h"
 #include "agent/driver/loop.h"
+#include "agent/driver/memory_trim.h"
 #include "agent/driver/role_publisher.h"
-#include "agent/driver/start_memory.h"
 #include "agent/driver/store_runner.h"
 #include "agent/driver/worker.h"
 #include "agent/http/api_servers.h"
@@ -26,14 +26,14 @@
 #include "agent/sidecar/assemble.h"
 #include "agent/sidecar/backup_jobs.h"
 #include "agent/sidecar/backup_schedule.h"
-#include "agent/sidecar/danger_watch.h"
 #include "agent/sidecar/dump_schedule.h"
 #include "agent/sidecar/fence_keeper.h"
 #include "agent/sidecar/metrics.h"
 #include "agent/sidecar/outputs.h"
 #include "agent/sidecar/process.h"
 #include "agent/sidecar/reload.h"
-#include "agent/sidecar/sentinel_port.h"
+#include "agent/sidecar/resource_watch.h"
+#include "agent/sidecar/sentinel_listener.h"
 #include "agent/sidecar/signals.h"
 #include "agent/sidecar/wal_archive.h"
 #include "lib/base/log.h"
@@ -68,7 +68,7 @@ class Sidecar {
   void BeginIncarnation();
   absl::Status BuildLock();
   void BuildBackups();
-  void CheckForDangers();
+  void CheckResources();
   void OnSignal(int signal);
   void AwaitHandover(MonoTime until);
   void End(int code);
@@ -100,10 +100,10 @@ class Sidecar {
   std::unique_ptr<FenceKeeper> fence_;
   std::unique_ptr<RpcPeerLink> peers_;
   std::unique_ptr<Driver> driver_;
-  std::unique_ptr<AgentApi> port_;
+  std::unique_ptr<AgentApi> api_;
   std::unique_ptr<DatabaseMetrics> metrics_;
   std::unique_ptr<ApiServers> api_servers_;
-  std::unique_ptr<SentinelPort> sentinel_;  // null: none
+  std::unique_ptr<SentinelListener> sentinel_;  // null: none
   std::unique_ptr<StoreWatcher> watcher_;
   std::unique_ptr<WalArchive> archive_;      // null: no backups
   std::unique_ptr<BackupSchedule> backups_;  // null: no backups
@@ -165,7 +165,7 @@ absl::Status Sidecar::Build() {
   absl::StatusOr<BuiltEngine> engine = BuildEngine(config_, outputs_->audit());
   if (!engine.ok()) return engine.status();
   engine_ = *std::move(engine);
-  outputs_->WatchRings(config_, engine_.own_kills);
+  outputs_->WatchRedisLogs(config_, engine_.own_kills);
   outputs_->WatchLog(engine_.log_line);
   absl::StatusOr<election::PersistentState> memory = LoadPersistentState();
   if (!memory.ok()) return memory.status();
@@ -190,21 +190,21 @@ absl::Status Sidecar::Build() {
   driver_ =
       std::make_unique<Driver>(BuildDriverOptions(config_, incarnation_.id()), parts, *std::move(memory));
   driver_->SetReload([this] { return Reload(); });
-  port_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
+  api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
   BuildBackups();
   metrics_ = std::make_unique<DatabaseMetrics>(config_);
-  absl::StatusOr<std::unique_ptr<ApiServers>> servers = ApiServers::Start(
-      io_, config_, port_.get(), &instruments_, outputs_->audit(), tls_, metrics_->scraper(),
-      {.source = options_.source, .environment = options_.environment});
+  absl::StatusOr<std::unique_ptr<ApiServers>> servers =
+      ApiServers::Start(io_, config_, api_.get(), &instruments_, outputs_->audit(), tls_, metrics_->scraper(),
+                        {.source = options_.source, .environment = options_.environment});
   if (!servers.ok()) return servers.status();
   api_servers_ = *std::move(servers);
-  MAINSTAY_ASSIGN_OR_RETURN(sentinel_, SentinelPort::Start(io_, &loop_, config_, port_.get()));
+  MAINSTAY_ASSIGN_OR_RETURN(sentinel_, SentinelListener::Start(io_, &loop_, config_, api_.get()));
   return absl::OkStatus();
 }
 
 void Sidecar::BuildBackups() {
   if (config_.backup.url.empty()) return;
-  const auto look = [port = port_.get()] { return port->Snapshot(); };
+  const auto look = [api = api_.get()] { return api->Snapshot(); };
   archive_ = std::make_unique<WalArchive>(config_, look);
   backups_ = std::make_unique<BackupSchedule>(config_, tls_, look, [this] { return archive_->status(); });
   if (config_.backup.dump_interval != Duration::zero()) {
@@ -215,17 +215,17 @@ void Sidecar::BuildBackups() {
   jobs_ = std::make_unique<BackupJobs>(
       config_, BackupJobs::Parts{look, [this] { return archive_->status(); }, backups_.get()});
   driver_->SetBackups(jobs_.get());
-  port_->SetBackups(jobs_.get());
+  api_->SetBackups(jobs_.get());
 }
 
 int Sidecar::Run() {
-  driver_->journal().Life("agent.start", audit::Stage::kCompleted,
-                          "agent of " + config_.name + " in cluster " + config_.cluster + ": gRPC " +
-                              api_servers_->grpc_address() + ", HTTP " + api_servers_->http_address() +
-                              ", lock " + store_->Describe());
+  driver_->journal().Lifecycle("agent.start", audit::Stage::kCompleted,
+                               "agent of " + config_.name + " in cluster " + config_.cluster + ": gRPC " +
+                                   api_servers_->grpc_address() + ", HTTP " + api_servers_->http_address() +
+                                   ", lock " + store_->Describe());
   outputs_->Start();
   driver_->SetOrigins(options_.origins);
-  driver_->SetDoubts(DoubtfulValues(config_));
+  driver_->SetConfigWarnings(ConfigWarnings(config_));
   driver_->SetRefused(RefusedWarning(options_.refused));
   driver_->Start();
   if (options_.refused.empty()) KeepConfig();
@@ -239,21 +239,21 @@ int Sidecar::Run() {
   if (jobs_ != nullptr) jobs_->Start();
   api_servers_->SetServing(true);
   KeepMemorySmall(&loop_);
-  KeepWatch(&loop_, &config_watch_, [this] { ReloadAs("file", "the file"); });
-  CheckForDangers();
+  WatchConfigFiles(&loop_, &config_watch_, [this] { ReloadAs("file", "the file"); });
+  CheckResources();
   io_.run();
   return Finish();
 }
 
-void Sidecar::CheckForDangers() {
+void Sidecar::CheckResources() {
   const std::string dir =
       config_.engine == EngineKind::kRedis ? config_.redis.data_dir : config_.postgresql.data_dir;
-  agent::CheckForDangers(&loop_, volume_worker_.get(),
-                         {dir, tls_, [this] { return engine_.engine->LastDetails().server_certificate; }},
-                         [this](std::vector<std::string> dangers, const DiskSpace& room) {
-                           driver_->SetDangers(std::move(dangers), room);
-                         });
-  loop_.At(loop_.Now() + kDangerCheckInterval, [this] { CheckForDangers(); });
+  agent::CheckResources(&loop_, volume_worker_.get(),
+                        {dir, tls_, [this] { return engine_.engine->LastDetails().server_certificate; }},
+                        [this](std::vector<std::string> dangers, const DiskSpace& room) {
+                          driver_->SetResourceWarnings(std::move(dangers), room);
+                        });
+  loop_.At(loop_.Now() + kResourceCheckInterval, [this] { CheckResources(); });
 }
 
 // ---- signals ----
@@ -273,9 +273,9 @@ void Sidecar::OnSignal(int signal) {
   }
   ending_ = true;
   was_leading_ = driver_->state().lead;
-  driver_->journal().Life("agent.stop", audit::Stage::kStarted,
-                          was_leading_ ? "agent shutting down: hand over first"
-                                       : "agent shutting down; the database keeps running");
+  driver_->journal().Lifecycle("agent.stop", audit::Stage::kStarted,
+                               was_leading_ ? "agent shutting down: hand over first"
+                                            : "agent shutting down; the database keeps running");
   api_servers_->SetServing(false);
   driver_->Leave();
   const Duration stop =
@@ -308,7 +308,7 @@ std::string Sidecar::Reload() {
       ReloadConfig(options_, &config_, api_servers_.get(), &config_watch_, engine_.configure);
   if (!next.ok()) {
     std::string problem(next.status().message());
-    driver_->journal().Configured(problem, false);
+    driver_->journal().ConfigReloaded(problem, false);
     driver_->SetRefused(RefusedWarning(problem));
     return problem;
   }
@@ -323,11 +323,11 @@ std::string Sidecar::Reload() {
   driver_->SetConfigured(ConfiguredPeers(config_));
   driver_->Handle(election::DurabilityConfigured{config_.settings.durability});
   ++reloads_;
-  driver_->SetDoubts(DoubtfulValues(config_));
+  driver_->SetConfigWarnings(ConfigWarnings(config_));
   LogWarnings(next->loaded);
   driver_->SetRefused("");
   KeepConfig();
-  driver_->journal().Configured(next->change.ToString(), true);
+  driver_->journal().ConfigReloaded(next->change.ToString(), true);
   if (next->change.empty()) AwaitFiles();
   return "";
 }
@@ -335,7 +335,7 @@ std::string Sidecar::Reload() {
 // On the engine's thread: a slow disk must not hold up the loop, which renews the lock.
 void Sidecar::KeepConfig() {
   engine_worker_->Run([source = options_.source, config = config_, environment = options_.environment] {
-    KeepConfigInForce(source, config, environment);
+    SaveLastGoodConfig(source, config, environment);
   });
 }
 
@@ -343,7 +343,7 @@ void Sidecar::KeepConfig() {
 // check again.
 void Sidecar::AwaitFiles() {
   if (labels_ == nullptr) return;
-  labels_->FetchFiles();
+  labels_->RefreshMountedFiles();
   for (const Duration after : {seconds(1), seconds(3)}) {
     loop_.At(loop_.Now() + after, [this] {
       if (config_watch_.Poll()) ReloadAs("file", "the file");
@@ -377,9 +377,9 @@ int Sidecar::Finish() {
   all = engine_worker_->Stop(seconds(2)) && all;
   all = volume_worker_->Stop(seconds(1)) && all;
   if (labels_ != nullptr) labels_->Stop(seconds(1));
-  driver_->journal().Life("agent.stop",
-                          code_ == kExitStopped ? audit::Stage::kCompleted : audit::Stage::kFailed,
-                          "the agent ends");
+  driver_->journal().Lifecycle("agent.stop",
+                               code_ == kExitStopped ? audit::Stage::kCompleted : audit::Stage::kFailed,
+                               "the agent ends");
   driver_->journal().Close("the agent ended first");
   all = outputs_->Stop(seconds(1)) && all;
   if (!all) _exit(code_);  // a thread that hangs still uses what would be destroyed now

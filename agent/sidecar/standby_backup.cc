@@ -16,7 +16,7 @@ StandbyBackup::StandbyBackup(std::shared_ptr<rpc::TlsFiles> tls) : tls_(std::mov
 StandbyBackup::~StandbyBackup() = default;
 
 absl::Status StandbyBackup::Start(const std::string& member, const std::string& address,
-                                  const rpc::BackupOrder& order) {
+                                  const rpc::BackupJobRequest& order) {
   client_ = std::make_unique<rpc::AdminClient>(address, tls_);
   member_ = member;
   job_ = "backup-" + RandomHex(8);

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "agent/sidecar/helper_process.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::rpc {
@@ -25,7 +25,8 @@ class StandbyBackup {
   ~StandbyBackup();
 
   // Fails if that agent is unreachable, of an older version, or configured for another storage.
-  absl::Status Start(const std::string& member, const std::string& address, const rpc::BackupOrder& order);
+  absl::Status Start(const std::string& member, const std::string& address,
+                     const rpc::BackupJobRequest& order);
   bool running() const { return client_ != nullptr; }
   std::optional<HelperProcess::End> Ended();  // polls the standby; returns the result once
   const std::string& doing() const { return doing_; }

@@ -10,8 +10,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/sidecar/background_thread.h"
-#include "lib/backup/kept_wal.h"
 #include "lib/backup/postgres/postgres_primary.h"
+#include "lib/backup/unarchived_wal.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"
@@ -46,7 +46,7 @@ backup::ServerLogin Login(const PostgresqlConfig& p) {
 }
 
 // The login to the primary's database; nullopt if no other member is known to be primary.
-std::optional<backup::ServerLogin> LeaderLogin(const PostgresqlConfig& p, const rpc::StatusView& view) {
+std::optional<backup::ServerLogin> PrimaryLogin(const PostgresqlConfig& p, const rpc::StatusView& view) {
   for (const rpc::MemberView& member : view.members) {
     if (member.name != view.leader || member.name == view.member) continue;
     const auto at = engine::postgres::ParseHostPort(member.db_address);
@@ -96,7 +96,7 @@ struct WalArchive::Shared : BackgroundThread {
     if (leader != nullptr) leader->Cancel();
   }
   void Turn();
-  void KeepWalOfLeader(const rpc::StatusView& view);
+  void KeepUnarchivedWal(const rpc::StatusView& view);
 
   const Duration lag;
   const store::StoreOptions options;
@@ -150,7 +150,7 @@ void WalArchive::Shared::Turn() {
 
 // Copies unarchived WAL once per primary, and again whenever the local copy of the slot is recreated. From
 // then on the slot retains WAL.
-void WalArchive::Shared::KeepWalOfLeader(const rpc::StatusView& view) {
+void WalArchive::Shared::KeepUnarchivedWal(const rpc::StatusView& view) {
   if (BootClock().Now() < next_keep_check) return;
   next_keep_check = BootClock().Now() + kKeepWalInterval;
   const std::optional<SlotCopy> copy = FindSlotCopy(postgresql.data_dir);
@@ -161,7 +161,7 @@ void WalArchive::Shared::KeepWalOfLeader(const rpc::StatusView& view) {
     if (copy->slot.restart > kept->until) backup::RemoveUnarchivedWal(dir);
     return;
   }
-  const std::optional<backup::ServerLogin> login = LeaderLogin(postgresql, view);
+  const std::optional<backup::ServerLogin> login = PrimaryLogin(postgresql, view);
   if (!login) return;
   {
     const std::lock_guard<std::mutex> lock(mutex);
@@ -195,7 +195,7 @@ void WalArchive::Shared::Run() {
       // pg_rewind may be running, and it fails if files appear or vanish.
       if (view->database.streaming_from.empty()) continue;
       was_standby = true;
-      KeepWalOfLeader(*view);
+      KeepUnarchivedWal(*view);
       continue;
     }
     if (const MonoTime began = BootClock().Now(); began >= next) {

@@ -1,5 +1,5 @@
 // Runs WAL archiving (lib/backup/wal_archiver.h) on a PostgreSQL primary when backup.url is set. On a
-// standby, it keeps the unarchived WAL that it would need after a failover (lib/backup/kept_wal.h).
+// standby, it keeps the unarchived WAL that it would need after a failover (lib/backup/unarchived_wal.h).
 //
 //   WalArchive archive(config, [port] { return port->Snapshot(); });
 //   archive.Start();
@@ -17,7 +17,7 @@
 #include "absl/status/status.h"
 #include "agent/config/config.h"
 #include "lib/backup/wal_archiver.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 

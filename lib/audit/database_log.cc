@@ -103,7 +103,7 @@ void AppendPgAudit(JsonObject& out, const PgAudit& a) {
   o.Close();
 }
 
-void AppendRing(JsonObject& out, const RingFacts& r) {
+void AppendRing(JsonObject& out, const ServerLogFields& r) {
   JsonObject o = out.Open("ring");
   if (r.id >= 0) o.Number("id", r.id);
   o.Number("count", r.count);

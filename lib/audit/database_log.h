@@ -76,7 +76,7 @@ struct PgAudit {
 };
 
 // An entry of a bounded log that the agent polls from Redis: slow log, ACL log or latency monitor.
-struct RingFacts {
+struct ServerLogFields {
   int64_t id = -1;                      // the server's id of the entry; -1: none
   int64_t count = 1;                    // equal entries that the server merged
   std::string reason, context, object;  // "auth", "toplevel", "set"
@@ -92,7 +92,7 @@ struct BrokerEvent {
 struct DatabaseLine {
   std::optional<LogClass> clazz;  // if unset, ClassOf derives it from the text
   std::optional<double> duration_ms;
-  std::optional<RingFacts> ring;
+  std::optional<ServerLogFields> ring;
   std::optional<BrokerEvent> event;
   int64_t unix_us = 0;  // 0: not reported
   // As the server wrote it, possibly translated; "": not a record of the server's logger.

@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
-#include "lib/audit/redis_text.h"
+#include "lib/audit/redis_redact.h"
 
 namespace mainstay::audit {
 namespace {

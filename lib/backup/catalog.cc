@@ -14,12 +14,12 @@ using store::ObjectInfo;
 using store::ObjectStore;
 
 // Splits the archive at gaps in the WAL: the times before and after a gap can still be restored.
-absl::Status FindStretches(WalIndex* wal, ArchiveEntry* out) {
+absl::Status FindRecoveryWindows(WalIndex* wal, ArchiveEntry* out) {
   for (size_t i = 0; i < out->backups.size(); ++i) {
     const BackupInfo& backup = out->backups[i];
     MAINSTAY_ASSIGN_OR_RETURN(const uint64_t left, wal->LeftAt(backup.timeline));
     if (backup.start >= left) continue;  // taken on a deposed primary
-    Stretch* const last = out->stretches.empty() ? nullptr : &out->stretches.back();
+    RecoveryWindow* const last = out->windows.empty() ? nullptr : &out->windows.back();
     if (last != nullptr && backup.start >= out->backups[last->first].start && backup.end <= last->end) {
       last->last = i;
       continue;
@@ -30,8 +30,7 @@ absl::Status FindStretches(WalIndex* wal, ArchiveEntry* out) {
       last->complete_ms = std::min(last->complete_ms, backup.ended_ms);
     MAINSTAY_ASSIGN_OR_RETURN(const WalChain chain, wal->From(backup.start, backup.timeline, 0));
     if (out->missing.empty()) out->missing = chain.missing;
-    if (chain.end >= backup.end)
-      out->stretches.push_back({i, i, chain.end, chain.complete_ms, chain.missing});
+    if (chain.end >= backup.end) out->windows.push_back({i, i, chain.end, chain.complete_ms, chain.missing});
   }
   return absl::OkStatus();
 }
@@ -57,7 +56,7 @@ absl::StatusOr<ArchiveEntry> ReadArchive(ObjectStore* store, const ArchiveInfo& 
                             WalIndex::Read(store, out.info, oldest.start, oldest.timeline, deadline));
   out.wal_stored_bytes = wal.stored_bytes();
   out.last_ms = std::max({out.last_ms, wal.last_ms(), out.backups.back().ended_ms});
-  const absl::Status found = FindStretches(&wal, &out);
+  const absl::Status found = FindRecoveryWindows(&wal, &out);
   if (!found.ok() && !absl::IsDataLoss(found)) return found;
   if (!found.ok()) damaged->emplace_back(found.message());
   return out;
@@ -66,8 +65,8 @@ absl::StatusOr<ArchiveEntry> ReadArchive(ObjectStore* store, const ArchiveInfo& 
 }  // namespace
 
 bool IsRestorable(const ArchiveEntry& archive, size_t i) {
-  return std::any_of(archive.stretches.begin(), archive.stretches.end(),
-                     [i](const Stretch& s) { return s.first <= i && i <= s.last; });
+  return std::any_of(archive.windows.begin(), archive.windows.end(),
+                     [i](const RecoveryWindow& s) { return s.first <= i && i <= s.last; });
 }
 
 absl::StatusOr<std::vector<std::string>> ListBelow(ObjectStore* store, const std::string& folder,

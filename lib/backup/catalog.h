@@ -70,7 +70,7 @@ absl::StatusOr<BackupInfo> ParseBackupInfo(absl::string_view text);
 
 // A recovery window: WAL without a gap, and the base backups in it. Any second after the end of the first
 // backup can be restored.
-struct Stretch {
+struct RecoveryWindow {
   size_t first = 0, last = 0;  // indexes into ArchiveEntry::backups
   uint64_t end = 0;            // of the WAL
   int64_t complete_ms = 0;     // it holds all writes acknowledged until then
@@ -78,13 +78,13 @@ struct Stretch {
 };
 // A recovery to a time ends at the first commit after it, and the agent's probe commits every second.
 inline constexpr int64_t kAfterTargetMs = 2000;
-inline int64_t NewestSecond(const Stretch& stretch) { return stretch.complete_ms - kAfterTargetMs; }
+inline int64_t NewestSecond(const RecoveryWindow& window) { return window.complete_ms - kAfterTargetMs; }
 
 struct ArchiveEntry {
   ArchiveInfo info;
-  std::vector<BackupInfo> backups;  // complete ones, oldest first
-  std::vector<Stretch> stretches;   // oldest first
-  std::string missing;              // the first gap in the WAL; "": none
+  std::vector<BackupInfo> backups;      // complete ones, oldest first
+  std::vector<RecoveryWindow> windows;  // oldest first
+  std::string missing;                  // the first gap in the WAL; "": none
   uint64_t wal_stored_bytes = 0;
   int64_t last_ms = 0;  // time of the last write
 };

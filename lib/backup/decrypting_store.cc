@@ -37,7 +37,7 @@ class DecryptingStore : public ObjectStore {
   absl::StatusOr<bool> RefusesOverwrites(MonoTime deadline) override {
     return inner_->RefusesOverwrites(deadline);
   }
-  bool MayComeBack() const override { return inner_->MayComeBack(); }
+  bool MayBeUnmounted() const override { return inner_->MayBeUnmounted(); }
   void Interrupt() override { inner_->Interrupt(); }
   std::string Describe() const override { return inner_->Describe(); }
 

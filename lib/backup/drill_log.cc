@@ -141,7 +141,7 @@ absl::Status ExpireDrills(store::ObjectStore* store, const std::string& cluster,
   DrillLog log;
   MAINSTAY_RETURN_IF_ERROR(RefreshDrills(store, cluster, system_id, deadline, &log));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> ids, ListDrills(store, cluster, "", deadline));
-  const std::string limit = DrawId(before_ms);
+  const std::string limit = NewId(before_ms);
   for (const std::string& id : ids) {
     if (id >= limit || id == log.good.id) continue;
     const absl::StatusOr<DrillResult> read = ReadDrill(store, cluster, id, deadline);

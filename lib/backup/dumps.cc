@@ -219,7 +219,7 @@ absl::Status ExpireDumps(store::ObjectStore* store, const std::string& cluster, 
     MAINSTAY_RETURN_IF_ERROR(DeleteDump(store, DumpFolder(cluster, complete[i].id)));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> all,
                             ListBelow(store, absl::StrCat(cluster, "/dumps/"), PartUntil()));
-  const std::string limit = DrawId(now_ms - kUnfinishedMs);
+  const std::string limit = NewId(now_ms - kUnfinishedMs);
   for (const std::string& id : all) {
     if (done.count(id) == 0 && id < limit)
       MAINSTAY_RETURN_IF_ERROR(DeleteDump(store, DumpFolder(cluster, id)));

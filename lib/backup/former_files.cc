@@ -53,7 +53,7 @@ absl::Status DeleteTree(const std::string& path) {
   return Problem(error, "deleting", path);
 }
 
-absl::Status CompleteLabel(const std::string& dir) {
+absl::Status StripIncrementalLabel(const std::string& dir) {
   const std::string path = dir + "/backup_label";
   MAINSTAY_ASSIGN_OR_RETURN(const std::string label, ReadFile(path, kMaxLabel));
   std::string out;

@@ -22,7 +22,7 @@ absl::Status DeleteTree(const std::string& path);
 
 // Removes the INCREMENTAL lines from backup_label once the data directory is complete: the server refuses to
 // start with them.
-absl::Status CompleteLabel(const std::string& dir);
+absl::Status StripIncrementalLabel(const std::string& dir);
 
 }  // namespace mainstay::backup
 

@@ -68,7 +68,7 @@ bool HasPage(int fd, uint64_t offset, uint64_t position) {
          address == position;
 }
 
-std::string DrawId(int64_t unix_ms) {
+std::string NewId(int64_t unix_ms) {
   std::string out;
   for (const char c : FormatUtcSeconds(unix_ms))
     if (c != '-' && c != ':') out += absl::ascii_tolower(static_cast<unsigned char>(c));

@@ -30,7 +30,7 @@
 namespace mainstay::backup {
 
 // A new unique id, also valid in the name of a replication slot.
-std::string DrawId(int64_t unix_ms);
+std::string NewId(int64_t unix_ms);
 bool IsId(absl::string_view text);
 inline constexpr size_t kIdTime = 16;  // characters of an id that are its time
 

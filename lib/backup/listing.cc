@@ -13,9 +13,9 @@ constexpr size_t kMaxListing = 16 << 20;
 constexpr size_t kMaxListed = 100000;
 constexpr uint64_t kMaxWalBytes = uint64_t{1} << 60;
 
-absl::StatusOr<Stretch> ReadStretch(const JsonView& view, const char* from, const char* to,
-                                    const std::vector<BackupInfo>& backups) {
-  Stretch out;
+absl::StatusOr<RecoveryWindow> ReadRecoveryWindow(const JsonView& view, const char* from, const char* to,
+                                                  const std::vector<BackupInfo>& backups) {
+  RecoveryWindow out;
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t from_ms, ReadTimeOr0(view, from));
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t to_ms, ReadTimeOr0(view, to));
   MAINSTAY_ASSIGN_OR_RETURN(out.missing, view.StringOr("missing", 4096, ""));
@@ -25,19 +25,20 @@ absl::StatusOr<Stretch> ReadStretch(const JsonView& view, const char* from, cons
   return out;
 }
 
-absl::StatusOr<std::vector<Stretch>> ReadStretches(const JsonView& view,
-                                                   const std::vector<BackupInfo>& backups) {
-  std::vector<Stretch> out;
+absl::StatusOr<std::vector<RecoveryWindow>> ReadRecoveryWindows(const JsonView& view,
+                                                                const std::vector<BackupInfo>& backups) {
+  std::vector<RecoveryWindow> out;
   if (backups.empty()) return out;
   if (view.Has("ranges")) {
     MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> ranges, view.Array("ranges", kMaxListed));
     for (const JsonView& range : ranges) {
-      MAINSTAY_ASSIGN_OR_RETURN(Stretch read, ReadStretch(range, "from", "to", backups));
+      MAINSTAY_ASSIGN_OR_RETURN(RecoveryWindow read, ReadRecoveryWindow(range, "from", "to", backups));
       if (!out.empty()) out.back().last = std::max<size_t>(read.first, 1) - 1;
       out.push_back(std::move(read));
     }
   } else if (view.Has("restorable_to")) {  // from an older agent, which reports one range
-    MAINSTAY_ASSIGN_OR_RETURN(Stretch read, ReadStretch(view, "restorable_from", "restorable_to", backups));
+    MAINSTAY_ASSIGN_OR_RETURN(RecoveryWindow read,
+                              ReadRecoveryWindow(view, "restorable_from", "restorable_to", backups));
     out.push_back(std::move(read));
   }
   return out;
@@ -59,7 +60,7 @@ absl::StatusOr<ArchiveEntry> ReadArchive(const JsonView& view) {
     out.backups.push_back(std::move(backup));
   }
   if (!out.backups.empty()) out.info.server_version = out.backups.back().server_version;
-  MAINSTAY_ASSIGN_OR_RETURN(out.stretches, ReadStretches(view, out.backups));
+  MAINSTAY_ASSIGN_OR_RETURN(out.windows, ReadRecoveryWindows(view, out.backups));
   return out;
 }
 
@@ -76,10 +77,10 @@ OrderedJson ArchiveJson(const ArchiveEntry& entry) {
                      {"wal_stored_bytes", entry.wal_stored_bytes},
                      {"missing", entry.missing},
                      {"backups", OrderedJson::array()}};
-  for (const Stretch& stretch : entry.stretches) {
-    const std::string from = FormatUtcMillis(entry.backups[stretch.first].ended_ms);
-    const std::string to = FormatUtcMillis(NewestSecond(stretch));
-    const OrderedJson range = {{"from", from}, {"to", to}, {"missing", stretch.missing}};
+  for (const RecoveryWindow& window : entry.windows) {
+    const std::string from = FormatUtcMillis(entry.backups[window.first].ended_ms);
+    const std::string to = FormatUtcMillis(NewestSecond(window));
+    const OrderedJson range = {{"from", from}, {"to", to}, {"missing", window.missing}};
     out["ranges"].push_back(range);
     out["restorable_from"] = from;  // of the last one
     out["restorable_to"] = to;

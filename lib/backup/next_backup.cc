@@ -20,7 +20,7 @@ NextBackup PlanNextBackup(const std::vector<BackupInfo>& complete, const ServerB
   if (now_ms - chain.front()->ended_ms >= interval_ms) return {nullptr, "backup.full_interval has passed"};
   if (chain.size() > kMaxIncrements)
     return {nullptr, absl::StrCat(kMaxIncrements, " incremental backups already follow the last full one")};
-  if (DrawId(now_ms).substr(0, kIdTime) <= last.id.substr(0, kIdTime))
+  if (NewId(now_ms).substr(0, kIdTime) <= last.id.substr(0, kIdTime))
     return {nullptr, absl::StrCat("the clock was set back since ", last.id)};
   if (last.file_list.parts == 0 || last.server_version / 10000 != major)
     return {nullptr, absl::StrCat("no incremental backup can build on ", last.id)};

@@ -43,7 +43,7 @@ class Primary {
   virtual absl::Status AdvanceSlot(const std::string& name, uint64_t to, MonoTime deadline) = 0;
   // pg_replslot/NAME/state, as of the last checkpoint.
   virtual absl::StatusOr<std::string> ReadSlot(const std::string& name, MonoTime deadline) = 0;
-  // The names of the files in pg_wal/unarchived (kept_wal.h).
+  // The names of the files in pg_wal/unarchived (unarchived_wal.h).
   virtual absl::StatusOr<std::vector<std::string>> ListUnarchivedWal(MonoTime deadline) = 0;
   // At most `bytes` of a file below pg_wal; fewer at its end, "" when it is not there.
   virtual absl::StatusOr<std::string> ReadWal(const std::string& file, uint64_t from, uint64_t bytes,

@@ -81,7 +81,7 @@ absl::Status Restore::Read(const std::string& object, const store::Sink& sink) {
   const absl::Status status =
       store_->Get(object, {.checksum = false}, counted, BootClock().Now() + kObjectPatience);
   tell_(progress_);
-  return Named(status, object);
+  return WithObjectName(status, object);
 }
 
 absl::Status Restore::ReadParts(const BackupInfo& backup, const BackupStream& stream,
@@ -94,10 +94,10 @@ absl::Status Restore::ReadParts(const BackupInfo& backup, const BackupStream& st
   for (uint32_t part = 1; part <= stream.parts; ++part) {
     const std::string object = backup.Folder(plan_.archive) + PartName(stream, part);
     MAINSTAY_RETURN_IF_ERROR(
-        Needed(Read(object, [&](absl::string_view piece) { return plain.Write(piece); })));
+        MissingIsDataLoss(Read(object, [&](absl::string_view piece) { return plain.Write(piece); })));
   }
   MAINSTAY_RETURN_IF_ERROR(
-      Named(plain.Finish(), backup.Folder(plan_.archive) + PartName(stream, stream.parts)));
+      WithObjectName(plain.Finish(), backup.Folder(plan_.archive) + PartName(stream, stream.parts)));
   return CheckLength(backup, stream, bytes);
 }
 
@@ -174,7 +174,7 @@ absl::Status Restore::FetchPiece(const WalObject& piece, int fd) {
     return absl::OkStatus();
   });
   MAINSTAY_RETURN_IF_ERROR(Read(object, [&](absl::string_view bytes) { return plain.Write(bytes); }));
-  MAINSTAY_RETURN_IF_ERROR(Named(plain.Finish(), object));
+  MAINSTAY_RETURN_IF_ERROR(WithObjectName(plain.Finish(), object));
   return at == end ? absl::OkStatus() : absl::DataLossError(object + " is shorter than its name says");
 }
 
@@ -253,7 +253,7 @@ absl::Status Restore::Fetch(const std::function<void(const RestoreProgress&)>& t
   for (const std::string& dir : {dir_, WalDir(), TablespaceDir()}) MAINSTAY_RETURN_IF_ERROR(MakeEmpty(dir));
   MAINSTAY_RETURN_IF_ERROR(CheckRoom());
   for (const BackupInfo* backup : plan_.backup.Chain()) MAINSTAY_RETURN_IF_ERROR(FetchBackup(*backup));
-  if (!plan_.backup.builds_on.empty()) MAINSTAY_RETURN_IF_ERROR(CompleteLabel(dir_));
+  if (!plan_.backup.builds_on.empty()) MAINSTAY_RETURN_IF_ERROR(StripIncrementalLabel(dir_));
   MAINSTAY_RETURN_IF_ERROR(MoveTablespaces());
   if (unlink((dir_ + "/standby.signal").c_str()) != 0 && errno != ENOENT)  // of a standby's backup
     return ErrnoStatus(errno, "deleting", dir_ + "/standby.signal");

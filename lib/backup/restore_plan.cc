@@ -15,18 +15,19 @@ constexpr size_t kNone = SIZE_MAX;
 constexpr int kMostReplaced = 100;
 // Even an idle cluster writes every backup.lag or backup.idle_interval: an hour at most.
 constexpr int64_t kAliveMs = 2 * 3600 * 1000;
-constexpr int64_t kClocksMs = 10 * 60'000;  // what the clocks of two members may differ by
+constexpr int64_t kMaxClockSkewMs = 10 * 60'000;  // what the clocks of two members may differ by
 
 // The index of each archive's predecessor, or kNone. An archive has at most one successor: of two copies of a
 // cluster, the later one starts a new chain.
-std::vector<size_t> Formers(const std::vector<ArchiveEntry>& all) {
+std::vector<size_t> Predecessors(const std::vector<ArchiveEntry>& all) {
   std::vector<size_t> out(all.size(), kNone);
   std::vector<bool> taken(all.size());
   for (size_t i = 0; i < all.size(); ++i) {
     const ArchiveInfo& info = all[i].info;
     size_t& best = out[i];
     for (size_t j = 0; j < i; ++j) {
-      if (taken[j] || all[j].info.system_id != info.system_id || all[j].last_ms > info.created_ms + kClocksMs)
+      if (taken[j] || all[j].info.system_id != info.system_id ||
+          all[j].last_ms > info.created_ms + kMaxClockSkewMs)
         continue;
       const bool told = best != kNone && all[best].info.id == info.former;
       if (best == kNone || all[j].info.id == info.former || (!told && all[j].last_ms >= all[best].last_ms))
@@ -44,9 +45,9 @@ struct Choice {
 
 Choice ChooseIn(const ArchiveEntry& archive, int64_t target_ms) {
   if (target_ms == 0) return archive.backups.empty() ? Choice{} : Choice{&archive, &archive.backups.back()};
-  for (auto stretch = archive.stretches.rbegin(); stretch != archive.stretches.rend(); ++stretch) {
-    if (target_ms > NewestSecond(*stretch)) continue;
-    for (size_t i = stretch->last + 1; i-- > stretch->first;)
+  for (auto window = archive.windows.rbegin(); window != archive.windows.rend(); ++window) {
+    if (target_ms > NewestSecond(*window)) continue;
+    for (size_t i = window->last + 1; i-- > window->first;)
       if (archive.backups[i].ended_ms <= target_ms) return {&archive, &archive.backups[i]};
   }
   return {};
@@ -55,7 +56,7 @@ Choice ChooseIn(const ArchiveEntry& archive, int64_t target_ms) {
 // One choice per cluster that covers this time: its newest such archive, which has the data served then.
 std::vector<Choice> Choices(const Catalog& catalog, int64_t target_ms) {
   std::vector<Choice> out;
-  const std::vector<size_t> formers = Formers(catalog.archives);
+  const std::vector<size_t> formers = Predecessors(catalog.archives);
   for (const size_t last : LastArchives(catalog)) {
     Choice choice;
     for (size_t i = last; i != kNone && choice.archive == nullptr; i = formers[i])
@@ -70,8 +71,8 @@ std::vector<Choice> Choices(const Catalog& catalog, int64_t target_ms) {
 std::string Ranges(const Catalog& catalog) {
   std::vector<std::string> out;
   for (const ArchiveEntry& archive : catalog.archives) {
-    for (const Stretch& stretch : archive.stretches) {
-      const int64_t from = archive.backups[stretch.first].ended_ms + 999, to = NewestSecond(stretch);
+    for (const RecoveryWindow& window : archive.windows) {
+      const int64_t from = archive.backups[window.first].ended_ms + 999, to = NewestSecond(window);
       if (to >= from) out.push_back(absl::StrCat(FormatUtcSeconds(from), " to ", FormatUtcSeconds(to)));
     }
   }
@@ -80,7 +81,7 @@ std::string Ranges(const Catalog& catalog) {
 
 // A WAL position certainly after `target_ms`: the end of the second backup begun after it, since a standby's
 // backup may lag a little.
-uint64_t EnoughFor(int64_t target_ms, const ArchiveEntry& entry) {
+uint64_t WalBoundAfter(int64_t target_ms, const ArchiveEntry& entry) {
   int later = 0;
   for (const BackupInfo& backup : entry.backups)
     if (target_ms != 0 && backup.started_ms >= target_ms && ++later == 2) return backup.end;
@@ -113,7 +114,7 @@ absl::StatusOr<ArchiveName> ParseArchiveName(absl::string_view text) {
 Catalog HistoryOf(const Catalog& catalog, const std::string& id, int64_t before_ms) {
   Catalog out;
   const std::vector<ArchiveEntry>& all = catalog.archives;
-  const std::vector<size_t> formers = Formers(all);
+  const std::vector<size_t> formers = Predecessors(all);
   const auto own = std::find_if(all.begin(), all.end(), [&](const auto& a) { return a.info.id == id; });
   for (size_t i = own == all.end() ? kNone : static_cast<size_t>(own - all.begin()); i != kNone;) {
     out.archives.insert(out.archives.begin(), all[i]);
@@ -124,7 +125,7 @@ Catalog HistoryOf(const Catalog& catalog, const std::string& id, int64_t before_
   return out;
 }
 
-Catalog Living(const Catalog& catalog, int64_t now_ms) {
+Catalog LiveClusterArchives(const Catalog& catalog, int64_t now_ms) {
   std::vector<size_t> alive;
   for (const size_t last : LastArchives(catalog))
     if (catalog.archives[last].last_ms >= now_ms - kAliveMs) alive.push_back(last);
@@ -132,7 +133,7 @@ Catalog Living(const Catalog& catalog, int64_t now_ms) {
 }
 
 std::vector<size_t> LastArchives(const Catalog& catalog) {
-  const std::vector<size_t> formers = Formers(catalog.archives);
+  const std::vector<size_t> formers = Predecessors(catalog.archives);
   std::vector<size_t> out;
   for (size_t i = 0; i < formers.size(); ++i)
     if (std::find(formers.begin(), formers.end(), i) == formers.end()) out.push_back(i);
@@ -146,16 +147,16 @@ std::string DescribeArchive(const ArchiveEntry& archive) {
                       " to ", FormatUtcSeconds(archive.last_ms), ")");
 }
 
-absl::Status KeepOnly(const std::string& id, Catalog* catalog) {
+absl::Status SelectBackup(const std::string& id, Catalog* catalog) {
   Catalog out;
   for (ArchiveEntry& entry : catalog->archives) {
     for (size_t i = 0; i < entry.backups.size(); ++i) {
       if (entry.backups[i].id != id) continue;
-      std::vector<Stretch> own;
-      for (Stretch& stretch : entry.stretches)
-        if (stretch.first <= i && i <= stretch.last) own.push_back(std::move(stretch));
-      for (Stretch& stretch : own) stretch.first = stretch.last = 0;
-      entry.stretches = std::move(own);
+      std::vector<RecoveryWindow> own;
+      for (RecoveryWindow& window : entry.windows)
+        if (window.first <= i && i <= window.last) own.push_back(std::move(window));
+      for (RecoveryWindow& window : own) window.first = window.last = 0;
+      entry.windows = std::move(own);
       entry.backups = {BackupInfo(entry.backups[i])};
       out.archives.push_back(std::move(entry));
       *catalog = std::move(out);
@@ -212,7 +213,7 @@ absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog
   const BackupInfo& backup = *choices[0].backup;
   RestorePlan plan{archive.info, backup, {}, target_ms};
   MAINSTAY_ASSIGN_OR_RETURN(plan.wal, ReadWal(store, plan.archive, backup.start, backup.timeline, deadline,
-                                              EnoughFor(target_ms, archive)));
+                                              WalBoundAfter(target_ms, archive)));
   if (plan.wal.end < backup.end) {
     return absl::DataLossError(absl::StrCat("WAL of the newest backup, ", backup.id, ", is missing",
                                             plan.wal.missing.empty() ? "" : ": ", plan.wal.missing,
@@ -235,21 +236,21 @@ absl::Status CheckNoRecentLoss(store::ObjectStore* store, const Catalog& catalog
   }
   for (const ArchiveEntry& archive : catalog.archives) {
     if (archive.info.id != newest.archive.id) continue;
-    for (const Stretch& stretch : archive.stretches) {
-      if (stretch.missing.empty() || stretch.complete_ms < since_ms) continue;
-      return absl::DataLossError(absl::StrCat("the time from ", FormatUtcSeconds(stretch.complete_ms),
+    for (const RecoveryWindow& window : archive.windows) {
+      if (window.missing.empty() || window.complete_ms < since_ms) continue;
+      return absl::DataLossError(absl::StrCat("the time from ", FormatUtcSeconds(window.complete_ms),
                                               " to the next backup cannot be restored: WAL is missing, ",
-                                              stretch.missing));
+                                              window.missing));
     }
   }
   return absl::OkStatus();
 }
 
-absl::Status Needed(const absl::Status& status) {
+absl::Status MissingIsDataLoss(const absl::Status& status) {
   return absl::IsNotFound(status) ? absl::DataLossError(status.message()) : status;
 }
 
-absl::Status Named(const absl::Status& status, const std::string& object) {
+absl::Status WithObjectName(const absl::Status& status, const std::string& object) {
   if (status.ok() || absl::StrContains(status.message(), object)) return status;
   return absl::Status(status.code(), absl::StrCat(object, ": ", status.message()));
 }
@@ -264,7 +265,7 @@ absl::Status ForEachWal(const RestorePlan& plan, store::ObjectStore* store,
     const absl::Status status = each(piece);
     if (status.ok()) continue;
     const bool tail = piece.kind == WalObject::Kind::kTail;
-    if (!absl::IsNotFound(status) || !tail || ++replaced > kMostReplaced) return Needed(status);
+    if (!absl::IsNotFound(status) || !tail || ++replaced > kMostReplaced) return MissingIsDataLoss(status);
     MAINSTAY_ASSIGN_OR_RETURN(
         now, ReadWal(store, plan.archive, piece.start, piece.timeline, BootClock().Now() + kObjectPatience));
     left = &now.segments;

@@ -33,14 +33,14 @@ absl::StatusOr<ArchiveName> ParseArchiveName(absl::string_view text);
 // belong to another live cluster.
 Catalog HistoryOf(const Catalog& catalog, const std::string& id, int64_t before_ms = INT64_MAX);
 // If exactly one cluster is still writing, only its archives; otherwise the whole catalog.
-Catalog Living(const Catalog& catalog, int64_t now_ms);
+Catalog LiveClusterArchives(const Catalog& catalog, int64_t now_ms);
 // The index of each cluster's newest archive.
 std::vector<size_t> LastArchives(const Catalog& catalog);
 // A human-readable description that distinguishes an archive from those of other clusters.
 std::string DescribeArchive(const ArchiveEntry& archive);
 
 // Removes all backups but `id` from the catalog. NotFound: there is no such backup.
-absl::Status KeepOnly(const std::string& id, Catalog* catalog);
+absl::Status SelectBackup(const std::string& id, Catalog* catalog);
 
 // ReadCatalog, limited to `name`. NotFound: there is no such archive.
 absl::StatusOr<Catalog> ReadCatalogOf(store::ObjectStore* store, const ArchiveName& name, MonoTime deadline);
@@ -74,9 +74,9 @@ absl::Status ForEachWal(const RestorePlan& plan, store::ObjectStore* store,
                         const std::function<absl::Status(const WalObject&)>& each);
 
 // Turns NotFound into DataLoss, for an object that must exist.
-absl::Status Needed(const absl::Status& status);
+absl::Status MissingIsDataLoss(const absl::Status& status);
 // Prefixes the message with the object's name, unless it contains the name already.
-absl::Status Named(const absl::Status& status, const std::string& object);
+absl::Status WithObjectName(const absl::Status& status, const std::string& object);
 
 }  // namespace mainstay::backup
 

@@ -169,8 +169,8 @@ Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms) {
   // If no backup succeeded within the retention period, keep the old ones: there are no others.
   int64_t newest_ms = 0;
   for (const ArchiveEntry& entry : catalog.archives)
-    if (!entry.stretches.empty())
-      newest_ms = std::max(newest_ms, entry.backups[entry.stretches.back().last].ended_ms);
+    if (!entry.windows.empty())
+      newest_ms = std::max(newest_ms, entry.backups[entry.windows.back().last].ended_ms);
   if (newest_ms < since_ms) return plan;
   bool later_has_backup = false;  // the newest one of all stays, whatever its age
   for (auto entry = catalog.archives.rbegin(); entry != catalog.archives.rend(); ++entry) {
@@ -182,7 +182,7 @@ Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms) {
       plan.archives.push_back(std::move(archive));
       continue;
     }
-    if (entry->stretches.empty()) continue;
+    if (entry->windows.empty()) continue;
     later_has_backup = true;
     // Keep the last backup before `since_ms`: the start of the period is restored from it.
     size_t first = 0;
@@ -210,7 +210,7 @@ absl::Status Expire(store::ObjectStore* store, const Expiry& plan, int64_t now_m
     uint64_t wal_before = archive.wal_before;
     MAINSTAY_RETURN_IF_ERROR(DeleteBackups(&deleter, archive, &wal_before));
     MAINSTAY_RETURN_IF_ERROR(
-        DeleteUnfinished(store, &deleter, folder, archive.oldest, DrawId(now_ms - kUnfinishedMs)));
+        DeleteUnfinished(store, &deleter, folder, archive.oldest, NewId(now_ms - kUnfinishedMs)));
     MAINSTAY_RETURN_IF_ERROR(deleter.DeleteBelow(folder + "wal/", [&](absl::string_view name) {
       const auto wal = ParseWalObject(absl::StrCat("wal/", name), archive.info.segment);
       // Keep one more segment: it shows the next primary where to resume (wal_archiver_resume.cc).
@@ -221,7 +221,7 @@ absl::Status Expire(store::ObjectStore* store, const Expiry& plan, int64_t now_m
   return deleter.Result();
 }
 
-void DeleteGivenUp(store::ObjectStore* store, const std::string& backup_folder) {
+void DeleteFailedBackup(store::ObjectStore* store, const std::string& backup_folder) {
   Deleter(store).DeleteBackup(backup_folder).IgnoreError();
 }
 

@@ -53,7 +53,7 @@ Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms);
 absl::Status Expire(store::ObjectStore* store, const Expiry& plan, int64_t now_ms);
 
 // Deletes what there is of a backup that failed, as far as possible.
-void DeleteGivenUp(store::ObjectStore* store, const std::string& backup_folder);
+void DeleteFailedBackup(store::ObjectStore* store, const std::string& backup_folder);
 
 }  // namespace mainstay::backup
 

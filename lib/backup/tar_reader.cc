@@ -51,7 +51,7 @@ bool ChecksumFits(absl::string_view block) {
 }
 
 // Refuses a path through a symbolic link, which could redirect the write out of `dir`.
-absl::Status BehindNoLink(const std::string& dir, const std::string& name) {
+absl::Status CheckNoSymlinkInPath(const std::string& dir, const std::string& name) {
   for (size_t slash = name.find('/'); slash != std::string::npos; slash = name.find('/', slash + 1)) {
     struct stat st {};
     const std::string parent = absl::StrCat(dir, "/", name.substr(0, slash));
@@ -96,7 +96,7 @@ absl::StatusOr<TarEntry> ParseTarHeader(absl::string_view block) {
 
 absl::Status TarReader::Open(const TarEntry& entry) {
   path_ = entry.name.empty() ? dir_ : absl::StrCat(dir_, "/", entry.name);
-  MAINSTAY_RETURN_IF_ERROR(BehindNoLink(dir_, entry.name));
+  MAINSTAY_RETURN_IF_ERROR(CheckNoSymlinkInPath(dir_, entry.name));
   if (entry.kind == TarEntry::Kind::kDirectory) return MakeDirs(path_, 0700);
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(DirName(path_), 0700));
   if (entry.kind == TarEntry::Kind::kLink) {
@@ -115,7 +115,7 @@ absl::Status TarReader::OpenFile(const TarEntry& entry) {
   file_.reset(open(path_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
   if (!file_.valid()) return ErrnoStatus(errno, "creating", path_);
   // The increment has the whole file, so free the previous copy's disk space now.
-  if (former_.dir.empty() || !BehindNoLink(former_.dir, entry.name).ok()) return absl::OkStatus();
+  if (former_.dir.empty() || !CheckNoSymlinkInPath(former_.dir, entry.name).ok()) return absl::OkStatus();
   const std::string before = absl::StrCat(former_.dir, "/", entry.name);
   if (unlink(before.c_str()) != 0 && errno != ENOENT && errno != ENOTDIR && errno != EISDIR)
     return ErrnoStatus(errno, "deleting", before);
@@ -124,7 +124,7 @@ absl::Status TarReader::OpenFile(const TarEntry& entry) {
 
 absl::Status TarReader::OpenIncrement(const std::string& name, uint64_t size) {
   path_ = absl::StrCat(dir_, "/", name);
-  MAINSTAY_RETURN_IF_ERROR(BehindNoLink(former_.dir, name));
+  MAINSTAY_RETURN_IF_ERROR(CheckNoSymlinkInPath(former_.dir, name));
   const std::string before = absl::StrCat(former_.dir, "/", name);
   struct stat st {};
   if (lstat(path_.c_str(), &st) == 0)

@@ -29,7 +29,7 @@ class Verifier {
       const absl::Status status = OfWal(piece);
       // The archiver may replace tail pieces meanwhile; ForEachWal handles that NotFound.
       const bool tail = piece.kind == WalObject::Kind::kTail;
-      return absl::IsNotFound(status) && tail ? status : Note(Needed(status));
+      return absl::IsNotFound(status) && tail ? status : Note(MissingIsDataLoss(status));
     }));
     if (!plan_.wal.missing.empty())
       Note(
@@ -61,7 +61,7 @@ class Verifier {
     };
     const absl::Status status = store_->Get(object, {}, sink, BootClock().Now() + kObjectPatience);
     tell_(progress_);
-    return Named(status, object);
+    return WithObjectName(status, object);
   }
 
   absl::Status OfBackup(const BackupInfo& backup, const BackupStream& stream) {
@@ -73,9 +73,9 @@ class Verifier {
     std::string object;
     for (uint32_t part = 1; part <= stream.parts; ++part) {
       object = backup.Folder(plan_.archive) + PartName(stream, part);
-      MAINSTAY_RETURN_IF_ERROR(Needed(Read(object, &plain)));
+      MAINSTAY_RETURN_IF_ERROR(MissingIsDataLoss(Read(object, &plain)));
     }
-    MAINSTAY_RETURN_IF_ERROR(Named(plain.Finish(), object));
+    MAINSTAY_RETURN_IF_ERROR(WithObjectName(plain.Finish(), object));
     return CheckLength(backup, stream, bytes);
   }
 
@@ -84,7 +84,7 @@ class Verifier {
     const std::string object = plan_.archive.Folder() + name;
     const absl::StatusOr<std::string> text = store::GetText(
         store_, object, engine::postgres::kMaxHistoryBytes, BootClock().Now() + kObjectPatience);
-    if (!text.ok()) return Needed(Named(text.status(), object));
+    if (!text.ok()) return MissingIsDataLoss(WithObjectName(text.status(), object));
     const uint32_t timeline = ParseWalObject(name, plan_.archive.segment).value_or(WalObject()).timeline;
     const absl::Status parsed = engine::postgres::ParseHistory(timeline, *text).status();
     return parsed.ok() ? parsed : absl::DataLossError(absl::StrCat(object, ": ", parsed.message()));
@@ -99,7 +99,7 @@ class Verifier {
     const bool tail = piece.kind == WalObject::Kind::kTail;
     const std::string object = plan_.archive.Folder() + ObjectOf(piece, plan_.archive.segment);
     MAINSTAY_RETURN_IF_ERROR(Read(object, &plain));
-    MAINSTAY_RETURN_IF_ERROR(Named(plain.Finish(), object));
+    MAINSTAY_RETURN_IF_ERROR(WithObjectName(plain.Finish(), object));
     if (bytes != (tail ? piece.to - piece.from : plan_.archive.segment))
       return absl::DataLossError(object + " does not have the length that its name implies");
     return absl::OkStatus();

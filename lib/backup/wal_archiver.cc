@@ -11,9 +11,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "lib/backup/kept_wal.h"
 #include "lib/backup/marked_object.h"
 #include "lib/backup/packer.h"
+#include "lib/backup/unarchived_wal.h"
 #include "lib/backup/wal_padding.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/result.h"
@@ -100,7 +100,7 @@ absl::StatusOr<bool> WalArchiver::Turn() {
     status_.flushed = facts.flushed;
     if (slot_.empty()) status_.stored = RetainedFrom(facts);
   }
-  MAINSTAY_RETURN_IF_ERROR(Settle(facts, Until()));
+  MAINSTAY_RETURN_IF_ERROR(ResumeOrBeginArchive(facts, Until()));
   if (BootClock().Now() >= next_info_check_) MAINSTAY_RETURN_IF_ERROR(CheckInfo(Until()));
   idle_.Scan(facts.flushed, info_.segment, [this](uint64_t start) { return OpenSegment(start); });
   for (int i = 0; next_ + info_.segment <= facts.flushed; ++i) {
@@ -220,7 +220,7 @@ absl::Status WalArchiver::StoreSegment(MonoTime deadline) {
   if (absl::IsAlreadyExists(stored) || absl::IsDataLoss(stored))
     return GiveUp(absl::StrCat(object, " is there with other content: ", stored.message()), deadline);
   MAINSTAY_RETURN_IF_ERROR(stored);
-  MAINSTAY_RETURN_IF_ERROR(CheckPlace(object, deadline));
+  MAINSTAY_RETURN_IF_ERROR(CheckVolumeMounted(object, deadline));
   return FinishSegment(deadline);
 }
 
@@ -253,7 +253,7 @@ absl::Status WalArchiver::StoreTail(const PrimaryFacts& facts, MonoTime deadline
   MAINSTAY_ASSIGN_OR_RETURN(const UniqueFd spool, Compress(segment->get(), next_, tail.from, to, &size));
   tail.object = info_.Folder() + Encrypted(TailObject(FileOf(next_), tail.from, to, facts.unix_ms));
   MAINSTAY_RETURN_IF_ERROR(store_->PutNew(tail.object, Content::OfFile(spool.get(), size), deadline));
-  MAINSTAY_RETURN_IF_ERROR(CheckPlace(tail.object, deadline));
+  MAINSTAY_RETURN_IF_ERROR(CheckVolumeMounted(tail.object, deadline));
   tail_ = to;
   idle_.Uploaded();
   for (size_t i = kept; i < tails_.size(); ++i)

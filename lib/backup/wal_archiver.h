@@ -54,7 +54,7 @@ class WalArchiver {
     std::string cluster;
     std::string wal_dir;    // pg_wal
     std::string spool_dir;  // holds the unnamed temporary file of a segment during its upload
-    std::string kept_dir;   // of kept_wal.h; "": there is none
+    std::string kept_dir;   // of unarchived_wal.h; "": there is none
     // Timeout per request to the database or the storage; short, so that an unresponsive storage is noticed
     // soon. It grows with each retry for a segment that takes longer.
     Duration patience = std::chrono::seconds(30);
@@ -89,7 +89,7 @@ class WalArchiver {
   absl::StatusOr<bool> Turn();  // true: everything is stored
   MonoTime Until() const { return BootClock().Now() + patience_; }
   // Determines the archive and the position at which to resume; starts a new archive if necessary.
-  absl::Status Settle(const PrimaryFacts& facts, MonoTime deadline);
+  absl::Status ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTime deadline);
   absl::Status Begin(const PrimaryFacts& facts, const std::string& reason, MonoTime deadline);
   absl::Status Open(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);
   // The former primary's archive, if this member can continue it without a slot; "": there is none.
@@ -99,10 +99,10 @@ class WalArchiver {
   absl::Status ReadInfo(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);
   absl::Status CheckInfo(MonoTime deadline);
   // Handles a missing archive.json: waits for an unmounted volume, or ends the archive.
-  absl::Status Gone(MonoTime deadline);
+  absl::Status HandleMissingArchive(MonoTime deadline);
   absl::Status Recheck(const absl::Status& bad, MonoTime deadline);
   // Checks that `object` reached the volume, not the directory beneath an unmounted mount point.
-  absl::Status CheckPlace(const std::string& object, MonoTime deadline);
+  absl::Status CheckVolumeMounted(const std::string& object, MonoTime deadline);
   absl::StatusOr<std::string> FindFormer(const std::string& id, MonoTime deadline);
   absl::StatusOr<bool> IsStored(uint64_t segment_start, MonoTime deadline);
   // The first stored segment at or after `from`. Segments are stored in order, so all earlier ones are stored

@@ -19,7 +19,7 @@ namespace mainstay::backup {
 
 using engine::postgres::FormatLsn;
 
-absl::Status WalArchiver::Settle(const PrimaryFacts& facts, MonoTime deadline) {
+absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTime deadline) {
   std::vector<Slot> slots = facts.slots;
   std::sort(slots.begin(), slots.end(), [](const Slot& a, const Slot& b) { return a.name > b.name; });
   // Slot names begin with their time. Keep the newest; older ones would only retain WAL.
@@ -100,7 +100,7 @@ absl::StatusOr<ArchiveInfo> WalArchiver::MakeInfo(const PrimaryFacts& facts, Mon
   ArchiveInfo info;
   info.cluster = options_.cluster;
   info.created_ms = UnixMillis();
-  info.id = DrawId(info.created_ms);
+  info.id = NewId(info.created_ms);
   info.system_id = facts.system_id;
   info.server_version = facts.server_version;
   info.segment = facts.segment;
@@ -152,7 +152,7 @@ absl::Status WalArchiver::ReadInfo(const PrimaryFacts& facts, const Slot& slot, 
   if (problem.ok())
     problem = absl::UnavailableError(
         absl::StrCat(store_->Describe(), " is reachable again; archiving resumes at the next attempt"));
-  if (absl::IsNotFound(problem)) problem = Gone(deadline);
+  if (absl::IsNotFound(problem)) problem = HandleMissingArchive(deadline);
   if (IsDamage(problem) && slot_ == slot.name) problem = GiveUp(std::string(problem.message()), deadline);
   slot_.clear();
   return problem;
@@ -161,7 +161,7 @@ absl::Status WalArchiver::ReadInfo(const PrimaryFacts& facts, const Slot& slot, 
 // A proxy in front of an unavailable storage may answer "not found" or send its own page although the archive
 // is intact. So believe that archive.json is missing or damaged only if listing works.
 absl::Status WalArchiver::Recheck(const absl::Status& bad, MonoTime deadline) {
-  if (store_->MayComeBack() || !(absl::IsNotFound(bad) || IsDamage(bad))) return bad;
+  if (store_->MayBeUnmounted() || !(absl::IsNotFound(bad) || IsDamage(bad))) return bad;
   const auto listed = ListArchives(store_, options_.cluster, deadline);
   if (!listed.ok())
     return absl::UnavailableError(
@@ -169,9 +169,9 @@ absl::Status WalArchiver::Recheck(const absl::Status& bad, MonoTime deadline) {
   return ReadArchiveInfo(store_, options_.cluster, info_.id, deadline).status();
 }
 
-absl::Status WalArchiver::Gone(MonoTime deadline) {
+absl::Status WalArchiver::HandleMissingArchive(MonoTime deadline) {
   const std::string object = info_.Folder() + "archive.json";
-  if (store_->MayComeBack()) {
+  if (store_->MayBeUnmounted()) {
     MAINSTAY_ASSIGN_OR_RETURN(const std::string other, FindFormer(info_.id, deadline));
     away_since_ = std::min(away_since_, BootClock().Now());
     const Duration left = away_since_ + options_.away - BootClock().Now();
@@ -193,16 +193,16 @@ absl::Status WalArchiver::Gone(MonoTime deadline) {
 absl::Status WalArchiver::CheckInfo(MonoTime deadline) {
   const absl::Status there =
       Recheck(ReadArchiveInfo(store_, options_.cluster, info_.id, deadline).status(), deadline);
-  if (absl::IsNotFound(there)) return Gone(deadline);
+  if (absl::IsNotFound(there)) return HandleMissingArchive(deadline);
   if (IsDamage(there)) return GiveUp(std::string(there.message()), deadline);
   MAINSTAY_RETURN_IF_ERROR(there);
   away_since_ = MonoTime::Never();
-  next_info_check_ = BootClock().Now() + (store_->MayComeBack() ? Duration::zero() : options_.info_every);
+  next_info_check_ = BootClock().Now() + (store_->MayBeUnmounted() ? Duration::zero() : options_.info_every);
   return absl::OkStatus();
 }
 
-absl::Status WalArchiver::CheckPlace(const std::string& object, MonoTime deadline) {
-  if (!store_->MayComeBack()) return absl::OkStatus();
+absl::Status WalArchiver::CheckVolumeMounted(const std::string& object, MonoTime deadline) {
+  if (!store_->MayBeUnmounted()) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(CheckInfo(deadline));
   const absl::Status there = store_->Get(
       object, {0, 1}, [](absl::string_view) { return absl::OkStatus(); }, deadline);
@@ -238,7 +238,7 @@ absl::StatusOr<std::optional<uint64_t>> WalArchiver::FirstStored(uint64_t from, 
 absl::Status WalArchiver::Open(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline) {
   slot_.clear();
   MAINSTAY_RETURN_IF_ERROR(ReadInfo(facts, slot, deadline));
-  next_info_check_ = BootClock().Now() + (store_->MayComeBack() ? Duration::zero() : options_.info_every);
+  next_info_check_ = BootClock().Now() + (store_->MayBeUnmounted() ? Duration::zero() : options_.info_every);
   next_ = std::max(info_.begin, slot.restart - slot.restart % info_.segment);
   absl::StatusOr<engine::postgres::Lineage> lineage =
       StoreHistories(store_, info_, options_.wal_dir, facts.timeline, deadline);

@@ -238,7 +238,7 @@ absl::StatusOr<Authority> Authority::Read(std::string cert, std::string key) {
       "ca.crt was not made by `mainstay certs init`: it does not say for which cluster it is");
 }
 
-absl::StatusOr<Authority> Authority::Prolong(int days, int64_t now) const {
+absl::StatusOr<Authority> Authority::Renew(int days, int64_t now) const {
   return Sign(cluster_, key_, days, now);
 }
 

@@ -1,5 +1,5 @@
 // A certificate authority (CA) for `mainstay certs`, for installations without cert-manager. It creates and
-// renews TLS certificates with the identities of members, coordinators and users (lib/rpc/port/rights.h),
+// renews TLS certificates with the identities of members, coordinators and users (lib/rpc/api/rights.h),
 // using OpenSSL as a library.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(Authority ca, Authority::Make("pg", 3650, now));
@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "lib/rpc/port/rights.h"
+#include "lib/rpc/api/rights.h"
 
 namespace mainstay::certs {
 
@@ -45,7 +45,7 @@ class Authority {
   static absl::StatusOr<Authority> Make(const std::string& cluster, int days, int64_t now);
   static absl::StatusOr<Authority> Read(std::string cert, std::string key);
   // Renews the CA with the same key and name, so that the certificates it signed stay valid.
-  absl::StatusOr<Authority> Prolong(int days, int64_t now) const;
+  absl::StatusOr<Authority> Renew(int days, int64_t now) const;
 
   // The new certificate expires no later than the CA's own.
   absl::StatusOr<std::string> Issue(const CertificateRequest& request, const std::string& key,

@@ -14,7 +14,7 @@ namespace {
 
 // A hash of the fields whose change triggers a watch event. Ages, positions and the like change constantly
 // and are left out.
-uint64_t ShapeOf(const ClusterNow& cluster, const std::string& plan_id) {
+uint64_t ShapeOf(const ClusterState& cluster, const std::string& plan_id) {
   v1::ClusterSummary summary = Summarize(cluster, plan_id);
   summary.clear_worst_lag_bytes();
   uint64_t sum = Fnv1a64(summary.SerializeAsString());
@@ -32,7 +32,7 @@ uint64_t ShapeOf(const ClusterNow& cluster, const std::string& plan_id) {
 
 }  // namespace
 
-const Member* ClusterNow::Find(const std::string& name) const {
+const Member* ClusterState::Find(const std::string& name) const {
   const auto it =
       std::find_if(members.begin(), members.end(), [&](const Member& m) { return m.name == name; });
   return it == members.end() ? nullptr : &*it;
@@ -129,7 +129,7 @@ void Fleet::Unname(const ClusterKey& name, const std::string& address) {
   Place(name);
 }
 
-void Fleet::Heard(const std::string& address, std::shared_ptr<const v1::Status> status, MonoTime now) {
+void Fleet::OnStatus(const std::string& address, std::shared_ptr<const v1::Status> status, MonoTime now) {
   const auto it = agents_.find(address);
   if (it == agents_.end() || status->cluster().empty() || status->member().empty()) return;
   Agent& agent = it->second;
@@ -189,7 +189,7 @@ absl::StatusOr<ClusterKey> Fleet::Resolve(const v1::ClusterRef& ref) const {
   }
   if (found.size() == 1) return key;
   // Commands read the cluster before they change it, so this is the only error that their user sees.
-  if (const std::string why = found.empty() ? "" : Namesakes(ref.name()); !why.empty())
+  if (const std::string why = found.empty() ? "" : DescribeNameConflict(ref.name()); !why.empty())
     return absl::InvalidArgumentError(absl::StrCat(why, ". To look at one: --cluster ", found[0]));
   if (found.size() > 1)
     return absl::InvalidArgumentError(absl::StrCat("cluster ", Cut(ref.name(), 64),
@@ -201,13 +201,13 @@ absl::StatusOr<ClusterKey> Fleet::Resolve(const v1::ClusterRef& ref) const {
                                           " is known; `mainstay clusters` lists them"));
 }
 
-bool Fleet::HasNamesake(const ClusterKey& key) const {
+bool Fleet::HasNameConflict(const ClusterKey& key) const {
   const auto it = clusters_.find(key);
   return it != clusters_.end() && it->second.namesake;
 }
 
 // Why changes to clusters with this name are refused; "" if the name is not shared.
-std::string Fleet::Namesakes(const std::string& name) const {
+std::string Fleet::DescribeNameConflict(const std::string& name) const {
   std::vector<std::string> alike, silent;
   for (const auto& [key, cluster] : clusters_) {
     if (key.name != name || !cluster.namesake) continue;
@@ -228,8 +228,9 @@ std::string Fleet::Namesakes(const std::string& name) const {
 
 absl::StatusOr<ClusterKey> Fleet::ResolveForChange(const v1::ClusterRef& ref) const {
   absl::StatusOr<ClusterKey> key = Resolve(ref);
-  const bool unclear = key.ok() ? HasNamesake(*key) : absl::IsInvalidArgument(key.status());
-  if (const std::string why = unclear ? Namesakes(key.ok() ? key->name : ref.name()) : ""; !why.empty())
+  const bool unclear = key.ok() ? HasNameConflict(*key) : absl::IsInvalidArgument(key.status());
+  if (const std::string why = unclear ? DescribeNameConflict(key.ok() ? key->name : ref.name()) : "";
+      !why.empty())
     return absl::FailedPreconditionError(why);
   // An agent that has not reported yet may belong to another cluster with this name.
   if (key.ok() && key->ns.empty() && untried_ > 0) return TooEarly();

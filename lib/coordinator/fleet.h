@@ -2,7 +2,7 @@
 // is only a cache, complete again as soon as every agent has reported once.
 //
 //   fleet.AddAgent("unix:/run/a.sock", "");         // from discovery
-//   fleet.Heard("unix:/run/a.sock", status, now);   // from the agent's stream
+//   fleet.OnStatus("unix:/run/a.sock", status, now);   // from the agent's stream
 //   fleet.List(request, now)
 //
 // No I/O and no clock: callers pass the time. Errors, each with a remedy: kNotFound, kInvalidArgument (the
@@ -57,7 +57,7 @@ struct Member {
 };
 
 // A snapshot of a cluster. Its pointers are valid until the fleet changes.
-struct ClusterNow {
+struct ClusterState {
   ClusterKey key;
   std::vector<Member> members;  // by name; those without an agent last
   const Member* leader = nullptr;
@@ -74,7 +74,7 @@ class Fleet {
   // ---- what happens ----
   void AddAgent(const std::string& address, const std::string& ns);
   void Lost(const std::string& address);  // no longer found
-  void Heard(const std::string& address, std::shared_ptr<const v1::Status> status, MonoTime now);
+  void OnStatus(const std::string& address, std::shared_ptr<const v1::Status> status, MonoTime now);
   void Failed(const std::string& address, const std::string& problem);
   void SetPlan(const ClusterKey& key, const std::string& plan_id);  // "" : none runs
 
@@ -84,9 +84,9 @@ class Fleet {
   // Like Resolve, but refuses while another cluster has, or may have, the same name.
   absl::StatusOr<ClusterKey> ResolveForChange(const v1::ClusterRef& ref) const;
   // True if another cluster has the same name.
-  bool HasNamesake(const ClusterKey& key) const;
+  bool HasNameConflict(const ClusterKey& key) const;
   // The key must be one of Resolve or Keys.
-  ClusterNow Now(const ClusterKey& key, MonoTime now) const;
+  ClusterState Now(const ClusterKey& key, MonoTime now) const;
   bool Has(const ClusterKey& key) const { return clusters_.count(key) > 0; }
   std::vector<ClusterKey> Keys() const;
   absl::StatusOr<v1::ListClustersReply> List(const v1::ListClustersRequest& request, MonoTime now) const;
@@ -117,7 +117,7 @@ class Fleet {
   void Place(const ClusterKey& name);
   void Unname(const ClusterKey& name, const std::string& address);
   void Move(Agent* agent, const ClusterKey& key);
-  std::string Namesakes(const std::string& name) const;
+  std::string DescribeNameConflict(const std::string& name) const;
   void Touch(const ClusterKey& key);
   void Mark(const ClusterKey& key, Cluster* cluster);
 
@@ -135,9 +135,9 @@ class Fleet {
 // True if the agent reports being primary and its lease has not expired since that report.
 bool Leads(const Agent& agent, MonoTime now);
 // How many replicas should acknowledge each write, at most the number available. 0 in async mode.
-int SyncGoal(const ClusterNow& cluster);
-v1::ClusterSummary Summarize(const ClusterNow& cluster, const std::string& plan_id);
-v1::AgentView View(const ClusterNow& cluster, const Member& member, MonoTime now);
+int SyncGoal(const ClusterState& cluster);
+v1::ClusterSummary Summarize(const ClusterState& cluster, const std::string& plan_id);
+v1::AgentView View(const ClusterState& cluster, const Member& member, MonoTime now);
 
 // A watcher's place in the fleet's changes.
 class Cursor {

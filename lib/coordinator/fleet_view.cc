@@ -15,10 +15,10 @@ Duration ToDuration(const google::protobuf::Duration& d) {
   return Duration(TimeUtil::DurationToNanoseconds(d));
 }
 
-bool IsRabbit(const ClusterNow& cluster) { return cluster.engine == "rabbitmq"; }
+bool IsRabbit(const ClusterState& cluster) { return cluster.engine == "rabbitmq"; }
 
 // A member's lag as the primary reports it, or else as the member does.
-bool LagOf(const ClusterNow& cluster, const Member& member, uint64_t* lag) {
+bool LagOf(const ClusterState& cluster, const Member& member, uint64_t* lag) {
   if (cluster.leader == &member) return false;
   for (const Member* teller : {cluster.leader, &member}) {
     const v1::Status* status = teller == nullptr ? nullptr : teller->status();
@@ -33,7 +33,7 @@ bool LagOf(const ClusterNow& cluster, const Member& member, uint64_t* lag) {
 }
 
 // The member's problem; "" if it is healthy.
-std::string Trouble(const ClusterNow& cluster, const Member& m) {
+std::string Trouble(const ClusterState& cluster, const Member& m) {
   if (!m.up()) return absl::StrCat(m.name, m.status() == nullptr ? " has never reported" : " is unreachable");
   const v1::Status& s = *m.status();
   if (s.fenced())
@@ -50,7 +50,7 @@ std::string Trouble(const ClusterNow& cluster, const Member& m) {
   return "";
 }
 
-std::string SyncTrouble(const ClusterNow& cluster) {
+std::string SyncTrouble(const ClusterState& cluster) {
   if (cluster.leader == nullptr || IsRabbit(cluster)) return "";
   const v1::DurabilityStatus& d = cluster.leader->status()->durability();
   const int goal = SyncGoal(cluster);
@@ -60,7 +60,7 @@ std::string SyncTrouble(const ClusterNow& cluster) {
   return "";
 }
 
-void AssessHealth(const ClusterNow& cluster, v1::ClusterSummary* out) {
+void AssessHealth(const ClusterState& cluster, v1::ClusterSummary* out) {
   const bool heard =
       std::any_of(cluster.members.begin(), cluster.members.end(), [](const Member& m) { return m.up(); });
   if (!heard) {
@@ -90,7 +90,7 @@ bool Better(const Agent& a, const Agent& b) {
   return a.heard_at > b.heard_at;
 }
 
-void FindLeader(ClusterNow* out, MonoTime now) {
+void FindLeader(ClusterState* out, MonoTime now) {
   for (const Member& m : out->members) {
     if (m.status() != nullptr) out->epoch = std::max(out->epoch, m.status()->epoch());
   }
@@ -116,7 +116,7 @@ bool Leads(const Agent& agent, MonoTime now) {
   return s.lock().has_remaining() && ToDuration(s.lock().remaining()) > now - agent.heard_at;
 }
 
-int SyncGoal(const ClusterNow& cluster) {
+int SyncGoal(const ClusterState& cluster) {
   if (cluster.leader == nullptr || IsRabbit(cluster)) return 0;
   const v1::Status& s = *cluster.leader->status();
   if (s.durability().wished() == v1::DURABILITY_ASYNC ||
@@ -132,8 +132,8 @@ int SyncGoal(const ClusterNow& cluster) {
   return std::min(s.durability().sync_count(), static_cast<int32_t>(there));
 }
 
-ClusterNow Fleet::Now(const ClusterKey& key, MonoTime now) const {
-  ClusterNow out;
+ClusterState Fleet::Now(const ClusterKey& key, MonoTime now) const {
+  ClusterState out;
   out.key = key;
   const auto it = clusters_.find(key);
   if (it == clusters_.end()) return out;
@@ -162,13 +162,13 @@ v1::ClusterSummary Fleet::Summary(const ClusterKey& key, MonoTime now) const {
 }
 
 std::vector<v1::AgentView> Fleet::Members(const ClusterKey& key, MonoTime now) const {
-  const ClusterNow cluster = Now(key, now);
+  const ClusterState cluster = Now(key, now);
   std::vector<v1::AgentView> out;
   for (const Member& m : cluster.members) out.push_back(View(cluster, m, now));
   return out;
 }
 
-v1::ClusterSummary Summarize(const ClusterNow& cluster, const std::string& plan_id) {
+v1::ClusterSummary Summarize(const ClusterState& cluster, const std::string& plan_id) {
   v1::ClusterSummary out;
   out.mutable_cluster()->set_namespace_(cluster.key.ns);
   out.mutable_cluster()->set_name(cluster.key.name);
@@ -188,7 +188,7 @@ v1::ClusterSummary Summarize(const ClusterNow& cluster, const std::string& plan_
   return out;
 }
 
-v1::AgentView View(const ClusterNow& cluster, const Member& member, MonoTime now) {
+v1::AgentView View(const ClusterState& cluster, const Member& member, MonoTime now) {
   v1::AgentView out;
   out.set_member(member.name);
   out.set_address(member.address);

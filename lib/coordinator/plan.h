@@ -23,7 +23,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/coordinator/fleet.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "mainstay/v1/cluster.pb.h"
 
 namespace mainstay::coordinator {
@@ -65,16 +65,16 @@ bool HasEnded(v1::StepState state);
 
 // Errors: kInvalidArgument (bad request), kNotFound (unknown member), kFailedPrecondition (the cluster is not
 // as expected, its engine lacks the operation, or a required agent is unreachable).
-absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterNow& cluster, int64_t unix_ms);
+absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterState& cluster, int64_t unix_ms);
 // Checks that MakePlan includes: the request's id and reason, and the leader and epoch that the caller
 // expects.
 absl::Status CheckMeta(const v1::ChangeMeta& meta);
-absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterNow& cluster);
+absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterState& cluster);
 
 // "primary", or "leader" for RabbitMQ, which has no primary.
-const char* LeaderWord(const ClusterNow& cluster);
+const char* LeaderWord(const ClusterState& cluster);
 // "primary a, epoch 5" or "no primary, epoch 5".
-std::string LeaderAndEpoch(const ClusterNow& cluster);
+std::string LeaderAndEpoch(const ClusterState& cluster);
 
 // ---- scheduled switchover ----
 
@@ -86,10 +86,10 @@ absl::Status CheckTime(int64_t at_unix_ms, int64_t unix_ms);
 bool WaitsForItsTime(const v1::Plan& plan);
 // Checks a scheduled plan. False: it keeps waiting (its step may say why). True: it has ended, or it was
 // rebuilt for the cluster's current state and must now run.
-bool TimeHasCome(v1::Plan* plan, const ClusterNow& cluster, int64_t unix_ms);
+bool TimeHasCome(v1::Plan* plan, const ClusterState& cluster, int64_t unix_ms);
 
 // A request to an agent.
-struct Question {
+struct AgentRequest {
   std::string address;
   std::string member;
   rpc::AdminCommand command;  // the sender sets deadline and peer
@@ -103,7 +103,7 @@ struct Next {
     kEnded,  // record the plan; it is over
   };
   Kind kind = Kind::kWait;
-  Question question;
+  AgentRequest question;
 };
 
 class PlanRun {
@@ -111,7 +111,7 @@ class PlanRun {
   explicit PlanRun(v1::Plan plan) : plan_(std::move(plan)) {}
   const v1::Plan& plan() const { return plan_; }
 
-  Next Advance(const ClusterNow& cluster, MonoTime now);
+  Next Advance(const ClusterState& cluster, MonoTime now);
   // Takes the answer to the last request. An error means that it was not sent or that its outcome is unknown.
   void Answered(const absl::StatusOr<rpc::AdminAnswer>& answer, MonoTime now);
   // Ends the plan as failed.
@@ -119,19 +119,19 @@ class PlanRun {
   // Returns false if it is too late to cancel.
   bool Cancel(const std::string& by);
   // For a cancelled or failed plan: the request that aborts its backup or restore job, if one may still run.
-  std::optional<Question> EndJob(const ClusterNow& cluster) const;
+  std::optional<AgentRequest> EndJob(const ClusterState& cluster) const;
 
  private:
   v1::Step* Current();
-  Next Begin(v1::Step* step, const ClusterNow& cluster, MonoTime now);
-  Next Asking(v1::Step* step, const ClusterNow& cluster, MonoTime now);
-  Next Waiting(v1::Step* step, const ClusterNow& cluster, MonoTime now);
-  Next Following(v1::Step* step, const ClusterNow& cluster, MonoTime now);
+  Next Begin(v1::Step* step, const ClusterState& cluster, MonoTime now);
+  Next Asking(v1::Step* step, const ClusterState& cluster, MonoTime now);
+  Next Waiting(v1::Step* step, const ClusterState& cluster, MonoTime now);
+  Next Following(v1::Step* step, const ClusterState& cluster, MonoTime now);
   std::string IdOf(int step) const;
   Next End(v1::StepState state, const std::string& message);
   void Finish(v1::Step* step, v1::StepState state, const std::string& message);
-  bool RolledBack(const ClusterNow& cluster, MonoTime now);
-  Question QuestionOf(const v1::Step& step, const Member& member) const;
+  bool RolledBack(const ClusterState& cluster, MonoTime now);
+  AgentRequest RequestFor(const v1::Step& step, const Member& member) const;
 
   v1::Plan plan_;
   MonoTime began_;          // when this coordinator began the current step; the distant past: not yet

@@ -27,7 +27,7 @@ void AddAsk(v1::Plan* plan, AdminVerb verb, const std::string& member, const std
   Add(plan, v1::STEP_KIND_ASK_AGENT, member, message)->set_verb(MethodOf(verb));
 }
 
-absl::Status NoSuchMember(const std::string& name, const ClusterNow& cluster) {
+absl::Status NoSuchMember(const std::string& name, const ClusterState& cluster) {
   std::vector<std::string> names;
   for (const Member& m : cluster.members) names.push_back(m.name);
   return absl::NotFoundError(absl::StrCat(Cut(name, 64), " is not a member of ", cluster.key.ToString(),
@@ -42,7 +42,7 @@ absl::Status NotHeard(const Member& m) {
 }
 
 // The primary (RabbitMQ: the leader), if it is reachable.
-absl::StatusOr<const Member*> LeaderOf(const ClusterNow& cluster) {
+absl::StatusOr<const Member*> LeaderOf(const ClusterState& cluster) {
   if (cluster.leader == nullptr)
     return absl::FailedPreconditionError(
         absl::StrCat(cluster.key.ToString(), " has no reachable ", LeaderWord(cluster),
@@ -50,7 +50,7 @@ absl::StatusOr<const Member*> LeaderOf(const ClusterNow& cluster) {
   return cluster.leader;
 }
 
-absl::Status CheckTarget(const std::string& target, const ClusterNow& cluster) {
+absl::Status CheckTarget(const std::string& target, const ClusterState& cluster) {
   if (target.empty()) return absl::OkStatus();
   const Member* m = cluster.Find(target);
   if (m == nullptr) return NoSuchMember(target, cluster);
@@ -61,7 +61,7 @@ absl::Status CheckTarget(const std::string& target, const ClusterNow& cluster) {
 
 // ---- one verb each ----
 
-absl::Status Switchover(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status Switchover(const PlanRequest& ask, const ClusterState& cluster, v1::Plan* plan) {
   if (cluster.engine == "rabbitmq")
     return absl::FailedPreconditionError("RabbitMQ has no primary: a switchover does not apply");
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
@@ -76,7 +76,7 @@ absl::Status Switchover(const PlanRequest& ask, const ClusterNow& cluster, v1::P
 
 // A failover needs no primary: the request goes to the target, else to the primary, else to any reachable
 // member.
-absl::Status Failover(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status Failover(const PlanRequest& ask, const ClusterState& cluster, v1::Plan* plan) {
   if (ask.meta.expected_leader().empty() && ask.meta.expected_epoch() == 0)
     return absl::InvalidArgumentError(
         "meta: a failover needs expected_leader or expected_epoch, so that it does not hit a term that you "
@@ -97,7 +97,7 @@ absl::Status Failover(const PlanRequest& ask, const ClusterNow& cluster, v1::Pla
   return absl::OkStatus();
 }
 
-absl::Status OfLeader(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status OfLeader(const PlanRequest& ask, const ClusterState& cluster, v1::Plan* plan) {
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
   AddAsk(plan, ask.verb, leader->name,
          ask.verb == AdminVerb::kPause ? "automatic failover is paused" : "automatic failover is resumed");
@@ -105,7 +105,7 @@ absl::Status OfLeader(const PlanRequest& ask, const ClusterNow& cluster, v1::Pla
 }
 
 // The named members, or all if none is named and `all_by_default` is set. Each must exist and be reachable.
-absl::StatusOr<std::vector<const Member*>> Chosen(const PlanRequest& ask, const ClusterNow& cluster,
+absl::StatusOr<std::vector<const Member*>> Chosen(const PlanRequest& ask, const ClusterState& cluster,
                                                   bool all_by_default) {
   std::vector<const Member*> out;
   for (const std::string& name : ask.members) {
@@ -123,7 +123,7 @@ absl::StatusOr<std::vector<const Member*>> Chosen(const PlanRequest& ask, const 
   return out;
 }
 
-absl::Status OfMembers(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status OfMembers(const PlanRequest& ask, const ClusterState& cluster, v1::Plan* plan) {
   MAINSTAY_ASSIGN_OR_RETURN(const auto chosen, Chosen(ask, cluster, ask.verb == AdminVerb::kReload));
   for (const Member* m : chosen) {
     if (ask.verb == AdminVerb::kReinit && m == cluster.leader)
@@ -141,7 +141,7 @@ absl::Status OfMembers(const PlanRequest& ask, const ClusterNow& cluster, v1::Pl
   return absl::OkStatus();
 }
 
-void RestartOne(const ClusterNow& cluster, const std::string& name, bool leads, v1::Plan* plan) {
+void RestartOne(const ClusterState& cluster, const std::string& name, bool leads, v1::Plan* plan) {
   AddAsk(plan, AdminVerb::kRestart, name, absl::StrCat(name, " restarts its database"));
   if (cluster.engine == "rabbitmq") {  // the node restarts once no other is down and no queue needs it
     Add(plan, v1::STEP_KIND_WAIT_MEMBER, name, absl::StrCat(name, " has restarted and is back in service"));
@@ -153,7 +153,7 @@ void RestartOne(const ClusterNow& cluster, const std::string& name, bool leads, 
 }
 
 // Replicas first, the primary last: as a replica, after a switchover.
-absl::Status Restart(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status Restart(const PlanRequest& ask, const ClusterState& cluster, v1::Plan* plan) {
   MAINSTAY_ASSIGN_OR_RETURN(auto chosen, Chosen(ask, cluster, true));
   if (ask.pending_only) {
     chosen.erase(
@@ -188,7 +188,7 @@ absl::Status Restart(const PlanRequest& ask, const ClusterNow& cluster, v1::Plan
 }
 
 // The primary's agent, which archives and starts the processes that make and read backups.
-absl::StatusOr<const Member*> ArchiverOf(const ClusterNow& cluster) {
+absl::StatusOr<const Member*> ArchiverOf(const ClusterState& cluster) {
   if (cluster.engine == "rabbitmq")
     return absl::FailedPreconditionError(
         "this is for PostgreSQL; `mainstay broker backup` keeps RabbitMQ's definitions");
@@ -202,7 +202,7 @@ absl::StatusOr<const Member*> ArchiverOf(const ClusterNow& cluster) {
                                                     ", archives nothing; set backup.url (docs/BACKUP.md)"));
 }
 
-absl::Status Backup(const ClusterNow& cluster, v1::Plan* plan) {
+absl::Status Backup(const ClusterState& cluster, v1::Plan* plan) {
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, ArchiverOf(cluster));
   AddAsk(plan, AdminVerb::kBackup, leader->name,
          absl::StrCat(leader->name, " starts a base backup from the most up-to-date replica"));
@@ -210,7 +210,7 @@ absl::Status Backup(const ClusterNow& cluster, v1::Plan* plan) {
   return absl::OkStatus();
 }
 
-absl::Status Restore(const PlanRequest& ask, const ClusterNow& cluster, int64_t unix_ms, v1::Plan* plan) {
+absl::Status Restore(const PlanRequest& ask, const ClusterState& cluster, int64_t unix_ms, v1::Plan* plan) {
   if (ask.restore_ms <= 0 || ask.restore_ms > unix_ms)
     return absl::InvalidArgumentError(ask.restore_ms <= 0
                                           ? "until: is missing; give the time to restore to"
@@ -230,7 +230,7 @@ absl::Status Restore(const PlanRequest& ask, const ClusterNow& cluster, int64_t 
   return absl::OkStatus();
 }
 
-absl::Status AddSteps(const PlanRequest& ask, const ClusterNow& cluster, int64_t unix_ms, v1::Plan* plan) {
+absl::Status AddSteps(const PlanRequest& ask, const ClusterState& cluster, int64_t unix_ms, v1::Plan* plan) {
   switch (ask.verb) {
     case AdminVerb::kSwitchover:
       return Switchover(ask, cluster, plan);
@@ -262,7 +262,7 @@ absl::Status AddSteps(const PlanRequest& ask, const ClusterNow& cluster, int64_t
 
 }  // namespace
 
-absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterNow& cluster, int64_t unix_ms) {
+absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterState& cluster, int64_t unix_ms) {
   MAINSTAY_RETURN_IF_ERROR(CheckMeta(ask.meta));
   MAINSTAY_RETURN_IF_ERROR(CheckExpected(ask.meta, cluster));
   v1::Plan plan;

@@ -17,7 +17,7 @@ using std::chrono::seconds;
 
 constexpr Duration kAskPause = std::chrono::milliseconds(500);  // before a request is retried
 constexpr Duration kJobIsNew = seconds(10);                     // for an agent to report a job it began
-constexpr Duration kBackFor = seconds(3);                       // then a switchover counts as rolled back
+constexpr Duration kRollbackConfirmation = seconds(3);          // then a switchover counts as rolled back
 
 bool AcceptsWrites(const Member& m) { return m.status() != nullptr && m.status()->database().writable(); }
 
@@ -35,13 +35,13 @@ Duration PatienceOf(v1::StepKind kind) {
 }
 
 // True if another member has become primary since the plan was made, and accepts writes.
-bool HasNewLeader(const v1::Plan& plan, const ClusterNow& cluster) {
+bool HasNewLeader(const v1::Plan& plan, const ClusterState& cluster) {
   return cluster.leader != nullptr && cluster.epoch > plan.epoch() && AcceptsWrites(*cluster.leader) &&
          cluster.leader->name != plan.leader();
 }
 
 // Why the member is not back in service; "" if it is.
-std::string NotBack(const ClusterNow& cluster, const Member* m, MonoTime answered_at) {
+std::string NotBack(const ClusterState& cluster, const Member* m, MonoTime answered_at) {
   if (m == nullptr || !m->up()) return "is unreachable";
   const v1::Status& s = *m->status();
   if (m->agent->heard_at <= answered_at) return "has not reported since";
@@ -57,7 +57,7 @@ std::string NotBack(const ClusterNow& cluster, const Member* m, MonoTime answere
   return s.database().streaming_from().empty() ? "is not streaming yet" : "";
 }
 
-std::string NotInSync(const ClusterNow& cluster) {
+std::string NotInSync(const ClusterState& cluster) {
   if (cluster.leader == nullptr) return "no reachable member is the leader";
   const int goal = SyncGoal(cluster);
   if (goal == 0) return "";
@@ -79,7 +79,7 @@ const v1::BackupJob* FindJob(const v1::Status& status, const std::string& id) {
 void Say(v1::Step* step, const std::string& message) { step->set_message(Cut(message, 1024)); }
 
 // The final message of a completed plan.
-std::string ResultOf(const v1::Plan& plan, const ClusterNow& cluster) {
+std::string ResultOf(const v1::Plan& plan, const ClusterState& cluster) {
   if (plan.verb() != MethodOf(AdminVerb::kRestart)) return plan.steps(plan.steps_size() - 1).message();
   std::vector<std::string> restarted;
   for (const v1::Step& step : plan.steps()) {
@@ -134,7 +134,7 @@ bool PlanRun::Cancel(const std::string& by) {
   return true;
 }
 
-Next PlanRun::Advance(const ClusterNow& cluster, MonoTime now) {
+Next PlanRun::Advance(const ClusterState& cluster, MonoTime now) {
   if (HasEnded(plan_.state())) return {Next::Kind::kEnded, {}};
   for (;;) {
     v1::Step* step = Current();
@@ -145,7 +145,7 @@ Next PlanRun::Advance(const ClusterNow& cluster, MonoTime now) {
   }
 }
 
-Next PlanRun::Begin(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
+Next PlanRun::Begin(v1::Step* step, const ClusterState& cluster, MonoTime now) {
   if (step->state() != v1::STEP_STATE_RUNNING) {
     step->set_state(v1::STEP_STATE_RUNNING);
     began_ = MonoTime();
@@ -157,7 +157,7 @@ Next PlanRun::Begin(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
 
 std::string PlanRun::IdOf(int step) const { return absl::StrCat(plan_.id(), "-", step); }
 
-std::optional<Question> PlanRun::EndJob(const ClusterNow& cluster) const {
+std::optional<AgentRequest> PlanRun::EndJob(const ClusterState& cluster) const {
   if (plan_.state() == v1::STEP_STATE_DONE || job_ended_) return std::nullopt;
   for (int i = 1; i < plan_.steps_size(); ++i) {
     const v1::Step& step = plan_.steps(i);
@@ -165,7 +165,7 @@ std::optional<Question> PlanRun::EndJob(const ClusterNow& cluster) const {
     if (step.kind() != v1::STEP_KIND_WAIT_JOB || step.state() == v1::STEP_STATE_DONE || !begun) continue;
     const Member* member = cluster.Find(step.member());
     if (member == nullptr || !member->up()) return std::nullopt;
-    Question q = QuestionOf(step, *member);
+    AgentRequest q = RequestFor(step, *member);
     q.command.verb = AdminVerb::kEndBackupJob;
     q.command.job = IdOf(step.number() - 1);
     return q;
@@ -173,8 +173,8 @@ std::optional<Question> PlanRun::EndJob(const ClusterNow& cluster) const {
   return std::nullopt;
 }
 
-Question PlanRun::QuestionOf(const v1::Step& step, const Member& member) const {
-  Question q;
+AgentRequest PlanRun::RequestFor(const v1::Step& step, const Member& member) const {
+  AgentRequest q;
   q.address = member.address;
   q.member = member.name;
   q.command.id = IdOf(step.number());
@@ -197,7 +197,7 @@ Question PlanRun::QuestionOf(const v1::Step& step, const Member& member) const {
   return q;
 }
 
-Next PlanRun::Asking(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
+Next PlanRun::Asking(v1::Step* step, const ClusterState& cluster, MonoTime now) {
   AdminVerb verb = AdminVerb::kPause;
   if (!ParseMethod(step->verb(), &verb)) {
     Fail(absl::StrCat("step ", step->number(), " asks for ", Cut(step->verb(), 64),
@@ -233,7 +233,7 @@ Next PlanRun::Asking(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
   }
   if (now < ask_again_) return {};
   asking_ = true;
-  return {Next::Kind::kAsk, QuestionOf(*step, *member)};
+  return {Next::Kind::kAsk, RequestFor(*step, *member)};
 }
 
 void PlanRun::Answered(const absl::StatusOr<rpc::AdminAnswer>& answer, MonoTime now) {
@@ -261,18 +261,18 @@ void PlanRun::Answered(const absl::StatusOr<rpc::AdminAnswer>& answer, MonoTime 
   }
 }
 
-// True once the old primary has accepted writes, with no switchover pending, for kBackFor.
-bool PlanRun::RolledBack(const ClusterNow& cluster, MonoTime now) {
+// True once the old primary has accepted writes, with no switchover pending, for kRollbackConfirmation.
+bool PlanRun::RolledBack(const ClusterState& cluster, MonoTime now) {
   const Member* old = cluster.leader;
   const bool back = old != nullptr && old->name == plan_.leader() && AcceptsWrites(*old) &&
                     old->agent->heard_at > answered_at_ && old->status()->pending_id().empty();
   if (!back) gone_since_ = MonoTime();
   if (back && gone_since_.is_past()) gone_since_ = now;
-  return back && now - gone_since_ > kBackFor;
+  return back && now - gone_since_ > kRollbackConfirmation;
 }
 
 // Follows a backup or restore job through its agent's status. Restarting the agent aborts the job.
-Next PlanRun::Following(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
+Next PlanRun::Following(v1::Step* step, const ClusterState& cluster, MonoTime now) {
   const Member* m = cluster.Find(step->member());
   const bool heard = m != nullptr && m->up() && m->agent->heard_at > answered_at_;
   const v1::BackupJob* job = heard ? FindJob(*m->status(), IdOf(step->number() - 1)) : nullptr;
@@ -304,7 +304,7 @@ Next PlanRun::Following(v1::Step* step, const ClusterNow& cluster, MonoTime now)
   return {Next::Kind::kEnded, {}};
 }
 
-Next PlanRun::Waiting(v1::Step* step, const ClusterNow& cluster, MonoTime now) {
+Next PlanRun::Waiting(v1::Step* step, const ClusterState& cluster, MonoTime now) {
   if (step->kind() == v1::STEP_KIND_WAIT_JOB) return Following(step, cluster, now);
   std::string missing;
   std::string reached = step->message();

@@ -48,7 +48,7 @@ bool WaitsForItsTime(const v1::Plan& plan) {
   return false;
 }
 
-bool TimeHasCome(v1::Plan* plan, const ClusterNow& cluster, int64_t unix_ms) {
+bool TimeHasCome(v1::Plan* plan, const ClusterState& cluster, int64_t unix_ms) {
   const int64_t at = TimeUtil::TimestampToMilliseconds(plan->at());
   if (!ScheduledTime(at).IsDue(unix_ms)) return false;
   v1::Step* step = TimeStep(plan);

@@ -97,7 +97,7 @@ PeerReport Describe(const State& s, MonoTime now) {
   p.db_running = s.db.state == DbState::kRunning;
   // A cluster that was never opened may start from restored data.
   const bool first = !s.db.prior_history.empty() && Present(s) && s.view->cluster_id.empty();
-  const bool stray = Worthless(s) && Present(s) && s.view->cluster_id != s.db.system_id && !first;
+  const bool stray = NoDataToKeep(s) && Present(s) && s.view->cluster_id != s.db.system_id && !first;
   p.system_id = stray ? "" : s.db.system_id;
   // Data with a history do not count as empty: the others wait while they load, instead of bootstrapping.
   p.empty = s.db_known && (s.db.empty || (stray && s.db.prior_history.empty())) && s.set->database;

@@ -50,7 +50,7 @@ Position OwnPosition(const State& s);
 const Peer* FindPeer(const State& s, const Name& name);
 bool PeerFresh(const State& s, const Peer& p, MonoTime now);
 bool OnLineage(const State& s, const Position& p);  // rule S6: on the recorded term's own log
-bool Worthless(const State& s);                     // the local data hold no acknowledged write
+bool NoDataToKeep(const State& s);                  // the local data hold no acknowledged write
 Epoch LostEpoch(const State& s);                    // for a recreated record, whose last epoch may be unknown
 bool FencePersisted(const State& s);                // durable, so that it may be acted on
 bool Chosen(const State& s);                        // the lock was handed over to this member
@@ -126,7 +126,8 @@ Record AcquiredRecord(const Context& c);
 bool DurabilityRecorded(const State& s);
 bool Dead(const State& s);        // the local database is known to be down
 bool MayWrite(const Context& c);  // a write to the lock is allowed now (R2)
-bool Proven(const Context& c);    // a primary passed a recent probe; true in other phases and while paused
+bool PassedRecentProbe(
+    const Context& c);  // a primary passed a recent probe; true in other phases and while paused
 // Kills the database, then releases the lock. `why` is the answer to a pending restore in place.
 void GiveUp(Context& c, const std::string& why);
 

@@ -65,7 +65,7 @@ bool OnLineage(const State& s, const Position& p) {
   return p.lineage >= s.view->base && p.lineage <= s.view->epoch && p.lineage > 0;
 }
 
-bool Worthless(const State& s) { return s.db_known && EngineIdle(s) && (s.db.empty || s.db.unopened); }
+bool NoDataToKeep(const State& s) { return s.db_known && EngineIdle(s) && (s.db.empty || s.db.unopened); }
 
 // With a sync set, a lost record is recreated only after every known member was asked, and each promises an
 // epoch only once. Without one, an unreachable member may have used an epoch whose record was deleted before

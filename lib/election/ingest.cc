@@ -44,10 +44,10 @@ bool OtherCluster(const State& s, const Record& r) {
 }
 
 // Why a well-formed record contradicts this member's persistent state; "" if it does not.
-std::string Doubt(const State& s, const Record& r) {
+std::string RecordContradiction(const State& s, const Record& r) {
   const PersistentState& m = s.memory;
   // A member without data worth keeping joins whichever cluster exists.
-  if (Worthless(s)) return "";
+  if (NoDataToKeep(s)) return "";
   if (OtherCluster(s, r))
     return "the record belongs to cluster id " + r.cluster_id + ", this member's data to " + m.cluster_id;
   if (r.epoch < m.record_epoch || (r.epoch == m.record_epoch && r.change < m.record_change))
@@ -69,7 +69,7 @@ void See(Context& c, const std::string& version, const Record& record, bool read
   if (record.holder != s.set->identity && version != s.version)
     s.tried_epoch = 0;  // a late write of mine cannot land any more
   const bool older = s.view != nullptr && s.lock == LockView::kPresent && Older(record, *s.view);
-  std::string doubt = Doubt(s, record);
+  std::string doubt = RecordContradiction(s, record);
   if (!read && (older || !doubt.empty() || s.lead)) {
     // A watch may be late or stale, so read the lock. A holder trusts only its own writes and reads.
     const bool own_echo = s.lead && record.holder == s.set->identity && !StoreIdle(s);
@@ -84,13 +84,13 @@ void See(Context& c, const std::string& version, const Record& record, bool read
   // Probation needs an unbroken hold, and an older record breaks it.
   if (older && (s.lead || s.phase == Phase::kProbation))
     doubt = "this holder's record was replaced by an older one";
-  if (older && doubt.empty() && !Worthless(s)) doubt = "the record is older than what was seen";
+  if (older && doubt.empty() && !NoDataToKeep(s)) doubt = "the record is older than what was seen";
   s.foreign = OtherCluster(s, record);
   if (!doubt.empty()) {
     SeeDamaged(c, version, std::move(doubt));
     return;
   }
-  if (Worthless(s)) {
+  if (NoDataToKeep(s)) {
     s.foreign = false;
     s.memory.record_epoch = 0;
     s.memory.record_change = 0;

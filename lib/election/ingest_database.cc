@@ -22,7 +22,7 @@ void RolledBack(Context& c) {
 
 // The term that the engine stores with the data overrides the persistent state, which may have been saved
 // before an opening that failed, or not yet after a replication link delivered writes.
-void HearTerm(State& s, Epoch term) {
+void AdoptEngineTerm(State& s, Epoch term) {
   if (term != 0) s.memory.lineage = term;
 }
 
@@ -39,7 +39,7 @@ void IngestDb(Context& c, const DbReport& e) {
     s.memory.held = 0;
     s.memory.rolled_back = false;
   }
-  HearTerm(s, e.term);
+  AdoptEngineTerm(s, e.term);
   if (!e.streaming_from.empty()) s.silent_follows = 0;
   const bool gone = e.state == DbState::kDead || e.state == DbState::kStopped;
   if (e.rolled_back || (gone && c.set().volatile_data)) RolledBack(c);
@@ -116,7 +116,7 @@ void Frozen(Context& c, const EngineDone& e, const EngineRequest& op) {
     s.tried_open = 0;  // asked once
   }
   s.frozen = true;
-  HearTerm(s, e.term);
+  AdoptEngineTerm(s, e.term);
   s.frozen_at = FrozenAt(s, e, op);
   s.frozen_since = c.now;
   if (s.attempt.ask != 0 && op.epoch == s.attempt.epoch) s.attempt.self_frozen = true;

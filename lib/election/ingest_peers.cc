@@ -208,7 +208,7 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
 }
 
 // Fence and unfence never queue behind another request, which may depend on them.
-bool DoneAtOnce(Context& c, const AdminAsked& e) {
+bool HandleFenceRequest(Context& c, const AdminAsked& e) {
   const Name& self = c.set().self.name;
   if (e.kind == AdminKind::kFence) {
     c.s.memory.fenced = true;
@@ -228,7 +228,7 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
   auto answer = [&](AdminStatus status, std::string text) {
     c.out.push_back(AnswerAdmin{e.id, status, std::move(text)});
   };
-  if (DoneAtOnce(c, e)) return;
+  if (HandleFenceRequest(c, e)) return;
   if (s.admin.has_value()) {
     if (s.admin->id == e.id) return;  // the same request again: one answer is coming
     const bool accepts_loss = e.kind == AdminKind::kFailover && e.force;

@@ -56,7 +56,7 @@ void ActBootstrapRecord(Context& c) {
 
 // The data were in memory only, and every recorded member reports that it has none. They cannot come back, so
 // reinitializing loses nothing. A single unreachable member prevents it.
-bool AllGone(const Context& c) {
+bool AllDataLost(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || !c.set().volatile_data || !Present(s)) return false;
   // (No cluster id: a reinitialization was interrupted. A member that never knew a cluster bootstraps one.)
@@ -90,7 +90,7 @@ void ActBootstrapAgain(Context& c) {
 }
 
 // No reachable member has data. Reported once per version of the record.
-bool NobodyToLead(const Context& c) {
+bool NoMemberHasData(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || !Present(s) || !s.db_known || !s.db.empty || s.shutdown || s.memory.fenced)
     return false;
@@ -102,7 +102,7 @@ bool NobodyToLead(const Context& c) {
                       [&](const Peer& p) { return PeerFresh(s, p, c.now) && !p.report.empty; });
 }
 
-void ActNobodyToLead(Context& c) {
+void ActNoMemberHasData(Context& c) {
   c.s.nobody_told = c.s.version;
   for (const Member& m : c.s.view->members) {
     if (m.name == c.set().self.name) continue;

@@ -7,20 +7,20 @@
 
 namespace mainstay::election {
 
-bool Moved(const Context& c) {
+bool LockChanged(const Context& c) {
   const State& s = c.s;
   if (InjectedBug(Bug::kReread)) return false;
   return s.version != s.attempt.version || s.lock == LockView::kUnread;
 }
 
-void ActMoved(Context& c) {
+void ActLockChanged(Context& c) {
   c.facts = Present(c.s) ? "epoch " + std::to_string(c.s.view->epoch) + ", holder " + c.s.view->holder_name
                          : "the record changed";
   SetPhase(c, Phase::kReplica);
   Retry(c, &c.s.next_attempt, 0);
 }
 
-bool Takes(const Context& c) {
+bool CanTakeLock(const Context& c) {
   return StoreIdle(c.s) && EngineIdle(c.s) && DecideTakeover(c).choice == TakeoverDecision::kTake;
 }
 
@@ -41,9 +41,9 @@ void ActTake(Context& c) {
   Write(c, std::move(r), Purpose::kAcquire);
 }
 
-bool Other(const Context& c) { return DecideTakeover(c).choice == TakeoverDecision::kYield; }
+bool PeerIsAhead(const Context& c) { return DecideTakeover(c).choice == TakeoverDecision::kYield; }
 
-void ActOther(Context& c) {
+void ActYield(Context& c) {
   State& s = c.s;
   const TakeoverDecision v = DecideTakeover(c);
   c.facts = v.best + " is ahead; " + v.why;

@@ -7,7 +7,7 @@
 
 namespace mainstay::election {
 
-static bool GoAsked(const State& s) { return s.shutdown || (s.memory.fenced && FencePersisted(s)); }
+static bool MustStepDown(const State& s) { return s.shutdown || (s.memory.fenced && FencePersisted(s)); }
 
 // Why `name` cannot take over in a switchover; "" if it can. It must have reported recently that it streams
 // in this term and sees the lock renewed. A member that does not know this yet, or whose agent hangs, would
@@ -73,8 +73,8 @@ bool SwitchoverAsked(const Context& c) {
                                                                     : StandbyStreams(s, s.admin->target) &&
                                                                           Ready(c, s.admin->target)));
   // No switchover while the lock's store is down: the lock could not be released.
-  const bool reached = GoAsked(s) || s.store_failures == 0;
-  return (asked || GoAsked(s)) && reached && EngineIdle(s) && StoreIdle(s) && Permitted(s, c.now) &&
+  const bool reached = MustStepDown(s) || s.store_failures == 0;
+  return (asked || MustStepDown(s)) && reached && EngineIdle(s) && StoreIdle(s) && Permitted(s, c.now) &&
          !s.must_read;
 }
 
@@ -100,7 +100,7 @@ void ActHandover(Context& c) {
 }
 
 bool HandoverRefused(const Context& c) {
-  return c.s.handover_step == 0 && EngineIdle(c.s) && !c.s.handover_problem.empty() && !GoAsked(c.s);
+  return c.s.handover_step == 0 && EngineIdle(c.s) && !c.s.handover_problem.empty() && !MustStepDown(c.s);
 }
 
 void ActHandoverRefused(Context& c) {
@@ -172,13 +172,13 @@ void ActSwitchoverSeen(Context& c) {
       good ? now + " is the primary now" : target + " did not take over; " + now + " is the primary");
 }
 
-bool SwitchoverBack(const Context& c) {
+bool SwitchoverRolledBack(const Context& c) {
   const State& s = c.s;
   return s.phase == Phase::kPrimary && s.admin.has_value() && s.admin->kind == AdminKind::kSwitchover &&
          s.handover_step != 0;
 }
 
-void ActSwitchoverBack(Context& c) {
+void ActSwitchoverRolledBack(Context& c) {
   c.s.handover_step = 0;
   FinishAdminRequest(
       c, AdminStatus::kFailed,

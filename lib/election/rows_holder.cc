@@ -9,7 +9,7 @@ static bool MayBeOpen(const State& s) {
 }
 
 // Ends the term without writing to the lock (R3), and kills the database if it may be open.
-static void Fall(Context& c) {
+static void AbandonTerm(Context& c) {
   State& s = c.s;
   const bool published = s.phase == Phase::kPrimary || s.phase == Phase::kHandover || s.open_epoch != 0;
   LoseLead(c);
@@ -28,7 +28,7 @@ static void Fall(Context& c) {
   if (published) c.out.push_back(Publish{Role::kReplica, s.memory.max_epoch});
 }
 
-bool Foreign(const Context& c) {
+bool LockIsForeign(const Context& c) {
   const State& s = c.s;
   if (!s.lead && s.phase != Phase::kProbation) return false;
   if (InjectedBug(Bug::kKeepActing)) return false;
@@ -42,15 +42,15 @@ void ActForeign(Context& c) {
             : c.s.view->release.released
                 ? "released by " + c.s.view->release.from
                 : "held by " + c.s.view->holder_name + " under epoch " + std::to_string(c.s.view->epoch);
-  Fall(c);
+  AbandonTerm(c);
 }
 
 bool Expired(const Context& c) { return c.s.lead && c.now >= GiveUpAt(c.s); }
 
 void ActExpired(Context& c) {
   c.facts = "last renewal sent " + Seconds(c.now - c.s.renewed_at) + " ago";
-  const bool proven = Proven(c);
-  Fall(c);
+  const bool proven = PassedRecentProbe(c);
+  AbandonTerm(c);
   // This database failed its probes, so give the other members a full lease to take over first.
   if (!proven) c.s.next_attempt = c.now + LeaseWait(c.s);
   c.s.must_read = true;  // R2: read before any write
@@ -108,13 +108,13 @@ bool MayWrite(const Context& c) {
   return StoreIdle(s) && (Permitted(s, c.now) || s.phase == Phase::kProbation) && !s.must_read && ViewMine(s);
 }
 
-bool Proven(const Context& c) {
+bool PassedRecentProbe(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || s.phase != Phase::kPrimary || s.view->paused) return true;
   return !Dead(s) && s.db.verdict != Verdict::kHung && c.now - s.db.at < c.set().validity;
 }
 
-bool RenewDue(const Context& c) { return MayWrite(c) && c.now >= c.s.next_renew && Proven(c); }
+bool RenewDue(const Context& c) { return MayWrite(c) && c.now >= c.s.next_renew && PassedRecentProbe(c); }
 
 void ActRenew(Context& c) { Write(c, NextRecord(c), Purpose::kRenew); }
 
@@ -125,7 +125,7 @@ bool FailsafeDue(const Context& c) {
     return false;
   if (s.store_failures == 0 && StoreIdle(s)) return false;
   if (c.now - s.renewed_at < c.set().renew + c.set().retry) return false;
-  return Proven(c) && c.now >= s.promise_sent + c.set().renew / 2;
+  return PassedRecentProbe(c) && c.now >= s.promise_sent + c.set().renew / 2;
 }
 
 void ActFailsafe(Context& c) {

@@ -8,7 +8,7 @@
 namespace mainstay::election {
 
 // rows_holder.cc
-bool Foreign(const Context& c);
+bool LockIsForeign(const Context& c);
 void ActForeign(Context& c);
 bool Expired(const Context& c);
 void ActExpired(Context& c);
@@ -42,8 +42,8 @@ void ActBootstrap(Context& c);
 bool AlreadyOpen(const Context& c);
 void ActAlreadyOpen(Context& c);
 bool CanOpen(const Context& c);
-bool Nameless(const Context& c);
-void ActName(Context& c);
+bool NeedsClusterId(const Context& c);
+void ActRecordClusterId(Context& c);
 void ActOpen(Context& c);
 bool IsOpen(const Context& c);
 void ActPrimary(Context& c);
@@ -105,8 +105,8 @@ bool HandoverFailed(const Context& c);
 void ActHandoverFailed(Context& c);
 bool SwitchoverSeen(const Context& c);
 void ActSwitchoverSeen(Context& c);
-bool SwitchoverBack(const Context& c);
-void ActSwitchoverBack(Context& c);
+bool SwitchoverRolledBack(const Context& c);
+void ActSwitchoverRolledBack(Context& c);
 
 // rows_sync.cc
 bool SyncReapply(const Context& c);
@@ -121,18 +121,18 @@ bool Joined(const Context& c);
 void ActJoin(Context& c);
 bool Resume(const Context& c);
 void ActResume(Context& c);
-bool OwnStrange(const Context& c);
-void ActOwnStrange(Context& c);
+bool UnconfirmedOwnRecord(const Context& c);
+void ActUnconfirmedOwnRecord(Context& c);
 
 // rows_replica.cc
 bool FollowDue(const Context& c);
-bool StreamsNothing(const Context& c);
+bool ReplicationStalled(const Context& c);
 void ActFollow(Context& c);
 void ActFollowAgain(Context& c);
 bool OpeningsFail(const Context& c);
 void ActOpeningsFail(Context& c);
 bool ConfirmFirst(const Context& c);
-void Try(Context& c);
+void ActBeginTakeover(Context& c);
 bool TryQuorum(const Context& c);
 bool TryLease(const Context& c);
 bool HintStale(const Context& c);
@@ -147,18 +147,18 @@ void ActUnfence(Context& c);
 // rows_bootstrap.cc
 bool BootstrapDue(const Context& c);
 void ActBootstrapRecord(Context& c);
-bool AllGone(const Context& c);
+bool AllDataLost(const Context& c);
 void ActBootstrapAgain(Context& c);
-bool NobodyToLead(const Context& c);
-void ActNobodyToLead(Context& c);
+bool NoMemberHasData(const Context& c);
+void ActNoMemberHasData(Context& c);
 
 // rows_candidate.cc
-bool Moved(const Context& c);
-void ActMoved(Context& c);
-bool Takes(const Context& c);
+bool LockChanged(const Context& c);
+void ActLockChanged(Context& c);
+bool CanTakeLock(const Context& c);
 void ActTake(Context& c);
-bool Other(const Context& c);
-void ActOther(Context& c);
+bool PeerIsAhead(const Context& c);
+void ActYield(Context& c);
 bool Blocked(const Context& c);
 void ActBlocked(Context& c);
 bool Won(const Context& c);

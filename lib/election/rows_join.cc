@@ -76,12 +76,12 @@ void ActResume(Context& c) {
 }
 
 // With a sync set, first give the voters time to report: they may prove the term unbroken.
-bool OwnStrange(const Context& c) {
+bool UnconfirmedOwnRecord(const Context& c) {
   if (!OwnRecord(c) || Unbroken(c)) return false;
   return !HeldInSync(c) || c.now >= c.s.phase_since + c.set().suspicion;
 }
 
-void ActOwnStrange(Context& c) {
+void ActUnconfirmedOwnRecord(Context& c) {
   State& s = c.s;
   s.probation = true;
   s.reopen = s.memory.lineage >= s.view->base;

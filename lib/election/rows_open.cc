@@ -73,11 +73,11 @@ bool CanOpen(const Context& c) {
 
 // A new cluster's identifier is recorded before its first write, so a record without one implies that there
 // are no writes to lose.
-bool Nameless(const Context& c) {
+bool NeedsClusterId(const Context& c) {
   return c.set().database && c.s.view->cluster_id.empty() && !c.s.db.system_id.empty() && MayWrite(c);
 }
 
-void ActName(Context& c) { Write(c, NextRecord(c), Purpose::kRenew); }
+void ActRecordClusterId(Context& c) { Write(c, NextRecord(c), Purpose::kRenew); }
 
 void ActOpen(Context& c) {
   State& s = c.s;

@@ -9,7 +9,7 @@ namespace mainstay::election {
 bool Dead(const State& s) { return s.db.state == DbState::kDead || s.db.state == DbState::kStopped; }
 
 // A database that fails moments after it was opened counts as a failed opening.
-static void NoteEnd(Context& c, const char* what) {
+static void RecordEarlyFailure(Context& c, const char* what) {
   State& s = c.s;
   if (c.now - s.opened_at >= c.set().suspicion) return;
   s.in_vain = true;
@@ -44,7 +44,7 @@ void ActCrashFailover(Context& c) {
   c.facts = c.set().volatile_data ? "in-memory data lost; the most up-to-date replica takes over"
             : s.reopen_tries >= 3 ? "restarted in place 3 times already"
                                   : "enough voters are alive: " + std::to_string(s.view->voters.size());
-  NoteEnd(c, "it died");
+  RecordEarlyFailure(c, "it died");
   s.open_epoch = 0;
   s.db.writable = false;
   s.stopped_complete = false;
@@ -69,7 +69,7 @@ void ActReopen(Context& c) {
 }
 
 void ActHung(Context& c) {
-  NoteEnd(c, "it hung");
+  RecordEarlyFailure(c, "it hung");
   GiveUp(c, "the database hung");
 }
 

@@ -35,7 +35,7 @@ bool FollowDue(const Context& c) {
 
 // The primary is up, but replication has stalled: it may have removed the log that this member needs, or the
 // data have diverged. The engine finds out which, and rewinds or clones.
-bool StreamsNothing(const Context& c) {
+bool ReplicationStalled(const Context& c) {
   const State& s = c.s;
   if (!MayFollow(c) || s.frozen || s.db.state != DbState::kRunning) return false;
   if (s.db.streaming_from == s.view->holder_name) return false;
@@ -79,7 +79,7 @@ void ActOpeningsFail(Context& c) {
   c.facts += "; next attempt in " + Seconds(NextOpeningAt(c.s) - c.now);
 }
 
-static bool Trigger(const Context& c) {
+static bool MayAttemptTakeover(const Context& c) {
   const State& s = c.s;
   if (c.now < s.next_attempt && !(s.take_hint && s.frozen)) return false;
   return StoreIdle(s) && MayLead(s, c.now);
@@ -94,7 +94,7 @@ static bool Confirmed(const State& s, Cause cause, MonoTime since) {
 bool ConfirmFirst(const Context& c) {
   const State& s = c.s;
   MonoTime since;
-  if (!Trigger(c) || c.now < s.next_read) return false;
+  if (!MayAttemptTakeover(c) || c.now < s.next_read) return false;
   const std::optional<Cause> cause = TakeoverCause(s, c.now, &since);
   return cause.has_value() && !Confirmed(s, *cause, since);
 }
@@ -102,7 +102,7 @@ bool ConfirmFirst(const Context& c) {
 static bool MayTry(const Context& c, bool suspected_only) {
   const State& s = c.s;
   MonoTime since;
-  if (!Trigger(c) || s.must_read) return false;
+  if (!MayAttemptTakeover(c) || s.must_read) return false;
   if (c.set().database && !EngineIdle(s) && s.engine.op != EngineOp::kFollow &&
       s.engine.op != EngineOp::kRemember)
     return false;
@@ -111,7 +111,7 @@ static bool MayTry(const Context& c, bool suspected_only) {
   return suspected_only == (*cause == Cause::kSuspected || *cause == Cause::kFrozen);
 }
 
-void Try(Context& c) {
+void ActBeginTakeover(Context& c) {
   State& s = c.s;
   MonoTime since;
   const Cause cause = TakeoverCause(s, c.now, &since).value_or(Cause::kExpired);

@@ -30,7 +30,7 @@ void ActRestore(Context& c) {
 // A shutdown or a fence cancels the restore: the lock is released with the current data.
 bool Restoring(const State& s) { return s.restore_after != 0 && !s.shutdown && !s.memory.fenced; }
 
-static bool StoppedForIt(const Context& c) {
+static bool StoppedForRestore(const Context& c) {
   const State& s = c.s;
   return Restoring(s) && s.handover_step == 1 && EngineIdle(s) && s.db.state == DbState::kStopped &&
          s.open_epoch == 0;
@@ -40,7 +40,7 @@ static bool TermIsNew(const State& s) {
   return s.view->epoch > s.restore_after && s.view->voters.empty() && !s.sync_uncertain;
 }
 
-bool RestoreNewTerm(const Context& c) { return StoppedForIt(c) && MayWrite(c) && !TermIsNew(c.s); }
+bool RestoreNewTerm(const Context& c) { return StoppedForRestore(c) && MayWrite(c) && !TermIsNew(c.s); }
 
 void ActRestoreNewTerm(Context& c) {
   State& s = c.s;
@@ -55,7 +55,7 @@ void ActRestoreNewTerm(Context& c) {
   Write(c, std::move(r), Purpose::kAcquire);
 }
 
-bool RestoreOpens(const Context& c) { return StoppedForIt(c) && MayWrite(c) && TermIsNew(c.s); }
+bool RestoreOpens(const Context& c) { return StoppedForRestore(c) && MayWrite(c) && TermIsNew(c.s); }
 
 void ActRestoreOpens(Context& c) {
   State& s = c.s;

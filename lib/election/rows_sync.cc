@@ -3,7 +3,7 @@
 
 namespace mainstay::election {
 
-static bool SyncBase(const Context& c) {
+static bool MayChangeSyncSet(const Context& c) {
   const State& s = c.s;
   return c.set().database && Permitted(s, c.now) && ViewMine(s) && EngineIdle(s) && StoreIdle(s) &&
          !s.must_read && !s.sync_uncertain && c.now >= s.engine_retry && s.open_epoch != 0 && !s.shutdown &&
@@ -11,7 +11,7 @@ static bool SyncBase(const Context& c) {
 }
 
 bool SyncReapply(const Context& c) {
-  return SyncBase(c) &&
+  return MayChangeSyncSet(c) &&
          c.s.applied_key != SyncKey(c.set().self.name, c.s.view->epoch, c.s.applied, c.s.view->members);
 }
 
@@ -27,7 +27,7 @@ static void StartSetSync(Context& c, SyncNames names) {
 void ActSyncReapply(Context& c) { StartSetSync(c, c.s.applied); }
 
 bool SyncDatabase(const Context& c) {
-  return SyncBase(c) && NextSyncStep(c.s, c.now).kind == SyncStep::kDatabase;
+  return MayChangeSyncSet(c) && NextSyncStep(c.s, c.now).kind == SyncStep::kDatabase;
 }
 
 static std::string NamesText(const std::vector<Name>& names) {
@@ -43,7 +43,7 @@ void ActSyncDatabase(Context& c) {
 }
 
 bool SyncRecord(const Context& c) {
-  return SyncBase(c) && !SyncReapply(c) && NextSyncStep(c.s, c.now).kind == SyncStep::kRecord;
+  return MayChangeSyncSet(c) && !SyncReapply(c) && NextSyncStep(c.s, c.now).kind == SyncStep::kRecord;
 }
 
 void ActSyncRecord(Context& c) {

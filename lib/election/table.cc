@@ -20,7 +20,7 @@ const Row kRows[] = {
     // A former holder that kept writing would create a second history (Q2).
     {"holder.foreign", kHolding, "the lock was read and this member does not hold it",
      "Another member holds the lock, or it was edited: stop writing at once and follow.", "stepdown replica",
-     false, Foreign, ActForeign},
+     false, LockIsForeign, ActForeign},
     // Measured on the local clock, and earlier than any other member may start (R1).
     {"holder.expired", kHolding, "this member's permission has expired",
      "The lock could not be renewed in time: stop writing before another member can take over.",
@@ -79,7 +79,8 @@ const Row kRows[] = {
      ActOpenUnwanted},
     // This guarantees that a cluster without a recorded identifier never had a write.
     {"open.name", In(Phase::kOpening), "the record has no cluster identifier",
-     "Write the new cluster's identifier into the record before opening it.", "", true, Nameless, ActName},
+     "Write the new cluster's identifier into the record before opening it.", "", true, NeedsClusterId,
+     ActRecordClusterId},
     // A full disk, damaged data, a refused setting: another member may do better.
     {"open.failed", In(Phase::kOpening),
      "the database could not be opened, or the process that held its data is gone",
@@ -195,8 +196,8 @@ const Row kRows[] = {
      "", false, SwitchoverSeen, ActSwitchoverSeen},
     {"switchover.rolled-back", In(Phase::kPrimary),
      "no successor took over, and this member is primary again",
-     "The successor did not take over: the old primary resumed, nothing was lost.", "", false, SwitchoverBack,
-     ActSwitchoverBack},
+     "The successor did not take over: the old primary resumed, nothing was lost.", "", false,
+     SwitchoverRolledBack, ActSwitchoverRolledBack},
     // Every request gets an answer.
     {"admin.late", kAnyPhase, "a request was not done in time",
      "The request could not be carried out in time.", "", false, AdminLate, ActAdminLate},
@@ -211,7 +212,7 @@ const Row kRows[] = {
     {"join.own-strange", In(Phase::kJoining, Phase::kReplica),
      "the record names this incarnation, but not by its last acknowledged write",
      "A late write may have made this record: hold it for the lease duration before acting.", "acquiring",
-     false, OwnStrange, ActOwnStrange},
+     false, UnconfirmedOwnRecord, ActUnconfirmedOwnRecord},
     {"join.ready", In(Phase::kJoining), "the state of the lock and of the local database is known",
      "The lock was read and the database probed: join.", "replica fenced", false, Joined, ActJoin},
     {"replica.fence", In(Phase::kReplica), "an administrator fenced this member",
@@ -229,11 +230,12 @@ const Row kRows[] = {
      "lock and stream are silent, all reachable members agree, and the lock was read again",
      "The primary seems to be down: freeze enough of its synchronous standbys that it cannot acknowledge any "
      "more writes.",
-     "freezing", false, TryQuorum, Try},
+     "freezing", false, TryQuorum, ActBeginTakeover},
     // Lease takeover.
     {"replica.candidate", In(Phase::kReplica),
      "the lock is free: released, expired, lost, or an administrator asked",
-     "The lock is free: ask every member for its frozen position.", "freezing", false, TryLease, Try},
+     "The lock is free: ask every member for its frozen position.", "freezing", false, TryLease,
+     ActBeginTakeover},
     // The cause is probably shared: full volumes, a refused setting.
     {"replica.pause", In(Phase::kReplica),
      "every member that could try has failed to open its database, one after the other",
@@ -251,12 +253,12 @@ const Row kRows[] = {
     // In-memory engines without persistence.
     {"replica.begin-anew", In(Phase::kReplica),
      "the data were in memory only, and every recorded member reports that it has none",
-     "All members have lost their data: create a new cluster.", "acquiring", false, AllGone,
+     "All members have lost their data: create a new cluster.", "acquiring", false, AllDataLost,
      ActBootstrapAgain},
     {"replica.nobody", In(Phase::kReplica),
      "the lock is free, and neither this member nor any reachable one has data",
-     "There is no safe candidate: wait for a member that has data.", "", false, NobodyToLead,
-     ActNobodyToLead},
+     "There is no safe candidate: wait for a member that has data.", "", false, NoMemberHasData,
+     ActNoMemberHasData},
 
     // ---- A replica follows ----
     // Also starts, rewinds or clones the local database.
@@ -265,20 +267,20 @@ const Row kRows[] = {
     // The primary may have removed the log that this member needs.
     {"replica.follow-again", In(Phase::kReplica), "the primary is up, and nothing is streamed from it",
      "Replication from the primary has stalled: check again whether this member has diverged.", "", false,
-     StreamsNothing, ActFollowAgain},
+     ReplicationStalled, ActFollowAgain},
 
     // ---- A candidate: may it take the lock without losing a write? ----
     // The compare-and-swap would fail, and the freeze proves nothing any more (S5).
     {"candidate.moved", In(Phase::kFreezing), "the lock changed since the freeze began",
-     "The lock changed during the freeze: discard the collected positions.", "replica", false, Moved,
-     ActMoved},
+     "The lock changed during the freeze: discard the collected positions.", "replica", false, LockChanged,
+     ActLockChanged},
     // Enough voters frozen, the longest log here (Q3, S7).
     {"candidate.take", In(Phase::kFreezing), "enough members are frozen, and none is ahead of this one",
      "Nothing that was acknowledged can be missing here, and nothing more can be acknowledged "
      "elsewhere: take the lock.",
-     "acquiring", false, Takes, ActTake},
+     "acquiring", false, CanTakeLock, ActTake},
     {"candidate.yield", In(Phase::kFreezing), "enough members are frozen, but another is ahead",
-     "Another member is ahead: let it take over.", "replica", false, Other, ActOther},
+     "Another member is ahead: let it take over.", "replica", false, PeerIsAhead, ActYield},
     // Waits rather than losing data; `mainstay why` names the missing members.
     {"candidate.blocked", In(Phase::kFreezing),
      "too few members answered, or no eligible member has the data",

@@ -91,8 +91,8 @@ bool WaitedEnough(const State& s, const FreezeAnswered& best, bool by_lineage,
 }
 
 // The best of `able`: the longest log, then the tie-breakers of Better().
-const FreezeAnswered* Foremost(const State& s, const std::vector<const FreezeAnswered*>& able,
-                               bool by_lineage) {
+const FreezeAnswered* BestRanked(const State& s, const std::vector<const FreezeAnswered*>& able,
+                                 bool by_lineage) {
   std::pair<Epoch, uint64_t> longest;
   for (const FreezeAnswered* a : able) longest = std::max(longest, Log(*a, by_lineage));
   uint64_t least = UINT64_MAX;
@@ -121,7 +121,7 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
   }
   if (able.empty())
     return {TakeoverDecision::kBlocked, "", "no eligible member has the data: " + DescribeAnswers(answers)};
-  const FreezeAnswered* best = Foremost(s, able, ranked);
+  const FreezeAnswered* best = BestRanked(s, able, ranked);
   // Offsets of different lineages are not comparable, so the winner needs the longest log of the newest one.
   const bool stands = SyncMode(s) || !by_lineage;
   const bool behind = ranked ? stands && std::pair(best->position.lineage, best->position.offset) < newest
@@ -283,7 +283,7 @@ Name MayBeAhead(const State& s, const std::vector<FreezeAnswered>& all) {
 
 // An eligible peer of the same term lost no data and is not ahead of this member. It could take over without
 // the unreachable members, so this member may too.
-bool BesideWhole(const State& s, const std::vector<FreezeAnswered>& all) {
+bool CoversIntactPeer(const State& s, const std::vector<FreezeAnswered>& all) {
   return std::any_of(all.begin(), all.end(), [&](const FreezeAnswered& a) {
     return a.frozen && a.whole && a.from != s.set->self.name && OnLineage(s, a.position) &&
            a.position.lineage == s.frozen_at.lineage && a.position.offset <= s.frozen_at.offset &&
@@ -319,7 +319,7 @@ TakeoverDecision DecideAsync(const State& s, const std::vector<FreezeAnswered>& 
   TakeoverDecision decision =
       any_lineage ? DecidePrior(s, all, counted, forced) : Best(s, all, false, counted);
   if (decision.choice == TakeoverDecision::kTake && s.memory.rolled_back && s.view != nullptr && !forced &&
-      !BesideWhole(s, all)) {
+      !CoversIntactPeer(s, all)) {
     if (const Name ahead = MayBeAhead(s, all); !ahead.empty())
       return {TakeoverDecision::kBlocked, "",
               "this member has only what was saved before its database exited; waiting for " + ahead +

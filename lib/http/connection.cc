@@ -162,7 +162,7 @@ void Connection::BeginTls() {
     return Close();
   }
   s.handshakes.Pay(1, now);
-  const TlsTexts texts = s.options.tls();
+  const TlsPems texts = s.options.tls();
   auto context = s.contexts.Get(texts);
   if (!context.ok()) {
     Log(LogLevel::kWarn, "http", "TLS connection refused; check the certificate, key and CA files",

@@ -93,7 +93,7 @@ struct Counters {
 };
 
 // PEM. The same `generation` means the same texts.
-struct TlsTexts {
+struct TlsPems {
   std::string ca;  // the CA of client certificates
   std::string cert;
   std::string key;
@@ -117,7 +117,7 @@ class Server {
     Duration idle_deadline = std::chrono::seconds(30);
     Duration answer_deadline = std::chrono::seconds(10);
     Duration change_deadline = std::chrono::minutes(2);
-    std::function<TlsTexts()> tls;  // asked at each handshake; none: plaintext only
+    std::function<TlsPems()> tls;  // asked at each handshake; none: plaintext only
   };
   static absl::StatusOr<std::unique_ptr<Server>> Start(boost::asio::io_context& loop, Options options,
                                                        Handler handler);

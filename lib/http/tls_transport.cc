@@ -65,7 +65,7 @@ class TlsTransport : public Transport {
 
 }  // namespace
 
-absl::StatusOr<std::shared_ptr<asio::ssl::context>> TlsContexts::Get(const TlsTexts& texts) {
+absl::StatusOr<std::shared_ptr<asio::ssl::context>> TlsContexts::Get(const TlsPems& texts) {
   if (context_ != nullptr && generation_ == texts.generation) return context_;
   auto context = std::make_shared<asio::ssl::context>(asio::ssl::context::tls_server);
   error_code e;

@@ -47,7 +47,7 @@ std::unique_ptr<Transport> MakePlainTransport(Transport::Socket socket);
 // Caches the TLS context until the certificates' generation changes. InvalidArgument names the bad PEM text.
 class TlsContexts {
  public:
-  absl::StatusOr<std::shared_ptr<boost::asio::ssl::context>> Get(const TlsTexts& texts);
+  absl::StatusOr<std::shared_ptr<boost::asio::ssl::context>> Get(const TlsPems& texts);
 
  private:
   uint64_t generation_ = 0;

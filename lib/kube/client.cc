@@ -123,10 +123,11 @@ bool Client::Outdated(const std::shared_ptr<SSL_CTX>& context) {
   return now.ok() && *now != context && BootClock().Now() >= certificates_again_;
 }
 
-void Client::GoBack(Priority priority, std::unique_ptr<PooledConnection> old, const std::string& why) {
+void Client::KeepOldConnection(Priority priority, std::unique_ptr<PooledConnection> old,
+                               const std::string& why) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    certificates_again_ = BootClock().Now() + kCertificatesAgain;
+    certificates_again_ = BootClock().Now() + kCertificateRetryInterval;
   }
   PutBack(priority, std::move(old));
   Log(LogLevel::kWarn, "kube", "the first call with the new certificates failed: keeping the old connection",
@@ -229,7 +230,7 @@ IoStatus Client::Connect(const Call& call, Exchange* x, std::unique_ptr<PooledCo
 }
 
 // Writes the request and reads the answer.
-void Client::Converse(const HttpRequest& request, const std::string& token, const Call& call, Exchange* x) {
+void Client::RoundTrip(const HttpRequest& request, const std::string& token, const Call& call, Exchange* x) {
   std::unique_ptr<PooledConnection> connection;
   IoStatus io = Connect(call, x, &connection);
   x->decoder = ResponseDecoder(kMaxBodyBytes);
@@ -269,7 +270,7 @@ void Client::Converse(const HttpRequest& request, const std::string& token, cons
   if (stale && get && !std::exchange(x->fresh_tried, true)) x->error.reason.clear();
   if (NewerAuthorities(io.io, x->context, &x->ca_tried)) x->error.reason.clear();
   if (x->old != nullptr && io.io != Io::kInterrupted) {
-    GoBack(call.priority, std::move(x->old), io.text);
+    KeepOldConnection(call.priority, std::move(x->old), io.text);
     if (!sent) x->error.reason.clear();
   }
 }
@@ -281,12 +282,12 @@ bool Client::Attempt(const HttpRequest& request, const Call& call, Exchange* x) 
                 .message = absl::StrCat(x->what, ": not sent: ", std::string(token.status().message()))};
     return true;
   }
-  Converse(request, *token, call, x);
+  RoundTrip(request, *token, call, x);
   if (!x->have_answer) return !x->error.reason.empty();
   if (x->decoder.code() != 401) return true;
   x->sent = false;  // a 401 means that nothing was executed
   if (x->old != nullptr) {
-    GoBack(call.priority, std::move(x->old), "401");
+    KeepOldConnection(call.priority, std::move(x->old), "401");
     return false;
   }
   if (std::exchange(x->refused_tried, true)) return true;

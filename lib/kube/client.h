@@ -96,7 +96,7 @@ class Client {
  public:
   static constexpr Duration kMaxBackOff = std::chrono::seconds(30);
   // Between tries with certificates that the server did not take.
-  static constexpr Duration kCertificatesAgain = std::chrono::seconds(30);
+  static constexpr Duration kCertificateRetryInterval = std::chrono::seconds(30);
 
   struct Options {
     std::string user_agent = "mainstay-agent/0";  // mainstay-agent/VERSION
@@ -143,12 +143,12 @@ class Client {
   bool Admit(const Call& call, const std::string& what, Error* error);
   // Makes one attempt. True: finished, with the outcome in `x`. False: try again.
   bool Attempt(const HttpRequest& request, const Call& call, Exchange* x);
-  void Converse(const HttpRequest& request, const std::string& token, const Call& call, Exchange* x);
+  void RoundTrip(const HttpRequest& request, const std::string& token, const Call& call, Exchange* x);
   std::unique_ptr<PooledConnection> TakeIdle(Priority priority);
   // True if a connection made with `context` should be replaced by one with the current certificates.
   bool Outdated(const std::shared_ptr<SSL_CTX>& context);
   // The new connection failed: keeps using `old`.
-  void GoBack(Priority priority, std::unique_ptr<PooledConnection> old, const std::string& why);
+  void KeepOldConnection(Priority priority, std::unique_ptr<PooledConnection> old, const std::string& why);
   void Release(PooledConnection* connection);
   IoStatus Connect(const Call& call, Exchange* x, std::unique_ptr<PooledConnection>* out);
   void PutBack(Priority priority, std::unique_ptr<PooledConnection> connection);

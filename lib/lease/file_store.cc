@@ -29,7 +29,7 @@ using Own = FileStoreOwn;
 
 constexpr char kFile[] = "lock.json";
 // A subdirectory, so that temporary files do not wake the watchers of the lock's directory.
-constexpr char kSide[] = "lock.tmp";
+constexpr char kTempDir[] = "lock.tmp";
 constexpr char kFormat[] = "mainstay-lock-1";
 // A document of kMaxDocumentBytes with every quote in it escaped once more, and some.
 constexpr size_t kMaxFileBytes = 4 * election::kMaxDocumentBytes;
@@ -137,14 +137,14 @@ void GiveToOwner(int fd, int dir_fd) {
 }
 
 // Opens the subdirectory for temporary files, and creates it if it is missing.
-absl::StatusOr<UniqueFd> OpenSide(int dir_fd, const std::string& dir, const FileStoreOptions& options) {
-  const std::string path = absl::StrCat(dir, "/", kSide);
+absl::StatusOr<UniqueFd> OpenTempDir(int dir_fd, const std::string& dir, const FileStoreOptions& options) {
+  const std::string path = absl::StrCat(dir, "/", kTempDir);
   for (const bool made : {false, true}) {
-    UniqueFd side(openat(dir_fd, kSide, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW));
+    UniqueFd side(openat(dir_fd, kTempDir, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW));
     if (side.valid()) GiveToOwner(side.get(), dir_fd);
     if (side.valid()) return side;
     if (errno != ENOENT || made) break;
-    if (mkdirat(dir_fd, kSide, options.dir_mode) != 0 && errno != EEXIST)
+    if (mkdirat(dir_fd, kTempDir, options.dir_mode) != 0 && errno != EEXIST)
       return ErrnoStatus(errno, "making directory", path);
   }
   return ErrnoStatus(errno, "opening directory", path);
@@ -152,7 +152,7 @@ absl::StatusOr<UniqueFd> OpenSide(int dir_fd, const std::string& dir, const File
 
 absl::Status WriteNewAt(int side, const std::string& dir, const FileStoreOptions& options,
                         absl::string_view data, Own* own) {
-  const std::string path = absl::StrCat(dir, "/", kSide, "/", kFile);
+  const std::string path = absl::StrCat(dir, "/", kTempDir, "/", kFile);
   // Never reuse an existing file: it could be a hard link.
   if (unlinkat(side, kFile, 0) != 0 && errno != ENOENT) return ErrnoStatus(errno, "removing", path);
   const UniqueFd fd(openat(side, kFile, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, options.mode));
@@ -182,7 +182,7 @@ int PutInPlace(int side, int dir_fd, bool fresh) {
 StoreAnswer Commit(int dir_fd, const std::string& dir, const FileStoreOptions& options,
                    const Document& document, bool fresh, MonoTime deadline, Own* own) {
   const std::string version = RandomHex(16);
-  const absl::StatusOr<UniqueFd> side = OpenSide(dir_fd, dir, options);
+  const absl::StatusOr<UniqueFd> side = OpenTempDir(dir_fd, dir, options);
   if (!side.ok()) return Unknown(absl::StrCat(side.status().message(), " (nothing was changed)"));
   const std::string text = EncodeFile(version, document);
   const absl::Status written = WriteNewAt(side->get(), dir, options, text, own);
@@ -251,7 +251,7 @@ StoreAnswer DoUpdate(const std::string& dir, const FileStoreOptions& options, co
 }
 
 // Drains the inotify events. True if the lock file itself may have changed, not just a file beside it.
-bool Concerns(int inotify_fd) {
+bool DrainInotify(int inotify_fd) {
   bool concerns = false;
   alignas(inotify_event) char buffer[4096];
   for (;;) {
@@ -341,7 +341,7 @@ bool FileStore::WaitOnce(int inotify_fd, MonoTime deadline) {
     uint64_t count = 0;
     if ((fds[0].revents & POLLIN) != 0 && read(wake_.get(), &count, sizeof count) == sizeof count)
       return true;
-    if (inotify_fd < 0 || fds[1].revents == 0 || Concerns(inotify_fd) || BootClock().Now() >= deadline)
+    if (inotify_fd < 0 || fds[1].revents == 0 || DrainInotify(inotify_fd) || BootClock().Now() >= deadline)
       return false;
   }
 }

@@ -1,2 +1,2 @@
-mainstay_library(NAME metrics SOURCES agent_instruments.cc collector.cc instruments.cc metrics.cc scraper.cc
+mainstay_library(NAME metrics SOURCES collector.cc instruments.cc metrics.cc scraper.cc
   FAST DEPS mainstay::base mainstay_dep_prometheus Threads::Threads)

@@ -80,7 +80,7 @@ absl::Status HttpClient::Explain(const IoStatus& io) const {
       return absl::DeadlineExceededError(text);
     case Io::kNotTrusted:
     case Io::kTlsFailed:
-      return io.may_pass ? absl::UnavailableError(text) : absl::FailedPreconditionError(text);
+      return io.transient ? absl::UnavailableError(text) : absl::FailedPreconditionError(text);
     case Io::kClosed:
     case Io::kUnreachable:
       break;

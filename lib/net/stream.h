@@ -54,8 +54,8 @@ enum class Io : uint8_t {
 };
 struct IoStatus {
   Io io = Io::kOk;
-  std::string text;       // human-readable
-  bool may_pass = false;  // with kTlsFailed: transient (the peer hung up or had an internal error)
+  std::string text;        // human-readable
+  bool transient = false;  // with kTlsFailed: transient (the peer hung up or had an internal error)
   bool ok() const { return io == Io::kOk; }
 };
 

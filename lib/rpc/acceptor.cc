@@ -20,7 +20,7 @@
 #include "absl/strings/strip.h"
 #include "lib/base/result.h"
 #include "lib/base/thread.h"
-#include "lib/rpc/port/address.h"
+#include "lib/rpc/api/address.h"
 
 namespace mainstay::rpc {
 namespace {
@@ -87,11 +87,11 @@ absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Listen(const std::string& ad
 Acceptor::~Acceptor() {
   if (!thread_.joinable()) return;
   ending_ = true;
-  Bell()();
+  TrafficCheckTrigger()();
   thread_.join();
 }
 
-std::function<void()> Acceptor::Bell() const {
+std::function<void()> Acceptor::TrafficCheckTrigger() const {
   return [wake = wake_] {
     const uint64_t one = 1;
     while (write(wake->get(), &one, sizeof one) < 0 && errno == EINTR) continue;
@@ -178,7 +178,7 @@ void Acceptor::Run() {
       if (wait[i].revents != 0 && !Take(wait[i].fd)) Rest(kBreath);
     }
     const MonoTime now = BootClock().Now();
-    if (look || now >= weigh) weigh = now + (Weigh(now) ? kWeighBusy : kWeighCalm);
+    if (look || now >= weigh) weigh = now + (CheckTraffic(now) ? kWeighBusy : kWeighCalm);
   }
 }
 
@@ -228,7 +228,7 @@ void Acceptor::Forget() {
   std::erase_if(given_, [](const AcceptedSocket& g) { return Inode(g.fd) != g.inode; });
 }
 
-bool Acceptor::Weigh(MonoTime now) {
+bool Acceptor::CheckTraffic(MonoTime now) {
   Forget();
   std::map<Source, int64_t> sent;
   for (AcceptedSocket& g : given_) {

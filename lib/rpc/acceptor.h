@@ -59,7 +59,7 @@ class Acceptor {
   void Start(Give give);
   // Returns a function that triggers the traffic check at once; call it under heavy load. It is cheap, safe
   // on any thread, and harmless after the acceptor is destroyed.
-  std::function<void()> Bell() const;
+  std::function<void()> TrafficCheckTrigger() const;
   uint64_t refused() const { return refused_; }
 
  private:
@@ -80,7 +80,7 @@ class Acceptor {
   bool HasRoom(const Source& from, MonoTime now);
   void Forget();
   // Charges each address for its traffic and disconnects those over their allowance. True: traffic is heavy.
-  bool Weigh(MonoTime now);
+  bool CheckTraffic(MonoTime now);
   void Cut(const Source& from);
   static void Rest(Duration d);
 

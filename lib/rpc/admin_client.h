@@ -13,7 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/tls_files.h"
 #include "mainstay/v1/agent.pb.h"
 

@@ -50,7 +50,7 @@ AgentService::Reactor* AgentService::Report(Context* context, const v1::PeerRepo
                                             v1::PeerReport* reply) {
   // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved; the check misses that
   return Peer<election::PeerReport>(context, request, reply, [this](election::PeerReport report, auto done) {
-    options_.port->OnReport(std::move(report), std::move(done));
+    options_.api->OnReport(std::move(report), std::move(done));
   });
 }
 
@@ -58,7 +58,7 @@ AgentService::Reactor* AgentService::Freeze(Context* context, const v1::FreezeRe
                                             v1::FreezeReply* reply) {
   // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved; the check misses that
   return Peer<election::FreezeAsked>(context, request, reply, [this](election::FreezeAsked asked, auto done) {
-    options_.port->OnFreeze(std::move(asked), std::move(done));
+    options_.api->OnFreeze(std::move(asked), std::move(done));
   });
 }
 
@@ -66,7 +66,7 @@ AgentService::Reactor* AgentService::Promise(Context* context, const v1::Promise
                                              v1::PromiseReply* reply) {
   // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved; the check misses that
   const auto ask = [this](election::PromiseAsked asked, auto done) {
-    options_.port->OnPromise(std::move(asked), std::move(done));
+    options_.api->OnPromise(std::move(asked), std::move(done));
   };
   return Peer<election::PromiseAsked>(context, request, reply, ask);
 }
@@ -75,7 +75,7 @@ AgentService::Reactor* AgentService::BrokerFacts(Context* context, const v1::Bro
                                                  v1::BrokerFactsReply* reply) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   if (auto status = CheckCluster(request->cluster(), options_.cluster); !status.ok()) return EndNow(status);
-  absl::StatusOr<std::string> facts = options_.port->BrokerFacts();
+  absl::StatusOr<std::string> facts = options_.api->BrokerFacts();
   if (!facts.ok()) return EndNow(facts.status());
   reply->set_facts(*std::move(facts));
   return EndNow(absl::OkStatus());
@@ -98,7 +98,7 @@ AgentService::Reactor* AgentService::GetStatus(Context* context, const v1::Statu
                                                v1::Status* reply) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   AuditRead(*context, "GetStatus");
-  ToProto(*options_.port->Snapshot(), BootClock().Now(), UnixMillis(), request->decisions(), reply);
+  ToProto(*options_.api->Snapshot(), BootClock().Now(), UnixMillis(), request->decisions(), reply);
   if (options_.tls != nullptr) reply->set_peer_tls_name(options_.tls->options().peer_name);
   return EndNow(absl::OkStatus());
 }
@@ -107,7 +107,7 @@ AgentService::Reactor* AgentService::Why(Context* context, const v1::WhyRequest*
                                          v1::WhyReply* reply) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   AuditRead(*context, "Why");
-  const auto view = options_.port->Snapshot();
+  const auto view = options_.api->Snapshot();
   reply->set_member(view->member);
   const size_t all = view->decisions.size();
   const size_t limit = request->limit() <= 0 ? all : std::min(all, static_cast<size_t>(request->limit()));
@@ -119,7 +119,7 @@ AgentService::Reactor* AgentService::ListMembers(Context* context, const v1::Lis
                                                  v1::ListMembersReply* reply) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   AuditRead(*context, "ListMembers");
-  const auto view = options_.port->Snapshot();
+  const auto view = options_.api->Snapshot();
   reply->set_cluster(view->cluster);
   reply->set_leader(view->leader);
   reply->set_epoch(view->epoch);
@@ -136,7 +136,7 @@ grpc::ServerWriteReactor<v1::Status>* AgentService::Watch(Context* context, cons
         grpc::StatusCode::RESOURCE_EXHAUSTED,
         absl::StrCat("there are ", kMaxWatchers, " watchers already; end some, or try again later")));
   }
-  return WatchCall::Start(options_.port, request->decisions(), std::max(asked, kShortestInterval), watchers_);
+  return WatchCall::Start(options_.api, request->decisions(), std::max(asked, kShortestInterval), watchers_);
 }
 
 template <typename Request, typename Reply>
@@ -167,19 +167,19 @@ AgentService::Reactor* AgentService::ReadBackups(Context* context, const v1::Rea
   const auto deadline = CallDeadline(context);
   if (!deadline.ok()) return EndNow(deadline.status());
   AuditRead(*context, "ReadBackups");
-  BackupQuestion question;
+  BackupQuery question;
   question.restore_ms = google::protobuf::util::TimeUtil::TimestampToMilliseconds(request->restore_to());
   question.backup = request->backup();
   auto call = UnaryCall::Make();
-  options_.port->ReadBackups(std::move(question), *deadline,
-                             [call, reply](absl::StatusOr<BackupAnswer> answer) {
-                               call->End(ToGrpc(answer.status()), [&] {
-                                 if (!answer.ok()) return;
-                                 reply->set_where(std::move(answer->where));
-                                 reply->set_catalog(std::move(answer->catalog));
-                                 reply->set_plan(std::move(answer->plan));
-                               });
-                             });
+  options_.api->ReadBackups(std::move(question), *deadline,
+                            [call, reply](absl::StatusOr<BackupAnswer> answer) {
+                              call->End(ToGrpc(answer.status()), [&] {
+                                if (!answer.ok()) return;
+                                reply->set_where(std::move(answer->where));
+                                reply->set_catalog(std::move(answer->catalog));
+                                reply->set_plan(std::move(answer->plan));
+                              });
+                            });
   return call.get();
 }
 

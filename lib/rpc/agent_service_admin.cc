@@ -4,8 +4,8 @@
 #include "google/protobuf/util/time_util.h"
 #include "lib/base/strings.h"
 #include "lib/rpc/agent_service.h"
+#include "lib/rpc/api/rights.h"
 #include "lib/rpc/call_parts.h"
-#include "lib/rpc/port/rights.h"
 #include "lib/rpc/status.h"
 #include "lib/rpc/unary_call.h"
 #include "lib/rpc/wire/convert.h"
@@ -42,7 +42,7 @@ void AgentService::Submit(const AdminCommand& command, const std::string& method
   record.method = method;
   record.command = command;
   shared_->Audit(record);
-  options_.port->Submit(command, [shared = shared_, record, began](const AdminAnswer& answer) mutable {
+  options_.api->Submit(command, [shared = shared_, record, began](const AdminAnswer& answer) mutable {
     record.started = false;
     record.answer = answer;
     record.took = BootClock().Now() - began;
@@ -96,7 +96,7 @@ AgentService::Reactor* AgentService::Admin(Context* context, const Request* requ
     return call.get();
   }
   if (verdict == IdempotencyCache::Verdict::kNew) {
-    const std::string unexpected = CheckExpected(request->meta(), *options_.port->Snapshot());
+    const std::string unexpected = CheckExpected(request->meta(), *options_.api->Snapshot());
     if (unexpected.empty()) {
       Submit(command, record.method);
     } else {

@@ -47,14 +47,14 @@ class AgentWatch::Impl : public std::enable_shared_from_this<AgentWatch::Impl> {
     uint64_t timer = 0;
   };
 
-  struct News {
+  struct PendingStatus {
     std::string address;
     std::shared_ptr<const v1::Status> status;
   };
 
   void OnStatus(uint64_t run, const std::string& address, v1::Status status);
-  std::optional<News> NewsOf(uint64_t run);
-  void TakeNews();
+  std::optional<PendingStatus> TakePending(uint64_t run);
+  void DrainPending();
   // The interval grows with the number of agents, to bound the statuses per second.
   Duration Interval() const {
     const auto agents = static_cast<int64_t>(agents_.size());
@@ -62,7 +62,7 @@ class AgentWatch::Impl : public std::enable_shared_from_this<AgentWatch::Impl> {
   }
   void Open(const std::string& address, Agent* agent);
   void OpenWaiting();
-  void Took(const std::string& address, uint64_t run, std::shared_ptr<const v1::Status> status);
+  void HandleStatus(const std::string& address, uint64_t run, std::shared_ptr<const v1::Status> status);
   void Ended(const std::string& address, uint64_t run, const absl::Status& why);
   void EndOpening(Agent* agent);
   void SetTimer(Agent* agent, Duration wait, std::function<void()> task);
@@ -87,7 +87,7 @@ class AgentWatch::Impl : public std::enable_shared_from_this<AgentWatch::Impl> {
   // The newest unprocessed status of each stream, by run. Older ones are replaced, so a loop that cannot keep
   // up with ten thousand agents is at most one round behind for each.
   std::mutex news_mu_;
-  std::unordered_map<uint64_t, News> news_;
+  std::unordered_map<uint64_t, PendingStatus> news_;
   std::deque<uint64_t> news_order_;  // may include runs that were already handled
   bool news_told_ = false;           // the loop has been notified
 };
@@ -204,8 +204,8 @@ void AgentWatch::Impl::EndOpening(Agent* agent) {
   --opening_;
 }
 
-void AgentWatch::Impl::Took(const std::string& address, uint64_t run,
-                            std::shared_ptr<const v1::Status> status) {
+void AgentWatch::Impl::HandleStatus(const std::string& address, uint64_t run,
+                                    std::shared_ptr<const v1::Status> status) {
   const auto it = agents_.find(address);
   if (it == agents_.end() || it->second.run != run || it->second.stream == nullptr) return;
   Agent& agent = it->second;
@@ -231,17 +231,17 @@ void AgentWatch::Impl::OnStatus(uint64_t run, const std::string& address, v1::St
     }
     if (std::exchange(news_told_, true)) return;
   }
-  Post([this] { TakeNews(); });
+  Post([this] { DrainPending(); });
 }
 
-std::optional<AgentWatch::Impl::News> AgentWatch::Impl::NewsOf(uint64_t run) {
+std::optional<AgentWatch::Impl::PendingStatus> AgentWatch::Impl::TakePending(uint64_t run) {
   std::lock_guard lock(news_mu_);
   auto node = news_.extract(run);
   if (node.empty()) return std::nullopt;
   return std::move(node.mapped());
 }
 
-void AgentWatch::Impl::TakeNews() {
+void AgentWatch::Impl::DrainPending() {
   for (int i = 0; i < kTakenAtOnce; ++i) {
     uint64_t run = 0;
     {
@@ -251,13 +251,13 @@ void AgentWatch::Impl::TakeNews() {
       run = news_order_.front();
       news_order_.pop_front();
     }
-    if (const auto news = NewsOf(run)) Took(news->address, run, news->status);
+    if (const auto news = TakePending(run)) HandleStatus(news->address, run, news->status);
   }
-  Post([this] { TakeNews(); });
+  Post([this] { DrainPending(); });
 }
 
 void AgentWatch::Impl::Ended(const std::string& address, uint64_t run, const absl::Status& why) {
-  if (const auto last = NewsOf(run)) Took(address, run, last->status);
+  if (const auto last = TakePending(run)) HandleStatus(address, run, last->status);
   const auto it = agents_.find(address);
   if (it == agents_.end() || it->second.run != run) return;
   Agent& agent = it->second;

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "lib/base/strings.h"
-#include "lib/rpc/port/rights.h"
+#include "lib/rpc/api/rights.h"
 #include "lib/rpc/status.h"
 #include "lib/rpc/unary_call.h"
 

@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
-#include "lib/rpc/port/token_authorizer.h"
+#include "lib/rpc/api/token_authorizer.h"
 
 namespace mainstay::rpc {
 

@@ -75,38 +75,38 @@ CoordinatorService::Reactor* CoordinatorService::Answer(Context* context, Reply*
 CoordinatorService::Reactor* CoordinatorService::ListClusters(Context* context,
                                                               const v1::ListClustersRequest* request,
                                                               v1::ListClustersReply* reply) {
-  return Answer(context, reply, [&](MonoTime, auto done) { port_->List(*request, std::move(done)); });
+  return Answer(context, reply, [&](MonoTime, auto done) { api_->List(*request, std::move(done)); });
 }
 
 CoordinatorService::Reactor* CoordinatorService::GetCluster(Context* context,
                                                             const v1::GetClusterRequest* request,
                                                             v1::GetClusterReply* reply) {
-  return Answer(context, reply, [&](MonoTime, auto done) { port_->Get(*request, std::move(done)); });
+  return Answer(context, reply, [&](MonoTime, auto done) { api_->Get(*request, std::move(done)); });
 }
 
 CoordinatorService::Reactor* CoordinatorService::History(Context* context, const v1::HistoryRequest* request,
                                                          v1::HistoryReply* reply) {
-  return Answer(context, reply, [&](MonoTime, auto done) { port_->History(*request, std::move(done)); });
+  return Answer(context, reply, [&](MonoTime, auto done) { api_->History(*request, std::move(done)); });
 }
 
 CoordinatorService::Reactor* CoordinatorService::Why(Context* context,
                                                      const v1::CoordinatorWhyRequest* request,
                                                      v1::CoordinatorWhyReply* reply) {
   return Answer(context, reply,
-                [&](MonoTime deadline, auto done) { port_->Why(*request, deadline, std::move(done)); });
+                [&](MonoTime deadline, auto done) { api_->Why(*request, deadline, std::move(done)); });
 }
 
 CoordinatorService::Reactor* CoordinatorService::ListPlans(Context* context,
                                                            const v1::ListPlansRequest* request,
                                                            v1::ListPlansReply* reply) {
-  return Answer(context, reply, [&](MonoTime, auto done) { port_->ListPlans(*request, std::move(done)); });
+  return Answer(context, reply, [&](MonoTime, auto done) { api_->ListPlans(*request, std::move(done)); });
 }
 
 CoordinatorService::Reactor* CoordinatorService::CancelPlan(Context* context,
                                                             const v1::CancelPlanRequest* request,
                                                             v1::CancelPlanReply* reply) {
   return Answer(context, reply, [&](MonoTime, auto done) {
-    port_->Cancel(*request, Actor(*context, "", tokens_), std::move(done));
+    api_->Cancel(*request, Actor(*context, "", tokens_), std::move(done));
   });
 }
 
@@ -115,8 +115,8 @@ grpc::ServerWriteReactor<v1::ClusterEvent>* CoordinatorService::WatchClusters(
   if (!TakeStream()) return RefuseStream<v1::ClusterEvent>(ToGrpc(TooManyStreams()));
   const Duration asked(google::protobuf::util::TimeUtil::DurationToNanoseconds(request->interval()));
   auto cursor = std::make_shared<coordinator::Cursor>(*request);
-  const auto ask = [port = port_, cursor](ClusterFeed::Done done) {
-    port->Events(cursor, kEventsAtATime, [done = std::move(done)](auto events) {
+  const auto ask = [api = api_, cursor](ClusterFeed::Done done) {
+    api->Events(cursor, kEventsAtATime, [done = std::move(done)](auto events) {
       if (!events.ok()) return done(events.status());
       ClusterFeed::Batch batch;
       batch.messages = *std::move(events);
@@ -132,9 +132,9 @@ CoordinatorService::Progress* CoordinatorService::FollowPlan(Context* context,
   if (const auto deadline = CallDeadline(context); !deadline.ok())
     return RefuseStream<v1::Progress>(ToGrpc(deadline.status()));
   if (!TakeStream()) return RefuseStream<v1::Progress>(ToGrpc(TooManyStreams()));
-  const auto ask = [port = port_, request = *request,
+  const auto ask = [api = api_, request = *request,
                     told = std::make_shared<SentProgress>()](PlanFeed::Done done) {
-    port->Plan(request, [told, done = std::move(done)](absl::StatusOr<PlanStatus> seen) {
+    api->Plan(request, [told, done = std::move(done)](absl::StatusOr<PlanStatus> seen) {
       done(seen.ok() ? NextPortion(told.get(), *std::move(seen))
                      : absl::StatusOr<PlanFeed::Batch>(seen.status()));
     });
@@ -151,17 +151,17 @@ CoordinatorService::Progress* CoordinatorService::Change(Context* context, const
   if (!TakeStream()) return RefuseStream<v1::Progress>(ToGrpc(TooManyStreams()));
   ask.actor = Actor(*context, "", tokens_);
   // The first answer is the plan as it began; from then on it is followed.
-  const auto next = [port = port_, cluster, ask = std::move(ask),
+  const auto next = [api = api_, cluster, ask = std::move(ask),
                      told = std::make_shared<SentProgress>()](PlanFeed::Done done) {
     auto take = [told, done = std::move(done)](absl::StatusOr<PlanStatus> seen) {
       done(seen.ok() ? NextPortion(told.get(), *std::move(seen))
                      : absl::StatusOr<PlanFeed::Batch>(seen.status()));
     };
-    if (!told->begun) return port->Change(cluster, ask, std::move(take));
+    if (!told->begun) return api->Change(cluster, ask, std::move(take));
     v1::FollowPlanRequest follow;
     follow.set_id(told->plan.id());
     *follow.mutable_cluster() = told->plan.cluster();
-    port->Plan(std::move(follow), std::move(take));
+    api->Plan(std::move(follow), std::move(take));
   };
   return PlanFeed::Start(next, kPlanPause, streams_);
 }
@@ -259,8 +259,8 @@ grpc::ServerWriteReactor<v1::LogLine>* CoordinatorService::Logs(Context*, const 
   if (!TakeStream()) return RefuseStream<v1::LogLine>(ToGrpc(TooManyStreams()));
   auto cursor = std::make_shared<LogCursor>();
   cursor->request = *request;
-  const auto ask = [port = port_, cursor](LogFeed::Done done) {
-    port->Logs(cursor, [cursor, done = std::move(done)](auto lines) {
+  const auto ask = [api = api_, cursor](LogFeed::Done done) {
+    api->Logs(cursor, [cursor, done = std::move(done)](auto lines) {
       if (!lines.ok()) return done(lines.status());
       done(LogFeed::Batch{.messages = *std::move(lines), .last = !cursor->request.follow()});
     });
@@ -272,14 +272,14 @@ CoordinatorService::Reactor* CoordinatorService::GetConfig(Context* context,
                                                            const v1::GetConfigRequest* request,
                                                            v1::GetConfigReply* reply) {
   return Answer(context, reply,
-                [&](MonoTime deadline, auto done) { port_->GetConfig(*request, deadline, std::move(done)); });
+                [&](MonoTime deadline, auto done) { api_->GetConfig(*request, deadline, std::move(done)); });
 }
 
 CoordinatorService::Reactor* CoordinatorService::EditConfig(Context* context,
                                                             const v1::EditConfigRequest* request,
                                                             v1::EditConfigReply* reply) {
   return Answer(context, reply, [&](MonoTime deadline, auto done) {
-    port_->EditConfig(*request, Actor(*context, "", tokens_), deadline, std::move(done));
+    api_->EditConfig(*request, Actor(*context, "", tokens_), deadline, std::move(done));
   });
 }
 
@@ -298,7 +298,7 @@ CoordinatorService::Reactor* CoordinatorService::ListBackups(Context* context,
                                                              const v1::ListBackupsRequest* request,
                                                              v1::ListBackupsReply* reply) {
   return Answer(context, reply, [&](MonoTime deadline, auto done) {
-    port_->ListBackups(*request, deadline, std::move(done));
+    api_->ListBackups(*request, deadline, std::move(done));
   });
 }
 

@@ -8,8 +8,8 @@
 #include <atomic>
 #include <memory>
 
-#include "lib/coordinator/coordinator_port.h"
-#include "lib/rpc/port/token_authorizer.h"
+#include "lib/coordinator/coordinator_interface.h"
+#include "lib/rpc/api/token_authorizer.h"
 #include "mainstay/v1/coordinator.grpc.pb.h"
 
 namespace mainstay::rpc {
@@ -18,7 +18,7 @@ inline constexpr int kMaxStreams = 256;
 
 class CoordinatorService : public v1::Coordinator::CallbackService {
  public:
-  CoordinatorService(CoordinatorPort* port, TokenAuthorizer* tokens) : port_(port), tokens_(tokens) {}
+  CoordinatorService(CoordinatorInterface* api, TokenAuthorizer* tokens) : api_(api), tokens_(tokens) {}
 
   using Context = grpc::CallbackServerContext;
   using Reactor = grpc::ServerUnaryReactor;
@@ -59,7 +59,7 @@ class CoordinatorService : public v1::Coordinator::CallbackService {
   Progress* Change(Context* context, const v1::ClusterRef& cluster, coordinator::PlanRequest ask);
   bool TakeStream();
 
-  CoordinatorPort* const port_;
+  CoordinatorInterface* const api_;
   TokenAuthorizer* const tokens_;  // null: none
   const std::shared_ptr<std::atomic<int>> streams_ = std::make_shared<std::atomic<int>>(0);
 };

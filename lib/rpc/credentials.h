@@ -16,8 +16,8 @@
 #include <memory>
 #include <string>
 
-#include "lib/rpc/port/rights.h"
-#include "lib/rpc/port/token_authorizer.h"
+#include "lib/rpc/api/rights.h"
+#include "lib/rpc/api/token_authorizer.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::rpc {

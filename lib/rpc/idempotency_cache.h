@@ -18,7 +18,7 @@
 
 #include "absl/status/status.h"
 #include "lib/base/time.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::rpc {
 

@@ -20,7 +20,7 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/strings.h"
-#include "lib/coordinator/coordinator_port.h"
+#include "lib/coordinator/coordinator_interface.h"
 #include "lib/rpc/acceptor.h"
 #include "lib/rpc/agent_service.h"
 #include "lib/rpc/channel.h"
@@ -79,8 +79,8 @@ std::unique_ptr<grpc::Service> MakeService(const Server::Options& options) {
 }
 
 std::function<MonoTime()> TurnedAt(const Server::Options& options) {
-  if (options.coordinator != nullptr) return [port = options.coordinator] { return port->LoopTurnedAt(); };
-  return [port = options.port] { return port->LoopTurnedAt(); };
+  if (options.coordinator != nullptr) return [api = options.coordinator] { return api->LoopTurnedAt(); };
+  return [api = options.api] { return api->LoopTurnedAt(); };
 }
 
 // Logs refused calls at most once a second, so that a persistent client cannot fill the log.
@@ -201,7 +201,7 @@ class ServerImpl : public Server {
                           absl::StrCat("gRPC server: ", acceptor.status().message()));
     acceptor_ = *std::move(acceptor);
     ServerAuth auth = auth_;
-    auth.busy = acceptor_->Bell();
+    auth.busy = acceptor_->TrafficCheckTrigger();
     if (auth_.files != nullptr) {
       builder->AddChannelArgument(GRPC_ARG_MAX_CONNECTION_AGE_MS,
                                   static_cast<int>(max_age_ / std::chrono::milliseconds(1)));

@@ -5,7 +5,7 @@
 //
 // Bounds: 512 connections, 128 of them from one address (acceptor.h), message 256 KiB, 64 streams per
 // connection, 32 watchers, memory quota 8 MiB. Every call needs a deadline (unary at most 10 min). Thread
-// rules: Start, SetServing and the destructor from one thread. The Port must outlive the server.
+// rules: Start, SetServing and the destructor from one thread. The AgentInterface must outlive the server.
 #ifndef MAINSTAY_LIB_RPC_SERVER_H_
 #define MAINSTAY_LIB_RPC_SERVER_H_
 
@@ -15,8 +15,8 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/random.h"
-#include "lib/rpc/port/address.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/address.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/tls_files.h"
 #include "mainstay/v1/agent.pb.h"
 
@@ -36,7 +36,7 @@ struct CallRecord {
   std::string authn;  // how the actor is known: "basic"; "" : by the actor's name (certificate, or "local")
 };
 
-class CoordinatorPort;
+class CoordinatorInterface;
 class TokenAuthorizer;
 
 class Server {
@@ -52,11 +52,11 @@ class Server {
     Duration max_connection_age = std::chrono::hours(1);
     std::string cluster;
     std::string member;
-    Port* port = nullptr;
+    AgentInterface* api = nullptr;
     // Not null: mainstay.v1.Coordinator is served instead of mainstay.v1.Agent; `port`, `cluster` and
     // `member` are not used then.
-    CoordinatorPort* coordinator = nullptr;
-    // The loop did not turn for so long (Port::LoopTurnedAt): the health service says NOT_SERVING of all.
+    CoordinatorInterface* coordinator = nullptr;
+    // The loop did not turn for so long (AgentInterface::LoopTurnedAt): the health service says NOT_SERVING of all.
     Duration stalled_after = std::chrono::seconds(10);
     std::function<void(const CallRecord&)> audit;  // any thread, must be quick; may be empty
     std::function<bool()> audit_reads;             // whether to audit reads too; same rules as `audit`

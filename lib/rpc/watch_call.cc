@@ -8,11 +8,11 @@
 
 namespace mainstay::rpc {
 
-WatchCall* WatchCall::Start(Port* port, bool decisions, Duration interval,
+WatchCall* WatchCall::Start(AgentInterface* api, bool decisions, Duration interval,
                             std::shared_ptr<std::atomic<int>> watchers) {
-  auto call = std::shared_ptr<WatchCall>(new WatchCall(port, decisions, interval, std::move(watchers)));
+  auto call = std::shared_ptr<WatchCall>(new WatchCall(api, decisions, interval, std::move(watchers)));
   call->self_ = call;
-  call->subscription_ = port->Subscribe([weak = call->weak_from_this()] {
+  call->subscription_ = api->Subscribe([weak = call->weak_from_this()] {
     if (auto self = weak.lock()) self->Changed();
   });
   call->Changed();
@@ -45,7 +45,7 @@ void WatchCall::Write() {
   writing_ = true;
   last_ = BootClock().Now();
   message_.Clear();
-  ToProto(*port_->Snapshot(), last_, UnixMillis(), decisions_, &message_);
+  ToProto(*api_->Snapshot(), last_, UnixMillis(), decisions_, &message_);
   StartWrite(&message_);
 }
 
@@ -68,7 +68,7 @@ void WatchCall::EndLocked(const grpc::Status& status) {
 }
 
 void WatchCall::OnDone() {
-  port_->Unsubscribe(subscription_);  // Changed is not called after this
+  api_->Unsubscribe(subscription_);  // Changed is not called after this
   alarm_.Cancel();
   watchers_->fetch_sub(1);
   const auto last = std::move(self_);  // may destroy this

@@ -10,7 +10,7 @@
 #include <memory>
 #include <mutex>
 
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "mainstay/v1/agent.pb.h"
 
 namespace mainstay::rpc {
@@ -19,21 +19,22 @@ class WatchCall : public grpc::ServerWriteReactor<v1::Status>,
                   public std::enable_shared_from_this<WatchCall> {
  public:
   // The caller has incremented `watchers`; it is decremented when the call ends.
-  static WatchCall* Start(Port* port, bool decisions, Duration interval,
+  static WatchCall* Start(AgentInterface* api, bool decisions, Duration interval,
                           std::shared_ptr<std::atomic<int>> watchers);
   void OnWriteDone(bool ok) override;
   void OnCancel() override;
   void OnDone() override;
 
  private:
-  WatchCall(Port* port, bool decisions, Duration interval, std::shared_ptr<std::atomic<int>> watchers)
-      : port_(port), decisions_(decisions), interval_(interval), watchers_(std::move(watchers)) {}
+  WatchCall(AgentInterface* api, bool decisions, Duration interval,
+            std::shared_ptr<std::atomic<int>> watchers)
+      : api_(api), decisions_(decisions), interval_(interval), watchers_(std::move(watchers)) {}
   void Changed();
   void ScheduleLocked();
   void Write();
   void EndLocked(const grpc::Status& status);
 
-  Port* const port_;
+  AgentInterface* const api_;
   const bool decisions_;
   const Duration interval_;
   const std::shared_ptr<std::atomic<int>> watchers_;

@@ -16,13 +16,13 @@ namespace {
 
 constexpr int kMaxCorrections = 3;
 
-bool IsPassing(const absl::Status& status) {
+bool IsTransient(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
 }
 
 }  // namespace
 
-bool MayPass(int code, const StorageError& error) {
+bool IsRetryable(int code, const StorageError& error) {
   static const std::set<int> kCodes = {408, 429, 500, 502, 503, 504};
   static const std::set<std::string> kErrors = {
       "RequestTimeout", "BadDigest",   "ConditionalRequestConflict", "OperationAborted",       "SlowDown",
@@ -60,7 +60,8 @@ bool ApiClient::Pause(Duration length, MonoTime deadline) {
   return !interrupted_ && end < deadline;
 }
 
-bool ApiClient::Corrected(const net::HttpAnswer& answer, const StorageError& error, Tries* tries) {
+bool ApiClient::CorrectClockOrCredentials(const net::HttpAnswer& answer, const StorageError& error,
+                                          Tries* tries) {
   if (answer.code != 403 && answer.code != 400 && answer.code != 401) return false;
   // A response to HEAD has no error code, so only a large offset counts as clock skew there: the storage
   // tolerates a minute, and refuses 15.
@@ -92,7 +93,7 @@ absl::Status ApiClient::Explain(const net::HttpAnswer& answer, const StorageErro
     return absl::PermissionDeniedError(
         absl::StrCat(text, "; check that ", api_->Credentials(), " may read, write, list and delete there"));
   }
-  if (MayPass(answer.code, error)) return absl::UnavailableError(text);
+  if (IsRetryable(answer.code, error)) return absl::UnavailableError(text);
   return absl::FailedPreconditionError(text);
 }
 
@@ -117,7 +118,7 @@ absl::StatusOr<net::HttpAnswer> ApiClient::Run(const Make& make, const Expected&
       const StorageError error = ParseError(answer->body);
       problem = Explain(*answer, error, what);
       const int clocks = tries.clock;
-      if (!IsPassing(problem) && Corrected(*answer, error, &tries)) {
+      if (!IsTransient(problem) && CorrectClockOrCredentials(*answer, error, &tries)) {
         tries.used = *signed_by;
         if (tries.clock == clocks) tries.refused = problem;
         continue;
@@ -131,7 +132,7 @@ absl::StatusOr<net::HttpAnswer> ApiClient::Run(const Make& make, const Expected&
     }
     // A try just before the deadline has no chance, and must not hide what the storage said.
     if (absl::IsDeadlineExceeded(problem) && last_moment && !tries.last.ok()) return tries.last;
-    if (!IsPassing(problem) || !Pause(pause, deadline)) return problem;
+    if (!IsTransient(problem) || !Pause(pause, deadline)) return problem;
     tries.last = problem;
   }
 }

@@ -20,7 +20,7 @@ using net::Content;
 using net::Sink;
 
 // Whether the same request may succeed later, after an answer of this HTTP code and error.
-bool MayPass(int code, const StorageError& error);
+bool IsRetryable(int code, const StorageError& error);
 
 class ApiClient {
  public:
@@ -39,7 +39,7 @@ class ApiClient {
  private:
   struct Tries;
   // Corrects the clock offset or refreshes the credentials after a refusal. True: retry at once.
-  bool Corrected(const net::HttpAnswer& answer, const StorageError& error, Tries* tries);
+  bool CorrectClockOrCredentials(const net::HttpAnswer& answer, const StorageError& error, Tries* tries);
   absl::Status Explain(const net::HttpAnswer& answer, const StorageError& error,
                        const std::string& what) const;
   // False: interrupted, or the deadline comes first.

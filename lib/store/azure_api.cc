@@ -43,7 +43,7 @@ class AzureApi : public StorageApi {
   net::Headers PutHeaders(const std::string& md5) const override {
     return {{"Content-MD5", absl::Base64Escape(md5)}, {"x-ms-blob-type", "BlockBlob"}};
   }
-  std::pair<std::string, std::string> OnlyNew() const override { return {"If-None-Match", "*"}; }
+  std::pair<std::string, std::string> CreateOnlyHeader() const override { return {"If-None-Match", "*"}; }
   bool IsTaken(const net::HttpAnswer& answer) const override;
   std::string WrittenMd5(const net::HttpAnswer& answer) const override;
   std::string ListTarget(const PageQuery& page) const override;

@@ -71,7 +71,7 @@ class DirectoryStore : public ObjectStore {
                        MonoTime deadline) override;
   absl::Status Delete(const std::string& name, MonoTime deadline) override;
   absl::StatusOr<bool> RefusesOverwrites(MonoTime deadline) override;
-  bool MayComeBack() const override { return true; }
+  bool MayBeUnmounted() const override { return true; }
   void Interrupt() override { interrupted_ = true; }
   std::string Describe() const override { return absl::StrCat("file://", dir_); }
 

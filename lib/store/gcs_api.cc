@@ -22,7 +22,9 @@ class GcsApi : public StorageApi {
   net::Headers PutHeaders(const std::string& md5) const override {
     return {{"Content-MD5", absl::Base64Escape(md5)}, {kGcsMd5, Hex(md5)}};
   }
-  std::pair<std::string, std::string> OnlyNew() const override { return {"x-goog-if-generation-match", "0"}; }
+  std::pair<std::string, std::string> CreateOnlyHeader() const override {
+    return {"x-goog-if-generation-match", "0"};
+  }
   std::string WrittenMd5(const net::HttpAnswer& answer) const override { return answer.header(kGcsMd5); }
   std::string ListTarget(const PageQuery& page) const override {
     const std::string& marker = page.token.empty() ? page.after : page.token;

@@ -76,7 +76,7 @@ class ObjectStore {
   virtual absl::StatusOr<bool> RefusesOverwrites(MonoTime deadline) = 0;
 
   // Whether all objects may be away for a while and come back, as with a volume that is not mounted.
-  virtual bool MayComeBack() const { return false; }
+  virtual bool MayBeUnmounted() const { return false; }
 
   // Makes the running call and all later calls return Cancelled.
   virtual void Interrupt() = 0;

@@ -88,7 +88,7 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenS3(const net::Url& url, const S
   MAINSTAY_ASSIGN_OR_RETURN(const Routes routes, Routes::Open(options.ca_file, &settings));
   MAINSTAY_ASSIGN_OR_RETURN(place.route, routes.ToStorage(place.server));
   MAINSTAY_ASSIGN_OR_RETURN(s3.login, OpenS3Login({options.credentials_dir, routes}, s3.region, &settings));
-  MAINSTAY_RETURN_IF_ERROR(settings.NothingLeft());
+  MAINSTAY_RETURN_IF_ERROR(settings.CheckNoUnknownSettings());
   return std::make_unique<RemoteStore>(MakeS3Api(std::move(place), std::move(s3)));
 }
 
@@ -111,7 +111,7 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenAzure(const net::Url& url, cons
   MAINSTAY_ASSIGN_OR_RETURN(place.route, routes.ToStorage(place.server));
   azure.credentials_dir = options.credentials_dir;
   MAINSTAY_ASSIGN_OR_RETURN(azure.login, OpenAzureLogin({options.credentials_dir, routes}, &settings));
-  MAINSTAY_RETURN_IF_ERROR(settings.NothingLeft());
+  MAINSTAY_RETURN_IF_ERROR(settings.CheckNoUnknownSettings());
   return MakeAzureStore(std::move(place), std::move(azure));
 }
 
@@ -122,7 +122,7 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenGcs(const net::Url& url, const 
   MAINSTAY_ASSIGN_OR_RETURN(place.route, routes.ToStorage(place.server));
   MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<TokenLogin> login,
                             OpenGoogleLogin({options.credentials_dir, routes}, &settings));
-  MAINSTAY_RETURN_IF_ERROR(settings.NothingLeft());
+  MAINSTAY_RETURN_IF_ERROR(settings.CheckNoUnknownSettings());
   return std::make_unique<RemoteStore>(MakeGcsApi(std::move(place), std::move(login)));
 }
 
@@ -136,7 +136,7 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const StoreOptions&
   if (url.scheme == "file") {
     if (!url.host.empty() || url.path.size() < 2)
       return absl::InvalidArgumentError("a directory is written with three slashes: file:///backups");
-    MAINSTAY_RETURN_IF_ERROR(UrlSettings(url.query).NothingLeft());
+    MAINSTAY_RETURN_IF_ERROR(UrlSettings(url.query).CheckNoUnknownSettings());
     return MakeDirectoryStore(url.path);
   }
   return absl::InvalidArgumentError(absl::StrCat("there is no storage of the kind ", url.scheme,

@@ -48,7 +48,7 @@ bool MayRejectCondition(const net::HttpAnswer& answer) {
   if (answer.code != 400) return answer.code == 501;
   const StorageError error = ParseError(answer.body);
   const bool credentials = absl::StrContains(error.code, "Token");  // ExpiredToken, InvalidToken, ...
-  return !credentials && !MayPass(answer.code, error);
+  return !credentials && !IsRetryable(answer.code, error);
 }
 
 }  // namespace
@@ -92,8 +92,8 @@ absl::StatusOr<ApiRequest> RemoteStore::MakePut(const std::string& name, const C
   return request;
 }
 
-absl::Status RemoteStore::SameThere(const std::string& name, const Content& content, const std::string& md5,
-                                    MonoTime deadline) {
+absl::Status RemoteStore::CompareWithStored(const std::string& name, const Content& content,
+                                            const std::string& md5, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer,
                             client_.Run([&] { return ForObject("HEAD", name); }, nullptr, deadline));
   const std::string theirs = client_.api().WrittenMd5(answer);
@@ -112,9 +112,9 @@ absl::Status RemoteStore::PutNew(const std::string& name, const Content& content
   if (!refuses.ok() && !absl::IsPermissionDenied(refuses.status())) return refuses.status();
   std::string md5;
   MAINSTAY_ASSIGN_OR_RETURN(ApiRequest request, MakePut(name, content, &md5));
-  if (refuses.value_or(true)) request.http.headers.push_back(client_.api().OnlyNew());
+  if (refuses.value_or(true)) request.http.headers.push_back(client_.api().CreateOnlyHeader());
   if (!refuses.value_or(false)) {  // some answer 501 to the condition
-    const absl::Status there = SameThere(name, content, md5, deadline);
+    const absl::Status there = CompareWithStored(name, content, md5, deadline);
     if (!refuses.ok() && absl::IsPermissionDenied(there)) return refuses.status();  // HEAD gives no reason
     if (!absl::IsNotFound(there)) return there;
   }
@@ -122,7 +122,7 @@ absl::Status RemoteStore::PutNew(const std::string& name, const Content& content
   MAINSTAY_ASSIGN_OR_RETURN(const net::HttpAnswer answer,
                             client_.Run([&] { return request; }, taken, deadline));
   // The existing object may be from an earlier try whose response was lost.
-  return taken(answer) ? SameThere(name, content, md5, deadline) : absl::OkStatus();
+  return taken(answer) ? CompareWithStored(name, content, md5, deadline) : absl::OkStatus();
 }
 
 absl::StatusOr<net::HttpAnswer> RemoteStore::PutProbe(bool only_new, MonoTime deadline) {
@@ -130,7 +130,7 @@ absl::StatusOr<net::HttpAnswer> RemoteStore::PutProbe(bool only_new, MonoTime de
       "Mainstay writes this to learn whether the storage refuses to overwrite objects. ", RandomHex(8), "\n");
   std::string md5;
   MAINSTAY_ASSIGN_OR_RETURN(ApiRequest request, MakePut(kProbe, Content::OfText(text), &md5));
-  if (only_new) request.http.headers.push_back(client_.api().OnlyNew());
+  if (only_new) request.http.headers.push_back(client_.api().CreateOnlyHeader());
   const ApiClient::Expected expected = [&](const net::HttpAnswer& a) {
     return client_.api().IsTaken(a) || (only_new && MayRejectCondition(a));
   };

@@ -54,8 +54,8 @@ class RemoteStore : public ObjectStore {
   absl::StatusOr<net::HttpAnswer> PutProbe(bool only_new, MonoTime deadline);
   absl::StatusOr<ApiRequest> MakePut(const std::string& name, const Content& content, std::string* md5) const;
   // Ok: the same content is there. NotFound: nothing is.
-  absl::Status SameThere(const std::string& name, const Content& content, const std::string& md5,
-                         MonoTime deadline);
+  absl::Status CompareWithStored(const std::string& name, const Content& content, const std::string& md5,
+                                 MonoTime deadline);
 
   ApiClient client_;
   std::optional<bool> refuses_;

@@ -17,7 +17,7 @@ class S3Api : public StorageApi {
 
   std::string Target(const std::string& key) const override { return absl::StrCat(Bucket(), "/", key); }
   net::Headers PutHeaders(const std::string& md5) const override;
-  std::pair<std::string, std::string> OnlyNew() const override { return {"If-None-Match", "*"}; }
+  std::pair<std::string, std::string> CreateOnlyHeader() const override { return {"If-None-Match", "*"}; }
   std::string WrittenMd5(const net::HttpAnswer& answer) const override { return answer.header(kS3Md5); }
   std::string ListTarget(const PageQuery& page) const override;
   absl::StatusOr<std::string> Sign(ApiRequest* request, int64_t unix_ms, MonoTime deadline) override;

@@ -56,7 +56,7 @@ class StorageApi {
   // Headers of a PUT: the body's MD5 (16 bytes), which the storage compares and keeps.
   virtual net::Headers PutHeaders(const std::string& md5) const = 0;
   // The header that makes a PUT fail if the object exists, and whether a response reports that failure.
-  virtual std::pair<std::string, std::string> OnlyNew() const = 0;
+  virtual std::pair<std::string, std::string> CreateOnlyHeader() const = 0;
   virtual bool IsTaken(const net::HttpAnswer& answer) const { return answer.code == 412; }
   // The MD5 stored with the object, in hexadecimal; "" if the response has none.
   virtual std::string WrittenMd5(const net::HttpAnswer& answer) const = 0;

@@ -39,7 +39,7 @@ std::string Reason(const std::string& body) {
   return Cut(out, 300);
 }
 
-bool RefusalMayPass(const net::HttpAnswer& answer) {
+bool IsRetryableRefusal(const net::HttpAnswer& answer) {
   if (answer.code / 100 == 5 || answer.code == 429 || answer.code == 408) return true;
   const std::string code = ParseError(answer.body).code;  // Amazon's STS sends these as 400
   return code == "IDPCommunicationError" || code == "RequestLimitExceeded" ||
@@ -65,7 +65,7 @@ absl::StatusOr<std::string> TokenService::Ask(const Question& question, MonoTime
   if (answer.code == 200) return answer.body;
   const std::string text = absl::StrCat("the credentials service at ", url_.Authority(), " answers ",
                                         answer.code, ": ", Reason(answer.body));
-  if (RefusalMayPass(answer)) return absl::UnavailableError(text);
+  if (IsRetryableRefusal(answer)) return absl::UnavailableError(text);
   return absl::FailedPreconditionError(text);
 }
 

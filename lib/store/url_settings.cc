@@ -27,7 +27,7 @@ absl::StatusOr<net::Url> UrlSettings::TakeEndpoint(const std::string& name, absl
   return ParseEndpoint(Take(name, otherwise), name);
 }
 
-absl::Status UrlSettings::NothingLeft() const {
+absl::Status UrlSettings::CheckNoUnknownSettings() const {
   if (query_.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("the storage's URL has the unknown setting ", query_.begin()->first, "; there ",

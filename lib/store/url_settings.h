@@ -25,7 +25,7 @@ class UrlSettings {
   // https://HOST[:PORT][/PATH], or http://.
   absl::StatusOr<net::Url> TakeEndpoint(const std::string& name, absl::string_view otherwise);
   // InvalidArgument, listing the known names, if a setting was not taken.
-  absl::Status NothingLeft() const;
+  absl::Status CheckNoUnknownSettings() const;
 
  private:
   std::map<std::string, std::string> query_;

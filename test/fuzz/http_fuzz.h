@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "agent/patroni/ask.h"
 #include "agent/patroni/patroni.h"
+#include "agent/patroni/requests.h"
 #include "agent/patroni/schedule.h"
 #include "lib/base/json.h"
 #include "lib/http/gzip.h"

@@ -14,8 +14,8 @@
 #include "lib/http/server.h"
 #include "lib/metrics/metrics.h"
 #include "lib/metrics/scraper.h"
-#include "lib/rpc/port/address.h"
-#include "lib/rpc/port/rights.h"
+#include "lib/rpc/api/address.h"
+#include "lib/rpc/api/rights.h"
 #include "lib/rpc/wire/convert.h"
 #include "mainstay/v1/config.pb.h"
 

@@ -14,7 +14,7 @@
 #include "lib/audit/rabbit_log.h"
 #include "lib/audit/redact.h"
 #include "lib/audit/redis_log.h"
-#include "lib/audit/redis_text.h"
+#include "lib/audit/redis_redact.h"
 #include "lib/base/json.h"
 #include "test/fuzz/fail.h"
 

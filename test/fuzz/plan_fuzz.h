@@ -18,7 +18,7 @@ inline void FuzzPlans(const uint8_t* data, size_t size) {
   if (!again.ok() || again->size() != plans->size()) std::abort();
   for (const v1::Plan& plan : *plans) {
     PlanRun run(plan);
-    ClusterNow nobody;
+    ClusterState nobody;
     nobody.key = {plan.cluster().namespace_(), plan.cluster().name()};
     run.Advance(nobody, MonoTime::FromNanos(1));
     run.Fail("enough");

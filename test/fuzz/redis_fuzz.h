@@ -85,17 +85,17 @@ inline void FuzzRings(const std::string& text) {
   size_t at = 0;
   const Reply first = FuzzReply(text, &at, 0);
   const Reply second = FuzzReply(text, &at, 0);
-  RingTurn turn;
+  ServerLogBatch turn;
   SlowReader slow;
-  DeniedReader denied;
+  AclLogReader denied;
   LatencyReader latency;
   for (const Reply* r : {&first, &second}) {
     slow.Read("run", 16, true, *r, &turn);
     denied.Read("run", 16, true, 1'000'000, 5, *r, &turn);
     for (const std::string& event : latency.Changed("run", *r)) latency.Read(event, 1'000'000, *r, &turn);
   }
-  for (const RingEvent& e : turn.events)
-    if (e.count < 0 || e.kind == RingEvent::Kind::kKill) FuzzFailed("redis", "what no ring tells", text);
+  for (const ServerLogEntry& e : turn.events)
+    if (e.count < 0 || e.kind == ServerLogEntry::Kind::kKill) FuzzFailed("redis", "what no ring tells", text);
 }
 
 inline void FuzzHeld(const std::string& text) {

@@ -244,7 +244,7 @@ class Refusals(RabbitmqCase):
         self.refused({"resources.limits.memory": "2 GB"}, "memory")
         self.refused({"ipFamily": "IPv6"}, "ipFamily")
 
-    def test_what_would_found_second_clusters(self):
+    def test_what_would_bootstrap_a_second_cluster(self):
         self.refused({"rabbitmq.additionalPlugins[0]": "rabbitmq_peer_discovery_k8s"}, "additionalPlugins")
 
     def test_what_the_chart_keeps(self):

@@ -7,7 +7,7 @@ import time
 import unittest
 
 import procs
-from rabbit_keeper import Cluster
+from rabbit_supervisor import Cluster
 from rabbit_load import Load
 from rabbit_servers import wait
 

@@ -1,6 +1,6 @@
-// The thread-safe API of RabbitMQ's agent: rpc::Port over its view and its cluster maintenance.
+// The thread-safe API of RabbitMQ's agent: rpc::AgentInterface over its view and its cluster maintenance.
 //
-// Thread rules: any thread, as rpc::Port says; Put on the loop.
+// Thread rules: any thread, as rpc::AgentInterface says; Put on the loop.
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_AGENT_API_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_AGENT_API_H_
 
@@ -10,11 +10,11 @@
 
 #include "agent/driver/loop.h"
 #include "agent/driver/view_board.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
-class RabbitmqApi : public rpc::Port {
+class RabbitmqApi : public rpc::AgentInterface {
  public:
   using SubmitFn = std::function<void(const rpc::AdminCommand&, std::function<void(rpc::AdminAnswer)>)>;
   using Facts = std::function<absl::StatusOr<std::string>()>;

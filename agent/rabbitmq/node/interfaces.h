@@ -18,7 +18,7 @@
 #include "lib/rabbitmq/conf/conf.h"
 #include "lib/rabbitmq/control/control.h"
 #include "lib/rabbitmq/probe/probe_state.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
@@ -38,10 +38,10 @@ struct NodeView {
 };
 
 // Controls the local node. View may be called from any thread; all other calls and callbacks run on the loop.
-class NodePort {
+class NodeControl {
  public:
   using Done = std::function<void(const absl::Status&)>;
-  virtual ~NodePort() = default;
+  virtual ~NodeControl() = default;
   virtual std::shared_ptr<const NodeView> View() const = 0;
   // Ok means that the process was started, not that it is ready. FailedPrecondition: it already runs, or
   // another operation is in progress.
@@ -51,11 +51,11 @@ class NodePort {
   // Renames the data directory, so that the next start is blank. The broker must be stopped.
   virtual void SetDataAside(Done done) = 0;
   // Sets the current activity for /readyz and status, such as "joining rabbit@a"; "": none.
-  virtual void SetDoing(const std::string& sentence) = 0;
+  virtual void SetActivity(const std::string& sentence) = 0;
   // Marks the node as blank and waiting for its cluster, so it must not be started yet.
-  virtual void SetWaits(bool waits) = 0;
+  virtual void SetWaitingForCluster(bool waits) = 0;
   // Takes the node out of service, for example as the smaller of two clusters; "": in service.
-  virtual void SetTakenOut(const std::string& why) = 0;
+  virtual void SetOutOfService(const std::string& why) = 0;
   // Keeps the node not ready until this work is done, such as importing definitions; "": none.
   virtual void SetLoading(const std::string& sentence) = 0;
 };
@@ -64,7 +64,7 @@ class NodePort {
 class Maintenance {
  public:
   virtual ~Maintenance() = default;
-  virtual void Begin(NodePort* node) = 0;
+  virtual void Begin(NodeControl* node) = 0;
   // Applies the reloadable settings after a configuration reload.
   virtual void Configure(const Config& config) = 0;
   // After each poll of the node, and at once after a start or an end of its process.

@@ -120,7 +120,7 @@ void Node::BeginPoll() {
     if (runs) {
       probed = node_probe->Poll(all);
     } else {
-      blank = NodeKeeper::IsBlank(dir);
+      blank = BrokerProcess::IsBlank(dir);
     }
     loop->Post([this, probed = std::move(probed), blank] { EndPoll(probed, blank); });
   });
@@ -277,7 +277,7 @@ void Node::OnShim(const ShimFacts& facts, bool other_shim) {
   if (running) PollAt(parts_.loop->Now());
 }
 
-// ---- NodePort ----
+// ---- NodeControl ----
 
 void Node::Start(const rabbitmq::StartPlan& plan, Done done) {
   if (shim_.running) return done(absl::FailedPreconditionError("the broker runs already"));
@@ -297,9 +297,9 @@ void Node::Start(const rabbitmq::StartPlan& plan, Done done) {
 void Node::Stop(Duration patience, Done done) { keeper_.Stop(patience, std::move(done)); }
 void Node::SetDataAside(Done done) { keeper_.SetDataAside(std::move(done)); }
 
-void Node::SetDoing(const std::string& sentence) { node_facts_.SetDoing(sentence); }
-void Node::SetWaits(bool waits) { node_facts_.SetWaits(waits); }
-void Node::SetTakenOut(const std::string& why) { node_facts_.SetTakenOut(why); }
+void Node::SetActivity(const std::string& sentence) { node_facts_.SetActivity(sentence); }
+void Node::SetWaitingForCluster(bool waits) { node_facts_.SetWaitingForCluster(waits); }
+void Node::SetOutOfService(const std::string& why) { node_facts_.SetOutOfService(why); }
 void Node::SetLoading(const std::string& sentence) { node_facts_.SetLoading(sentence); }
 
 }  // namespace mainstay::agent

@@ -14,9 +14,9 @@
 #include "agent/driver/agent_journal.h"
 #include "agent/driver/interfaces.h"
 #include "agent/rabbitmq/node/boot_output.h"
+#include "agent/rabbitmq/node/broker_process.h"
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/rabbitmq/node/node_facts.h"
-#include "agent/rabbitmq/node/node_keeper.h"
 #include "lib/rabbitmq/amqp/probe.h"
 #include "lib/rabbitmq/probe/probe_metrics.h"
 
@@ -28,7 +28,7 @@ amqp::LoginSource LoginOf(const RabbitmqConfig& config);
 // Options for a new connection to the Erlang node; each connection needs its own.
 erlang::ClientOptions ClientOf(const RabbitmqConfig& config);
 
-class Node : public NodePort, public FenceSink {
+class Node : public NodeControl, public FenceSink {
  public:
   struct Parts {
     Loop* loop = nullptr;
@@ -49,14 +49,14 @@ class Node : public NodePort, public FenceSink {
   bool End(Duration patience);
   void Configure(const Config& config) { interval_ = config.probe_interval; }
 
-  // NodePort
+  // NodeControl
   std::shared_ptr<const NodeView> View() const override;
   void Start(const rabbitmq::StartPlan& plan, Done done) override;
   void Stop(Duration patience, Done done) override;
   void SetDataAside(Done done) override;
-  void SetDoing(const std::string& sentence) override;
-  void SetWaits(bool waits) override;
-  void SetTakenOut(const std::string& why) override;
+  void SetActivity(const std::string& sentence) override;
+  void SetWaitingForCluster(bool waits) override;
+  void SetOutOfService(const std::string& why) override;
   void SetLoading(const std::string& sentence) override;
 
   // FenceSink: what the shim reports. Nothing is ever armed.
@@ -97,7 +97,7 @@ class Node : public NodePort, public FenceSink {
   TimerId poll_timer_ = 0, probe_timer_ = 0;
   rabbitmq::ProbeInstruments instruments_;
   rabbitmq::NodeState logged_state_ = rabbitmq::NodeState::kUnknown;
-  NodeKeeper keeper_;
+  BrokerProcess keeper_;
   bool served_ = false;  // it was ready since its start
   int failed_starts_ = 0;
   std::unique_ptr<Threads> threads_;

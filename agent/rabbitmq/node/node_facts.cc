@@ -43,7 +43,7 @@ void NodeFacts::Forget() {
   facts_.unreachable.reset();
   facts_.minority.reset();
   facts_.awaited.clear();
-  facts_.amqp = amqp::Verdict();
+  facts_.amqp = amqp::ProbeStatus();
 }
 
 bool NodeFacts::Shim(bool connected, bool running, MonoTime now) {

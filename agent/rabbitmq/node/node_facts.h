@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "agent/rabbitmq/node/node_probe.h"
-#include "lib/rabbitmq/amqp/text/verdict.h"
+#include "lib/rabbitmq/amqp/text/probe_status.h"
 #include "lib/rabbitmq/probe/probe_state.h"
 
 namespace mainstay::agent {
@@ -27,9 +27,9 @@ class NodeFacts {
   bool Shim(bool connected, bool running, MonoTime now);
   void Add(const ProbeResult& probed);
   void Add(const amqp::Result& result) { facts_.amqp = amqp::Fold(facts_.amqp, result); }
-  void SetDoing(std::string sentence) { facts_.doing = std::move(sentence); }
-  void SetWaits(bool waits) { facts_.blank = waits; }
-  void SetTakenOut(std::string why) { facts_.taken_out = std::move(why); }
+  void SetActivity(std::string sentence) { facts_.doing = std::move(sentence); }
+  void SetWaitingForCluster(bool waits) { facts_.blank = waits; }
+  void SetOutOfService(std::string why) { facts_.taken_out = std::move(why); }
   void SetLoading(std::string sentence) { facts_.loading = std::move(sentence); }
   void SetEnded(std::string sentence) { facts_.ended = std::move(sentence); }
 

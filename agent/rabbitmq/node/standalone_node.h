@@ -9,7 +9,7 @@
 
 #include "agent/driver/loop.h"
 #include "agent/rabbitmq/node/interfaces.h"
-#include "agent/rabbitmq/node/start_pause.h"
+#include "agent/rabbitmq/node/restart_backoff.h"
 
 namespace mainstay::agent {
 
@@ -17,7 +17,7 @@ class StandaloneNode : public Maintenance {
  public:
   explicit StandaloneNode(Loop* loop) : loop_(loop) {}
 
-  void Begin(NodePort* node) override { node_ = node; }
+  void Begin(NodeControl* node) override { node_ = node; }
   void Configure(const Config& config) override;
   void OnNode(const NodeView& view) override;
   void OnEnding(std::function<void()> may_stop) override;
@@ -30,9 +30,9 @@ class StandaloneNode : public Maintenance {
   void StartNode();
 
   Loop* const loop_;
-  NodePort* node_ = nullptr;
+  NodeControl* node_ = nullptr;
   bool starting_ = false;
-  StartPause pause_;
+  RestartBackoff pause_;
 };
 
 }  // namespace mainstay::agent

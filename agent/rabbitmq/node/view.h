@@ -7,7 +7,7 @@
 
 #include "agent/config/config.h"
 #include "agent/rabbitmq/node/interfaces.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 

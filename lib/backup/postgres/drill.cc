@@ -84,7 +84,7 @@ void Drill::Cancel() {
 absl::StatusOr<Catalog> Drill::OwnCatalog(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(Catalog catalog,
                             ReadCatalogOf(store_, {options_.cluster, options_.archive}, deadline));
-  if (options_.archive.empty()) catalog = Living(catalog, UnixMillis());
+  if (options_.archive.empty()) catalog = LiveClusterArchives(catalog, UnixMillis());
   return catalog;
 }
 
@@ -94,8 +94,8 @@ absl::StatusOr<RestorePlan> Drill::Plan() {
   if (options_.target_ms) return PlanRestore(store_, catalog, *options_.target_ms, deadline);
   int64_t target_ms = 0;
   for (const ArchiveEntry& entry : catalog.archives) {
-    if (entry.stretches.empty()) continue;
-    const Stretch& last = entry.stretches.back();
+    if (entry.windows.empty()) continue;
+    const RecoveryWindow& last = entry.windows.back();
     const int64_t from = entry.backups[last.last].ended_ms, to = NewestSecond(last);
     target_ms = to - from > kSecondMs ? RandomSecond(from, to) : 0;
   }
@@ -140,7 +140,7 @@ absl::Status Drill::CheckVersion(int wanted) {
 }
 
 absl::Status Drill::CheckPages() {
-  MAINSTAY_ASSIGN_OR_RETURN(const postgres::ControlData data, ControlOf(options_.data_dir, &shim_));
+  MAINSTAY_ASSIGN_OR_RETURN(const postgres::ControlData data, ControlDataOf(options_.data_dir, &shim_));
   if (!data.checksums) return absl::OkStatus();
   shim::ToolRequest request;
   request.args = {"-D", options_.data_dir, "--check"};
@@ -160,15 +160,15 @@ absl::Status Drill::WriteSettings() {
   // Trust is safe: the server has only a unix socket, in a private directory.
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(hba, "local all all trust\n", {.mode = 0600}));
   // The data may still hold prepared transactions, so keep the limits from pg_control.
-  MAINSTAY_ASSIGN_OR_RETURN(const postgres::ControlData data, ControlOf(options_.data_dir, &shim_));
+  MAINSTAY_ASSIGN_OR_RETURN(const postgres::ControlData data, ControlDataOf(options_.data_dir, &shim_));
   return AddSettings(options_.data_dir,
                      absl::StrCat("\n# Of the restore drill\n", postgres::AtLeast("", data.minimums), kQuiet,
                                   "hba_file = ", QuoteSetting(hba), "\n"));
 }
 
-std::string Drill::ServerSaid() const {
+std::string Drill::ServerLogError() const {
   const absl::StatusOr<std::string> log = ReadFile(options_.server_log, kMaxServerLog);
-  return log.ok() ? Cut(LastWords(*log), 400) : "its log says why";
+  return log.ok() ? Cut(LastLogError(*log), 400) : "its log says why";
 }
 
 absl::Status Drill::StartServer() {
@@ -183,7 +183,7 @@ absl::Status Drill::StartServer() {
     MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(Until(kAnswerPatience)));
     if (!state.running() || state.starts != starts) {
       return absl::InternalError(
-          absl::StrCat("the server did not start on the restored data: ", ServerSaid()));
+          absl::StrCat("the server did not start on the restored data: ", ServerLogError()));
     }
     if (BootClock().Now() > deadline)
       return absl::DeadlineExceededError(
@@ -279,7 +279,7 @@ absl::Status Drill::Try(const std::function<void(const std::string&)>& tell) {
 DrillResult Drill::Run(const std::function<void(const std::string&)>& tell) {
   result_ = {};
   result_.started_ms = UnixMillis();
-  result_.id = DrawId(result_.started_ms);
+  result_.id = NewId(result_.started_ms);
   result_.again_ms = options_.again_ms;
   const absl::Status status = Try(tell);
   if (!status.ok()) result_.problem = status.message().empty() ? "unknown" : std::string(status.message());

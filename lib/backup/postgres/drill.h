@@ -66,7 +66,7 @@ class Drill {
   absl::Status CheckPages();
   absl::Status WriteSettings();
   absl::Status StartServer();
-  std::string ServerSaid() const;
+  std::string ServerLogError() const;
   absl::Status Check(const DrillCheck& check);
   absl::Status Dump(const std::function<void(const std::string&)>& tell);
 

@@ -90,7 +90,7 @@ absl::Status InPlace::KeepSwapped() const {
 // The tablespaces of the present data and of old data directories that still exist.
 absl::StatusOr<std::vector<postgres::Tablespace>> InPlace::TablespacesInUse() const {
   MAINSTAY_ASSIGN_OR_RETURN(std::vector<postgres::Tablespace> out, postgres::LinkedTablespaces(data_.path()));
-  for (const std::string& old : data_.OldOnes()) {
+  for (const std::string& old : data_.OldDirectories()) {
     MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> more, postgres::LinkedTablespaces(old));
     out.insert(out.end(), more.begin(), more.end());
   }
@@ -111,7 +111,7 @@ absl::Status InPlace::RemoveLeftovers() {
   const postgres::CopyFolders folders(options_.member, system_id);
   for (const postgres::Tablespace& t : used)
     MAINSTAY_RETURN_IF_ERROR(folders.RemoveLeftovers(t.folder, used, In(kSoon * 10)));
-  const auto wal = postgres::WalFolderForCopy(data_.path(), In(kSoon * 10), data_.OldOnes());
+  const auto wal = postgres::WalFolderForCopy(data_.path(), In(kSoon * 10), data_.OldDirectories());
   wal_folder_ = wal.value_or("");
   if (!absl::IsFailedPrecondition(wal.status())) return wal.status();
   why_wal_moves_ = std::string(wal.status().message());

@@ -181,7 +181,7 @@ absl::StatusOr<BackupInfo> MakeBackup::Begin(const ArchiveInfo& archive) {
   info.from_standby = rows.truth(0, 0);
   info.server_version = server.version;
   info.started_ms = UnixMillis();
-  info.id = DrawId(info.started_ms);
+  info.id = NewId(info.started_ms);
   std::vector<BackupInfo> complete;
   if (options_.full_interval != Duration::zero() &&
       engine::postgres::HasIncrementalBackups(server.version / 10000)) {
@@ -282,7 +282,7 @@ absl::StatusOr<BackupInfo> MakeBackup::Try(const ProgressCallback& tell) {
     info.former.reset();
     received = Receive(archive, &info, tell, &begun);
   }
-  if (!received.ok() && begun) DeleteGivenUp(store_, folder);
+  if (!received.ok() && begun) DeleteFailedBackup(store_, folder);
   if (!received.ok() && info.from_standby && !canceller_.cancelled()) {
     const auto standby =
         PostgresPrimary(options_.server).InRecovery(BootClock().Now() + std::chrono::seconds(5));
@@ -292,7 +292,8 @@ absl::StatusOr<BackupInfo> MakeBackup::Try(const ProgressCallback& tell) {
   const absl::Status finished = Finish(archive, info, tell);
   if (finished.ok()) return info;
   // After these errors done.json may have been written, or may still arrive, so keep the parts.
-  if (!absl::IsUnavailable(finished) && !absl::IsDeadlineExceeded(finished)) DeleteGivenUp(store_, folder);
+  if (!absl::IsUnavailable(finished) && !absl::IsDeadlineExceeded(finished))
+    DeleteFailedBackup(store_, folder);
   return finished;
 }
 

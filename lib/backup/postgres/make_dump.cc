@@ -137,7 +137,7 @@ absl::StatusOr<DumpInfo> MakeDump::Run(const ProgressCallback& tell) {
     }
   }
   info.started_ms = UnixMillis();
-  info.id = DrawId(info.started_ms);
+  info.id = NewId(info.started_ms);
   const std::string folder = DumpFolder(options_.cluster, info.id);
   PartWriter writer(store_, folder, DumpPartName, options_.parts, tell);
   writer.Begin({kGlobals}, "dumping roles and tablespaces");

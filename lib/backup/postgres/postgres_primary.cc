@@ -2,8 +2,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "lib/backup/kept_wal.h"
 #include "lib/backup/layout.h"
+#include "lib/backup/unarchived_wal.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/text/lsn.h"
 #include "lib/engine/postgres/text/session_options.h"

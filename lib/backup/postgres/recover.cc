@@ -20,7 +20,7 @@ constexpr size_t kMaxConf = 4 << 20;
 
 // Recovery runs beside another server, so it uses little memory and none of that server's resources. With
 // hot_standby off, max_connections may be lower than on the server that wrote the WAL.
-constexpr char kAlone[] =
+constexpr char kRecoverySettings[] =
     "hot_standby = off\nshared_buffers = '64MB'\nhuge_pages = off\nlogging_collector = off\n"
     "log_destination = 'stderr'\nlc_messages = 'C'\nlog_min_messages = log\narchive_mode = off\nssl = off\n"
     "primary_conninfo = ''\nprimary_slot_name = ''\nsynchronous_standby_names = ''\n";
@@ -28,7 +28,7 @@ constexpr absl::string_view kReplays = "restored log file";
 
 }  // namespace
 
-std::string LastWords(absl::string_view err) {
+std::string LastLogError(absl::string_view err) {
   err = absl::StripAsciiWhitespace(err);
   const size_t fatal = err.rfind("FATAL: ");
   if (fatal != absl::string_view::npos) return std::string(err.substr(fatal, err.find('\n', fatal) - fatal));
@@ -36,7 +36,7 @@ std::string LastWords(absl::string_view err) {
   return std::string(line == absl::string_view::npos ? err : err.substr(line + 1));
 }
 
-absl::StatusOr<engine::postgres::ControlData> ControlOf(const std::string& dir, shim::Client* shim) {
+absl::StatusOr<engine::postgres::ControlData> ControlDataOf(const std::string& dir, shim::Client* shim) {
   shim::ToolRequest request;
   request.tool = shim::Tool::kControldata;
   request.args = {"-D", dir};
@@ -76,10 +76,10 @@ absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std:
   const std::string timeline =
       absl::StrCat("recovery_target_timeline = '", plan.wal.segments.back().timeline, "'\n");
   // Prepared transactions need the limits that the original server had.
-  MAINSTAY_ASSIGN_OR_RETURN(const engine::postgres::ControlData control, ControlOf(dir, shim));
+  MAINSTAY_ASSIGN_OR_RETURN(const engine::postgres::ControlData control, ControlDataOf(dir, shim));
   const std::string settings = engine::postgres::AtLeast(restore.Settings(), control.minimums);
   MAINSTAY_RETURN_IF_ERROR(
-      AtomicWriteFile(conf, absl::StrCat(before, settings, kAlone, timeline), {.mode = 0600}));
+      AtomicWriteFile(conf, absl::StrCat(before, settings, kRecoverySettings, timeline), {.mode = 0600}));
   MAINSTAY_RETURN_IF_ERROR(engine::postgres::Touch(dir + "/recovery.signal"));
   RestoreProgress progress{"replaying WAL", 0, WalBytes(plan)};
   const auto hear = [&](int, absl::string_view text) {
@@ -94,7 +94,7 @@ absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std:
                             shim->RunTool(request, hear, BootClock().Now() + kReplayPatience));
   if (!done.ok()) {
     return absl::InternalError(
-        absl::StrCat("WAL replay failed: ", done.Describe(), ": ", LastWords(done.err)));
+        absl::StrCat("WAL replay failed: ", done.Describe(), ": ", LastLogError(done.err)));
   }
   return AtomicWriteFile(conf, before, {.mode = 0600});
 }

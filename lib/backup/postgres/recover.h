@@ -29,10 +29,10 @@ absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std:
 // FailedPrecondition: on this machine, that folder holds another copy's files.
 absl::Status CheckNewTablespaces(const RestorePlan& plan, const Restore& restore);
 
-absl::StatusOr<engine::postgres::ControlData> ControlOf(const std::string& dir, shim::Client* shim);
+absl::StatusOr<engine::postgres::ControlData> ControlDataOf(const std::string& dir, shim::Client* shim);
 
 // The last FATAL message in `log`, without its timestamp, or else the last line.
-std::string LastWords(absl::string_view log);
+std::string LastLogError(absl::string_view log);
 
 // Disk space to leave free for the running server, or for one that starts on the restored data.
 inline constexpr uint64_t kRoomForServer = uint64_t{256} << 20;

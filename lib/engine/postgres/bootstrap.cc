@@ -47,7 +47,7 @@ absl::Status PostgresEngine::RunInitdb(MonoTime deadline) {
         AtomicWriteFile(FirstPasswordPath(options_), passwords.superuser + "\n", {.mode = 0600}));
     request.args.push_back("--pwfile=" + FirstPasswordPath(options_));
   }
-  board_.Say("bootstrap: initdb");
+  board_.SetActivity("bootstrap: initdb");
   const absl::StatusOr<shim::ToolResult> done = shim_.RunTool(request, nullptr, deadline);
   MAINSTAY_RETURN_IF_ERROR(Remove(FirstPasswordPath(options_)));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result, done);
@@ -107,8 +107,9 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   if (options_.restore) {
     MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(dir_.New(), deadline));
     MAINSTAY_ASSIGN_OR_RETURN(
-        recovery, options_.restore(dir_.New(), binaries_.checked_major(),
-                                   [this](const std::string& doing) { board_.Say("bootstrap: " + doing); }));
+        recovery, options_.restore(dir_.New(), binaries_.checked_major(), [this](const std::string& doing) {
+          board_.SetActivity("bootstrap: " + doing);
+        }));
   } else {
     MAINSTAY_RETURN_IF_ERROR(RunInitdb(deadline));
   }
@@ -116,16 +117,16 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.New() + "/mainstay.founding"));
   MAINSTAY_RETURN_IF_ERROR(DataDir::MarkUnopened(dir_.New()));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
-  MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir_.New()).status());
+  MAINSTAY_RETURN_IF_ERROR(dir_.GenerateNonce(dir_.New()).status());
   MAINSTAY_RETURN_IF_ERROR(shim_.SwapDataDir(dir_.New(), deadline).status());
   if (!recovery.empty()) MAINSTAY_RETURN_IF_ERROR(RecoverFirst(recovery, deadline));
-  board_.Say(recovery.empty() ? "bootstrap: roles" : "bootstrap: replaying WAL");
+  board_.SetActivity(recovery.empty() ? "bootstrap: roles" : "bootstrap: replaying WAL");
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts,
                             postmaster_.StartAs(shim::StartKind::kIsolated, 0, deadline));
   absl::Status status = postmaster_.WaitAccepting(postmaster_.IsolatedSocketDir(), starts, deadline);
   if (status.ok()) status = CreateRoles(deadline);
   const absl::Status stopped = postmaster_.StopClean(deadline);
-  board_.Say("");
+  board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(status);
   MAINSTAY_RETURN_IF_ERROR(stopped);
   if (!recovery.empty()) {

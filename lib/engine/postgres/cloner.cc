@@ -30,7 +30,7 @@ constexpr char kFoldersFile[] = "/mainstay.tablespaces";
 }  // namespace
 
 Cloner::Cloner(const Instance& instance, const SettingsGuard& guard, ConfStore& conf, WalPosition& wal,
-               LeaderClient& leader, Postmaster& postmaster)
+               PrimaryClient& leader, Postmaster& postmaster)
     : options_(instance.options),
       dir_(instance.dir),
       shim_(instance.shim),
@@ -67,7 +67,7 @@ absl::StatusOr<CopyPlan> Cloner::PlanClone(Connection* session, const std::strin
 }
 
 // Half-rewound data can never be started again, so they may be removed first if the clone needs their space.
-absl::Status Cloner::RemoveUseless(MonoTime deadline) {
+absl::Status Cloner::RemoveHalfRewound(MonoTime deadline) {
   Log(LogLevel::kWarn, "postgres", "not enough disk space for a clone: removing the half-rewound data first",
       {{"directory", dir_.path()}});
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
@@ -145,14 +145,14 @@ absl::Status Cloner::RunBasebackup(const Target& target, const CopyPlan& plan, M
   request.passfile = options_.password_file;
   ProgressReader reader;
   const std::string why = target.why.empty() ? "" : absl::StrCat(", because ", target.why);
-  board_.Say(absl::StrCat("cloning from ", target.member.name, why));
+  board_.SetActivity(absl::StrCat("cloning from ", target.member.name, why));
   const auto on_output = [&](int, absl::string_view text) {
     if (const auto p = reader.Add(text); p.has_value())
-      board_.Say(absl::StrCat("cloning from ", target.member.name, ": ", ToText(*p), why));
+      board_.SetActivity(absl::StrCat("cloning from ", target.member.name, ": ", ToText(*p), why));
   };
   const auto result = shim_.RunTool(request, on_output,
                                     std::min(deadline, BootClock().Now() + guard_.Active().clone_timeout));
-  board_.Say("");
+  board_.SetActivity("");
   if (!result.ok()) return result.status();
   if (!result->ok())
     return absl::InternalError(
@@ -160,19 +160,19 @@ absl::Status Cloner::RunBasebackup(const Target& target, const CopyPlan& plan, M
   return absl::OkStatus();
 }
 
-absl::Status Cloner::CloneInto(Connection* session, const Target& target, const LeaderFacts& facts,
+absl::Status Cloner::CloneInto(Connection* session, const Target& target, const PrimaryInfo& facts,
                                MonoTime deadline) {
   absl::StatusOr<CopyPlan> plan = PlanClone(session, facts.system_id, deadline);
   if (absl::IsResourceExhausted(plan.status()) && dir_.Has(Marker::kRewinding)) {
-    MAINSTAY_RETURN_IF_ERROR(RemoveUseless(deadline));
+    MAINSTAY_RETURN_IF_ERROR(RemoveHalfRewound(deadline));
     plan = PlanClone(session, facts.system_id, deadline);
   }
-  if (!plan.ok()) return KeepPresent(plan.status());
+  if (!plan.ok()) return AbortClone(plan.status());
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
   MAINSTAY_RETURN_IF_ERROR(RunBasebackup(target, *plan, deadline));
   // Write this member's identity and configuration first, so that the directory is complete after the swap.
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string nonce, dir_.DrawNonce(dir_.New()));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string nonce, dir_.GenerateNonce(dir_.New()));
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
   MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.New()));
@@ -189,7 +189,7 @@ absl::Status Cloner::CloneInto(Connection* session, const Target& target, const 
 
 // Reports why the clone cannot start. If it is impossible, a requested reinit is aborted, so that the
 // existing data stay usable.
-absl::Status Cloner::KeepPresent(const absl::Status& why) {
+absl::Status Cloner::AbortClone(const absl::Status& why) {
   board_.SetProblem(std::string(why.message()));
   const bool impossible = absl::IsResourceExhausted(why) || absl::IsFailedPrecondition(why);
   if (!impossible || !dir_.Has(Marker::kReinit)) return why;
@@ -205,7 +205,7 @@ void Cloner::RemoveFormerData(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   if (now < next_cleanup_) return;
   next_cleanup_ = now + seconds(5);
-  const std::vector<std::string> old = dir_.OldOnes();
+  const std::vector<std::string> old = dir_.OldDirectories();
   if (old.empty() && !Exists(dir_.Removed())) return;
   const absl::Status status = RemoveFormer(old.empty() ? "" : old.front(),
                                            std::max(now + milliseconds(100), deadline - milliseconds(100)));

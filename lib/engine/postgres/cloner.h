@@ -15,8 +15,8 @@
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/copy_plan.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/leader_client.h"
 #include "lib/engine/postgres/postmaster.h"
+#include "lib/engine/postgres/primary_client.h"
 #include "lib/engine/postgres/status_board.h"
 #include "lib/engine/postgres/text/datadir.h"
 #include "lib/engine/postgres/text/options.h"
@@ -29,21 +29,21 @@ namespace mainstay::engine::postgres {
 class Cloner {
  public:
   Cloner(const Instance& instance, const SettingsGuard& guard, ConfStore& conf, WalPosition& wal,
-         LeaderClient& leader, Postmaster& postmaster);
+         PrimaryClient& leader, Postmaster& postmaster);
 
   absl::StatusOr<CopyPlan> PlanClone(Connection* session, const std::string& system_id, MonoTime deadline);
   // Leaves the server stopped, with the new data in place.
-  absl::Status CloneInto(Connection* session, const Target& target, const LeaderFacts& facts,
+  absl::Status CloneInto(Connection* session, const Target& target, const PrimaryInfo& facts,
                          MonoTime deadline);
   void RemoveFormerData(MonoTime deadline);  // only while the new data stream
   static void NoteOwnFolders(const std::string& old, const CopyPlan& plan);
 
  private:
-  absl::Status RemoveUseless(MonoTime deadline);
+  absl::Status RemoveHalfRewound(MonoTime deadline);
   absl::Status RemoveFormer(const std::string& old, MonoTime deadline);
   std::string WalForClone(MonoTime deadline);
   absl::Status RunBasebackup(const Target& target, const CopyPlan& plan, MonoTime deadline);
-  absl::Status KeepPresent(const absl::Status& why);
+  absl::Status AbortClone(const absl::Status& why);
 
   const Options& options_;
   const DataDir& dir_;
@@ -52,7 +52,7 @@ class Cloner {
   const SettingsGuard& guard_;
   ConfStore& conf_;
   WalPosition& wal_;
-  LeaderClient& leader_;
+  PrimaryClient& leader_;
   Postmaster& postmaster_;
 
   MonoTime next_cleanup_;

@@ -47,7 +47,7 @@ absl::StatusOr<LogEnd> PostgresEngine::OpenClosed(const election::EngineRequest&
   absl::Status started = StartPrimary(op.epoch, BootClock().Now() + patience);
   MonoTime until = BootClock().Now() + patience;
   if (started.ok()) started = AwaitOpened(&until);  // it may accept readers before recovery ends
-  board_.Say("");
+  board_.SetActivity("");
   role.recover = false;
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(Remove(dir_.In(kReplayingName)));

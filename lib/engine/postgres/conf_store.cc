@@ -113,7 +113,7 @@ absl::Status ConfStore::WriteFiles(const std::string& dir, const RoleState& role
     MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/postgresql.auto.conf", kept));
   }
   if (role.primary && !role.recover) return absl::OkStatus();
-  const std::string enough = WithoutLess(kept, minimums_);
+  const std::string enough = WithoutLowerValues(kept, minimums_);
   if (enough != kept) {
     Log(LogLevel::kWarn, "postgres",
         "ALTER SYSTEM gave this standby lower values than its primary, so it could not start: removed from "

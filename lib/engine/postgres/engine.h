@@ -37,10 +37,10 @@
 #include "lib/engine/postgres/detacher.h"
 #include "lib/engine/postgres/follower.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/leader_client.h"
 #include "lib/engine/postgres/own_access.h"
 #include "lib/engine/postgres/peers.h"
 #include "lib/engine/postgres/postmaster.h"
+#include "lib/engine/postgres/primary_client.h"
 #include "lib/engine/postgres/settings_review.h"
 #include "lib/engine/postgres/slots.h"
 #include "lib/engine/postgres/status_board.h"
@@ -175,23 +175,23 @@ class PostgresEngine : public Engine {
   SettingsReview review_;
   WalPosition wal_;
   SyncSet sync_;
-  LeaderClient leader_;
+  PrimaryClient leader_;
   Peers peers_;
   ReplicationSlots slots_;
   Postmaster postmaster_;
   Detacher detacher_;
   Follower follower_;
 
-  Connection probe_;         // agent's role: the long-lived probe session
-  bool self_asked_ = false;  // the query pending on probe_ is the health query
-  Connection login_;         // agent's role: reopened by probes
-  Connection background_;    // runs a CHECKPOINT asynchronously
+  Connection probe_;                   // agent's role: the long-lived probe session
+  bool health_query_pending_ = false;  // the query pending on probe_ is the health query
+  Connection login_;                   // agent's role: reopened by probes
+  Connection background_;              // runs a CHECKPOINT asynchronously
   AccountKeeper accounts_;
 
   uint32_t accepted_starts_ = 0;  // the last start that accepted a connection
   bool settle_due_ = false;       // just opened: slots and a checkpoint are still to be made
   FormerPrimary former_primary_;
-  FenceGuard standing_;
+  FenceGuard fence_guard_;
   ShimStatus shim_status_;
   struct {
     bool empty = false, unopened = false;
@@ -207,7 +207,7 @@ class PostgresEngine : public Engine {
   FormerTimelines former_;
 
   MonoTime risks_checked_;
-  std::vector<std::vector<std::string>> seen_ahead_;  // the last findings of each risk check
+  std::vector<std::vector<std::string>> risks_by_check_;  // the last findings of each risk check
   MonoTime next_passwords_;
 };
 

@@ -14,7 +14,7 @@ namespace mainstay::engine::postgres {
 using std::chrono::seconds;
 
 Follower::Follower(const Instance& instance, const SettingsGuard& guard, ControlSession& control,
-                   ConfStore& conf, WalPosition& wal, LeaderClient& leader, ReplicationSlots& slots,
+                   ConfStore& conf, WalPosition& wal, PrimaryClient& leader, ReplicationSlots& slots,
                    Postmaster& postmaster, Detacher& detacher)
     : options_(instance.options),
       dir_(instance.dir),
@@ -40,7 +40,7 @@ absl::Status Follower::Attach(const Target& target, MonoTime deadline) {
   std::string nonce = dir_.Nonce();
   MAINSTAY_RETURN_IF_ERROR(StandbySlots::Unproven(dir_.path(), nonce));
   if (nonce.empty()) {
-    MAINSTAY_ASSIGN_OR_RETURN(nonce, dir_.DrawNonce(dir_.path()));
+    MAINSTAY_ASSIGN_OR_RETURN(nonce, dir_.GenerateNonce(dir_.path()));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
   postmaster_.ForgetClosed();
@@ -53,7 +53,7 @@ absl::Status Follower::StartAttached(const Target& target, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
   std::string nonce = dir_.Nonce();
   if (nonce.empty()) {
-    MAINSTAY_ASSIGN_OR_RETURN(nonce, dir_.DrawNonce(dir_.path()));
+    MAINSTAY_ASSIGN_OR_RETURN(nonce, dir_.GenerateNonce(dir_.path()));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
@@ -61,10 +61,10 @@ absl::Status Follower::StartAttached(const Target& target, MonoTime deadline) {
   slots_.InheritArchiveSlot(target.member, deadline);
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts,
                             postmaster_.StartAs(shim::StartKind::kStandby, 0, deadline));
-  board_.Say("starting");
+  board_.SetActivity("starting");
   const absl::Status status = postmaster_.WaitAccepting(
       options_.socket_dir, starts, std::min(deadline, BootClock().Now() + std::chrono::seconds(20)));
-  board_.Say("");
+  board_.SetActivity("");
   if (status.ok()) {
     fresh_failures_ = 0;
     return Remove(dir_.path() + kFreshFile);
@@ -89,7 +89,7 @@ void Follower::CountLost(const election::Name& leader, uint32_t timeline, uint64
   board_.AddLoss(std::move(loss));
 }
 
-absl::Status Follower::FollowRunning(Connection* session, const Target& target, const LeaderFacts& facts,
+absl::Status Follower::FollowRunning(Connection* session, const Target& target, const PrimaryInfo& facts,
                                      MonoTime deadline) {
   const bool same = conf_.role_known() && conf_.role().leader == target.member.name &&
                     !conf_.role().primary_conninfo.empty();
@@ -126,7 +126,7 @@ absl::Status Follower::FollowRunning(Connection* session, const Target& target, 
   return Attach(target, deadline);
 }
 
-absl::Status Follower::FollowStopped(Connection* session, const Target& target, const LeaderFacts& facts,
+absl::Status Follower::FollowStopped(Connection* session, const Target& target, const PrimaryInfo& facts,
                                      MonoTime deadline) {
   if (Exists(dir_.path() + kFreshFile)) {
     if (fresh_failures_ >= 2 || comparer_.StreamIsGone(session, facts, deadline))
@@ -134,10 +134,10 @@ absl::Status Follower::FollowStopped(Connection* session, const Target& target, 
     MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
     return StartAttached(target, deadline);
   }
-  board_.Say("starting to find the end of the local WAL");
+  board_.SetActivity("starting to find the end of the local WAL");
   const absl::Status started = postmaster_.StartDetached(
       Postmaster::ClosedFrom(std::min(deadline, BootClock().Now() + guard_.Active().start_timeout)));
-  board_.Say("");
+  board_.SetActivity("");
   if (absl::IsDeadlineExceeded(started) && postmaster_.StillStarting())
     return FollowClosed(session, target, facts, deadline);
   if (absl::IsInternal(started) || absl::IsFailedPrecondition(started)) {
@@ -147,7 +147,7 @@ absl::Status Follower::FollowStopped(Connection* session, const Target& target, 
   return FollowRunning(session, target, facts, deadline);
 }
 
-absl::Status Follower::FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
+absl::Status Follower::FollowClosed(Connection* session, const Target& target, const PrimaryInfo& facts,
                                     MonoTime deadline) {
   const bool on_its_way = !conf_.role().primary && conf_.role().leader == target.member.name &&
                           conf_.role().epoch == target.epoch && !conf_.role().primary_conninfo.empty();
@@ -201,7 +201,7 @@ absl::Status Follower::Follow(const election::Member& leader, election::Epoch ep
   MAINSTAY_ASSIGN_OR_RETURN(shim::State state, shim_.GetState(deadline));
   if (!state.running()) MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session, leader_.Connect(leader, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(LeaderFacts facts, leader_.Ask(session.get(), target, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(PrimaryInfo facts, leader_.Ask(session.get(), target, deadline));
   MAINSTAY_RETURN_IF_ERROR(Foreign(facts.system_id));
   // These data were bootstrapped here but never opened, and another member created the real cluster. They
   // hold nothing.

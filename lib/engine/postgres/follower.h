@@ -22,8 +22,8 @@
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/detacher.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/leader_client.h"
 #include "lib/engine/postgres/postmaster.h"
+#include "lib/engine/postgres/primary_client.h"
 #include "lib/engine/postgres/rewinder.h"
 #include "lib/engine/postgres/slots.h"
 #include "lib/engine/postgres/status_board.h"
@@ -40,7 +40,7 @@ namespace mainstay::engine::postgres {
 class Follower {
  public:
   Follower(const Instance& instance, const SettingsGuard& guard, ControlSession& control, ConfStore& conf,
-           WalPosition& wal, LeaderClient& leader, ReplicationSlots& slots, Postmaster& postmaster,
+           WalPosition& wal, PrimaryClient& leader, ReplicationSlots& slots, Postmaster& postmaster,
            Detacher& detacher);
 
   // As in Engine. The role must be loaded (ConfStore::LoadRole).
@@ -56,26 +56,26 @@ class Follower {
   absl::Status Attach(const Target& target, MonoTime deadline);
   absl::Status StartAttached(const Target& target, MonoTime deadline);
   void CountLost(const election::Name& leader, uint32_t timeline, uint64_t end, uint64_t bytes);
-  absl::Status FollowRunning(Connection* session, const Target& target, const LeaderFacts& facts,
+  absl::Status FollowRunning(Connection* session, const Target& target, const PrimaryInfo& facts,
                              MonoTime deadline);
-  absl::Status FollowStopped(Connection* session, const Target& target, const LeaderFacts& facts,
+  absl::Status FollowStopped(Connection* session, const Target& target, const PrimaryInfo& facts,
                              MonoTime deadline);
   // A standby that takes no connections (closed_standby.cc).
-  absl::Status FollowClosed(Connection* session, const Target& target, const LeaderFacts& facts,
+  absl::Status FollowClosed(Connection* session, const Target& target, const PrimaryInfo& facts,
                             MonoTime deadline);
   // FailedPrecondition: the data are of another cluster.
   absl::Status Foreign(const std::string& cluster_id);
 
   // rejoin.cc
-  absl::Status Rejoin(Connection* session, const Target& target, LeaderFacts facts, const Ancestry& ancestry,
+  absl::Status Rejoin(Connection* session, const Target& target, PrimaryInfo facts, const Ancestry& ancestry,
                       MonoTime deadline);
-  absl::Status Rewind(Connection* session, const Target& target, LeaderFacts facts, MonoTime deadline);
-  absl::Status CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
+  absl::Status Rewind(Connection* session, const Target& target, PrimaryInfo facts, MonoTime deadline);
+  absl::Status CloneInstead(Connection* session, Target target, const PrimaryInfo& facts,
                             const std::string& why, MonoTime deadline);
   // Runs `work` and reports its start and end for the audit log (Options::told).
   absl::Status RunAudited(const char* action, const Target& target,
                           const std::function<absl::Status()>& work);
-  absl::Status Clone(Connection* session, const Target& target, const LeaderFacts& facts, MonoTime deadline);
+  absl::Status Clone(Connection* session, const Target& target, const PrimaryInfo& facts, MonoTime deadline);
   absl::Status CanClone(MonoTime deadline);
 
   const Options& options_;
@@ -88,7 +88,7 @@ class Follower {
   ControlSession& control_;
   ConfStore& conf_;
   WalPosition& wal_;
-  LeaderClient& leader_;
+  PrimaryClient& leader_;
   ReplicationSlots& slots_;
   Postmaster& postmaster_;
   Detacher& detacher_;

@@ -21,9 +21,9 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckRecovered());
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());  // before its files are changed
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
-    board_.Say("starting: replaying until the data are consistent");
+    board_.SetActivity("starting: replaying until the data are consistent");
     const absl::Status started = postmaster_.StartDetached(Postmaster::ClosedFrom(deadline));
-    board_.Say("");
+    board_.SetActivity("");
     if (absl::IsDeadlineExceeded(started) && postmaster_.StillStarting()) return FreezeClosed(deadline);
     MAINSTAY_RETURN_IF_ERROR(started);
   } else {

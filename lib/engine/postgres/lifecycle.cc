@@ -30,18 +30,18 @@ bool PostgresEngine::CheckDisksFull(MonoTime now) {
 }
 
 absl::Status PostgresEngine::StartPrimary(election::Epoch epoch, MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(standing_.AwaitArmed(&shim_, canceller_, epoch, milliseconds(20), deadline));
+  MAINSTAY_RETURN_IF_ERROR(fence_guard_.AwaitArmed(&shim_, canceller_, epoch, milliseconds(20), deadline));
   // Clear the mark only now that opening is certain: if the lock is lost earlier, the data remain disposable.
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(false));
   MAINSTAY_RETURN_IF_ERROR(dir_.SetRecoverySignal(conf_.role().recover));
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts,
                             postmaster_.StartAs(shim::StartKind::kPrimary, epoch, deadline));
-  board_.Say("opening: crash recovery");
-  const absl::Status status = postmaster_.WithDisks(
+  board_.SetActivity("opening: crash recovery");
+  const absl::Status status = postmaster_.WithFullDisks(
       conf_.role().recover ? postmaster_.AwaitRecovered(starts, deadline)
                            : postmaster_.WaitAccepting(options_.socket_dir, starts, deadline));
-  board_.Say("");
+  board_.SetActivity("");
   return status;
 }
 
@@ -51,7 +51,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(op.memory));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-  standing_.Notice(state);
+  fence_guard_.Notice(state);
   // Swap only after the new term is persisted, so that restored data are never taken for the previous term's.
   if (op.restored) MAINSTAY_RETURN_IF_ERROR(PutRestored(deadline));
   conf_.LoadRole();
@@ -86,9 +86,9 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
 
 absl::StatusOr<LogEnd> PostgresEngine::Stop(MonoTime deadline) {
   BeginOperation();
-  board_.Say("stopping");
+  board_.SetActivity("stopping");
   const absl::Status status = postmaster_.StopClean(deadline);
-  board_.Say("");
+  board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(status);
   // The stop has succeeded even if the end of WAL stays unknown. Wait only 1 s: a shim that exited with its
   // database does not come back, and a switchover is waiting.
@@ -114,7 +114,7 @@ absl::Status PostgresEngine::Restart(MonoTime deadline) {
   BeginOperation();
   conf_.LoadRole();
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-  standing_.Notice(state);
+  fence_guard_.Notice(state);
   MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
   const RoleState before = conf_.role();
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(deadline));
@@ -123,7 +123,7 @@ absl::Status PostgresEngine::Restart(MonoTime deadline) {
     MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
     MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts,
                               postmaster_.StartAs(shim::StartKind::kStandby, 0, deadline));
-    return postmaster_.WithDisks(postmaster_.WaitAccepting(options_.socket_dir, starts, deadline));
+    return postmaster_.WithFullDisks(postmaster_.WaitAccepting(options_.socket_dir, starts, deadline));
   }
   election::EngineRequest op;
   op.epoch = before.epoch;

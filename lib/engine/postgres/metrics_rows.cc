@@ -110,9 +110,9 @@ FamilyBlock ToFamilies(const MetricCollector& collector, const std::vector<const
 namespace {
 
 // An own query's columns, found in its answer by name.
-class OwnRows {
+class CustomQueryRows {
  public:
-  OwnRows(const Rows& rows, bool* ok) : rows_(rows), names_(rows.names()), ok_(ok) {}
+  CustomQueryRows(const Rows& rows, bool* ok) : rows_(rows), names_(rows.names()), ok_(ok) {}
 
   int Column(const std::string& name) const {
     const auto it = std::find(names_.begin(), names_.end(), name);
@@ -190,7 +190,7 @@ std::vector<Family> ToFamilies(const UserQuery& query, const Rows& rows, const s
   const bool told = std::any_of(query.columns.begin(), query.columns.end(), [](const QueryColumn& c) {
     return c.use == QueryUse::kLabel && c.name == "datname";
   });
-  OwnRows own(rows, ok);
+  CustomQueryRows own(rows, ok);
   std::vector<Family> out;
   std::vector<const QueryColumn*> values;
   for (const QueryColumn& c : query.columns) {

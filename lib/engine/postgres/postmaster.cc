@@ -21,13 +21,13 @@ using std::chrono::seconds;
 namespace {
 
 // A responsive shim kills within this time; after that the database is also asked to quit.
-constexpr Duration kShimAlone = milliseconds(300);
+constexpr Duration kShimKillTimeout = milliseconds(300);
 
 }  // namespace
 
 Postmaster::Postmaster(const Instance& instance, SettingsGuard& guard, const Peers& peers,
-                       ControlSession& control, ConfStore& conf, SettingsReview& review, LeaderClient& leader,
-                       ReplicationSlots& slots, std::function<void()> drop_sessions)
+                       ControlSession& control, ConfStore& conf, SettingsReview& review,
+                       PrimaryClient& leader, ReplicationSlots& slots, std::function<void()> drop_sessions)
     : options_(instance.options),
       dir_(instance.dir),
       canceller_(instance.canceller),
@@ -89,7 +89,7 @@ absl::Status Postmaster::StartDetached(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, StartAs(shim::StartKind::kStandby, 0, deadline));
   const absl::Status open = WaitAccepting(options_.socket_dir, starts, deadline);
   closed_starts_ = absl::IsDeadlineExceeded(open) ? starts : 0;
-  return WithDisks(open);
+  return WithFullDisks(open);
 }
 
 absl::Status Postmaster::WaitAccepting(const std::string& directory, uint32_t starts, MonoTime deadline) {
@@ -134,7 +134,7 @@ absl::Status Postmaster::AwaitRecovered(uint32_t starts, MonoTime deadline) {
     if (at != reached) {
       reached = at;
       deadline = BootClock().Now() + patience;
-      board_.Say(absl::StrCat("opening: replaying ", absl::StripAsciiWhitespace(at)));
+      board_.SetActivity(absl::StrCat("opening: replaying ", absl::StripAsciiWhitespace(at)));
     } else if (BootClock().Now() >= deadline) {
       return open;
     }
@@ -150,7 +150,7 @@ std::string Postmaster::FullDisks() const {
 }
 
 // A server that cannot write exits without giving its clients a reason.
-absl::Status Postmaster::WithDisks(absl::Status status) const {
+absl::Status Postmaster::WithFullDisks(absl::Status status) const {
   if (status.ok() || absl::IsCancelled(status)) return status;
   const std::string full = FullDisks();
   return full.empty() ? status : absl::Status(status.code(), absl::StrCat(full, "; ", status.message()));
@@ -183,7 +183,7 @@ bool Postmaster::NeverStreamed(uint32_t starts, MonoTime deadline) {
 
 // PostgreSQL's shutdown waits for archive_command. If a segment has already waited longer than stop_timeout,
 // archiving will not finish in time either. All that matters then is that the standbys have all WAL.
-bool Postmaster::OnlyArchives(MonoTime deadline) {
+bool Postmaster::WaitsOnlyForArchiver(MonoTime deadline) {
   const int64_t long_ago =
       UnixMillis() - std::chrono::duration_cast<milliseconds>(guard_.Active().stop_timeout).count();
   if (!WaitsForArchive(dir_.In("pg_wal/archive_status"), long_ago)) return false;
@@ -211,7 +211,7 @@ absl::Status Postmaster::StopClean(MonoTime deadline) {
   absl::Status stopped = shim_.Stop(std::min(until, BootClock().Now() + seconds(1))).status();
   bool archives = false;
   while (absl::IsDeadlineExceeded(stopped) && BootClock().Now() < until) {
-    if (archives = OnlyArchives(until); archives) break;
+    if (archives = WaitsOnlyForArchiver(until); archives) break;
     stopped = shim_.Stop(std::min(until, BootClock().Now() + milliseconds(300))).status();
   }
   if (stopped.ok() || absl::IsCancelled(stopped)) return stopped;
@@ -230,7 +230,7 @@ absl::Status Postmaster::StopIfRunning(MonoTime deadline) {
 
 absl::Status Postmaster::Kill(MonoTime deadline) {
   drop_sessions_();
-  const absl::Status killed = shim_.Kill(std::min(deadline, BootClock().Now() + kShimAlone));
+  const absl::Status killed = shim_.Kill(std::min(deadline, BootClock().Now() + kShimKillTimeout));
   if (!absl::IsDeadlineExceeded(killed)) return killed;
   // A hung shim kills nothing, and waiting for it would let the database keep writing.
   AskToQuit(std::min(deadline, BootClock().Now() + milliseconds(500)));

@@ -18,8 +18,8 @@
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/leader_client.h"
 #include "lib/engine/postgres/peers.h"
+#include "lib/engine/postgres/primary_client.h"
 #include "lib/engine/postgres/settings_review.h"
 #include "lib/engine/postgres/slots.h"
 #include "lib/engine/postgres/status_board.h"
@@ -34,7 +34,7 @@ class Postmaster {
  public:
   // `drop_sessions` is called before each start and stop.
   Postmaster(const Instance& instance, SettingsGuard& guard, const Peers& peers, ControlSession& control,
-             ConfStore& conf, SettingsReview& review, LeaderClient& leader, ReplicationSlots& slots,
+             ConfStore& conf, SettingsReview& review, PrimaryClient& leader, ReplicationSlots& slots,
              std::function<void()> drop_sessions);
 
   absl::StatusOr<uint32_t> StartAs(shim::StartKind kind, election::Epoch epoch, MonoTime deadline);
@@ -57,12 +57,12 @@ class Postmaster {
   absl::Status Kill(MonoTime deadline);
 
   std::string FullDisks() const;
-  absl::Status WithDisks(absl::Status status) const;  // adds the full volumes to an error
+  absl::Status WithFullDisks(absl::Status status) const;  // adds the full volumes to an error
 
  private:
   absl::Status RaiseWalLevel(MonoTime deadline);
   // True if the shutdown is only waiting for the archiver.
-  bool OnlyArchives(MonoTime deadline);
+  bool WaitsOnlyForArchiver(MonoTime deadline);
   void AskToQuit(MonoTime deadline);
 
   const Options& options_;
@@ -76,7 +76,7 @@ class Postmaster {
   ControlSession& control_;
   ConfStore& conf_;
   SettingsReview& review_;
-  LeaderClient& leader_;
+  PrimaryClient& leader_;
   ReplicationSlots& slots_;
 
   const std::function<void()> drop_sessions_;

@@ -98,7 +98,7 @@ void PostgresEngine::ProbeStopped(const shim::State& state, DbReport* report) {
 absl::StatusOr<Rows> PostgresEngine::ProbeQuery(MonoTime deadline, bool* late) {
   // First drain any other query that timed out: read as the health query's, its result would make a standby
   // look like a primary.
-  if (probe_.busy() && !self_asked_) {
+  if (probe_.busy() && !health_query_pending_) {
     const absl::Status other = probe_.Await(deadline).status();
     if (probe_.busy()) return other;
   }
@@ -111,7 +111,7 @@ absl::StatusOr<Rows> PostgresEngine::ProbeQuery(MonoTime deadline, bool* late) {
     MAINSTAY_RETURN_IF_ERROR(probe_.SendPrepared("mainstay_self", kSelf, {}, deadline));
   }
   auto rows = probe_.Await(deadline);
-  self_asked_ = probe_.busy();
+  health_query_pending_ = probe_.busy();
   return rows;
 }
 
@@ -217,7 +217,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
     ReadReplicas(deadline, report, &details);
     SettleAsPrimary(deadline);
     slots_.Disconnect();
-    slots_.NameThoseWithoutCopies(deadline);
+    slots_.WarnOfSlotsWithoutCopies(deadline);
     former_primary_.Leads();
   }
   details.former_primary = options_.behind_services && former_primary_.active();
@@ -245,7 +245,7 @@ DbReport PostgresEngine::Probe(MonoTime deadline) {
   KeepPasswords(report.at);
   const auto state = shim_status_.Ask(&shim_, deadline);
   if (!state.ok()) return report;
-  standing_.Notice(*state);
+  fence_guard_.Notice(*state);
   Identify(state->running(), &report);
   if (!state->running()) {
     ProbeStopped(*state, &report);

@@ -57,7 +57,8 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
       moved = now;
       *deadline = std::max(*deadline, now + patience);
       board_.NoteProgress();
-      if (end > at + kMinBytesToReport) board_.Say(absl::StrCat("replaying, ", (end - at) >> 20, " MB left"));
+      if (end > at + kMinBytesToReport)
+        board_.SetActivity(absl::StrCat("replaying, ", (end - at) >> 20, " MB left"));
     } else if (now - moved > milliseconds(100)) {
       MAINSTAY_RETURN_IF_ERROR(EndConflict(*deadline));
       moved = now;  // give the clients a moment to exit
@@ -93,11 +94,11 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
   MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("synchronous_standby_names", role.sync, deadline));
-  MAINSTAY_RETURN_IF_ERROR(standing_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(20), deadline));
+  MAINSTAY_RETURN_IF_ERROR(fence_guard_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(20), deadline));
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
   slots_.Open(deadline);
   const absl::Status promoted = TriggerPromotion(&deadline);
-  board_.Say("");
+  board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(promoted);
   sync_.Promoted(role);
   return FinishOpening(op, before.timeline, deadline);
@@ -107,7 +108,7 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
 // lib/election/rows_open.cc.
 absl::StatusOr<LogEnd> PostgresEngine::Promote(const election::EngineRequest& op, MonoTime deadline) {
   absl::StatusOr<LogEnd> end = PromoteStandby(op, deadline);
-  if (!end.ok()) return postmaster_.WithDisks(end.status());
+  if (!end.ok()) return postmaster_.WithFullDisks(end.status());
   return end;
 }
 

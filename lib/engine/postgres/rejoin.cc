@@ -13,7 +13,7 @@
 
 namespace mainstay::engine::postgres {
 
-absl::Status Follower::Rejoin(Connection* session, const Target& target, LeaderFacts facts,
+absl::Status Follower::Rejoin(Connection* session, const Target& target, PrimaryInfo facts,
                               const Ancestry& ancestry, MonoTime deadline) {
   if (!ancestry.rewindable) return CloneInstead(session, target, facts, ancestry.why, deadline);
   Log(LogLevel::kWarn, "postgres", "the local data diverged from the primary's: rewinding",
@@ -24,7 +24,7 @@ absl::Status Follower::Rejoin(Connection* session, const Target& target, LeaderF
   return Rewind(session, target, std::move(facts), deadline);
 }
 
-absl::Status Follower::Rewind(Connection* session, const Target& target, LeaderFacts facts,
+absl::Status Follower::Rewind(Connection* session, const Target& target, PrimaryInfo facts,
                               MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(
       postmaster_.StopClean(std::min(deadline, BootClock().Now() + std::chrono::seconds(30))));
@@ -39,11 +39,11 @@ absl::Status Follower::Rewind(Connection* session, const Target& target, LeaderF
   // The primary has no free client connection, which pg_rewind needs: retry for longer.
   const bool full = session->walsender();
   for (int attempt = 1; attempt <= (full ? 20 : 3); ++attempt) {
-    board_.Say(absl::StrCat("rewinding to ", target.member.name, ", attempt ", attempt));
+    board_.SetActivity(absl::StrCat("rewinding to ", target.member.name, ", attempt ", attempt));
     bool touched = false;
     const absl::Status status = RunAudited("database.rewind", target,
                                            [&] { return rewinder_.RewindOnce(target, &touched, deadline); });
-    board_.Say("");
+    board_.SetActivity("");
     if (status.ok()) {
       Log(LogLevel::kInfo, "postgres", "rewound", {{"leader", target.member.name}, {"attempt", attempt}});
       MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
@@ -58,7 +58,7 @@ absl::Status Follower::Rewind(Connection* session, const Target& target, LeaderF
 }
 
 // The primary's data are authoritative. The local data stay beside the clone until it streams.
-absl::Status Follower::CloneInstead(Connection* session, Target target, const LeaderFacts& facts,
+absl::Status Follower::CloneInstead(Connection* session, Target target, const PrimaryInfo& facts,
                                     const std::string& why, MonoTime deadline) {
   const auto later = [&](const std::string& until) {
     board_.SetProblem(
@@ -100,7 +100,7 @@ absl::Status Follower::RunAudited(const char* action, const Target& target,
   return news.status;
 }
 
-absl::Status Follower::Clone(Connection* session, const Target& target, const LeaderFacts& facts,
+absl::Status Follower::Clone(Connection* session, const Target& target, const PrimaryInfo& facts,
                              MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(RunAudited("database.clone", target,
                                       [&] { return cloner_.CloneInto(session, target, facts, deadline); }));
@@ -143,7 +143,7 @@ absl::Status Follower::CanClone(MonoTime deadline) {
     return absl::UnavailableError("no primary is known to clone from; run `mainstay why` for the reason");
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session,
                             leader_.Connect(target.member, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const LeaderFacts facts, leader_.Ask(session.get(), target, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryInfo facts, leader_.Ask(session.get(), target, deadline));
   const absl::Status status = cloner_.PlanClone(session.get(), facts.system_id, deadline).status();
   if (!absl::IsResourceExhausted(status)) return status;
   return absl::ResourceExhaustedError(

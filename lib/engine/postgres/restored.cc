@@ -56,7 +56,7 @@ absl::Status PostgresEngine::PutRestored(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   const std::string dir = dir_.Earlier();
   // Write this member's identity and configuration before the swap, as for a clone.
-  MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir).status());
+  MAINSTAY_RETURN_IF_ERROR(dir_.GenerateNonce(dir).status());
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir, StandbyRole(0)));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Tablespace> tablespaces, LinkedTablespaces(dir_.path()));
   CopyPlan replaced;

@@ -28,7 +28,7 @@ bool HasLogToReplay(const DataDir& dir) {
 }  // namespace
 
 Rewinder::Rewinder(const Instance& instance, ControlSession& control, ConfStore& conf,
-                   const LeaderClient& leader, Postmaster& postmaster)
+                   const PrimaryClient& leader, Postmaster& postmaster)
     : options_(instance.options),
       dir_(instance.dir),
       canceller_(instance.canceller),
@@ -84,7 +84,7 @@ absl::Status Rewinder::RewindOnce(const Target& target, bool* touched, MonoTime 
   // usable.
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.path() + kFreshFile));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), StandbyRole(target.epoch)));
-  MAINSTAY_RETURN_IF_ERROR(dir_.DrawNonce(dir_.path()).status());
+  MAINSTAY_RETURN_IF_ERROR(dir_.GenerateNonce(dir_.path()).status());
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
   return dir_.Set(Marker::kRewinding, false);
 }
@@ -92,7 +92,7 @@ absl::Status Rewinder::RewindOnce(const Target& target, bool* touched, MonoTime 
 // pg_rewind takes the end of what was replayed for the end of the data: what was only received would be
 // replayed at the next start.
 absl::Status Rewinder::AwaitReplayed(MonoTime deadline) {
-  board_.Say("replaying what was received");
+  board_.SetActivity("replaying what was received");
   absl::Status status = control_.Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status();
   while (status.ok()) {
     const auto rows = control_.Sql(
@@ -104,7 +104,7 @@ absl::Status Rewinder::AwaitReplayed(MonoTime deadline) {
     if (status.ok() && rows->text(0, 0) == "RecoveryRetrieveRetryInterval") break;
     if (status.ok()) status = canceller_.Sleep(std::chrono::milliseconds(20), deadline);
   }
-  board_.Say("");
+  board_.SetActivity("");
   return status;
 }
 
@@ -112,7 +112,7 @@ absl::Status Rewinder::AwaitReplayed(MonoTime deadline) {
 // it stops. Unavailable: replay is progressing, and the next Follow waits again. DeadlineExceeded: replay is
 // stuck.
 absl::Status Rewinder::AwaitReplayedOnDisk(uint64_t end, MonoTime deadline) {
-  board_.Say("replaying what was received");
+  board_.SetActivity("replaying what was received");
   absl::StatusOr<ControlData> control = binaries_.ReadControlData(deadline);
   const uint64_t before = control.ok() ? control->min_recovery : 0;
   absl::Status slept;
@@ -121,7 +121,7 @@ absl::Status Rewinder::AwaitReplayedOnDisk(uint64_t end, MonoTime deadline) {
     board_.NoteProgress();
     control = binaries_.ReadControlData(BootClock().Now() + seconds(5));
   }
-  board_.Say("");
+  board_.SetActivity("");
   if (absl::IsCancelled(slept)) return slept;
   MAINSTAY_RETURN_IF_ERROR(control.status());
   if (control->min_recovery >= end) return absl::OkStatus();

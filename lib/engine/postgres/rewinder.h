@@ -14,8 +14,8 @@
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/leader_client.h"
 #include "lib/engine/postgres/postmaster.h"
+#include "lib/engine/postgres/primary_client.h"
 #include "lib/engine/postgres/status_board.h"
 #include "lib/engine/postgres/text/datadir.h"
 #include "lib/engine/postgres/text/options.h"
@@ -25,7 +25,7 @@ namespace mainstay::engine::postgres {
 
 class Rewinder {
  public:
-  Rewinder(const Instance& instance, ControlSession& control, ConfStore& conf, const LeaderClient& leader,
+  Rewinder(const Instance& instance, ControlSession& control, ConfStore& conf, const PrimaryClient& leader,
            Postmaster& postmaster);
 
   absl::Status AwaitReplayed(MonoTime deadline);
@@ -42,7 +42,7 @@ class Rewinder {
   Binaries& binaries_;
   ControlSession& control_;
   ConfStore& conf_;
-  const LeaderClient& leader_;
+  const PrimaryClient& leader_;
   Postmaster& postmaster_;
 };
 

@@ -187,7 +187,7 @@ void PostgresEngine::CheckRisks(MonoTime deadline) {
   constexpr absl::Status (Self::*kChecks[])(std::vector<std::string>*, MonoTime) = {
       &Self::CheckTransactionAge, &Self::CheckSlots,         &Self::CheckLibraries,   &Self::CheckLeftovers,
       &Self::CheckWalLevel,       &Self::CheckSubscriptions, &Self::CheckOldPasswords};
-  seen_ahead_.resize(std::size(kChecks));
+  risks_by_check_.resize(std::size(kChecks));
   std::vector<std::string> found;
   for (size_t i = 0; i < std::size(kChecks); ++i) {
     std::vector<std::string> seen;
@@ -195,12 +195,12 @@ void PostgresEngine::CheckRisks(MonoTime deadline) {
     if (absl::IsCancelled(status)) return;
     // A check that fails keeps its previous findings; the other checks still run.
     if (status.ok()) {
-      seen_ahead_[i] = std::move(seen);
+      risks_by_check_[i] = std::move(seen);
     } else {
       Log(LogLevel::kDebug, "postgres", "could not check for problems at the next start",
           {{"error", status}});
     }
-    found.insert(found.end(), seen_ahead_[i].begin(), seen_ahead_[i].end());
+    found.insert(found.end(), risks_by_check_[i].begin(), risks_by_check_[i].end());
   }
   const auto certificate = control_.Sql(kCertificate, {}, deadline);
   const absl::Status passwords = LoadPasswords(options_).status();

@@ -56,7 +56,7 @@ SettingsReview::SettingsReview(const Instance& instance, SettingsGuard& guard, C
       conf_(conf) {}
 
 // Runs `postgres -C` on the data directory and returns its errors; "" if the files are valid.
-absl::StatusOr<std::string> SettingsReview::ServerObjects(const char* question, MonoTime deadline) {
+absl::StatusOr<std::string> SettingsReview::ParserErrors(const char* question, MonoTime deadline) {
   shim::ToolRequest request;
   request.tool = shim::Tool::kPostgresC;
   request.args = {"-D", dir_.path(), "-C", question};
@@ -80,11 +80,11 @@ absl::Status SettingsReview::TrySettings(shim::StartKind kind, MonoTime deadline
   }
   guard_.Starting();
   absl::Status asked;
-  if (!guard_.judged()) {
-    asked = AskParser(StartQuestion(), deadline);
+  if (!guard_.validated()) {
+    asked = AskParser(ParameterToQuery(), deadline);
     ReportProblems();
   }
-  held_ = held_up ? HeldUp(conf_.ServerSettings(dir_.path()), conf_.minimums()) : StandbyMinimums();
+  held_ = held_up ? RaisedToMinimums(conf_.ServerSettings(dir_.path()), conf_.minimums()) : StandbyMinimums();
   restart_due_.clear();
   replay_waits_ = false;
   minimums_checked_ = MonoTime();
@@ -114,7 +114,7 @@ absl::Status SettingsReview::ReadMinimums(Connection* probe, bool standby, bool 
     return absl::OkStatus();
   }
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
-  replay_waits_ = TooLittle(running, control.minimums);
+  replay_waits_ = BelowMinimums(running, control.minimums);
   restart_due_ = StandbyRestartDue(replay_waits_ ? running : ours, configured, control.minimums);
   return absl::OkStatus();
 }
@@ -139,14 +139,14 @@ void SettingsReview::CheckMinimums(Connection* probe, bool standby, Details* det
                 pending.end());
 }
 
-const char* SettingsReview::StartQuestion() {
+const char* SettingsReview::ParameterToQuery() {
   return AnswersLikeAStart(binaries_.ConfMajor()) ? "shared_memory_size" : "port";
 }
 
 absl::Status SettingsReview::AskParser(const char* question, MonoTime deadline) {
   const RoleState role = conf_.role();
   for (int round = 0; round < kRounds; ++round) {
-    const absl::StatusOr<std::string> words = ServerObjects(question, deadline);
+    const absl::StatusOr<std::string> words = ParserErrors(question, deadline);
     if (absl::IsCancelled(words.status())) return words.status();
     if (!words.ok()) break;  // the start will report any error
     if (words->empty()) {
@@ -163,7 +163,7 @@ absl::Status SettingsReview::AskParser(const char* question, MonoTime deadline) 
 // The database ended while it was starting.
 absl::Status SettingsReview::StartEnded(MonoTime deadline) {
   const absl::StatusOr<std::string> words =
-      ServerObjects(StartQuestion(), std::max(deadline, BootClock().Now() + seconds(1)));
+      ParserErrors(ParameterToQuery(), std::max(deadline, BootClock().Now() + seconds(1)));
   std::string why = words.value_or("");
   if (why.empty() && options_.last_error) {  // the log line may not have arrived yet
     canceller_.Sleep(milliseconds(100), BootClock().Now() + milliseconds(200)).IgnoreError();
@@ -188,7 +188,7 @@ void SettingsReview::ReportProblems() const {
 
 // Writes the files and has the server parse them without applying them. False: a setting was refused, so the
 // active settings have changed.
-absl::StatusOr<bool> SettingsReview::ServerTakes(MonoTime deadline) {
+absl::StatusOr<bool> SettingsReview::ServerAccepts(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(conf_.role()));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows refused, control_.Sql(kRefused, {}, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows hba, control_.Sql(kRefusedHba, {}, deadline));
@@ -216,12 +216,12 @@ absl::StatusOr<bool> SettingsReview::ServerTakes(MonoTime deadline) {
 absl::Status SettingsReview::ReviewSettings(MonoTime deadline) {
   bool taken = false;
   guard_.TryHbaAgain();
-  if (!guard_.judged()) {  // the parser's errors are clearer than pg_file_settings'
+  if (!guard_.validated()) {  // the parser's errors are clearer than pg_file_settings'
     MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(conf_.role()));
     MAINSTAY_RETURN_IF_ERROR(AskParser("port", deadline));
   }
   for (int round = 0; round < kRounds && !taken; ++round) {
-    MAINSTAY_ASSIGN_OR_RETURN(taken, ServerTakes(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(taken, ServerAccepts(deadline));
   }
   MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
   next_pending_ = MonoTime();

@@ -46,12 +46,12 @@ class SettingsReview {
   void CheckMinimums(Connection* probe, bool standby, Details* details, MonoTime deadline);
 
  private:
-  absl::StatusOr<std::string> ServerObjects(const char* question, MonoTime deadline);
+  absl::StatusOr<std::string> ParserErrors(const char* question, MonoTime deadline);
   absl::Status ReadMinimums(Connection* probe, bool standby, bool replay_paused, MonoTime deadline);
-  const char* StartQuestion();
+  const char* ParameterToQuery();
   absl::Status AskParser(const char* question, MonoTime deadline);
   void ReportProblems() const;
-  absl::StatusOr<bool> ServerTakes(MonoTime deadline);
+  absl::StatusOr<bool> ServerAccepts(MonoTime deadline);
   absl::Status ReviewSettings(MonoTime deadline);
 
   const Options& options_;

@@ -25,7 +25,7 @@ constexpr Duration kInheritPatience = std::chrono::seconds(30);
 }  // namespace
 
 ReplicationSlots::ReplicationSlots(const Instance& instance, const Peers& peers, ControlSession& control,
-                                   const ConfStore& conf, LeaderClient& leader)
+                                   const ConfStore& conf, PrimaryClient& leader)
     : options_(instance.options),
       dir_(instance.dir),
       board_(instance.board),
@@ -45,7 +45,7 @@ void ReplicationSlots::DropSlot(const std::string& name, MonoTime deadline) {
     Log(LogLevel::kWarn, "postgres", "a slot could not be dropped", {{"slot", name}, {"error", dropped}});
 }
 
-absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, bool drop_strangers,
+absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, bool drop_unknown,
                                     MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows rows,
@@ -66,21 +66,21 @@ absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, 
       have.push_back(name);
       continue;
     }
-    const auto before = stranger_since_.find(name);
-    const MonoTime since = before == stranger_since_.end() ? now : before->second;
+    const auto before = unknown_slots_since_.find(name);
+    const MonoTime since = before == unknown_slots_since_.end() ? now : before->second;
     if (!known) strangers[name] = since;
     const bool forgotten = std::any_of(peers_.members.begin(), peers_.members.end(),
                                        [&](const election::Member& m) { return SlotName(m.name) == name; });
     // A new member's slot exists before the record names it, so unknown slots get ten minutes. A member that
     // has left the record was removed on purpose, so its slot is dropped at once.
-    if (lost || (!known && (drop_strangers || forgotten || now - since > std::chrono::minutes(10)))) {
+    if (lost || (!known && (drop_unknown || forgotten || now - since > std::chrono::minutes(10)))) {
       DropSlot(name, deadline);
       strangers.erase(name);
     } else {
       have.push_back(name);
     }
   }
-  stranger_since_ = std::move(strangers);
+  unknown_slots_since_ = std::move(strangers);
   for (const election::Member& m : peers) {
     const std::string slot = SlotName(m.name);
     if (m.name == options_.member || std::find(have.begin(), have.end(), slot) != have.end()) continue;
@@ -116,11 +116,11 @@ void ReplicationSlots::InheritArchiveSlot(const election::Member& leader, MonoTi
   if (!options_.inherit_archive || !Exists(dir_.In("backup_label"))) return;
   const MonoTime now = BootClock().Now();
   deadline = now + std::min(kInheritPatience, (deadline - now) / 2);
-  board_.Say("copying WAL that is not archived yet");
+  board_.SetActivity("copying WAL that is not archived yet");
   const auto session = leader_.Connect(leader, deadline);
   const absl::Status status =
       session.ok() ? options_.inherit_archive(session->get(), deadline) : session.status();
-  board_.Say("");
+  board_.SetActivity("");
   if (status.ok() || absl::IsCancelled(status)) return;
   Log(LogLevel::kWarn, "postgres",
       "starting without the WAL that is not archived yet: it is copied in the background",
@@ -160,7 +160,7 @@ absl::Status ReplicationSlots::DropStale(MonoTime deadline) {
 }
 
 // Warns in advance which logical slots a failover would drop.
-void ReplicationSlots::NameThoseWithoutCopies(MonoTime deadline) {
+void ReplicationSlots::WarnOfSlotsWithoutCopies(MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   // Before PostgreSQL 17 the standbys report this instead.
   if (!CopiesLogicalSlots(binaries_.ConfMajor()) || now < next_slot_note_) return;

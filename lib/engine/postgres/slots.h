@@ -18,8 +18,8 @@
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/leader_client.h"
 #include "lib/engine/postgres/peers.h"
+#include "lib/engine/postgres/primary_client.h"
 #include "lib/engine/postgres/standby_slots.h"
 #include "lib/engine/postgres/status_board.h"
 #include "lib/engine/postgres/text/datadir.h"
@@ -30,11 +30,11 @@ namespace mainstay::engine::postgres {
 class ReplicationSlots {
  public:
   ReplicationSlots(const Instance& instance, const Peers& peers, ControlSession& control,
-                   const ConfStore& conf, LeaderClient& leader);
+                   const ConfStore& conf, PrimaryClient& leader);
 
   // On a primary.
-  absl::Status Keep(const std::vector<election::Member>& peers, bool drop_strangers, MonoTime deadline);
-  void NameThoseWithoutCopies(MonoTime deadline);
+  absl::Status Keep(const std::vector<election::Member>& peers, bool drop_unknown, MonoTime deadline);
+  void WarnOfSlotsWithoutCopies(MonoTime deadline);
 
   // On a standby, with each probe.
   void Copy(const election::DbReport& report, uint64_t replayed, MonoTime deadline);
@@ -59,10 +59,10 @@ class ReplicationSlots {
   const Peers& peers_;
   ControlSession& control_;
   const ConfStore& conf_;
-  LeaderClient& leader_;
+  PrimaryClient& leader_;
 
   StandbySlots standby_slots_;
-  std::map<std::string, MonoTime> stranger_since_;  // unknown members' slots: when first seen idle
+  std::map<std::string, MonoTime> unknown_slots_since_;  // unknown members' slots: when first seen idle
   MonoTime next_slot_note_;
 };
 

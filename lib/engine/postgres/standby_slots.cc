@@ -97,14 +97,14 @@ absl::Status StandbySlots::Copy(const Place& place, const Rows& on_primary, Mono
     if (slot.name.empty()) slot.name = place.leader_slot;
   }
   MAINSTAY_ASSIGN_OR_RETURN(const Rows here, sql_(kPhysicalHere, {}, deadline));
-  SlotNotes notes = LoadSlotNotes(place.data_dir, place.nonce);
-  const SlotNotes before = notes;
+  ManagedSlots notes = LoadManagedSlots(place.data_dir, place.nonce);
+  const ManagedSlots before = notes;
   if (!CopiesLogicalSlots(place.server_major))
     MAINSTAY_RETURN_IF_ERROR(CopyLogical(place, on_primary, &notes, deadline));
   const SlotSteps steps = PlanSlots(wanted, Slots(here), notes.copies, place.replayed);
   // Saved first: a copy that is not recorded as one would retain WAL for ever.
   notes.copies.insert(steps.create.begin(), steps.create.end());
-  if (!(notes == before)) MAINSTAY_RETURN_IF_ERROR(SaveSlotNotes(place.data_dir, place.nonce, notes));
+  if (!(notes == before)) MAINSTAY_RETURN_IF_ERROR(SaveManagedSlots(place.data_dir, place.nonce, notes));
   for (const std::string& name : steps.drop) MAINSTAY_RETURN_IF_ERROR(sql_(kDrop, {name}, deadline).status());
   for (const std::string& name : steps.create)
     MAINSTAY_RETURN_IF_ERROR(
@@ -114,7 +114,7 @@ absl::Status StandbySlots::Copy(const Place& place, const Rows& on_primary, Mono
   return absl::OkStatus();
 }
 
-absl::Status StandbySlots::CopyLogical(const Place& place, const Rows& on_primary, SlotNotes* notes,
+absl::Status StandbySlots::CopyLogical(const Place& place, const Rows& on_primary, ManagedSlots* notes,
                                        MonoTime deadline) {
   LogicalView view;
   view.replayed = place.replayed;
@@ -135,11 +135,12 @@ absl::Status StandbySlots::CopyLogical(const Place& place, const Rows& on_primar
     loaded.insert(view.here.back().name);
   }
   MAINSTAY_ASSIGN_OR_RETURN(const Rows log, sql_(kOldestLog, {}, deadline));
-  view.oldest_log = BeginOfLogFile(log.text(0, 0), static_cast<uint64_t>(log.number(0, 1)));
+  view.oldest_log = WalSegmentStart(log.text(0, 0), static_cast<uint64_t>(log.number(0, 1)));
   const LogicalSteps steps = PlanLogicalSlots(view, notes->logical);
   const LogicalCopies before = std::exchange(notes->logical, steps.copies);
   // Saved first: a copy that is not recorded as one would be mistaken for a user's own slot.
-  if (notes->logical != before) MAINSTAY_RETURN_IF_ERROR(SaveSlotNotes(place.data_dir, place.nonce, *notes));
+  if (notes->logical != before)
+    MAINSTAY_RETURN_IF_ERROR(SaveManagedSlots(place.data_dir, place.nonce, *notes));
   for (const std::string& name : steps.drop)
     MAINSTAY_RETURN_IF_ERROR(loaded.count(name) != 0 ? sql_(kDrop, {name}, deadline).status()
                                                      : RemoveSlotFile(place.data_dir, name));
@@ -152,7 +153,8 @@ absl::Status StandbySlots::CopyLogical(const Place& place, const Rows& on_primar
   for (const LogicalSlot& slot : view.of_leader) {
     const auto copy = notes->logical.find(slot.name);
     const bool safe = copy != notes->logical.end() && copy->second.safe;
-    if (!safe && !IsOfTableCopy(slot.name)) absl::StrAppend(&unsafe_, unsafe_.empty() ? "" : ", ", slot.name);
+    if (!safe && !IsTableSyncSlot(slot.name))
+      absl::StrAppend(&unsafe_, unsafe_.empty() ? "" : ", ", slot.name);
   }
   return absl::OkStatus();
 }
@@ -167,14 +169,14 @@ std::string StandbySlots::WithoutCopy() const {
 }
 
 absl::Status StandbySlots::Unproven(const std::string& data_dir, const std::string& nonce) {
-  SlotNotes notes = LoadSlotNotes(data_dir, nonce);
+  ManagedSlots notes = LoadManagedSlots(data_dir, nonce);
   if (notes.logical.empty()) return absl::OkStatus();
   for (auto& [name, copy] : notes.logical) copy = {};
-  return SaveSlotNotes(data_dir, nonce, notes);
+  return SaveManagedSlots(data_dir, nonce, notes);
 }
 
 absl::Status StandbySlots::Open(const std::string& data_dir, const std::string& nonce, MonoTime deadline) {
-  SlotNotes notes = LoadSlotNotes(data_dir, nonce);
+  ManagedSlots notes = LoadManagedSlots(data_dir, nonce);
   if (notes.logical.empty()) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const Rows here, sql_(kLogicalHere, {}, deadline));
   for (const auto& [name, copy] : notes.logical) {
@@ -190,7 +192,7 @@ absl::Status StandbySlots::Open(const std::string& data_dir, const std::string& 
     }
   }
   notes.logical.clear();
-  return SaveSlotNotes(data_dir, nonce, notes);
+  return SaveManagedSlots(data_dir, nonce, notes);
 }
 
 void StandbySlots::Step(const Place& place, MonoTime deadline) {
@@ -216,16 +218,16 @@ void StandbySlots::Step(const Place& place, MonoTime deadline) {
 }
 
 absl::Status StandbySlots::NoteFormer(const std::string& data_dir, const std::string& nonce) {
-  SlotNotes notes;
+  ManagedSlots notes;
   for (const SlotFile& slot : SlotsOnDisk(data_dir))
     (slot.logical ? notes.stale : notes.copies).insert(slot.name);
-  return SaveSlotNotes(data_dir, nonce, notes);
+  return SaveManagedSlots(data_dir, nonce, notes);
 }
 
 absl::StatusOr<std::vector<std::string>> StandbySlots::DropStale(const std::string& data_dir,
                                                                  const std::string& nonce, int server_major,
                                                                  MonoTime deadline) {
-  SlotNotes notes = LoadSlotNotes(data_dir, nonce);
+  ManagedSlots notes = LoadManagedSlots(data_dir, nonce);
   std::vector<std::string> gone;
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, sql_(CopiesLogicalSlots(server_major)     ? kLogicalFrom17
                                                   : HasLogicalOnStandbys(server_major) ? kLogical16
@@ -244,7 +246,7 @@ absl::StatusOr<std::vector<std::string>> StandbySlots::DropStale(const std::stri
   }
   if (!notes.stale.empty()) {
     notes.stale.clear();
-    MAINSTAY_RETURN_IF_ERROR(SaveSlotNotes(data_dir, nonce, notes));
+    MAINSTAY_RETURN_IF_ERROR(SaveManagedSlots(data_dir, nonce, notes));
   }
   return gone;
 }

@@ -60,7 +60,8 @@ class StandbySlots {
 
  private:
   absl::Status Copy(const Place& place, const Rows& on_primary, MonoTime deadline);
-  absl::Status CopyLogical(const Place& place, const Rows& on_primary, SlotNotes* notes, MonoTime deadline);
+  absl::Status CopyLogical(const Place& place, const Rows& on_primary, ManagedSlots* notes,
+                           MonoTime deadline);
 
   PrimaryPoller primary_;
   const Sql sql_;

@@ -7,7 +7,7 @@
 
 namespace mainstay::engine::postgres {
 
-void StatusBoard::Say(std::string activity) {
+void StatusBoard::SetActivity(std::string activity) {
   const std::lock_guard<std::mutex> guard(mutex_);
   activity_ = std::move(activity);
 }
@@ -36,7 +36,7 @@ Details StatusBoard::Read(const SettingsGuard& settings) {
        {&data_problem_, &full_disks_, &problem_, &account_problem_, &password_problem_})
     if (!text->empty()) out.problems.push_back(*text);
   out.server_certificate = server_certificate_;
-  out.problems.insert(out.problems.end(), ahead_.begin(), ahead_.end());
+  out.problems.insert(out.problems.end(), upcoming_problems_.begin(), upcoming_problems_.end());
   if (!failover_drops_.empty() && BootClock().Now() < slot_note_until_)
     out.risks.push_back(
         absl::StrCat("a failover or switchover drops the logical slots ", failover_drops_,
@@ -61,7 +61,7 @@ void StatusBoard::SetPasswordProblem(std::string problem) {
 
 void StatusBoard::SetRisks(std::vector<std::string> problems, std::string server_certificate) {
   const std::lock_guard<std::mutex> guard(mutex_);
-  ahead_ = std::move(problems);
+  upcoming_problems_ = std::move(problems);
   server_certificate_ = std::move(server_certificate);
 }
 

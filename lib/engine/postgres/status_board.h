@@ -20,7 +20,7 @@ namespace mainstay::engine::postgres {
 
 class StatusBoard {
  public:
-  void Say(std::string activity);            // "" : nothing runs
+  void SetActivity(std::string activity);    // "" : nothing runs
   void SetProblem(std::string problem);      // until the next operation
   void SetDataProblem(std::string problem);  // also logged, when it is new
   void SetFullDisks(std::string problem);
@@ -44,8 +44,8 @@ class StatusBoard {
   std::mutex mutex_;  // guards what follows
   Details details_;
   std::string activity_;
-  std::string problem_;             // of the last operation, if an operator can fix it
-  std::vector<std::string> ahead_;  // problems that the next start would hit
+  std::string problem_;                         // of the last operation, if an operator can fix it
+  std::vector<std::string> upcoming_problems_;  // problems that the next start would hit
   std::string server_certificate_;
   std::string failover_drops_;  // logical slots
   std::string slot_note_;       // shown until slot_note_until_

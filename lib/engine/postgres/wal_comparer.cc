@@ -18,7 +18,7 @@ WalComparer::WalComparer(const Instance& instance)
 
 // `leader_end` must have been read after `at`.
 absl::StatusOr<Ancestry> WalComparer::CompareLogs(Connection* session, const Target& target,
-                                                  const LeaderFacts& facts, uint64_t leader_end,
+                                                  const PrimaryInfo& facts, uint64_t leader_end,
                                                   const Position& at, MonoTime deadline) {
   LogMatcher logs(session, facts.lineage, dir_.In("pg_wal"), facts.wal_segment);
   Ancestry out = Compare(facts.lineage, leader_end, at.timeline, at.offset);
@@ -52,7 +52,7 @@ absl::StatusOr<Ancestry> WalComparer::CompareLogs(Connection* session, const Tar
   if (!history.ok()) return out;
   const auto own = ParseHistory(at.timeline, *history);
   if (!own.ok()) return out;
-  const uint64_t parted = PartingPoint(*own, facts.lineage);
+  const uint64_t parted = DivergencePoint(*own, facts.lineage);
   if (parted == 0 || parted >= at.offset) return out;
   MAINSTAY_ASSIGN_OR_RETURN(const LogMatch match, logs.Match(at.timeline, parted, deadline));
   out.rewindable = match == LogMatch::kSame;
@@ -61,7 +61,7 @@ absl::StatusOr<Ancestry> WalComparer::CompareLogs(Connection* session, const Tar
 }
 
 // Checked before a start: a server that needs a stream to become consistent, and gets none, waits forever.
-bool WalComparer::StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline) {
+bool WalComparer::StreamIsGone(Connection* session, const PrimaryInfo& facts, MonoTime deadline) {
   const auto control = binaries_.ReadControlData(deadline);
   if (!control.ok()) return false;
   const auto end =

@@ -13,7 +13,7 @@
 #include "lib/engine/postgres/binaries.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/leader_client.h"
+#include "lib/engine/postgres/primary_client.h"
 #include "lib/engine/postgres/text/datadir.h"
 #include "lib/engine/postgres/text/history.h"
 #include "lib/engine/postgres/wal_position.h"
@@ -24,10 +24,10 @@ class WalComparer {
  public:
   explicit WalComparer(const Instance& instance);
 
-  absl::StatusOr<Ancestry> CompareLogs(Connection* session, const Target& target, const LeaderFacts& facts,
+  absl::StatusOr<Ancestry> CompareLogs(Connection* session, const Target& target, const PrimaryInfo& facts,
                                        uint64_t leader_end, const Position& at, MonoTime deadline);
   // The primary no longer has the WAL that these stopped data need next.
-  bool StreamIsGone(Connection* session, const LeaderFacts& facts, MonoTime deadline);
+  bool StreamIsGone(Connection* session, const PrimaryInfo& facts, MonoTime deadline);
 
  private:
   const DataDir& dir_;

@@ -100,7 +100,7 @@ absl::Status RedisEngine::ReplaceDamaged(const Target& target, MonoTime deadline
   const std::string problem = InspectFiles().choice.problem;
   const bool foreign = data_.cluster_id != target.cluster_id && !data_.unopened;
   if (problem.empty() || data_.cluster_id.empty() || foreign) return absl::OkStatus();
-  MAINSTAY_RETURN_IF_ERROR(AwaitLeader(target, deadline));
+  MAINSTAY_RETURN_IF_ERROR(AwaitPrimary(target, deadline));
   Log(LogLevel::kWarn, "redis", "the saved data are damaged: resynchronizing from the primary",
       {{"problem", problem}, {"from", target.name}});
   return PutDamagedAside();
@@ -114,7 +114,7 @@ absl::Status RedisEngine::StartForCopy(const Target& target, MonoTime deadline) 
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (state.running() || !EndedByItself(state) || InspectFiles().choice.file == SavedFile::kNone)
     return started;
-  if (const absl::Status leads = AwaitLeader(target, deadline); !leads.ok()) return started;
+  if (const absl::Status leads = AwaitPrimary(target, deadline); !leads.ok()) return started;
   MAINSTAY_RETURN_IF_ERROR(PutDamagedAside());
   if (const absl::Status without = Start(deadline); !without.ok()) {
     MAINSTAY_RETURN_IF_ERROR(TakeDamagedBack(deadline));

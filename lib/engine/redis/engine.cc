@@ -98,7 +98,7 @@ election::Name RedisEngine::NameOf(const std::string& host, int64_t port) {
   return "";
 }
 
-void RedisEngine::Say(std::string activity) {
+void RedisEngine::SetActivity(std::string activity) {
   const std::lock_guard<std::mutex> guard(mutex_);
   activity_ = std::move(activity);
 }

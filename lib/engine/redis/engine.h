@@ -82,7 +82,7 @@ class RedisEngine : public Engine {
 
   // engine.cc: helpers for all operations
   void BeginOperation();
-  void Say(std::string activity);  // shown in status; "": idle
+  void SetActivity(std::string activity);  // shown in status; "": idle
   Settings ActiveSettings();
   std::string ServerCertificate();
   Details Describe(const Info& info, const Reply& written);
@@ -95,7 +95,7 @@ class RedisEngine : public Engine {
   absl::Status SaveDataState(const DataState& held);
   struct DiskContent {  // the files in the data directory
     FileChoice choice;
-    Reach reach;  // of the chosen file, at least
+    DataPosition reach;  // of the chosen file, at least
     AofFiles aof;
   };
   DiskContent InspectFiles();
@@ -133,7 +133,7 @@ class RedisEngine : public Engine {
   absl::Status Control(MonoTime deadline);  // connects control_ if necessary
   absl::StatusOr<std::vector<Reply>> AskAll(const std::vector<Command>& commands, MonoTime deadline);
   absl::StatusOr<Reply> Ask(const Command& command, MonoTime deadline);
-  absl::StatusOr<Info> Facts(MonoTime deadline, const char* section = nullptr);
+  absl::StatusOr<Info> FetchInfo(MonoTime deadline, const char* section = nullptr);
   absl::StatusOr<Info> Ready(MonoTime deadline);  // waits until the data are loaded
   absl::Status Start(MonoTime deadline);
   absl::Status StartOnce(bool with_users, MonoTime deadline);
@@ -159,8 +159,8 @@ class RedisEngine : public Engine {
   absl::Status KeepMinReplicas(MonoTime deadline);
   absl::Status OpenForWrites(election::Epoch epoch, MonoTime deadline);
 
-  // leader.cc: other members' servers
-  absl::Status AwaitLeader(const Target& target, MonoTime deadline);
+  // peer_servers.cc: other members' servers
+  absl::Status AwaitPrimary(const Target& target, MonoTime deadline);
   absl::StatusOr<Info> AskMember(const HostPort& address, MonoTime deadline);
   void CountLost(const Target& target, const Info& own, bool had_data, MonoTime deadline);
   void ReportLoss(Loss loss, const Target& target, const Info& own, const Info& theirs);
@@ -172,7 +172,7 @@ class RedisEngine : public Engine {
   absl::Status AwaitSync(const Target& target, bool had_data, MonoTime deadline);
   bool AttachedTo(const Target& target, const Info& info, MonoTime deadline);
   void NoteLastTerm();
-  bool WaitsAt(const Target& target, MonoTime deadline);
+  bool IsQueuedForResync(const Target& target, MonoTime deadline);
   absl::Status Commit(const Info& info, const std::function<void(DataState*)>& change);
 
   // probe.cc
@@ -218,7 +218,7 @@ class RedisEngine : public Engine {
   std::vector<std::string> Problems() const;  // Refused(), plus harmful settings
 
   // lifecycle.cc
-  absl::StatusOr<Info> FactsWithoutScripts(MonoTime deadline);
+  absl::StatusOr<Info> FetchInfoKillingScripts(MonoTime deadline);
   absl::StatusOr<LogEnd> HandOver(MonoTime deadline);
   void NoteClosed();
 
@@ -235,7 +235,7 @@ class RedisEngine : public Engine {
   std::optional<DataState> damaged_;  // state of the files in kDamagedFolder, while a resync replaces them
   uint64_t replicas_had_ = 0;         // highest position that a replica acknowledged in this term
   std::string frozen_run_;            // run_id of the process whose position the last Freeze returned
-  FenceGuard standing_;
+  FenceGuard fence_guard_;
   ShimStatus shim_status_;
   SettingsGuard guard_;
   ServerVersion server_version_;  // of the program that is started next
@@ -254,7 +254,7 @@ class RedisEngine : public Engine {
   int64_t mark_looked_for_ = -1;     // the AOF's mtime when mark_ was searched
   int64_t changes_at_mark_ = -1;     // rdb_changes_since_last_save after the last mark written here
   // Time of the last save, and the position seen since.
-  std::optional<std::pair<int64_t, Reach>> before_save_;
+  std::optional<std::pair<int64_t, DataPosition>> before_save_;
   MonoTime floor_seen_at_;
   int64_t floor_seen_ms_ = 0;
   bool floor_keys_ = false;

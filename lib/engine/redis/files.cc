@@ -77,7 +77,7 @@ RedisEngine::DiskContent RedisEngine::InspectFiles() {
     mark_ = FindMark(out.aof.appended);
     mark_looked_for_ = out.aof.changed_ns;
   }
-  Reach aof = ReachOfAof(data_, mark_, GrownSince(data_.aof, dir), GrownSince(data_.copy, dir));
+  DataPosition aof = ReachOfAof(data_, mark_, GrownSince(data_.aof, dir), GrownSince(data_.copy, dir));
   if (HasAllOf(out.aof, rdb)) aof = std::max(aof, ReachOfRdb(data_, rdb));
   out.choice = ChooseFile(data_, out.aof, aof, rdb, WantsAof(settings));
   out.reach = out.choice.file == SavedFile::kRdb ? ReachOfRdb(data_, rdb) : aof;

@@ -45,7 +45,7 @@ absl::Status RedisEngine::Commit(const Info& info, const std::function<void(Data
   NoteFiles(info, &next);
   NoteCopy(info.replication.value_or(ReplicationFacts{}), MarkAof(options_.data_dir), &next);
   aof_seen_.reset();
-  if (next.aof_reach == Reach{next.term, next.floor}) aof_seen_ = next.aof;
+  if (next.aof_reach == DataPosition{next.term, next.floor}) aof_seen_ = next.aof;
   floor_seen_ = next.floor;
   floor_seen_ms_ = next.floor_ms;
   floor_keys_ = next.keys;
@@ -86,7 +86,7 @@ absl::Status RedisEngine::Attach(const Target& target, MonoTime deadline) {
 
 // Whether the primary lists this replica before its full resync has begun. The primary is then waiting for
 // repl-diskless-sync-delay or for another save; reconnecting would restart the wait.
-bool RedisEngine::WaitsAt(const Target& target, MonoTime deadline) {
+bool RedisEngine::IsQueuedForResync(const Target& target, MonoTime deadline) {
   const std::optional<HostPort> self = ParseHostPort(options_.db_address);
   const absl::StatusOr<Info> theirs = AskMember(target.address, deadline);
   if (!self.has_value() || !theirs.ok() || !theirs->replication.has_value()) return false;
@@ -100,33 +100,33 @@ bool RedisEngine::WaitsAt(const Target& target, MonoTime deadline) {
 absl::Status RedisEngine::AwaitSync(const Target& target, bool had_data, MonoTime deadline) {
   MonoTime patience = BootClock().Now() + seconds(5);
   for (;;) {
-    const absl::StatusOr<Info> info = Facts(deadline);
+    const absl::StatusOr<Info> info = FetchInfo(deadline);
     if (!info.ok() && RedisCode(info.status()) != "LOADING") return info.status();
     const bool loading = !info.ok() || info->persistence.value_or(PersistenceFacts{}).loading;
     const ReplicationFacts r =
         info.ok() && info->replication.has_value() ? *info->replication : ReplicationFacts{};
     if (!loading && r.link_up && !r.syncing) {
-      Say("");
+      SetActivity("");
       return Commit(*info, nullptr);
     }
     const MonoTime now = BootClock().Now();
     if (loading || r.syncing) {
       patience = now + seconds(5);
-      Say(loading ? absl::StrCat("full resync from ", target.name, ": loading")
-                  : absl::StrCat("full resync from ", target.name, ": ", r.sync_read, " of ", r.sync_total,
-                                 " bytes"));
+      SetActivity(loading ? absl::StrCat("full resync from ", target.name, ": loading")
+                          : absl::StrCat("full resync from ", target.name, ": ", r.sync_read, " of ",
+                                         r.sync_total, " bytes"));
     }
-    if (now >= patience && WaitsAt(target, deadline)) {
+    if (now >= patience && IsQueuedForResync(target, deadline)) {
       patience = BootClock().Now() + seconds(5);
-      Say(absl::StrCat("full resync from ", target.name, ": waiting for the primary to start it"));
+      SetActivity(absl::StrCat("full resync from ", target.name, ": waiting for the primary to start it"));
     } else if (now >= patience) {
-      Say("");
+      SetActivity("");
       return absl::UnavailableError(absl::StrCat("no link to ", target.name, " at ", target.address_text,
                                                  " came up; the server's log says why"));
     }
     const absl::Status slept = canceller_.Sleep(milliseconds(had_data ? 5 : 20), deadline);
     if (!slept.ok()) {
-      Say("");
+      SetActivity("");
       return slept;
     }
   }
@@ -163,10 +163,10 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
   if (!state.running() && data_.reinit) RemoveData();
   if (!state.running()) MAINSTAY_RETURN_IF_ERROR(ReplaceDamaged(target, deadline));
   MAINSTAY_RETURN_IF_ERROR(StartForCopy(target, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(Info info, Facts(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(Info info, FetchInfo(deadline));
   if (info.replication->role == Role::kPrimary) {
     MAINSTAY_RETURN_IF_ERROR(Fence(deadline));
-    MAINSTAY_ASSIGN_OR_RETURN(info, Facts(deadline));  // include the writes up to the fence
+    MAINSTAY_ASSIGN_OR_RETURN(info, FetchInfo(deadline));  // include the writes up to the fence
   }
   NoteLastTerm();
   const bool had_data = !AssessData(data_, info).empty && !data_.unopened;
@@ -190,9 +190,9 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
   MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
   // Do not attach again: a running resync would start over.
   if (AttachedTo(target, info, deadline) &&
-      (info.replication->link_up || info.replication->syncing || WaitsAt(target, deadline)))
+      (info.replication->link_up || info.replication->syncing || IsQueuedForResync(target, deadline)))
     return AwaitSync(target, had_data, deadline);
-  MAINSTAY_RETURN_IF_ERROR(AwaitLeader(target, deadline));
+  MAINSTAY_RETURN_IF_ERROR(AwaitPrimary(target, deadline));
   CountLost(target, info, had_data, deadline);
   MAINSTAY_RETURN_IF_ERROR(Attach(target, deadline));
   DataWork work{

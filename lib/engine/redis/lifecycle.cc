@@ -27,7 +27,7 @@ constexpr Duration kReplicasWait = milliseconds(1500);  // for the replicas to c
 absl::Status RedisEngine::Checkpoint(MonoTime deadline) {
   BeginOperation();
   // Redis needs no checkpoint. Use the time to connect to the replicas, whose offsets the handover reads.
-  const absl::StatusOr<Info> info = Facts(deadline, "replication");
+  const absl::StatusOr<Info> info = FetchInfo(deadline, "replication");
   if (RedisCode(info.status()) == "BUSY")
     return absl::FailedPreconditionError(
         "a script runs on the server: wait until it has ended, or end it with SCRIPT KILL (a function with "
@@ -53,7 +53,7 @@ absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
   const absl::Status all = AwaitReplicas(end, until);
   if (!all.ok()) Log(LogLevel::kWarn, "redis", "not every replica has caught up", {{"error", all}});
   MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
   if (!info.replication.has_value() || info.replication->role != Role::kReplica)
     return absl::InternalError(options_.program + " says that it is not a replica after REPLICAOF");
   const uint64_t last = ToPosition(info.replication->offset);
@@ -72,12 +72,12 @@ absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
 
 // Returns INFO, after trying SCRIPT KILL on a running script. Otherwise the process would have to be killed,
 // and its data lost. SCRIPT KILL works only on a script that has not written yet.
-absl::StatusOr<Info> RedisEngine::FactsWithoutScripts(MonoTime deadline) {
-  absl::StatusOr<Info> info = Facts(deadline);
+absl::StatusOr<Info> RedisEngine::FetchInfoKillingScripts(MonoTime deadline) {
+  absl::StatusOr<Info> info = FetchInfo(deadline);
   while (RedisCode(info.status()) == "BUSY") {
     static_cast<void>(Ask({"SCRIPT", "KILL"}, deadline));
     if (!canceller_.Sleep(milliseconds(20), deadline).ok()) break;
-    info = Facts(deadline);
+    info = FetchInfo(deadline);
   }
   return info;
 }
@@ -98,7 +98,7 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!state.running()) return LogEnd{data_.floor, 0, false};
   const MonoTime soon = std::min(deadline, BootClock().Now() + seconds(4));
-  const absl::StatusOr<Info> info = FactsWithoutScripts(soon);
+  const absl::StatusOr<Info> info = FetchInfoKillingScripts(soon);
   const bool primary = info.ok() && info->replication.has_value() &&
                        info->replication->role == Role::kPrimary &&
                        !info->persistence.value_or(PersistenceFacts{}).loading;
@@ -117,9 +117,9 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
       Log(LogLevel::kWarn, "redis", "the final position could not be saved: check the data volume",
           {{"error", saved}});
   }
-  Say("stopping");
+  SetActivity("stopping");
   const absl::Status stopped = StopProcess(deadline);
-  Say("");
+  SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(stopped);
   return LogEnd{data_.floor, 0, false};
 }
@@ -144,7 +144,7 @@ absl::Status RedisEngine::Kill(MonoTime deadline) {
 absl::Status RedisEngine::Restart(MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
   if (info.replication.has_value() && info.replication->role == Role::kPrimary)
     return absl::FailedPreconditionError(absl::StrCat(
         "this member is the primary, and its data are in memory: ",
@@ -157,7 +157,7 @@ absl::Status RedisEngine::Restart(MonoTime deadline) {
   const std::optional<HostPort> address = ParseHostPort(data_.leader_address);
   if (!address.has_value() || data_.following == 0) return absl::OkStatus();
   const Target target{data_.leader, *address, data_.leader_address, data_.following, data_.cluster_id};
-  MAINSTAY_RETURN_IF_ERROR(AwaitLeader(target, deadline));
+  MAINSTAY_RETURN_IF_ERROR(AwaitPrimary(target, deadline));
   MAINSTAY_RETURN_IF_ERROR(Attach(target, deadline));
   return AwaitSync(target, true, deadline);
 }
@@ -167,7 +167,7 @@ absl::Status RedisEngine::Reinit(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (state.running()) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline, "replication"));
+    MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline, "replication"));
     if (info.replication.has_value() && info.replication->role == Role::kPrimary)
       return absl::FailedPreconditionError("this member is the primary: switch over first, then reinit it");
   }

@@ -84,7 +84,7 @@ absl::Status RedisEngine::ClearForCopy(const Target& target, MonoTime deadline) 
   if (!data_.prior &&
       !HoldData(ReadAofFiles(options_.data_dir, AofName(ActiveSettings())), ReadRdbFile(options_.data_dir)))
     return absl::OkStatus();
-  MAINSTAY_RETURN_IF_ERROR(AwaitLeader(target, deadline));
+  MAINSTAY_RETURN_IF_ERROR(AwaitPrimary(target, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (state.running()) MAINSTAY_RETURN_IF_ERROR(StopProcess(deadline));
   MAINSTAY_RETURN_IF_ERROR(PutPriorAside());

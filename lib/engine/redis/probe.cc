@@ -304,7 +304,7 @@ DbReport RedisEngine::Probe(MonoTime deadline) {
   NoteClosed();
   const auto state = shim_status_.Ask(&shim_, deadline);
   if (!state.ok()) return report;
-  standing_.Notice(*state);
+  fence_guard_.Notice(*state);
   SeePriorData(state->running());
   SeeOldFolders();
   Identify(&report);

@@ -25,7 +25,7 @@ absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!data_.cluster_id.empty() && !copying) {
     // Refuse, unless the running server has lost all of its data.
-    const absl::StatusOr<Info> info = state.running() ? Facts(deadline) : absl::UnavailableError("");
+    const absl::StatusOr<Info> info = state.running() ? FetchInfo(deadline) : absl::UnavailableError("");
     if (!info.ok() || !AssessData(data_, *info).empty)
       return absl::FailedPreconditionError(
           absl::StrCat(options_.data_dir, " holds data already: refusing to create a new cluster there"));
@@ -52,7 +52,7 @@ absl::StatusOr<uint64_t> RedisEngine::Drain(MonoTime deadline) {
   const MonoTime until = std::min(deadline, BootClock().Now() + milliseconds(20));
   uint64_t before = UINT64_MAX;
   for (;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline, "replication"));
+    MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline, "replication"));
     const ReplicationFacts facts = info.replication.value_or(ReplicationFacts{});
     const uint64_t at = ToPosition(facts.offset);
     const bool flows = facts.role == Role::kReplica && facts.link_up && !facts.syncing;
@@ -74,7 +74,7 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
   if (data_.prior)  // a cluster may be bootstrapped from these data
     MAINSTAY_RETURN_IF_ERROR(EnsurePassword(options_.replication_password_file).status());
   MAINSTAY_RETURN_IF_ERROR(EnsureStarted(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Info before, Facts(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info before, FetchInfo(deadline));
   if (before.replication.has_value() && before.replication->role == Role::kPrimary)
     return absl::FailedPreconditionError("this server is a primary: it cannot be frozen, only stopped");
   MAINSTAY_RETURN_IF_ERROR(Drain(deadline).status());
@@ -90,7 +90,7 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
 
 // Records the promotion. The server already accepts writes, so only the election waits for this.
 absl::StatusOr<LogEnd> RedisEngine::Opened(election::Epoch epoch, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
   if (!info.replication.has_value() || info.replication->role != Role::kPrimary)
     return absl::InternalError(options_.program + " is not a primary after REPLICAOF NO ONE");
   MAINSTAY_RETURN_IF_ERROR(Commit(info, [&](DataState* data) {
@@ -165,7 +165,7 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
   if (data_.unopened || data_.run_id != run) MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
   if (!reviewed_) MAINSTAY_RETURN_IF_ERROR(ApplyUsers(deadline));  // WhileLoading()'s rules end here
   MAINSTAY_RETURN_IF_ERROR(KeepMinReplicas(deadline));
-  MAINSTAY_RETURN_IF_ERROR(standing_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(5), deadline));
+  MAINSTAY_RETURN_IF_ERROR(fence_guard_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(5), deadline));
   MAINSTAY_RETURN_IF_ERROR(OpenForWrites(op.epoch, deadline));
   // Create the user only now: a replica that is refused because this is no primary yet retries only after a
   // second.
@@ -184,7 +184,7 @@ absl::StatusOr<LogEnd> RedisEngine::Reopen(const election::EngineRequest& op, Mo
         "in-memory data lost: the saved files are first compared with the other members' data");
   MAINSTAY_RETURN_IF_ERROR(EnsureStarted(deadline));
   if (data_.unopened) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
     frozen_run_ = info.server.has_value() ? info.server->run_id : "";
   }
   return Promote(op, deadline);
@@ -198,7 +198,7 @@ absl::StatusOr<LogEnd> RedisEngine::SetSync(const election::EngineRequest& op, M
     return absl::UnimplementedError(
         "Redis has no synchronous replication: set durability async (see docs/REDIS.md for its guarantees)");
   Members(op.peers);
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
   if (!info.replication.has_value() || info.replication->role != Role::kPrimary)
     return absl::FailedPreconditionError("this server is not a primary");
   DataState next = data_;

@@ -51,7 +51,7 @@ void RedisEngine::KeepReachOfFiles(const Info& info) {
       !facts.bgsave_running) {
     if (before_save_.has_value() && before_save_->first != facts.last_save)
       next.rdb_reach = before_save_->second;
-    before_save_ = {facts.last_save, Reach{data_.term, ToPosition(info.replication->offset)}};
+    before_save_ = {facts.last_save, DataPosition{data_.term, ToPosition(info.replication->offset)}};
   }
   // `keys` decides whether an empty server has lost its data, so record a flush promptly: power may fail
   // right after it. At most once a second, because a queue is empty now and then.

@@ -49,7 +49,7 @@ absl::StatusOr<Reply> RedisEngine::Ask(const Command& command, MonoTime deadline
   return std::move(replies[0]);
 }
 
-absl::StatusOr<Info> RedisEngine::Facts(MonoTime deadline, const char* section) {
+absl::StatusOr<Info> RedisEngine::FetchInfo(MonoTime deadline, const char* section) {
   Command command = {"INFO"};
   if (section != nullptr) command.emplace_back(section);
   MAINSTAY_ASSIGN_OR_RETURN(const Reply reply, Ask(command, deadline));
@@ -61,7 +61,7 @@ absl::StatusOr<Info> RedisEngine::Facts(MonoTime deadline, const char* section) 
 
 absl::StatusOr<Info> RedisEngine::Ready(MonoTime deadline) {
   for (;;) {
-    absl::StatusOr<Info> info = Facts(deadline);
+    absl::StatusOr<Info> info = FetchInfo(deadline);
     if (info.ok() && info->persistence.has_value() && info->replication.has_value() &&
         !info->persistence->loading)
       return info;
@@ -71,16 +71,16 @@ absl::StatusOr<Info> RedisEngine::Ready(MonoTime deadline) {
     answered_ = answered_ || info.ok();
     if (info.ok()) {
       const PersistenceFacts facts = info->persistence.value_or(PersistenceFacts{});
-      Say(absl::StrCat("loading: ", facts.loading_loaded, " of ", facts.loading_total, " bytes"));
+      SetActivity(absl::StrCat("loading: ", facts.loading_loaded, " of ", facts.loading_total, " bytes"));
     }
     const absl::Status slept = canceller_.Sleep(milliseconds(info.ok() ? 50 : 10), deadline);
     if (!slept.ok()) {
-      Say("");
+      SetActivity("");
       return info.ok() ? slept : info.status();
     }
     MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
     if (!state.running()) {
-      Say("");
+      SetActivity("");
       return absl::InternalError(options_.program + " exited during startup; its log says why");
     }
   }
@@ -90,7 +90,7 @@ absl::StatusOr<Info> RedisEngine::Ready(MonoTime deadline) {
 // another version accepts, can still make the server exit at startup. It is then started without them; status
 // names them.
 absl::Status RedisEngine::Start(MonoTime deadline) {
-  guard_.MarkUnchecked();  // the server may be another version now
+  guard_.MarkUnvalidated();  // the server may be another version now
   absl::Status started;
   for (int tries = 0; tries < kStarts; ++tries) {
     MAINSTAY_RETURN_IF_ERROR(TrySettings(deadline));
@@ -124,7 +124,7 @@ absl::Status RedisEngine::StartOnce(bool with_users, MonoTime deadline) {
   }
   const MonoTime until = std::min(deadline, BootClock().Now() + ActiveSettings().start_timeout);
   const absl::StatusOr<Info> ready = Ready(until);
-  Say("");
+  SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(ready.status());
   // The cluster's own AOF was loaded and ends without keys (FLUSHALL), so no data are missing.
   if (data_.loaded == SavedFile::kAof && mark_.has_value() && ready->keys.value_or(0) == 0) {
@@ -153,10 +153,10 @@ void RedisEngine::KeepAof(const Info& info, MonoTime deadline) {
 
 absl::Status RedisEngine::EnsureStarted(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-  standing_.Notice(state);
+  fence_guard_.Notice(state);
   if (!state.running()) return Start(deadline);
   const absl::StatusOr<Info> ready = Ready(deadline);
-  Say("");
+  SetActivity("");
   if (ready.ok()) KeepSettings(deadline);
   if (ready.ok()) return absl::OkStatus();
   // The previous process was still shutting down (perhaps saving), which is not a failed start.
@@ -239,7 +239,7 @@ absl::Status RedisEngine::StopProcess(MonoTime deadline) {
 // Fences the server without killing it: it can acknowledge no more writes, and its data stay in memory.
 absl::Status RedisEngine::Fence(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, Facts(deadline, "replication"));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline, "replication"));
   if (!info.replication.has_value() || info.replication->role != Role::kReplica)
     return absl::InternalError(options_.program + " says that it is not a replica after REPLICAOF");
   MAINSTAY_RETURN_IF_ERROR(Ask({"CONFIG", "SET", "replica-serve-stale-data", "no"}, deadline).status());

@@ -53,7 +53,7 @@ bool NeedsRestart(const absl::Status& refused) {
 absl::Status RedisEngine::TrySettings(MonoTime deadline) {
   const std::string path = TrialPath(options_);
   absl::Status status = absl::OkStatus();
-  for (int round = 0; round < kRounds && !guard_.checked() && status.ok(); ++round) {
+  for (int round = 0; round < kRounds && !guard_.validated() && status.ok(); ++round) {
     const Settings settings = guard_.Active();
     const std::set<std::string> unknown = guard_.Unknown();
     MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, BuildConf({&options_, &settings, "", "", &unknown}));
@@ -61,7 +61,7 @@ absl::Status RedisEngine::TrySettings(MonoTime deadline) {
     const absl::StatusOr<shim::ToolResult> result =
         shim_.RunTool({shim::Tool::kRedisCheck, {path, "--mainstay-check"}, "", false}, nullptr,
                       std::min(deadline, BootClock().Now() + seconds(5)));
-    const std::optional<Trial> trial = result.ok() ? ReadTrial(result->err) : std::nullopt;
+    const std::optional<ConfParseError> trial = result.ok() ? ReadConfParseError(result->err) : std::nullopt;
     // An older shim lacks this tool; the server then reports bad settings when it starts.
     if (!trial.has_value()) {
       if (absl::IsCancelled(result.status())) status = result.status();
@@ -74,7 +74,7 @@ absl::Status RedisEngine::TrySettings(MonoTime deadline) {
       if (old_aof &&
           guard_.Refuse("appendonly", "Mainstay supports append-only files only from Redis 7.0 on"))
         continue;
-      guard_.MarkChecked();
+      guard_.MarkValidated();
       break;
     }
     const std::string& line = lines[static_cast<size_t>(trial->line) - 1];
@@ -133,7 +133,7 @@ absl::Status RedisEngine::ApplySettings(MonoTime deadline) {
         in_force_->insert_or_assign(name, value);
       } else if (RedisCode(set).empty()) {
         return set;
-      } else if (!NeedsRestart(set) || !guard_.checked()) {
+      } else if (!NeedsRestart(set) || !guard_.validated()) {
         again = guard_.Refuse(name, set.message()) || again;
       }
     }
@@ -164,7 +164,7 @@ RedisEngine::Users RedisEngine::WantedUsers(const AclUsers& former, const Server
   const std::string& path = settings.users_file;
   Users out;
   if (path.empty()) {
-    out.wanted = ClientUsers({}, LetsAllIn(ExposureOf(settings, server)));
+    out.wanted = ClientUsers({}, IgnoresProtectedMode(ExposureOf(settings, server)));
     return out;
   }
   const auto keep = [&](const std::string& user, absl::string_view problem) {
@@ -183,7 +183,7 @@ RedisEngine::Users RedisEngine::WantedUsers(const AclUsers& former, const Server
     out.wanted = ClientUsers(former, true);
     return out;
   }
-  ParsedUsers told = ReadAllOf(path, *text, ReadUsersFile);
+  ParsedUsers told = ReadUsersWithPasswords(path, *text, ReadUsersFile);
   out.wanted = std::move(told.users);
   out.typed = std::move(told.typed);
   for (const auto& [user, problem] : told.problems) keep(user, problem);
@@ -212,7 +212,7 @@ AclUsers RedisEngine::ProvenUsers() const {
 // Deletes removed users, which closes their connections, and resets changed users to their new rules, which
 // keeps their connections open.
 absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
-  if (running_.major == 0) MAINSTAY_RETURN_IF_ERROR(Facts(deadline, "server").status());
+  if (running_.major == 0) MAINSTAY_RETURN_IF_ERROR(FetchInfo(deadline, "server").status());
   const AclUsers accepted = AcceptedUsers();
   Users users = WantedUsers(accepted, running_);
   // A restarted agent does not know which users the server has, so it sends all of them again.
@@ -246,7 +246,7 @@ absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
   users_ = next;
   const Settings active = guard_.Active();
   const Exposure exposure = ExposureOf(active, running_);
-  std::string alone = WhyAlone(next, exposure),
+  std::string alone = WhyUnreachable(next, exposure),
               exposed = WhyExposed(next, !active.users_file.empty(), exposure);
   {
     const std::lock_guard<std::mutex> guard(mutex_);

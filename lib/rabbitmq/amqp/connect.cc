@@ -18,12 +18,12 @@
 
 namespace mainstay::amqp {
 
-Trouble Connection::Open(const Endpoint& endpoint, const Login& login, MonoTime deadline, Step* step) {
+ProbeError Connection::Open(const Endpoint& endpoint, const Login& login, MonoTime deadline, Step* step) {
   Close();
   *step = Step::kConnect;
   state_ = amqp_new_connection();
   if (state_ == nullptr) return {.failure = Failure::kLocal, .code = 0, .text = "no memory"};
-  if (Trouble t = Connect(endpoint, deadline); !t.ok()) {
+  if (ProbeError t = Connect(endpoint, deadline); !t.ok()) {
     Close();
     return t;
   }
@@ -31,12 +31,12 @@ Trouble Connection::Open(const Endpoint& endpoint, const Login& login, MonoTime 
   return LogIn(endpoint, login, deadline);
 }
 
-Trouble Connection::Connect(const Endpoint& endpoint, MonoTime deadline) {
+ProbeError Connection::Connect(const Endpoint& endpoint, MonoTime deadline) {
   const std::string address = endpoint.address == "localhost" ? "127.0.0.1" : endpoint.address;
   return endpoint.tls ? ConnectTls(endpoint, address, deadline) : ConnectPlain(endpoint, address, deadline);
 }
 
-Trouble Connection::ConnectPlain(const Endpoint& endpoint, const std::string& address, MonoTime deadline) {
+ProbeError Connection::ConnectPlain(const Endpoint& endpoint, const std::string& address, MonoTime deadline) {
   sockaddr_storage where = {};
   socklen_t size = 0;
   auto* v4 = reinterpret_cast<sockaddr_in*>(&where);
@@ -72,7 +72,7 @@ Trouble Connection::ConnectPlain(const Endpoint& endpoint, const std::string& ad
   return {};
 }
 
-Trouble Connection::ConnectTls(const Endpoint& endpoint, const std::string& address, MonoTime deadline) {
+ProbeError Connection::ConnectTls(const Endpoint& endpoint, const std::string& address, MonoTime deadline) {
   in6_addr scratch = {};
   if (inet_pton(AF_INET, address.c_str(), &scratch) != 1 &&
       inet_pton(AF_INET6, address.c_str(), &scratch) != 1)
@@ -82,16 +82,16 @@ Trouble Connection::ConnectTls(const Endpoint& endpoint, const std::string& addr
   amqp_socket_t* tls = amqp_ssl_socket_new(state_);
   if (tls == nullptr)
     return {.failure = Failure::kLocal, .code = 0, .text = "cannot create an OpenSSL context"};
-  if (Trouble t = PrepareTls(tls, *endpoint.tls); !t.ok()) return t;
+  if (ProbeError t = PrepareTls(tls, *endpoint.tls); !t.ok()) return t;
   timeval left = Left(deadline);
   const int status = amqp_socket_open_noblock(tls, address.c_str(), endpoint.port, &left);
   if (status == AMQP_STATUS_OK) return {};
-  Trouble t{.failure = FromStatus(status, Step::kConnect), .code = 0, .text = amqp_error_string2(status)};
+  ProbeError t{.failure = FromStatus(status, Step::kConnect), .code = 0, .text = amqp_error_string2(status)};
   if (t.failure == Failure::kTls) t.text = TlsProblem(tls);
   return t;
 }
 
-Trouble Connection::LogIn(const Endpoint& endpoint, const Login& login, MonoTime deadline) {
+ProbeError Connection::LogIn(const Endpoint& endpoint, const Login& login, MonoTime deadline) {
   amqp_table_entry_t capabilities[] = {Yes("connection.blocked"), Yes("consumer_cancel_notify"),
                                        Yes("publisher_confirms"), Yes("basic.nack")};
   amqp_table_entry_t properties[2] = {};
@@ -107,7 +107,7 @@ Trouble Connection::LogIn(const Endpoint& endpoint, const Login& login, MonoTime
   const amqp_rpc_reply_t reply =
       amqp_login_with_properties(state_, endpoint.vhost.c_str(), kChannels, endpoint.frame_max, 0, &table,
                                  AMQP_SASL_METHOD_PLAIN, login.user.c_str(), login.password.c_str());
-  Trouble t = CheckReply(reply, Step::kLogin);
+  ProbeError t = CheckReply(reply, Step::kLogin);
   if (t.ok()) {
     ReadServer();
   } else {

@@ -27,10 +27,10 @@ void Connection::Close() {
   partial_.reset();
 }
 
-void Connection::CloseKindly(MonoTime deadline) {
+void Connection::CloseGracefully(MonoTime deadline) {
   if (state_ == nullptr) return;
   deadline = std::min(deadline, BootClock().Now() + kPatienceOfGoodbye);
-  if (Room(deadline).ok()) {
+  if (WaitWritable(deadline).ok()) {
     SetPatience(deadline);
     amqp_connection_close(state_, kGoodbye);
   }
@@ -46,7 +46,7 @@ void Connection::SetPatience(MonoTime deadline) {
 
 // Waits until the socket is writable, because the library's sends have no timeout. Our frames are small
 // enough for any writable socket.
-Trouble Connection::Room(MonoTime deadline) {
+ProbeError Connection::WaitWritable(MonoTime deadline) {
   if (state_ == nullptr) return {.failure = Failure::kLost, .code = 0, .text = "not connected"};
   pollfd p{amqp_get_sockfd(state_), POLLOUT, 0};
   if (poll(&p, 1, PollMillis(deadline)) > 0) return {};
@@ -54,14 +54,14 @@ Trouble Connection::Room(MonoTime deadline) {
       .failure = Failure::kTimeout, .code = 0, .text = "the broker has stopped reading from the connection"};
 }
 
-Trouble Connection::Broken(int status, Step step) {
-  Trouble t{.failure = FromStatus(status, step), .code = 0, .text = amqp_error_string2(status)};
+ProbeError Connection::Broken(int status, Step step) {
+  ProbeError t{.failure = FromStatus(status, step), .code = 0, .text = amqp_error_string2(status)};
   Close();
   return t;
 }
 
 void Connection::AnswerClose(uint16_t channel, uint32_t method) {
-  if (!Room(BootClock().Now()).ok()) return;
+  if (!WaitWritable(BootClock().Now()).ok()) return;
   if (method == AMQP_CHANNEL_CLOSE_METHOD) {
     amqp_channel_close_ok_t ok = {};
     amqp_send_method(state_, channel, AMQP_CHANNEL_CLOSE_OK_METHOD, &ok);
@@ -72,43 +72,43 @@ void Connection::AnswerClose(uint16_t channel, uint32_t method) {
 }
 
 // Converts a call's reply to an error. If the broker closed only the channel, the connection stays open.
-Trouble Connection::CheckReply(const amqp_rpc_reply_t& reply, Step step) {
+ProbeError Connection::CheckReply(const amqp_rpc_reply_t& reply, Step step) {
   if (reply.reply_type == AMQP_RESPONSE_NORMAL) return {};
   if (reply.reply_type != AMQP_RESPONSE_SERVER_EXCEPTION || reply.reply.decoded == nullptr)
     return Broken(reply.library_error, step);
   if (reply.reply.id == AMQP_CHANNEL_CLOSE_METHOD) {
     const auto* close = static_cast<const amqp_channel_close_t*>(reply.reply.decoded);
-    Trouble t = FromClose(close->reply_code, Text(close->reply_text), step);
+    ProbeError t = FromClose(close->reply_code, Text(close->reply_text), step);
     AnswerClose(channel_, AMQP_CHANNEL_CLOSE_METHOD);
     channel_ = 0;
     return t;
   }
   if (reply.reply.id != AMQP_CONNECTION_CLOSE_METHOD) return Broken(AMQP_STATUS_WRONG_METHOD, step);
   const auto* close = static_cast<const amqp_connection_close_t*>(reply.reply.decoded);
-  Trouble t = FromClose(close->reply_code, Text(close->reply_text), step);
+  ProbeError t = FromClose(close->reply_code, Text(close->reply_text), step);
   AnswerClose(0, AMQP_CONNECTION_CLOSE_METHOD);
   Close();
   return t;
 }
 
-Trouble Connection::OpenChannel(MonoTime deadline) {
-  if (Trouble t = Room(deadline); !t.ok()) return t;
+ProbeError Connection::OpenChannel(MonoTime deadline) {
+  if (ProbeError t = WaitWritable(deadline); !t.ok()) return t;
   SetPatience(deadline);
   if (channel_ != 0) {
-    if (Trouble t = CheckReply(amqp_channel_close(state_, channel_, kGoodbye), Step::kChannel); !open())
+    if (ProbeError t = CheckReply(amqp_channel_close(state_, channel_, kGoodbye), Step::kChannel); !open())
       return t;
   }
   channel_ = last_channel_ = static_cast<uint16_t>(last_channel_ % kChannels + 1);
   published_ = 0;
   partial_.reset();
   amqp_channel_open(state_, channel_);
-  if (Trouble t = CheckReply(amqp_get_rpc_reply(state_), Step::kChannel); !t.ok()) return t;
+  if (ProbeError t = CheckReply(amqp_get_rpc_reply(state_), Step::kChannel); !t.ok()) return t;
   amqp_confirm_select(state_, channel_);
   return CheckReply(amqp_get_rpc_reply(state_), Step::kChannel);
 }
 
-Trouble Connection::DeclareQueue(MonoTime deadline, std::string* name) {
-  if (Trouble t = Room(deadline); !t.ok()) return t;
+ProbeError Connection::DeclareQueue(MonoTime deadline, std::string* name) {
+  if (ProbeError t = WaitWritable(deadline); !t.ok()) return t;
   SetPatience(deadline);
   const amqp_queue_declare_ok_t* ok =
       amqp_queue_declare(state_, channel_, amqp_empty_bytes, 0, 0, 1, 0, amqp_empty_table);
@@ -116,8 +116,8 @@ Trouble Connection::DeclareQueue(MonoTime deadline, std::string* name) {
   return CheckReply(amqp_get_rpc_reply(state_), Step::kQueue);
 }
 
-Trouble Connection::DeclareShared(const SharedQueue& queue, MonoTime deadline) {
-  if (Trouble t = Room(deadline); !t.ok()) return t;
+ProbeError Connection::DeclareShared(const SharedQueue& queue, MonoTime deadline) {
+  if (ProbeError t = WaitWritable(deadline); !t.ok()) return t;
   SetPatience(deadline);
   amqp_table_entry_t arguments[4] = {};
   arguments[0] = TextEntry("x-queue-type", "quorum");
@@ -131,28 +131,28 @@ Trouble Connection::DeclareShared(const SharedQueue& queue, MonoTime deadline) {
   return CheckReply(amqp_get_rpc_reply(state_), Step::kQueue);
 }
 
-Trouble Connection::Bind(const std::string& queue, const std::string& exchange, const std::string& key,
-                         MonoTime deadline) {
-  if (Trouble t = Room(deadline); !t.ok()) return t;
+ProbeError Connection::Bind(const std::string& queue, const std::string& exchange, const std::string& key,
+                            MonoTime deadline) {
+  if (ProbeError t = WaitWritable(deadline); !t.ok()) return t;
   SetPatience(deadline);
   amqp_queue_bind(state_, channel_, Bytes(queue), Bytes(exchange), Bytes(key), amqp_empty_table);
   return CheckReply(amqp_get_rpc_reply(state_), Step::kQueue);
 }
 
-Trouble Connection::Consume(const std::string& queue, MonoTime deadline, bool exclusive) {
-  if (Trouble t = Room(deadline); !t.ok()) return t;
+ProbeError Connection::Consume(const std::string& queue, MonoTime deadline, bool exclusive) {
+  if (ProbeError t = WaitWritable(deadline); !t.ok()) return t;
   SetPatience(deadline);
   if (!exclusive) {
     amqp_basic_qos(state_, channel_, 0, kPrefetch, 0);
-    if (Trouble t = CheckReply(amqp_get_rpc_reply(state_), Step::kQueue); !t.ok()) return t;
+    if (ProbeError t = CheckReply(amqp_get_rpc_reply(state_), Step::kQueue); !t.ok()) return t;
   }
   amqp_basic_consume(state_, channel_, Bytes(queue), amqp_empty_bytes, 0, 0, exclusive ? 1 : 0,
                      amqp_empty_table);
   return CheckReply(amqp_get_rpc_reply(state_), Step::kQueue);
 }
 
-Trouble Connection::Publish(const std::string& queue, const std::string& body, MonoTime deadline) {
-  if (Trouble t = Room(deadline); !t.ok()) return t;
+ProbeError Connection::Publish(const std::string& queue, const std::string& body, MonoTime deadline) {
+  if (ProbeError t = WaitWritable(deadline); !t.ok()) return t;
   const int status =
       amqp_basic_publish(state_, channel_, amqp_empty_bytes, Bytes(queue), 1, 0, nullptr, Bytes(body));
   if (status != AMQP_STATUS_OK) return Broken(status, Step::kPublish);
@@ -160,10 +160,10 @@ Trouble Connection::Publish(const std::string& queue, const std::string& body, M
   return {};
 }
 
-Trouble Connection::Ack(uint64_t delivery, MonoTime deadline) {
-  if (Trouble t = Room(deadline); !t.ok()) return t;
+ProbeError Connection::Ack(uint64_t delivery, MonoTime deadline) {
+  if (ProbeError t = WaitWritable(deadline); !t.ok()) return t;
   const int status = amqp_basic_ack(state_, channel_, delivery, 0);
-  return status == AMQP_STATUS_OK ? Trouble() : Broken(status, Step::kAck);
+  return status == AMQP_STATUS_OK ? ProbeError() : Broken(status, Step::kAck);
 }
 
 }  // namespace mainstay::amqp

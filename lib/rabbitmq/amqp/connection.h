@@ -12,7 +12,7 @@
 //   - It does not answer a close. We do, or the broker would keep the channel number reserved.
 //
 //   Connection c;
-//   Trouble t = c.Open(options, deadline);
+//   ProbeError t = c.Open(options, deadline);
 //   t = c.OpenChannel(deadline); ...; t = c.Publish(queue, nonce, deadline);
 //   Event e; t = c.Next(deadline, &e);      // kTimeout: nothing came
 //
@@ -30,8 +30,8 @@
 
 #include "lib/base/time.h"
 #include "lib/rabbitmq/amqp/login.h"
+#include "lib/rabbitmq/amqp/text/probe_status.h"
 #include "lib/rabbitmq/amqp/text/round.h"
-#include "lib/rabbitmq/amqp/text/verdict.h"
 #include "lib/rabbitmq/amqp/tls.h"
 
 struct amqp_connection_state_t_;
@@ -64,44 +64,44 @@ class Connection {
   Connection& operator=(const Connection&) = delete;
 
   // Connects and logs in; `step` is set to the last step reached.
-  Trouble Open(const Endpoint& endpoint, const Login& login, MonoTime deadline, Step* step);
+  ProbeError Open(const Endpoint& endpoint, const Login& login, MonoTime deadline, Step* step);
   bool open() const { return state_ != nullptr; }
   int fd() const;  // lets another thread shut the socket down; -1: not open
   // Closes with the AMQP close handshake if time allows; waits a second at most.
-  void CloseKindly(MonoTime deadline);
+  void CloseGracefully(MonoTime deadline);
   void Close();
 
   // Opens a channel with publisher confirms, closing the previous one.
-  Trouble OpenChannel(MonoTime deadline);
+  ProbeError OpenChannel(MonoTime deadline);
   bool channel() const { return channel_ != 0; }
   // Declares an exclusive, server-named queue. It lives on the connected node regardless of the queue
   // locator, and is deleted with the connection.
-  Trouble DeclareQueue(MonoTime deadline, std::string* name);
+  ProbeError DeclareQueue(MonoTime deadline, std::string* name);
   // Succeeds if the queue already exists with the same arguments.
-  Trouble DeclareShared(const SharedQueue& queue, MonoTime deadline);
-  Trouble Bind(const std::string& queue, const std::string& exchange, const std::string& key,
-               MonoTime deadline);
-  Trouble Consume(const std::string& queue, MonoTime deadline, bool exclusive = true);
+  ProbeError DeclareShared(const SharedQueue& queue, MonoTime deadline);
+  ProbeError Bind(const std::string& queue, const std::string& exchange, const std::string& key,
+                  MonoTime deadline);
+  ProbeError Consume(const std::string& queue, MonoTime deadline, bool exclusive = true);
 
   // To the default exchange, mandatory. Numbers of publishes on a channel count from 1: published().
-  Trouble Publish(const std::string& queue, const std::string& body, MonoTime deadline);
+  ProbeError Publish(const std::string& queue, const std::string& body, MonoTime deadline);
   uint64_t published() const { return published_; }
-  Trouble Ack(uint64_t delivery, MonoTime deadline);
+  ProbeError Ack(uint64_t delivery, MonoTime deadline);
   // Waits for the next event of the connection or its current channel; skips those of earlier channels.
-  Trouble Next(MonoTime deadline, Event* event);
+  ProbeError Next(MonoTime deadline, Event* event);
 
   // "3.10.8"; "" before Open.
   const std::string& server_version() const { return server_version_; }
 
  private:
-  Trouble Connect(const Endpoint& endpoint, MonoTime deadline);
-  Trouble ConnectPlain(const Endpoint& endpoint, const std::string& address, MonoTime deadline);
-  Trouble ConnectTls(const Endpoint& endpoint, const std::string& address, MonoTime deadline);
-  Trouble LogIn(const Endpoint& endpoint, const Login& login, MonoTime deadline);
+  ProbeError Connect(const Endpoint& endpoint, MonoTime deadline);
+  ProbeError ConnectPlain(const Endpoint& endpoint, const std::string& address, MonoTime deadline);
+  ProbeError ConnectTls(const Endpoint& endpoint, const std::string& address, MonoTime deadline);
+  ProbeError LogIn(const Endpoint& endpoint, const Login& login, MonoTime deadline);
   void ReadServer();
-  Trouble Room(MonoTime deadline);
-  Trouble Broken(int status, Step step);
-  Trouble CheckReply(const amqp_rpc_reply_t_& reply, Step step);
+  ProbeError WaitWritable(MonoTime deadline);
+  ProbeError Broken(int status, Step step);
+  ProbeError CheckReply(const amqp_rpc_reply_t_& reply, Step step);
   void SetPatience(MonoTime deadline);
   bool Take(const amqp_frame_t_& frame, Event* event);
   bool TakeMethod(const amqp_frame_t_& frame, Event* event);

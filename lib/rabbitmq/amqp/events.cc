@@ -25,7 +25,7 @@ Event Confirm(Event::Kind kind, uint64_t tag, bool multiple) {
 
 }  // namespace
 
-Trouble Connection::Next(MonoTime deadline, Event* event) {
+ProbeError Connection::Next(MonoTime deadline, Event* event) {
   if (state_ == nullptr) return {.failure = Failure::kLost, .code = 0, .text = "not connected"};
   bool late = false;
   while (!late) {

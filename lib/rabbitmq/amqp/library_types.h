@@ -8,7 +8,7 @@
 #include <string>
 
 #include "lib/base/time.h"
-#include "lib/rabbitmq/amqp/text/verdict.h"
+#include "lib/rabbitmq/amqp/text/probe_status.h"
 
 namespace mainstay::amqp {
 

@@ -13,7 +13,7 @@ constexpr int kSilentChecks = 4;
 constexpr int kMostEvents = 10'000;  // per check; far more than a probe's connection gets
 
 // Whether a retry on a new channel may succeed.
-bool WorthAnotherChannel(const Trouble& t) {
+bool WorthAnotherChannel(const ProbeError& t) {
   return t.failure == Failure::kNacked || t.failure == Failure::kReturned || t.failure == Failure::kLost ||
          t.failure == Failure::kClosed;
 }
@@ -36,28 +36,28 @@ Result Probe::Check(MonoTime deadline) {
 void Probe::Run(Result* r, MonoTime deadline) {
   if (connection_.open() && !Listen(r)) {
     // The connection closed since the last check. Report that, but judge the broker by a new connection.
-    r->earlier = std::exchange(r->trouble, Trouble());
+    r->earlier = std::exchange(r->trouble, ProbeError());
   }
   if (!connection_.open() && !Enter(r, deadline)) return;
   if (blocked_.on) return;
   if (!Turn(r, deadline)) {
-    if (!connection_.open() && !r->trouble.ok()) PutOff(*r);
+    if (!connection_.open() && !r->trouble.ok()) ScheduleReconnect(*r);
     return;
   }
-  TestEntrance(r, deadline);
+  TestNewConnection(r, deadline);
 }
 
 void Probe::Close(MonoTime deadline) {
   if (blocked_.on) {
     connection_.Close();  // a blocked broker would not read the close
   } else {
-    connection_.CloseKindly(deadline);
+    connection_.CloseGracefully(deadline);
   }
   round_.reset();
   blocked_ = BlockState();
 }
 
-void Probe::PutOff(const Result& r) {
+void Probe::ScheduleReconnect(const Result& r) {
   last_ = r.trouble;
   last_step_ = r.step;
   next_try_ = BootClock().Now() + pause_;
@@ -96,27 +96,27 @@ bool Probe::Enter(Result* r, MonoTime deadline) {
     return true;
   }
   connection_.Close();
-  PutOff(*r);
+  ScheduleReconnect(*r);
   return false;
 }
 
 // Opens a channel and a consumer, and declares the queue unless it exists.
-Trouble Probe::Prepare(MonoTime deadline, Step* step) {
+ProbeError Probe::Prepare(MonoTime deadline, Step* step) {
   *step = Step::kChannel;
-  if (Trouble t = connection_.OpenChannel(deadline); !t.ok()) return t;
+  if (ProbeError t = connection_.OpenChannel(deadline); !t.ok()) return t;
   *step = Step::kQueue;
   if (queue_.empty()) {
-    if (Trouble t = connection_.DeclareQueue(deadline, &queue_); !t.ok()) return t;
+    if (ProbeError t = connection_.DeclareQueue(deadline, &queue_); !t.ok()) return t;
   }
   return connection_.Consume(queue_, deadline);
 }
 
-void Probe::TestEntrance(Result* r, MonoTime deadline) {
+void Probe::TestNewConnection(Result* r, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   if (options_.fresh_every == Duration::zero() || now - entrance_at_ < options_.fresh_every) return;
   const absl::StatusOr<Login> login = options_.login();
   Step step = Step::kLogin;
-  Trouble t;
+  ProbeError t;
   Connection second;
   if (!login.ok()) {
     t = {.failure = Failure::kLocal, .code = 0, .text = std::string(login.status().message())};
@@ -125,7 +125,7 @@ void Probe::TestEntrance(Result* r, MonoTime deadline) {
   }
   if (t.ok()) {
     ++connections_;
-    second.CloseKindly(deadline);
+    second.CloseGracefully(deadline);
     entrance_at_ = now;
     return;
   }
@@ -136,7 +136,7 @@ void Probe::TestEntrance(Result* r, MonoTime deadline) {
 
 // ---- incoming events ----
 
-Trouble Probe::Handle(const Event& event) {
+ProbeError Probe::Handle(const Event& event) {
   const MonoTime now = BootClock().Now();
   switch (event.kind) {
     case Event::Kind::kBlocked:
@@ -160,7 +160,7 @@ Trouble Probe::Handle(const Event& event) {
   if (!round_) return {};
   round_->Feed(event, now);
   while (const std::optional<uint64_t> tag = round_->TakeAck()) {
-    if (Trouble t = connection_.Ack(*tag, now); !t.ok()) return t;
+    if (ProbeError t = connection_.Ack(*tag, now); !t.ok()) return t;
   }
   return {};
 }
@@ -169,7 +169,7 @@ Trouble Probe::Handle(const Event& event) {
 bool Probe::Listen(Result* r) {
   for (int i = 0; i < kMostEvents; ++i) {
     Event event;
-    Trouble t = connection_.Next(BootClock().Now(), &event);
+    ProbeError t = connection_.Next(BootClock().Now(), &event);
     if (t.failure == Failure::kTimeout) return true;
     if (t.ok()) t = Handle(event);
     if (!t.ok()) {
@@ -206,7 +206,7 @@ bool Probe::Turn(Result* r, MonoTime deadline) {
       if (!r->trouble.ok()) return false;
     }
     if (!round_ && !Publish(r, deadline)) return false;
-    r->trouble = Trouble();
+    r->trouble = ProbeError();
     Await(r, deadline);
     if (blocked_.on) return false;
     if (r->trouble.ok()) {
@@ -243,7 +243,7 @@ void Probe::Await(Result* r, MonoTime deadline) {
     }
     r->step = round_->step();
     Event event;
-    Trouble t = connection_.Next(until, &event);
+    ProbeError t = connection_.Next(until, &event);
     if (t.failure == Failure::kTimeout || i >= kMostEvents) return TimedOut(r);
     if (t.ok()) t = Handle(event);
     if (!t.ok()) {

@@ -28,8 +28,8 @@
 #include "lib/base/time.h"
 #include "lib/rabbitmq/amqp/connection.h"
 #include "lib/rabbitmq/amqp/login.h"
+#include "lib/rabbitmq/amqp/text/probe_status.h"
 #include "lib/rabbitmq/amqp/text/round.h"
-#include "lib/rabbitmq/amqp/text/verdict.h"
 
 namespace mainstay::amqp {
 
@@ -61,15 +61,15 @@ class Probe {
  private:
   void Run(Result* r, MonoTime deadline);
   bool Enter(Result* r, MonoTime deadline);
-  Trouble Prepare(MonoTime deadline, Step* step);
+  ProbeError Prepare(MonoTime deadline, Step* step);
   bool Listen(Result* r);
   bool Turn(Result* r, MonoTime deadline);
   bool Publish(Result* r, MonoTime deadline);
   void Await(Result* r, MonoTime deadline);
   void TimedOut(Result* r);
-  Trouble Handle(const Event& event);
-  void TestEntrance(Result* r, MonoTime deadline);
-  void PutOff(const Result& r);
+  ProbeError Handle(const Event& event);
+  void TestNewConnection(Result* r, MonoTime deadline);
+  void ScheduleReconnect(const Result& r);
 
   const ProbeOptions options_;
   Connection connection_;
@@ -85,7 +85,7 @@ class Probe {
   Duration pause_;
   MonoTime next_try_;
   MonoTime entrance_at_;  // of the last connection that was made
-  Trouble last_;          // of the last try to connect
+  ProbeError last_;       // of the last try to connect
   Step last_step_ = Step::kConnect;
 };
 

@@ -32,13 +32,13 @@ std::string LastError() {
   return reason == nullptr ? "OpenSSL gave no reason" : reason;
 }
 
-Trouble Local(const std::string& text) {
+ProbeError Local(const std::string& text) {
   return {.failure = Failure::kLocal, .code = 0, .text = absl::StrCat(text, ": ", LastError())};
 }
 
 }  // namespace
 
-Trouble PrepareTls(amqp_socket_t_* socket, const TlsFiles& files) {
+ProbeError PrepareTls(amqp_socket_t_* socket, const TlsFiles& files) {
   auto* context = static_cast<SSL_CTX*>(amqp_ssl_socket_get_context(socket));
   ERR_clear_error();
   if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1) return Local("TLS 1.2 is not available");

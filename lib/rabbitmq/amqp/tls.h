@@ -8,7 +8,7 @@
 
 #include <string>
 
-#include "lib/rabbitmq/amqp/text/verdict.h"
+#include "lib/rabbitmq/amqp/text/probe_status.h"
 
 struct amqp_socket_t_;
 
@@ -23,7 +23,7 @@ struct TlsFiles {
 };
 
 // To be called before the socket is opened.
-Trouble PrepareTls(amqp_socket_t_* socket, const TlsFiles& files);
+ProbeError PrepareTls(amqp_socket_t_* socket, const TlsFiles& files);
 // Why the handshake on this thread just failed.
 std::string TlsProblem(amqp_socket_t_* socket);
 

@@ -36,7 +36,7 @@ absl::Status Failed(const char* what, const std::string& path, const std::error_
 
 }  // namespace
 
-std::string EncodeNote(const DiskNote& note) {
+std::string EncodeNote(const DiskMetadata& note) {
   return DumpJson(OrderedJson{{"v", 1},
                               {"disk", note.disk},
                               {"begun", WordOf(kBegunWords, note.begun)},
@@ -48,11 +48,11 @@ std::string EncodeNote(const DiskNote& note) {
                               {"drained", note.drained}});
 }
 
-absl::StatusOr<DiskNote> DecodeNote(absl::string_view text) {
+absl::StatusOr<DiskMetadata> DecodeNote(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(const Json json, ParseJson(text, kMaxNote));
   const JsonView in(&json, "note");
   MAINSTAY_RETURN_IF_ERROR(in.Int("v", 1, 1).status());
-  DiskNote out;
+  DiskMetadata out;
   MAINSTAY_ASSIGN_OR_RETURN(out.disk, in.String("disk", kMaxText));
   if (out.disk.empty()) return in.Wrong("disk", "an id");
   MAINSTAY_RETURN_IF_ERROR(ReadWord(in, "begun", kBegunWords, &out.begun, "no, found or join"));
@@ -71,10 +71,10 @@ absl::Status Disk::Open() {
   const absl::StatusOr<std::string> text = ReadFile(note_path_, kMaxNote);
   if (absl::IsNotFound(text.status())) {
     MAINSTAY_RETURN_IF_ERROR(MakeDirs(DirName(note_path_), 0700));
-    return Write(DiskNote{.disk = RandomHex(8)});
+    return Write(DiskMetadata{.disk = RandomHex(8)});
   }
   if (!text.ok()) return text.status();
-  absl::StatusOr<DiskNote> note = DecodeNote(*text);
+  absl::StatusOr<DiskMetadata> note = DecodeNote(*text);
   if (!note.ok())
     return absl::DataLossError(absl::StrCat(note_path_, ": ", note.status().message(),
                                             "; restore the previous content, or remove the file: the disk "
@@ -83,7 +83,7 @@ absl::Status Disk::Open() {
   return absl::OkStatus();
 }
 
-absl::Status Disk::Write(const DiskNote& note) {
+absl::Status Disk::Write(const DiskMetadata& note) {
   if (note == note_) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(note_path_, EncodeNote(note) + "\n"));
   note_ = note;
@@ -118,7 +118,7 @@ absl::Status Disk::Wipe() {
     if (error) return Failed("removing", data_ + suffix, error);
   }
   MAINSTAY_RETURN_IF_ERROR(SyncDir(DirName(data_)));
-  return Write(DiskNote{.disk = RandomHex(8)});
+  return Write(DiskMetadata{.disk = RandomHex(8)});
 }
 
 absl::Status Disk::MarkForceBoot() { return AtomicWriteFile(data_ + "/force_load", ""); }

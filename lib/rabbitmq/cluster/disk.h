@@ -18,7 +18,7 @@
 
 namespace mainstay::rabbitmq::cluster {
 
-struct DiskNote {
+struct DiskMetadata {
   std::string disk;
   DataOrigin begun = DataOrigin::kNo;
   std::string marker;
@@ -27,10 +27,10 @@ struct DiskNote {
   RestartKind restart_kind = RestartKind::kRestart;
   bool accept_loss = false;  // of kReinitialize
   bool drained = false;      // this agent drained it
-  friend bool operator==(const DiskNote&, const DiskNote&) = default;
+  friend bool operator==(const DiskMetadata&, const DiskMetadata&) = default;
 };
-std::string EncodeNote(const DiskNote& note);
-absl::StatusOr<DiskNote> DecodeNote(absl::string_view text);
+std::string EncodeNote(const DiskMetadata& note);
+absl::StatusOr<DiskMetadata> DecodeNote(absl::string_view text);
 
 class Disk {
  public:
@@ -39,8 +39,8 @@ class Disk {
 
   // Reads the note, or makes one.
   absl::Status Open();
-  const DiskNote& note() const { return note_; }
-  absl::Status Write(const DiskNote& note);
+  const DiskMetadata& note() const { return note_; }
+  absl::Status Write(const DiskMetadata& note);
 
   // Whether RabbitMQ would consider the node to have data.
   absl::StatusOr<bool> HasData() const;
@@ -54,7 +54,7 @@ class Disk {
 
  private:
   const std::string data_, note_path_;
-  DiskNote note_;
+  DiskMetadata note_;
 };
 
 }  // namespace mainstay::rabbitmq::cluster

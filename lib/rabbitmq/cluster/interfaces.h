@@ -18,13 +18,13 @@ namespace mainstay::rabbitmq::cluster {
 
 using rabbitmq::StartPlan;
 
-class BrokerPort {
+class BrokerControl {
  public:
   struct Process {
     bool running = false;
     std::string start;  // unique id of this run; "": not running
   };
-  virtual ~BrokerPort() = default;
+  virtual ~BrokerControl() = default;
   virtual absl::StatusOr<Process> GetProcess() = 0;
   virtual absl::Status Start(const StartPlan& plan) = 0;  // returns once it was begun
   // Requests a graceful stop and returns; the implementation kills the broker after its own timeout.
@@ -32,9 +32,9 @@ class BrokerPort {
   virtual absl::Status Stop() = 0;
 };
 
-class PeersPort {
+class PeerDirectory {
  public:
-  virtual ~PeersPort() = default;
+  virtual ~PeerDirectory() = default;
   // Returns each peer's Maintainer::Facts(), in the order of `names`, within `timeout`.
   virtual std::vector<absl::StatusOr<std::string>> AskFacts(const std::vector<std::string>& names,
                                                             Duration timeout) = 0;

@@ -54,7 +54,8 @@ void Maintainer::Run() {
     Tick();
     // Sleep for the rest of the tick, or until the cluster plan changes.
     if (BootClock().Now() < next) {
-      if (const auto change = ports_.plan_store->Await(watched_, next, options_.store)) Hear(*change);
+      if (const auto change = ports_.plan_store->Await(watched_, next, options_.store))
+        OnStoreChange(*change);
     }
     std::unique_lock<std::mutex> lock(mutex_);
     const Duration left = next - BootClock().Now();
@@ -71,13 +72,13 @@ void Maintainer::Run() {
 void Maintainer::Tick() {
   if (BootClock().Now() - read_at_ > kReread || !cell_.known) ReadClusterPlan();
   MemberFacts facts;
-  const absl::Status own = TurnOwn(&facts);
+  const absl::Status own = StepLocal(&facts);
   if (!own.ok()) {
     const std::lock_guard<std::mutex> lock(mutex_);
     status_.trouble = std::string(own.message());
     if (facts.name.empty()) return;
   }
-  KeepStanding();
+  EnsureElector();
   Lead(facts);
 }
 
@@ -113,7 +114,7 @@ void Maintainer::Take(const lease::StoreAnswer& answer) {
 
 // A watch event only invalidates the cached plan. It may predate our own last write, and caching it would
 // make the next write fail.
-void Maintainer::Hear(const lease::StoreAnswer& change) {
+void Maintainer::OnStoreChange(const lease::StoreAnswer& change) {
   if (change.outcome != lease::StoreOutcome::kUnknown) watched_ = change.version;
   if (change.outcome == lease::StoreOutcome::kUnknown || change.version != cell_.version) cell_.known = false;
 }
@@ -139,7 +140,7 @@ absl::Status Maintainer::WriteClusterPlan(const ClusterPlan& next) {
 
 // ---- the member's part ----
 
-MemberInput Maintainer::MakeOwn(const MemberFacts& facts) const {
+MemberInput Maintainer::MakeMemberInput(const MemberFacts& facts) const {
   MemberInput own;
   own.facts = facts;
   own.cluster_plan_known = cell_.known;
@@ -182,7 +183,7 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
   if (asked && *asked != RestartKind::kReinitialize && facts->wants(RestartKind::kReinitialize)) return;
   // A broker that is down has nothing to restart, and a blank one nothing to throw away.
   if (asked && (*asked == RestartKind::kReinitialize ? facts->blank : facts->start.empty())) return;
-  DiskNote note = disk_.note();
+  DiskMetadata note = disk_.note();
   // A new request inherits the previous one's token, so a drained member may restart. A cancelled request
   // passes nothing on.
   const bool keeps = !facts->request_id.empty() && facts->request_id != declined_;
@@ -200,7 +201,7 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
   facts->accept_loss = note.accept_loss;
 }
 
-absl::Status Maintainer::TurnOwn(MemberFacts* facts) {
+absl::Status Maintainer::StepLocal(MemberFacts* facts) {
   MAINSTAY_ASSIGN_OR_RETURN(*facts, observer_.Observe());
   TakeRequests(facts);
   facts->declined = declined_;
@@ -208,12 +209,12 @@ absl::Status Maintainer::TurnOwn(MemberFacts* facts) {
   // The forced boot finished or was cancelled: reset for the next one.
   if (cell_.known && !(cell_.cluster_plan && cell_.cluster_plan->force_boot))
     marked_ = forced_ = queues_alone_ = false;
-  Act act = Decide(MakeOwn(*facts));
+  Act act = Decide(MakeMemberInput(*facts));
   if (act.kind != Act::Kind::kNothing) {
     // Reread the plan before acting on it.
     ReadClusterPlan();
     facts->seen_bootstrap = seen_bootstrap_;
-    act = Decide(MakeOwn(*facts));
+    act = Decide(MakeMemberInput(*facts));
   }
   Publish(*facts, act);
   if (act.kind == Act::Kind::kNothing) return absl::OkStatus();
@@ -221,7 +222,7 @@ absl::Status Maintainer::TurnOwn(MemberFacts* facts) {
   const std::string what = absl::StrCat(act.row, act.sentence);
   const bool again = failed_act_ == what;
   if (!again) LogDecision(act.row, act.sentence);
-  const absl::Status done = Carry(act, *facts);
+  const absl::Status done = ExecuteLocalAct(act, *facts);
   if (!done.ok() && !again) LogDecision(act.row, absl::StrCat("failed, will retry: ", done.message()));
   if (done.ok() && again) LogDecision(act.row, act.sentence);
   failed_act_ = done.ok() ? "" : what;
@@ -242,8 +243,8 @@ void Maintainer::Publish(const MemberFacts& facts, const Act& act) {
   status_.trouble = cell_.problem;
 }
 
-absl::Status Maintainer::Carry(const Act& act, const MemberFacts& facts) {
-  DiskNote note = disk_.note();
+absl::Status Maintainer::ExecuteLocalAct(const Act& act, const MemberFacts& facts) {
+  DiskMetadata note = disk_.note();
   switch (act.kind) {
     case Act::Kind::kNothing:
       return absl::OkStatus();

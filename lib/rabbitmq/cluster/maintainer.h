@@ -71,8 +71,8 @@ class Maintainer {
   struct Ports {
     lease::Store* lock;
     lease::Store* plan_store;
-    BrokerPort* broker;
-    PeersPort* peers;
+    BrokerControl* broker;
+    PeerDirectory* peers;
     erlang::Caller* caller;  // to the own broker
   };
   Maintainer(MaintainerOptions options, Ports ports);
@@ -118,17 +118,17 @@ class Maintainer {
   void Run();
   void Tick();
   // The member's part.
-  absl::Status TurnOwn(MemberFacts* facts);
+  absl::Status StepLocal(MemberFacts* facts);
   void TakeRequests(MemberFacts* facts);
   bool TakeBack(const MemberFacts& facts);
-  MemberInput MakeOwn(const MemberFacts& facts) const;
-  absl::Status Carry(const Act& act, const MemberFacts& facts);
+  MemberInput MakeMemberInput(const MemberFacts& facts) const;
+  absl::Status ExecuteLocalAct(const Act& act, const MemberFacts& facts);
   absl::Status ForceBoot(const MemberFacts& facts);
   void Publish(const MemberFacts& facts, const Act& act);
   void ShowRequestLocked();
   void ReadClusterPlan();
   void Take(const lease::StoreAnswer& answer);
-  void Hear(const lease::StoreAnswer& change);
+  void OnStoreChange(const lease::StoreAnswer& change);
   absl::Status WriteClusterPlan(const ClusterPlan& next);
   // The leader's part (maintainer_lead.cc).
   void TakeMembers();
@@ -136,10 +136,10 @@ class Maintainer {
   View Gather(const MemberFacts& own);
   void AddQueues(View* view);
   void AddOnlyCopies(View* view);
-  absl::Status CarryLead(const Step& step);
+  absl::Status ExecuteLeaderStep(const Step& step);
   absl::Status Call(const Step& step);
   void Yield(Duration pause);
-  void KeepStanding();
+  void EnsureElector();
   void Answer(const absl::Status& status);
   bool HoldOff(const Step& step, MonoTime now) const;
   void LogDecision(const char* row, const std::string& sentence);

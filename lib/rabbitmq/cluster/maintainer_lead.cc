@@ -17,7 +17,7 @@ constexpr Duration kFirstPause = std::chrono::seconds(1), kLongestPause = std::c
 
 }  // namespace
 
-void Maintainer::KeepStanding() {
+void Maintainer::EnsureElector() {
   if (elector_ != nullptr || BootClock().Now() < stand_at_) return;
   lease::ElectorOptions options = options_.elector;
   options.min_epoch = highest_epoch_;
@@ -173,7 +173,7 @@ absl::Status Maintainer::Call(const Step& step) {
   }
 }
 
-absl::Status Maintainer::CarryLead(const Step& step) {
+absl::Status Maintainer::ExecuteLeaderStep(const Step& step) {
   if (step.kind == Step::Kind::kWait) return absl::OkStatus();
   if (step.kind == Step::Kind::kRefuse) {
     Answer(absl::FailedPreconditionError(step.sentence));
@@ -218,7 +218,7 @@ void Maintainer::Lead(const MemberFacts& own) {
   const MonoTime now = BootClock().Now();
   absl::Status done = absl::OkStatus();
   if (!HoldOff(step, now)) {
-    done = CarryLead(step);
+    done = ExecuteLeaderStep(step);
     if (done.ok()) {
       failing_.clear();
       failures_ = 0;

@@ -12,7 +12,7 @@ absl::Status Observer::OfDisk(MemberFacts* f) {
   // Read each time: the volume may have been replaced under a running agent.
   MAINSTAY_RETURN_IF_ERROR(disk_.Open());
   MAINSTAY_ASSIGN_OR_RETURN(const bool data, disk_.HasData());
-  const DiskNote& note = disk_.note();
+  const DiskMetadata& note = disk_.note();
   f->disk = note.disk;
   f->begun = note.begun;
   f->marker = note.marker;
@@ -106,7 +106,7 @@ absl::StatusOr<MemberFacts> Observer::Observe() {
   f.name = name_;
   f.node = node_;
   f.heard = true;
-  MAINSTAY_ASSIGN_OR_RETURN(const BrokerPort::Process process, broker_.GetProcess());
+  MAINSTAY_ASSIGN_OR_RETURN(const BrokerControl::Process process, broker_.GetProcess());
   f.start = process.start;
   if (process.start != start_ || !process.running) {
     start_ = process.start;

@@ -18,7 +18,7 @@ namespace mainstay::rabbitmq::cluster {
 class Observer {
  public:
   // All outlive this.
-  Observer(std::string name, std::string node, BrokerPort* broker, rabbitmq::Control* control, Disk* disk)
+  Observer(std::string name, std::string node, BrokerControl* broker, rabbitmq::Control* control, Disk* disk)
       : name_(std::move(name)), node_(std::move(node)), broker_(*broker), control_(*control), disk_(*disk) {}
 
   // Not ok: disk or process could not be inspected; nothing may be decided.
@@ -31,7 +31,7 @@ class Observer {
   absl::StatusOr<std::vector<std::string>> Critical();
 
   const std::string name_, node_;
-  BrokerPort& broker_;
+  BrokerControl& broker_;
   rabbitmq::Control& control_;
   Disk& disk_;
   std::string start_;      // the run that the fields below refer to

@@ -152,7 +152,7 @@ std::vector<std::string> SettingsGuard::Pending() const {
   return out;
 }
 
-void SettingsGuard::SetValidated(const std::map<std::string, std::string>& asked, absl::string_view words) {
+void SettingsGuard::MarkValidated(const std::map<std::string, std::string>& asked, absl::string_view words) {
   const std::lock_guard<std::mutex> guard(mutex_);
   if (asked != active_.parameters) return;  // the configuration has changed since
   const auto refused = RefusedParameters(words, active_.parameters);

@@ -2,7 +2,7 @@
 // so that a typo costs a warning and not a broker.
 //
 //   SettingsGuard guard(path, configured);
-//   guard.SetValidated(*guard.Unvalidated(), output);  // of the parser, see settings_validation.h
+//   guard.MarkValidated(*guard.Unvalidated(), output);  // of the parser, see settings_validation.h
 //   Settings s = guard.Starting();      // for the files of this start
 //   guard.StartFailed(log_tail);        // after a failed boot; true: it fell back to other settings
 //   guard.Ran();                        // once ready; saves the settings for later starts
@@ -52,7 +52,7 @@ class SettingsGuard {
   // The active parameters, unless a successful start or the broker's parser has validated them.
   std::optional<std::map<std::string, std::string>> Unvalidated() const;
   // Records the parser's output about `asked`; "": all are valid.
-  void SetValidated(const std::map<std::string, std::string>& asked, absl::string_view words);
+  void MarkValidated(const std::map<std::string, std::string>& asked, absl::string_view words);
   std::vector<std::string> Pending() const;  // parameters that the running broker does not have yet
 
   // StartFailed returns false if the settings do not seem to be the cause. If the output names no parameter,

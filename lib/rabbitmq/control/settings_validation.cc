@@ -45,8 +45,8 @@ absl::StatusOr<Term> Second(const absl::StatusOr<Term>& answer, const char* tag)
 
 const char* ParserQuestion() { return kQuestion; }
 
-absl::StatusOr<std::string> AskParser(erlang::Caller* node,
-                                      const std::map<std::string, std::string>& parameters) {
+absl::StatusOr<std::string> ValidateParameters(erlang::Caller* node,
+                                               const std::map<std::string, std::string>& parameters) {
   if (parameters.empty()) return std::string();
   std::vector<Term> pairs;
   pairs.reserve(parameters.size());

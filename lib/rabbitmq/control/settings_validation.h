@@ -17,8 +17,8 @@ namespace mainstay::rabbitmq {
 const char* ParserQuestion();
 
 // Returns the parser's errors, one per line, as a boot would print them; "": all are valid.
-absl::StatusOr<std::string> AskParser(erlang::Caller* node,
-                                      const std::map<std::string, std::string>& parameters);
+absl::StatusOr<std::string> ValidateParameters(erlang::Caller* node,
+                                               const std::map<std::string, std::string>& parameters);
 
 }  // namespace mainstay::rabbitmq
 

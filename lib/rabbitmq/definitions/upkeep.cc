@@ -69,13 +69,13 @@ std::map<std::string, std::string> Reasons(const std::vector<Refusal>& refused) 
 
 }  // namespace
 
-absl::StatusOr<UpkeepReport> Compared(Declarer* declarer, const Declaration& declared) {
+absl::StatusOr<UpkeepReport> CompareTopology(Declarer* declarer, const Declaration& declared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Topology topology, ParseTopology(declared.topology));
   MAINSTAY_ASSIGN_OR_RETURN(Inspection inspection, InspectBroker(declarer, topology, declared));
   return std::move(inspection.report);
 }
 
-absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declaration& declared) {
+absl::StatusOr<UpkeepReport> RepairTopology(Declarer* declarer, const Declaration& declared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Topology topology, ParseTopology(declared.topology));
   MAINSTAY_ASSIGN_OR_RETURN(const Inspection before, InspectBroker(declarer, topology, declared));
   if (before.report.drift.empty()) return before.report;
@@ -110,8 +110,8 @@ Json WithoutUser(Json definitions, const std::string& user) {
   return definitions;
 }
 
-absl::StatusOr<UpkeepReport> Restored(Declarer* declarer, const Json& definitions,
-                                      const std::string& own_user) {
+absl::StatusOr<UpkeepReport> RestoreDefinitions(Declarer* declarer, const Json& definitions,
+                                                const std::string& own_user) {
   const Json wanted = WithoutUser(definitions, own_user);
   UpkeepReport out;
   for (const DefinitionKind& kind : DefinitionKinds())

@@ -2,8 +2,8 @@
 // by a credential rotation, restore a backup, enable feature flags.
 //
 //   Declarer declarer(&session);
-//   auto report = Compared(&declarer, declared);  // changes nothing
-//   auto report = Repaired(&declarer, declared);
+//   auto report = CompareTopology(&declarer, declared);  // changes nothing
+//   auto report = RepairTopology(&declarer, declared);
 //
 // Calls block for seconds to minutes; run one at a time. Errors: kInvalidArgument for a malformed topology,
 // and those of Declarer. No message contains a secret.
@@ -35,19 +35,19 @@ struct Declaration {
   // Whether a retired user without connections has been idle long enough to be deleted.
   std::function<bool(const std::string& user)> may_go;
 };
-absl::StatusOr<UpkeepReport> Compared(Declarer* declarer, const Declaration& declared);
+absl::StatusOr<UpkeepReport> CompareTopology(Declarer* declarer, const Declaration& declared);
 
 // Creates and updates what differs, and deletes objects declared absent and idle retired users. Failures stay
 // in `drift`, with the reason.
-absl::StatusOr<UpkeepReport> Repaired(Declarer* declarer, const Declaration& declared);
+absl::StatusOr<UpkeepReport> RepairTopology(Declarer* declarer, const Declaration& declared);
 
 // The definitions without that user and its rights.
 Json WithoutUser(Json definitions, const std::string& user);
 
 // Creates the objects that the cluster lacks. Existing ones stay unchanged; their differences are reported in
 // `drift`. Entries for `own_user` are ignored.
-absl::StatusOr<UpkeepReport> Restored(Declarer* declarer, const Json& definitions,
-                                      const std::string& own_user);
+absl::StatusOr<UpkeepReport> RestoreDefinitions(Declarer* declarer, const Json& definitions,
+                                                const std::string& own_user);
 
 // Enables all stable feature flags. kFailedPrecondition while a member is down or has another version.
 absl::Status EnableFlagsSafely(Declarer* declarer, const std::vector<std::string>& members,

@@ -12,7 +12,7 @@
 #include <cstdint>
 
 #include "lib/metrics/instruments.h"
-#include "lib/rabbitmq/amqp/text/verdict.h"
+#include "lib/rabbitmq/amqp/text/probe_status.h"
 #include "lib/rabbitmq/probe/probe_state.h"
 
 namespace mainstay::rabbitmq {

@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "lib/base/time.h"
-#include "lib/rabbitmq/amqp/text/verdict.h"
+#include "lib/rabbitmq/amqp/text/probe_status.h"
 #include "lib/rabbitmq/control/boot_state.h"
 
 namespace mainstay::rabbitmq {
@@ -62,7 +62,7 @@ struct Facts {
   std::string ended;  // why its last start failed
 
   std::optional<bool> listening;  // the AMQP port is open; absent: use the probe's result
-  amqp::Verdict amqp;
+  amqp::ProbeStatus amqp;
 };
 
 enum class NodeState : uint8_t {

@@ -6,7 +6,7 @@
 #include "google/protobuf/util/time_util.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/rpc/port/address.h"
+#include "lib/rpc/api/address.h"
 
 namespace mainstay::rpc {
 namespace {

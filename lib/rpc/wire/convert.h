@@ -9,7 +9,7 @@
 #include "lib/base/time.h"
 #include "lib/election/event.h"
 #include "lib/election/record.h"
-#include "lib/rpc/port/port.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "mainstay/v1/agent.pb.h"
 #include "mainstay/v1/types.pb.h"
 

@@ -103,7 +103,7 @@ void Answers::Hello(const Call& call) const {
   call.out->Bulk("mode").Bulk("sentinel").Bulk("role").Bulk("sentinel").Bulk("modules").Array(0);
 }
 
-bool Answers::Before(const Call& call) const {
+bool Answers::HandleLoginOrQuit(const Call& call) const {
   const std::string command = Lower(call.words[0]);
   if (command == "quit") {
     call.session->closing = true;
@@ -193,7 +193,7 @@ std::string Answers::Answer(const Words& request, Session* session) const {
   ReplyWriter out(session->proto);
   if (request.empty()) return "";
   const Call call{request, session, &out};
-  if (Before(call)) return out.Take();
+  if (HandleLoginOrQuit(call)) return out.Take();
   const std::string command = Lower(request[0]);
   if (IsPubSub(command)) {
     PubSub(command, request, session, &out);

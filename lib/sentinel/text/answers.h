@@ -72,7 +72,8 @@ class Answers {
     Session* session;
     ReplyWriter* out;
   };
-  bool Before(const Call& call) const;  // handles AUTH, HELLO, QUIT and a missing login; true if it replied
+  bool HandleLoginOrQuit(
+      const Call& call) const;  // handles AUTH, HELLO, QUIT and a missing login; true if it replied
   void Hello(const Call& call) const;
   bool Login(const std::string& user, const std::string& password, const Call& call) const;
   void Client(const Call& call) const;
@@ -80,7 +81,7 @@ class Answers {
   void Info(const Call& call) const;
   void Role(const Call& call) const;
   void Sentinel(const Call& call) const;
-  void OfName(const std::string& subcommand, const Call& call) const;
+  void AnswerByMasterName(const std::string& subcommand, const Call& call) const;
   void Primary(const std::string& name, ReplyWriter* out) const;
   void Replica(const ReplicaView& replica, ReplyWriter* out) const;
   void Peer(const PeerView& peer, ReplyWriter* out) const;

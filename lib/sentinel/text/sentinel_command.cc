@@ -113,7 +113,7 @@ void Answers::Quorum(ReplyWriter* out) const {
   }
 }
 
-void Answers::OfName(const std::string& subcommand, const Call& call) const {
+void Answers::AnswerByMasterName(const std::string& subcommand, const Call& call) const {
   ReplyWriter* const out = call.out;
   if (call.words.size() != 3) {
     out->Error(absl::StrCat("ERR wrong number of arguments for 'sentinel|", subcommand, "' command"));
@@ -148,7 +148,8 @@ void Answers::Sentinel(const Call& call) const {
   static constexpr const char* kOfName[] = {
       "get-master-addr-by-name", "master", "replicas", "slaves", "sentinels", "ckquorum"};
   const std::string what = call.words.size() > 1 ? absl::AsciiStrToLower(call.words[1]) : "";
-  if (std::find(std::begin(kOfName), std::end(kOfName), what) != std::end(kOfName)) return OfName(what, call);
+  if (std::find(std::begin(kOfName), std::end(kOfName), what) != std::end(kOfName))
+    return AnswerByMasterName(what, call);
   if (what == "masters" && call.words.size() == 2) {
     call.out->Array(last_primary_.has_value() ? identity_.names.size() : 0);
     for (const std::string& name : identity_.names) {

@@ -328,7 +328,7 @@ TEST(Slots, LogicalSlotsGoOnWithoutAGapBefore17) {
   ASSERT_NE(confirmed(b), "") << b.LogTail();
   // It moves on with the consumer, and counts once the primary keeps the rows that it needs.
   const auto safe = [&] {
-    return LoadSlotNotes(b.options.data_dir, b.Probe().data_nonce).logical["cdc"].safe;
+    return LoadManagedSlots(b.options.data_dir, b.Probe().data_nonce).logical["cdc"].safe;
   };
   ASSERT_TRUE(Within(seconds(60), [&] {
     read(a);
@@ -358,7 +358,7 @@ TEST(Slots, LogicalSlotsGoOnWithoutAGapBefore17) {
   ASSERT_OK(d.engine->Freeze(c.MemoryOf(3), In(seconds(5))));
   d.Arm(3);
   ASSERT_OK(d.engine->Promote(c.Op(EngineOp::kPromote, 3), In(seconds(10))));
-  EXPECT_TRUE(LoadSlotNotes(d.options.data_dir, d.Probe().data_nonce).logical.empty());
+  EXPECT_TRUE(LoadManagedSlots(d.options.data_dir, d.Probe().data_nonce).logical.empty());
   EXPECT_EQ(d.TrySql("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')", seconds(10)), "");
 }
 

@@ -3,7 +3,7 @@
 //   rabbit_maintainer_tool CONFIG.json
 //   {"name":"n1","node":"rmq1@localhost","members":[{"name":"n1","node":"rmq1@localhost"},...],"run":DIR,
 //    "data_dir":DIR,"note":FILE,"cookie":FILE,"epmd_port":N,"fast":true}
-//   DIR/keeper-NAME.sock   whoever owns the broker's process (test/integration/rabbit_keeper.py): one line of
+//   DIR/keeper-NAME.sock   whoever owns the broker's process (test/integration/rabbit_supervisor.py): one line of
 //   JSON each way DIR/facts-NAME.sock    this program sends its facts to whoever connects
 //
 // Commands on standard input, one a line: status | restart | drain | reinit | cancel | ending | remove NAME |
@@ -65,7 +65,7 @@ absl::StatusOr<std::string> Exchange(const std::string& path, const std::string&
   }
 }
 
-class Keeper : public BrokerPort {
+class Keeper : public BrokerControl {
  public:
   Keeper(std::string path, std::string node) : path_(std::move(path)), node_(std::move(node)) {}
   absl::StatusOr<Process> GetProcess() override {
@@ -88,7 +88,7 @@ class Keeper : public BrokerPort {
   const std::string path_, node_;
 };
 
-class Peers : public PeersPort {
+class Peers : public PeerDirectory {
  public:
   explicit Peers(std::string run) : run_(std::move(run)) {}
   std::vector<absl::StatusOr<std::string>> AskFacts(const std::vector<std::string>& names,

@@ -58,7 +58,7 @@ void Millis(std::string* out, const char* key, std::optional<Duration> d) {
   if (d) absl::StrAppend(out, ",\"", key, "\":", std::chrono::duration<double, std::milli>(*d).count());
 }
 
-std::string Show(const amqp::Result& r, const amqp::Verdict& v, const amqp::Probe& probe, double cpu) {
+std::string Show(const amqp::Result& r, const amqp::ProbeStatus& v, const amqp::Probe& probe, double cpu) {
   std::string out =
       absl::StrCat("{\"ok\":", r.ok() ? "true" : "false", ",\"skipped\":", r.skipped ? "true" : "false",
                    ",\"blocked\":", r.blocked.on ? "true" : "false",

@@ -105,7 +105,7 @@ TEST_F(AccessTest, WithTlsAPasswordIsTakenByTlsOnly) {
   EXPECT_EQ(role_, rpc::Role::kViewer);
 }
 
-TEST_F(AccessTest, NothingConfiguredMeansNobody) {
+TEST_F(AccessTest, WithoutCredentialsConfiguredAllAreRefused) {
   config_.http.user.clear();
   EXPECT_EQ(Ask(good_, "127.0.0.1:1"), 403);
   EXPECT_THAT(said_, HasSubstr("http.password_file"));

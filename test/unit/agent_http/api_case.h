@@ -1,4 +1,4 @@
-// The API servers of an agent over a fake port: real sockets,
+// The API servers of an agent over a fake agent: real sockets,
 // a loop on a thread of its own, a pipe for the audit log.
 #ifndef MAINSTAY_TEST_UNIT_AGENT_HTTP_API_CASE_H_
 #define MAINSTAY_TEST_UNIT_AGENT_HTTP_API_CASE_H_
@@ -17,7 +17,7 @@
 
 #include "agent/http/api_servers.h"
 #include "lib/base/file.h"
-#include "test/unit/rpc/fake_port.h"
+#include "test/unit/rpc/fake_agent_api.h"
 
 namespace mainstay::agent {
 
@@ -31,7 +31,7 @@ class ApiServersTest : public ::testing::Test {
     config_.listen_grpc = config_.listen_http = "127.0.0.1:0";
     thread_ = std::thread([this] { loop_.run(); });
     OnLoop([this] {
-      auto servers = ApiServers::Start(loop_, config_, &port_, &instruments_, log_.get());
+      auto servers = ApiServers::Start(loop_, config_, &api_, &instruments_, log_.get());
       ASSERT_TRUE(servers.ok()) << servers.status();
       api_servers_ = *std::move(servers);
     });
@@ -54,7 +54,7 @@ class ApiServersTest : public ::testing::Test {
     done.get_future().wait();
   }
   void Healthy() {
-    port_.Publish([](StatusView& v) {
+    api_.Publish([](StatusView& v) {
       v.shim_connected = true;
       v.role = election::Role::kReplica;
       v.database.state = election::DbState::kRunning;
@@ -94,7 +94,7 @@ class ApiServersTest : public ::testing::Test {
   std::thread thread_;
   int audit_[2] = {-1, -1};
   Config config_;
-  rpc::FakePort port_{"a"};
+  rpc::FakeAgentApi api_{"a"};
   metrics::AgentInstruments instruments_;
   std::unique_ptr<audit::Log> log_;
   std::unique_ptr<ApiServers> api_servers_;

@@ -19,7 +19,7 @@ using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
 TEST_F(ApiServersTest, LivenessDependsOnNothingButLoopAndShim) {
-  port_.Publish([](StatusView& v) {
+  api_.Publish([](StatusView& v) {
     v.lock.health = rpc::LockHealth::kUnreachable;
     v.database.state = election::DbState::kDead;
     v.role = election::Role::kUnknown;
@@ -27,17 +27,17 @@ TEST_F(ApiServersTest, LivenessDependsOnNothingButLoopAndShim) {
   });
   EXPECT_THAT(Get("/livez"), StartsWith("HTTP/1.1 200"));
   EXPECT_THAT(Get("/readyz"), StartsWith("HTTP/1.1 503"));
-  port_.Publish([](StatusView& v) { v.shim_connected = false; });
+  api_.Publish([](StatusView& v) { v.shim_connected = false; });
   EXPECT_THAT(Get("/livez"), StartsWith("HTTP/1.1 503"));
   Healthy();
-  port_.turned = BootClock().Now() - std::chrono::minutes(1);
+  api_.turned = BootClock().Now() - std::chrono::minutes(1);
   EXPECT_THAT(Body(Get("/livez?verbose")),
               HasSubstr("[-]loop failed: reason withheld\n[+]shim ok\nlivez check failed"));
 }
 
 TEST_F(ApiServersTest, ReadinessFollowsRoleAndDatabase) {
   EXPECT_EQ(Body(Get("/readyz")), "ok\n");
-  port_.Publish([](StatusView& v) { v.database.streaming_from.clear(); });
+  api_.Publish([](StatusView& v) { v.database.streaming_from.clear(); });
   // As the API server: the lines are told when something failed, the reasons never.
   EXPECT_EQ(Body(Get("/readyz")),
             "[+]serving ok\n[+]database ok\n[-]role failed: reason withheld\nreadyz check failed\n");
@@ -49,7 +49,7 @@ TEST_F(ApiServersTest, ReadinessFollowsRoleAndDatabase) {
   EXPECT_THAT(Get("/readyz/role"), StartsWith("HTTP/1.1 503"));
   EXPECT_THAT(Get("/readyz/database"), StartsWith("HTTP/1.1 200"));
   EXPECT_THAT(Get("/readyz/nonsense"), StartsWith("HTTP/1.1 404"));
-  port_.Publish([](StatusView& v) {
+  api_.Publish([](StatusView& v) {
     v.role = election::Role::kPrimary;
     v.database.writable = true;
   });
@@ -60,7 +60,7 @@ TEST_F(ApiServersTest, ReadinessFollowsRoleAndDatabase) {
 
 TEST_F(ApiServersTest, StartupWaitsForLockAndProbe) {
   EXPECT_THAT(Get("/startupz"), StartsWith("HTTP/1.1 200"));
-  port_.Publish([](StatusView& v) { v.database.probed_at = MonoTime(); });
+  api_.Publish([](StatusView& v) { v.database.probed_at = MonoTime(); });
   EXPECT_THAT(Get("/startupz"), StartsWith("HTTP/1.1 503"));
 }
 
@@ -95,7 +95,7 @@ TEST_F(ApiServersTest, MetricsAreWellFormed) {
 }
 
 TEST_F(ApiServersTest, StatusAndDecisionsAreJson) {
-  port_.Publish([](StatusView& v) { v.decisions = {{"r", "S.", "f", 3, 1}}; });
+  api_.Publish([](StatusView& v) { v.decisions = {{"r", "S.", "f", 3, 1}}; });
   const auto status = ParseJson(Body(Get("/status")), 1 << 20);
   ASSERT_TRUE(status.ok()) << status.status();
   EXPECT_EQ((*status)["role"], "replica");
@@ -126,7 +126,7 @@ TEST(Endpoints, ThePageIsWhatTheCodeSays) {
 
 TEST_F(ApiServersTest, AdminCallsAreAuditedBeforeAndAfter) {
   rpc::AdminClient client(api_servers_->grpc_address());
-  port_.on_submit = [](const AdminCommand&, auto done) { done({election::AdminStatus::kRefused, "no\n"}); };
+  api_.on_submit = [](const AdminCommand&, auto done) { done({election::AdminStatus::kRefused, "no\n"}); };
   AdminCommand c;
   c.verb = AdminVerb::kFailover;
   c.id = "audit-0001";
@@ -158,10 +158,10 @@ TEST_F(ApiServersTest, ATakenPortIsAnErrorAndNoCrash) {
   OnLoop([this] {
     Config second = config_;
     second.listen_http = api_servers_->http_address();
-    EXPECT_FALSE(ApiServers::Start(loop_, second, &port_, nullptr, nullptr).ok());
+    EXPECT_FALSE(ApiServers::Start(loop_, second, &api_, nullptr, nullptr).ok());
     second = config_;
     second.listen_grpc = api_servers_->grpc_address();
-    EXPECT_FALSE(ApiServers::Start(loop_, second, &port_, nullptr, nullptr).ok());
+    EXPECT_FALSE(ApiServers::Start(loop_, second, &api_, nullptr, nullptr).ok());
   });
 }
 

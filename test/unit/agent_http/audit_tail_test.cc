@@ -32,7 +32,7 @@ v1::TailLogRequest Next(const v1::TailLogReply& reply) {
   return next;
 }
 
-TEST(TailLog, WhoFollowsMissesNothing) {
+TEST(TailLog, AFollowerMissesNoLine) {
   const UniqueFd null(open("/dev/null", O_WRONLY | O_CLOEXEC));
   audit::Log log(null.get(), audit::kWho);
   const AuditTail logs(&log);
@@ -55,7 +55,7 @@ TEST(TailLog, WhoFollowsMissesNothing) {
   EXPECT_EQ(AuditTail(&next).TailLog(Next(*reply))->lines_size(), 3);
 }
 
-TEST(TailLog, MoreThanIsKeptIsAGapThatIsTold) {
+TEST(TailLog, OverflowIsReportedAsAGap) {
   const UniqueFd null(open("/dev/null", O_WRONLY | O_CLOEXEC));
   audit::Log log(null.get(), audit::kWho);
   const AuditTail logs(&log);

@@ -31,7 +31,7 @@ class ChangesTest : public ApiServersTest {
     std::filesystem::remove_all(state_dir_);
   }
   void Leads(const std::string& leader) {
-    port_.Publish([&](StatusView& v) {
+    api_.Publish([&](StatusView& v) {
       v.leader = leader;
       v.role = leader == "a" ? election::Role::kPrimary : election::Role::kReplica;
       v.members.clear();
@@ -53,7 +53,7 @@ class ChangesTest : public ApiServersTest {
   }
   std::vector<std::string> Asked() {
     std::vector<std::string> out;
-    for (const auto& c : port_.commands()) out.push_back(std::string(rpc::ToString(c.verb)) + ":" + c.target);
+    for (const auto& c : api_.commands()) out.push_back(std::string(rpc::ToString(c.verb)) + ":" + c.target);
     return out;
   }
   const std::string file_ = "/tmp/mainstay-changes-test-" + std::to_string(getpid());
@@ -77,7 +77,7 @@ TEST_F(ChangesTest, NeedCredentials) {
     EXPECT_EQ(Do(method, path, "{}", ""), "401 no auth header received\n") << path;
     EXPECT_EQ(Do(method, path, "{}", "Authorization: Basic eDp5\r\n"), "401 not authenticated\n") << path;
   }
-  EXPECT_THAT(port_.commands(), testing::IsEmpty());
+  EXPECT_THAT(api_.commands(), testing::IsEmpty());
   EXPECT_THAT(Do("GET", "/switchover"), StartsWith("405"));
   EXPECT_THAT(Do("POST", "/primary"), StartsWith("405"));
   EXPECT_THAT(Do("POST", "/citus"), StartsWith("501"));
@@ -96,8 +96,8 @@ TEST_F(ChangesTest, AskTheSameAsTheCommandLine) {
                              HasSubstr("\"synchronous_mode_strict\": true")));
   EXPECT_THAT(Asked(),
               testing::ElementsAre("switchover:b", "restart:", "reload:", "pause:", "set-durability:"));
-  EXPECT_EQ(port_.commands()[0].actor, "admin");
-  EXPECT_THAT(port_.commands()[0].peer, StartsWith("ipv4:127.0.0.1:"));
+  EXPECT_EQ(api_.commands()[0].actor, "admin");
+  EXPECT_THAT(api_.commands()[0].peer, StartsWith("ipv4:127.0.0.1:"));
   Leads("b");
   EXPECT_EQ(Do("POST", "/reinitialize", ""), "200 reinitialize started\n");
   // b leads, but its address is not known here: said, not guessed.
@@ -108,7 +108,7 @@ TEST_F(ChangesTest, AskTheSameAsTheCommandLine) {
 TEST_F(ChangesTest, RefusalsAndFailuresHaveTheirCodes) {
   election::AdminStatus status = election::AdminStatus::kRefused;
   std::string message = "busy with request x: try again when it is done";
-  port_.on_submit = [&](const AdminCommand&, auto done) { done({status, message}); };
+  api_.on_submit = [&](const AdminCommand&, auto done) { done({status, message}); };
   const std::string ask = R"({"leader": "a", "candidate": "b"})";
   EXPECT_THAT(Do("POST", "/switchover", ask), StartsWith("412 Switchover is not possible: busy"));
   EXPECT_THAT(Do("PATCH", "/config", R"({"pause": true})"), StartsWith("409"));
@@ -132,7 +132,7 @@ TEST_F(ChangesTest, SchedulesAreKeptShownAndDeleted) {
   // Another agent on the same disk knows of it.
   OnLoop([this] {
     api_servers_.reset();
-    auto servers = ApiServers::Start(loop_, config_, &port_, &instruments_, log_.get());
+    auto servers = ApiServers::Start(loop_, config_, &api_, &instruments_, log_.get());
     ASSERT_TRUE(servers.ok()) << servers.status();
     api_servers_ = *std::move(servers);
   });

@@ -130,7 +130,7 @@ TEST(AmqpProbe, OnlyAddresses) {
   EXPECT_EQ(Probe(o).Check(In(seconds(20))).trouble.failure, Failure::kLocal);
 }
 
-TEST(AmqpProbe, ANackOnAnOldChannelIsToldAndCountsNot) {
+TEST(AmqpProbe, ANackOnAStaleChannelIsReportedButNoFailure) {
   FakeBroker broker;
   broker.set(Mode::kNackOnce);
   Probe probe(Options(broker));
@@ -155,7 +155,7 @@ TEST(AmqpProbe, BlockedIsWaitedOutWithoutPublishing) {
   FakeBroker broker;
   broker.set(Mode::kBlocked);
   Probe probe(Options(broker));
-  Verdict v;
+  ProbeStatus v;
   for (int i = 0; i < 5; ++i) {
     const Result r = probe.Check(In(seconds(20)));
     v = Fold(v, r);
@@ -229,7 +229,7 @@ TEST(AmqpProbe, ClosesAreAnswered) {
   EXPECT_EQ(broker.close_oks(), 1);
 }
 
-TEST(AmqpProbe, TheEntranceIsTriedToo) {
+TEST(AmqpProbe, NewConnectionsAreTestedToo) {
   FakeBroker broker;
   ProbeOptions o = Quick(broker);
   o.fresh_every = Duration(1);

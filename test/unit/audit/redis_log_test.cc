@@ -6,7 +6,7 @@
 
 #include <ctime>
 
-#include "lib/audit/redis_text.h"
+#include "lib/audit/redis_redact.h"
 #include "lib/base/json.h"
 #include "test/unit/audit/who.h"
 

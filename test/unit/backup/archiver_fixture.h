@@ -7,7 +7,7 @@
 #include <functional>
 
 #include "lib/backup/catalog.h"
-#include "lib/backup/kept_wal.h"
+#include "lib/backup/unarchived_wal.h"
 #include "lib/backup/wal_archiver.h"
 #include "lib/backup/zstd.h"
 #include "lib/store/directory_store.h"

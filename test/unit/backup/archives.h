@@ -26,8 +26,8 @@ class ArchivesTest : public ::testing::Test {
               absl::OkStatus());
   }
   ArchiveInfo Archive(const std::string& time, uint64_t begin, const std::string& system_id = "7312") {
-    ArchiveInfo info{
-        "pg", DrawId(At(time)), system_id, 150020, kTestSegment, begin * kTestSegment, At(time), "", "test"};
+    ArchiveInfo info{"pg", NewId(At(time)), system_id, 150020, kTestSegment, begin * kTestSegment, At(time),
+                     "",   "test"};
     Put(info.Folder() + "archive.json", ToJson(info));
     return info;
   }
@@ -35,7 +35,7 @@ class ArchivesTest : public ::testing::Test {
     BackupInfo info;
     info.archive = archive.id;
     info.started_ms = At(ended) - 1000;
-    info.id = DrawId(info.started_ms);
+    info.id = NewId(info.started_ms);
     info.start = start;
     info.end = end;
     info.timeline = 1;

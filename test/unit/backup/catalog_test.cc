@@ -25,7 +25,7 @@ TEST_F(CatalogTest, TheNewestBackupBeforeTheTime) {
   EXPECT_THAT(std::string(Plan("").status().message()), HasSubstr("mainstay backup"));
   const BackupInfo first = Backup(a, "02:00:00", 3 * kTestSegment + 40, 4 * kTestSegment);
   const BackupInfo second = Backup(a, "03:00:00", 6 * kTestSegment + 40, 6 * kTestSegment + 300);
-  Put(a.Folder() + "base/" + DrawId(At("03:30:00")) + "/base-000001.tar.zst", "being made");
+  Put(a.Folder() + "base/" + NewId(At("03:30:00")) + "/base-000001.tar.zst", "being made");
   Segments(a, 1, 3, 8);
   Tail(a, File(1, 8), 0, 1000, "04:00:00");
   Tail(a, File(1, 8), 0, 4000, "04:00:20");
@@ -121,7 +121,7 @@ TEST_F(CatalogTest, ABackupAfterAMissingSegmentIsGood) {
 }
 
 // One object is lost, long after the wanted time.
-TEST_F(CatalogTest, EachWholeStretchCanBeRestored) {
+TEST_F(CatalogTest, EachRecoveryWindowCanBeRestored) {
   const ArchiveInfo a = Archive("01:00:00", 3);
   const BackupInfo first = Backup(a, "02:00:00", 3 * kTestSegment + 40, 3 * kTestSegment + 300);
   const BackupInfo second = Backup(a, "03:00:00", 5 * kTestSegment + 40, 5 * kTestSegment + 300);
@@ -221,7 +221,7 @@ TEST_F(CatalogTest, ALossThatARestoreOfAnEarlierSecondMisses) {
   Backup(a, "04:00:00", 7 * kTestSegment + 40, 7 * kTestSegment + 300);
   EXPECT_THAT(loss("02:30:00"), HasSubstr(File(1, 5)));
   EXPECT_EQ(loss("09:00:00"), "") << "healed, and reported before";
-  Put(a.Folder() + "base/" + DrawId(At("05:00:00")) + "/done.json", "{");
+  Put(a.Folder() + "base/" + NewId(At("05:00:00")) + "/done.json", "{");
   EXPECT_THAT(loss("09:00:00"), HasSubstr("done.json"));
   Backup(a, "06:00:00", 7 * kTestSegment + 400, 7 * kTestSegment + 500);
   EXPECT_EQ(loss("09:00:00"), "");
@@ -234,7 +234,7 @@ TEST_F(CatalogTest, WhatIsKnownOfAnArchive) {
   Backup(a, "02:00:00", 3 * kTestSegment + 40, 3 * kTestSegment + 300);
   Tail(a, File(1, 3), 0, 900, "05:00:00");
   ArchiveInfo b = a;
-  b.id = DrawId(At("06:00:00"));
+  b.id = NewId(At("06:00:00"));
   b.former = a.id;
   b.reason = "because";
   Put(b.Folder() + "archive.json", ToJson(b));
@@ -298,7 +298,7 @@ TEST_F(CatalogTest, Increments) {
   const ArchiveInfo a = Archive("01:00:00", 3);
   const BackupInfo full = Backup(a, "02:00:00", 3 * kTestSegment + 40, 3 * kTestSegment + 400);
   BackupInfo increment = full;
-  increment.id = DrawId(At("03:00:00"));
+  increment.id = NewId(At("03:00:00"));
   increment.builds_on = full.id;
   increment.block_bytes = 8192;
   increment.start = 4 * kTestSegment + 40;

@@ -23,7 +23,7 @@ class DrillLogTest : public ::testing::Test {
  protected:
   std::string Write(int64_t when_ms, const std::string& problem) {
     DrillResult r;
-    r.id = DrawId(when_ms);
+    r.id = NewId(when_ms);
     r.backup = "20261224t001500z_7f3a";
     r.started_ms = when_ms;
     r.ended_ms = when_ms + 90'000;
@@ -81,7 +81,7 @@ TEST_F(DrillLogTest, AFailureDoesNotHideWhatWasProven) {
 
 TEST_F(DrillLogTest, WhatNobodyCanReadHidesNothing) {
   const std::string good = Write(kFirstDrill, "");
-  const std::string torn = "pg/drills/" + DrawId(kFirstDrill + kHourOfDrills) + ".json";
+  const std::string torn = "pg/drills/" + NewId(kFirstDrill + kHourOfDrills) + ".json";
   ASSERT_TRUE(store_->PutNew(torn, store::Content::OfText("{\"drill\":"), In(10s)).ok());
   ASSERT_TRUE(store_->PutNew("pg/drills/notes.json", store::Content::OfText("of somebody"), In(10s)).ok());
   EXPECT_EQ(Refresh().good.id, good);

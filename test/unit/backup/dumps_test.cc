@@ -38,7 +38,7 @@ class DumpsTest : public ::testing::Test {
   DumpInfo Store(int64_t when_ms, const std::string& text, bool complete = true,
                  std::vector<AgeRecipient> recipients = {}) {
     DumpInfo info;
-    info.id = DrawId(when_ms);
+    info.id = NewId(when_ms);
     info.started_ms = info.ended_ms = when_ms;
     info.server_version = 150020;
     PartWriter writer(store_.get(), DumpFolder("pg", info.id), DumpPartName, {1000, std::move(recipients)},
@@ -154,7 +154,7 @@ TEST(DumpNames, AreGoodForObjects) {
 
 TEST(DumpInfoTest, OthersAreRefused) {
   DumpInfo info;
-  info.id = DrawId(kFirstDump);
+  info.id = NewId(kFirstDump);
   info.server_version = 150020;
   info.files = {{"", {"globals"}}, {"a b", {"db_5"}}};
   const std::string good = ToJson(info);

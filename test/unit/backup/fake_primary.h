@@ -11,8 +11,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "lib/backup/kept_wal.h"
 #include "lib/backup/primary.h"
+#include "lib/backup/unarchived_wal.h"
 #include "lib/engine/postgres/text/lsn.h"
 #include "lib/engine/postgres/text/wal_records.h"
 #include "test/store/storage_process.h"

@@ -168,7 +168,7 @@ TEST(Increment, TheLabelOfACompleteDirectory) {
   ASSERT_TRUE(AtomicWriteFile(dir.path() + "/backup_label",
                               "START TIMELINE: 1\nINCREMENTAL FROM LSN: 0/2000028\nINCREMENTAL FROM TLI: 1\n")
                   .ok());
-  ASSERT_EQ(CompleteLabel(dir.path()), absl::OkStatus());
+  ASSERT_EQ(StripIncrementalLabel(dir.path()), absl::OkStatus());
   EXPECT_EQ(ReadFile(dir.path() + "/backup_label", 999).value(), "START TIMELINE: 1\n");
 }
 
@@ -188,7 +188,7 @@ constexpr char kServerManifest[] = R"({ "PostgreSQL-Backup-Manifest-Version": 2,
 "Manifest-Checksum": "624cb28a956ca05d9da753d9e3bbc4a9483326f0701b69db5659ea8d79be85a7"}
 )";
 
-TEST(FileList, TellsTheServerWhatItNeedsAndNobodyMore) {
+TEST(FileList, KeepsOnlyWhatTheServerNeeds) {
   const std::string manifest = kServerManifest;
   for (const size_t step : {size_t{1}, size_t{100}, manifest.size()}) {
     std::string out;
@@ -224,7 +224,7 @@ class NextBackupTest : public ::testing::Test {
   void Add(bool full) {
     BackupInfo b;
     b.started_ms = b.ended_ms = now_;
-    b.id = DrawId(now_);
+    b.id = NewId(now_);
     b.server_version = 170004;
     b.file_list.parts = 1;
     if (!full) {

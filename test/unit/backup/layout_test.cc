@@ -12,10 +12,10 @@ namespace {
 constexpr uint64_t kUsualSegment = 16 << 20;
 
 TEST(Layout, IdsSortByTime) {
-  const std::string id = DrawId(*ParseUtc("2026-12-24T00:15:00Z"));
+  const std::string id = NewId(*ParseUtc("2026-12-24T00:15:00Z"));
   EXPECT_TRUE(IsId(id)) << id;
   EXPECT_EQ(id.substr(0, 17), "20261224t001500z_");
-  EXPECT_LT(id, DrawId(*ParseUtc("2026-12-24T00:15:01Z")));
+  EXPECT_LT(id, NewId(*ParseUtc("2026-12-24T00:15:01Z")));
   for (const char* text :
        {"", "20261224t001500z", "20261224T001500Z_7f3a", "20261224t001500z_7f3/", "archive.json"})
     EXPECT_FALSE(IsId(text)) << text;

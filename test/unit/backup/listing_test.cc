@@ -12,7 +12,7 @@ constexpr int64_t kBegan = 1798000000123;
 
 BackupInfo ABackup(int day) {
   BackupInfo out;
-  out.id = DrawId(kBegan + day * kADay);
+  out.id = NewId(kBegan + day * kADay);
   out.archive = "20261224t001500z_7f3a";
   out.start = out.end = 0x3000028 + static_cast<uint64_t>(day);
   out.timeline = 1;
@@ -32,8 +32,8 @@ Listing AListing(int backups) {
   entry.info.reason = "the first one";
   for (int i = 0; i < backups; ++i) entry.backups.push_back(ABackup(i));
   const size_t all = entry.backups.size();
-  entry.stretches = {{0, 0, 0, kBegan + kADay / 2, "000000010000000000000003"},
-                     {1, all - 1, 0, kBegan + backups * kADay, ""}};
+  entry.windows = {{0, 0, 0, kBegan + kADay / 2, "000000010000000000000003"},
+                   {1, all - 1, 0, kBegan + backups * kADay, ""}};
   entry.wal_stored_bytes = 4711;
   entry.missing = "000000010000000000000003";
   out.catalog.damaged = {"pg/20261224t001500z_7f3a/base/20261224t001500z_7f3b/done.json: it is empty"};
@@ -59,10 +59,10 @@ TEST(Listing, ComesOutAsItWentIn) {
   const auto after = UnpackListing(*packed);
   ASSERT_TRUE(after.ok()) << after.status();
   EXPECT_EQ(DumpJson(ListingJson(*after)), DumpJson(ListingJson(before)));
-  ASSERT_EQ(after->catalog.archives[0].stretches.size(), 2u);
+  ASSERT_EQ(after->catalog.archives[0].windows.size(), 2u);
   for (size_t i = 0; i < 2; ++i) {
-    const Stretch &was = before.catalog.archives[0].stretches[i],
-                  &is = after->catalog.archives[0].stretches[i];
+    const RecoveryWindow &was = before.catalog.archives[0].windows[i],
+                         &is = after->catalog.archives[0].windows[i];
     EXPECT_EQ(is.first, was.first);
     EXPECT_EQ(is.last, was.last);
     EXPECT_EQ(is.complete_ms, was.complete_ms);

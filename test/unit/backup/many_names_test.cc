@@ -96,8 +96,8 @@ TEST(ManyNamesTest, AMonthOfABusyDatabase) {
   const size_t before = Allocated();
   const auto catalog = ReadCatalog(&store, "pg", In(60s));
   ASSERT_TRUE(catalog.ok()) << catalog.status();
-  ASSERT_EQ(catalog->archives.at(0).stretches.size(), 1u);
-  EXPECT_EQ(catalog->archives[0].stretches[0].complete_ms, ManyNames::kEndMs);
+  ASSERT_EQ(catalog->archives.at(0).windows.size(), 1u);
+  EXPECT_EQ(catalog->archives[0].windows[0].complete_ms, ManyNames::kEndMs);
   EXPECT_EQ(catalog->archives[0].wal_stored_bytes, 9 * kSegments);
   EXPECT_LT(store.most - before, 8 * kMegabyte) << "what `backup list` takes";
   EXPECT_LT(store.lists, 100);

@@ -130,7 +130,7 @@ TEST_F(MountTest, AnObjectThatWentBelowTheMountPoint) {
       return inner_->Delete(name, deadline);
     }
     absl::StatusOr<bool> RefusesOverwrites(MonoTime) override { return true; }
-    bool MayComeBack() const override { return true; }
+    bool MayBeUnmounted() const override { return true; }
     void Interrupt() override {}
     std::string Describe() const override { return inner_->Describe(); }
     bool next = false;

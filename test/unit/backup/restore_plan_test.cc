@@ -73,7 +73,8 @@ TEST_F(RestorePlanTest, AnEmptyClusterBeside) {
   EXPECT_EQ(PlanOf("pg/" + again.id, "")->archive.id, again.id);
   EXPECT_EQ(PlanOf("pg/" + again.id, "07:00:00")->archive.id, lost.id);
   EXPECT_THAT(Ids(HistoryOf(All(), again.id, At("15:00:00") - kQuietMs)), ElementsAre(lost.id, again.id));
-  EXPECT_THAT(Ids(Living(All(), At("15:00:10"))), ElementsAre(lost.id, again.id)) << "what a drill restores";
+  EXPECT_THAT(Ids(LiveClusterArchives(All(), At("15:00:10"))), ElementsAre(lost.id, again.id))
+      << "what a drill restores";
 }
 
 // Staging is a copy of production, bootstrapped from its archive, and writes to the same place: only the times tell.
@@ -86,7 +87,8 @@ TEST_F(RestorePlanTest, ACopyThatIsAlive) {
   EXPECT_EQ(Plan("02:00:00")->archive.id, before.id) << "that was one cluster";
   const int64_t quiet = At("12:00:00") - kQuietMs;
   EXPECT_THAT(Ids(HistoryOf(All(), production.id, quiet)), ElementsAre(before.id, production.id));
-  EXPECT_THAT(Ids(Living(All(), At("12:00:10"))), ElementsAre(before.id, production.id, staging.id));
+  EXPECT_THAT(Ids(LiveClusterArchives(All(), At("12:00:10"))),
+              ElementsAre(before.id, production.id, staging.id));
 }
 
 // The copy was bootstrapped just now, and its first backup is followed by an expiry.
@@ -97,7 +99,7 @@ TEST_F(RestorePlanTest, ACopyOfThisMinute) {
 }
 
 // Staging keeps a day, and has only just begun to.
-TEST_F(RestorePlanTest, NobodyDeletesWhatIsAnothers) {
+TEST_F(RestorePlanTest, RetentionSparesOtherClusters) {
   const ArchiveInfo production = Cluster("01:00:00", "12:00:00", "7001");
   const BackupInfo second = Backup(production, "02:00:00", 3 * kTestSegment + 400, 3 * kTestSegment + 500);
   const ArchiveInfo staging = Cluster("06:00:00", "12:00:05", "7002");

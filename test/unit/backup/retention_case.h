@@ -26,7 +26,7 @@ class RetentionTest : public ::testing::Test {
               absl::OkStatus());
   }
   void BeginArchive() {
-    info_ = {"pg", DrawId(now_), system_id_, 150020, kTestSegment, segment_ * kTestSegment, now_, "", "test"};
+    info_ = {"pg", NewId(now_), system_id_, 150020, kTestSegment, segment_ * kTestSegment, now_, "", "test"};
     Put(info_.Folder() + "archive.json", ToJson(info_));
     ++archives_;
   }
@@ -50,7 +50,7 @@ class RetentionTest : public ::testing::Test {
       b.builds_on = builds_on->id;
       b.block_bytes = 8192;
     }
-    b.id = DrawId(now_);
+    b.id = NewId(now_);
     b.archive = info_.id;
     b.started_ms = b.ended_ms = now_;
     b.start = segment_ * kTestSegment + 10;

@@ -220,7 +220,7 @@ TEST_F(RetentionTest, IncrementsThatLackWhatTheyNeed) {
 }
 
 // Nobody knows whether it was complete: it goes when it would have gone anyway.
-TEST_F(RetentionTest, ABackupWithADamagedDone) {
+TEST_F(RetentionTest, ABackupWithADamagedDoneJsonExpiresAsUsual) {
   BeginArchive();
   PassTime();
   std::vector<int64_t> when;
@@ -260,8 +260,8 @@ TEST_F(RetentionTest, WhatTheStorageRefusesStaysWhole) {
   EXPECT_GT(store.refused, 0);
   const ArchiveEntry left = Read().archives[0];
   ASSERT_EQ(left.backups.size(), 4u);
-  ASSERT_EQ(left.stretches.size(), 1u) << "and its WAL";
-  EXPECT_EQ(left.stretches[0].first, 0u);
+  ASSERT_EQ(left.windows.size(), 1u) << "and its WAL";
+  EXPECT_EQ(left.windows[0].first, 0u);
   EXPECT_TRUE(store_->List({all[0].Folder(info_), "", 10}, In(10s))->empty());
   // Keys that may delete nothing: a few tries, not one for each object.
   Locked nothing(store_.get(), {""});

@@ -159,7 +159,7 @@ TEST_F(WalArchiverTest, AnotherClustersArchiveIsNoFormerOne) {
   ASSERT_EQ(Agent(&primary)->Step(), absl::OkStatus());
   const ArchiveInfo own = Archives().at(0);
   ArchiveInfo other = own;
-  other.id = DrawId(own.created_ms + 1000);
+  other.id = NewId(own.created_ms + 1000);
   other.system_id = "7999";
   ASSERT_TRUE(
       store_.PutNew(other.Folder() + "archive.json", store::Content::OfText(ToJson(other)), In(10s)).ok());
@@ -222,7 +222,7 @@ TEST_F(WalArchiverTest, ATimelineThatNeverReachedTheStorage) {
 }
 
 // Somebody dropped the slot, or switched archiving off for a day: the next archive tells that there is a gap.
-TEST_F(WalArchiverTest, ALostPlaceIsAGap) {
+TEST_F(WalArchiverTest, ALostSlotIsAGap) {
   FakePrimary primary;
   ASSERT_EQ(Agent(&primary)->Step(), absl::OkStatus());
   primary.slots.clear();

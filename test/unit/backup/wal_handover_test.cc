@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/backup/kept_wal.h"
 #include "lib/backup/retention.h"
+#include "lib/backup/unarchived_wal.h"
 #include "lib/engine/postgres/text/slot_plan.h"
 #include "test/unit/backup/archiver_fixture.h"
 

@@ -48,7 +48,7 @@ std::string Without(const std::string& content) {
   return got;
 }
 
-TEST(WalPadding, WhatIsBehindASwitchIsNoContent) {
+TEST(WalPadding, PaddingAfterAWalSwitchIsIgnored) {
   constexpr char kSwitch = 0x40;
   const std::string zeros = Log(kSwitch, '\0');
   EXPECT_EQ(Without(Log(kSwitch, 'x')), zeros);

@@ -23,7 +23,7 @@ TEST(Bucket, ADebtIsABurstAtMost) {
   EXPECT_DOUBLE_EQ(b.Left(At(10)), 10);
 }
 
-TEST(Bucket, ATimeOfBeforeFillsNothing) {
+TEST(Bucket, EarlierTimeAddsNoTokens) {
   Bucket b{.rate = 2, .burst = 10};
   b.Pay(10, At(5));
   EXPECT_DOUBLE_EQ(b.Left(At(1)), 0);

@@ -46,7 +46,7 @@ TEST(Authority, MembersCertificatesAreTaken) {
   EXPECT_EQ(rpc::Identify(ReadNames(a.cert), "pg", "agent.pg.mainstay").role, Role::kAgent);
 }
 
-TEST(Authority, PeoplesCertificatesOnlyCall) {
+TEST(Authority, UserCertificatesAreClientOnly) {
   const Made alice = Issue("pg", {.identity = {"pg", Role::kViewer, "alice"}});
   const auto taken = rpc::CheckTls(alice.ca.cert(), alice.cert, alice.key, "agent.pg.mainstay", kNow, true);
   ASSERT_TRUE(taken.ok()) << taken.status();
@@ -99,9 +99,9 @@ TEST(Authority, NoCertificateOutlivesItsSigner) {
   EXPECT_EQ(Inspect(*cert)->until, kNow + 100 * kDay);
 }
 
-TEST(Authority, ProlongedItStillSpeaksForWhatItSigned) {
+TEST(Authority, RenewedCaVerifiesOldCertificates) {
   const Made a = Issue("pg", {.identity = {"pg", Role::kAgent, "a"}});
-  const auto longer = a.ca.Prolong(3650, kNow + 3000 * kDay);
+  const auto longer = a.ca.Renew(3650, kNow + 3000 * kDay);
   ASSERT_TRUE(longer.ok()) << longer.status();
   EXPECT_EQ(longer->key(), a.ca.key());
   EXPECT_EQ(longer->cluster(), "pg");

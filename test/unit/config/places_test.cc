@@ -111,7 +111,7 @@ TEST(Places, HalfOfTlsIsNone) {
   EXPECT_THAT(all, Not(HasSubstr("tls.cert")));
 }
 
-TEST(Places, OthersNeedAnAddressThatLeadsHere) {
+TEST(Places, RemoteMembersNeedAdvertisedAddresses) {
   const std::string all = LoadPlaces(kPod, {"MAINSTAY_NAME=pg-0"}).Problems();
   EXPECT_THAT(all, HasSubstr("advertise.peer is missing, and other members cannot connect to 0.0.0.0:7400"));
   EXPECT_THAT(

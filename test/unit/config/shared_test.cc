@@ -59,7 +59,7 @@ TEST_F(Shared, AreOverTheFileAndUnderEnvironmentAndFlags) {
   EXPECT_EQ(loaded.config.log_level, LogLevel::kWarn);
 }
 
-TEST_F(Shared, OnlyWhatAReloadTakesUpAndIsNoMembersOwn) {
+TEST_F(Shared, OnlyReloadableClusterWideSettings) {
   for (const char* text :
        {"name: b", "election: {lease: 20s}", "tags: {priority: 3}", "members: []", "http: {user: x}",
         "redis: {port: 1}", "redis: {users_file: /x}", "redis: {parameters: {requirepass: x}}"}) {
@@ -107,7 +107,7 @@ TEST_F(Shared, WhatPeopleSeeHasNoSecrets) {
       "engine: rabbitmq\nrabbitmq: {parameters: {default_pass: geheim, auth_ldap.dn_lookup_bind.password: "
       "geheim, ssl_options.keyfile: /k}}\n",
       "x", {}, nullptr);
-  const std::string text = PrintForPeople(loaded.config, &loaded.origin);
+  const std::string text = PrintRedactedConfig(loaded.config, &loaded.origin);
   EXPECT_THAT(text, Not(HasSubstr("geheim")));
   EXPECT_THAT(text, HasSubstr("/k"));
 }

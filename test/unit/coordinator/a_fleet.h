@@ -52,7 +52,7 @@ inline void ReportStatus(Fleet* fleet, const v1::Status& status, MonoTime now, c
   if (edit) edit(s.get());
   const std::string address = AddressOf(status.cluster(), status.member());
   fleet->AddAgent(address, "");
-  fleet->Heard(address, s, now);
+  fleet->OnStatus(address, s, now);
 }
 inline void ReportAll(Fleet* fleet, const std::string& cluster, const std::string& leader, int64_t epoch,
                       MonoTime now) {

@@ -20,7 +20,7 @@ TEST(BackupReader, TellsTheNewestFirst) {
     for (int i = 0; i < 600; ++i) {
       backup::BackupInfo& b = entry.backups.emplace_back();
       b.ended_ms = b.started_ms = 1798000000000 + (archive * 600 + i) * int64_t{3600000};
-      b.id = backup::DrawId(b.started_ms);
+      b.id = backup::NewId(b.started_ms);
       b.archive = entry.info.id;
       b.timeline = 1;
       b.server_version = 180001;
@@ -37,9 +37,9 @@ TEST(BackupReader, TellsTheNewestFirst) {
 }
 
 TEST(Planner, AnOlderAgentIsNamedWithTheRemedy) {
-  EXPECT_THAT(std::string(OfOlderAgent(absl::UnimplementedError(""), "pg-0").message()),
+  EXPECT_THAT(std::string(ExplainUnimplemented(absl::UnimplementedError(""), "pg-0").message()),
               HasSubstr("the agent of pg-0 is older than this coordinator and cannot do it: update it"));
-  EXPECT_EQ(OfOlderAgent(absl::UnavailableError("gone"), "pg-0").message(), "gone");
+  EXPECT_EQ(ExplainUnimplemented(absl::UnavailableError("gone"), "pg-0").message(), "gone");
 }
 
 }  // namespace

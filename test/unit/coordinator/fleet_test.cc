@@ -80,7 +80,7 @@ TEST(Fleet, OneMemberByTwoAddresses) {
   Fleet fleet;
   ReportAll(&fleet, "pg", "a", 5, At(0));
   fleet.AddAgent("127.0.0.1:7400", "");
-  fleet.Heard("127.0.0.1:7400", std::make_shared<v1::Status>(Healthy("pg", "a", "a", 5)), At(50));
+  fleet.OnStatus("127.0.0.1:7400", std::make_shared<v1::Status>(Healthy("pg", "a", "a", 5)), At(50));
   EXPECT_EQ(fleet.Summary(kPg, At(60)).members(), 3);
   fleet.Failed("127.0.0.1:7400", "gone");
   EXPECT_EQ(fleet.Summary(kPg, At(60)).members_up(), 3);
@@ -99,7 +99,7 @@ TEST(Fleet, NamesAreResolvedOrExplained) {
   EXPECT_EQ(fleet.Resolve(other).status().code(), absl::StatusCode::kNotFound);
   EXPECT_EQ(*fleet.Resolve(pg), kPg);
   fleet.AddAgent("10.0.0.1:7400", "y");
-  fleet.Heard("10.0.0.1:7400", std::make_shared<v1::Status>(Healthy("pg", "a", "a", 1)), At(0));
+  fleet.OnStatus("10.0.0.1:7400", std::make_shared<v1::Status>(Healthy("pg", "a", "a", 1)), At(0));
   EXPECT_EQ(fleet.Resolve(pg).status().code(), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(fleet.Resolve(in_y)->ns, "y");
   EXPECT_EQ(fleet.Resolve(none).status().code(), absl::StatusCode::kInvalidArgument);
@@ -107,7 +107,7 @@ TEST(Fleet, NamesAreResolvedOrExplained) {
 
 // A coordinator that was started in the middle of a command
 // said "0 are known": the command gave up as wrongly written.
-TEST(Fleet, WhoHasJustBegunSaysSo) {
+TEST(Fleet, UnavailableUntilAllAgentsWereTried) {
   Fleet fleet;
   v1::ClusterRef none, other;
   other.set_name("other");

@@ -55,7 +55,7 @@ class KubeTokensTest : public ::testing::Test {
   std::atomic<bool> down_{false};
 };
 
-TEST_F(KubeTokensTest, WhoMayIsAskedOnce) {
+TEST_F(KubeTokensTest, AuthorizationIsCached) {
   KubeTokens tokens(Options());
   EXPECT_EQ(Ask(&tokens, "t-alice", kList), absl::OkStatus());
   EXPECT_EQ(tokens.NameOf("t-alice"), "alice");

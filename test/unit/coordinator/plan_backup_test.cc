@@ -37,7 +37,7 @@ class BackupPlans : public ::testing::Test {
       job->set_ok(ok);
     });
   }
-  ClusterNow Cluster() { return fleet_.Now(kPg, now_); }
+  ClusterState Cluster() { return fleet_.Now(kPg, now_); }
   static PlanRequest An(AdminVerb verb) {
     PlanRequest ask;
     ask.verb = verb;

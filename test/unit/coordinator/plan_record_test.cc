@@ -47,7 +47,7 @@ TEST_F(PlanRecords, IsEmptyThenHoldsWhatWasWritten) {
   EXPECT_EQ(record->plans[0].id(), "plan-one");
 }
 
-TEST_F(PlanRecords, OfTwoWritersOneIsTold) {
+TEST_F(PlanRecords, ConcurrentWriteIsAborted) {
   ASSERT_TRUE(WritePlans(where(), {APlan("plan-one")}, "", Soon()).ok());
   EXPECT_EQ(WritePlans(where(), {APlan("plan-two")}, "", Soon()).status().code(), absl::StatusCode::kAborted);
   EXPECT_EQ(ReadPlans(where(), Soon())->plans[0].id(), "plan-one");

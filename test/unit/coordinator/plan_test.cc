@@ -27,7 +27,7 @@ class Plans : public ::testing::Test {
  protected:
   void SetUp() override { ReportAll(&fleet_, "pg", "a", 5, now_); }
 
-  ClusterNow Cluster() { return fleet_.Now(kPg, now_); }
+  ClusterState Cluster() { return fleet_.Now(kPg, now_); }
   v1::Plan Make(const PlanRequest& ask) {
     auto plan = MakePlan(ask, Cluster(), 1);
     EXPECT_TRUE(plan.ok()) << plan.status();
@@ -37,7 +37,7 @@ class Plans : public ::testing::Test {
 
   // All that is asked until the plan ends or `rounds` looks
   // were in vain; each question is answered by `answer`.
-  using Answer = std::function<absl::StatusOr<rpc::AdminAnswer>(const Question&)>;
+  using Answer = std::function<absl::StatusOr<rpc::AdminAnswer>(const AgentRequest&)>;
   std::vector<std::string> Drive(PlanRun* run, const Answer& answer, int rounds = 50) {
     std::vector<std::string> asked;
     for (int i = 0; i < rounds; ++i) {
@@ -52,7 +52,7 @@ class Plans : public ::testing::Test {
     return asked;
   }
   // An agent that does what it is asked, and is heard afterwards.
-  absl::StatusOr<rpc::AdminAnswer> Obey(const Question& q) {
+  absl::StatusOr<rpc::AdminAnswer> Obey(const AgentRequest& q) {
     const MonoTime later = now_ + std::chrono::milliseconds(1);
     if (q.command.verb == AdminVerb::kSwitchover) {
       leader_ = q.command.target.empty() ? "b" : q.command.target;
@@ -61,7 +61,7 @@ class Plans : public ::testing::Test {
     ReportAll(&fleet_, "pg", leader_, epoch_, later);
     return rpc::AdminAnswer{AdminStatus::kDone, ""};
   }
-  Answer obey_ = [this](const Question& q) { return Obey(q); };
+  Answer obey_ = [this](const AgentRequest& q) { return Obey(q); };
 
   Fleet fleet_;
   MonoTime now_ = At(0);
@@ -82,13 +82,13 @@ TEST_F(Plans, ASwitchoverIsAskedOfTheLeaderAndWaitsForTheNextOne) {
 
 TEST_F(Plans, ASwitchoverThatIsRefusedOrRolledBack) {
   PlanRun refused(Make(An(AdminVerb::kSwitchover)));
-  Drive(&refused, [](const Question&) {
+  Drive(&refused, [](const AgentRequest&) {
     return rpc::AdminAnswer{AdminStatus::kRefused, "nobody is in sync"};
   });
   EXPECT_EQ(refused.plan().state(), v1::STEP_STATE_FAILED);
   EXPECT_EQ(refused.plan().message(), "refused by a: nobody is in sync");
   PlanRun back(Make(An(AdminVerb::kSwitchover)));
-  Drive(&back, [this](const Question&) {
+  Drive(&back, [this](const AgentRequest&) {
     ReportAll(&fleet_, "pg", "a", 5, now_ + std::chrono::milliseconds(1));
     return rpc::AdminAnswer{AdminStatus::kAccepted, ""};
   });
@@ -98,7 +98,7 @@ TEST_F(Plans, ASwitchoverThatIsRefusedOrRolledBack) {
 TEST_F(Plans, WhatIsNotKnownIsAskedAgainUnderTheSameId) {
   PlanRun run(Make(An(AdminVerb::kPause)));
   int times = 0;
-  Drive(&run, [&](const Question&) -> absl::StatusOr<rpc::AdminAnswer> {
+  Drive(&run, [&](const AgentRequest&) -> absl::StatusOr<rpc::AdminAnswer> {
     if (++times < 3) return absl::UnavailableError("connection reset");
     return rpc::AdminAnswer{AdminStatus::kDone, "paused"};
   });
@@ -117,7 +117,7 @@ TEST_F(Plans, ARestartWaitsForTheMemberAndForTheSyncSet) {
   PlanRun run(Make(An(AdminVerb::kRestart)));
   EXPECT_THAT(Drive(
                   &run,
-                  [this](const Question& q) {
+                  [this](const AgentRequest& q) {
                     ReportStatus(
                         &fleet_, Healthy("pg", q.member, "a", 5), now_ + std::chrono::milliseconds(1),
                         [](v1::Status* s) { s->mutable_database()->set_state(v1::DB_STATE_STARTING); });
@@ -201,7 +201,7 @@ TEST_F(Plans, ABrokersRestartIsOverWhenItHadItsTurn) {
   };
   for (const char* name : {"a", "b", "c"}) tell(name, "a", "", true);
   PlanRun run(Make(An(AdminVerb::kRestart)));
-  const Answer take = [&](const Question& q) {
+  const Answer take = [&](const AgentRequest& q) {
     tell(q.member, "a", "restart", true);
     return rpc::AdminAnswer{AdminStatus::kAccepted, "asked for the restart token"};
   };
@@ -259,7 +259,7 @@ TEST_F(Plans, ARestartEndsWhenTheRolesChangedUnderIt) {
   int times = 0;
   Drive(
       &run,
-      [&](const Question& q) {
+      [&](const AgentRequest& q) {
         if (++times == 1) {  // a failover to c meanwhile
           leader_ = "c";
           ++epoch_;
@@ -321,7 +321,7 @@ TEST_F(Plans, AFailoverNeedsNoLeader) {
   ask.meta.set_expected_epoch(5);
   PlanRun run(Make(ask));
   EXPECT_THAT(Drive(&run,
-                    [this](const Question&) {
+                    [this](const AgentRequest&) {
                       ReportStatus(&fleet_, Healthy("pg", "b", "b", 6), now_);
                       return rpc::AdminAnswer{AdminStatus::kAccepted, ""};
                     }),
@@ -331,7 +331,7 @@ TEST_F(Plans, AFailoverNeedsNoLeader) {
 
 TEST_F(Plans, AMemberThatNeverComesBackEndsThePlan) {
   PlanRun run(Make(An(AdminVerb::kRestart)));
-  Drive(&run, [this](const Question& q) {
+  Drive(&run, [this](const AgentRequest& q) {
     fleet_.Failed(AddressOf("pg", q.member), "gone");
     return rpc::AdminAnswer{AdminStatus::kDone, ""};
   });

@@ -30,7 +30,7 @@ void ReportCluster(Fleet* fleet, const std::string& network, int64_t began, cons
     if (edit) edit(s.get());
     const std::string address = absl::StrCat(network, ++host, ":7400");
     fleet->AddAgent(address, "");
-    fleet->Heard(address, s, At(0));
+    fleet->OnStatus(address, s, At(0));
   }
 }
 
@@ -155,7 +155,7 @@ TEST(SameName, AMemberThatMovedAndOneThatWasBootstrappedAgain) {
   auto b = std::make_shared<v1::Status>(*fleet.Now({"", "demo"}, At(10)).Find("b")->status());
   b->set_identity("b_new");
   fleet.AddAgent("10.0.9.9:7400", "");
-  fleet.Heard("10.0.9.9:7400", b, At(20));
+  fleet.OnStatus("10.0.9.9:7400", b, At(20));
   EXPECT_EQ(fleet.Keys().size(), 1u);
   // All data and the lock were thrown away: until each agent was heard again there may be two.
   ReportCluster(&fleet, kStaging, 5000, "7005");
@@ -171,7 +171,7 @@ TEST(SameName, OneNamespaceOfKubernetesHasOne) {
     s->set_identity(identity);
     const std::string address = absl::StrCat("10.0.0.", ++host, ":7400");
     fleet.AddAgent(address, "db");
-    fleet.Heard(address, s, At(host));
+    fleet.OnStatus(address, s, At(host));
   }
   EXPECT_EQ(fleet.Keys(), std::vector<ClusterKey>({{"db", "demo"}}));
 }

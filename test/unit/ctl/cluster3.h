@@ -12,7 +12,7 @@
 
 #include "agent/ctl/ctl.h"
 #include "lib/rpc/server.h"
-#include "test/unit/rpc/fake_port.h"
+#include "test/unit/rpc/fake_agent_api.h"
 
 namespace mainstay::ctl {
 
@@ -46,16 +46,16 @@ inline Result Invoke(const std::vector<std::string>& arguments) { return RunWith
 class Cluster3 : public ::testing::Test {
  protected:
   struct Agent {
-    Agent(const std::string& name, rpc::Server::Options options) : port(name) {
+    Agent(const std::string& name, rpc::Server::Options options) : api(name) {
       options.address = "127.0.0.1:0";
       options.cluster = "demo";
       options.member = name;
-      options.port = &port;
+      options.api = &api;
       auto s = rpc::Server::Start(std::move(options));
       EXPECT_TRUE(s.ok()) << s.status();
       if (s.ok()) server = *std::move(s);
     }
-    rpc::FakePort port;
+    rpc::FakeAgentApi api;
     std::unique_ptr<rpc::Server> server;
   };
 
@@ -69,7 +69,7 @@ class Cluster3 : public ::testing::Test {
   void Lead(const std::string& leader, int64_t epoch) {
     const MonoTime now = BootClock().Now();
     for (auto& [name, agent] : agents_) {
-      agent->port.Publish([&, n = name](rpc::StatusView& v) {
+      agent->api.Publish([&, n = name](rpc::StatusView& v) {
         v.role = n == leader ? election::Role::kPrimary : election::Role::kReplica;
         v.leader = leader;
         v.epoch = epoch;

@@ -59,7 +59,7 @@ TEST_F(Cluster3, StatusTellsWhatAFailoverLost) {
     loss.unix_ms = 1767225600000;
     loss.from = "a";
     loss.leader = "b";
-    agents_["a"]->port.Publish([&](rpc::StatusView& v) {
+    agents_["a"]->api.Publish([&](rpc::StatusView& v) {
       v.engine = "postgresql";
       v.losses.newest = {loss};
     });
@@ -103,7 +103,7 @@ TEST_F(Cluster3, CheckNamesWhatWouldHurt) {
   EXPECT_THAT(r.out, HasSubstr("b: The volume is nearly full."));
   EXPECT_EQ(check("--check=everything").code, 2);
   // A health check that takes a primary which accepts writes out of service would make the outage.
-  agents_["a"]->port.Publish([](rpc::StatusView& v) { v.paused = true; });
+  agents_["a"]->api.Publish([](rpc::StatusView& v) { v.paused = true; });
   agents_.erase("c");
   EXPECT_EQ(check("--check").code, 0);
   EXPECT_EQ(check("--check=all").code, 1);
@@ -165,22 +165,22 @@ TEST_F(Cluster3, RequestsForTheLeaderFindIt) {
   const Result r = Invoke({"pause", "--address", Address("c"), "--reason", "maintenance"});
   EXPECT_EQ(r.code, 0) << r.err;
   EXPECT_THAT(r.out, HasSubstr("pause: done"));
-  ASSERT_EQ(agents_["a"]->port.commands().size(), 1u);
+  ASSERT_EQ(agents_["a"]->api.commands().size(), 1u);
   EXPECT_EQ(agents_["a"]->port.commands()[0].reason, "maintenance");
-  EXPECT_TRUE(agents_["c"]->port.commands().empty());
+  EXPECT_TRUE(agents_["c"]->api.commands().empty());
 }
 
 TEST_F(Cluster3, RequestsForAMemberGoToIt) {
   EXPECT_EQ(Invoke({"restart", "b", "--address", Address("a")}).code, 0);
-  ASSERT_EQ(agents_["b"]->port.commands().size(), 1u);
-  EXPECT_EQ(agents_["b"]->port.commands()[0].verb, rpc::AdminVerb::kRestart);
+  ASSERT_EQ(agents_["b"]->api.commands().size(), 1u);
+  EXPECT_EQ(agents_["b"]->api.commands()[0].verb, rpc::AdminVerb::kRestart);
   const Result r = Invoke({"restart", "x", "--address", Address("a")});
   EXPECT_EQ(r.code, 2);
   EXPECT_THAT(r.err, HasSubstr("x is not a member; the members are a, b, c"));
 }
 
 TEST_F(Cluster3, ASwitchoverIsFollowedToItsEnd) {
-  agents_["a"]->port.on_submit = [&](const rpc::AdminCommand& c, auto done) {
+  agents_["a"]->api.on_submit = [&](const rpc::AdminCommand& c, auto done) {
     EXPECT_EQ(c.target, "b");
     done({election::AdminStatus::kAccepted, "started"});
     Lead("b", 8);
@@ -191,7 +191,7 @@ TEST_F(Cluster3, ASwitchoverIsFollowedToItsEnd) {
 }
 
 TEST_F(Cluster3, ASwitchoverThatIsRolledBackFails) {
-  agents_["a"]->port.on_submit = [&](const rpc::AdminCommand&, auto done) {
+  agents_["a"]->api.on_submit = [&](const rpc::AdminCommand&, auto done) {
     done({election::AdminStatus::kAccepted, "started"});
   };
   const Result r = Invoke({"switchover", "b", "--yes", "--address", Address("c")});
@@ -200,17 +200,17 @@ TEST_F(Cluster3, ASwitchoverThatIsRolledBackFails) {
 }
 
 TEST_F(Cluster3, RefusalsFailuresAndSilenceHaveTheirCodes) {
-  auto& port = agents_["a"]->port;
-  port.on_submit = [](const rpc::AdminCommand&, auto done) {
+  auto& api = agents_["a"]->api;
+  api.on_submit = [](const rpc::AdminCommand&, auto done) {
     done({election::AdminStatus::kRefused, "c lags; wait"});
   };
   Result r = Invoke({"switchover", "c", "--yes", "--address", Address("a")});
   EXPECT_EQ(r.code, 3);
   EXPECT_THAT(r.err, HasSubstr("refused by a: c lags; wait"));
-  port.on_submit = [](const rpc::AdminCommand&, auto done) { done({election::AdminStatus::kFailed, "no"}); };
+  api.on_submit = [](const rpc::AdminCommand&, auto done) { done({election::AdminStatus::kFailed, "no"}); };
   EXPECT_EQ(Invoke({"pause", "--address", Address("a")}).code, 1);
   std::vector<std::function<void(rpc::AdminAnswer)>> kept;
-  port.on_submit = [&](const rpc::AdminCommand&, auto done) { kept.push_back(std::move(done)); };
+  api.on_submit = [&](const rpc::AdminCommand&, auto done) { kept.push_back(std::move(done)); };
   r = Invoke({"resume", "--timeout", "1500ms", "--address", Address("a")});
   EXPECT_EQ(r.code, 5);
   EXPECT_THAT(r.err, HasSubstr("may or may not"));
@@ -222,7 +222,7 @@ TEST_F(Cluster3, WithoutALeaderOnlyAFailoverIsPossible) {
   Result r = Invoke({"switchover", "b", "--yes", "--address", Address("b")});
   EXPECT_EQ(r.code, 4);
   EXPECT_THAT(r.err, HasSubstr("a, the primary, does not answer"));
-  agents_["c"]->port.on_submit = [&](const rpc::AdminCommand& c, auto done) {
+  agents_["c"]->api.on_submit = [&](const rpc::AdminCommand& c, auto done) {
     EXPECT_TRUE(c.accept_loss);
     done({election::AdminStatus::kAccepted, ""});
     Lead("c", 8);
@@ -236,12 +236,12 @@ TEST_F(Cluster3, ATerminalIsAskedFirst) {
   Result r = RunWith({"reinit", "b", "--address", Address("a")}, {}, true, "n");
   EXPECT_EQ(r.code, 3);
   EXPECT_THAT(r.err, HasSubstr("Delete the data of b"));
-  EXPECT_TRUE(agents_["b"]->port.commands().empty());
+  EXPECT_TRUE(agents_["b"]->api.commands().empty());
   EXPECT_THAT(r.err, HasSubstr("Type the cluster's name, demo, to confirm"));
   EXPECT_EQ(RunWith({"reinit", "b", "--address", Address("a")}, {}, true, "y").code, 3);
   EXPECT_EQ(RunWith({"reinit", "b", "--address", Address("a")}, {}, true, "demo").code, 0);
   EXPECT_EQ(RunWith({"reinit", "b", "--yes", "--address", Address("a")}, {}, true, "n").code, 0);
-  EXPECT_EQ(agents_["b"]->port.commands().size(), 2u);
+  EXPECT_EQ(agents_["b"]->api.commands().size(), 2u);
 }
 
 TEST_F(Cluster3, WhyMergesOrTakesOne) {
@@ -311,8 +311,8 @@ TEST(Table, TheElasticColumnGivesWay) {
 TEST(Table, Texts) {
   EXPECT_EQ(Bytes(1023), "1023 B");
   EXPECT_EQ(Bytes(1536), "1.5 kB");
-  EXPECT_EQ(Ago(0.24), "0.2s");
-  EXPECT_EQ(Ago(190), "3m10s");
+  EXPECT_EQ(FormatSeconds(0.24), "0.2s");
+  EXPECT_EQ(FormatSeconds(190), "3m10s");
   EXPECT_EQ(Lsn(0x500000060), "5/60");
   EXPECT_EQ(Printable("a\033[2J\xc2\x9b"), "a?[2J?");
 }

@@ -37,7 +37,7 @@ TEST(Warnings, BrokersAllTakeWrites) {
   EXPECT_THAT(TwoThatTakeWrites("rabbitmq", "a").warnings, Not(Contains(HasSubstr("accepts writes"))));
 }
 
-TEST(Warnings, BrokersThatNobodyCaresForGoOn) {
+TEST(Warnings, BrokersKeepRunningWithoutALeader) {
   const Cluster cluster = TwoThatTakeWrites("rabbitmq", "");
   EXPECT_THAT(cluster.warnings, Contains(HasSubstr("no maintenance leader")));
   EXPECT_THAT(cluster.warnings, Not(Contains(HasSubstr("no writes are accepted"))));

@@ -9,7 +9,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(Durability, TheLastWordCounts) {
+TEST(Durability, LatestDurabilityChangeWins) {
   EXPECT_EQ(WantedDurability(MakeMember(kGuarded, std::nullopt)), kGuarded);
   EXPECT_EQ(WantedDurability(MakeMember(kGuarded, DurabilityRequest{kStrict, kGuarded})), kStrict);
   EXPECT_EQ(WantedDurability(MakeMember(kAsync, DurabilityRequest{kStrict, kGuarded})), kAsync)

@@ -70,7 +70,7 @@ TEST(PriorData, OfOneHistoryTheLongestBegins) {
               HasSubstr("candidate.yield: c"));
 }
 
-TEST(PriorData, OfSeveralHistoriesSomebodyChooses) {
+TEST(PriorData, DivergentHistoriesNeedAnAdministrator) {
   State s = First("x", 700);
   const std::string told = Decided(s, Answer("a", "", 0), Answer("c", "y", 9000));
   EXPECT_THAT(told, HasSubstr("candidate.blocked: there is no cluster yet, and b, c have pre-existing data"));
@@ -120,7 +120,7 @@ TEST(PriorData, WhoHasSomeIsNotEmptyBesideAFormerClustersLock) {
   EXPECT_TRUE(Describe(s, kNow).empty) << "a cluster that was bootstrapped, and never opened";
 }
 
-TEST(PriorData, ThatOfAClusterGoesFirst) {
+TEST(PriorData, ClusterDataOutrankPreexistingData) {
   FreezeAnswered c = Answer("c", "", 10);
   c.position.lineage = 3;
   EXPECT_THAT(Decided(First("x", 700), Answer("a", "y", 800), c), HasSubstr("candidate.yield: c"));

@@ -194,7 +194,7 @@ TEST(Takeover, APrimarySaysThatItLeads) {
   EXPECT_TRUE(Asked(Candidate(Durability::kGuarded), 1).leads) << "whatever else it refuses for";
 }
 
-TEST(Takeover, WhoLeadsIsNotReadOutOfASentence) {
+TEST(Takeover, LeadsFlagIsNotParsedFromRefusalText) {
   State s = Candidate(Durability::kGuarded);
   s.attempt.cause = Cause::kSuspected;
   Record r = *s.view;

@@ -124,7 +124,7 @@ TEST(Conf, AStandbyHasNoLessThanThePrimaryHad) {
       << "it replays that log";
 }
 
-TEST(Conf, NobodyElseRestoresTheLog) {
+TEST(Conf, RestoreCommandIsOverridden) {
   const Options o = TestOptions();
   Settings s;
   s.parameters = {{"restore_command", "pgbackrest archive-get %f %p"}};
@@ -233,7 +233,7 @@ TEST(Conf, AlterSystemCannotOverride) {
   EXPECT_EQ(WithoutProtected(""), "");
 }
 
-TEST(Conf, WhatAServerThatIsTakenOverLeaves) {
+TEST(Conf, AdoptedServersLeftoversAreRemoved) {
   EXPECT_EQ(
       WithoutLeftovers(
           "port = 5433\nrecovery_target_time = 'yesterday'\n Recovery_Target_Action='pause'\n"

@@ -96,7 +96,7 @@ TEST_F(DataDirTest, FilesOfSomebodyElse) {
 
 TEST_F(DataDirTest, OursThatLostFilesIsClonedAgain) {
   PutCluster();
-  ASSERT_TRUE(Dir().DrawNonce(Path()).ok());
+  ASSERT_TRUE(Dir().GenerateNonce(Path()).ok());
   fs::remove(Path() + "/PG_VERSION");
   EXPECT_TRUE(Dir().Empty());
 }
@@ -112,7 +112,7 @@ TEST_F(DataDirTest, ARestoreHasToBeRecoveredFirst) {
   EXPECT_TRUE(Dir().CheckRecovered().ok()) << "it was a standby since";
 }
 
-TEST_F(DataDirTest, OnlyFormerDataOfOursGo) {
+TEST_F(DataDirTest, OnlyOwnOldDirectoriesAreListed) {
   const int64_t now = UnixMillis() / 1000;
   const auto make = [&](const std::string& name, const std::string& file) {
     fs::create_directories(base_ + "/" + name);
@@ -123,8 +123,8 @@ TEST_F(DataDirTest, OnlyFormerDataOfOursGo) {
   make(absl::StrCat("data.old-", now - 2), "PG_VERSION");
   make("data.old-20261224", "mainstay.conf");
   make("data.old-before-the-upgrade", "mainstay.conf");
-  EXPECT_EQ(Dir().OldOnes(), (std::vector<std::string>{absl::StrCat(Path(), ".old-", now - 1),
-                                                       absl::StrCat(Path(), ".old-", now)}));
+  EXPECT_EQ(Dir().OldDirectories(), (std::vector<std::string>{absl::StrCat(Path(), ".old-", now - 1),
+                                                              absl::StrCat(Path(), ".old-", now)}));
 }
 
 }  // namespace

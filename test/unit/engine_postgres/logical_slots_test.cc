@@ -84,9 +84,9 @@ TEST(LogicalSlots, AServerFindsAWholeFileOrNone) {
 }
 
 TEST(LogicalSlots, TheLogBeginsWhereItsFirstFileDoes) {
-  EXPECT_EQ(BeginOfLogFile("0000001200000A34", 1 << 20), (0x12ull << 32) + (0xA34ull << 20));
-  EXPECT_EQ(BeginOfLogFile("", 1 << 20), 0u);
-  EXPECT_EQ(BeginOfLogFile("0000001200000A3x", 1 << 20), 0u);
+  EXPECT_EQ(WalSegmentStart("0000001200000A34", 1 << 20), (0x12ull << 32) + (0xA34ull << 20));
+  EXPECT_EQ(WalSegmentStart("", 1 << 20), 0u);
+  EXPECT_EQ(WalSegmentStart("0000001200000A3x", 1 << 20), 0u);
 }
 
 }  // namespace

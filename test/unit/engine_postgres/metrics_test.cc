@@ -107,7 +107,7 @@ TEST(Settings, UnitsBecomeBaseUnits) {
   EXPECT_EQ(is("x", "1", "99999999999999999999kB", "integer"), "no");
 }
 
-TEST(VersionRange, AsTheOthersWriteIt) {
+TEST(VersionRange, ParsesExporterSyntax) {
   const auto in = [](const char* text, int version) {
     VersionRange range;
     const absl::Status status = ParseVersionRange(text, &range);

@@ -67,12 +67,12 @@ TEST(BlamedParameters, ByLineByNameAndByQuotedWord) {
 
 TEST_F(SettingsGuardTest, ARefusedParameterKeepsTheValueOfBefore) {
   SettingsGuard guard(Path(), With({{"work_mem", "8MB"}}));
-  EXPECT_FALSE(guard.judged()) << "no server ran with them yet";
+  EXPECT_FALSE(guard.validated()) << "no server ran with them yet";
   ASSERT_TRUE(guard.Ran().ok());
   guard.Configure(With({{"work_mem", "8 GBx"}, {"wal_keep_segments", "8"}, {"jit", "off"}}));
   EXPECT_EQ(guard.Active().parameters.at("work_mem"), "8MB") << "not before Take";
   guard.Take();
-  EXPECT_FALSE(guard.judged());
+  EXPECT_FALSE(guard.validated());
   EXPECT_TRUE(
       guard.Refuse("x LOG:  unrecognized configuration parameter in file \"/v/mainstay.conf\" line 3\n"
                    "x LOG:  invalid value in file \"/v/mainstay.conf\" line 4\n"
@@ -95,10 +95,10 @@ TEST_F(SettingsGuardTest, WhatAServerRanWithIsKnownToTheNextAgent) {
     ASSERT_TRUE(guard.Ran().ok());
   }
   SettingsGuard same(Path(), With({{"work_mem", "8MB"}}, {"host all all 10.0.0.0/8 scram-sha-256"}));
-  EXPECT_TRUE(same.judged());
+  EXPECT_TRUE(same.validated());
   EXPECT_FALSE(same.StartFailed("FATAL: disk full")) << "it ran with them: they are not to blame";
   SettingsGuard next(Path(), With({{"work_mem", "8MB"}, {"shared_buffers", "900TB"}}, {"local all trust"}));
-  EXPECT_FALSE(next.judged());
+  EXPECT_FALSE(next.validated());
   EXPECT_TRUE(next.StartFailed("FATAL:  could not map anonymous shared memory"));
   EXPECT_EQ(next.Active().parameters, (std::map<std::string, std::string>{{"work_mem", "8MB"}}));
   EXPECT_THAT(next.Active().hba, ElementsAre("host all all 10.0.0.0/8 scram-sha-256"));
@@ -140,7 +140,7 @@ TEST_F(SettingsGuardTest, WhatWaitsForARestartIsNotProven) {
   guard.Take();
   ASSERT_TRUE(guard.Ran({"max_connections", "shared_preload_libraries"}).ok());
   EXPECT_TRUE(guard.ran());
-  EXPECT_FALSE(guard.judged());
+  EXPECT_FALSE(guard.validated());
   guard.Starting();
   EXPECT_TRUE(guard.StartFailed("x FATAL:  could not access file \"pg_nosuch\""));
   EXPECT_EQ(guard.Active().parameters,
@@ -164,7 +164,7 @@ TEST_F(SettingsGuardTest, ADamagedFileCountsAsMissing) {
   for (const char* text : {"", "{", "[]", "{\"parameters\":{\"a\":1},\"hba\":[]}", "{\"parameters\":{}}"}) {
     ASSERT_TRUE(AtomicWriteFile(Path(), text).ok());
     SettingsGuard guard(Path(), With({}));
-    EXPECT_FALSE(guard.judged()) << text;
+    EXPECT_FALSE(guard.validated()) << text;
   }
 }
 

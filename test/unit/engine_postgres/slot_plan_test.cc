@@ -39,15 +39,15 @@ TEST(SlotFileTest, TellsWhereItsLogBegins) {
   EXPECT_EQ(ParseSlotFile(state)->restart, restart);
 }
 
-TEST(SlotNotesTest, AreGoodForOneCopyOfTheData) {
+TEST(ManagedSlotsTest, AreGoodForOneCopyOfTheData) {
   char name[] = "/tmp/mainstay-slots-XXXXXX";
   const std::string dir = mkdtemp(name);
-  const SlotNotes notes{{"cdc"}, {"archive", "ms_b"}};
-  EXPECT_TRUE(SaveSlotNotes(dir, "0000abcd", notes).ok());
-  EXPECT_EQ(LoadSlotNotes(dir, "0000abcd"), notes);
-  EXPECT_EQ(LoadSlotNotes(dir, "0000abce"), SlotNotes{});
-  EXPECT_EQ(LoadSlotNotes(dir, ""), SlotNotes{});
-  EXPECT_TRUE(SaveSlotNotes(dir, "0000abcd", {}).ok());
+  const ManagedSlots notes{{"cdc"}, {"archive", "ms_b"}};
+  EXPECT_TRUE(SaveManagedSlots(dir, "0000abcd", notes).ok());
+  EXPECT_EQ(LoadManagedSlots(dir, "0000abcd"), notes);
+  EXPECT_EQ(LoadManagedSlots(dir, "0000abce"), ManagedSlots{});
+  EXPECT_EQ(LoadManagedSlots(dir, ""), ManagedSlots{});
+  EXPECT_TRUE(SaveManagedSlots(dir, "0000abcd", {}).ok());
   EXPECT_TRUE(std::filesystem::is_empty(dir));
   std::filesystem::remove_all(dir);
 }

@@ -16,8 +16,8 @@ TEST(StandbyMinimums, AStandbyIsHeldUpWhereLessIsConfigured) {
   EXPECT_EQ(ConfiguredMinimums({}).at("max_connections"), 100);
   EXPECT_EQ(ConfiguredMinimums({}).at("max_locks_per_transaction"), 64);
   const StandbyMinimums least = {{"max_connections", 100}, {"max_locks_per_transaction", 128}};
-  EXPECT_EQ(HeldUp(With("50"), least), least);
-  EXPECT_EQ(HeldUp(With("200"), least), (StandbyMinimums{{"max_locks_per_transaction", 128}}));
+  EXPECT_EQ(RaisedToMinimums(With("50"), least), least);
+  EXPECT_EQ(RaisedToMinimums(With("200"), least), (StandbyMinimums{{"max_locks_per_transaction", 128}}));
 }
 
 TEST(StandbyMinimums, ARestartIsDueOnceThePrimaryHasTheValue) {
@@ -30,8 +30,8 @@ TEST(StandbyMinimums, ARestartIsDueOnceThePrimaryHasTheValue) {
   EXPECT_EQ(due(100, 70), "max_connections = 70 instead of 100");
   EXPECT_EQ(due(50, 50), "");
   EXPECT_EQ(due(50, 200), "max_connections = 200 instead of 50") << "replay stands still";
-  EXPECT_TRUE(TooLittle({{"max_connections", 50}}, {{"max_connections", 200}}));
-  EXPECT_FALSE(TooLittle({{"max_connections", 200}}, {{"max_connections", 200}}));
+  EXPECT_TRUE(BelowMinimums({{"max_connections", 50}}, {{"max_connections", 200}}));
+  EXPECT_FALSE(BelowMinimums({{"max_connections", 200}}, {{"max_connections", 200}}));
 }
 
 TEST(StandbyMinimums, APrimaryRestartsOnlyForWhatItCouldNotHaveBefore) {
@@ -46,8 +46,8 @@ TEST(StandbyMinimums, AlterSystemGivesAStandbyNoLess) {
   const std::string text =
       "# Do not edit\nmax_connections = '50'\nwork_mem = '8MB'\nmax_wal_senders = '40'\n";
   const StandbyMinimums least = {{"max_connections", 100}, {"max_wal_senders", 20}};
-  EXPECT_EQ(WithoutLess(text, least), "# Do not edit\nwork_mem = '8MB'\nmax_wal_senders = '40'\n");
-  EXPECT_EQ(WithoutLess(text, {}), text);
+  EXPECT_EQ(WithoutLowerValues(text, least), "# Do not edit\nwork_mem = '8MB'\nmax_wal_senders = '40'\n");
+  EXPECT_EQ(WithoutLowerValues(text, {}), text);
 }
 
 }  // namespace

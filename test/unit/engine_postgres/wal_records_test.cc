@@ -142,15 +142,16 @@ TEST(WalRecords, FileNames) {
   EXPECT_EQ(WalFileName(10, 0x1'0300'0000 - 1, 1 << 20), "0000000A000000010000002F");
 }
 
-TEST(History, PartingPointIsWherePgRewindSeesIt) {
+TEST(History, DivergencePointMatchesPgRewind) {
   const Lineage leader{5, {{1, 100}, {3, 200}}};
-  EXPECT_EQ(PartingPoint(Lineage{1, {}}, leader), 100U);
-  EXPECT_EQ(PartingPoint(Lineage{2, {{1, 80}}}, leader), 80U);
-  EXPECT_EQ(PartingPoint(Lineage{3, {{1, 100}}}, leader), 200U);
-  EXPECT_EQ(PartingPoint(Lineage{3, {{1, 90}}}, leader), 90U) << "another timeline 3";
-  EXPECT_EQ(PartingPoint(Lineage{4, {{1, 100}, {3, 150}}}, leader), 150U);
-  EXPECT_EQ(PartingPoint(Lineage{5, {{1, 90}}}, leader), UINT64_MAX) << "it compares the last numbers only";
-  EXPECT_EQ(PartingPoint(Lineage{4, {{2, 90}}}, leader), 0U);
+  EXPECT_EQ(DivergencePoint(Lineage{1, {}}, leader), 100U);
+  EXPECT_EQ(DivergencePoint(Lineage{2, {{1, 80}}}, leader), 80U);
+  EXPECT_EQ(DivergencePoint(Lineage{3, {{1, 100}}}, leader), 200U);
+  EXPECT_EQ(DivergencePoint(Lineage{3, {{1, 90}}}, leader), 90U) << "another timeline 3";
+  EXPECT_EQ(DivergencePoint(Lineage{4, {{1, 100}, {3, 150}}}, leader), 150U);
+  EXPECT_EQ(DivergencePoint(Lineage{5, {{1, 90}}}, leader), UINT64_MAX)
+      << "it compares the last numbers only";
+  EXPECT_EQ(DivergencePoint(Lineage{4, {{2, 90}}}, leader), 0U);
   EXPECT_EQ(SharedUntil(leader, 300, 5), 300U);
   EXPECT_EQ(SharedUntil(leader, 300, 3), 200U);
   EXPECT_EQ(SharedUntil(leader, 300, 4), 0U);

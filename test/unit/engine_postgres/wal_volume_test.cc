@@ -41,7 +41,7 @@ class WalVolume : public testing::Test {
   std::string base_, data_;
 };
 
-TEST_F(WalVolume, FoldersTakeTurns) {
+TEST_F(WalVolume, FolderNumbersAlternate) {
   fs::create_directories(data_ + "/pg_wal");
   EXPECT_EQ(Next(), "") << "in the data directory";
   fs::remove(data_ + "/pg_wal");

@@ -87,7 +87,7 @@ TEST(LostWrites, ASaveInBetweenHidesTheNumberOfChanges) {
   EXPECT_FALSE(loss->changes.has_value());
 }
 
-TEST(LostWrites, AnotherProcessOrHistoryBeginsAnew) {
+TEST(LostWrites, AnotherProcessOrHistoryResetsTheSamples) {
   LostWrites tail = Written();
   tail.Saw(9, "third", "run2", {30000, 5000, 0});
   EXPECT_EQ(tail.epoch(), 9);

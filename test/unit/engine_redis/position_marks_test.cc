@@ -92,12 +92,12 @@ TEST(ReachOfAof, AMarkGoesBeforeANote) {
   DataState data;
   data.aof_reach = {4, 1000};
   const LocatedMark mark{4, 900, 50, 0};
-  EXPECT_EQ(ReachOfAof(data, std::nullopt, 30), (Reach{4, 1030}));
-  EXPECT_EQ(ReachOfAof(data, mark, 30), (Reach{4, 951})) << "notes of two members cannot be compared";
+  EXPECT_EQ(ReachOfAof(data, std::nullopt, 30), (DataPosition{4, 1030}));
+  EXPECT_EQ(ReachOfAof(data, mark, 30), (DataPosition{4, 951})) << "notes of two members cannot be compared";
   // A primary that writes no marks, followed since.
   data.aof_reach.term = 5;
-  EXPECT_EQ(ReachOfAof(data, mark, 30), (Reach{5, 1030}));
-  EXPECT_EQ(ReachOfAof(data, mark, -30), (Reach{4, 951})) << "the end that was noted is lost";
+  EXPECT_EQ(ReachOfAof(data, mark, 30), (DataPosition{5, 1030}));
+  EXPECT_EQ(ReachOfAof(data, mark, -30), (DataPosition{4, 951})) << "the end that was noted is lost";
 }
 
 ReplicationFacts CopiedAt(int64_t offset, int64_t now) {
@@ -125,12 +125,14 @@ TEST(ReachOfAof, OfFreshCopiesTheLaterOneHasMore) {
   first.aof_age = AofAge::kCurrent;
   first.aof_reach = {5, 505};
   first.aof = {26, 245};
-  EXPECT_EQ(ReachOfAof(first, std::nullopt, -245, 0), (Reach{5, 1}));
-  EXPECT_EQ(ReachOfAof(second, std::nullopt, INT64_MIN, 0), (Reach{5, 265})) << "the end was not seen here";
+  EXPECT_EQ(ReachOfAof(first, std::nullopt, -245, 0), (DataPosition{5, 1}));
+  EXPECT_EQ(ReachOfAof(second, std::nullopt, INT64_MIN, 0), (DataPosition{5, 265}))
+      << "the end was not seen here";
   EXPECT_LT(ReachOfAof(first, std::nullopt, -245, 0), ReachOfAof(second, std::nullopt, INT64_MIN, 0));
-  EXPECT_EQ(ReachOfAof(first, std::nullopt, -45, 200), (Reach{5, 201})) << "a part came to the disk";
-  EXPECT_EQ(ReachOfAof(first, std::nullopt, 10, 255), (Reach{5, 515})) << "nothing is lost";
-  EXPECT_EQ(ReachOfAof(second, std::nullopt, 0, INT64_MIN), (Reach{4, 44585})) << "still the files of before";
+  EXPECT_EQ(ReachOfAof(first, std::nullopt, -45, 200), (DataPosition{5, 201})) << "a part came to the disk";
+  EXPECT_EQ(ReachOfAof(first, std::nullopt, 10, 255), (DataPosition{5, 515})) << "nothing is lost";
+  EXPECT_EQ(ReachOfAof(second, std::nullopt, 0, INT64_MIN), (DataPosition{4, 44585}))
+      << "still the files of before";
 }
 
 TEST(ReachOfAof, WhereACopyBeganIsKnownWhileTheBacklogHasItAll) {
@@ -138,18 +140,18 @@ TEST(ReachOfAof, WhereACopyBeganIsKnownWhileTheBacklogHasItAll) {
   data.term = 5;
   data.aof_age = AofAge::kCurrent;
   NoteCopy(CopiedAt(264, 504), {26, 0}, &data);
-  EXPECT_EQ(data.copy_reach, (Reach{5, 265}));
+  EXPECT_EQ(data.copy_reach, (DataPosition{5, 265}));
   EXPECT_EQ(data.copy, (AofMark{26, 0}));
   ReplicationFacts full = CopiedAt(264, 504);
   full.backlog_size = full.backlog_length;
   NoteCopy(full, {26, 0}, &data);
-  EXPECT_EQ(data.copy_reach, Reach{});
+  EXPECT_EQ(data.copy_reach, DataPosition{});
   ReplicationFacts primary = CopiedAt(264, 504);
   primary.role = Role::kPrimary;
   NoteCopy(primary, {26, 0}, &data);
-  EXPECT_EQ(data.copy_reach, Reach{});
+  EXPECT_EQ(data.copy_reach, DataPosition{});
   NoteCopy(CopiedAt(264, 504), {0, 0}, &data);
-  EXPECT_EQ(data.copy_reach, Reach{}) << "Redis 6: one file, without a number";
+  EXPECT_EQ(data.copy_reach, DataPosition{}) << "Redis 6: one file, without a number";
 }
 
 }  // namespace

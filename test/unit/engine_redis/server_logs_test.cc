@@ -21,11 +21,11 @@ Reply Slowlog(int64_t oldest, int64_t newest, size_t n) {
   return out;
 }
 
-RingTurn ReadSlow(SlowReader* reader, int64_t oldest, int64_t newest, const std::string& run = "r") {
-  RingTurn out;
-  for (size_t i = 0; i < std::size(kRingSteps); ++i) {
-    const auto n = static_cast<size_t>(kRingSteps[i]);
-    if (reader->Read(run, n, i + 1 == std::size(kRingSteps), Slowlog(oldest, newest, n), &out) ==
+ServerLogBatch ReadSlow(SlowReader* reader, int64_t oldest, int64_t newest, const std::string& run = "r") {
+  ServerLogBatch out;
+  for (size_t i = 0; i < std::size(kLogFetchSizes); ++i) {
+    const auto n = static_cast<size_t>(kLogFetchSizes[i]);
+    if (reader->Read(run, n, i + 1 == std::size(kLogFetchSizes), Slowlog(oldest, newest, n), &out) ==
         Want::kNothing)
       break;
   }
@@ -34,7 +34,7 @@ RingTurn ReadSlow(SlowReader* reader, int64_t oldest, int64_t newest, const std:
 
 TEST(SlowReader, EachOnceInTheirOrder) {
   SlowReader reader;
-  RingTurn turn = ReadSlow(&reader, 0, 4);
+  ServerLogBatch turn = ReadSlow(&reader, 0, 4);
   ASSERT_EQ(turn.events.size(), 5u);
   EXPECT_EQ(turn.events[0].id, 0);
   EXPECT_EQ(turn.events[4].id, 4);
@@ -53,7 +53,7 @@ TEST(SlowReader, EachOnceInTheirOrder) {
 TEST(SlowReader, NumbersThatJumpAreMissing) {
   SlowReader reader;
   ReadSlow(&reader, 0, 9);
-  RingTurn turn = ReadSlow(&reader, 15, 20);  // a ring of six
+  ServerLogBatch turn = ReadSlow(&reader, 15, 20);  // a ring of six
   ASSERT_EQ(turn.events.size(), 6u);
   EXPECT_EQ(turn.missing, 5u);
   EXPECT_TRUE(turn.events[0].gapped);
@@ -67,7 +67,7 @@ TEST(SlowReader, NumbersThatJumpAreMissing) {
 
 TEST(SlowReader, WhatWasBeforeTheAgentIsNotMissedButANewServersIs) {
   SlowReader reader;
-  RingTurn turn = ReadSlow(&reader, 100, 110);
+  ServerLogBatch turn = ReadSlow(&reader, 100, 110);
   EXPECT_EQ(turn.events.size(), 11u);
   EXPECT_EQ(turn.missing, 0u);
   turn = ReadSlow(&reader, 3, 4, "another");
@@ -111,21 +111,21 @@ Reply AclLog(const std::vector<Denied>& newest_first, size_t n) {
   return out;
 }
 
-RingTurn ReadDenied(DeniedReader* reader, int64_t now_ms, int64_t refused,
-                    const std::vector<Denied>& newest_first) {
-  RingTurn out;
-  for (size_t i = 0; i < std::size(kRingSteps); ++i) {
-    const auto n = static_cast<size_t>(kRingSteps[i]);
-    if (reader->Read("r", n, i + 1 == std::size(kRingSteps), now_ms, refused, AclLog(newest_first, n),
+ServerLogBatch ReadDenied(AclLogReader* reader, int64_t now_ms, int64_t refused,
+                          const std::vector<Denied>& newest_first) {
+  ServerLogBatch out;
+  for (size_t i = 0; i < std::size(kLogFetchSizes); ++i) {
+    const auto n = static_cast<size_t>(kLogFetchSizes[i]);
+    if (reader->Read("r", n, i + 1 == std::size(kLogFetchSizes), now_ms, refused, AclLog(newest_first, n),
                      &out) == Want::kNothing)
       break;
   }
   return out;
 }
 
-TEST(DeniedReader, MergedEntriesTellWhatIsNew) {
-  DeniedReader reader;
-  RingTurn turn = ReadDenied(&reader, 100000, 4, {{"get", 3, 500}, {"set", 1, 2000}});
+TEST(AclLogReader, MergedEntriesTellWhatIsNew) {
+  AclLogReader reader;
+  ServerLogBatch turn = ReadDenied(&reader, 100000, 4, {{"get", 3, 500}, {"set", 1, 2000}});
   ASSERT_EQ(turn.events.size(), 2u);
   EXPECT_EQ(turn.events[0].object, "set");
   EXPECT_EQ(turn.events[1].count, 3);
@@ -147,10 +147,10 @@ TEST(DeniedReader, MergedEntriesTellWhatIsNew) {
   EXPECT_EQ(turn.missing, 0u);
 }
 
-TEST(DeniedReader, TheCountersTellWhatTheRingForgot) {
-  DeniedReader reader;
+TEST(AclLogReader, TheCountersTellWhatTheRingForgot) {
+  AclLogReader reader;
   ReadDenied(&reader, 100000, 10, {{"get", 1, 500}});
-  RingTurn turn = ReadDenied(&reader, 102000, 20, {{"set", 1, 500}, {"del", 1, 600}});  // a ring of two
+  ServerLogBatch turn = ReadDenied(&reader, 102000, 20, {{"set", 1, 500}, {"del", 1, 600}});  // a ring of two
   EXPECT_EQ(turn.events.size(), 2u);
   EXPECT_EQ(turn.missing, 8u);
   EXPECT_TRUE(turn.events[0].gapped);
@@ -161,10 +161,10 @@ TEST(DeniedReader, TheCountersTellWhatTheRingForgot) {
   EXPECT_EQ(turn.missing, 0u);
 }
 
-TEST(DeniedReader, NumbersOfNewerServers) {
-  DeniedReader reader;
+TEST(AclLogReader, NumbersOfNewerServers) {
+  AclLogReader reader;
   ReadDenied(&reader, 100000, 3, {{"get", 2, 500, 7}, {"set", 1, 2000, 6}});
-  RingTurn turn =
+  ServerLogBatch turn =
       ReadDenied(&reader, 102000, 5, {{"get", 3, 100, 7}, {"del", 1, 200, 8}, {"set", 1, 4000, 6}});
   ASSERT_EQ(turn.events.size(), 2u);
   EXPECT_EQ(turn.events[0].object, "del");
@@ -190,14 +190,14 @@ TEST(LatencyReader, EachSecondOnce) {
   EXPECT_TRUE(reader.Changed("r", Latest("fork", 1000)).empty());  // before the agent came
   EXPECT_TRUE(reader.Changed("r", Latest("fork", 1000)).empty());
   ASSERT_EQ(reader.Changed("r", Latest("fork", 1003)), std::vector<std::string>{"fork"});
-  RingTurn turn;
+  ServerLogBatch turn;
   reader.Read("fork", 1003500, Samples({{1000, 120}, {1002, 150}, {1003, 120}}), &turn);
   ASSERT_EQ(turn.events.size(), 1u);  // 1003 is not over
   EXPECT_EQ(turn.events[0].unix_ms, 1002000);
   EXPECT_DOUBLE_EQ(turn.events[0].took_ms, 150);
   EXPECT_EQ(turn.events[0].object, "fork");
   ASSERT_EQ(reader.Changed("r", Latest("fork", 1003)).size(), 1u);
-  turn = RingTurn();
+  turn = ServerLogBatch();
   reader.Read("fork", 1005000, Samples({{1000, 120}, {1002, 150}, {1003, 120}}), &turn);
   EXPECT_EQ(turn.events.size(), 1u);
   EXPECT_TRUE(reader.Changed("r", Latest("fork", 1003)).empty());
@@ -210,7 +210,7 @@ TEST(LatencyReader, EachSecondOnce) {
 
 TEST(KillReader, OwnOnesAreNotToldTwice) {
   KillReader reader;
-  RingTurn turn;
+  ServerLogBatch turn;
   reader.Read("r", {.kill_calls = 10, .evicted = 2}, 4, &turn);
   EXPECT_TRUE(turn.events.empty());
   reader.Read("r", {.kill_calls = 12, .evicted = 2}, 6, &turn);
@@ -223,12 +223,12 @@ TEST(KillReader, OwnOnesAreNotToldTwice) {
 }
 
 TEST(Rings, OddAnswersArePassedOver) {
-  RingTurn turn;
+  ServerLogBatch turn;
   Reply odd = Reply::Array({Reply::Integer(3), Reply::Array({Reply::Text("x")}), Reply::Array({})});
   Reply error;
   error.kind = Reply::Kind::kError;
   SlowReader slow;
-  DeniedReader denied;
+  AclLogReader denied;
   LatencyReader latency;
   for (const Reply& reply : {odd, error, Reply()}) {
     slow.Read("r", 16, true, reply, &turn);

@@ -30,15 +30,15 @@ class RedisSettings : public testing::Test {
 };
 
 TEST_F(RedisSettings, TheParserTellsTheLine) {
-  const auto trial = ReadTrial(
+  const auto trial = ReadConfParseError(
       "\n*** FATAL CONFIG FILE ERROR (Redis 7.0.15) ***\nReading the configuration file, at line 12\n"
       ">>> 'maxmemory \"64 mb\"'\nargument must be a memory value\n");
   ASSERT_TRUE(trial.has_value());
   EXPECT_EQ(trial->line, 12);
   EXPECT_EQ(trial->words, "argument must be a memory value");
   EXPECT_EQ(trial->server.major, 7);
-  EXPECT_FALSE(ReadTrial("").has_value());
-  EXPECT_FALSE(ReadTrial("redis-server: not found").has_value());
+  EXPECT_FALSE(ReadConfParseError("").has_value());
+  EXPECT_FALSE(ReadConfParseError("redis-server: not found").has_value());
 }
 
 TEST_F(RedisSettings, ARefusedOneKeepsTheValueOfBefore) {
@@ -91,7 +91,7 @@ TEST_F(RedisSettings, WhatDoesHarmHereIsNotInForce) {
 }
 
 // Until then a server that runs a script is as silent as one that hangs.
-TEST_F(RedisSettings, AScriptIsToldLongBeforeTheServerCountsAsHung) {
+TEST_F(RedisSettings, BusyThresholdIsCappedBelowHungAfter) {
   Duration hung_after = std::chrono::seconds(1);
   const auto active = [&](Parameters parameters) {
     Settings s = With(std::move(parameters));
@@ -111,25 +111,25 @@ TEST_F(RedisSettings, AScriptIsToldLongBeforeTheServerCountsAsHung) {
 
 TEST_F(RedisSettings, ThereAreNeverFewerDatabases) {
   SettingsGuard fresh(Path(), With({{"databases", "4"}}));
-  fresh.MarkUnchecked();
+  fresh.MarkUnvalidated();
   EXPECT_EQ(fresh.Active().parameters.at("databases"), "4") << "nothing was written yet";
   ASSERT_TRUE(fresh.Ran({}).ok());  // with 16
-  fresh.MarkUnchecked();
+  fresh.MarkUnvalidated();
   EXPECT_EQ(fresh.Active().parameters.count("databases"), 0u);
   EXPECT_EQ(fresh.Problems(),
             (std::vector<std::string>{
                 "redis.parameters.databases = '4' is refused by Mainstay (with fewer databases keys would "
                 "end up in the wrong one; it can only be raised). It is left out until it is corrected"}));
   SettingsGuard more(Path(), With({{"databases", "32"}}));
-  more.MarkUnchecked();
+  more.MarkUnvalidated();
   ASSERT_TRUE(more.Ran(more.Active().parameters).ok());
   more.Configure(With({}));
   more.Take();
-  more.MarkUnchecked();
+  more.MarkUnvalidated();
   EXPECT_EQ(more.Active().parameters.at("databases"), "32") << "not set any more";
   more.Configure(With({{"databases", "20"}}));
   more.Take();
-  more.MarkUnchecked();
+  more.MarkUnvalidated();
   EXPECT_EQ(more.Active().parameters.at("databases"), "32");
   EXPECT_EQ(more.Problems().size(), 1u);
 }

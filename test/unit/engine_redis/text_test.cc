@@ -189,7 +189,7 @@ TEST(AssessData, AFullResyncThatDidNotEndLeavesNothing) {
   EXPECT_FALSE(AssessData(Known(), info).empty);
 }
 
-TEST(AssessData, WithoutAClusterOrToBeCopiedAnew) {
+TEST(AssessData, EmptyWithoutAClusterOrAfterReinit) {
   EXPECT_TRUE(AssessData(DataState{}, Server("run1", "x", 5, 5)).empty);
   DataState again = Known();
   again.reinit = true;

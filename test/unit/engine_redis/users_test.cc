@@ -67,7 +67,7 @@ TEST(Acl, ARefusalNamesTheRuleButNoPassword) {
 TEST(UsersFile, OtherMachinesMembersMustGetIn) {
   std::map<std::string, std::string> parameters;
   const auto alone = [&](const AclUsers& users, absl::string_view address, absl::string_view bind) {
-    return WhyAlone(users, {address, bind, &parameters});
+    return WhyUnreachable(users, {address, bind, &parameters});
   };
   const AclUsers nobody = ClientUsers({}, false), closed = ClientUsers({}, true);
   EXPECT_TRUE(absl::StrContains(alone(nobody, "10.0.0.1:6379", "* -::*"), "redis.users_file"));
@@ -89,19 +89,19 @@ TEST(UsersFile, NobodyGetsInByChance) {
   const auto door = [&](absl::string_view bind, absl::string_view version) {
     return Exposure{"10.0.0.1:6379", bind, &parameters, ParseVersion(false, version)};
   };
-  EXPECT_TRUE(LetsAllIn(door("* -::*", "6.2.6")));
-  EXPECT_TRUE(LetsAllIn(door("127.0.0.1 10.0.0.1", "6.2.6")));
-  EXPECT_FALSE(LetsAllIn(door("127.0.0.1 -::1", "6.2.6")));
-  EXPECT_FALSE(LetsAllIn(door("* -::*", "7.0.15")));
+  EXPECT_TRUE(IgnoresProtectedMode(door("* -::*", "6.2.6")));
+  EXPECT_TRUE(IgnoresProtectedMode(door("127.0.0.1 10.0.0.1", "6.2.6")));
+  EXPECT_FALSE(IgnoresProtectedMode(door("127.0.0.1 -::1", "6.2.6")));
+  EXPECT_FALSE(IgnoresProtectedMode(door("* -::*", "7.0.15")));
   EXPECT_EQ(WhyExposed(open, false, door("* -::*", "7.0.15")), "");
   EXPECT_EQ(WhyExposed(closed, false, door("* -::*", "6.2.6")),
             "redis.users_file is not set, and Redis 6.2.6 would let every machine in without a password: no "
             "client can log in. Write the clients' users there, with passwords");
   EXPECT_EQ(WhyExposed(closed, true, door("* -::*", "6.2.6")), "");
   EXPECT_TRUE(absl::StrContains(WhyExposed(open, true, door("* -::*", "6.2.6")), "user default off"));
-  EXPECT_EQ(WhyAlone(open, door("* -::*", "6.2.6")), "") << "members come in, like everybody";
+  EXPECT_EQ(WhyUnreachable(open, door("* -::*", "6.2.6")), "") << "members come in, like everybody";
   parameters = {{"protected-mode", "no"}};
-  EXPECT_FALSE(LetsAllIn(door("* -::*", "6.2.6"))) << "asked for";
+  EXPECT_FALSE(IgnoresProtectedMode(door("* -::*", "6.2.6"))) << "asked for";
 }
 
 }  // namespace

@@ -71,7 +71,7 @@ TEST(Tracker, SaturatedIsNeverHung) {
   EXPECT_EQ(t.Add(Probe(60'500, 2, Verdict::kOk)), Verdict::kOk);
 }
 
-TEST(Tracker, HungEndsWithAProofButIsNotCalledOkAtOnce) {
+TEST(Tracker, OneGoodProbeTurnsHungIntoSaturated) {
   Tracker t(Default());
   t.Add(Probe(0, 2, Verdict::kOk));
   for (int64_t ms = 500; ms <= 4000; ms += 500) t.Add(Probe(ms, 400, Verdict::kUnknown));
@@ -90,7 +90,7 @@ TEST(Tracker, StartingIsNotHung) {
     EXPECT_NE(t.Add(Probe(ms, 400, Verdict::kUnknown)), Verdict::kHung);
 }
 
-TEST(Tracker, AProbeThatLearnsNothingCountsAgainstTheLastState) {
+TEST(Tracker, UnknownStateCountsAsFailureInLastState) {
   Tracker t(Default());
   t.Add(Probe(0, 2, Verdict::kOk));
   Verdict last = Verdict::kUnknown;

@@ -71,7 +71,7 @@ class TlsTest : public ::testing::Test {
   rpc::Authority ca_{"ca"};
   rpc::Authority other_{"other"};
   std::mutex mu_;
-  TlsTexts texts_;
+  TlsPems texts_;
   std::unique_ptr<Running> server_;
 };
 

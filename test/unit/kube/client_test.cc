@@ -86,7 +86,7 @@ TEST_F(KubeClient, ATruncatedAnswerIsNoAnswer) {
   }
 }
 
-TEST_F(KubeClient, AKeptConnectionThatWasClosedCostsAGetNothingAndAPutItsCertainty) {
+TEST_F(KubeClient, OnAStaleConnectionGetIsRetriedAndPutIsUncertain) {
   // Closed while it rests: seen before anything is sent, so also a PUT goes over a fresh one.
   Serve([](FakeServer::Connection& c) {
     c.Request();

@@ -216,7 +216,7 @@ TEST_F(ElectorTest, UnderFaultsAtMostOneActsAndSomebodyDoes) {
   EXPECT_NE(WaitLeader(5s), nullptr) << "it recovers when the faults end";
 }
 
-TEST(ElectorLife, ANamesakeIsToldFromAFormerRun) {
+TEST(ElectorLife, DistinguishesDuplicateNameFromEarlierRun) {
   std::string dir = ::testing::TempDir() + "mainstay_elector_XXXXXX";
   ASSERT_NE(mkdtemp(dir.data()), nullptr);
   const auto until = [](const auto& reached) {

@@ -199,7 +199,7 @@ TEST(Scraper, RestsWhenNobodyAsksAndComesBack) {
   }
 }
 
-TEST(Scraper, AskedAllTheTimeWhileItLiesDown) {
+TEST(Scraper, AnswersScrapesThatRaceWithRest) {
   auto slow = std::make_shared<Slow>();
   Scraper scraper(slow, {.rest_after = milliseconds(1)});
   std::atomic<int> answered{0};

@@ -6,7 +6,7 @@
 #include <set>
 #include <sstream>
 
-#include "lib/metrics/agent_instruments.h"
+#include "agent/instruments/agent_instruments.h"
 
 namespace mainstay::metrics {
 namespace {

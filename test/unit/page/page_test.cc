@@ -5,7 +5,7 @@
 
 #include "agent/page/files.h"
 #include "agent/page/wire.h"
-#include "lib/rpc/port/rights.h"
+#include "lib/rpc/api/rights.h"
 #include "test/unit/coordinator/a_fleet.h"
 
 namespace mainstay::page {
@@ -18,7 +18,7 @@ using ::testing::Not;
 // A coordinator that knows one healthy cluster and remembers what it was asked to do.
 absl::Status NotAsked() { return absl::UnimplementedError("the page does not ask this"); }
 
-class OneCluster : public rpc::CoordinatorPort {
+class OneCluster : public rpc::CoordinatorInterface {
  public:
   OneCluster() { coordinator::ReportAll(&fleet, "pg", "b", 5, coordinator::At(0)); }
   MonoTime LoopTurnedAt() const override { return coordinator::At(1); }
@@ -98,7 +98,7 @@ class PageTest : public ::testing::Test {
       if (!rpc::MayCall(role, called)) return done(absl::PermissionDeniedError("not for you"));
       MakeAuthorizer(nullptr)(r, called, done);
     };
-    const Page page({.port = &port, .name = "c1", .version = "1.2", .authorize = authorize});
+    const Page page({.api = &api, .name = "c1", .version = "1.2", .authorize = authorize});
     page.Answer(request, [&out](http::Response response) { out = std::move(response); });
     return out;
   }
@@ -107,7 +107,7 @@ class PageTest : public ::testing::Test {
     return Ask(http::Method::kPost, target, body);
   }
 
-  OneCluster port;
+  OneCluster api;
   rpc::Role role = rpc::Role::kAdmin;
   std::string judged;  // the method, last
   std::string origin;
@@ -165,7 +165,7 @@ TEST_F(PageTest, StreamsAllThenChanges) {
   EXPECT_THAT(got, HasSubstr("\"synced\":true}\n\n"));
   stream.feed(take);
   EXPECT_EQ(got, "");
-  port.fleet.Failed(coordinator::AddressOf("pg", "c"), "gone");
+  api.fleet.Failed(coordinator::AddressOf("pg", "c"), "gone");
   stream.feed(take);
   EXPECT_THAT(got, HasSubstr("\"health\":\"degraded\""));
   Get("/api/events?cluster=nonesuch").feed(take);
@@ -174,12 +174,12 @@ TEST_F(PageTest, StreamsAllThenChanges) {
 
 TEST_F(PageTest, ChangesForWhoMay) {
   EXPECT_EQ(Post("/api/change", kSwitchover).status, 200);
-  EXPECT_EQ(port.changed, "pg");
-  EXPECT_EQ(port.asked.verb, AdminVerb::kSwitchover);
-  EXPECT_EQ(port.asked.target, "a");
-  EXPECT_EQ(port.asked.meta.expected_epoch(), 5);
-  EXPECT_EQ(port.asked.actor, "local");
-  port.changed.clear();
+  EXPECT_EQ(api.changed, "pg");
+  EXPECT_EQ(api.asked.verb, AdminVerb::kSwitchover);
+  EXPECT_EQ(api.asked.target, "a");
+  EXPECT_EQ(api.asked.meta.expected_epoch(), 5);
+  EXPECT_EQ(api.asked.actor, "local");
+  api.changed.clear();
   role = rpc::Role::kViewer;
   EXPECT_THAT(Get("/api/me").body, HasSubstr("\"role\":\"viewer\""));
   EXPECT_EQ(Get("/api/clusters").status, 200);
@@ -190,9 +190,9 @@ TEST_F(PageTest, ChangesForWhoMay) {
       Post("/api/change", R"({"cluster": "pg", "verb": "reinit", "id": "page-12345", "members": ["a"]})");
   EXPECT_EQ(denied.status, 403);
   EXPECT_EQ(judged, "/mainstay.v1.Coordinator/Reinitialize");
-  EXPECT_EQ(port.changed, "");
+  EXPECT_EQ(api.changed, "");
   EXPECT_EQ(Post("/api/cancel", R"({"cluster": "pg", "id": "page-12345"})").status, 200);
-  EXPECT_EQ(port.changed, "page-12345");
+  EXPECT_EQ(api.changed, "page-12345");
 }
 
 TEST_F(PageTest, RefusesWhatAnotherSiteCouldSend) {
@@ -203,7 +203,7 @@ TEST_F(PageTest, RefusesWhatAnotherSiteCouldSend) {
   EXPECT_EQ(Ask(http::Method::kGet, "/api/clusters", "", "", "[::1]:7480").status, 200);
   origin = "http://evil.example";
   EXPECT_EQ(Post("/api/change", kSwitchover).status, 403);
-  EXPECT_EQ(port.changed, "");
+  EXPECT_EQ(api.changed, "");
   origin = "http://localhost:7480";
   EXPECT_EQ(Post("/api/change", kSwitchover).status, 200);
   EXPECT_EQ(Get("/api/change").status, 405);

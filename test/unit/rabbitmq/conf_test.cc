@@ -40,7 +40,7 @@ TEST(RabbitConf, NamesOfNodes) {
     EXPECT_FALSE(IsNodeName(bad)) << bad;
 }
 
-TEST(RabbitConf, ABlankNodeFoundsAloneOrJoinsThoseItIsTold) {
+TEST(RabbitConf, ABlankNodeBootstrapsOrJoinsTheGivenNodes) {
   const ConfInput input{.cluster = "shop",
                         .node = "rabbit@a",
                         .bind = "127.0.0.1",
@@ -79,7 +79,7 @@ TEST(RabbitConf, TheFreeSpaceThatIsInsistedOnFitsTheVolume) {
   EXPECT_THAT(BuildConf(input, {}), HasSubstr("\ndisk_free_limit.absolute = 1GB\n"));
 }
 
-TEST(Formation, AFounderHasNobodyToWaitFor) {
+TEST(Formation, TheSeedNodeWaitsForNoPeer) {
   const std::string conf = FormationConf({}, "rabbit@a");
   EXPECT_NE(conf.find("classic_config.nodes.1 = rabbit@a\n"), std::string::npos) << conf;
   EXPECT_EQ(conf.find("nodes.2"), std::string::npos);

@@ -286,7 +286,7 @@ TEST(RabbitmqProbeState, NothingKnownIsNeverHeldAgainstIt) {
       [](Facts* f) { f->process.reset(); },     [](Facts* f) { f->running.reset(); },
       [](Facts* f) { f->draining.reset(); },    [](Facts* f) { f->partitions.reset(); },
       [](Facts* f) { f->unreachable.reset(); }, [](Facts* f) { f->minority.reset(); },
-      [](Facts* f) { f->listening.reset(); },   [](Facts* f) { f->amqp = amqp::Verdict(); }};
+      [](Facts* f) { f->listening.reset(); },   [](Facts* f) { f->amqp = amqp::ProbeStatus(); }};
   for (const auto& take : less) {
     Facts f = Well();
     take(&f);

@@ -116,14 +116,14 @@ TEST_F(Guard, ARunningBrokerJudgesBeforeTheNextStart) {
   ASSERT_TRUE(guard.Ran().ok()) << "this agent has not started it: nothing is known";
   ASSERT_TRUE(guard.Unvalidated().has_value());
   const auto asked = *guard.Unvalidated();
-  guard.SetValidated(asked, kBoot);
+  guard.MarkValidated(asked, kBoot);
   EXPECT_THAT(guard.Problems(), SizeIs(1));
   EXPECT_EQ(guard.Starting().parameters.at("heartbeat"), "60");
-  guard.SetValidated(*guard.Unvalidated(), "");
+  guard.MarkValidated(*guard.Unvalidated(), "");
   EXPECT_FALSE(guard.Unvalidated().has_value());
   guard.Configure({{{"heartbeat", "7"}}, {}});
   EXPECT_THAT(guard.Pending(), ElementsAre("heartbeat"));
-  guard.SetValidated(asked, kBoot);
+  guard.MarkValidated(asked, kBoot);
   EXPECT_THAT(guard.Problems(), IsEmpty()) << "that was asked about other settings";
 }
 

@@ -64,7 +64,7 @@ class Access : public ::testing::Test {
   std::unique_ptr<AccessWatch> watch_;
 };
 
-TEST_F(Access, HourAfterHourAndWhatWasToldGoes) {
+TEST_F(Access, HourlyFilesAreForwardedAndDeleted) {
   watch_->Start();
   Write("2026_12_18_21", "/one");
   EXPECT_TRUE(UntilTold("/one"));

@@ -10,7 +10,7 @@ namespace {
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-class FakeNode : public NodePort {
+class FakeNode : public NodeControl {
  public:
   std::shared_ptr<const NodeView> View() const override { return std::make_shared<NodeView>(); }
   void Start(const rabbitmq::StartPlan&, Done done) override {
@@ -19,9 +19,9 @@ class FakeNode : public NodePort {
   }
   void Stop(Duration, Done done) override { done(absl::OkStatus()); }
   void SetDataAside(Done done) override { done(absl::OkStatus()); }
-  void SetDoing(const std::string&) override {}
-  void SetWaits(bool) override {}
-  void SetTakenOut(const std::string&) override {}
+  void SetActivity(const std::string&) override {}
+  void SetWaitingForCluster(bool) override {}
+  void SetOutOfService(const std::string&) override {}
   void SetLoading(const std::string&) override {}
 
   absl::Status start_status;

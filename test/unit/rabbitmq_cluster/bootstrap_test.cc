@@ -12,7 +12,7 @@ void AllSeen(ACluster* c, const std::string& nonce) {
   for (MemberFacts& f : c->view.members) f.seen_bootstrap = nonce;
 }
 
-TEST(Bootstrap, TheHolderOfTheLeaseFoundsWhateverItsNumber) {
+TEST(Bootstrap, TheLeaderBootstrapsWhateverItsOrdinal) {
   ACluster c(3, "n3");
   c.Blank();
   EXPECT_EQ(c.Take(), "found.propose");
@@ -31,7 +31,7 @@ TEST(Bootstrap, TheHolderOfTheLeaseFoundsWhateverItsNumber) {
   EXPECT_FALSE(c.mem().bootstrap.has_value());
 }
 
-TEST(Bootstrap, NobodyFoundsBeforeEveryMemberWasSeenBlank) {
+TEST(Bootstrap, WaitsUntilEveryMemberWasSeenBlank) {
   ACluster c;
   c.Blank();
   c["n2"].heard = false;
@@ -68,7 +68,7 @@ TEST(Bootstrap, WhoeverBeganUnderAFormerOneStopsANewOne) {
   EXPECT_STREQ(c.Next().row, "adopt.boot");
 }
 
-TEST(Bootstrap, ANewLeaderWaitsForTheFounderOnRecord) {
+TEST(Bootstrap, ANewLeaderWaitsForTheRecordedSeedNode) {
   ACluster c;
   c.Blank();
   c.Take();
@@ -82,7 +82,7 @@ TEST(Bootstrap, ANewLeaderWaitsForTheFounderOnRecord) {
   EXPECT_STREQ(c.Next().row, "found.boot");
 }
 
-TEST(Bootstrap, AFounderThatLostItsDiskBeforeItWasUpFoundedNothing) {
+TEST(Bootstrap, StartsOverIfTheSeedNodeLosesItsDisk) {
   ACluster c;
   c.Blank();
   c.Take();
@@ -94,7 +94,7 @@ TEST(Bootstrap, AFounderThatLostItsDiskBeforeItWasUpFoundedNothing) {
   EXPECT_EQ(c.mem().bootstrap->nonce, "nonce2");
 }
 
-TEST(ClusterPlan, AnIdOnRecordAndNobodyWithDataIsLostNotFoundedAnew) {
+TEST(ClusterPlan, LosingAllDisksBootstrapsNoNewCluster) {
   ACluster c;
   for (const char* n : {"n1", "n2", "n3"}) c.LoseDisk(n);
   const Step step = c.Next();
@@ -102,7 +102,7 @@ TEST(ClusterPlan, AnIdOnRecordAndNobodyWithDataIsLostNotFoundedAnew) {
   EXPECT_EQ(step.kind, Kind::kWait);
 }
 
-TEST(ClusterPlan, BeginningAnewNeedsTheIdAndEverybodyBlank) {
+TEST(ClusterPlan, ReinitNeedsTheIdAndAllMembersBlank) {
   ACluster c;
   for (const char* n : {"n1", "n2", "n3"}) c.LoseDisk(n);
   c.view.request = Request{Request::Kind::kReinitialize, "", "wrong"};

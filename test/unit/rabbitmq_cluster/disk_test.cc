@@ -68,7 +68,7 @@ TEST_F(DiskTest, WhoRanWhenItStopped) {
 TEST_F(DiskTest, AWipeTakesTheDataAndMakesAnotherDisk) {
   Disk d(data(), note());
   ASSERT_TRUE(d.Open().ok());
-  DiskNote n = d.note();
+  DiskMetadata n = d.note();
   n.begun = DataOrigin::kJoin;
   ASSERT_TRUE(d.Write(n).ok());
   Put(data() + "/schema.DAT");

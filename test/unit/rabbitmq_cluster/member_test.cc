@@ -80,7 +80,7 @@ TEST(Start, ABlankOneJoinsTheMembersWhenItIsItsTurn) {
   EXPECT_EQ(m.Row(), "wait.turn");
 }
 
-TEST(Start, ABlankOneFoundsOnlyWhenConfirmedAndWhileThereIsNoId) {
+TEST(Start, ABlankMemberBootstrapsOnlyWhenConfirmedAndWithoutAClusterId) {
   AMember m;
   m.Blank();
   m.own.cluster_plan = ClusterPlan{.epoch = 1};
@@ -95,7 +95,7 @@ TEST(Start, ABlankOneFoundsOnlyWhenConfirmedAndWhileThereIsNoId) {
   EXPECT_EQ(m.Row(), "wait.turn");
 }
 
-TEST(Start, AJoiningThatWasNeverConfirmedIsWipedAndBegunAnew) {
+TEST(Start, AnUnconfirmedJoinIsWipedAndRepeated) {
   AMember m;
   m.own.facts.begun = DataOrigin::kJoin;
   m.mem().Find("n2")->state = MemberState::kJoining;
@@ -358,7 +358,7 @@ TEST(MemberDrain, ServesWhileAnotherIsDown) {
   EXPECT_EQ(m.What(), Did::kRevive);
 }
 
-TEST(MemberAnew, ThrowsItsDataAwayOnceItIsOut) {
+TEST(MemberReinit, ThrowsItsDataAwayOnceItIsOut) {
   AMember m;
   m.Data();
   m.own.facts.request_id = "w";
@@ -380,7 +380,7 @@ TEST(MemberAnew, ThrowsItsDataAwayOnceItIsOut) {
   EXPECT_NE(m.What(), Did::kWipe);
 }
 
-TEST(MemberAnew, NeverOfAnotherClusterAndNeverUnasked) {
+TEST(MemberReinit, NeverOfAnotherClusterAndNeverUnasked) {
   AMember m;
   m.Data();
   m.own.facts.request_id = "w";

@@ -111,7 +111,7 @@ TEST(Repair, NotWhileSomebodyStillSeesItRun) {
   EXPECT_STREQ(c.Next().row, "repair.alive");
 }
 
-TEST(Repair, ASecondLostDiskOfTheSameMemberBeginsAnew) {
+TEST(Repair, StartsOverIfTheMemberLosesAnotherDisk) {
   ACluster c;
   c.LoseDisk("n2");
   c.Take();

@@ -167,7 +167,7 @@ TEST(Removal, WhatWasOnlyOnALostMemberIsNamed) {
   EXPECT_EQ(c.Take(), "removal.forget");
 }
 
-TEST(Anew, OutOfTheClusterAndInAgainWithABlankDisk) {
+TEST(Reinit, OutOfTheClusterAndInAgainWithABlankDisk) {
   ACluster c;
   c["n3"].request_id = "w";
   c["n3"].restart_kind = RestartKind::kReinitialize;
@@ -188,7 +188,7 @@ TEST(Anew, OutOfTheClusterAndInAgainWithABlankDisk) {
   EXPECT_EQ(c.Take(), "repair.join");
 }
 
-TEST(Anew, OneThatIsDownIsForgottenAtOnce) {
+TEST(Reinit, OneThatIsDownIsForgottenAtOnce) {
   ACluster c;
   c["n3"].request_id = "w";
   c["n3"].restart_kind = RestartKind::kReinitialize;
@@ -198,7 +198,7 @@ TEST(Anew, OneThatIsDownIsForgottenAtOnce) {
   EXPECT_EQ(c.Take(), "removal.forget");
 }
 
-TEST(Anew, WaitsWhileAnotherIsDownOrAQueueNeedsIt) {
+TEST(Reinit, WaitsWhileAnotherIsDownOrAQueueNeedsIt) {
   ACluster c;
   c["n3"].request_id = "w";
   c["n3"].restart_kind = RestartKind::kReinitialize;

@@ -58,7 +58,7 @@ TEST(CaughtUp, AReplicaThatDoesNotAnswerIsBehind) {
   EXPECT_EQ(q.Behind(), std::vector<std::string>{"b"});
 }
 
-TEST(CaughtUp, ANewRunOrMemberIsAskedAnew) {
+TEST(CaughtUp, IsCheckedAgainAfterARestartOrMemberChange) {
   AQueue q;
   q.Answer(1, 1);
   q.Answer(1, 1);

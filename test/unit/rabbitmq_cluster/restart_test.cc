@@ -279,7 +279,7 @@ TEST(Partition, IsHealedWhileARestartedMemberStillHasTheToken) {
   EXPECT_EQ(c.mem().token->name, "n3");
 }
 
-TEST(Partition, SidesOfTheSameSizeAreAPersonsMatter) {
+TEST(Partition, EqualSidesNeedAnAdmin) {
   ACluster c(4);
   c["n1"].partitions = {"rabbit@h3"};
   c["n3"].partitions = {"rabbit@h1"};

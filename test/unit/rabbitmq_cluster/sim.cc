@@ -129,7 +129,7 @@ bool World::Call(const Step& step) {
   }
 }
 
-void World::CarryLead(const Step& step, int64_t version) {
+void World::ExecuteLeaderStep(const Step& step, int64_t version) {
   if (step.kind != Step::Kind::kWait)
     Say(absl::StrCat("   lead ", nodes_[leader_].name, " ", step.row, ": ", step.sentence));
   const bool faulty = tick_ < faults_until_;
@@ -206,7 +206,7 @@ void World::TurnLeader() {
   }
   const std::optional<ClusterPlan> cluster_plan = cluster_plan_;
   const int64_t version = version_;
-  CarryLead(Plan(v, cluster_plan, Settings{}), version);
+  ExecuteLeaderStep(Plan(v, cluster_plan, Settings{}), version);
 }
 
 // ---- faults ----

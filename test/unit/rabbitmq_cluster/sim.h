@@ -85,7 +85,7 @@ class World {
   void TurnAgent(Node* n);
   void Carry(Node* n, const Act& act);
   void TurnLeader();
-  void CarryLead(const Step& step, int64_t version);
+  void ExecuteLeaderStep(const Step& step, int64_t version);
   bool Call(const Step& step);
   void Write(ClusterPlan next, int64_t version);
   void Faults();

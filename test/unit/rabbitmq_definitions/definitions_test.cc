@@ -67,7 +67,7 @@ TEST(Definitions, PartsKeepTheOrder) {
   EXPECT_TRUE(SplitDefinitions(Json::object(), 500).empty());
 }
 
-TEST(Password, IsTheOneOfItsHashAlone) {
+TEST(Password, MatchesOnlyItsOwnHash) {
   const std::string hash = HashPassword("geheim");
   EXPECT_NE(hash, HashPassword("geheim"));
   EXPECT_TRUE(IsPassword("geheim", hash, kPasswordHashing));

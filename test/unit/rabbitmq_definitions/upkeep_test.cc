@@ -30,17 +30,17 @@ constexpr char kRotated[] =
 
 TEST_F(Upkeep, ComparesWithoutATouchAndRepairsOnce) {
   const Declaration declared = Of("{queues: [{name: orders}], vhosts: [{name: shop}]}");
-  auto report = Compared(&declarer, declared);
+  auto report = CompareTopology(&declarer, declared);
   ASSERT_TRUE(report.ok()) << report.status();
   EXPECT_EQ(report->drift.size(), 2u);
   EXPECT_TRUE(broker.definitions.empty());
-  report = Repaired(&declarer, declared);
+  report = RepairTopology(&declarer, declared);
   ASSERT_TRUE(report.ok()) << report.status();
   EXPECT_TRUE(report->drift.empty());
   EXPECT_THAT(report->done, ElementsAre("vhost shop: is missing: repaired",
                                         "queue orders in vhost /: is missing: repaired"));
   broker.calls.clear();
-  EXPECT_TRUE(Repaired(&declarer, declared)->done.empty());
+  EXPECT_TRUE(RepairTopology(&declarer, declared)->done.empty());
   EXPECT_THAT(broker.calls, ::testing::Not(::testing::Contains("rabbit_definitions:import_raw")));
 }
 
@@ -53,7 +53,7 @@ TEST_F(Upkeep, AQueueHasTheTypeOfItsVhost) {
                            {"durable", true},
                            {"auto_delete", false},
                            {"arguments", Json::object()}}}}};
-  const auto report = Repaired(
+  const auto report = RepairTopology(
       &declarer, Of("{queues: [{name: old, vhost: shop}, {name: new, vhost: shop}, {name: plain}]}"));
   ASSERT_TRUE(report.ok()) << report.status();
   EXPECT_TRUE(report->drift.empty()) << report->drift[0].ToString();
@@ -64,10 +64,10 @@ TEST_F(Upkeep, AQueueHasTheTypeOfItsVhost) {
 }
 
 TEST_F(Upkeep, ARotationEndsWhenNobodyIsConnected) {
-  ASSERT_TRUE(Repaired(&declarer, Of(kRotated)).ok());
+  ASSERT_TRUE(RepairTopology(&declarer, Of(kRotated)).ok());
   broker.connections["shop-a"] = 2;
   files = {{"/u", "shop-b"}, {"/p", "two"}};
-  auto report = Repaired(&declarer, Of(kRotated));
+  auto report = RepairTopology(&declarer, Of(kRotated));
   EXPECT_EQ(broker.definitions["users"].size(), 2u);
   EXPECT_EQ(broker.definitions["permissions"].size(), 2u);
   ASSERT_EQ(report->notes.size(), 1u);
@@ -75,12 +75,12 @@ TEST_F(Upkeep, ARotationEndsWhenNobodyIsConnected) {
   EXPECT_TRUE(report->drift.empty()) << "it is on its way, not wrong";
   broker.connections["shop-a"] = 0;
   grace_over = false;
-  report = Repaired(&declarer, Of(kRotated));
+  report = RepairTopology(&declarer, Of(kRotated));
   EXPECT_THAT(report->idle, ElementsAre("shop-a"));
   EXPECT_EQ(broker.definitions["users"].size(), 2u);
   grace_over = true;
-  EXPECT_EQ(Compared(&declarer, Of(kRotated))->drift.size(), 1u);
-  report = Repaired(&declarer, Of(kRotated));
+  EXPECT_EQ(CompareTopology(&declarer, Of(kRotated))->drift.size(), 1u);
+  report = RepairTopology(&declarer, Of(kRotated));
   ASSERT_EQ(broker.definitions["users"].size(), 1u);
   EXPECT_EQ(broker.definitions["users"][0]["name"], "shop-b");
   EXPECT_TRUE(report->drift.empty());
@@ -88,7 +88,7 @@ TEST_F(Upkeep, ARotationEndsWhenNobodyIsConnected) {
 
 TEST_F(Upkeep, ARefusedImportIsToldWithoutSecrets) {
   broker.refuses = "password_hash";
-  const auto report = Repaired(&declarer, Of("{users: [{name: bob, passwordFile: /p}]}"));
+  const auto report = RepairTopology(&declarer, Of("{users: [{name: bob, passwordFile: /p}]}"));
   ASSERT_TRUE(report.ok());
   ASSERT_EQ(report->drift.size(), 1u);
   EXPECT_THAT(report->drift[0].ToString(), HasSubstr("the broker's log says why"));
@@ -101,7 +101,7 @@ TEST_F(Upkeep, ARestoreLeavesWhatIsThereAndTheAgentsUser) {
       {"users",
        {{{"name", "mainstay"}, {"password_hash", "old"}}, {{"name", "bob"}, {"password_hash", "b"}}}},
       {"permissions", {{{"user", "mainstay"}, {"vhost", "/"}}, {{"user", "bob"}, {"vhost", "/"}}}}};
-  const auto report = Restored(&declarer, backup, "mainstay");
+  const auto report = RestoreDefinitions(&declarer, backup, "mainstay");
   ASSERT_TRUE(report.ok()) << report.status();
   EXPECT_EQ(report->done.size(), 2u);
   EXPECT_TRUE(report->drift.empty());

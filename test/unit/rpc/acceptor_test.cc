@@ -12,7 +12,7 @@
 #include "lib/rpc/admin_client.h"
 #include "lib/rpc/server.h"
 #include "test/unit/rpc/dial.h"
-#include "test/unit/rpc/fake_port.h"
+#include "test/unit/rpc/fake_agent_api.h"
 
 namespace mainstay::rpc {
 namespace {
@@ -67,7 +67,7 @@ TEST(Acceptor, TakesSoManyAndMoreWhenSomeAreGone) {
   EXPECT_TRUE(Taken(Dial(port)));
 }
 
-TEST(Acceptor, WhoFloodsKeepsHimselfOut) {
+TEST(Acceptor, AFloodLocksOutOnlyItsOwnAddress) {
   Keeper keeper({.most = 100, .most_from_one = 2});
   const int port = keeper.acceptor->port();
   std::vector<UniqueFd> clients;
@@ -88,7 +88,7 @@ TEST(Acceptor, WhoSendsTooMuchIsCutOff) {
   EXPECT_TRUE(Taken(modest) && Taken(greedy) && Taken(his));
   const std::string text(300'000, 'x');
   EXPECT_GT(send(greedy.get(), text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT), 100'000);
-  const auto bell = keeper.acceptor->Bell();
+  const auto bell = keeper.acceptor->TrafficCheckTrigger();
   // The end shows at once; what he sent may still lie in the kernel's buffers before it.
   for (int i = 0; i < 600 && !Ended(greedy); ++i) {
     bell();
@@ -123,7 +123,7 @@ TEST(Acceptor, SaysWhyItCannotListen) {
 
 // What the members call goes on while somebody opens connections and says nothing.
 TEST(Acceptor, AServerIsReachedBesideAFlood) {
-  FakePort port("a");
+  FakeAgentApi port("a");
   const std::unique_ptr<Server> server = Serve(&port);
   const std::string address = server->address();
   std::vector<UniqueFd> flood;

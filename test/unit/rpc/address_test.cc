@@ -1,4 +1,4 @@
-#include "lib/rpc/port/address.h"
+#include "lib/rpc/api/address.h"
 
 #include <gtest/gtest.h>
 

@@ -40,7 +40,7 @@ TEST(Admin, EveryVerbArrivesAsItself) {
     ASSERT_TRUE(reply.ok()) << ToString(c.verb) << reply.status();
     EXPECT_EQ(reply->status(), v1::ADMIN_STATUS_DONE);
     EXPECT_EQ(reply->member(), "a");
-    const auto commands = a.port.commands();
+    const auto commands = a.api.commands();
     ASSERT_EQ(commands.size(), static_cast<size_t>(i) + 1);
     EXPECT_EQ(commands.back().verb, c.verb);
     EXPECT_EQ(commands.back().accept_loss, c.accept_loss);
@@ -70,7 +70,7 @@ TEST(Admin, BackupsAndRestoresArriveWhole) {
     forward.Call(a.server->address(), command, {}, seconds(5), [&](auto answer) { done.set_value(answer); });
     const auto answer = done.get_future().get();
     EXPECT_TRUE(answer.ok()) << ToString(command.verb) << answer.status();
-    return a.port.commands().back();
+    return a.api.commands().back();
   };
   AdminCommand c;
   c.verb = AdminVerb::kBackup;
@@ -79,7 +79,7 @@ TEST(Admin, BackupsAndRestoresArriveWhole) {
   c.time_ms = 1798000000123;
   c.backup = "20261224t001500z_7f3a";
   EXPECT_EQ(call(c).time_ms, c.time_ms);
-  EXPECT_EQ(a.port.commands().back().backup, c.backup);
+  EXPECT_EQ(a.api.commands().back().backup, c.backup);
   c.verb = AdminVerb::kRestoreData;
   c.job = "id-0000-prepare-restore";
   EXPECT_EQ(call(c).job, c.job);
@@ -92,14 +92,14 @@ TEST(Admin, TheSameIdIsDoneOnce) {
   AdminClient client(a.server->address());
   for (int i = 0; i < 3; ++i)
     EXPECT_TRUE(client.Call(Command(AdminVerb::kPause, "same-id-1"), {}, seconds(5)).ok());
-  EXPECT_EQ(a.port.commands().size(), 1u);
+  EXPECT_EQ(a.api.commands().size(), 1u);
   EXPECT_EQ(client.Call(Command(AdminVerb::kResume, "same-id-1"), {}, seconds(5)).status().code(),
             absl::StatusCode::kInvalidArgument);
 }
 
 TEST(Admin, ARefusalIsReplayedAndANewIdIsANewAttempt) {
   Agent a("a");
-  a.port.on_submit = [](const AdminCommand&, const std::function<void(AdminAnswer)>& done) {
+  a.api.on_submit = [](const AdminCommand&, const std::function<void(AdminAnswer)>& done) {
     done({election::AdminStatus::kRefused, "not now"});
   };
   AdminClient client(a.server->address());
@@ -109,12 +109,12 @@ TEST(Admin, ARefusalIsReplayedAndANewIdIsANewAttempt) {
     EXPECT_EQ(reply->status(), v1::ADMIN_STATUS_REFUSED);
     EXPECT_EQ(reply->message(), "not now");
   }
-  EXPECT_EQ(a.port.commands().size(), 2u);
+  EXPECT_EQ(a.api.commands().size(), 2u);
 }
 
 TEST(Admin, ExpectationsAreChecked) {
   Agent a("a");
-  a.port.Publish([](StatusView& v) {
+  a.api.Publish([](StatusView& v) {
     v.leader = "a";
     v.epoch = 7;
   });
@@ -146,13 +146,13 @@ TEST(Admin, BadRequestsNeverReachTheLoop) {
             absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(client.Call(Command(AdminVerb::kPause, "bad-00004"), {}, std::chrono::hours(1)).status().code(),
             absl::StatusCode::kInvalidArgument);
-  EXPECT_TRUE(a.port.commands().empty());
+  EXPECT_TRUE(a.api.commands().empty());
 }
 
 TEST(Admin, ALateAnswerAfterTheCallersDeadlineHarmsNobody) {
   Agent a("a");
   std::function<void(AdminAnswer)> kept;
-  a.port.on_submit = [&](const AdminCommand&, std::function<void(AdminAnswer)> done) {
+  a.api.on_submit = [&](const AdminCommand&, std::function<void(AdminAnswer)> done) {
     kept = std::move(done);
   };
   AdminClient client(a.server->address());
@@ -171,7 +171,7 @@ TEST(Admin, WatchTellsChanges) {
   std::thread publisher([&] {
     for (int i = 1; i <= 3; ++i) {
       std::this_thread::sleep_for(milliseconds(150));
-      a.port.Publish([i](StatusView& v) { v.epoch = i; });
+      a.api.Publish([i](StatusView& v) { v.epoch = i; });
     }
   });
   int64_t last = -1;
@@ -183,8 +183,8 @@ TEST(Admin, WatchTellsChanges) {
   publisher.join();
   EXPECT_EQ(last, 3);
   EXPECT_EQ(end.code(), absl::StatusCode::kCancelled);
-  for (int i = 0; i < 100 && a.port.subscribers() > 0; ++i) std::this_thread::sleep_for(milliseconds(20));
-  EXPECT_EQ(a.port.subscribers(), 0u);
+  for (int i = 0; i < 100 && a.api.subscribers() > 0; ++i) std::this_thread::sleep_for(milliseconds(20));
+  EXPECT_EQ(a.api.subscribers(), 0u);
 }
 
 TEST(Admin, TheServersEndEndsWatchers) {

@@ -11,17 +11,17 @@
 #include <vector>
 
 #include "lib/rpc/server.h"
-#include "test/unit/rpc/fake_port.h"
+#include "test/unit/rpc/fake_agent_api.h"
 
 namespace mainstay::rpc {
 
 struct Agent {
-  explicit Agent(const std::string& name, const std::string& address = "127.0.0.1:0") : port(name) {
+  explicit Agent(const std::string& name, const std::string& address = "127.0.0.1:0") : api(name) {
     Server::Options o;
     o.address = address;
     o.cluster = "demo";
     o.member = name;
-    o.port = &port;
+    o.api = &api;
     o.audit = [this](const CallRecord& r) {
       std::lock_guard lock(mu);
       calls.push_back(r);
@@ -32,7 +32,7 @@ struct Agent {
   }
   std::mutex mu;
   std::vector<CallRecord> calls;
-  FakePort port;
+  FakeAgentApi api;
   std::unique_ptr<Server> server;
 };
 

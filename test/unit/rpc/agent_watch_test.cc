@@ -13,7 +13,7 @@
 #include <thread>
 
 #include "lib/rpc/server.h"
-#include "test/unit/rpc/fake_port.h"
+#include "test/unit/rpc/fake_agent_api.h"
 
 namespace mainstay::rpc {
 namespace {
@@ -141,13 +141,13 @@ class WatchingOne : public Watching {
     Watch(server_->address());
     ASSERT_TRUE(Wait([&] { return told_.size() == 1; }));
   }
-  FakePort port_{"a"};
-  std::unique_ptr<Server> server_ = Serve(&port_);
+  FakeAgentApi api_{"a"};
+  std::unique_ptr<Server> server_ = Serve(&api_);
   std::vector<std::string>& told_ = heard_[server_->address()];
 };
 
 TEST_F(WatchingOne, StatusesNowAndWhenTheyChange) {
-  port_.Publish([](StatusView& v) { v.leader = "b"; });
+  api_.Publish([](StatusView& v) { v.leader = "b"; });
   ASSERT_TRUE(Wait([&] { return told_.size() == 2; }));
   EXPECT_EQ(told_.back(), "b");
 }
@@ -156,7 +156,7 @@ TEST_F(WatchingOne, StatusesNowAndWhenTheyChange) {
 TEST_F(WatchingOne, OnlyTheNewestWaitsForABusyLoop) {
   OnLoop([&] {
     for (const char* leader : {"b", "c", "d", "e", "f"}) {
-      port_.Publish([&](StatusView& v) { v.leader = leader; });
+      api_.Publish([&](StatusView& v) { v.leader = leader; });
       std::this_thread::sleep_for(milliseconds(300));  // three times the interval: each is sent
     }
   });
@@ -165,15 +165,15 @@ TEST_F(WatchingOne, OnlyTheNewestWaitsForABusyLoop) {
 }
 
 TEST_F(Watching, OneThatGoesAndComesBack) {
-  FakePort port("a");
-  auto server = Serve(&port);
+  FakeAgentApi api("a");
+  auto server = Serve(&api);
   const std::string address = server->address();
   Begin();
   Watch(address);
   ASSERT_TRUE(Wait([&] { return heard_[address].size() == 1; }));
   server.reset();
   ASSERT_TRUE(Wait([&] { return !failed_[address].empty(); }));
-  server = Serve(&port, address);
+  server = Serve(&api, address);
   ASSERT_TRUE(Wait([&] { return heard_[address].size() >= 2; }));
 }
 
@@ -207,8 +207,8 @@ TEST_F(Watching, OneThatSaysNothingIsGivenUp) {
 }
 
 TEST_F(Watching, AnOldStreamIsReopenedSilently) {
-  FakePort port("a");
-  const auto server = Serve(&port);
+  FakeAgentApi api("a");
+  const auto server = Serve(&api);
   Begin({.stream_age = milliseconds(200)});
   Watch(server->address());
   ASSERT_TRUE(Wait([&] { return heard_[server->address()].size() >= 3; }));
@@ -216,11 +216,11 @@ TEST_F(Watching, AnOldStreamIsReopenedSilently) {
 }
 
 TEST_F(Watching, ManyAreOpenedAFewAtATime) {
-  std::vector<std::unique_ptr<FakePort>> ports;
+  std::vector<std::unique_ptr<FakeAgentApi>> ports;
   std::vector<std::unique_ptr<Server>> servers;
   Begin({.max_opening = 2});
   for (int i = 0; i < 12; ++i) {
-    ports.push_back(std::make_unique<FakePort>("a"));
+    ports.push_back(std::make_unique<FakeAgentApi>("a"));
     servers.push_back(Serve(ports.back().get()));
     Watch(servers.back()->address());
   }

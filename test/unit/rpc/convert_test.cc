@@ -222,7 +222,7 @@ TEST(Convert, AnAgeOfTheEndOfTimeDoesNotOverflow) {
   EXPECT_EQ(FromProto(r)->record_age, Duration::max());
 }
 
-TEST(Convert, AFreezeAnswerMayNotNameTheWorld) {
+TEST(Convert, AFreezeAnswerWithTooManyNamesIsRefused) {
   v1::FreezeReply r;
   r.set_from("a");
   for (size_t i = 0; i <= kMaxKnown; ++i) r.add_known("m" + std::to_string(i));

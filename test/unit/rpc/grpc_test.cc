@@ -15,7 +15,7 @@
 
 #include "lib/base/memory.h"
 #include "lib/rpc/timer_engine.h"
-#include "test/unit/rpc/fake_port.h"
+#include "test/unit/rpc/fake_agent_api.h"
 
 namespace mainstay::rpc {
 namespace {
@@ -28,8 +28,8 @@ size_t ResidentMiB() { return ResidentBytes().value_or(0) >> 20; }
 
 // A megabyte of zeros is a kilobyte on the wire, and the bound of a message counts what is on the wire.
 TEST(Packed, AMessageIsRefusedAndNotUnpacked) {
-  FakePort port("a");
-  const std::unique_ptr<Server> server = Serve(&port);
+  FakeAgentApi api("a");
+  const std::unique_ptr<Server> server = Serve(&api);
   grpc::ChannelArguments args;
   args.SetCompressionAlgorithm(GRPC_COMPRESS_GZIP);
   args.SetMaxSendMessageSize(-1);

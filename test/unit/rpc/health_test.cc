@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "lib/rpc/server.h"
-#include "test/unit/rpc/fake_port.h"
+#include "test/unit/rpc/fake_agent_api.h"
 
 namespace mainstay::rpc {
 namespace {
@@ -35,7 +35,7 @@ class HealthTest : public ::testing::Test {
   void SetUp() override {
     Server::Options options;
     options.address = "127.0.0.1:0";
-    options.port = &port_;
+    options.api = &api_;
     options.stalled_after = seconds(2);
     auto server = Server::Start(std::move(options));
     ASSERT_TRUE(server.ok()) << server.status();
@@ -57,7 +57,7 @@ class HealthTest : public ::testing::Test {
                ? StatusOf(reply)
                : (status.error_code() == grpc::StatusCode::NOT_FOUND ? "NOT_FOUND" : status.error_message());
   }
-  FakePort port_{"a"};
+  FakeAgentApi api_{"a"};
   std::unique_ptr<Server> server_;
   std::unique_ptr<grpc::GenericStub> stub_;
 };
@@ -86,11 +86,11 @@ TEST_F(HealthTest, ALoopThatStandsStillServesNothing) {
     return false;
   };
   EXPECT_EQ(Check("liveness"), "SERVING");
-  port_.turned = BootClock().Now() - std::chrono::minutes(1);  // and nobody calls SetHealth any more
+  api_.turned = BootClock().Now() - std::chrono::minutes(1);  // and nobody calls SetHealth any more
   EXPECT_TRUE(becomes("liveness", "NOT_SERVING"));
   EXPECT_EQ(Check(""), "NOT_SERVING");
   EXPECT_EQ(Check("mainstay.v1.Agent"), "NOT_SERVING");
-  port_.turned = MonoTime();
+  api_.turned = MonoTime();
   EXPECT_TRUE(becomes("liveness", "SERVING"));
   EXPECT_EQ(Check(""), "SERVING");
   EXPECT_EQ(Check("primary"), "NOT_SERVING") << "a stall does not forget what was set";

@@ -42,10 +42,10 @@ TEST(Listening, UnixSocketsArePrivateAndNotStolen) {
     struct stat st = {};
     ASSERT_EQ(stat(path.c_str(), &st), 0);
     EXPECT_EQ(st.st_mode & 0777, 0600u);
-    FakePort port("x");
+    FakeAgentApi api("x");
     EXPECT_EQ(
         Server::Start(
-            {.address = "unix:" + path, .cluster = "demo", .member = "x", .port = &port, .audit = nullptr})
+            {.address = "unix:" + path, .cluster = "demo", .member = "x", .api = &api, .audit = nullptr})
             .status()
             .code(),
         absl::StatusCode::kAlreadyExists);
@@ -57,13 +57,13 @@ TEST(Listening, UnixSocketsArePrivateAndNotStolen) {
 
 TEST(Listening, PortsAreNotSharedAndOthersThanLoopbackRefused) {
   Agent a("a");
-  FakePort port("x");
+  FakeAgentApi api("x");
   EXPECT_FALSE(
       Server::Start(
-          {.address = a.server->address(), .cluster = "demo", .member = "x", .port = &port, .audit = nullptr})
+          {.address = a.server->address(), .cluster = "demo", .member = "x", .api = &api, .audit = nullptr})
           .ok());
   const auto open = Server::Start(
-      {.address = "0.0.0.0:0", .cluster = "demo", .member = "x", .port = &port, .audit = nullptr});
+      {.address = "0.0.0.0:0", .cluster = "demo", .member = "x", .api = &api, .audit = nullptr});
   EXPECT_EQ(open.status().code(), absl::StatusCode::kInvalidArgument);
   EXPECT_THAT(std::string(open.status().message()), HasSubstr("no TLS"));
 }

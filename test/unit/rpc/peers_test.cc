@@ -74,18 +74,18 @@ TEST(Peers, FactsOfABrokerComeAsTheyAreOrNotAtAll) {
   Agent b("b");
   PeerClient peers(Direct()), others(Direct("other"));
   EXPECT_EQ(AskFacts(peers, b.server->address()).status().code(), absl::StatusCode::kUnavailable);
-  b.port.SetFacts("{\"v\":1}");
+  b.api.SetFacts("{\"v\":1}");
   const auto facts = AskFacts(peers, b.server->address());
   ASSERT_TRUE(facts.ok()) << facts.status();
   EXPECT_EQ(*facts, "{\"v\":1}");
   EXPECT_EQ(AskFacts(others, b.server->address()).status().code(), absl::StatusCode::kFailedPrecondition);
-  b.port.SetFacts(std::string(64 * 1024 + 1, 'x'));
+  b.api.SetFacts(std::string(64 * 1024 + 1, 'x'));
   EXPECT_EQ(AskFacts(peers, b.server->address()).status().code(), absl::StatusCode::kInvalidArgument);
 }
 
 TEST(Peers, AMuteAgentCostsTheTimeoutAndNoMore) {
   Agent b("b");
-  b.port.silent = true;
+  b.api.silent = true;
   PeerClient peers(Direct());
   const MonoTime began = BootClock().Now();
   EXPECT_EQ(Exchange(peers, b.server->address(), milliseconds(300)).status().code(),
@@ -118,7 +118,7 @@ TEST(Peers, NobodyThereIsKnownAtOnceAndAReturnWithinASecondOrTwo) {
 
 TEST(Peers, CallsAreBoundedAndAllAreAnsweredWhenTheClientGoes) {
   Agent b("b");
-  b.port.silent = true;
+  b.api.silent = true;
   std::atomic<int> cancelled{0};
   std::atomic<int> refused{0};
   {

@@ -1,5 +1,5 @@
 // Who is who, and that every method has its row.
-#include "lib/rpc/port/rights.h"
+#include "lib/rpc/api/rights.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -40,7 +40,7 @@ TEST(Rights, EveryMethodHasARowAndEveryRowAMethod) {
   const std::set<std::string> methods = MethodsOfDescriptors();
   ASSERT_GE(methods.size(), 42u);
   for (const std::string& m : methods) {
-    EXPECT_TRUE(IsListed(m)) << m << " has no row in lib/rpc/port/rights.cc: nobody may call it";
+    EXPECT_TRUE(IsListed(m)) << m << " has no row in lib/rpc/api/rights.cc: nobody may call it";
   }
   std::set<std::string> seen;
   for (const Right& r : Rights()) {

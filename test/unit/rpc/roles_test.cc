@@ -12,10 +12,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
-#include "lib/coordinator/coordinator_port.h"
-#include "lib/rpc/port/rights.h"
+#include "lib/coordinator/coordinator_interface.h"
+#include "lib/rpc/api/rights.h"
 #include "lib/rpc/server.h"
-#include "test/unit/rpc/fake_port.h"
+#include "test/unit/rpc/fake_agent_api.h"
 #include "test/unit/rpc/pki.h"
 
 namespace mainstay::rpc {
@@ -25,7 +25,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 // Refuses everything that reaches it.
-class FakeCoordinator : public CoordinatorPort {
+class FakeCoordinator : public CoordinatorInterface {
  public:
   MonoTime LoopTurnedAt() const override { return BootClock().Now(); }
   void List(v1::ListClustersRequest, Done<v1::ListClustersReply> done) override { done(No()); }
@@ -123,7 +123,7 @@ class RolesTest : public ::testing::Test {
 };
 
 TEST_F(RolesTest, AnAgentAnswersWhoMay) {
-  FakePort port("b");
+  FakeAgentApi api("b");
   std::vector<CallRecord> records;
   std::mutex mu;
   const std::string name = "agent.demo.mainstay";
@@ -131,7 +131,7 @@ TEST_F(RolesTest, AnAgentAnswersWhoMay) {
                                      .tls = Files(name),
                                      .cluster = "demo",
                                      .member = "b",
-                                     .port = &port,
+                                     .api = &api,
                                      .audit = [&](const CallRecord& r) {
                                        std::lock_guard lock(mu);
                                        records.push_back(r);
@@ -151,9 +151,9 @@ TEST_F(RolesTest, AnAgentAnswersWhoMay) {
 }
 
 TEST_F(RolesTest, ACoordinatorAnswersWhoMay) {
-  FakeCoordinator port;
+  FakeCoordinator api;
   const std::string name = "coordinator.mainstay";
-  const auto server = Server::Start({.address = "127.0.0.1:0", .tls = Files(name), .coordinator = &port});
+  const auto server = Server::Start({.address = "127.0.0.1:0", .tls = Files(name), .coordinator = &api});
   ASSERT_TRUE(server.ok()) << server.status();
   TryAll(".Coordinator/", (*server)->address(), name, "*");
   const auto one =
@@ -194,10 +194,10 @@ bool Handshakes(const std::string& address, const std::string& ca, const Leaf& l
 }
 
 TEST_F(RolesTest, TlsIsOfVersion13AlsoAfterNewCertificates) {
-  FakePort port("b");
+  FakeAgentApi api("b");
   const std::string name = "agent.demo.mainstay";
   const auto server = Server::Start(
-      {.address = "127.0.0.1:0", .tls = Files(name), .cluster = "demo", .member = "b", .port = &port});
+      {.address = "127.0.0.1:0", .tls = Files(name), .cluster = "demo", .member = "b", .api = &api});
   ASSERT_TRUE(server.ok()) << server.status();
   const Leaf leaf = ca_.Issue({});
   EXPECT_TRUE(Handshakes((*server)->address(), ca_.pem(), leaf, TLS1_3_VERSION));

@@ -103,7 +103,7 @@ TEST_F(TlsFilesTest, AnEncryptedKeyAsksNobodyForAPassphrase) {
 }
 
 // The database must not stay down because a certificate ran out while everything was off.
-TEST_F(TlsFilesTest, AtAStartWhatOnlyOthersMindIsAWarning) {
+TEST_F(TlsFilesTest, ExpiryOrUnknownSignerOnlyWarnsAtStart) {
   Write(ca_.pem(), ca_.Issue({.from = -7200, .until = -3600}));
   EXPECT_THAT(Open()->Current()->warning, HasSubstr("the certificate expired at 20"));
   Write(ca_.pem(), ca_.Issue({.from = 3600}));

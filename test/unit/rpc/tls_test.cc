@@ -21,7 +21,7 @@
 #include "lib/rpc/server.h"
 #include "mainstay/v1/agent.grpc.pb.h"
 #include "test/unit/rpc/dial.h"
-#include "test/unit/rpc/fake_port.h"
+#include "test/unit/rpc/fake_agent_api.h"
 #include "test/unit/rpc/pki.h"
 
 namespace mainstay::rpc {
@@ -70,7 +70,7 @@ class Home {
 struct Agent {
   explicit Agent(std::shared_ptr<TlsFiles> tls, const std::string& admin = "",
                  Duration max_age = std::chrono::hours(1))
-      : port("b") {
+      : api("b") {
     Server::Options o;
     o.max_connection_age = max_age;
     o.address = "127.0.0.1:0";
@@ -78,7 +78,7 @@ struct Agent {
     o.admin_address = admin;
     o.cluster = "demo";
     o.member = "b";
-    o.port = &port;
+    o.api = &api;
     auto started = Server::Start(o);
     EXPECT_TRUE(started.ok()) << started.status();
     if (started.ok()) server = *std::move(started);
@@ -89,7 +89,7 @@ struct Agent {
     EXPECT_TRUE(absl::SimpleAtoi(address().substr(address().rfind(':') + 1), &n));
     return static_cast<uint16_t>(n);
   }
-  FakePort port;
+  FakeAgentApi api;
   std::unique_ptr<Server> server;
 };
 
@@ -146,8 +146,8 @@ TEST_F(TlsTest, MembersAndAdministratorsTalk) {
   command.verb = AdminVerb::kPause;
   const auto paused = admin.Call(command, {}, seconds(5));
   ASSERT_TRUE(paused.ok()) << paused.status();
-  ASSERT_EQ(b.port.commands().size(), 1u);
-  EXPECT_EQ(b.port.commands()[0].actor, "client");  // for the audit log
+  ASSERT_EQ(b.api.commands().size(), 1u);
+  EXPECT_EQ(b.api.commands()[0].actor, "client");  // for the audit log
 }
 
 TEST_F(TlsTest, WhoHasNoCertificateOfTheAuthorityStaysOutside) {
@@ -204,7 +204,7 @@ TEST_F(TlsTest, AServerThatIsNoMemberIsNotTalkedTo) {
     Agent b(home.Files(Duration(0), name));
     const absl::Status status = Exchange(peers, b.address());
     EXPECT_EQ(status.code(), absl::StatusCode::kUnavailable) << status;
-    EXPECT_TRUE(b.port.commands().empty());
+    EXPECT_TRUE(b.api.commands().empty());
   };
   refused(other_.Issue({}), kName);
   refused(ca_.Issue({.san = "DNS:agent.other.mainstay"}), "agent.other.mainstay");
@@ -235,11 +235,11 @@ TEST_F(TlsTest, TheAdminSocketNeedsNoCertificateAndIsForItsOwnerOnly) {
   EXPECT_TRUE(statuses[0].ok());
   EXPECT_TRUE(statuses[1].ok()) << statuses[1].status();
   // A second agent does not take it away.
-  FakePort port("c");
+  FakeAgentApi api("c");
   Server::Options o;
   o.address = "127.0.0.1:0";
   o.admin_address = server_.admin();
-  o.port = &port;
+  o.api = &api;
   EXPECT_EQ(Server::Start(o).status().code(), absl::StatusCode::kAlreadyExists);
   EXPECT_TRUE(AdminClient(server_.admin()).GetStatus(false, seconds(5)).ok());
   o.admin_address = "127.0.0.1:1";

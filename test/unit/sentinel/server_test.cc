@@ -123,7 +123,7 @@ class SentinelServer : public ::testing::Test {
   std::thread thread_;
 };
 
-TEST_F(SentinelServer, AnswersAndTells) {
+TEST_F(SentinelServer, AnswersQueriesAndPublishesSwitchMaster) {
   Begin({});
   Publish("10.0.0.1");
   Client asks(address_);
@@ -174,7 +174,7 @@ TEST_F(SentinelServer, ANewcomerTakesTheLongestWaitingPlace) {
   EXPECT_EQ(Counted().refused, 1u);
 }
 
-TEST_F(SentinelServer, WhoDripsIdlesOrDoesNotLogInIsClosed) {
+TEST_F(SentinelServer, ClosesSlowIdleAndUnauthenticatedClients) {
   Server::Options options;
   options.request_deadline = milliseconds(200);
   options.idle_deadline = milliseconds(600);

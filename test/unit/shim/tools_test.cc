@@ -74,7 +74,7 @@ TEST(ToolsTest, AbbreviatedClusteredAndAttachedOptionsAreRefused) {
   EXPECT_EQ(Check(Tool::kInitdb, {"--data-checksums=yes"}), 0);
 }
 
-TEST(ToolsTest, PostgresNeedsTheQuestion) {
+TEST(ToolsTest, PostgresRequiresOptionC) {
   // Without -C, postgres would start a server.
   EXPECT_EQ(Check(Tool::kPostgresC, {"-D", "/vol/pg/data"}), -1);
   EXPECT_EQ(Check(Tool::kPostgresC, {}), -1);

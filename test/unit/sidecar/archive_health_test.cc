@@ -62,7 +62,7 @@ TEST(ArchiveHealth, WhatHasNeverSucceededIsLateToo) {
               ElementsAre(HasSubstr("more slowly than it is written"), HasSubstr("has no base backup")));
 }
 
-TEST(ArchiveHealth, WhatBackupsMet) {
+TEST(ArchiveHealth, WarnsOfBadSourceRetentionAndOtherCluster) {
   rpc::ArchiveView a = Healthy();
   a.bad_source = "b: checksum verification failure";
   a.not_expired = "403 AccessDenied";
@@ -87,7 +87,7 @@ TEST(ArchiveHealth, WhatDrillsFound) {
               ElementsAre(HasSubstr("2025-12-31T23:00:00Z found a problem: part 3 is damaged. ")));
 }
 
-TEST(ArchiveHealth, AGapIsToldUntilItIsOldNews) {
+TEST(ArchiveHealth, AGapIsReportedForADay) {
   rpc::ArchiveView a = Healthy();
   a.gap = "the server gave up WAL";
   a.gap_from_ms = kNowMs - 7 * kHourMs;
@@ -109,7 +109,7 @@ TEST(ArchiveWatch, EachChangeOnce) {
   std::vector<std::string> told;
   const auto look = [&](const rpc::ArchiveView& a, int64_t now) {
     told.clear();
-    for (const ArchiveNews& n : watch.Observe(&a, now))
+    for (const ArchiveEvent& n : watch.Observe(&a, now))
       told.push_back(std::string(n.action) + (n.ok ? "" : " failed"));
     return told;
   };

@@ -63,7 +63,7 @@ TEST(DumpHealth, Warnings) {
               ElementsAre(HasSubstr("failed: exit code 1"), HasSubstr("is from 2025-12-29T23:00:00Z")));
 }
 
-TEST(DumpHealth, FailuresAndTheirEndAreNews) {
+TEST(DumpHealth, FailureAndRecoveryAreLoggedOnce) {
   DumpWatch watch;
   rpc::DumpView d;
   EXPECT_TRUE(watch.Observe(&d).empty());

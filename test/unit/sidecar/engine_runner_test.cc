@@ -13,7 +13,7 @@ namespace {
 
 using std::chrono::seconds;
 
-class NoFence : public FencePort {
+class NoFence : public FenceControl {
  public:
   void Arm(MonoTime, election::Epoch) override {}
   void Shutdown() override {}
@@ -27,7 +27,7 @@ class Replaying : public engine::FakeEngine {
   uint64_t steps = 0;
 };
 
-TEST(EngineRunner, WaitsForAPromotionThatGetsOn) {
+TEST(EngineRunner, WaitsForAPromotionThatMakesProgress) {
   SimLoop loop;
   SimWorker worker(&loop);
   Replaying engine;

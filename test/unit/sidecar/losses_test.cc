@@ -100,7 +100,7 @@ TEST_F(LossesTest, APositionOfAnotherTermIsNotCompared) {
   EXPECT_FALSE(told[0].bytes.has_value());
 }
 
-TEST_F(LossesTest, TheEnginesOwnAreToldOnce) {
+TEST_F(LossesTest, RejoinLossesAreReportedOnce) {
   engine::Details details;
   engine::Loss loss;
   loss.number = 1;

@@ -18,27 +18,28 @@ std::string PodWith(const std::string& role) {
 class PodApi : public KubeClient {
  protected:
   // PATCH is answered with the one, GET with the other.
-  absl::Status TakeOff(const std::string& patch, const std::string& get) {
+  absl::Status RemoveRoleLabel(const std::string& patch, const std::string& get) {
     Serve([patch, get](FakeServer::Connection& c) {
       for (std::string r; !(r = c.Request()).empty();) c.Send(r.rfind("PATCH", 0) == 0 ? patch : get);
     });
     agent::KubePodApi api(&Make(), {.ns = "db", .pod = "pg-0", .uid = "u", .role_label = "mainstay.io/role"});
-    return api.TakeOff("pg-1", "primary", In(5s));
+    return api.RemoveRoleLabel("pg-1", "primary", In(5s));
   }
 };
 
-TEST_F(PodApi, ARefusedChangeIsNoLabelThatIsGone) {
+TEST_F(PodApi, ARefusedLabelRemovalIsAnError) {
   const std::string refused = StatusAnswer(422, "Invalid");
-  EXPECT_TRUE(TakeOff(refused, PodWith("replica")).ok()) << "the patch tests for another value";
-  EXPECT_TRUE(TakeOff(refused, Answer(200, kObject)).ok()) << "no label at all";
-  EXPECT_TRUE(TakeOff(refused, StatusAnswer(404, "NotFound")).ok()) << "gone meanwhile";
+  EXPECT_TRUE(RemoveRoleLabel(refused, PodWith("replica")).ok()) << "the patch tests for another value";
+  EXPECT_TRUE(RemoveRoleLabel(refused, Answer(200, kObject)).ok()) << "no label at all";
+  EXPECT_TRUE(RemoveRoleLabel(refused, StatusAnswer(404, "NotFound")).ok()) << "gone meanwhile";
   // A policy or a webhook says 422, too.
-  EXPECT_THAT(std::string(TakeOff(refused, PodWith("primary")).message()), HasSubstr("said by the server"));
-  EXPECT_FALSE(TakeOff(refused, StatusAnswer(500, "InternalError")).ok()) << "not known";
-  EXPECT_FALSE(TakeOff(StatusAnswer(403, "Forbidden"), PodWith("replica")).ok());
-  EXPECT_TRUE(TakeOff(PodWith("primary"), "").ok());
-  EXPECT_TRUE(TakeOff(StatusAnswer(404, "NotFound"), "").ok()) << "gone";
-  EXPECT_FALSE(TakeOff(Answer(404, "404 page not found"), "").ok()) << "a proxy's";
+  EXPECT_THAT(std::string(RemoveRoleLabel(refused, PodWith("primary")).message()),
+              HasSubstr("said by the server"));
+  EXPECT_FALSE(RemoveRoleLabel(refused, StatusAnswer(500, "InternalError")).ok()) << "not known";
+  EXPECT_FALSE(RemoveRoleLabel(StatusAnswer(403, "Forbidden"), PodWith("replica")).ok());
+  EXPECT_TRUE(RemoveRoleLabel(PodWith("primary"), "").ok());
+  EXPECT_TRUE(RemoveRoleLabel(StatusAnswer(404, "NotFound"), "").ok()) << "gone";
+  EXPECT_FALSE(RemoveRoleLabel(Answer(404, "404 page not found"), "").ok()) << "a proxy's";
 }
 
 }  // namespace

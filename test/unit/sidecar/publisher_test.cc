@@ -49,7 +49,7 @@ class FakePods : public PodApi {
     world_->labels[pod] = role;
     return absl::OkStatus();
   }
-  absl::Status TakeOff(const std::string& pod, const std::string& role, MonoTime) override {
+  absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime) override {
     std::lock_guard<std::mutex> lock(world_->mutex);
     if (!Called(pod, "-?" + role)) return absl::UnavailableError("HTTP 403");
     if (world_->labels[pod] == role) world_->labels[pod].clear();
@@ -126,9 +126,9 @@ TEST_F(Publisher, TheServiceHasAMemberAllTheTimeWhenTheFormerPrimaryHandedOver) 
 TEST_F(Publisher, FilesAreAskedForOnceWhateverTheAnswer) {
   Make({});
   world_->down = true;
-  publisher_->FetchFiles();
+  publisher_->RefreshMountedFiles();
   ASSERT_TRUE(world_->Wait([&] { return world_->calls.size() == 1; }));
-  publisher_->FetchFiles();
+  publisher_->RefreshMountedFiles();
   ASSERT_TRUE(world_->Wait([&] { return world_->calls.size() == 2; }));
   publisher_->Stop(1s);
   EXPECT_THAT(world_->calls, ElementsAre("pg-0!", "pg-0!"));
@@ -208,8 +208,8 @@ TEST_F(Publisher, TheNewestRoleWins) {
   EXPECT_EQ(Label("pg-1"), "primary") << "a replica takes nothing off anybody";
 }
 
-TEST_F(Publisher, ALateWriterIsPutRightAndTheOwnLabelSaidAgain) {
-  Make({.self = "", .second_look = 50ms, .say_again = 50ms});
+TEST_F(Publisher, StaleLabelsAreCorrected) {
+  Make({.self = "", .recheck_after = 50ms, .relabel = 50ms});
   publisher_->Publish({Role::kPrimary, 7, {"pg-1"}, ""});
   ASSERT_TRUE(world_->Wait([&] { return Label("pg-0") == "primary"; }));
   {

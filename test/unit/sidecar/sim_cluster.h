@@ -24,7 +24,7 @@
 namespace mainstay::agent {
 
 // The shim of one fake database.
-class SimFence : public FencePort {
+class SimFence : public FenceControl {
  public:
   SimFence(SimLoop* loop, std::shared_ptr<engine::FakeWorld> world, election::Name name)
       : loop_(loop), world_(std::move(world)), name_(std::move(name)) {}

@@ -42,7 +42,7 @@ class Nobody : public PeerLink {
 };
 
 // Confirms at once, kills when asked to. Its deadline never comes: the agent lives and renews.
-class Agreeable : public FencePort {
+class Agreeable : public FenceControl {
  public:
   Agreeable(Loop* loop, engine::FakeWorld* world) : loop_(loop), world_(world) {}
   void Attach(FenceSink* sink) { sink_ = sink; }
@@ -102,7 +102,7 @@ class Agent {
     parts.instruments = &instruments_;
     driver_ = std::make_unique<Driver>(options, parts, election::PersistentState());
     fence_.Attach(driver_.get());
-    port_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
+    api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
     thread_ = std::thread([this] { io_.run(); });
     OnLoop([this] {
       driver_->OnShim({.connected = true, .running = false, .ending = false, .armed_until = MonoTime()},
@@ -118,12 +118,12 @@ class Agent {
     io_.stop();
     thread_.join();
   }
-  AgentApi& port() { return *port_; }
+  AgentApi& api() { return *api_; }
   engine::FakeWorld& world() { return *world_; }
   bool WaitRole(election::Role role, Duration bound) {
     const MonoTime end = BootClock().Now() + bound;
     while (BootClock().Now() < end) {
-      if (port_->Snapshot()->role == role) return true;
+      if (api_->Snapshot()->role == role) return true;
       std::this_thread::sleep_for(milliseconds(10));
     }
     return false;
@@ -151,24 +151,24 @@ class Agent {
   NoRolePublisher no_role_;
   metrics::AgentInstruments instruments_;
   std::unique_ptr<Driver> driver_;
-  std::unique_ptr<AgentApi> port_;
+  std::unique_ptr<AgentApi> api_;
   std::thread thread_;
 };
 
-TEST(Threads, APrimaryUnderStrangersAtItsDoor) {
+TEST(Threads, APrimaryServesConcurrentCalls) {
   SetLogOptions({.level = LogLevel::kError, .format = LogFormat::kText, .fd = 2});
   std::atomic<bool> stop{false};
   std::atomic<int> told{0};
   std::atomic<int> answered{0};  // outlives the agent, whose end answers what is left
   Agent agent;
   ASSERT_TRUE(agent.WaitRole(election::Role::kPrimary, seconds(30)));
-  const uint64_t subscription = agent.port().Subscribe([&told] { ++told; });
+  const uint64_t subscription = agent.api().Subscribe([&told] { ++told; });
   const auto peer = [&] {
     for (uint64_t n = 0; !stop; ++n) {
       election::PeerReport report;
       report.name = report.self.name = "b";
       report.self.peer_address = "127.0.0.1:3";
-      agent.port().OnReport(report, [&answered](const election::PeerReport&) { ++answered; });
+      agent.api().OnReport(report, [&answered](const election::PeerReport&) { ++answered; });
       std::this_thread::sleep_for(milliseconds(1));
     }
   };
@@ -178,9 +178,9 @@ TEST(Threads, APrimaryUnderStrangersAtItsDoor) {
       command.id = "r" + std::to_string(n);
       command.verb = n % 2 == 0 ? rpc::AdminVerb::kReload : rpc::AdminVerb::kRestart;
       command.deadline = BootClock().Now() + seconds(5);
-      agent.port().Submit(command, [&answered](const rpc::AdminAnswer&) { ++answered; });
-      (void)agent.port().Snapshot()->decisions.size();
-      (void)agent.port().LoopTurnedAt();
+      agent.api().Submit(command, [&answered](const rpc::AdminAnswer&) { ++answered; });
+      (void)agent.api().Snapshot()->decisions.size();
+      (void)agent.api().LoopTurnedAt();
       std::this_thread::sleep_for(milliseconds(3));
     }
   };
@@ -193,7 +193,7 @@ TEST(Threads, APrimaryUnderStrangersAtItsDoor) {
   stop = true;
   one.join();
   two.join();
-  agent.port().Unsubscribe(subscription);
+  agent.api().Unsubscribe(subscription);
   const int last = told;
   EXPECT_GT(last, 0);
   EXPECT_GT(answered, 10);

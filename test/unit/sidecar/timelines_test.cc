@@ -63,7 +63,7 @@ TEST_F(TimelinesTest, AreNamedByThePromotionThatThisAgentSaw) {
   EXPECT_EQ(Known(), "1@100>? 2@200>7 3@300>10");
 }
 
-TEST_F(TimelinesTest, ThePairOfAMomentIsNotBelieved) {
+TEST_F(TimelinesTest, ATransientPairIsIgnored) {
   Former({{1, 100, "r"}});
   Streams(2, 7, 7);
   Observe(seconds(1));

@@ -81,7 +81,7 @@ absl::Status PutWalSummaries(std::string* out, const ConfInput& input) {
 // A standby does not start with lower values than its primary had (standby_minimums.h).
 absl::Status PutMinimums(std::string* out, const Settings& settings, const StandbyMinimums& minimums) {
   absl::StrAppend(out, "\n# as the primary had them: a standby must not have less\n");
-  for (const auto& [name, value] : HeldUp(settings, minimums))
+  for (const auto& [name, value] : RaisedToMinimums(settings, minimums))
     MAINSTAY_RETURN_IF_ERROR(Put(out, name, std::to_string(value)));
   return absl::OkStatus();
 }

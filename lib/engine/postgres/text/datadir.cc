@@ -197,7 +197,7 @@ std::string DataDir::Nonce() const {
   return words[0];
 }
 
-absl::StatusOr<std::string> DataDir::DrawNonce(const std::string& dir) const {
+absl::StatusOr<std::string> DataDir::GenerateNonce(const std::string& dir) const {
   std::string nonce;
   do nonce = RandomHex(4);
   while (nonce == "00000000");  // reserved in synchronous_standby_names for an unknown nonce
@@ -272,7 +272,7 @@ absl::Status DataDir::CheckUnused() const {
                    " of postmaster.pid): stop that one; Mainstay starts the database itself"));
 }
 
-std::vector<std::string> DataDir::OldOnes() const {
+std::vector<std::string> DataDir::OldDirectories() const {
   std::vector<std::string> out;
   const std::string dir = DirName(path_);
   const std::string prefix = absl::StrCat(path_.substr(path_.rfind('/') + 1), ".old-");

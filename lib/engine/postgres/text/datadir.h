@@ -69,7 +69,7 @@ class DataDir {
   // The nonce of this very directory; "" when it has none or that of another copy.
   std::string Nonce() const;
   // Draws a new one into `dir` (the data directory, or <data>.new before the swap).
-  absl::StatusOr<std::string> DrawNonce(const std::string& dir) const;
+  absl::StatusOr<std::string> GenerateNonce(const std::string& dir) const;
 
   bool Has(Marker marker) const;
   absl::Status Set(Marker marker, bool on) const;
@@ -87,7 +87,7 @@ class DataDir {
   std::string PostmasterStatus() const;
 
   // The directories <data>.old-<unix seconds>, oldest first. Only Mainstay's own: users choose similar names.
-  std::vector<std::string> OldOnes() const;
+  std::vector<std::string> OldDirectories() const;
 
  private:
   std::string MarkerPath(Marker marker) const;

@@ -88,7 +88,7 @@ uint64_t SharedUntil(const Lineage& leader, uint64_t leader_end, uint32_t timeli
   return 0;
 }
 
-uint64_t PartingPoint(const Lineage& a, const Lineage& b) {
+uint64_t DivergencePoint(const Lineage& a, const Lineage& b) {
   if (a.current == b.current) return UINT64_MAX;
   const auto timeline = [](const Lineage& l, size_t i) {
     return i < l.ancestors.size() ? l.ancestors[i].timeline : l.current;

@@ -53,7 +53,7 @@ uint64_t SharedUntil(const Lineage& leader, uint64_t leader_end, uint32_t timeli
 
 // The divergence point as pg_rewind computes it, from the numbers and start positions of timelines.
 // UINT64_MAX: both are on the same timeline. 0: not even the first timeline is shared.
-uint64_t PartingPoint(const Lineage& a, const Lineage& b);
+uint64_t DivergencePoint(const Lineage& a, const Lineage& b);
 
 }  // namespace mainstay::engine::postgres
 

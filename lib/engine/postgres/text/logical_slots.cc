@@ -49,7 +49,7 @@ LogicalSteps PlanLogicalSlots(const LogicalView& view, const LogicalCopies& copi
     if (wanted == nullptr || wanted->lost || (here != nullptr && here->lost)) steps.drop.push_back(name);
   }
   for (const LogicalSlot& slot : view.of_leader) {
-    if (slot.lost || IsOfTableCopy(slot.name)) continue;
+    if (slot.lost || IsTableSyncSlot(slot.name)) continue;
     const auto known = copies.find(slot.name);
     const LogicalSlot* here = Find(view.here, slot.name);
     if (here != nullptr && known == copies.end()) continue;  // a user created it here
@@ -72,12 +72,12 @@ LogicalSteps PlanLogicalSlots(const LogicalView& view, const LogicalCopies& copi
   return steps;
 }
 
-bool IsOfTableCopy(absl::string_view name) {  // pg_16394_sync_16385_7043...
+bool IsTableSyncSlot(absl::string_view name) {  // pg_16394_sync_16385_7043...
   const std::vector<absl::string_view> words = absl::StrSplit(name, '_');
   return words.size() == 5 && words[0] == "pg" && words[2] == "sync";
 }
 
-uint64_t BeginOfLogFile(absl::string_view name, uint64_t segment_bytes) {
+uint64_t WalSegmentStart(absl::string_view name, uint64_t segment_bytes) {
   uint32_t high = 0, low = 0;
   if (name.size() != 16 || segment_bytes == 0 || !absl::SimpleHexAtoi(name.substr(0, 8), &high) ||
       !absl::SimpleHexAtoi(name.substr(8), &low))

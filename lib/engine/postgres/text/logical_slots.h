@@ -53,11 +53,11 @@ struct LogicalSteps {
 LogicalSteps PlanLogicalSlots(const LogicalView& view, const LogicalCopies& copies);
 
 // True for the short-lived slots that a subscription creates for the initial copy of a table.
-bool IsOfTableCopy(absl::string_view name);
+bool IsTableSyncSlot(absl::string_view name);
 
 // The start position of the WAL segment with this name, given without timeline: "0000001200000A34". 0:
 // invalid.
-uint64_t BeginOfLogFile(absl::string_view name, uint64_t segment_bytes);
+uint64_t WalSegmentStart(absl::string_view name, uint64_t segment_bytes);
 
 // Installs a slot file atomically: a starting server finds the whole slot or none. InvalidArgument: `file` is
 // not a logical or archive slot of that name.

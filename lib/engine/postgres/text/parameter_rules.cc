@@ -116,7 +116,8 @@ ConfProblem CheckParameter(absl::string_view name, absl::string_view value) {
   const std::string lower = absl::AsciiStrToLower(name);
   const std::string v = absl::AsciiStrToLower(absl::StripAsciiWhitespace(value));
   if (RepeatsOurs(lower, v)) return {};
-  if (lower == "restore_command") return {};  // without effect, of which agent/config/doubtful.cc warns
+  if (lower == "restore_command")
+    return {};  // without effect, of which agent/config/config_warnings.cc warns
   if (const char* reason = ReasonOfProtected(lower))
     return {absl::StrCat("is managed by Mainstay, because ", reason), "remove it"};
   if (absl::StartsWith(lower, "mainstay.")) return {"is managed by Mainstay", "remove it"};

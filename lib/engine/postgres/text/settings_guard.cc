@@ -19,7 +19,7 @@ namespace mainstay::engine::postgres {
 namespace {
 
 constexpr size_t kMaxSettingsBytes = 4 << 20;
-constexpr char kNobody[] = "host all all all reject";
+constexpr char kRejectAll[] = "host all all all reject";
 
 // A line of pg_hba.conf for messages, with its passwords redacted.
 std::string Shown(absl::string_view line) {
@@ -150,7 +150,7 @@ std::vector<std::string> SettingsGuard::Problems() const {
   return problems_;
 }
 
-bool SettingsGuard::judged() const {
+bool SettingsGuard::validated() const {
   const std::lock_guard<std::mutex> guard(mutex_);
   return validated_;
 }
@@ -206,7 +206,7 @@ void SettingsGuard::KeepFormerHba() {
   if (accepted_.has_value() && accepted_->hba != refused) {
     active_.hba = accepted_->hba;
   } else {
-    active_.hba = {kNobody};
+    active_.hba = {kRejectAll};
   }
 }
 
@@ -250,7 +250,7 @@ bool SettingsGuard::StartFailed(absl::string_view words) {
     active_.hba = accepted_->hba;
   } else {
     active_.parameters.clear();
-    if (!active_.hba.empty()) active_.hba = {kNobody};
+    if (!active_.hba.empty()) active_.hba = {kRejectAll};
   }
   problems_ = {absl::StrCat(
       "PostgreSQL does not start with the configured postgresql.parameters and postgresql.hba (",

@@ -2,7 +2,7 @@
 // refuses. A typo in the configuration then causes a warning, never a member that does not start.
 //
 //   SettingsGuard guard(path, settings);
-//   // Before a start, until guard.judged(): run the server's parser and pass on its errors.
+//   // Before a start, until guard.validated(): run the server's parser and pass on its errors.
 //   guard.Refuse(errors, mainstay_conf);
 //   guard.StartFailed(errors);  // the server exited while starting: use the last working settings
 //   guard.Ran();                // it runs without complaint: save the settings for later starts
@@ -40,8 +40,8 @@ class SettingsGuard {
   std::vector<std::string> Problems()
       const;  // one line each: name, value, the server's error, the value in force
 
-  bool judged() const;  // the server's parser accepts the active settings, or a server ran with them
-  bool ran() const;     // a server runs with the active settings without complaint
+  bool validated() const;  // the server's parser accepts the active settings, or a server ran with them
+  bool ran() const;        // a server runs with the active settings without complaint
 
   // Refuses the parameters blamed by `words`, the parser's errors for the file `conf`. False: the errors name
   // no configured parameter.

@@ -60,8 +60,8 @@ std::vector<SlotFile> SlotsOnDisk(const std::string& data_dir) {
   return out;
 }
 
-SlotNotes LoadSlotNotes(const std::string& data_dir, const std::string& nonce) {
-  SlotNotes notes;
+ManagedSlots LoadManagedSlots(const std::string& data_dir, const std::string& nonce) {
+  ManagedSlots notes;
   const auto text = ReadFile(data_dir + kNotesFile, 1 << 20);
   if (!text.ok() || nonce.empty()) return notes;
   const std::vector<absl::string_view> lines = absl::StrSplit(*text, '\n', absl::SkipEmpty());
@@ -82,8 +82,9 @@ SlotNotes LoadSlotNotes(const std::string& data_dir, const std::string& nonce) {
   return notes;
 }
 
-absl::Status SaveSlotNotes(const std::string& data_dir, const std::string& nonce, const SlotNotes& notes) {
-  if (notes == SlotNotes{}) return Remove(data_dir + kNotesFile);
+absl::Status SaveManagedSlots(const std::string& data_dir, const std::string& nonce,
+                              const ManagedSlots& notes) {
+  if (notes == ManagedSlots{}) return Remove(data_dir + kNotesFile);
   std::string text = absl::StrCat(nonce, "\n");
   for (const std::string& name : notes.stale) absl::StrAppend(&text, "stale ", name, "\n");
   for (const std::string& name : notes.copies) absl::StrAppend(&text, "copy ", name, "\n");

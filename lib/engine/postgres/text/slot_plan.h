@@ -33,14 +33,16 @@ std::vector<SlotFile> SlotsOnDisk(const std::string& data_dir);
 
 // The slots that Mainstay manages on a standby (<data>/mainstay.slots); all others belong to users. Valid for
 // one copy of the data only, hence the nonce.
-struct SlotNotes {
+struct ManagedSlots {
   std::set<std::string> stale;   // logical, from its time as primary: dropped before it follows
   std::set<std::string> copies;  // physical copies: advanced and dropped with the primary's
   LogicalCopies logical;         // logical copies, before PostgreSQL 17
-  friend bool operator==(const SlotNotes&, const SlotNotes&) = default;
+  friend bool operator==(const ManagedSlots&, const ManagedSlots&) = default;
 };
-SlotNotes LoadSlotNotes(const std::string& data_dir, const std::string& nonce);  // empty when there are none
-absl::Status SaveSlotNotes(const std::string& data_dir, const std::string& nonce, const SlotNotes& notes);
+ManagedSlots LoadManagedSlots(const std::string& data_dir,
+                              const std::string& nonce);  // empty when there are none
+absl::Status SaveManagedSlots(const std::string& data_dir, const std::string& nonce,
+                              const ManagedSlots& notes);
 
 struct SlotAt {
   std::string name;

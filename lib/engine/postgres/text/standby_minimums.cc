@@ -39,14 +39,14 @@ StandbyMinimums ConfiguredMinimums(const Settings& settings) {
   return out;
 }
 
-StandbyMinimums HeldUp(const Settings& settings, const StandbyMinimums& least) {
+StandbyMinimums RaisedToMinimums(const Settings& settings, const StandbyMinimums& least) {
   StandbyMinimums out;
   for (const auto& [name, value] : ConfiguredMinimums(settings))
     if (const int64_t bound = ValueOf(least, name, 0); value < bound) out[name] = bound;
   return out;
 }
 
-bool TooLittle(const StandbyMinimums& running, const StandbyMinimums& least) {
+bool BelowMinimums(const StandbyMinimums& running, const StandbyMinimums& least) {
   return std::any_of(running.begin(), running.end(),
                      [&](const auto& r) { return r.second < ValueOf(least, r.first, 0); });
 }
@@ -72,7 +72,7 @@ std::string PrimaryRestartDue(const StandbyMinimums& running, const StandbyMinim
   return out;
 }
 
-std::string WithoutLess(absl::string_view text, const StandbyMinimums& least) {
+std::string WithoutLowerValues(absl::string_view text, const StandbyMinimums& least) {
   std::string out;
   bool any = false;
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
@@ -91,7 +91,7 @@ std::string WithoutLess(absl::string_view text, const StandbyMinimums& least) {
 std::string AtLeast(absl::string_view text, const StandbyMinimums& least) {
   std::string out;
   for (const auto& [name, value] : least) absl::StrAppend(&out, name, " = ", value, "\n");
-  return absl::StrCat(out, WithoutLess(text, least));
+  return absl::StrCat(out, WithoutLowerValues(text, least));
 }
 
 }  // namespace mainstay::engine::postgres

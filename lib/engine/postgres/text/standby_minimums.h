@@ -16,10 +16,10 @@ namespace mainstay::engine::postgres {
 // What the configuration asks for, or the preset.
 StandbyMinimums ConfiguredMinimums(const Settings& settings);
 // The settings that are configured below `least`, with the value that a standby gets instead.
-StandbyMinimums HeldUp(const Settings& settings, const StandbyMinimums& least);
+StandbyMinimums RaisedToMinimums(const Settings& settings, const StandbyMinimums& least);
 
 // True if replay is paused until this standby restarts with higher values.
-bool TooLittle(const StandbyMinimums& running, const StandbyMinimums& least);
+bool BelowMinimums(const StandbyMinimums& running, const StandbyMinimums& least);
 
 // Why a standby that runs with `running` needs another restart; "" if it does not. `least`: the primary's
 // values according to the replayed WAL.
@@ -30,7 +30,7 @@ std::string PrimaryRestartDue(const StandbyMinimums& running, const StandbyMinim
                               const StandbyMinimums& held);
 
 // Removes the lines with values below `least` from postgresql.auto.conf, which overrides mainstay.conf.
-std::string WithoutLess(absl::string_view text, const StandbyMinimums& least);
+std::string WithoutLowerValues(absl::string_view text, const StandbyMinimums& least);
 
 // `text` with the settings raised to `least`, so that a server can replay WAL written with those values.
 std::string AtLeast(absl::string_view text, const StandbyMinimums& least);

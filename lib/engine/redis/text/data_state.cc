@@ -188,8 +188,8 @@ void NoteCopy(const ReplicationFacts& r, const AofMark& newest, DataState* data)
   data->copy = {seq, 0};
 }
 
-Reach ReachOfAof(const DataState& data, const std::optional<LocatedMark>& mark, int64_t grown,
-                 int64_t since_copy) {
+DataPosition ReachOfAof(const DataState& data, const std::optional<LocatedMark>& mark, int64_t grown,
+                        int64_t since_copy) {
   // A mark older than the recorded term means that the primary writes no marks (an agent of 0.1.0), or that
   // the file lost its end, including the recorded position. Use such a mark only in the second case.
   if (mark.has_value() && (mark->epoch >= data.aof_reach.term || grown < 0))
@@ -204,7 +204,7 @@ Reach ReachOfAof(const DataState& data, const std::optional<LocatedMark>& mark, 
   return {data.aof_reach.term, lost < position ? position - lost : 1};
 }
 
-Reach ReachOfRdb(const DataState& data, const RdbFile& rdb) {
+DataPosition ReachOfRdb(const DataState& data, const RdbFile& rdb) {
   if (!Knows(data, rdb.replid)) return {data.rdb_reach.term, std::max<uint64_t>(data.rdb_reach.position, 1)};
   const uint64_t position = ToPosition(rdb.offset);
   return {TermOf(data, rdb.replid, position), position};
@@ -214,8 +214,8 @@ bool HasAllOf(const AofFiles& aof, const RdbFile& rdb) {
   return aof.state == FileState::kWhole && !aof.outdated && rdb.begun > 0 && aof.begun > rdb.begun;
 }
 
-FileChoice ChooseFile(const DataState& data, const AofFiles& aof, const Reach& reach, const RdbFile& rdb,
-                      bool appendonly) {
+FileChoice ChooseFile(const DataState& data, const AofFiles& aof, const DataPosition& reach,
+                      const RdbFile& rdb, bool appendonly) {
   bool take_aof = aof.state != FileState::kMissing;
   if (!take_aof && rdb.state == FileState::kMissing) return {};
   if (take_aof && rdb.state != FileState::kMissing) {
@@ -223,7 +223,7 @@ FileChoice ChooseFile(const DataState& data, const AofFiles& aof, const Reach& r
     if (HasAllOf(aof, rdb)) {
       take_aof = true;
     } else if (!take_aof || aof.outdated) {
-      const Reach r = ReachOfRdb(data, rdb);
+      const DataPosition r = ReachOfRdb(data, rdb);
       // (The offset of a primary without replicas stands still while its append-only file grows.)
       const bool comparable =
           Knows(data, rdb.replid) && data.aof_age != AofAge::kUnknown && reach.term != 0 && reach != r;
@@ -256,7 +256,7 @@ Verdict AssessData(const DataState& data, const Info& info, int64_t grown) {
     // Loaded from an AOF, or from the RDB file of a primary without replicas. Neither holds an offset, so use
     // the position that was recorded for the file.
     v.rolled_back = true;
-    const Reach reach =
+    const DataPosition reach =
         data.loaded == SavedFile::kRdb ? ReachOfRdb(data, RdbFile()) : ReachOfAof(data, {}, grown);
     v.position = reach.position;
     v.term = std::max<int64_t>(reach.term, 1);

@@ -32,10 +32,10 @@ inline constexpr char kDamagedFolder[] = "damaged";  // in the data directory (d
 
 // A position in the data's history, ordered by term and then by position, like a Raft log's last term and
 // index. Term 0: unknown.
-struct Reach {
+struct DataPosition {
   int64_t term = 0;
   uint64_t position = 0;
-  friend auto operator<=>(const Reach&, const Reach&) = default;
+  friend auto operator<=>(const DataPosition&, const DataPosition&) = default;
 };
 
 // Whether the append-only file has what is in memory.
@@ -75,14 +75,14 @@ struct DataState {
   bool handed_over = false;
   // On disk:
   AofAge aof_age = AofAge::kUnknown;
-  Reach aof_reach;  // the AOF had reached at least this position
-  AofMark aof;      // the AOF's length at aof_reach
+  DataPosition aof_reach;  // the AOF had reached at least this position
+  AofMark aof;             // the AOF's length at aof_reach
   // The position at which a full resync began, and the incremental AOF file that starts there. Once that file
   // exists, this position is certainly on disk, whereas aof_reach may describe writes that a power cut loses,
   // or the data before the resync. Kept until aof_reach is old enough; term 0: none.
-  Reach copy_reach;
+  DataPosition copy_reach;
   AofMark copy;
-  Reach rdb_reach;                      // lower bound for a dump.rdb that holds no offset
+  DataPosition rdb_reach;               // lower bound for a dump.rdb that holds no offset
   SavedFile loaded = SavedFile::kNone;  // what the last process was started from
   friend bool operator==(const DataState&, const DataState&) = default;
 };
@@ -94,12 +94,12 @@ bool AddHistory(DataState* data, const std::string& replid);
 
 // A lower bound of the AOF's position. `mark`: its last position mark; `grown`: bytes appended since
 // `data.aof`; `since_copy`: bytes appended since `data.copy`.
-Reach ReachOfAof(const DataState& data, const std::optional<LocatedMark>& mark, int64_t grown,
-                 int64_t since_copy = -1);
+DataPosition ReachOfAof(const DataState& data, const std::optional<LocatedMark>& mark, int64_t grown,
+                        int64_t since_copy = -1);
 // Sets data->copy on a replica. `newest`: the newest AOF file; data->aof_age says whether it has the resync's
 // data.
 void NoteCopy(const ReplicationFacts& replication, const AofMark& newest, DataState* data);
-Reach ReachOfRdb(const DataState& data, const RdbFile& rdb);
+DataPosition ReachOfRdb(const DataState& data, const RdbFile& rdb);
 
 // Whether the AOF was begun after the last save, and so holds all of dump.rdb whatever the data state says.
 // The server never writes both at once.
@@ -111,8 +111,8 @@ struct FileChoice {
 };
 // Chooses the file with the newest data. `reach`: the AOF's position. `appendonly`: the configured value,
 // used if nothing is known about the files.
-FileChoice ChooseFile(const DataState& data, const AofFiles& aof, const Reach& reach, const RdbFile& rdb,
-                      bool appendonly);
+FileChoice ChooseFile(const DataState& data, const AofFiles& aof, const DataPosition& reach,
+                      const RdbFile& rdb, bool appendonly);
 
 struct Verdict {
   bool empty = false;        // holds nothing of the cluster

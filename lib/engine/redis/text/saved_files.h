@@ -27,7 +27,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "lib/engine/redis/text/traits.h"
+#include "lib/engine/redis/text/versions.h"
 
 namespace mainstay::engine::redis {
 

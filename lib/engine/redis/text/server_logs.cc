@@ -27,7 +27,7 @@ std::string ClientField(absl::string_view line, absl::string_view key) {
 }
 
 struct AclEntry {
-  RingEvent event;
+  ServerLogEntry event;
   double age = 0;
   std::string key;
 };
@@ -51,7 +51,7 @@ bool ReadAcl(const Reply& reply, AclEntry* out) {
       out->event.name = ClientField(value.text, "name");
     }
   }
-  out->event.kind = RingEvent::Kind::kDenied;
+  out->event.kind = ServerLogEntry::Kind::kDenied;
   out->key = absl::StrCat(out->event.reason, "\n", out->event.context, "\n", out->event.object, "\n",
                           out->event.user);
   return aged && out->event.count > 0;
@@ -62,16 +62,16 @@ bool ReadAcl(const Reply& reply, AclEntry* out) {
 // ---- the slow log ----
 
 Want SlowReader::Read(const std::string& run_id, size_t asked, bool last_step, const Reply& reply,
-                      RingTurn* out) {
+                      ServerLogBatch* out) {
   if (run_id != run_id_) {
     run_id_ = run_id;
     last_ = -1;
   }
-  std::vector<RingEvent> fresh;
+  std::vector<ServerLogEntry> fresh;
   for (const Reply& item : reply.items) {
     if (item.items.size() < 4 || item.items[0].kind != Reply::Kind::kInteger) continue;
-    RingEvent e;
-    e.kind = RingEvent::Kind::kSlow;
+    ServerLogEntry e;
+    e.kind = ServerLogEntry::Kind::kSlow;
     e.id = item.items[0].integer;
     if (e.id <= last_) continue;
     e.unix_ms = item.items[1].integer * 1000;
@@ -103,8 +103,8 @@ Want SlowReader::Read(const std::string& run_id, size_t asked, bool last_step, c
 
 // ---- the ACL log ----
 
-Want DeniedReader::Read(const std::string& run_id, size_t asked, bool last_step, int64_t now_ms,
-                        int64_t refused, const Reply& reply, RingTurn* out) {
+Want AclLogReader::Read(const std::string& run_id, size_t asked, bool last_step, int64_t now_ms,
+                        int64_t refused, const Reply& reply, ServerLogBatch* out) {
   if (run_id != run_id_) {
     run_id_ = run_id;
     seen_.clear();
@@ -112,12 +112,12 @@ Want DeniedReader::Read(const std::string& run_id, size_t asked, bool last_step,
     ahead_ = 0;
   }
   bool known = false;
-  std::vector<RingEvent> fresh;
+  std::vector<ServerLogEntry> fresh;
   std::map<std::string, LastEntry> next;
   for (const Reply& item : reply.items) {  // newest first
     AclEntry entry;
     if (!ReadAcl(item, &entry)) continue;
-    RingEvent& e = entry.event;
+    ServerLogEntry& e = entry.event;
     e.unix_ms = now_ms - static_cast<int64_t>(entry.age * 1000);
     const auto seen = seen_.find(entry.key);
     const bool newest = next.emplace(entry.key, LastEntry{e.unix_ms, e.count, e.id}).second;
@@ -139,7 +139,7 @@ Want DeniedReader::Read(const std::string& run_id, size_t asked, bool last_step,
   if (seen_.size() > kMostKeys) seen_ = std::move(next);
   std::reverse(fresh.begin(), fresh.end());
   int64_t told = 0;
-  for (const RingEvent& e : fresh) told += e.count;
+  for (const ServerLogEntry& e : fresh) told += e.count;
   // The counters are read before the log, so an entry in between is reported now and counted at the next
   // poll.
   if (refused_ >= 0 && refused >= refused_) {
@@ -178,7 +178,8 @@ std::vector<std::string> LatencyReader::Changed(const std::string& run_id, const
   return out;
 }
 
-void LatencyReader::Read(const std::string& event, int64_t now_ms, const Reply& history, RingTurn* out) {
+void LatencyReader::Read(const std::string& event, int64_t now_ms, const Reply& history,
+                         ServerLogBatch* out) {
   int64_t& told = told_[event];
   const int64_t before = told;
   bool gap = before > 0 && history.items.size() >= kLatencyKept && !history.items.front().items.empty() &&
@@ -188,8 +189,8 @@ void LatencyReader::Read(const std::string& event, int64_t now_ms, const Reply& 
     const int64_t second = sample.items[0].integer;
     if (second <= told || second >= now_ms / 1000) continue;
     told = second;
-    RingEvent e;
-    e.kind = RingEvent::Kind::kLatency;
+    ServerLogEntry e;
+    e.kind = ServerLogEntry::Kind::kLatency;
     e.unix_ms = second * 1000;
     e.took_ms = static_cast<double>(sample.items[1].integer);
     e.object = event;
@@ -200,7 +201,8 @@ void LatencyReader::Read(const std::string& event, int64_t now_ms, const Reply& 
 
 // ---- kills ----
 
-void KillReader::Read(const std::string& run_id, const Counters& now, int64_t own_kills, RingTurn* out) {
+void KillReader::Read(const std::string& run_id, const Counters& now, int64_t own_kills,
+                      ServerLogBatch* out) {
   if (run_id != run_id_) {
     const bool first = run_id_.empty();
     run_id_ = run_id;
@@ -210,8 +212,8 @@ void KillReader::Read(const std::string& run_id, const Counters& now, int64_t ow
   last_own_ = own_kills;
   const auto tell = [&](int64_t count, int64_t* told, const char* what) {
     if (count <= *told) return;
-    RingEvent e;
-    e.kind = RingEvent::Kind::kKill;
+    ServerLogEntry e;
+    e.kind = ServerLogEntry::Kind::kKill;
     e.count = count - *told;
     e.object = what;
     out->events.push_back(std::move(e));

@@ -22,9 +22,9 @@ namespace mainstay::engine::redis {
 
 // Numbers of entries to request, in turn, until the reply includes a known entry. Entries beyond the largest
 // step are reported as missing.
-inline constexpr int kRingSteps[] = {1, 16, 256};
+inline constexpr int kLogFetchSizes[] = {1, 16, 256};
 
-struct RingEvent {
+struct ServerLogEntry {
   enum class Kind : uint8_t { kSlow, kDenied, kLatency, kKill };
   Kind kind = Kind::kSlow;
   int64_t unix_ms = 0;  // 0: not reported
@@ -37,17 +37,17 @@ struct RingEvent {
   bool gapped = false;                  // entries are missing directly before this one
 };
 
-struct RingTurn {
-  std::vector<RingEvent> events;  // oldest first
-  uint64_t missing = 0;           // entries that are gone unread
+struct ServerLogBatch {
+  std::vector<ServerLogEntry> events;  // oldest first
+  uint64_t missing = 0;                // entries that are gone unread
 };
 
 enum class Want : uint8_t { kNothing, kMore };
 
 class SlowReader {
  public:
-  // `last_step`: `asked` is the largest of kRingSteps.
-  Want Read(const std::string& run_id, size_t asked, bool last_step, const Reply& reply, RingTurn* out);
+  // `last_step`: `asked` is the largest of kLogFetchSizes.
+  Want Read(const std::string& run_id, size_t asked, bool last_step, const Reply& reply, ServerLogBatch* out);
 
  private:
   std::string run_id_;
@@ -55,12 +55,12 @@ class SlowReader {
   bool begun_ = false;
 };
 
-class DeniedReader {
+class AclLogReader {
  public:
   // `now_ms`: the server's clock when it answered. `refused`: its count of errors that belong to this log
   // (NOPERM, WRONGPASS); -1: not known.
   Want Read(const std::string& run_id, size_t asked, bool last_step, int64_t now_ms, int64_t refused,
-            const Reply& reply, RingTurn* out);
+            const Reply& reply, ServerLogBatch* out);
 
  private:
   struct LastEntry {
@@ -79,7 +79,7 @@ class LatencyReader {
   // Returns the events of LATENCY LATEST that have new samples, at most eight.
   std::vector<std::string> Changed(const std::string& run_id, const Reply& latest);
   // Reads one event's LATENCY HISTORY. The sample of the current second waits for the next poll.
-  void Read(const std::string& event, int64_t now_ms, const Reply& history, RingTurn* out);
+  void Read(const std::string& event, int64_t now_ms, const Reply& history, ServerLogBatch* out);
 
  private:
   std::string run_id_;
@@ -96,7 +96,7 @@ class KillReader {
   };
   // `own_kills`: the agent's own calls of CLIENT KILL so far, which are in the audit log already. Read it
   // after `now`.
-  void Read(const std::string& run_id, const Counters& now, int64_t own_kills, RingTurn* out);
+  void Read(const std::string& run_id, const Counters& now, int64_t own_kills, ServerLogBatch* out);
 
  private:
   std::string run_id_;

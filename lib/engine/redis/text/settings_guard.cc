@@ -50,11 +50,11 @@ bool IsAbout(absl::string_view words, const std::string& value) {
 
 }  // namespace
 
-std::optional<Trial> ReadTrial(absl::string_view output) {
+std::optional<ConfParseError> ReadConfParseError(absl::string_view output) {
   const size_t from = output.find("FATAL CONFIG FILE ERROR");
   if (from == absl::string_view::npos) return std::nullopt;
   output.remove_prefix(from);
-  Trial out;
+  ConfParseError out;
   const std::vector<absl::string_view> lines = absl::StrSplit(output, '\n', absl::SkipEmpty());
   // "(Redis 7.0.15)"; Valkey says "(Version 9.1.0)".
   const size_t open = lines[0].find('('), space = lines[0].find(' ', open), close = lines[0].find(')', open);
@@ -118,7 +118,7 @@ void SettingsGuard::Take() {
   active_ = configured_;
   problems_.clear();
   before_failure_.reset();
-  checked_ = false;
+  validated_ = false;
 }
 
 Settings SettingsGuard::Active() const {
@@ -146,14 +146,14 @@ std::vector<std::string> SettingsGuard::Harmful() const {
   return harmful_;
 }
 
-bool SettingsGuard::checked() const {
+bool SettingsGuard::validated() const {
   const std::lock_guard<std::mutex> guard(mutex_);
-  return checked_;
+  return validated_;
 }
 
-void SettingsGuard::MarkUnchecked() {
+void SettingsGuard::MarkUnvalidated() {
   const std::lock_guard<std::mutex> guard(mutex_);
-  checked_ = false;
+  validated_ = false;
   unknown_.clear();
   KeepDatabases();
 }
@@ -180,9 +180,9 @@ void SettingsGuard::KeepDatabases() {
               &*accepted_, &active_.parameters));
 }
 
-void SettingsGuard::MarkChecked() {
+void SettingsGuard::MarkValidated() {
   const std::lock_guard<std::mutex> guard(mutex_);
-  checked_ = true;
+  validated_ = true;
 }
 
 const std::string* SettingsGuard::Former(const std::string& name) const {

@@ -2,7 +2,7 @@
 // A typo in the configuration then causes a warning, never a member that does not start.
 //
 //   SettingsGuard guard(path, settings);
-//   ... before a start, until guard.checked(): run the server's parser (ReadTrial), guard.Refuse a bad line
+//   ... before a start, until guard.validated(): run the server's parser (ReadConfParseError), guard.Refuse a bad line
 //   ... the running server refuses a parameter: guard.Refuse(name, error)
 //   ... the server exits at startup: guard.StartFailed(error); if true, the active settings changed: retry
 //   ... the server runs: guard.Ran(parameters in force) saves them for later starts
@@ -24,19 +24,19 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "lib/engine/redis/text/options.h"
-#include "lib/engine/redis/text/traits.h"
+#include "lib/engine/redis/text/versions.h"
 
 namespace mainstay::engine::redis {
 
 using Parameters = std::map<std::string, std::string>;
 
 // The error with which redis-server's parser exits at the first line that it refuses.
-struct Trial {
+struct ConfParseError {
   int line = 0;
   std::string words;
   ServerVersion server;
 };
-std::optional<Trial> ReadTrial(absl::string_view output);
+std::optional<ConfParseError> ReadConfParseError(absl::string_view output);
 
 class SettingsGuard {
  public:
@@ -54,9 +54,9 @@ class SettingsGuard {
 
   std::vector<std::string> Harmful() const;  // likewise for values that the server accepts but are harmful
 
-  bool checked() const;  // the server's parser accepts the active parameters
-  void MarkUnchecked();  // the next server may be another version
-  void MarkChecked();
+  bool validated() const;  // the server's parser accepts the active parameters
+  void MarkUnvalidated();  // the next server may be another version
+  void MarkValidated();
   // False: `name` is neither a parameter of the configuration nor a preset.
   bool Refuse(const std::string& name, absl::string_view words);
   // Returns false if, as far as is known, the parameters did not cause the failure.
@@ -80,7 +80,7 @@ class SettingsGuard {
   Settings active_;
   std::optional<Parameters> accepted_;
   std::set<std::string> unknown_;
-  bool checked_ = false;
+  bool validated_ = false;
   std::vector<std::string> problems_;
   std::vector<std::string> harmful_;  // in `configured_`
   // The state before a retry without the unproven parameters; restored if that start fails too.

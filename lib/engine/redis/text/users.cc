@@ -151,7 +151,7 @@ absl::StatusOr<AclUsers> WithPasswords(AclUsers users, const ReadText& read) {
   return users;
 }
 
-ParsedUsers ReadAllOf(const std::string& path, absl::string_view text, const ReadText& read) {
+ParsedUsers ReadUsersWithPasswords(const std::string& path, absl::string_view text, const ReadText& read) {
   ParsedUsers out;
   const UsersFile file = ReadUsers(text);
   for (const auto& [name, rules] : file.users) {
@@ -197,23 +197,23 @@ bool DefaultIsOpen(const AclUsers& clients) {
 }
 }  // namespace
 
-std::string WhyAlone(const AclUsers& clients, const Exposure& exposure) {
+std::string WhyUnreachable(const AclUsers& clients, const Exposure& exposure) {
   const std::optional<HostPort> at = ParseHostPort(exposure.address);
   if (!at.has_value() || IsOfThisMachine(at->host)) return "";
   if (ListensHereOnly(exposure))
     return absl::StrCat("redis.bind = '", exposure.bind,
                         "': members on other machines cannot join; write '* -::*'");
-  if (!IsProtected(exposure) || LetsAllIn(exposure) || !DefaultIsOpen(clients)) return "";
+  if (!IsProtected(exposure) || IgnoresProtectedMode(exposure) || !DefaultIsOpen(clients)) return "";
   return "redis.users_file: the user default has no password, so Redis answers this machine only, and "
          "members on other machines cannot join; write the clients' users there, with passwords";
 }
 
-bool LetsAllIn(const Exposure& exposure) {
+bool IgnoresProtectedMode(const Exposure& exposure) {
   return !HasProtectedMode(exposure.server) && IsProtected(exposure) && !ListensHereOnly(exposure);
 }
 
 std::string WhyExposed(const AclUsers& clients, bool have_file, const Exposure& exposure) {
-  if (!LetsAllIn(exposure)) return "";
+  if (!IgnoresProtectedMode(exposure)) return "";
   if (!have_file)
     return absl::StrCat("redis.users_file is not set, and ", exposure.server.ToString(),
                         " would let every machine in without a password: no client can log in. Write the "

@@ -13,7 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "lib/engine/redis/text/traits.h"
+#include "lib/engine/redis/text/versions.h"
 
 namespace mainstay::engine::redis {
 
@@ -49,7 +49,7 @@ struct ParsedUsers {
   std::map<std::string, std::pair<std::string, AclRules>> typed;
   std::vector<std::pair<std::string, std::string>> problems;  // user, sentence
 };
-ParsedUsers ReadAllOf(const std::string& path, absl::string_view text, const ReadText& read);
+ParsedUsers ReadUsersWithPasswords(const std::string& path, absl::string_view text, const ReadText& read);
 // The file's users plus, unless the file defines it, the user `default`: off if there is a file, otherwise
 // allowed everything but administration.
 AclUsers ClientUsers(const AclUsers& from_file, bool have_file);
@@ -62,10 +62,10 @@ struct Exposure {
 // Why members on other machines cannot replicate from this one: it binds to loopback only, or `default` has
 // no password, so that protected-mode admits only local clients. "": they can, or `address` (host:port) is
 // local.
-std::string WhyAlone(const AclUsers& clients, const Exposure& exposure);
+std::string WhyUnreachable(const AclUsers& clients, const Exposure& exposure);
 // Whether a passwordless `default` would be open to every machine although protected-mode is on
 // (HasProtectedMode). In that case `default` is enabled only by a users file.
-bool LetsAllIn(const Exposure& exposure);
+bool IgnoresProtectedMode(const Exposure& exposure);
 // The warning for that case, with its remedy; "": none.
 std::string WhyExposed(const AclUsers& clients, bool have_file, const Exposure& exposure);
 const AclRules* FindUser(const AclUsers& users, absl::string_view name);

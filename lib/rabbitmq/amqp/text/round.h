@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "lib/base/time.h"
-#include "lib/rabbitmq/amqp/text/verdict.h"
+#include "lib/rabbitmq/amqp/text/probe_status.h"
 
 namespace mainstay::amqp {
 
@@ -62,7 +62,7 @@ class Round {
   std::optional<Duration> deliver_took() const { return delivered_; }
   MonoTime published() const { return published_; }
   // kNacked, kReturned, kClosed (the channel), kLost (the consumer was cancelled).
-  const Trouble& trouble() const { return trouble_; }
+  const ProbeError& trouble() const { return trouble_; }
   Step step() const { return confirmed() ? Step::kDeliver : Step::kConfirm; }
   // Deliveries to acknowledge, one after the other.
   std::optional<uint64_t> TakeAck();
@@ -78,7 +78,7 @@ class Round {
   std::optional<Duration> confirmed_;
   std::optional<Duration> delivered_;
   std::vector<uint64_t> acks_;
-  Trouble trouble_;
+  ProbeError trouble_;
 };
 
 }  // namespace mainstay::amqp

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "lib/rabbitmq/cluster/plan/plan_case.h"
+#include "lib/rabbitmq/cluster/plan/plan_context.h"
 
 namespace mainstay::rabbitmq::cluster {
 namespace {
@@ -24,7 +24,7 @@ void CutsNow(const View& v, std::vector<std::string>* out) {
   }
 }
 
-void OfQueues(const Case& c, std::vector<std::string>* out) {
+void OfQueues(const PlanContext& c, std::vector<std::string>* out) {
   std::vector<std::string> leaderless, few, orphans;
   for (const QueueFacts& q : c.v.queues) {
     const std::string name = NameOf(q);
@@ -62,7 +62,7 @@ std::vector<std::string> Findings(const View& view, const std::optional<ClusterP
   CutsNow(view, &out);
   if (cluster_plan) {
     const Settings settings;
-    OfQueues(Case{view, *cluster_plan, settings}, &out);
+    OfQueues(PlanContext{view, *cluster_plan, settings}, &out);
     if (cluster_plan->members.size() % 2 == 0 && !cluster_plan->members.empty())
       out.push_back(absl::StrCat(cluster_plan->members.size(),
                                  " members: an even number adds no fault tolerance; use an odd number"));

@@ -4,14 +4,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "lib/rabbitmq/cluster/plan/plan_case.h"
+#include "lib/rabbitmq/cluster/plan/plan_context.h"
 
 namespace mainstay::rabbitmq::cluster {
 namespace {
 
 // The leader controls the cluster through its own broker, so it yields if only another member's broker is
 // usable.
-std::optional<Step> Lead(const Case& c) {
+std::optional<Step> Lead(const PlanContext& c) {
   if (c.SelfUsable()) return std::nullopt;
   for (const MemberEntry& e : c.m.members) {
     if (e.name == c.v.self || !c.Usable(e)) continue;
@@ -59,7 +59,7 @@ const char* ToString(Step::Kind kind) {
 
 Step Plan(const View& view, const std::optional<ClusterPlan>& cluster_plan, const Settings& settings) {
   if (!cluster_plan) return PlanFromScratch(view, view.epoch);
-  const Case c{view, *cluster_plan, settings};
+  const PlanContext c{view, *cluster_plan, settings};
   if (cluster_plan->epoch > view.epoch)
     return Execute(
         Step::Kind::kYield, "superseded",
@@ -114,27 +114,27 @@ Step Refuse(std::string sentence) {
   return out;
 }
 
-bool Case::Ready(const MemberEntry& e) const {
+bool PlanContext::Ready(const MemberEntry& e) const {
   const MemberFacts* f = Facts(e);
   return f != nullptr && f->ready() && !f->minority && f->cluster_id == m.cluster_id && f->disk == e.disk;
 }
 
-bool Case::Usable(const MemberEntry& e) const {
+bool PlanContext::Usable(const MemberEntry& e) const {
   return e.state == MemberState::kMember && Ready(e) && !Facts(e)->draining;
 }
 
-bool Case::Lost(const MemberEntry& e) const {
+bool PlanContext::Lost(const MemberEntry& e) const {
   const MemberFacts* f = Facts(e);
   return f != nullptr && f->heard && f->blank && f->broker == Broker::kStopped && f->disk != e.disk;
 }
 
-bool Case::NeedsRepair(const MemberFacts& f) const {
+bool PlanContext::NeedsRepair(const MemberFacts& f) const {
   if (!f.heard || !f.blank || f.broker != Broker::kStopped || f.disk.empty()) return false;
   const MemberEntry* e = m.Find(f.name);
   return e == nullptr || e->state == MemberState::kJoining || f.disk != e->disk;
 }
 
-std::string Case::HealthProblem(const std::string& but) const {
+std::string PlanContext::HealthProblem(const std::string& but) const {
   for (const MemberEntry& e : m.members) {
     if (e.name == but) continue;
     const MemberFacts* f = Facts(e);

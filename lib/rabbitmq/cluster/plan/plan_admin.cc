@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "lib/rabbitmq/cluster/plan/plan_case.h"
+#include "lib/rabbitmq/cluster/plan/plan_context.h"
 
 namespace mainstay::rabbitmq::cluster {
 namespace {
@@ -16,7 +16,7 @@ Step Accept(const char* row, std::string sentence, ClusterPlan next) {
 
 // With Khepri a forced boot makes `name` a cluster of its own. A majority of the others would form a second
 // cluster with their old data, so they must rejoin as new members with blank disks.
-void GoOnAlone(const Case& c, const std::string& name, ClusterPlan* next) {
+void GoOnAlone(const PlanContext& c, const std::string& name, ClusterPlan* next) {
   for (const MemberEntry& e : c.m.members) {
     if (e.name == name) continue;
     const MemberFacts* f = c.Facts(e);
@@ -33,7 +33,7 @@ void GoOnAlone(const Case& c, const std::string& name, ClusterPlan* next) {
   next->token.reset();
 }
 
-Step AskForceBoot(const Case& c, const Request& r) {
+Step AskForceBoot(const PlanContext& c, const Request& r) {
   const MemberFacts* f = c.v.Find(r.name);
   if (r.confirm != c.m.cluster_id)
     return Refuse(
@@ -51,7 +51,7 @@ Step AskForceBoot(const Case& c, const Request& r) {
                 std::move(next));
 }
 
-Step AskReinitialize(const Case& c, const Request& r) {
+Step AskReinitialize(const PlanContext& c, const Request& r) {
   if (r.confirm != c.m.cluster_id)
     return Refuse("starting over abandons the cluster: confirm it with its id");
   for (const MemberFacts& f : c.v.members)
@@ -67,7 +67,7 @@ Step AskReinitialize(const Case& c, const Request& r) {
 
 }  // namespace
 
-std::optional<Step> AnswerRequest(const Case& c) {
+std::optional<Step> AnswerRequest(const PlanContext& c) {
   if (!c.v.request) return std::nullopt;
   switch (c.v.request->kind) {
     case Request::Kind::kRemove:

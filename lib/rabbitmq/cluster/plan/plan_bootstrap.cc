@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "lib/rabbitmq/cluster/plan/plan_case.h"
+#include "lib/rabbitmq/cluster/plan/plan_context.h"
 
 namespace mainstay::rabbitmq::cluster {
 namespace {
@@ -105,7 +105,7 @@ Step PlanFromScratch(const View& view, int64_t epoch) {
   return Propose(view, epoch, "found.propose");
 }
 
-Step PlanBootstrap(const Case& c) {
+Step PlanBootstrap(const PlanContext& c) {
   if (!c.m.bootstrap) return PlanFromScratch(c.v, c.v.epoch);
   const Bootstrap& fo = *c.m.bootstrap;
   const MemberFacts* f = c.v.Find(fo.name);

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "lib/rabbitmq/cluster/plan/plan_case.h"
+#include "lib/rabbitmq/cluster/plan/plan_context.h"
 
 namespace mainstay::rabbitmq::cluster {
 namespace {
@@ -14,13 +14,13 @@ MemberEntry* EntryFor(ClusterPlan* m, const MemberFacts& f) {
   return &*m->members.insert(at, MemberEntry{.name = f.name, .node = f.node});
 }
 
-Step To(const Case& c, RepairStep step, const char* row, std::string sentence) {
+Step To(const PlanContext& c, RepairStep step, const char* row, std::string sentence) {
   ClusterPlan next = c.m;
   next.repair->step = step;
   return Record(row, std::move(sentence), std::move(next));
 }
 
-Step Begin(const Case& c, const MemberFacts& f, const char* row, std::string sentence) {
+Step Begin(const PlanContext& c, const MemberFacts& f, const char* row, std::string sentence) {
   ClusterPlan next = c.m;
   next.repair = Repair{.name = f.name, .disk = f.disk};
   return Record(row, std::move(sentence), std::move(next));
@@ -28,7 +28,7 @@ Step Begin(const Case& c, const MemberFacts& f, const char* row, std::string sen
 
 // Every other member must serve or have lost its disk too: one that is merely down may hold data that the
 // repair would discard.
-std::string OthersTrouble(const Case& c, const std::string& name) {
+std::string OthersTrouble(const PlanContext& c, const std::string& name) {
   for (const MemberEntry& e : c.m.members) {
     if (e.name == name || c.Lost(e) || e.state == MemberState::kJoining) continue;
     if (!c.Ready(e)) return absl::StrCat(e.name, " is not ready");
@@ -37,14 +37,14 @@ std::string OthersTrouble(const Case& c, const std::string& name) {
   return "";
 }
 
-Step DropGhost(const char* row, const Case::MissingReplica& ghost) {
+Step DropStaleReplica(const char* row, const PlanContext::MissingReplica& ghost) {
   return DeleteReplica(row,
                        absl::StrCat(NameOf(*ghost.queue), " still counts a replica on ", ghost.node,
                                     ", which is not a member"),
                        ghost);
 }
 
-Step Forget(const Case& c, const MemberFacts& f) {
+Step Forget(const PlanContext& c, const MemberFacts& f) {
   if (!f.blank || f.broker != Broker::kStopped) {
     ClusterPlan next = c.m;
     next.repair.reset();
@@ -72,11 +72,11 @@ Step Forget(const Case& c, const MemberFacts& f) {
   if (!c.v.queues_known) return Wait("repair.queues", c.QueuesUnknown());
   for (const QueueFacts& q : c.v.queues)
     if (Contains(q.members, f.node) && q.members.size() > 1)  // the last one cannot go; its data are lost
-      return DropGhost("repair.ghost", {&q, f.node});
+      return DropStaleReplica("repair.ghost", {&q, f.node});
   return Record("repair.join", absl::StrCat(f.name, " may now join with its blank disk"), std::move(next));
 }
 
-Step Join(const Case& c, const MemberFacts& f) {
+Step Join(const PlanContext& c, const MemberFacts& f) {
   const MemberEntry* e = c.m.Find(f.name);
   if (e == nullptr || e->disk != f.disk)
     return To(c, RepairStep::kForget, "repair.again",
@@ -92,7 +92,7 @@ Step Join(const Case& c, const MemberFacts& f) {
                 std::move(next));
 }
 
-Step Grow(const Case& c, const MemberFacts& f) {
+Step Grow(const PlanContext& c, const MemberFacts& f) {
   if (!c.v.queues_known) return Wait("repair.queues", c.QueuesUnknown());
   if (const auto missing = c.FindMissing(f.name)) {
     if (c.Syncing() >= c.s.syncing)
@@ -103,7 +103,7 @@ Step Grow(const Case& c, const MemberFacts& f) {
   return To(c, RepairStep::kSync, "repair.grown", absl::StrCat(f.name, " has its replicas; they catch up"));
 }
 
-Step Sync(const Case& c, const MemberFacts& f) {
+Step Sync(const PlanContext& c, const MemberFacts& f) {
   if (!c.v.queues_known) return Wait("repair.queues", c.QueuesUnknown());
   for (const QueueFacts& q : c.v.queues) {
     if (!Contains(q.members, f.node)) continue;
@@ -114,7 +114,7 @@ Step Sync(const Case& c, const MemberFacts& f) {
             absl::StrCat(f.name, " has caught up; queue leaders are rebalanced"));
 }
 
-Step Rebalance(const Case& c, const MemberFacts& f) {
+Step Rebalance(const PlanContext& c, const MemberFacts& f) {
   ClusterPlan next = c.m;
   next.repair.reset();
   next.rebalance_due = false;
@@ -124,7 +124,7 @@ Step Rebalance(const Case& c, const MemberFacts& f) {
   return out;
 }
 
-Step Continue(const Case& c, const MemberFacts& f) {
+Step Continue(const PlanContext& c, const MemberFacts& f) {
   const Repair& r = *c.m.repair;
   if (r.step == RepairStep::kForget) return Forget(c, f);
   if (r.step == RepairStep::kJoin) return Join(c, f);
@@ -139,7 +139,7 @@ Step Continue(const Case& c, const MemberFacts& f) {
 
 }  // namespace
 
-std::optional<Step> Learn(const Case& c) {
+std::optional<Step> Learn(const PlanContext& c) {
   ClusterPlan next = c.m;
   std::vector<std::string> names;
   for (const MemberFacts& f : c.v.members) {
@@ -176,7 +176,7 @@ std::optional<Step> Learn(const Case& c) {
   return Record("learn", std::move(sentence), std::move(next));
 }
 
-std::optional<Step> Repairs(const Case& c) {
+std::optional<Step> Repairs(const PlanContext& c) {
   if (c.m.removal) return std::nullopt;
   const auto needs = [&](const MemberFacts& f) { return c.NeedsRepair(f); };
   const auto first = std::find_if(c.v.members.begin(), c.v.members.end(), needs);
@@ -200,10 +200,10 @@ std::optional<Step> Repairs(const Case& c) {
   return Continue(c, *f);
 }
 
-std::optional<Step> KeepReplicas(const Case& c) {
+std::optional<Step> KeepReplicas(const PlanContext& c) {
   if (c.m.token || c.m.repair || c.m.removal || !c.v.queues_known || !c.HealthProblem().empty())
     return std::nullopt;
-  if (const auto ghost = c.FindGhost()) return DropGhost("keep.ghost", *ghost);
+  if (const auto ghost = c.FindStaleReplica()) return DropStaleReplica("keep.ghost", *ghost);
   const auto missing = c.FindMissing();
   if (!missing || c.Syncing() >= c.s.syncing) return std::nullopt;
   return AddReplica("keep.grow", *missing);

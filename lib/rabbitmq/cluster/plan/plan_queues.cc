@@ -3,7 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "lib/rabbitmq/cluster/plan/plan_case.h"
+#include "lib/rabbitmq/cluster/plan/plan_context.h"
 
 namespace mainstay::rabbitmq::cluster {
 
@@ -24,7 +24,7 @@ std::string CatchesUp(const QueueFacts& q, const std::string& where) {
   return absl::StrCat("may lack messages on ", where, ": ", q.unclear);
 }
 
-Step AddReplica(const char* row, const Case::MissingReplica& missing) {
+Step AddReplica(const char* row, const PlanContext::MissingReplica& missing) {
   Step out = Execute(Step::Kind::kAddReplica, row,
                      absl::StrCat(NameOf(*missing.queue), " gets a replica on ", missing.node), missing.node);
   out.vhost = missing.queue->vhost;
@@ -33,7 +33,7 @@ Step AddReplica(const char* row, const Case::MissingReplica& missing) {
   return out;
 }
 
-Step DeleteReplica(const char* row, std::string sentence, const Case::MissingReplica& where) {
+Step DeleteReplica(const char* row, std::string sentence, const PlanContext::MissingReplica& where) {
   Step out = Execute(Step::Kind::kDeleteReplica, row, std::move(sentence), where.node);
   out.vhost = where.queue->vhost;
   out.queue = where.queue->name;
@@ -41,36 +41,36 @@ Step DeleteReplica(const char* row, std::string sentence, const Case::MissingRep
   return out;
 }
 
-size_t Case::Target(const QueueFacts& q) const {
+size_t PlanContext::Target(const QueueFacts& q) const {
   const auto members = std::count_if(m.members.begin(), m.members.end(),
                                      [](const auto& e) { return e.state == MemberState::kMember; });
   return std::min(q.declared_size == 0 ? s.replicas : q.declared_size, static_cast<size_t>(members));
 }
 
-size_t Case::Syncing() const {
+size_t PlanContext::Syncing() const {
   return static_cast<size_t>(
       std::count_if(v.queues.begin(), v.queues.end(), [](const auto& q) { return !q.behind.empty(); }));
 }
 
-std::string Case::QueuesUnknown() const {
+std::string PlanContext::QueuesUnknown() const {
   return absl::StrCat("the quorum queues and streams are not known yet", v.queues_problem.empty() ? "" : ": ",
                       v.queues_problem);
 }
 
-std::string Case::MemberOf(const std::string& node) const {
+std::string PlanContext::MemberOf(const std::string& node) const {
   for (const MemberEntry& e : m.members)
     if (e.node == node) return e.name;
   return node;
 }
 
-bool Case::Orphan(const QueueFacts& q) const {
+bool PlanContext::Orphan(const QueueFacts& q) const {
   const MemberFacts* self = Self();
   return self != nullptr && !self->nodes.empty() && !q.members.empty() &&
          std::none_of(q.members.begin(), q.members.end(),
                       [&](const std::string& node) { return Contains(self->nodes, node); });
 }
 
-std::string Case::Trouble(const QueueFacts& q, const std::string& but) const {
+std::string PlanContext::Trouble(const QueueFacts& q, const std::string& but) const {
   if (q.leader.empty()) return "has no leader";
   const bool lacks_elsewhere = std::any_of(m.members.begin(), m.members.end(), [&](const MemberEntry& e) {
     return e.state == MemberState::kMember && e.node != but && !Contains(q.members, e.node);
@@ -86,7 +86,7 @@ std::string Case::Trouble(const QueueFacts& q, const std::string& but) const {
   return behind.empty() ? "" : CatchesUp(q, absl::StrJoin(behind, ", "));
 }
 
-std::string Case::QueueTrouble(const std::string& but) const {
+std::string PlanContext::QueueTrouble(const std::string& but) const {
   if (!v.queues_known) return QueuesUnknown();
   for (const QueueFacts& q : v.queues) {
     if (Orphan(q)) continue;  // it cannot recover, so do not wait for it
@@ -96,20 +96,20 @@ std::string Case::QueueTrouble(const std::string& but) const {
   return "";
 }
 
-const OnlyCopies* Case::CopiesOnlyOn(const std::string& node) const {
+const OnlyCopies* PlanContext::CopiesOnlyOn(const std::string& node) const {
   const auto at = std::find_if(v.only_copies.begin(), v.only_copies.end(),
                                [&](const OnlyCopies& o) { return o.node == node; });
   return at == v.only_copies.end() ? nullptr : &*at;
 }
 
-std::vector<std::string> Case::DownWith(const std::string& node) const {
+std::vector<std::string> PlanContext::DownWith(const std::string& node) const {
   std::vector<std::string> out;
   for (const QueueFacts& q : v.queues)
     if (q.members.size() < kFewestForQuorum && Contains(q.online, node)) out.push_back(NameOf(q));
   return out;
 }
 
-std::optional<Case::MissingReplica> Case::FindMissing(const std::string& only) const {
+std::optional<PlanContext::MissingReplica> PlanContext::FindMissing(const std::string& only) const {
   const bool alarm = std::any_of(v.members.begin(), v.members.end(), [](const auto& f) { return f.alarm; });
   for (const QueueFacts& q : v.queues) {
     // Adding a replica needs a leader and an online majority.
@@ -125,7 +125,7 @@ std::optional<Case::MissingReplica> Case::FindMissing(const std::string& only) c
   return std::nullopt;
 }
 
-std::optional<Case::MissingReplica> Case::FindGhost() const {
+std::optional<PlanContext::MissingReplica> PlanContext::FindStaleReplica() const {
   for (const QueueFacts& q : v.queues) {
     if (Orphan(q) || q.leader.empty()) continue;
     for (const std::string& node : q.members)

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "lib/rabbitmq/cluster/plan/plan_case.h"
+#include "lib/rabbitmq/cluster/plan/plan_context.h"
 
 namespace mainstay::rabbitmq::cluster {
 namespace {
@@ -21,21 +21,21 @@ bool KeepsQuorum(const QueueFacts& q, const std::string& node) {
 
 // Whether every queue keeps its majority while `e` is drained, which stops its replicas. A queue with two
 // replicas does not.
-bool MayDrainFirst(const Case& c, const MemberEntry& e) {
+bool MayDrainFirst(const PlanContext& c, const MemberEntry& e) {
   return std::all_of(c.v.queues.begin(), c.v.queues.end(), [&](const QueueFacts& q) {
     return !Contains(q.members, e.node) || Without(q.online, e.node) * 2 > q.members.size();
   });
 }
 
 // Whether its broker is down, so that it must be removed without its cooperation.
-bool Down(const Case& c, const MemberEntry& e) {
+bool Down(const PlanContext& c, const MemberEntry& e) {
   const MemberFacts* f = c.Facts(e);
   return f != nullptr && f->heard ? f->broker == Broker::kStopped
                                   : c.Self() != nullptr && !Contains(c.Self()->running, e.node);
 }
 
 // Why it is not known which queues only `e` has; "": it is.
-std::string CopiesUnknown(const Case& c, const MemberEntry& e) {
+std::string CopiesUnknown(const PlanContext& c, const MemberEntry& e) {
   const OnlyCopies* copies = c.CopiesOnlyOn(e.node);
   if (copies != nullptr && copies->problem.empty()) return "";
   return absl::StrCat("it is not known which queues only ", e.name, " has",
@@ -43,7 +43,7 @@ std::string CopiesUnknown(const Case& c, const MemberEntry& e) {
 }
 
 // Describes the queues that removing `e` would lose, and the remedy; "": none.
-std::string Loss(const Case& c, const MemberEntry& e) {
+std::string Loss(const PlanContext& c, const MemberEntry& e) {
   const MemberFacts* f = c.Facts(e);
   if (c.Lost(e)) return "";  // already lost with its disk
   const bool reinit = f != nullptr && f->wants(RestartKind::kReinitialize);
@@ -65,7 +65,7 @@ std::string Loss(const Case& c, const MemberEntry& e) {
 }
 
 // Why `e` may not be taken out; "": it may.
-std::string RemovalDanger(const Case& c, const MemberEntry& e) {
+std::string RemovalDanger(const PlanContext& c, const MemberEntry& e) {
   const bool down = Down(c, e);
   // A member that dies during its removal may be removed again, as a lost one.
   const bool again = down && c.m.removal && c.m.removal->name == e.name;
@@ -92,7 +92,7 @@ std::string RemovalDanger(const Case& c, const MemberEntry& e) {
 }
 
 // Records the start of the removal of `e`.
-Step BeginRemoval(const Case& c, const MemberEntry& e, const std::string& id, bool accept_loss,
+Step BeginRemoval(const PlanContext& c, const MemberEntry& e, const std::string& id, bool accept_loss,
                   const char* row, std::string sentence) {
   ClusterPlan next = c.m;
   next.removal = Removal{.name = e.name,
@@ -105,14 +105,14 @@ Step BeginRemoval(const Case& c, const MemberEntry& e, const std::string& id, bo
   return Record(row, std::move(sentence), std::move(next));
 }
 
-Step To(const Case& c, RemovalStep step, const char* row, std::string sentence) {
+Step To(const PlanContext& c, RemovalStep step, const char* row, std::string sentence) {
   ClusterPlan next = c.m;
   next.removal->step = step;
   return Record(row, std::move(sentence), std::move(next));
 }
 
 // Cancels the removal. Replicas and queue leaders are restored automatically.
-Step Off(const Case& c, const char* row, std::string sentence) {
+Step Off(const PlanContext& c, const char* row, std::string sentence) {
   ClusterPlan next = c.m;
   next.removal.reset();
   next.rebalance_due = true;
@@ -120,7 +120,7 @@ Step Off(const Case& c, const char* row, std::string sentence) {
 }
 
 // Removes the member's next replica; nullopt when it has none left.
-std::optional<Step> Shrink(const Case& c, const MemberEntry& e) {
+std::optional<Step> Shrink(const PlanContext& c, const MemberEntry& e) {
   if (!c.v.queues_known) return Wait("removal.queues", c.QueuesUnknown());
   const std::string way_out = absl::StrCat("; `mainstay unfence ", e.name, "` cancels the removal");
   for (const QueueFacts& q : c.v.queues) {
@@ -144,7 +144,7 @@ std::optional<Step> Shrink(const Case& c, const MemberEntry& e) {
   return std::nullopt;
 }
 
-Step ForgetRemoved(const Case& c, const MemberEntry& e) {
+Step ForgetRemoved(const PlanContext& c, const MemberEntry& e) {
   ClusterPlan next = c.m;
   next.removal.reset();
   if (!e.disk.empty()) next.forgotten.push_back({e.name, e.disk});
@@ -159,7 +159,7 @@ Step ForgetRemoved(const Case& c, const MemberEntry& e) {
 }
 
 // Cancels the removal on request, or if another member lost its disk.
-std::optional<Step> TakeBack(const Case& c, const MemberEntry& e) {
+std::optional<Step> TakeBack(const PlanContext& c, const MemberEntry& e) {
   const Removal& r = *c.m.removal;
   const MemberFacts* f = c.Facts(e);
   if (f != nullptr && f->heard && !r.id.empty() && f->declined == r.id && Contains(c.Self()->nodes, e.node))
@@ -172,7 +172,7 @@ std::optional<Step> TakeBack(const Case& c, const MemberEntry& e) {
   return std::nullopt;
 }
 
-Step DrainOrShrink(const Case& c, const MemberEntry& e, bool down) {
+Step DrainOrShrink(const PlanContext& c, const MemberEntry& e, bool down) {
   const Removal& r = *c.m.removal;
   const bool drained = down || c.Facts(e)->draining;
   if (r.step == RemovalStep::kDrain) {
@@ -212,7 +212,7 @@ std::vector<std::string> LeavingNodes(const View& view, const std::optional<Clus
   return out;
 }
 
-Step AskRemoval(const Case& c, const Request& r) {
+Step AskRemoval(const PlanContext& c, const Request& r) {
   const MemberEntry* e = c.m.Find(r.name);
   if (e == nullptr) return Refuse(absl::StrCat(r.name, " is not a member on record"));
   std::string danger = RemovalDanger(c, *e);
@@ -224,7 +224,7 @@ Step AskRemoval(const Case& c, const Request& r) {
   return out;
 }
 
-std::optional<Step> BeginReinitialize(const Case& c) {
+std::optional<Step> BeginReinitialize(const PlanContext& c) {
   for (const MemberFacts& f : c.v.members) {
     const MemberEntry* e = c.m.Find(f.name);
     // A member that was already removed wipes its own disk; then its repair begins.
@@ -241,7 +241,7 @@ std::optional<Step> BeginReinitialize(const Case& c) {
   return std::nullopt;
 }
 
-std::optional<Step> ContinueRemoval(const Case& c) {
+std::optional<Step> ContinueRemoval(const PlanContext& c) {
   if (!c.m.removal) return std::nullopt;
   const Removal& r = *c.m.removal;
   const MemberEntry* e = c.m.Find(r.name);

@@ -4,31 +4,31 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "lib/rabbitmq/cluster/plan/plan_case.h"
+#include "lib/rabbitmq/cluster/plan/plan_context.h"
 
 namespace mainstay::rabbitmq::cluster {
 namespace {
 
-Step Drop(const Case& c, const char* row, std::string sentence) {
+Step Drop(const PlanContext& c, const char* row, std::string sentence) {
   ClusterPlan next = c.m;
   next.token.reset();
   return Record(row, std::move(sentence), std::move(next));
 }
 
-Step Phase(const Case& c, TokenPhase phase, const char* row, std::string sentence) {
+Step Phase(const PlanContext& c, TokenPhase phase, const char* row, std::string sentence) {
   ClusterPlan next = c.m;
   next.token->phase = phase;
   return Record(row, std::move(sentence), std::move(next));
 }
 
 // The request was withdrawn. The member may have been drained, so schedule a rebalance.
-Step Unused(const Case& c, const MemberFacts& f) {
+Step Unused(const PlanContext& c, const MemberFacts& f) {
   Step out = Drop(c, "token.unused", absl::StrCat(f.name, " withdrew its restart request"));
   out.next->rebalance_due = true;
   return out;
 }
 
-Step Grant(const Case& c, const MemberFacts& f, const std::string& request_id, const char* row,
+Step Grant(const PlanContext& c, const MemberFacts& f, const std::string& request_id, const char* row,
            std::string sentence) {
   ClusterPlan next = c.m;
   next.token = Token{.name = f.name, .disk = f.disk, .start = f.start, .request_id = request_id};
@@ -36,7 +36,7 @@ Step Grant(const Case& c, const MemberFacts& f, const std::string& request_id, c
 }
 
 // Why `f` may not go down now; "": it may.
-std::string Danger(const Case& c, const MemberFacts& f) {
+std::string Danger(const PlanContext& c, const MemberFacts& f) {
   const MemberEntry* e = c.m.Find(f.name);
   if (e == nullptr || e->state != MemberState::kMember) return absl::StrCat(f.name, " is not a member yet");
   // Restarting a broker that is already down harms no queue.
@@ -53,7 +53,7 @@ std::string Danger(const Case& c, const MemberFacts& f) {
 }
 
 // The members that wait for the token. The leader is last, because its restart costs an election.
-std::vector<const MemberFacts*> Waiting(const Case& c) {
+std::vector<const MemberFacts*> Waiting(const PlanContext& c) {
   std::vector<const MemberFacts*> out;
   for (const MemberFacts& f : c.v.members)
     if (f.heard && !f.request_id.empty() && !f.start.empty() && f.restart_kind != RestartKind::kReinitialize)
@@ -64,7 +64,7 @@ std::vector<const MemberFacts*> Waiting(const Case& c) {
 }
 
 // Describes the queues that its restart makes unavailable; waiting would not help them.
-std::string Needed(const Case& c, const MemberFacts& f) {
+std::string Needed(const PlanContext& c, const MemberFacts& f) {
   const std::vector<std::string> down = c.DownWith(f.node);
   if (down.empty() || c.m.members.size() < kFewestForQuorum)
     return "the cluster is healthy, no queue needs it";
@@ -72,7 +72,7 @@ std::string Needed(const Case& c, const MemberFacts& f) {
 }
 
 // Another member whose restart is all that is missing to be healthy again. Null: none.
-const MemberFacts* Cure(const Case& c, const std::string& but) {
+const MemberFacts* Cure(const PlanContext& c, const std::string& but) {
   for (const MemberFacts* f : Waiting(c))
     if (f->name != but && Danger(c, *f).empty()) return f;
   return nullptr;
@@ -80,7 +80,7 @@ const MemberFacts* Cure(const Case& c, const std::string& but) {
 
 // A member that is back keeps the token until the cluster is healthy, which a partitioned one never becomes by
 // waiting: the token passes to the minority side.
-std::optional<Step> PassToPartitioned(const Case& c) {
+std::optional<Step> PassToPartitioned(const PlanContext& c) {
   if (c.m.members.size() < kFewestForQuorum) return std::nullopt;
   std::optional<Step> heal = HealPartition(c);
   if (!heal || !heal->next) return std::nullopt;
@@ -89,7 +89,7 @@ std::optional<Step> PassToPartitioned(const Case& c) {
 
 }  // namespace
 
-std::optional<Step> ContinueToken(const Case& c) {
+std::optional<Step> ContinueToken(const PlanContext& c) {
   if (!c.m.token) return std::nullopt;
   const Token& t = *c.m.token;
   const MemberFacts* f = c.v.Find(t.name);
@@ -151,7 +151,7 @@ std::optional<Step> ContinueToken(const Case& c) {
   return out;
 }
 
-std::optional<Step> HealPartition(const Case& c) {
+std::optional<Step> HealPartition(const PlanContext& c) {
   if (c.m.repair || c.m.removal) return std::nullopt;
   std::vector<const MemberFacts*> cut;
   for (const MemberEntry& e : c.m.members) {
@@ -173,7 +173,7 @@ std::optional<Step> HealPartition(const Case& c) {
                             "others; what was declared on it meanwhile is lost"));
 }
 
-std::optional<Step> GrantToken(const Case& c) {
+std::optional<Step> GrantToken(const PlanContext& c) {
   const std::vector<const MemberFacts*> waiting = Waiting(c);
   if (waiting.empty()) return std::nullopt;
   if (c.m.repair || c.m.removal)
@@ -195,7 +195,7 @@ std::optional<Step> GrantToken(const Case& c) {
   return Wait("token.wait", absl::StrCat(waiting[0]->name, " waits for the restart token; ", danger));
 }
 
-std::optional<Step> RebalanceDue(const Case& c) {
+std::optional<Step> RebalanceDue(const PlanContext& c) {
   if (!c.m.rebalance_due || c.m.token || c.m.repair || c.m.removal) return std::nullopt;
   if (!c.HealthProblem().empty() || !c.QueueTrouble().empty()) return std::nullopt;
   if (std::any_of(c.v.members.begin(), c.v.members.end(), [](const auto& f) { return f.heard && f.alarm; }))

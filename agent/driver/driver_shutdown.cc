@@ -1,0 +1,94 @@
+// Graceful shutdown: when the pod terminates or the agent gets SIGTERM, a primary hands over (switchover)
+// first.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "agent/driver/driver.h"
+
+namespace mainstay::agent {
+
+using election::Phase;
+
+// The database's container is terminating, usually with its pod. This is known seconds before the database
+// stops, because the shim leaves time for a handover (--term-wait). If a new shim connects, only the
+// container was restarted, and this member rejoins.
+void Driver::OnPodEnding(const ShimFacts& facts, bool other_shim) {
+  if (facts.ending && !pod_ending_) {
+    pod_ending_ = true;
+    // Reserve time for the handover before the shim stops the database.
+    const Duration handover = options_.settings->handover + std::chrono::seconds(2);
+    pod_end_.Begin(facts.stop_at.is_past() ? MonoTime() : facts.stop_at - handover);
+  } else if (pod_ending_ && !facts.ending && other_shim) {
+    pod_end_.Withdraw();
+    pod_ending_ = pod_end_reported_ = shut_down_ = false;
+    if (!leaving_) Handle(election::ShutdownAsked{true});
+  }
+}
+
+void Driver::ReportPodWaits(const std::vector<election::Name>& whom) {
+  journal_.Lifecycle("pod.end", audit::Stage::kStarted,
+                     "the database's container is terminating: it waits for " + absl::StrJoin(whom, ", ") +
+                         " to be healthy first");
+}
+
+void Driver::EndPod() {
+  journal_.Lifecycle("pod.end", audit::Stage::kStarted,
+                     state_.lead ? "the database's container is terminating: hand over first"
+                                 : "the database's container is terminating: stop the database");
+  Handle(election::ShutdownAsked{});
+}
+
+std::vector<election::Name> Driver::UnhealthyMembers() const {
+  const MonoTime now = parts_.loop->Now();
+  std::vector<election::Name> out;
+  for (const election::Name& name : state_.set->expected) {
+    const auto peer = std::find_if(state_.peers.begin(), state_.peers.end(),
+                                   [&](const election::Peer& p) { return p.report.name == name; });
+    const bool well = peer != state_.peers.end() && now - peer->at < state_.set->suspicion &&
+                      peer->report.db_running &&
+                      (peer->report.leads || peer->report.can_vote || peer->report.self.no_failover);
+    if (!well) out.push_back(name);
+  }
+  return out;
+}
+
+// Once this member is not the primary, stop the database; the shim exits when it has stopped. The pod's end
+// is also logged as complete if the handover already stopped the database, or the shim is gone.
+void Driver::ShutDownWhenHandedOver() {
+  if (!pod_ending_ || !HandedOver()) return;
+  if (!std::exchange(pod_end_reported_, true))
+    journal_.Lifecycle("pod.end", audit::Stage::kCompleted,
+                       "this member is not the primary now: stopping the database");
+  if (shut_down_ || !extras_.shim.connected || state_.db.state == election::DbState::kStopped) return;
+  shut_down_ = true;
+  parts_.fence->Shutdown();
+}
+
+void Driver::Leave() {
+  leaving_ = true;
+  Handle(election::ShutdownAsked{});
+}
+
+bool Driver::HandedOver() const {
+  if (!state_.shutdown) return false;
+  if (state_.lead || state_.store.id != 0) return false;
+  switch (state_.phase) {
+    case Phase::kOpening:
+    case Phase::kPrimary:
+    case Phase::kHandover:
+    case Phase::kStepdown:
+    case Phase::kReleasing:
+    case Phase::kProbation:
+      return false;
+    case Phase::kJoining:
+    case Phase::kReplica:
+    case Phase::kFreezing:
+    case Phase::kAcquiring:
+    case Phase::kFenced:
+      return true;
+  }
+  return true;
+}
+
+}  // namespace mainstay::agent

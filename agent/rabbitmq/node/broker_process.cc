@@ -1,0 +1,172 @@
+#include "agent/rabbitmq/node/broker_process.h"
+
+#include <dirent.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+#include "lib/rabbitmq/erlang/cookie.h"
+
+namespace mainstay::agent {
+
+using std::chrono::seconds;
+
+std::string AccessLogOf(const Config& config) {
+  const RabbitmqConfig& c = config.rabbitmq;
+  const bool management = std::count(c.plugins.begin(), c.plugins.end(), "rabbitmq_management") > 0;
+  const bool own = c.parameters.count("management.http_log_dir") > 0;
+  return management && !own && config.database_log.enabled ? rabbitmq::AccessLogPath(c.data_dir) : "";
+}
+
+namespace {
+
+constexpr Duration kExecuted = seconds(10);  // until the program runs
+constexpr Duration kKilled = seconds(5);
+
+rabbitmq::ConfInput InputOf(const Config& config) {
+  const RabbitmqConfig& c = config.rabbitmq;
+  rabbitmq::ConfInput in;
+  in.cluster = config.cluster;
+  in.node = c.node;
+  in.bind = c.bind;
+  in.port = c.port;
+  in.prometheus_port = c.prometheus_port;
+  in.access_log = AccessLogOf(config);
+  return in;
+}
+
+// Size of the volume that holds `dir`; 0: unknown.
+uint64_t VolumeBytes(const std::string& dir) {
+  struct statvfs fs {};
+  return statvfs(dir.c_str(), &fs) == 0 ? static_cast<uint64_t>(fs.f_blocks) * fs.f_frsize : 0;
+}
+
+absl::Status WriteFiles(const RabbitmqConfig& c, rabbitmq::ConfInput conf, const rabbitmq::StartPlan& plan) {
+  // At each start: the volume may have grown.
+  conf.volume_bytes = VolumeBytes(DirName(c.data_dir));
+  // Copy the cookie to the server's home. Erlang refuses a cookie file that others can read.
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string cookie, erlang::ReadCookie(c.cookie_file));
+  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(rabbitmq::CookiePath(c.data_dir), cookie, {.mode = 0400}));
+  // Mode 0600: parameters may contain secrets (LDAP, the default user's password).
+  MAINSTAY_RETURN_IF_ERROR(
+      AtomicWriteFile(rabbitmq::ConfPath(c.data_dir), rabbitmq::BuildConf(conf, plan), {.mode = 0600}));
+  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(rabbitmq::PluginsPath(c.data_dir),
+                                           rabbitmq::BuildPlugins(conf.plugins), {.mode = 0600}));
+  if (!plan.force_boot) return absl::OkStatus();
+  // The marker file that `rabbitmqctl force_boot` writes.
+  return AtomicWriteFile(absl::StrCat(c.data_dir, "/force_load"), "", {.mode = 0600});
+}
+
+absl::Status StopOrKill(shim::Client* shim, Duration patience) {
+  const absl::Status stopped = shim->Stop(BootClock().Now() + patience).status();
+  if (stopped.ok() || absl::IsCancelled(stopped)) return stopped;
+  return shim->Kill(BootClock().Now() + kKilled);
+}
+
+absl::Status Aside(const std::string& data_dir) {
+  if (BrokerProcess::IsBlank(data_dir)) return absl::OkStatus();
+  const std::string to = absl::StrCat(data_dir, ".old-", UnixMillis() / 1000);
+  if (rename(data_dir.c_str(), to.c_str()) != 0) return ErrnoStatus(errno, "cannot rename", data_dir);
+  // The old node's feature flags are stored next to its data directory.
+  unlink(absl::StrCat(data_dir, "-feature_flags").c_str());
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+BrokerProcess::BrokerProcess(Loop* loop, const Config& config,
+                             std::shared_ptr<rabbitmq::SettingsGuard> settings, audit::Log* log)
+    : loop_(loop),
+      config_(config.rabbitmq),
+      conf_(InputOf(config)),
+      settings_(std::move(settings)),
+      log_(log),
+      shim_(std::make_shared<shim::Client>(config.shim_socket)),
+      worker_("broker", 2) {}
+
+bool BrokerProcess::IsBlank(const std::string& data_dir) {
+  const std::unique_ptr<DIR, int (*)(DIR*)> d(opendir(data_dir.c_str()), &closedir);
+  if (d == nullptr) return errno == ENOENT;
+  while (const dirent* entry = readdir(d.get())) {
+    const absl::string_view name = entry->d_name;
+    // As rabbit_mnesia:is_virgin_node/0: what a plugin or a refused start leaves is no data.
+    if (name != "." && name != ".." && name != "force_load" && !absl::EndsWith(name, "-feature_flags") &&
+        !absl::EndsWith(name, "-plugins-expand"))
+      return false;
+  }
+  return true;
+}
+
+void BrokerProcess::Run(const char* action, std::string msg, std::function<absl::Status()> job, Done done) {
+  if (busy_) return done(absl::FailedPreconditionError("the node is being started or stopped"));
+  busy_ = true;
+  audit::Event event;
+  event.action = action;
+  event.msg = std::move(msg);
+  event.stage = audit::Stage::kStarted;
+  if (log_ != nullptr) event.id = log_->Write(event);
+  const MonoTime began = loop_->Now();
+  auto ended = [this, event, began, done](const absl::Status& status) mutable {
+    busy_ = false;
+    event.took = loop_->Now() - began;
+    event.stage = status.ok() ? audit::Stage::kCompleted : audit::Stage::kFailed;
+    event.outcome = status.ok() ? audit::Outcome::kSuccess : audit::Outcome::kFailure;
+    if (!status.ok()) {
+      event.level = "error";
+      event.error = audit::Problem{absl::StatusCodeToString(status.code()), std::string(status.message())};
+    }
+    if (log_ != nullptr) log_->Write(event);
+    done(status);
+  };
+  const bool queued = worker_.Run([loop = loop_, job = std::move(job), ended]() mutable {
+    loop->Post([ended, status = job()]() mutable { ended(status); });
+  });
+  if (!queued) ended(absl::ResourceExhaustedError("the worker is busy"));
+}
+
+void BrokerProcess::Start(const rabbitmq::StartPlan& plan, Done done) {
+  Run(
+      "broker.start", absl::StrCat("start ", config_.node),
+      [shim = shim_, config = config_, conf = conf_, settings = settings_, plan]() mutable -> absl::Status {
+        rabbitmq::Settings now = settings->Starting();
+        conf.parameters = std::move(now.parameters);
+        conf.plugins = std::move(now.plugins);
+        MAINSTAY_RETURN_IF_ERROR(WriteFiles(config, conf, plan));
+        return shim->Start(shim::StartKind::kStandby, 0, BootClock().Now() + kExecuted).status();
+      },
+      std::move(done));
+}
+
+void BrokerProcess::Stop(Duration patience, Done done) {
+  Run(
+      "broker.stop", absl::StrCat("stop ", config_.node),
+      [shim = shim_, patience] { return StopOrKill(shim.get(), patience); }, std::move(done));
+}
+
+void BrokerProcess::SetDataAside(Done done) {
+  Run(
+      "broker.data-aside", absl::StrCat("set the data of ", config_.node, " aside"),
+      [shim = shim_, dir = config_.data_dir]() -> absl::Status {
+        MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim->GetState(BootClock().Now() + seconds(2)));
+        if (state.running()) return absl::FailedPreconditionError("the broker runs: stop it first");
+        return Aside(dir);
+      },
+      std::move(done));
+}
+
+bool BrokerProcess::End(Duration patience) {
+  shim_->Cancel();
+  return worker_.Stop(patience);
+}
+
+}  // namespace mainstay::agent

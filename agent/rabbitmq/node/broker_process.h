@@ -1,0 +1,59 @@
+// Writes the broker's configuration files, and starts and stops it through the shim. Operations run one at a
+// time on a worker, so a hung volume blocks nothing else.
+//
+// Thread rules: loop only; callbacks run on the loop too.
+#ifndef MAINSTAY_AGENT_RABBITMQ_NODE_BROKER_PROCESS_H_
+#define MAINSTAY_AGENT_RABBITMQ_NODE_BROKER_PROCESS_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "agent/config/config.h"
+#include "agent/driver/loop.h"
+#include "agent/driver/worker.h"
+#include "lib/audit/audit.h"
+#include "lib/rabbitmq/conf/conf.h"
+#include "lib/rabbitmq/conf/settings_guard.h"
+#include "lib/shim/client.h"
+
+namespace mainstay::agent {
+
+// The directory of the HTTP access log that the agent forwards. "": the management plugin or the database log
+// is off, or the user configured another directory.
+std::string AccessLogOf(const Config& config);
+
+class BrokerProcess {
+ public:
+  using Done = std::function<void(const absl::Status&)>;
+  // `log` may be null. `settings` supplies the settings for each start.
+  BrokerProcess(Loop* loop, const Config& config, std::shared_ptr<rabbitmq::SettingsGuard> settings,
+                audit::Log* log);
+
+  void Start(const rabbitmq::StartPlan& plan, Done done);
+  void Stop(Duration patience, Done done);
+  void SetDataAside(Done done);
+  bool busy() const { return busy_; }
+  // False: something hangs and its thread was left behind.
+  bool End(Duration patience);
+
+  // Whether RabbitMQ would consider the data directory empty. Reads the disk.
+  static bool IsBlank(const std::string& data_dir);
+
+ private:
+  struct Work;
+  void Run(const char* action, std::string msg, std::function<absl::Status()> job, Done done);
+
+  Loop* const loop_;
+  const RabbitmqConfig config_;
+  const rabbitmq::ConfInput conf_;
+  const std::shared_ptr<rabbitmq::SettingsGuard> settings_;
+  audit::Log* const log_;
+  const std::shared_ptr<shim::Client> shim_;
+  ThreadWorker worker_;
+  bool busy_ = false;
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_RABBITMQ_NODE_BROKER_PROCESS_H_
