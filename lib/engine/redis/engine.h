@@ -194,8 +194,8 @@ class RedisEngine : public Engine {
   void NoteFiles(const Info& info, DataState* next);  // records the AOF's current position
   void Identify(election::DbReport* report) const;
   // Includes what was appended to the AOF since its position was recorded.
-  Verdict AssessSaved(const Info& info) const;
-  Verdict Assess(const Info& info) const;
+  DataAssessment AssessSaved(const Info& info) const;
+  DataAssessment Assess(const Info& info) const;
 
   // settings.cc: applies parameters and ACL users, except those that the server refuses
   struct Users {

@@ -61,18 +61,18 @@ void RedisEngine::ProbeStopped(const shim::State& state, DbReport* report) {
   lost_writes_.Ended(UnixMillis());
 }
 
-Verdict RedisEngine::AssessSaved(const Info& info) const {
+DataAssessment RedisEngine::AssessSaved(const Info& info) const {
   const bool same = info.server.has_value() && info.server->run_id == data_.run_id;
   return AssessData(data_, info, same ? 0 : GrownSince(data_.aof, options_.data_dir));
 }
 
-Verdict RedisEngine::Assess(const Info& info) const {
-  Verdict v = AssessSaved(info);
+DataAssessment RedisEngine::Assess(const Info& info) const {
+  DataAssessment v = AssessSaved(info);
   if (info.server.has_value() && !frozen_run_.empty() && info.server->run_id == frozen_run_)
     v.rolled_back = false;  // the election compared this process's data as they are
   // Only a freeze can determine the position of damaged files that were moved aside.
   if (v.empty && damaged_.has_value())
-    v = Verdict{.empty = false, .rolled_back = true, .term = 1, .position = 1};
+    v = DataAssessment{.empty = false, .rolled_back = true, .term = 1, .position = 1};
   return v;
 }
 
@@ -246,11 +246,11 @@ void RedisEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbRe
   }
   details.former_primary = options_.behind_services && former_primary_.active();
   Identify(report);
-  const Verdict verdict = Assess(*info);
-  report->empty = verdict.empty;
-  report->rolled_back = verdict.rolled_back;
-  report->term = report->writable ? 0 : verdict.term;
-  report->offset = verdict.position;
+  const DataAssessment assessment = Assess(*info);
+  report->empty = assessment.empty;
+  report->rolled_back = assessment.rolled_back;
+  report->term = report->writable ? 0 : assessment.term;
+  report->offset = assessment.position;
   KeepAof(*info, deadline);
   // A new process's offset does not show how far its loaded data reach, so keep the recorded position.
   if (!report->empty && info->server.has_value() && info->server->run_id == data_.run_id) KeepFloor(*info);

@@ -82,10 +82,10 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
   // The promise is durable before the answer.
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, Ready(deadline));
-  const Verdict verdict = AssessSaved(info);
-  if (verdict.empty) return LogEnd{};  // the promise stands, but there are no usable data
+  const DataAssessment assessment = AssessSaved(info);
+  if (assessment.empty) return LogEnd{};  // the promise stands, but there are no usable data
   frozen_run_ = info.server.has_value() ? info.server->run_id : "";
-  return LogEnd{verdict.position, 0, false, verdict.term};
+  return LogEnd{assessment.position, 0, false, assessment.term};
 }
 
 // Records the promotion. The server already accepts writes, so only the election waits for this.
@@ -147,8 +147,8 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
     MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(op.epoch, deadline));
     return Opened(op.epoch, deadline);
   }
-  const Verdict verdict = AssessData(data_, info);
-  if (verdict.empty)
+  const DataAssessment assessment = AssessData(data_, info);
+  if (assessment.empty)
     return absl::FailedPreconditionError(
         "this server came back without the cluster's data: promoting it would wipe the other members' "
         "copies");

@@ -84,7 +84,7 @@ TEST_F(Cluster3, CheckNamesWhatWouldHurt) {
   EXPECT_EQ(r.code, 0) << r.out;
   EXPECT_THAT(r.out, Not(HasSubstr("Risk")));
   // A replica that does not stream.
-  agents_["c"]->port.Publish([](rpc::StatusView& v) { v.database.streaming_from = ""; });
+  agents_["c"]->api.Publish([](rpc::StatusView& v) { v.database.streaming_from = ""; });
   r = check("--check=all");
   EXPECT_EQ(r.code, 1);
   EXPECT_THAT(r.out, HasSubstr("Risk        c could not take over now: waiting"));
@@ -93,11 +93,11 @@ TEST_F(Cluster3, CheckNamesWhatWouldHurt) {
   EXPECT_EQ(check("--check").code, 0);
   EXPECT_THAT(check("--check").out, Not(HasSubstr("Risk")));
   EXPECT_EQ(Invoke({"status", "--address", Address("a")}).code, 0);
-  agents_["b"]->port.Publish([](rpc::StatusView& v) { v.database.streaming_from = ""; });
+  agents_["b"]->api.Publish([](rpc::StatusView& v) { v.database.streaming_from = ""; });
   EXPECT_THAT(check("--check=all").out, HasSubstr("no member could take over"));
   Lead("a", 7);
   // Whatever an agent warns of.
-  agents_["b"]->port.Publish([](rpc::StatusView& v) { v.warnings = {"The volume is nearly full."}; });
+  agents_["b"]->api.Publish([](rpc::StatusView& v) { v.warnings = {"The volume is nearly full."}; });
   r = check("--check=all");
   EXPECT_EQ(r.code, 1);
   EXPECT_THAT(r.out, HasSubstr("b: The volume is nearly full."));
@@ -156,7 +156,7 @@ TEST(Ctl, WatchTellsWhyThereIsNothingToSee) {
 }
 
 TEST_F(Cluster3, HostileTextsCannotDriveTheTerminal) {
-  agents_["b"]->port.Publish([](rpc::StatusView& v) { v.warnings = {"evil \033]0;owned\007 text\nline"}; });
+  agents_["b"]->api.Publish([](rpc::StatusView& v) { v.warnings = {"evil \033]0;owned\007 text\nline"}; });
   const Result r = RunWith({"status", "--address", Address("b")}, {"NO_COLOR=1"}, true);
   EXPECT_THAT(r.out, HasSubstr("evil ?]0;owned? text?line"));
 }
@@ -166,7 +166,7 @@ TEST_F(Cluster3, RequestsForTheLeaderFindIt) {
   EXPECT_EQ(r.code, 0) << r.err;
   EXPECT_THAT(r.out, HasSubstr("pause: done"));
   ASSERT_EQ(agents_["a"]->api.commands().size(), 1u);
-  EXPECT_EQ(agents_["a"]->port.commands()[0].reason, "maintenance");
+  EXPECT_EQ(agents_["a"]->api.commands()[0].reason, "maintenance");
   EXPECT_TRUE(agents_["c"]->api.commands().empty());
 }
 

@@ -75,7 +75,7 @@ TEST_F(TlsCluster3, InsideAPodTheConfigurationTellsEverything) {
   // What changes the cluster reaches the leader, which is elsewhere.
   EXPECT_EQ(RunWith({"pause"}, {config.c_str(), "MAINSTAY_NAME=b"}).code, 0);
   ASSERT_EQ(agents_["a"]->api.commands().size(), 1u);
-  EXPECT_EQ(agents_["a"]->port.commands()[0].actor, "admin");
+  EXPECT_EQ(agents_["a"]->api.commands()[0].actor, "admin");
   EXPECT_EQ(RunWith({"why"}, {config.c_str(), "MAINSTAY_NAME=b"}).code, 0);
 }
 

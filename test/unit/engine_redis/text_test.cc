@@ -115,14 +115,14 @@ TEST(DataState, KeepsABoundedHistory) {
 }
 
 TEST(AssessData, TheSameProcessHasWhatItHad) {
-  const Verdict v = AssessData(Known(), Server("run1", "new", 1000, 5));
+  const DataAssessment v = AssessData(Known(), Server("run1", "new", 1000, 5));
   EXPECT_FALSE(v.empty);
   EXPECT_FALSE(v.rolled_back);
   EXPECT_EQ(v.position, 1001u);
 }
 
 TEST(AssessData, AnRdbFileTellsWhereItIs) {
-  const Verdict v = AssessData(Known(), Server("run2", "old", 600, 5));
+  const DataAssessment v = AssessData(Known(), Server("run2", "old", 600, 5));
   EXPECT_FALSE(v.empty);
   EXPECT_TRUE(v.rolled_back);
   EXPECT_EQ(v.position, 601u);
@@ -149,14 +149,14 @@ TEST(AssessData, AnRdbFileThatDoesNotTellReachesWhatWasNotedOfIt) {
   DataState data = Known();
   data.loaded = SavedFile::kRdb;
   data.rdb_reach = {2, 90};
-  const Verdict v = AssessData(data, Server("run2", "random", 0, 5), 31);
+  const DataAssessment v = AssessData(data, Server("run2", "random", 0, 5), 31);
   EXPECT_TRUE(v.rolled_back);
   EXPECT_EQ(v.term, 2);
   EXPECT_EQ(v.position, 90u);
 }
 
 TEST(AssessData, AnAppendOnlyFileReachesWhatWasNotedOfIt) {
-  const Verdict v = AssessData(Known(), Server("run2", "random", 0, 5));
+  const DataAssessment v = AssessData(Known(), Server("run2", "random", 0, 5));
   EXPECT_FALSE(v.empty);
   EXPECT_TRUE(v.rolled_back);
   EXPECT_EQ(v.position, 700u);
@@ -171,7 +171,7 @@ TEST(AssessData, AnAppendOnlyFileReachesWhatWasAppendedToIt) {
 }
 
 TEST(AssessData, NothingCameBack) {
-  const Verdict v = AssessData(Known(), Server("run2", "random", 0, 0));
+  const DataAssessment v = AssessData(Known(), Server("run2", "random", 0, 0));
   EXPECT_TRUE(v.empty);
   EXPECT_EQ(v.position, 0u);
   // Nothing had been there either: nothing is missing.

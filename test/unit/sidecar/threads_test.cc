@@ -1,5 +1,5 @@
 // The agent's threads for real: a loop, two workers, and strangers at the
-// port, all at the same time. What one thread may do alone is tested on
+// API, all at the same time. What one thread may do alone is tested on
 // simulated time (cluster_test.cc); this is what ThreadSanitizer looks at.
 #include <gtest/gtest.h>
 

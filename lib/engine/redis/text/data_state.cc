@@ -235,8 +235,8 @@ FileChoice ChooseFile(const DataState& data, const AofFiles& aof, const DataPosi
 
 // ---- a running server ----
 
-Verdict AssessData(const DataState& data, const Info& info, int64_t grown) {
-  Verdict v;
+DataAssessment AssessData(const DataState& data, const Info& info, int64_t grown) {
+  DataAssessment v;
   const ReplicationFacts r = info.replication.value_or(ReplicationFacts{});
   const int64_t keys = info.keys.value_or(0);
   const bool same = info.server.has_value() && !data.run_id.empty() && info.server->run_id == data.run_id;

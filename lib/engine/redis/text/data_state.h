@@ -2,7 +2,7 @@
 // dump.rdb. Redis' data live in its process, so a state file beside the data records which process holds the
 // data that the election knows, and what earlier processes left on disk.
 //
-//   const Verdict v = AssessData(data, info);    // empty, rolled back or intact, and at which position
+//   const DataAssessment v = AssessData(data, info);    // empty, rolled back or intact, and at which position
 //   const FileChoice c = ChooseFile(data, ...);  // which file the next process loads
 //
 // Memory and disk are tracked separately: after a full resync a replica has the new data in memory long
@@ -114,7 +114,7 @@ struct FileChoice {
 FileChoice ChooseFile(const DataState& data, const AofFiles& aof, const DataPosition& reach,
                       const RdbFile& rdb, bool appendonly);
 
-struct Verdict {
+struct DataAssessment {
   bool empty = false;        // holds nothing of the cluster
   bool rolled_back = false;  // a new process loaded saved data, which may lack writes
   int64_t term = 0;          // the data's term; 1: cannot be determined; 0: unknown
@@ -123,7 +123,7 @@ struct Verdict {
 // Assesses a server that has finished loading; `info` must have all sections. Positions are replication
 // offsets plus one, because a primary that never had a replica stays at offset 0. `grown`: bytes appended to
 // the AOF since data.aof.
-Verdict AssessData(const DataState& data, const Info& info, int64_t grown = 0);
+DataAssessment AssessData(const DataState& data, const Info& info, int64_t grown = 0);
 
 inline uint64_t ToPosition(int64_t offset) { return offset < 0 ? 1 : static_cast<uint64_t>(offset) + 1; }
 
