@@ -21,7 +21,9 @@ std::string HostOnly(const std::string& host) {
 
 bool IsThisMachine(const std::string& host) {
   const std::string name = HostOnly(host);
-  return absl::EqualsIgnoreCase(name, "localhost") || absl::StartsWith(name, "127.") || name == "[::1]";
+  // Digits only: the owner of 127.example.com can point that name here (DNS rebinding).
+  const bool loopback = absl::StartsWith(name, "127.") && name.find_first_not_of("0123456789.") == name.npos;
+  return loopback || absl::EqualsIgnoreCase(name, "localhost") || name == "[::1]";
 }
 
 absl::StatusOr<std::string> ByCertificate(const http::Request& request, const std::string& method) {

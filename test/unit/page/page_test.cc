@@ -201,6 +201,8 @@ TEST_F(PageTest, RefusesWhatAnotherSiteCouldSend) {
   EXPECT_EQ(Ask(http::Method::kGet, "/api/clusters", "", "", "evil.example").status, 403);
   EXPECT_EQ(Ask(http::Method::kGet, "/api/events", "", "", "").status, 403);
   EXPECT_EQ(Ask(http::Method::kGet, "/api/clusters", "", "", "[::1]:7480").status, 200);
+  EXPECT_EQ(Ask(http::Method::kGet, "/api/clusters", "", "", "127.0.0.1.evil.example:7480").status, 403);
+  EXPECT_EQ(Ask(http::Method::kGet, "/api/clusters", "", "", "127.0.0.1:7480").status, 200);
   origin = "http://evil.example";
   EXPECT_EQ(Post("/api/change", kSwitchover).status, 403);
   EXPECT_EQ(api.changed, "");
