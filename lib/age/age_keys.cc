@@ -106,7 +106,7 @@ std::string SharedSecret(const std::string& private_key, const std::string& publ
 absl::StatusOr<AgeRecipient> ParseRecipient(absl::string_view text) {
   AgeRecipient out{DecodeBech32(text, kRecipientPrefix)};
   if (out.key.size() == kKeyBytes) return out;
-  if (absl::AsciiStrToLower(text).rfind(kIdentityPrefix, 0) == 0)
+  if (absl::AsciiStrToLower(text).find(kIdentityPrefix) != std::string::npos)
     return absl::InvalidArgumentError(
         "this is a private key, not a public one (age1...); remove it and make a new pair");
   return absl::InvalidArgumentError(absl::StrCat(

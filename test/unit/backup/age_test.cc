@@ -115,9 +115,11 @@ TEST(Age, Keys) {
   wrong[20] = wrong[20] == 'q' ? 'p' : 'q';
   for (const std::string& text : {wrong, std::string(), std::string("age1"), std::string("ssh-ed25519 AAAA")})
     EXPECT_FALSE(ParseRecipient(text).ok()) << text;
-  const auto swapped = ParseRecipient(kPrivate);
-  EXPECT_THAT(std::string(swapped.status().message()), HasSubstr("this is a private key"));
-  EXPECT_THAT(std::string(swapped.status().message()), ::testing::Not(HasSubstr("GFPYY")));
+  for (const std::string before : {"", " ", "\"", "# created: 2026\n"}) {
+    const auto swapped = ParseRecipient(before + kPrivate);
+    EXPECT_THAT(std::string(swapped.status().message()), HasSubstr("this is a private key"));
+    EXPECT_THAT(std::string(swapped.status().message()), ::testing::Not(HasSubstr("GFPYY")));
+  }
   for (const std::string& text : {std::string(), std::string("# nothing"), std::string(kPublic)})
     EXPECT_FALSE(ParseIdentities(text).ok()) << text;
   EXPECT_THAT(std::string(ParseIdentities(std::string(kPrivate) + "x").status().message()),

@@ -7,6 +7,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "lib/base/file.h"
+#include "lib/engine/postgres/text/conf.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -129,6 +130,13 @@ TEST_F(SettingsGuardTest, WithoutFormerLinesABadOneOpensNothing) {
   EXPECT_THAT(guard.Active().hba, ElementsAre("host all all all reject"));
   EXPECT_THAT(guard.Problems(), ElementsAre(HasSubstr("nobody but the members")));
   EXPECT_THAT(guard.Problems()[0], Not(HasSubstr("geheim")));
+}
+
+TEST(RedactHbaLine, ShowsNoPartOfAPassword) {
+  EXPECT_EQ(RedactHbaLine("host all all all md5"), "host all all all md5");
+  EXPECT_EQ(RedactHbaLine("host a ldap ldapbindpasswd=\"two words\" x=y"), "host a ldap ldapbindpasswd=...");
+  EXPECT_EQ(RedactHbaLine("host a ldap LDAPBindPasswd = unclosed\" quote"), "host a ldap LDAPBindPasswd=...");
+  EXPECT_EQ(RedactHbaLine("host\ta\tradius\tradiussecrets=\"a, b\""), "host\ta\tradius\tradiussecrets=...");
 }
 
 // A library that is not there is taken by a reload, and keeps the next server from starting.

@@ -53,6 +53,8 @@ struct ConfProblem {
 ConfProblem CheckParameter(absl::string_view name, absl::string_view value);
 // One line of postgresql.hba.
 ConfProblem CheckHbaLine(absl::string_view line);
+// For messages: the line up to its first password. The rest is cut, since a bad line may be quoted wrongly.
+std::string RedactHbaLine(absl::string_view line);
 // Every problem of the configuration's parameters, one a line; "" when there is none.
 std::string CheckParameters(const std::map<std::string, std::string>& parameters);
 // The reason why Mainstay keeps this parameter for itself; null when it does not.

@@ -20,6 +20,16 @@ bool IsSimpleRole(absl::string_view name) {
 
 }  // namespace
 
+std::string RedactHbaLine(absl::string_view line) {
+  const std::string lower = absl::AsciiStrToLower(line);
+  size_t end = line.size();
+  for (const absl::string_view option : {"ldapbindpass", "radiussecret", "passwd=", "secret=", "secrets="}) {
+    const size_t at = lower.find(option.data());
+    if (at != std::string::npos) end = std::min(end, lower.find_first_of("= \t", at));
+  }
+  return Cut(absl::StrCat(line.substr(0, end), end < line.size() ? "=..." : ""), 200);
+}
+
 ConfProblem CheckHbaLine(absl::string_view line) {
   if (line.find_first_of(absl::string_view("\n\r\0", 3)) != absl::string_view::npos)
     return {"has a line break or a NUL", "write one entry a line"};
@@ -59,7 +69,7 @@ absl::StatusOr<std::string> BuildHba(const Options& o, const Settings& s, const 
   for (const std::string& line : s.hba) {
     if (const ConfProblem problem = CheckHbaLine(line); !problem.what.empty()) {
       return absl::InvalidArgumentError(
-          absl::StrCat("postgresql.hba: '", Cut(line, 80), "' ", problem.what, "; ", problem.remedy));
+          absl::StrCat("postgresql.hba: '", RedactHbaLine(line), "' ", problem.what, "; ", problem.remedy));
     }
     absl::StrAppend(&out, line, "\n");
   }

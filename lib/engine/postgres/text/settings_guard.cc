@@ -21,20 +21,6 @@ namespace {
 constexpr size_t kMaxSettingsBytes = 4 << 20;
 constexpr char kRejectAll[] = "host all all all reject";
 
-// A line of pg_hba.conf for messages, with its passwords redacted.
-std::string Shown(absl::string_view line) {
-  std::string out;
-  for (const absl::string_view word : absl::StrSplit(line, ' ', absl::SkipEmpty())) {
-    const size_t equals = word.find('=');
-    const bool secret =
-        equals != absl::string_view::npos && (absl::StrContains(word.substr(0, equals), "passwd") ||
-                                              absl::StrContains(word.substr(0, equals), "secret"));
-    absl::StrAppend(&out, out.empty() ? "" : " ",
-                    secret ? absl::StrCat(word.substr(0, equals), "=...") : std::string(word));
-  }
-  return Cut(out, 200);
-}
-
 bool IsNamed(absl::string_view text, absl::string_view name) {
   const auto inside = [](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '.';
@@ -219,10 +205,10 @@ void SettingsGuard::RefuseHba(absl::string_view line, absl::string_view words) {
   }
   if (active_.hba == configured_.hba) KeepFormerHba();
   const bool former = accepted_.has_value() && active_.hba == accepted_->hba;
-  problems_.push_back(
-      absl::StrCat("postgresql.hba: '", Shown(line), "' is refused by PostgreSQL (", Sentence(words), "). ",
-                   former ? "The former lines stay in force until it is corrected"
-                          : "Until it is corrected nobody but the members can connect over the network"));
+  problems_.push_back(absl::StrCat(
+      "postgresql.hba: '", RedactHbaLine(line), "' is refused by PostgreSQL (", Sentence(words), "). ",
+      former ? "The former lines stay in force until it is corrected"
+             : "Until it is corrected nobody but the members can connect over the network"));
 }
 
 void SettingsGuard::MarkValidated() {
