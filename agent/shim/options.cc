@@ -202,7 +202,7 @@ void ReadOptions(int argc, char** argv, char** environ_in, Options* o) {
   const uid_t always[] = {geteuid(), o->uid, 0};
   for (uid_t uid : always) {
     // In the shim's own user namespace, unmapped users appear as the overflow uid, which server.cc rejects.
-    if (o->allowed_count < kMaxAllowed) o->allowed[o->allowed_count++] = uid;
+    o->allowed[o->allowed_count++] = uid;
   }
   MakeEnvironment(environ_in, o);
 }

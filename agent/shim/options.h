@@ -32,7 +32,7 @@ struct Options {
   // name=value for postgres -c, redis-server --name value, or RABBITMQ_name=value in its environment
   const char* sets[kMaxSets] = {};
   size_t set_count = 0;
-  uid_t allowed[kMaxAllowed] = {};
+  uid_t allowed[kMaxAllowed + 3] = {};  // --allow-uid, then the shim's user, the database's and root
   size_t allowed_count = 0;
   bool allow_inside = false;  // accept clients of the database's own PID namespace (never in production)
   int64_t stop_timeout = 60 * kSecond;

@@ -12,7 +12,8 @@ from shimcase import *  # noqa: F403
 
 class Socket(Case):
     def test_other_users_are_refused(self):
-        s = self.shim()
+        # As many other users as may be named: they must not displace root or the database's user.
+        s = self.shim(flags=[f"--allow-uid={uid}" for uid in range(40001, 40009)])
         code = ("import sys; sys.path.insert(0, sys.argv[1]); from shimlib import *\n"
                 "try: Link(sys.argv[2]); print('in')\nexcept (Closed, PermissionError) as e: print(type(e).__name__)")
         here = os.path.dirname(os.path.abspath(__file__))
