@@ -219,7 +219,7 @@ class Run {
 
   // RabbitMQ's definitions: prints the differences that remain. Any of them makes the verb fail.
   int Left(const v1::AdminReply& reply) const {
-    if (common_.output != "json")
+    if (!IsMachineReadable(common_))
       for (const std::string& sentence : reply.left()) *program_.out << "  " << Printable(sentence) << "\n";
     return reply.left().empty() ? kExitOk : kExitFailed;
   }

@@ -71,6 +71,9 @@ absl::Status Check(const BackupFlags& flags) {
   if (!flags.expire.empty())
     return absl::InvalidArgumentError(
         "--expire: with a coordinator, the agents' backup.keep sets the retention; leave it out");
+  if (flags.full)
+    return absl::InvalidArgumentError(
+        "--full: a coordinator cannot pass this on; run `mainstay backup --full` beside a member");
   if (!flags.identity.empty())
     return absl::InvalidArgumentError(
         "--identity: with a coordinator, the agents' restore.identity is the key; leave it out");

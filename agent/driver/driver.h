@@ -187,6 +187,7 @@ class Driver : public FenceSink {
   std::vector<election::Member> members_;  // as last passed to the engine
   bool leaving_ = false;                   // the agent is shutting down
   bool pod_ending_ = false;                // the database's container is terminating
+  bool pod_waited_ = false;                // for other members, before it began to stop
   bool pod_end_reported_ = false;          // the end of the handover was logged
   bool shut_down_ = false;                 // the shim was asked to stop the database
   std::string why_;                        // the last decision's sentence

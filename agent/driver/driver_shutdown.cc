@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_join.h"
 #include "agent/driver/driver.h"
+#include "lib/base/log.h"
 
 namespace mainstay::agent {
 
@@ -21,21 +22,27 @@ void Driver::OnPodEnding(const ShimFacts& facts, bool other_shim) {
     pod_end_.Begin(facts.stop_at.is_past() ? MonoTime() : facts.stop_at - handover);
   } else if (pod_ending_ && !facts.ending && other_shim) {
     pod_end_.Withdraw();
-    pod_ending_ = pod_end_reported_ = shut_down_ = false;
+    pod_ending_ = pod_waited_ = pod_end_reported_ = shut_down_ = false;
     if (!leaving_) Handle(election::ShutdownAsked{true});
   }
 }
 
 void Driver::ReportPodWaits(const std::vector<election::Name>& whom) {
+  pod_waited_ = true;
   journal_.Lifecycle("pod.end", audit::Stage::kStarted,
                      "the database's container is terminating: it waits for " + absl::StrJoin(whom, ", ") +
                          " to be healthy first");
 }
 
 void Driver::EndPod() {
-  journal_.Lifecycle("pod.end", audit::Stage::kStarted,
-                     state_.lead ? "the database's container is terminating: hand over first"
-                                 : "the database's container is terminating: stop the database");
+  const char* const next = state_.lead ? "the database's container is terminating: hand over first"
+                                       : "the database's container is terminating: stop the database";
+  // The wait began the audit event; a second start would end it as abandoned.
+  if (pod_waited_) {
+    Log(LogLevel::kInfo, "agent", next);
+  } else {
+    journal_.Lifecycle("pod.end", audit::Stage::kStarted, next);
+  }
   Handle(election::ShutdownAsked{});
 }
 

@@ -48,8 +48,6 @@ class HttpAccess {
   bool tls_ = false;
 };
 
-// Reads a file that holds only a password and an optional final line break.
-absl::StatusOr<std::string> ReadPasswordFile(const std::string& path);
 // Constant-time comparison: its duration depends only on the length of `given`.
 bool SameSecret(const std::string& given, const std::string& secret);
 

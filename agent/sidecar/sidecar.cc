@@ -260,7 +260,7 @@ void Sidecar::CheckResources() {
 
 void Sidecar::OnSignal(int signal) {
   if (driver_ == nullptr || api_servers_ == nullptr) {  // not begun yet
-    ending_ = signal != SIGHUP;
+    ending_ = ending_ || signal != SIGHUP;
     return;
   }
   if (signal == SIGHUP) {
@@ -369,6 +369,7 @@ int Sidecar::Finish() {
   driver_->Stop();
   bool all = watcher_->Stop(seconds(1));
   all = (jobs_ == nullptr || jobs_->Stop(seconds(1))) && all;
+  all = (dumps_ == nullptr || dumps_->Stop(seconds(1))) && all;
   all = (backups_ == nullptr || backups_->Stop(seconds(1))) && all;
   all = (archive_ == nullptr || archive_->Stop(seconds(1))) && all;
   all = metrics_->Stop(seconds(1)) && all;

@@ -149,7 +149,7 @@ void RestartOne(const ClusterState& cluster, const std::string& name, bool leads
   }
   Add(plan, v1::STEP_KIND_WAIT_MEMBER, name,
       absl::StrCat(name, leads ? " is up and accepts writes again" : " is up and streaming again"));
-  Add(plan, v1::STEP_KIND_WAIT_SYNC, "", "the requested number of standbys acknowledge writes");
+  Add(plan, v1::STEP_KIND_WAIT_SYNC, "", "the requested number of replicas acknowledge writes");
 }
 
 // Replicas first, the primary last: as a replica, after a switchover.

@@ -58,12 +58,12 @@ std::string NotBack(const ClusterState& cluster, const Member* m, MonoTime answe
 }
 
 std::string NotInSync(const ClusterState& cluster) {
-  if (cluster.leader == nullptr) return "no reachable member is the leader";
+  if (cluster.leader == nullptr) return "no reachable member is the primary";
   const int goal = SyncGoal(cluster);
   if (goal == 0) return "";
   const v1::DurabilityStatus& d = cluster.leader->status()->durability();
   if (d.in_force() != d.wished()) return "the durability in force is weaker than requested";
-  return d.sync_k() >= goal ? "" : absl::StrCat(d.sync_k(), " of ", goal, " standbys acknowledge");
+  return d.sync_k() >= goal ? "" : absl::StrCat(d.sync_k(), " of ", goal, " replicas acknowledge");
 }
 
 // RestoreData takes longer than other requests.
@@ -218,7 +218,7 @@ Next PlanRun::Asking(v1::Step* step, const ClusterState& cluster, MonoTime now) 
       step->member() != plan_.leader()) {
     Fail(absl::StrCat(
         step->member(),
-        " became the leader after the plan was made, so it was not restarted; request the restart again"));
+        " became the primary after the plan was made, so it was not restarted; request the restart again"));
     return {Next::Kind::kEnded, {}};
   }
   if (now - began_ > PatienceOf(verb)) {
@@ -294,7 +294,7 @@ Next PlanRun::Following(v1::Step* step, const ClusterState& cluster, MonoTime no
     unheard_since_ = now;
   } else if (now - unheard_since_ > (heard ? kJobIsNew : kMemberPatience)) {
     Fail(absl::StrCat(
-        heard ? absl::StrCat("the agent of ", step->member(), " was restarted, which ended it")
+        heard ? absl::StrCat("the agent of ", step->member(), " restarted, so the job was aborted")
               : absl::StrCat(step->member(), " is unreachable after ", FormatDuration(kMemberPatience)),
         unchanged, "; try again"));
     return {Next::Kind::kEnded, {}};

@@ -150,7 +150,7 @@ absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op
   MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
   if (standby) return absl::FailedPreconditionError("this database is a standby: it has no synchronous set");
   // Before peers_ changes: the slots are compared with it.
-  if (absl::Status slots = slots_.Keep(op.peers, false, deadline); !slots.ok()) {
+  if (absl::Status slots = slots_.Keep(op.peers, false, deadline); !slots.ok() && !absl::IsCancelled(slots)) {
     Log(LogLevel::kWarn, "postgres", "could not create a replication slot for every member",
         {{"error", slots}});
   }

@@ -32,7 +32,8 @@ void PostgresEngine::SettleAsPrimary(MonoTime deadline) {
   if (!settle_due_) return;
   settle_due_ = false;
   slots_.Open(deadline);  // retries what failed before the promotion
-  if (absl::Status slots = slots_.Keep(peers_.members, true, deadline); !slots.ok()) {
+  if (absl::Status slots = slots_.Keep(peers_.members, true, deadline);
+      !slots.ok() && !absl::IsCancelled(slots)) {
     Log(LogLevel::kWarn, "postgres", "could not create a replication slot for every member",
         {{"error", slots}});
   }

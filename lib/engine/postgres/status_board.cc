@@ -67,6 +67,7 @@ void StatusBoard::SetRisks(std::vector<std::string> problems, std::string server
 
 void StatusBoard::SetSlotNote(std::string note, MonoTime until) {
   const std::lock_guard<std::mutex> guard(mutex_);
+  failover_drops_.clear();  // of this member's time as primary
   slot_note_ = std::move(note);
   slot_note_until_ = until;
 }

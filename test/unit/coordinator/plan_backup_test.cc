@@ -160,7 +160,7 @@ TEST_F(BackupPlans, FailuresSayThatNothingChanged) {
   }
   EXPECT_EQ(restarted.plan().state(), v1::STEP_STATE_FAILED);
   EXPECT_THAT(restarted.plan().message(),
-              HasSubstr(absl::StrCat("was restarted, which ended it", kUnchanged)));
+              HasSubstr(absl::StrCat("restarted, so the job was aborted", kUnchanged)));
   PlanRun gone = Run(AdminVerb::kBackup);
   Advance(&gone);
   fleet_.Failed(AddressOf("pg", "a"), "no route");

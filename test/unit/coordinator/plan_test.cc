@@ -268,7 +268,7 @@ TEST_F(Plans, ARestartEndsWhenTheRolesChangedUnderIt) {
       },
       200);
   EXPECT_EQ(run.plan().state(), v1::STEP_STATE_FAILED);
-  EXPECT_THAT(run.plan().message(), HasSubstr("c became the leader after the plan was made"));
+  EXPECT_THAT(run.plan().message(), HasSubstr("c became the primary after the plan was made"));
 }
 
 TEST_F(Plans, MembersByNameInPlaceAndPendingOnly) {

@@ -64,6 +64,8 @@ TEST(Flags, SeveralValuesInAllWays) {
 }
 
 TEST(Flags, ACoordinatorsAddressIsChecked) {
+  EXPECT_THAT(Invoke({"backup", "--full", "--coordinator", "unix:/nowhere"}).err,
+              HasSubstr("--full: a coordinator cannot pass this on"));
   const Result r = Invoke({"status", "--coordinator", "b"});
   EXPECT_EQ(r.code, kExitUsage);
   EXPECT_THAT(r.err, HasSubstr("the coordinator's address b has no port; write host:port or unix:/path"));

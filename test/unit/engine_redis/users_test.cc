@@ -99,6 +99,7 @@ TEST(UsersFile, NobodyGetsInByChance) {
             "client can log in. Write the clients' users there, with passwords");
   EXPECT_EQ(WhyExposed(closed, true, door("* -::*", "6.2.6")), "");
   EXPECT_TRUE(absl::StrContains(WhyExposed(open, true, door("* -::*", "6.2.6")), "user default off"));
+  EXPECT_EQ(WhyExposed({{"default", {"off", "nopass"}}}, true, door("* -::*", "6.2.6")), "");
   EXPECT_EQ(WhyUnreachable(open, door("* -::*", "6.2.6")), "") << "members come in, like everybody";
   parameters = {{"protected-mode", "no"}};
   EXPECT_FALSE(IgnoresProtectedMode(door("* -::*", "6.2.6"))) << "asked for";

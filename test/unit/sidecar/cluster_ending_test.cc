@@ -73,6 +73,7 @@ TEST(Cluster, AnEndingPodWaitsUntilTheOthersAreWell) {
   c.StartAgent(replicas[0]);
   EXPECT_TRUE(c.loop().RunUntilTrue(seconds(20), [&] { return !c.world().Running(replicas[1]); }))
       << c.Dump();
+  EXPECT_EQ(c.Audited(replicas[1], {R"("action":"pod.end")", R"("stage":"failed")"}), 0);
   // That one does not come back. The primary waits, and hands over in time all the same.
   c.KillNode(replicas[1]);
   c.loop().RunFor(seconds(10));

@@ -195,6 +195,15 @@ bool DefaultIsOpen(const AclUsers& clients) {
   }
   return open;
 }
+
+bool DefaultIsOff(const AclUsers& clients) {
+  const AclRules* rules = FindUser(clients, "default");
+  bool off = false;
+  for (const std::string& rule : rules == nullptr ? AclRules{} : *rules) {
+    if (rule == "on" || rule == "off" || rule == "reset") off = rule != "on";
+  }
+  return off;
+}
 }  // namespace
 
 std::string WhyUnreachable(const AclUsers& clients, const Exposure& exposure) {
@@ -218,7 +227,7 @@ std::string WhyExposed(const AclUsers& clients, bool have_file, const Exposure& 
     return absl::StrCat("redis.users_file is not set, and ", exposure.server.ToString(),
                         " would let every machine in without a password: no client can log in. Write the "
                         "clients' users there, with passwords");
-  if (!DefaultIsOpen(clients)) return "";
+  if (!DefaultIsOpen(clients) || DefaultIsOff(clients)) return "";
   return absl::StrCat("redis.users_file: the user default has no password, and ", exposure.server.ToString(),
                       " lets every machine in: give it one, or write 'user default off'");
 }
