@@ -1,13 +1,17 @@
 #!/usr/bin/python3
 """How long after its deadline can a fenced PostgreSQL still acknowledge a write?
 
-Usage: fence.py SHIM [--fences N] [--writers N] [--mode namespace|session] [--agent running|stopped] [--json FILE]
+Usage: fence.py SHIM [--fences N] [--writers N] [--mode namespace|session] [--agent running|stopped] [--starve N] [--json FILE]
+
+SHIM is build/<dir>/agent/shim/mainstay-shim. `--agent stopped` stops the process that arms the deadline (SIGSTOP), `--starve` runs
+busy loops beside it, and `--mode session` works without a PID namespace. Prints a table and one line of JSON.
 
 Starts PostgreSQL 15 under mainstay-shim (fsync and synchronous_commit on, the defaults), lets WRITERS processes insert one row per
-transaction and note CLOCK_BOOTTIME at each acknowledgement, arms a deadline, and lets it pass. Repeats N times (recovery in
-between; writers run SCHED_FIFO so that a busy machine does not stamp late). An acknowledgement later than the deadline is what another primary could conflict with; it is reported per fence.
-Needs root and a user `postgres`; needs python3-psycopg2. Ends with status 1 when an acknowledgement came after the shim said
-that everything is dead.
+transaction and note CLOCK_BOOTTIME at each acknowledgement, arms a deadline, and lets it pass. Repeats N times, with a recovery in
+between. Writers run SCHED_FIFO so that a busy machine does not stamp late.
+
+`deadline -> last acknowledgement` is what a new primary's first write could overlap with; it must stay below `election.fence`.
+Needs root, a user `postgres` and python3-psycopg2. Ends with status 1 when an acknowledgement came after the shim said `fenced`.
 """
 import argparse
 import json

@@ -3,6 +3,9 @@
 
 Debian's own are there. The others come from conda-forge by micromamba (or mamba, conda), or from Debian's backports and later releases, into the
 cache, a few seconds each; nothing is installed in the system. What runs is what `./dev test integration` and `clusters` run, told by the environment where the server is.
+
+The cache is ~/.cache/mainstay/servers. To run the tests with other builds, set MAINSTAY_PG_BIN, MAINSTAY_REDIS_BIN, or MAINSTAY_RABBIT_BIN and
+MAINSTAY_ERLANG_BIN to their program folders.
 """
 import argparse
 import datetime

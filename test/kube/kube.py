@@ -10,7 +10,17 @@
   build                              fetch, make and install what all this needs (once; 2 minutes, without micromamba 12 to 20)
   node NAME run PROGRAM ...                        a program of this machine in the node's network
 
---prefix P (or $MAINSTAY_BED) before the verb names another bed beside the first. Needs root. docs/TESTBED.md tells how it works.
+--prefix P (or $MAINSTAY_BED) before the verb names another bed beside the first. First steps and limits: docs/TESTBED.md.
+
+Needs root, network namespaces with veth, bridge and iptables, writable cgroups, overlayfs, 2 GB of memory and Go 1.25. `build` is
+fast with micromamba, mamba or conda; `up` takes 10 s on 2 cores. After `up --keep` the logs are in /var/tmp/mainstay-bed-ms/logs.
+
+Each node has 4 volumes of 40 Gi (class `local`). Services are reachable from nodes and pods only. A node without network becomes
+NotReady after 21 s (Kubernetes' default: 50 s). Images of the charts' default versions need conda-forge, whose packages stay cached
+until `./dev image --fresh`; of Redis 8's modules they have only RediSearch.
+
+layout.py has the addresses and folders. Tests use bed.py, or apiserver.py for an API server alone, which prefers $KUBEBUILDER_ASSETS.
+
 Exit status: 0 done, 1 failed, 2 wrong usage, 3 this machine cannot (the text says why and what to do)
 """
 import argparse

@@ -1,5 +1,5 @@
 // What disks and restarts make of the data: replay takes its time, old log is recycled, copies reach the disk
-// late, disks are full. docs/SIMULATION.md tells what of it real servers do.
+// late, disks are full. The comments "Fact:" at the tests tell what of it real servers do.
 #include <algorithm>
 
 #include "test/sim/world.h"

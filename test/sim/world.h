@@ -2,9 +2,23 @@
 // networks between them, driven by one queue of events in simulated time. The same Plan gives the same run,
 // to the last bit of `hash`.
 //
-// What is simulated and what every fault means: docs/SIMULATION.md. Units:
-// nanoseconds of real (simulated) time unless a value is said to be of a
-// member's own clock. Thread rules: one World per thread; Worlds share nothing.
+// What is simulated (how to run it: docs/SIMULATION.md):
+//   clocks    each has its own offset and a rate error of up to 0.1 %
+//   agent     crashes or pauses between any two actions, and then forgets what is not on disk
+//   shim      kills the database at most half of `fence` late; in some profiles it is paused too
+//   database  logs branch at each promotion; links delay and break; new settings reach each process at
+//             another moment; operations take time, fail, or succeed unnoticed. It misleads as real
+//             servers do (the comments "Fact:" at their tests)
+//   disks     one member per run loses its disk, never the only one with all data
+//   lock      linearizable; requests and answers are late or lost, watches lie; the object is deleted,
+//             edited, or replaced by an old one (`restore_lock`), which gives up older acknowledgements
+//             and epochs
+//   networks  cut one way or both
+//   faults    drawn from the seed; a third waits for a critical moment, such as a freeze or a promotion.
+//             Administrators use all verbs
+//
+// Units: nanoseconds of real (simulated) time unless a value is said to be of a member's own clock.
+// Thread rules: one World per thread; Worlds share nothing.
 #ifndef MAINSTAY_TEST_SIM_WORLD_H_
 #define MAINSTAY_TEST_SIM_WORLD_H_
 

@@ -32,6 +32,8 @@ class Copies : public testing::Test {
   std::string fast_;
 };
 
+// Fact: a tablespace's folder is this member's alone if the primary does not see a file created there. While
+// the primary is unreachable, nothing is removed. In-place tablespaces (15) belong to the data directory.
 TEST_F(Copies, ATablespaceIsRecreatedBesideThePresentOne) {
   Open();
   const std::string first = Folder(b_);
@@ -47,6 +49,8 @@ TEST_F(Copies, ATablespaceIsRecreatedBesideThePresentOne) {
   EXPECT_EQ(Rows(a_), "10000") << "the leader's folder is above";
 }
 
+// Fact: pg_rewind touches only this member's files if no other copy lies below a tablespace's folder.
+// Otherwise the member is cloned.
 TEST_F(Copies, TablespacesAreRewound) {
   Open();
   Node& d = c_[2];

@@ -41,6 +41,11 @@ void ExpectFollows(Cluster& c, Node& standby, Node& leader, election::Epoch epoc
 
 // Both give their timeline the same number. A round for each order of their ends, and one for two different
 // places where they left the common line.
+// Fact: a member's data are part of the primary's history if both logs have the same bytes before the
+// member's end, back to a record that only one server can have written. A short log without such a record
+// must match entirely. Timeline numbers can be equal by chance.
+// Fact: pg_rewind has rewound if `backup_label` exists. "No rewind required" leaves none, and the member is
+// cloned. Up to 15, pg_rewind compares the timeline of the last checkpoint.
 TEST(History, TwoLeadersWithTheSameTimelineNumber) {
   struct Round {
     const char* what;
@@ -114,6 +119,8 @@ TEST(History, BackAfterTwoFailovers) {
 }
 
 // A crash may leave the beginning of a record at the end of a standby's log: that is nothing to throw away.
+// Fact: what lies behind a fork is no write if the record there is incomplete. While more arrives, the stream
+// is ended first.
 TEST(History, AHalfReceivedRecordIsNoHistory) {
   Cluster c;
   c.Open(2);
@@ -160,6 +167,8 @@ void DropLogOf(Node& leader, const Node& n) {
   EXPECT_GT(leader.Sql("SELECT min(name) FROM pg_ls_waldir()"), first);
 }
 
+// Fact: the primary lacks the log that a member needs if no file that could hold it can be read there.
+// Exactly at a file's end, the primary is asked again.
 TEST(History, AMemberWhoseLogIsGoneIsCloned) {
   Cluster c;
   KeepLittleLog(c);

@@ -25,6 +25,8 @@ void KillDatabase(Node& n) {
 // The power fails, and the standby comes back first. What holds up its replay
 // then, however long, must not make it say that it has less than it has. (A
 // delay does so reliably; a report's transaction or a gigabyte would, too.)
+// Fact: a standby's log ends at the later of pg_last_wal_receive_lsn() and pg_last_wal_replay_lsn(). After a
+// start, while the first is NULL, the files of pg_wal are read instead.
 TEST(LogEnd, WhatIsOnDiskCountsBeforeItIsReplayed) {
   Cluster c;
   c.Open(1, 1);
@@ -56,6 +58,7 @@ TEST(LogEnd, WhatIsOnDiskCountsBeforeItIsReplayed) {
 }
 
 // The server's own word, once it has come to its end, is the same to the byte.
+// Fact: the end that is read from the files equals pg_last_wal_replay_lsn() once that no longer moves.
 TEST(LogEnd, IsWhereReplayEnds) {
   Cluster c;
   c.Open(1);
@@ -83,6 +86,9 @@ TEST(LogEnd, IsWhereReplayEnds) {
 }
 
 // Neither the proof of a freeze nor the way to the end.
+// Fact: a standby receives nothing more once its startup process confirms a pause of replay after it has read
+// the new files. An administrator's pause is ended first. PostgreSQL 13 does not confirm, so several turns of
+// its loop are awaited.
 TEST(LogEnd, APauseOfReplayEndsWithAFreeze) {
   Cluster c;
   c.Open(1);
@@ -101,6 +107,8 @@ TEST(LogEnd, APauseOfReplayEndsWithAFreeze) {
 
 // As long as replay gets on it is waited for, whatever the
 // deadline was; when it stands still that is an error.
+// Fact: a promotion progresses while pg_last_wal_replay_lsn() rises. That can be read only once the server
+// accepts connections.
 TEST(Promotion, HasTheTimeThatReplayTakes) {
   Cluster c;
   c.Open(1);
@@ -139,6 +147,8 @@ TEST(Promotion, HasTheTimeThatReplayTakes) {
 }
 
 // A report on the standby needs rows that the log removes, and may hold replay up for ever.
+// Fact: a client blocks replay if, after 100 ms without progress, the startup process waits for
+// RecoveryConflict*, a lock or a buffer pin.
 TEST(Promotion, EndsTheQueryThatHoldsUpReplay) {
   Cluster c;
   c[1].options.settings.parameters["max_standby_streaming_delay"] = "-1";

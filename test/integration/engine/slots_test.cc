@@ -41,6 +41,8 @@ ino_t Inode(Node& node) {
   return stat(node.options.data_dir.c_str(), &st) == 0 ? st.st_ino : 0;
 }
 
+// Fact: a standby keeps the log that others need from the `restart_lsn` of its copied slots on, after its
+// first 5 s and up to `slot_wal_cap`.
 TEST(Slots, AMemberThatWasAwayFindsItsLogOnTheNextPrimary) {
   Cluster c;
   Configure(c, {{"wal_keep_size", "0"}, {"min_wal_size", "32MB"}, {"max_wal_size", "32MB"}});
@@ -151,6 +153,8 @@ TEST(Slots, AStandbyWhoseSessionWasEndedLogsInAgainAndReportsAWrongPassword) {
   }));
 }
 
+// Fact: a logical slot is stale if the data were last a primary's and now follow another server. Up to 15, so
+// is any on a standby except Mainstay's copies; from 17 on, also one with `failover AND NOT synced`.
 TEST(Slots, LogicalSlotsOfAFormerPrimaryAreNeverReadAgain) {
   Cluster c;
   Configure(c, {{"wal_level", "logical"}});
@@ -225,6 +229,8 @@ class Consumer {
   std::thread thread_;
 };
 
+// Fact: a stopped primary's log is complete if pg_controldata says "shut down". It does not if the server was
+// killed at `stop_timeout`.
 TEST(Slots, ConsumersThatDoNotConfirmHoldUpNoShutdown) {
   Cluster c;
   Configure(c, {{"wal_level", "logical"}});
@@ -242,6 +248,8 @@ TEST(Slots, ConsumersThatDoNotConfirmHoldUpNoShutdown) {
   EXPECT_EQ(b.ProbeUntil([&](const auto& r) { return r.offset >= end->offset; }).offset, end->offset);
 }
 
+// Fact: from 17 on, a consumer can continue on the next primary if its slot is `synced AND NOT temporary` on
+// the standby. A new slot gets there once its consumer has advanced.
 TEST(Slots, LogicalSlotsWithFailoverGoOnWithoutAGap) {
   Cluster c;
   Configure(c, {{"wal_level", "logical"}});
@@ -303,6 +311,9 @@ TEST(Slots, AlterSystemOnThePrimaryMakesLogicalSlotsPossibleEverywhere) {
 
 // PostgreSQL 13 to 16 know no copies: the standby reads the primary's file of the slot at a start, for which it
 // asks.
+// Fact: up to 16, a copied logical slot may be read if the primary's slot for this standby has a
+// `catalog_xmin`, and the copy is as far as the primary's logical slot was then. That is never so before the
+// standby's first feedback after a start or a change of primary.
 TEST(Slots, LogicalSlotsGoOnWithoutAGapBefore17) {
   Cluster c;
   Configure(c, {{"wal_level", "logical"}});

@@ -123,6 +123,7 @@ TEST(RedisBasics, ACleanStopOfAllMembersLosesNothing) {
   }
 }
 
+// Fact: once its link is up, a replica's login user proves that it streams from this term's primary.
 TEST(RedisBasics, NobodyStreamsFromAnEarlierTerm) {
   Cluster c;
   c.Open(2);

@@ -151,6 +151,9 @@ TEST(RedisFiles, AnOlderSaveClaimsNoMoreThanItHas) {
 
 // WAIT sends bytes to the replicas that no file has. The replica's
 // offset is noted after many of them, the primary's before.
+// Fact: an append-only file reaches to its last mark (lib/engine/redis/text/position_marks.h) plus the whole
+// commands behind it. Without a mark, it reaches to the offset noted with it plus the bytes since, which is
+// inexact because the stream also has PING and REPLCONF GETACK.
 TEST(RedisFiles, WhoHasOneWriteMoreReachesFurtherAfterManyWaits) {
   Cluster c(kAppendOnly);
   c.Open(1);

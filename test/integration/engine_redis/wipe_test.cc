@@ -106,6 +106,7 @@ TEST(RedisWipe, AnAppendOnlyFileReachesAtLeastWhatWasNoted) {
 }
 
 // The election judged one process; another one has come since.
+// Fact: the judged process still runs if `run_id` is the same; it is new at each start.
 TEST(RedisWipe, AnotherProcessThanTheOneThatWasJudgedIsNotOpened) {
   Cluster c(kAof);
   Fill(c);

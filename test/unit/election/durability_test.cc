@@ -33,6 +33,8 @@ AdminAsked Ask(Durability d) {
   return a;
 }
 
+// Fact: the wanted durability is `durability_asked` in the record, once that write is acknowledged. A
+// primary's agent of 0.1.0 drops the field.
 TEST(Durability, WhatIsAskedForGoesIntoTheRecordBeforeItCounts) {
   Result r = Step(MakePrimary(kGuarded, std::nullopt), Ask(kStrict), kNow);
   ASSERT_NE(Written(r), nullptr);

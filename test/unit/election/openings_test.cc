@@ -123,6 +123,8 @@ Release ReleasedAfter(uint64_t end) {
 }
 
 // With a sync set it alone is known to have everything, as it won the lock: nobody else could go next.
+// Fact: a failed opening acknowledged nothing if the log ends where it did when the lock was won. If the log
+// grew or cannot be read, only that member may become primary.
 TEST(Openings, OthersMayLeadNextWhenNothingWasAddedToItsLog) {
   EXPECT_TRUE(ReleasedAfter(1000).complete);
   EXPECT_EQ(ReleasedAfter(1000).final.offset, 1000u);

@@ -126,6 +126,8 @@ FreezeAnswered Replaying() {
   return a;
 }
 
+// Fact: a successful freeze tells where a member's log ends. During replay the member cannot tell, so the
+// others wait if its log may count.
 TEST(Takeover, WhereItsLogMayCountAMemberThatReplaysIsWaitedFor) {
   State s = Candidate(Durability::kGuarded);
   EXPECT_THAT(Decided(s, Replaying()),
@@ -194,6 +196,8 @@ TEST(Takeover, APrimarySaysThatItLeads) {
   EXPECT_TRUE(Asked(Candidate(Durability::kGuarded), 1).leads) << "whatever else it refuses for";
 }
 
+// Fact: a member is primary if its field `leads` says so: it holds the lock within its permission. Agents of
+// 0.1.0 report that only as text (Convert.AnOlderPrimaryIsKnownByItsWords).
 TEST(Takeover, LeadsFlagIsNotParsedFromRefusalText) {
   State s = Candidate(Durability::kGuarded);
   s.attempt.cause = Cause::kSuspected;

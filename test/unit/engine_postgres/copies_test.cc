@@ -25,6 +25,8 @@ absl::StatusOr<Volume> Fake(const std::string& path) {
   return absl::NotFoundError(path);
 }
 
+// Fact: the primary's sizes and the free space here tell whether a second copy fits. Files grow meanwhile, so
+// the present data stay until the new ones stream.
 TEST(RoomTest, WhatOneVolumeNeedsIsAddedUp) {
   EXPECT_TRUE(CheckRoom({{"/small/pg", 60 * kMb}, {"/unseen", 9000 * kMb}}, Fake).ok());
   const absl::Status status = CheckRoom({{"/small/pg", 60 * kMb}, {"/small/fast", 60 * kMb}}, Fake);

@@ -65,6 +65,9 @@ TEST(BlamedParameters, ByLineByNameAndByQuotedWord) {
   EXPECT_THAT(BlamedParameters("mainstay.conf line 99999999999999999999\n", kConf, all), IsEmpty());
 }
 
+// Fact: the configured settings are in force if pg_file_settings and pg_hba_file_rules show no error and
+// nothing is `pending_restart`. Those that need a restart are proven by `postgres -C` (libraries from 15 on)
+// and by the start.
 TEST_F(SettingsGuardTest, ARefusedParameterKeepsTheValueOfBefore) {
   SettingsGuard guard(Path(), With({{"work_mem", "8MB"}}));
   EXPECT_FALSE(guard.validated()) << "no server ran with them yet";

@@ -29,6 +29,8 @@ struct Files {
   int64_t grown = 0;
 };
 
+// Fact: the newest file is the whole one that reaches furthest. Where positions do not compare, the times of
+// the files decide.
 TEST(ChooseFile, TheAppendOnlyFileWhileEachChangeGoesThere) {
   Files f;
   EXPECT_EQ(f.Choose(), SavedFile::kAof) << "its noted reach is a lower bound: no reason for an older save";
@@ -114,6 +116,9 @@ TEST(ChooseFile, ADamagedOneIsNotPassedOver) {
   EXPECT_EQ(f.Choose(), SavedFile::kRdb) << "nothing is lost with it";
 }
 
+// Fact: the append-only file has what is in memory if INFO shows `aof_enabled:1`, `aof_last_write_status:ok`
+// and no first rewrite. It has not while a copy is loaded or first rewritten (Valkey 9.1 uses the copy as its
+// base at once).
 TEST(AgeOfAof, AsTheServerTells) {
   const auto age = [](PersistenceFacts facts, bool first) {
     return AgeOfAof(facts, [first] { return first; });

@@ -82,6 +82,8 @@ TEST_F(Aof, NoMarkNoGrowth) {
 
 constexpr char kName[] = "appendonly.aof";
 
+// Fact: an append-only file exists if its manifest does (before 7.0: the file itself); the folder proves
+// nothing. It does not exist before the first rewrite has ended.
 TEST_F(Aof, AFolderWithoutAManifestIsNoAppendOnlyFile) {
   EXPECT_EQ(ReadAofFiles(dir_, kName).state, FileState::kMissing);
   Write("temp-appendonly.aof.incr", 5);  // the first rewrite had begun
@@ -106,6 +108,8 @@ TEST_F(Aof, AManifestWhoseFilesAreThereIsWhole) {
   EXPECT_EQ(files.name, kName);
 }
 
+// Fact: an append-only file is whole if every file in its manifest exists and the base is not empty. The last
+// file may be cut: commands end with CR LF, and zero bytes behind the last one are no data.
 TEST_F(Aof, WhatAManifestNamesAndIsNotThereIsNamed) {
   Write("appendonly.aof.2.incr.aof", 5);
   Manifest("file appendonly.aof.2.base.rdb seq 2 type b\nfile appendonly.aof.2.incr.aof seq 2 type i\n");
@@ -219,6 +223,8 @@ class Rdb : public Aof {
   const std::string end_ = std::string("\xff") + std::string(8, '\0');
 };
 
+// Fact: `repl-id` and `repl-offset` in its header tell how far dump.rdb reaches. If the primary had no
+// backlog, the offset before that save does.
 TEST_F(Rdb, TellsItsPlaceInTheHistory) {
   EXPECT_EQ(ReadRdbFile(dir_).state, FileState::kMissing);
   const std::string head =
@@ -257,6 +263,7 @@ TEST_F(Rdb, TellsWhoWroteIt) {
   EXPECT_EQ(ReadSavedBy(dir_ + "/none").format, 0);
 }
 
+// Fact: dump.rdb is whole if it begins with REDIS or VALKEY and has its end mark.
 TEST_F(Rdb, WithoutItsEndIsDamaged) {
   for (const std::string& bytes :
        {std::string(), std::string("REDIS0010"), "REDIS0010" + std::string(300, 'x')})

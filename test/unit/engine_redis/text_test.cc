@@ -137,6 +137,8 @@ TEST(AssessData, FromBeforeTheLastTerm) {
 }
 
 // A copy of the primary is of its term, also before the position at which this member noted the term.
+// Fact: the replication id tells the term of saved data, because the agent notes each id with its term.
+// Agents of 0.1.0 did not.
 TEST(AssessData, AnRdbFileTellsOfWhichTermItIs) {
   DataState data = Known();
   data.terms = {2, 3};
@@ -170,6 +172,8 @@ TEST(AssessData, AnAppendOnlyFileReachesWhatWasAppendedToIt) {
   EXPECT_EQ(AssessData(Known(), Server("run2", "random", 0, 0), 31).position, 0u) << "nothing came back";
 }
 
+// Fact: a member lost its data if a new process has no keys although keys were noted. That cannot be told
+// while `loading:1`, nor in the first seconds after the first key.
 TEST(AssessData, NothingCameBack) {
   const DataAssessment v = AssessData(Known(), Server("run2", "random", 0, 0));
   EXPECT_TRUE(v.empty);
@@ -181,6 +185,8 @@ TEST(AssessData, NothingCameBack) {
   EXPECT_TRUE(AssessData(none, Server("run2", "random", 0, 0)).rolled_back);
 }
 
+// Fact: a copy was interrupted if the link is down, `slave_repl_offset` is at most 1 and there are no keys.
+// With `swapdb` the old data stay.
 TEST(AssessData, AFullResyncThatDidNotEndLeavesNothing) {
   Info info = Server("run1", "new", 1000, 0);
   info.replication->applied_offset = 1;
