@@ -1,3 +1,19 @@
+// The simulation's event loop.
+//
+// What is simulated (how to run it: docs/SIMULATION.md):
+//   clocks    each has its own offset and a rate error of up to 0.1 %
+//   agent     crashes or pauses between any two actions, and then forgets what is not on disk
+//   shim      kills the database at most half of `fence` late; in some profiles it is paused too
+//   database  logs branch at each promotion; links delay and break; new settings reach each process at
+//             another moment; operations take time, fail, or succeed unnoticed. It misleads as real
+//             servers do (docs/FACTS.md)
+//   disks     one member per run loses its disk, never the only one with all data
+//   lock      linearizable; requests and answers are late or lost, watches lie; the object is deleted,
+//             edited, or replaced by an old one (`restore_lock`), which gives up older acknowledgements
+//             and epochs
+//   networks  cut one way or both
+//   faults    drawn from the seed; a third waits for a critical moment, such as a freeze or a promotion.
+//             Administrators use all verbs
 #include "test/sim/world.h"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 // networks between them, driven by one queue of events in simulated time. The same Plan gives the same run,
 // to the last bit of `hash`.
 //
-// What is simulated and what every fault means: docs/SIMULATION.md. Units:
+// What is simulated and what every fault means: world.cc. Units:
 // nanoseconds of real (simulated) time unless a value is said to be of a
 // member's own clock. Thread rules: one World per thread; Worlds share nothing.
 #ifndef MAINSTAY_TEST_SIM_WORLD_H_
