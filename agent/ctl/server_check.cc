@@ -235,7 +235,7 @@ std::string AskRabbitmqParser(const std::map<std::string, std::string>& paramete
 std::vector<std::string> RefusedByRabbitmq(const agent::RabbitmqConfig& config) {
   rabbitmq::SettingsGuard guard("", {config.parameters, config.plugins});
   for (auto left = guard.Unvalidated(); left.has_value() && !left->empty(); left = guard.Unvalidated())
-    guard.SetValidated(*left, AskRabbitmqParser(*left));
+    guard.MarkValidated(*left, AskRabbitmqParser(*left));
   std::vector<std::string> out = guard.Problems();
   const auto read = [&](const char* setting, const std::string& path, const auto& parse) {
     if (path.empty()) return;

@@ -82,7 +82,7 @@ class AskedDirectly : public Cluster3 {
   // Whatever reached an agent, in all.
   size_t Commands() const {
     size_t n = 0;
-    for (const auto& [name, agent] : agents_) n += agent->port.commands().size();
+    for (const auto& [name, agent] : agents_) n += agent->api.commands().size();
     return n;
   }
 };
