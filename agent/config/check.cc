@@ -8,20 +8,12 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/schema.h"
 #include "google/protobuf/util/time_util.h"
+#include "lib/election/record.h"
 #include "lib/rpc/api/address.h"
 #include "mainstay/v1/config.pb.h"
 
 namespace mainstay::agent {
 namespace {
-
-bool IsName(const std::string& s) {
-  if (s.empty() || s.size() > 40) return false;
-  for (char c : s) {
-    const unsigned char u = static_cast<unsigned char>(c);
-    if (!(absl::ascii_islower(u) || absl::ascii_isdigit(u) || c == '-')) return false;
-  }
-  return true;
-}
 
 // A DNS label, or with `dots` a subdomain: what Kubernetes takes as names.
 bool IsDns(const std::string& s, size_t max, bool dots) {
@@ -83,7 +75,7 @@ class Checker {
   void Name(const std::string& path, const std::string& value) {
     if (value.empty()) {
       add_(path, "", "is missing", "give one of [a-z0-9-], 1 to 40 characters");
-    } else if (!IsName(value)) {
+    } else if (!election::IsValidName(value)) {
       add_(path, value, "is not a valid name", "use 1 to 40 of the characters a-z, 0-9 and -");
     }
   }

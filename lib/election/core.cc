@@ -76,6 +76,8 @@ Result Step(State state, const Event& event, MonoTime now) {
   Ingest(c, event);
   for (int i = 0; i < kMaxRowsPerStep && Fire(c); ++i) {
   }
+  const auto& asked = state.memory.durability_asked;
+  state.wish = asked.has_value() ? std::optional(asked->durability) : std::nullopt;
   const MonoTime wake = Wake(state, now);
   return {std::move(state), std::move(actions), wake};
 }

@@ -135,15 +135,9 @@ std::string CompareCheck(absl::string_view found, const Check& want) {
 
 // ---- reading ----
 
-bool IsName(absl::string_view s) {
-  return !s.empty() && s.size() <= kMaxNameBytes && std::all_of(s.begin(), s.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-';
-  });
-}
-
 absl::StatusOr<Name> ReadName(const JsonView& from, const char* key, bool may_be_empty) {
   MAINSTAY_ASSIGN_OR_RETURN(Name name, from.StringOr(key, kMaxTextBytes, ""));
-  if (IsName(name) || (may_be_empty && name.empty())) return name;
+  if (IsValidName(name) || (may_be_empty && name.empty())) return name;
   return from.Wrong(key, "a name of 1 to 40 characters of a-z, 0-9 and -");
 }
 
@@ -182,7 +176,7 @@ absl::Status ReadMembers(const JsonView& from, Record* out) {
             [](const Member& a, const Member& b) { return a.name < b.name; });
   MAINSTAY_ASSIGN_OR_RETURN(out->voters, from.Strings("voters", kMaxMembers, kMaxNameBytes));
   for (const Name& name : out->voters) {
-    if (!IsName(name)) return from.Wrong("voters", "names of a-z, 0-9 and -");
+    if (!IsValidName(name)) return from.Wrong("voters", "names of a-z, 0-9 and -");
   }
   std::sort(out->voters.begin(), out->voters.end());
   if (std::adjacent_find(out->voters.begin(), out->voters.end()) != out->voters.end()) {
@@ -228,7 +222,7 @@ absl::Status ReadRequests(const JsonView& from, Record* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->failed_openings,
                             from.Strings("failed_openings", kMaxFailedOpenings, kMaxNameBytes));
   for (const Name& name : out->failed_openings)
-    if (!IsName(name)) return from.Wrong("failed_openings", "names of a-z, 0-9 and -");
+    if (!IsValidName(name)) return from.Wrong("failed_openings", "names of a-z, 0-9 and -");
   return absl::OkStatus();
 }
 
@@ -325,6 +319,12 @@ absl::Status DecodeInto(const Document& doc, DecodeResult* out) {
 }
 
 }  // namespace
+
+bool IsValidName(std::string_view name) {
+  return !name.empty() && name.size() <= kMaxNameBytes && std::all_of(name.begin(), name.end(), [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-';
+  });
+}
 
 const Member* Record::FindMember(const Name& name) const {
   const auto it =

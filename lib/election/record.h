@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lib/base/time.h"
@@ -25,6 +26,7 @@ namespace mainstay::election {
 using Epoch = int64_t;
 // A member's stable name (its pod's name): [a-z0-9-]{1,40}.
 using Name = std::string;
+bool IsValidName(std::string_view name);
 
 // How many copies an acknowledged write has. The mode in the record is the one in force, not the one
 // requested.

@@ -173,6 +173,8 @@ struct State {
   std::optional<AdminAsked> admin;  // being worked on
   MonoTime admin_since;
   MonoTime admin_deadline;
+  // Deprecated, for programs written against 0.1.0: a copy of memory.durability_asked. Use WantedDurability.
+  std::optional<Durability> wish;
   bool shutdown = false;
   int handover_step = 0;  // 0 checkpoint, 1 stopping
   // Why an in-memory database does not answer now. Stopping it would lose its data.

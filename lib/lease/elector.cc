@@ -5,16 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/random.h"
+#include "lib/election/record.h"
 #include "lib/election/settings.h"
 #include "lib/lease/elector_loop.h"
 
 namespace mainstay::lease {
 namespace {
-
-bool IsName(const std::string& s) {
-  return !s.empty() && s.size() <= 40 &&
-         s.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos;
-}
 
 election::Settings SettingsOf(const ElectorOptions& o) {
   election::Settings s;
@@ -44,7 +40,7 @@ election::Settings SettingsOf(const ElectorOptions& o) {
 absl::StatusOr<std::unique_ptr<Elector>> Elector::Create(Store* store, ElectorOptions options,
                                                          ElectorCallbacks callbacks) {
   if (store == nullptr) return absl::InvalidArgumentError("elector: there is no store; open one first");
-  if (!IsName(options.name)) {
+  if (!election::IsValidName(options.name)) {
     return absl::InvalidArgumentError(
         absl::StrCat("elector: name \"", options.name, "\" must be 1 to 40 of a-z, 0-9 and -"));
   }

@@ -88,7 +88,7 @@ bool Lead(const std::string& directory) {
 bool Inspect(const election::Document& document, const election::State& state, lease::BoundedWorker* worker) {
   const election::Decoded decoded = election::Decode(document);
   const election::State::Yielded& yielded = state.yielded;
-  return decoded.record && yielded.times == 0 &&
+  return decoded.record && yielded.times == 0 && state.wish != election::Durability::kAsync &&
          worker->Run([] {}, state.next_attempt) == lease::BoundedWorker::Ran::kDone;
 }
 
