@@ -101,7 +101,7 @@ class TestBed(unittest.TestCase):
         return self.bed.get("service", "db")["spec"]["clusterIP"]
 
     def test_1_up(self):
-        self.assertLess(self.seconds, 60)  # 30 s is the aim on an idle machine; docs/TESTBED.md has what was measured
+        self.assertLess(self.seconds, 60)  # 30 s is the aim on an idle machine
         self.assertEqual(len(self.bed.cluster.ready_nodes()), NODES)
         with self.assertRaises(cluster.AlreadyUp):
             cluster.Cluster(PREFIX).up()
