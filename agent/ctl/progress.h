@@ -1,8 +1,8 @@
 // The progress line of slow verbs, and the handling of ^C.
 //
 //   Progress progress(program, "restart");
-//   progress.SetActivity("waiting for b");          after 2 s, on a terminal: one line that counts the seconds
-//   progress.Clear();                         before anything else is printed; nothing is drawn until the next SetActivity
+//   progress.SetActivity("waiting for b");  // after 2 s, on a terminal: one line that counts the seconds
+//   progress.Clear();                       // before other output
 //
 // Thread rules: used from one thread. On a terminal it starts another one, which draws.
 #ifndef MAINSTAY_AGENT_CTL_PROGRESS_H_

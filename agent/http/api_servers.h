@@ -1,7 +1,7 @@
 // Starts the agent's HTTP and gRPC servers, and routes HTTP requests. Both servers use the same AgentInterface.
 //
 //   absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> tls = OpenTls(config);  // null: none is configured
-//   auto servers = ApiServers::Start(loop, config, &port, &instruments, &audit_log, *tls);
+//   auto servers = ApiServers::Start(loop, config, &api, &instruments, &audit_log, *tls);
 //   ... PeerClient's options take the same tls
 //
 // Routes: agent/http/routes.h, docs/ENDPOINTS.md. gRPC health: "" and mainstay.v1.Agent (the agent serves),

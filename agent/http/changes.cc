@@ -163,7 +163,7 @@ void HttpChanges::Forward(const AdminCommand& command, const std::string& to, co
                 [answered, to](const absl::StatusOr<AdminAnswer>& answer) {
                   answered(answer.ok() ? *answer
                                        : AdminAnswer{AdminStatus::kFailed,
-                                                     absl::StrCat(to, " could not carry out the request: ",
+                                                     absl::StrCat(to, " did not confirm the request: ",
                                                                   answer.status().ToString())});
                 });
 }

@@ -3,7 +3,7 @@
 // backup.keep no longer needs. All this stops when the agent exits or the member is no longer primary. It
 // also lists the storage every few minutes, to see backups made by others.
 //
-//   BackupSchedule schedule(config, tls, [port] { return port->Snapshot(); }, [archive] { return archive->status(); });
+//   BackupSchedule schedule(config, tls, [api] { return api->Snapshot(); }, [archive] { return archive->status(); });
 //   schedule.Start();
 //   schedule.Stop(seconds(1));
 //

@@ -2,7 +2,7 @@
 // member, runs `mainstay backup dump`, which also deletes the oldest dumps. The primary's agent checks that
 // dumps are being made.
 //
-//   DumpSchedule dumps(config, [port] { return port->Snapshot(); });
+//   DumpSchedule dumps(config, [api] { return api->Snapshot(); });
 //   dumps.Start();
 //   dumps.Stop(seconds(1));
 //

@@ -1,12 +1,12 @@
 // Serves the Redis Sentinel protocol (lib/sentinel) from this agent's status, so that Sentinel clients can
 // discover the primary.
 //
-//   auto sentinel = SentinelListener::Start(io, &loop, config, &port);  // null when none is configured
+//   auto sentinel = SentinelListener::Start(io, &loop, config, &api);  // null when none is configured
 //
 // It names a primary only while that is certain: this member's own lease is valid, or the primary reported a
 // valid lease within election.suspicion. Otherwise clients get no address and ask again.
 //
-// Thread rules: loop only. `loop` and `port` must outlive it. Errors: those of sentinel::Server::Start.
+// Thread rules: loop only. `loop` and `api` must outlive it. Errors: those of sentinel::Server::Start.
 #ifndef MAINSTAY_AGENT_SIDECAR_SENTINEL_LISTENER_H_
 #define MAINSTAY_AGENT_SIDECAR_SENTINEL_LISTENER_H_
 

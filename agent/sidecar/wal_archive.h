@@ -1,7 +1,7 @@
 // Runs WAL archiving (lib/backup/wal_archiver.h) on a PostgreSQL primary when backup.url is set. On a
 // standby, it keeps the unarchived WAL that it would need after a failover (lib/backup/unarchived_wal.h).
 //
-//   WalArchive archive(config, [port] { return port->Snapshot(); });
+//   WalArchive archive(config, [api] { return api->Snapshot(); });
 //   archive.Start();
 //   archive.Stop(seconds(1));
 //

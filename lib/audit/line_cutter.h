@@ -29,7 +29,7 @@ class LineCutter {
   void Clear();
   // Skips input up to the next line break, because the start of the line was lost.
   void SkipRest();
-  // Counts `bytes` of the line as lost. Returns false unless they lie beyond the kept head.
+  // Adds `bytes` unread bytes to the line's size, if the kept head is full; else returns false.
   bool Miss(uint64_t bytes);
 
  private:

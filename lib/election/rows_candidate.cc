@@ -1,5 +1,5 @@
 // Failover, as the candidate runs it: freeze members, compare positions, acquire the lock (rows candidate.*,
-// acquire.*, probation.*).
+// acquire.*, probation.*), or report that no member has data (replica.nobody).
 #include <algorithm>
 #include <iterator>
 
@@ -112,5 +112,28 @@ void ActLostRace(Context& c) {
 }
 
 bool ProbationOver(const Context& c) { return c.s.lead && !c.s.probation; }
+
+// No failover is possible, because no reachable member has data. Reported once per version of the record.
+bool NoMemberHasData(const Context& c) {
+  const State& s = c.s;
+  if (!c.set().database || !Present(s) || !s.db_known || !s.db.empty || s.shutdown || s.memory.fenced)
+    return false;
+  if (s.view->cluster_id.empty() || s.view->holder_name == c.set().self.name || s.nobody_told == s.version)
+    return false;
+  // Wait L from when this process saw the record, so that the peers have had time to report.
+  if (c.now < s.seen_at + LeaseWait(s)) return false;
+  return std::none_of(s.peers.begin(), s.peers.end(),
+                      [&](const Peer& p) { return PeerFresh(s, p, c.now) && !p.report.empty; });
+}
+
+void ActNoMemberHasData(Context& c) {
+  c.s.nobody_told = c.s.version;
+  for (const Member& m : c.s.view->members) {
+    if (m.name == c.set().self.name) continue;
+    const Peer* p = FindPeer(c.s, m.name);
+    const bool asked = p != nullptr && PeerFresh(c.s, *p, c.now);
+    c.facts += (c.facts.empty() ? "" : ", ") + m.name + (asked ? " has no data" : " is unreachable");
+  }
+}
 
 }  // namespace mainstay::election

@@ -62,8 +62,9 @@ bool SwitchoverImpossible(const Context& c) {
 }
 
 void ActRefuseSwitchover(Context& c) {
-  FinishAdminRequest(c, AdminStatus::kRefused,
-                     "the target is not a streaming replica now; see `mainstay status`");
+  FinishAdminRequest(
+      c, AdminStatus::kRefused,
+      "the target is not a streaming replica now, or none can take over; see `mainstay status`");
 }
 
 bool SwitchoverAsked(const Context& c) {

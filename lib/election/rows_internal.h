@@ -149,10 +149,10 @@ bool BootstrapDue(const Context& c);
 void ActBootstrapRecord(Context& c);
 bool AllDataLost(const Context& c);
 void ActBootstrapAgain(Context& c);
-bool NoMemberHasData(const Context& c);
-void ActNoMemberHasData(Context& c);
 
 // rows_candidate.cc
+bool NoMemberHasData(const Context& c);
+void ActNoMemberHasData(Context& c);
 bool LockChanged(const Context& c);
 void ActLockChanged(Context& c);
 bool CanTakeLock(const Context& c);

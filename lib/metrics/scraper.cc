@@ -42,7 +42,7 @@ struct Scraper::Shared {
   SnapshotPtr last;
   Counters counters;
   bool stop = false;
-  bool running = false;  // the thread
+  bool running = false;  // the collector's thread runs
 
   void Run();
 };

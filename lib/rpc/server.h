@@ -53,10 +53,10 @@ class Server {
     std::string cluster;
     std::string member;
     AgentInterface* api = nullptr;
-    // Not null: mainstay.v1.Coordinator is served instead of mainstay.v1.Agent; `port`, `cluster` and
+    // Not null: mainstay.v1.Coordinator is served instead of mainstay.v1.Agent; `api`, `cluster` and
     // `member` are not used then.
     CoordinatorInterface* coordinator = nullptr;
-    // The loop did not turn for so long (AgentInterface::LoopTurnedAt): the health service says NOT_SERVING of all.
+    // Health reports NOT_SERVING once the loop has stalled this long (AgentInterface::LoopTurnedAt).
     Duration stalled_after = std::chrono::seconds(10);
     std::function<void(const CallRecord&)> audit;  // any thread, must be quick; may be empty
     std::function<bool()> audit_reads;             // whether to audit reads too; same rules as `audit`

@@ -76,7 +76,7 @@ class TimerEngine : public EventEngine {
   }
   bool Cancel(TaskHandle handle) override {
     const Turn turn(MonoTime::FromNanos(handle.keys[0]), static_cast<uint64_t>(handle.keys[1]));
-    decltype(Shared::tasks)::node_type cancelled;  // destroyed when the lock is free: it may call us
+    decltype(Shared::tasks)::node_type cancelled;  // destroyed after unlocking: it may call us
     const std::lock_guard<std::mutex> lock(shared_->mutex);
     cancelled = shared_->tasks.extract(turn);
     return !cancelled.empty();

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Faults at each step of a switchover and of a promotion. The agent's commands to its server come through a door (redis_fault_proxy.py) that
-holds the one that a test names; then server or agent is killed, or stopped, and the door opens.
+"""Faults at each step of a switchover and of a promotion. The agent's commands to its server come through a proxy (redis_fault_proxy.py) that
+holds the one that a test names; then server or agent is killed, or stopped, and the proxy releases it.
 
 One fault (of a switchover): what one replica confirmed survives, WAIT 1. Two (the primary died, then who takes over): WAIT 2.
 """

@@ -1,7 +1,7 @@
 // A standby's recurring query on the primary, spread over several probes so that none of them waits long.
 //
 // A SCRAM login costs the agent more CPU than five seconds of all its other work, so the session is kept
-// between queries. It is given up when the primary runs short of connections: clients and pg_rewind need them.
+// between queries. It is closed when the primary runs short of connections: clients and pg_rewind need them.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_PRIMARY_POLLER_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_PRIMARY_POLLER_H_
 

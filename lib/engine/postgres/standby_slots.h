@@ -1,5 +1,5 @@
-// Replication slots survive a failover: a standby copies the primary's slots every few seconds, and drops those
-// that would be decoded wrongly under a new primary. slot_plan.h says which and why.
+// Replication slots survive a failover: a standby copies the primary's slots every few seconds, and drops
+// those that would be decoded wrongly under a new primary. slot_plan.h says which and why.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_STANDBY_SLOTS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_STANDBY_SLOTS_H_
 

@@ -202,7 +202,7 @@ AclUsers RedisEngine::AcceptedUsers() const {
 AclUsers RedisEngine::ProvenUsers() const {
   const AclUsers accepted = AcceptedUsers();
   const AclUsers wanted = WantedUsers(accepted, server_version_).wanted;
-  if (guard_.Active().users_file.empty()) return wanted;  // Mainstay's own
+  if (guard_.Active().users_file.empty()) return wanted;  // only Mainstay's own users
   AclUsers out;
   for (const auto& [name, rules] : wanted)
     if (const AclRules* proven = FindUser(accepted, name); proven != nullptr) out.emplace_back(name, *proven);

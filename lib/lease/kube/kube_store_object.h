@@ -32,7 +32,7 @@ class LockObject {
 
   // kOk with `held`, kNotFound, kUnknown. A consistent read.
   StoreAnswer Get(MonoTime deadline, VersionedObject* held);
-  // kOk, kConflict, kUnknown.
+  // Returns kOk, kConflict or kUnknown.
   StoreAnswer Post(const Json& object, MonoTime deadline, VersionedObject* held);
   // `change` edits a copy of the object at `if_version`, which is then put in its place. `change` may refuse:
   // then its answer is the answer. kOk, kConflict, kNotFound, kUnknown.

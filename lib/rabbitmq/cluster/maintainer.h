@@ -62,7 +62,7 @@ struct MaintainerStatus {
   MemberFacts facts;
   std::optional<ClusterPlan> cluster_plan;
   std::string trouble;                // what failed last; "": nothing
-  std::vector<std::string> findings;  // the leader's
+  std::vector<std::string> findings;  // warnings of the maintenance leader
   std::string requested;              // kind of the pending RequestRestart; "": none
 };
 

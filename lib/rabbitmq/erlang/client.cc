@@ -112,7 +112,7 @@ absl::StatusOr<std::string> Client::ReadFrame(MonoTime deadline) {
 
 absl::Status Client::Drain(MonoTime deadline) {
   while (link_->stream().Readable()) {
-    // Ticks and late answers end soon; treat an endless stream as a timeout.
+    // Only heartbeats (ticks) and late replies should be pending: time out if data keep coming.
     if (BootClock().Now() >= deadline) return absl::DeadlineExceededError("the node does not stop sending");
     MAINSTAY_RETURN_IF_ERROR(ReadFrame(deadline).status());
   }

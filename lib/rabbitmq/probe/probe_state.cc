@@ -132,8 +132,8 @@ Diagnosis Find(const Facts& f, const Limits& limits) {
   }
   if (f.draining.value_or(false))
     return {NodeState::kDraining,
-            "draining: in maintenance, its listeners are closed; `mainstay unfence` or `rabbitmq-upgrade "
-            "revive` ends the drain"};
+            "draining: in maintenance, its listeners are closed; `mainstay unfence` ends a fence, "
+            "`rabbitmq-upgrade revive` a drain begun by hand"};
   if (f.boot == BootState::kStopped || f.boot == BootState::kStopping) return WhileStopped(f);
   if (f.boot != BootState::kReady) return WhileBooting(f);
   if (f.running && !*f.running)

@@ -198,7 +198,7 @@ void SettingsGuard::KeepFormerHba() {
 
 void SettingsGuard::RefuseHba(absl::string_view line, absl::string_view words) {
   const std::lock_guard<std::mutex> guard(mutex_);
-  if (before_failure_.has_value()) {  // so the parameters were not to blame
+  if (before_failure_.has_value()) {  // hba caused the failed start: restore the parameters
     active_.parameters = std::move(before_failure_->parameters);
     problems_ = std::move(before_failure_->problems);
     before_failure_.reset();

@@ -53,7 +53,7 @@ struct ServerFacts {
 };
 
 struct ClientFacts {
-  int64_t connected = 0;  // without replicas
+  int64_t connected = 0;  // connected_clients, which excludes replicas
   int64_t blocked = 0;
   int64_t max = 0;
 };
