@@ -25,6 +25,7 @@ bool Eligible(const State& s, const Name& name) {
 // The member itself reports that it streams under this epoch. The primary's database sees that earlier. If
 // the primary died in between, it would leave a voter that does not know its data's term (rule S6) and whose
 // freeze does not count.
+// A standby that accepts no connections yet cannot be probed, so it reports no stream and does not count.
 bool KnowsItStreams(const State& s, const Name& name) {
   const Peer* p = FindPeer(s, name);
   return p != nullptr && p->report.can_vote && p->report.record_epoch == s.view->epoch;

@@ -81,7 +81,7 @@ TEST(Topology, ErrorsNameTheObjectAndTheField) {
   EXPECT_THAT(Problem("queues: [{name: 12}]"), HasSubstr("in quotes"));
   EXPECT_THAT(Problem("queues: [{vhost: a}]"), HasSubstr("name: is missing"));
   EXPECT_THAT(Problem("queues: [{name: a, durabel: true}]"), HasSubstr("durabel is not known"));
-  EXPECT_THAT(Problem("queue: []"), HasSubstr("there are vhosts, users"));
+  EXPECT_THAT(Problem("queue: []"), HasSubstr("expected one of vhosts, users"));
   EXPECT_THAT(Problem("queues: [{name: a}, {name: a, vhost: /}]"),
               HasSubstr("queue a in vhost / is declared twice"));
   EXPECT_THAT(Problem("queues: [{name: a}, {name: a, absent: true}]"), HasSubstr("declared twice"));
