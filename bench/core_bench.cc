@@ -40,9 +40,8 @@ void Replay(benchmark::State& state, const char* profile, uint64_t seed) {
   for (auto _ : state) {
     election::State s = election::Start(r.settings, r.memory, r.start);
     for (const auto& [event, now] : r.events) {
-      election::Result result = election::Step(std::move(s), event, now);
+      election::Output result = election::StepInPlace(&s, event, now);  // as the agent does
       benchmark::DoNotOptimize(result.actions.data());
-      s = std::move(result.state);
     }
     steps += r.events.size();
   }

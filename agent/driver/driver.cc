@@ -163,8 +163,7 @@ void Driver::Take(const Event& event) {
   const auto phase = state_.phase;
   const MonoTime phase_since = state_.phase_since;
   const DataHistory history(state_.memory);
-  election::Result result = election::Step(std::move(state_), event, now);
-  state_ = std::move(result.state);
+  election::Output result = election::StepInPlace(&state_, event, now);
   if (phase != state_.phase && !phase_since.is_past())
     parts_.instruments->phase_seconds.Observe(election::ToString(phase), now - phase_since);
   journal_.History(history, state_);

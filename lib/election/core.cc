@@ -70,16 +70,21 @@ State Start(std::shared_ptr<const Settings> settings, PersistentState memory, Mo
   return s;
 }
 
-Result Step(State state, const Event& event, MonoTime now) {
-  std::vector<Action> actions;
-  Context c{state, now, actions, {}, {}};
+Output StepInPlace(State* state, const Event& event, MonoTime now) {
+  Output out;
+  Context c{*state, now, out.actions, {}, {}};
   Ingest(c, event);
   for (int i = 0; i < kMaxRowsPerStep && Fire(c); ++i) {
   }
-  const auto& asked = state.memory.durability_asked;
-  state.wish = asked.has_value() ? std::optional(asked->durability) : std::nullopt;
-  const MonoTime wake = Wake(state, now);
-  return {std::move(state), std::move(actions), wake};
+  const auto& asked = state->memory.durability_asked;
+  state->wish = asked.has_value() ? std::optional(asked->durability) : std::nullopt;
+  out.wake = Wake(*state, now);
+  return out;
+}
+
+Result Step(State state, const Event& event, MonoTime now) {
+  Output out = StepInPlace(&state, event, now);
+  return {std::move(state), std::move(out.actions), out.wake};
 }
 
 PeerReport Describe(const State& s, MonoTime now) {

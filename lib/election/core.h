@@ -37,6 +37,13 @@ struct Result {
 State Start(std::shared_ptr<const Settings> settings, PersistentState memory, MonoTime now);
 Result Step(State state, const Event& event, MonoTime now);
 
+// Step for a caller that keeps its State in one place. Moving a State costs as much as deciding.
+struct Output {
+  std::vector<Action> actions;
+  MonoTime wake;
+};
+Output StepInPlace(State* state, const Event& event, MonoTime now);
+
 // The requested durability: from the last configuration change or the last `mainstay durability`, whichever
 // came later.
 Durability WantedDurability(const State& state);

@@ -131,8 +131,7 @@ bool ElectorLoop::Wound() const {
 
 void ElectorLoop::Handle(const election::Event& event) {
   const MonoTime now = BootClock().Now();
-  election::Result result = election::Step(std::move(state_), event, now);
-  state_ = std::move(result.state);
+  election::Output result = election::StepInPlace(&state_, event, now);
   wake_ = result.wake;
   for (const election::Action& action : result.actions) {
     if (const auto* d = std::get_if<election::Decision>(&action)) last_row_ = d->row;
