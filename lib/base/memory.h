@@ -1,4 +1,4 @@
-// Measures this process's memory use.
+// Measures how much memory this process uses at the moment.
 #ifndef MAINSTAY_LIB_BASE_MEMORY_H_
 #define MAINSTAY_LIB_BASE_MEMORY_H_
 
