@@ -41,8 +41,7 @@ void FillOutcome(const rpc::CallRecord& call, audit::Event* e) {
   if (bad) e->level = "warn";
   e->took = call.took;
   if (!call.refused.empty()) {
-    e->msg =
-        absl::StrCat(e->action, call.authn == "schedule" ? " was not carried out" : " was not understood");
+    e->msg = absl::StrCat(e->action, " was not understood");
     e->error = audit::Problem{"INVALID", call.refused};
     return;
   }

@@ -101,7 +101,8 @@ void HttpChanges::Drop(const std::shared_ptr<Job>& job, AdminVerb verb, const st
   record.command.verb = verb;
   record.command.actor = job->actor.name;
   record.authn = job->actor.authn;
-  record.refused = why;
+  record.answer.status = election::AdminStatus::kRefused;
+  record.answer.message = why;
   parts_.audit(record);
 }
 

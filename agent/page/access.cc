@@ -7,6 +7,7 @@
 #include "absl/strings/strip.h"
 #include "lib/base/strings.h"
 #include "lib/certs/authority.h"
+#include "lib/rpc/api/address.h"
 #include "lib/rpc/api/rights.h"
 
 namespace mainstay::page {
@@ -19,12 +20,7 @@ std::string HostOnly(const std::string& host) {
   return host.substr(0, colon);
 }
 
-bool IsThisMachine(const std::string& host) {
-  const std::string name = HostOnly(host);
-  // Digits only: the owner of 127.example.com can point that name here (DNS rebinding).
-  const bool loopback = absl::StartsWith(name, "127.") && name.find_first_not_of("0123456789.") == name.npos;
-  return loopback || absl::EqualsIgnoreCase(name, "localhost") || name == "[::1]";
-}
+bool IsThisMachine(const std::string& host) { return rpc::IsLoopback(HostOnly(host)); }
 
 absl::StatusOr<std::string> ByCertificate(const http::Request& request, const std::string& method) {
   rpc::Caller who = rpc::Identify(certs::ReadNames(request.client_cert), "", "");

@@ -25,6 +25,11 @@ std::string Head(const HttpRequest& request, const std::string& host) {
   return out;
 }
 
+bool IsEncodedTarget(absl::string_view target) {
+  return !target.empty() && target[0] == '/' &&
+         std::all_of(target.begin(), target.end(), [](char c) { return c > ' ' && c < 0x7f; });
+}
+
 absl::Status ProxyRefusal(const std::string& who, const std::string& to, int code) {
   const std::string text = absl::StrCat(who, " answers ", code, " to CONNECT ", to);
   if (code == 408 || code == 429 || (code / 100 == 5 && code != 501))
@@ -55,9 +60,15 @@ absl::Status Content::Read(uint64_t offset, size_t most, std::string* out) const
 }
 
 struct HttpClient::Exchange {
-  explicit Exchange(bool streamed) : decoder(kMaxBodyBytes, streamed) {}
+  Exchange(const HttpRequest& request, bool streamed)
+      : decoder(kMaxBodyBytes + request.truncate_at.value_or(0),
+                streamed || request.truncate_at.has_value()) {
+    // Untouched pages cost nothing, whereas a growing string would be in memory twice.
+    if (request.truncate_at) decoder.body()->reserve(*request.truncate_at + kStep);
+  }
   ResponseDecoder decoder;
   IoStatus io;
+  bool truncated = false;
 };
 
 void HttpClient::Interrupt() {
@@ -143,7 +154,7 @@ absl::Status HttpClient::Write(const HttpRequest& request, MonoTime deadline, Io
   return absl::OkStatus();
 }
 
-absl::Status HttpClient::Read(int stream_code, MonoTime deadline, const Sink& sink, Exchange* x) {
+absl::Status HttpClient::Read(const HttpRequest& request, MonoTime deadline, const Sink& sink, Exchange* x) {
   std::string bytes;
   while (!x->decoder.done()) {
     bytes.clear();
@@ -151,7 +162,12 @@ absl::Status HttpClient::Read(int stream_code, MonoTime deadline, const Sink& si
     if (x->io.io == Io::kClosed && x->decoder.header_done() && x->decoder.End().ok()) x->io = {};
     if (!x->io.ok()) return absl::OkStatus();
     MAINSTAY_RETURN_IF_ERROR(x->decoder.Feed(bytes));
-    const bool good = x->decoder.header_done() && x->decoder.code() == stream_code;
+    if (request.truncate_at && x->decoder.body()->size() > *request.truncate_at) {
+      x->decoder.body()->resize(*request.truncate_at);
+      x->truncated = true;
+      return absl::OkStatus();
+    }
+    const bool good = x->decoder.header_done() && x->decoder.code() == request.stream_code;
     if (sink && good && !x->decoder.body()->empty()) {
       MAINSTAY_RETURN_IF_ERROR(sink(*x->decoder.body()));
       x->decoder.body()->clear();
@@ -166,17 +182,19 @@ absl::Status HttpClient::Read(int stream_code, MonoTime deadline, const Sink& si
 }
 
 absl::StatusOr<HttpAnswer> HttpClient::Send(const HttpRequest& request, MonoTime deadline, const Sink& sink) {
+  if (!IsEncodedTarget(request.target))
+    return absl::InvalidArgumentError(absl::StrCat(options_.url.Authority(), ": invalid path or query"));
   for (;;) {
     if (interrupted_) return absl::CancelledError("interrupted");
     bool reused = false;
-    Exchange x(sink != nullptr);
+    Exchange x(request, sink != nullptr);
     if (request.method == "HEAD") x.decoder.ExpectNoBody();
     MAINSTAY_RETURN_IF_ERROR(Open(deadline, &reused));
     MAINSTAY_RETURN_IF_ERROR(Write(request, deadline, &x.io));
     // A server may refuse in the middle of a body and close: its answer says why.
     const IoStatus written = x.io;
     if (written.ok() || written.io == Io::kClosed)
-      MAINSTAY_RETURN_IF_ERROR(Read(request.stream_code, deadline, sink, &x));
+      MAINSTAY_RETURN_IF_ERROR(Read(request, deadline, sink, &x));
     if (!x.io.ok()) {
       if (reused && x.io.io == Io::kClosed && !x.decoder.begun()) continue;
       return Explain(written.ok() ? x.io : written);
@@ -186,6 +204,7 @@ absl::StatusOr<HttpAnswer> HttpClient::Send(const HttpRequest& request, MonoTime
     HttpAnswer answer;
     answer.code = x.decoder.code();
     answer.body = std::move(*x.decoder.body());
+    answer.truncated = x.truncated;
     const auto decoder = std::make_shared<ResponseDecoder>(std::move(x.decoder));
     answer.header = [decoder](absl::string_view name) { return decoder->Header(name); };
     return answer;

@@ -10,7 +10,8 @@
 //
 // Errors: Unavailable (refused, closed, reset; also during the handshake), DeadlineExceeded (the deadline, or
 // nothing moved for `stall_timeout`), FailedPrecondition (the server's certificate, a proxy that refuses),
-// Cancelled (Interrupt), InvalidArgument (not HTTP), and what the sink or the file says.
+// Cancelled (Interrupt), InvalidArgument (not HTTP, or an unencoded target), and what the sink or the file
+// says.
 // Thread rules: one thread at a time; Interrupt from any.
 #ifndef MAINSTAY_LIB_NET_HTTP_CLIENT_H_
 #define MAINSTAY_LIB_NET_HTTP_CLIENT_H_
@@ -57,10 +58,13 @@ struct HttpRequest {
   Headers headers;           // without Host, Content-Length and User-Agent
   Content body;
   int stream_code = 200;  // only a response with this status streams to the sink
+  // Without a sink: a longer body is truncated to this size and the rest is not waited for.
+  std::optional<size_t> truncate_at;
 };
 struct HttpAnswer {
   int code = 0;
-  std::string body;                                      // what did not go to the sink; at most kMaxBodyBytes
+  std::string body;  // what did not go to the sink; at most truncate_at, or else kMaxBodyBytes
+  bool truncated = false;
   std::function<std::string(absl::string_view)> header;  // "" when it is not there
 };
 // Pieces of a body as they come; an error ends the request with it.
@@ -88,7 +92,7 @@ class HttpClient {
   absl::Status Open(MonoTime deadline, bool* reused);
   absl::Status OpenTunnel(const Url& proxy, uint16_t port, MonoTime deadline);
   absl::Status Write(const HttpRequest& request, MonoTime deadline, IoStatus* io);
-  absl::Status Read(int stream_code, MonoTime deadline, const Sink& sink, Exchange* x);
+  absl::Status Read(const HttpRequest& request, MonoTime deadline, const Sink& sink, Exchange* x);
   absl::Status Explain(const IoStatus& io) const;
   MonoTime Until(MonoTime deadline) const;
 

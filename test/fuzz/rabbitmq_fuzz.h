@@ -27,9 +27,9 @@ namespace mainstay::rabbitmq {
 
 inline void FuzzPlugin(const std::string& in) {
   const bool cut = in.size() % 2 == 0;
-  const FetchResult f = ToFetchResult(
-      http::GetAnswer{.status = 200, .content_type = "text/plain; version=0.0.4", .body = in, .cut = cut},
-      100);
+  const auto header = [](absl::string_view) { return "text/plain; version=0.0.4"; };
+  const FetchResult f =
+      ToFetchResult(net::HttpAnswer{.code = 200, .body = in, .truncated = cut, .header = header}, 100);
   if (!f.text.empty() && f.text.back() != '\n') FuzzFailed("rabbitmq", "the page ends in half a line", in);
   const std::string kept = cut ? f.text.substr(0, f.text.rfind("# mainstay: cut")) : f.text;
   if (kept != in.substr(0, kept.size()) && kept != in + "\n")

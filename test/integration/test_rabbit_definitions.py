@@ -13,6 +13,7 @@ import unittest
 import pika
 
 import procs
+import yaml
 from rabbit_beside import AGENT, Beside
 from rabbit_servers import LOOPBACK, Servers, wait
 
@@ -167,6 +168,9 @@ class Definitions(unittest.TestCase):
         self.assertIn("vhost shop: is missing", left)
         self.assertIn("queue orders in vhost shop: is missing", left)
         self.assertIn("user shop-a: is missing", left)
+        as_yaml = subprocess.run([AGENT, "broker", "topology", "-o", "yaml", "--address", f"{LOOPBACK}:{self.beside.grpc_port}"],
+                                 capture_output=True, text=True, timeout=90, check=False)
+        self.assertEqual(yaml.safe_load(as_yaml.stdout)["left"], left)
         wait("shown in status", lambda: len(self.beside.status()["broker"].get("drift", [])) == len(left), 20)
         self.assertEqual(self.beside.metrics()["mainstay_rabbitmq_topology_drift"].value(), len(left))
         self.assertNotIn("shop", [v["name"] for v in self.definitions(self.beside)["vhosts"]])

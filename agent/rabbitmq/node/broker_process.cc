@@ -1,20 +1,13 @@
 #include "agent/rabbitmq/node/broker_process.h"
 
-#include <dirent.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
-#include "lib/base/wall_clock.h"
 #include "lib/rabbitmq/erlang/cookie.h"
 
 namespace mainstay::agent {
@@ -60,26 +53,14 @@ absl::Status WriteFiles(const RabbitmqConfig& c, rabbitmq::ConfInput conf, const
   // Mode 0600: parameters may contain secrets (LDAP, the default user's password).
   MAINSTAY_RETURN_IF_ERROR(
       AtomicWriteFile(rabbitmq::ConfPath(c.data_dir), rabbitmq::BuildConf(conf, plan), {.mode = 0600}));
-  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(rabbitmq::PluginsPath(c.data_dir),
-                                           rabbitmq::BuildPlugins(conf.plugins), {.mode = 0600}));
-  if (!plan.force_boot) return absl::OkStatus();
-  // The marker file that `rabbitmqctl force_boot` writes.
-  return AtomicWriteFile(absl::StrCat(c.data_dir, "/force_load"), "", {.mode = 0600});
+  return AtomicWriteFile(rabbitmq::PluginsPath(c.data_dir), rabbitmq::BuildPlugins(conf.plugins),
+                         {.mode = 0600});
 }
 
 absl::Status StopOrKill(shim::Client* shim, Duration patience) {
   const absl::Status stopped = shim->Stop(BootClock().Now() + patience).status();
   if (stopped.ok() || absl::IsCancelled(stopped)) return stopped;
   return shim->Kill(BootClock().Now() + kKilled);
-}
-
-absl::Status Aside(const std::string& data_dir) {
-  if (BrokerProcess::IsBlank(data_dir)) return absl::OkStatus();
-  const std::string to = absl::StrCat(data_dir, ".old-", UnixMillis() / 1000);
-  if (rename(data_dir.c_str(), to.c_str()) != 0) return ErrnoStatus(errno, "cannot rename", data_dir);
-  // The old node's feature flags are stored next to its data directory.
-  unlink(absl::StrCat(data_dir, "-feature_flags").c_str());
-  return absl::OkStatus();
 }
 
 }  // namespace
@@ -93,19 +74,6 @@ BrokerProcess::BrokerProcess(Loop* loop, const Config& config,
       log_(log),
       shim_(std::make_shared<shim::Client>(config.shim_socket)),
       worker_("broker", 2) {}
-
-bool BrokerProcess::IsBlank(const std::string& data_dir) {
-  const std::unique_ptr<DIR, int (*)(DIR*)> d(opendir(data_dir.c_str()), &closedir);
-  if (d == nullptr) return errno == ENOENT;
-  while (const dirent* entry = readdir(d.get())) {
-    const absl::string_view name = entry->d_name;
-    // As rabbit_mnesia:is_virgin_node/0: what a plugin or a refused start leaves is no data.
-    if (name != "." && name != ".." && name != "force_load" && !absl::EndsWith(name, "-feature_flags") &&
-        !absl::EndsWith(name, "-plugins-expand"))
-      return false;
-  }
-  return true;
-}
 
 void BrokerProcess::Run(const char* action, std::string msg, std::function<absl::Status()> job, Done done) {
   if (busy_) return done(absl::FailedPreconditionError("the node is being started or stopped"));
@@ -151,17 +119,6 @@ void BrokerProcess::Stop(Duration patience, Done done) {
   Run(
       "broker.stop", absl::StrCat("stop ", config_.node),
       [shim = shim_, patience] { return StopOrKill(shim.get(), patience); }, std::move(done));
-}
-
-void BrokerProcess::SetDataAside(Done done) {
-  Run(
-      "broker.data-aside", absl::StrCat("set the data of ", config_.node, " aside"),
-      [shim = shim_, dir = config_.data_dir]() -> absl::Status {
-        MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim->GetState(BootClock().Now() + seconds(2)));
-        if (state.running()) return absl::FailedPreconditionError("the broker runs: stop it first");
-        return Aside(dir);
-      },
-      std::move(done));
 }
 
 bool BrokerProcess::End(Duration patience) {

@@ -32,13 +32,9 @@ class BrokerProcess {
 
   void Start(const rabbitmq::StartPlan& plan, Done done);
   void Stop(Duration patience, Done done);
-  void SetDataAside(Done done);
   bool busy() const { return busy_; }
   // False: something hangs and its thread was left behind.
   bool End(Duration patience);
-
-  // Whether RabbitMQ would consider the data directory empty. Reads the disk.
-  static bool IsBlank(const std::string& data_dir);
 
  private:
   struct Work;

@@ -48,8 +48,6 @@ class NodeControl {
   virtual void Start(const rabbitmq::StartPlan& plan, Done done) = 0;
   // Stops the broker gracefully, and kills it after `patience`.
   virtual void Stop(Duration patience, Done done) = 0;
-  // Renames the data directory, so that the next start is blank. The broker must be stopped.
-  virtual void SetDataAside(Done done) = 0;
   // Sets the current activity for /readyz and status, such as "joining rabbit@a"; "": none.
   virtual void SetActivity(const std::string& sentence) = 0;
   // Marks the node as blank and waiting for its cluster, so it must not be started yet.

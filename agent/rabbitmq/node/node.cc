@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/rabbitmq/amqp/login.h"
+#include "lib/rabbitmq/cluster/disk.h"
 
 namespace mainstay::agent {
 
@@ -73,7 +74,7 @@ Node::Node(const Config& config, Parts parts)
       parts_(std::move(parts)),
       interval_(config.probe_interval),
       node_facts_(config.rabbitmq.node, config.probe_interval),
-      keeper_(parts_.loop, config, parts_.settings, parts_.audit),
+      broker_(parts_.loop, config, parts_.settings, parts_.audit),
       threads_(std::make_unique<Threads>(config.rabbitmq)),
       view_(std::make_shared<NodeView>()) {
   limits_.boot_patience = config.rabbitmq.start_timeout;
@@ -90,7 +91,7 @@ bool Node::End(Duration patience) {
   ended_ = true;
   parts_.loop->Cancel(poll_timer_);
   parts_.loop->Cancel(probe_timer_);
-  bool all = keeper_.End(patience);
+  bool all = broker_.End(patience);
   all = threads_->poll_worker.Stop(patience) && all;
   if (threads_->probe_worker != nullptr) {
     threads_->probe_worker->Run([probe = threads_->probe] { probe->Close(BootClock().Now() + kSoon); });
@@ -120,7 +121,7 @@ void Node::BeginPoll() {
     if (runs) {
       probed = node_probe->Poll(all);
     } else {
-      blank = BrokerProcess::IsBlank(dir);
+      blank = !rabbitmq::cluster::HasBrokerData(dir).value_or(true);
     }
     loop->Post([this, probed = std::move(probed), blank] { EndPoll(probed, blank); });
   });
@@ -283,7 +284,7 @@ void Node::Start(const rabbitmq::StartPlan& plan, Done done) {
   if (shim_.running) return done(absl::FailedPreconditionError("the broker runs already"));
   served_ = false;
   if (parts_.words != nullptr) parts_.words->Begin();
-  keeper_.Start(plan, [this, done](const absl::Status& status) {
+  broker_.Start(plan, [this, done](const absl::Status& status) {
     if (ended_) return;
     if (status.ok()) {
       shim_.running = true;
@@ -294,8 +295,7 @@ void Node::Start(const rabbitmq::StartPlan& plan, Done done) {
   });
 }
 
-void Node::Stop(Duration patience, Done done) { keeper_.Stop(patience, std::move(done)); }
-void Node::SetDataAside(Done done) { keeper_.SetDataAside(std::move(done)); }
+void Node::Stop(Duration patience, Done done) { broker_.Stop(patience, std::move(done)); }
 
 void Node::SetActivity(const std::string& sentence) { node_facts_.SetActivity(sentence); }
 void Node::SetWaitingForCluster(bool waits) { node_facts_.SetWaitingForCluster(waits); }

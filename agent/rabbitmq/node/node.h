@@ -53,7 +53,6 @@ class Node : public NodeControl, public FenceSink {
   std::shared_ptr<const NodeView> View() const override;
   void Start(const rabbitmq::StartPlan& plan, Done done) override;
   void Stop(Duration patience, Done done) override;
-  void SetDataAside(Done done) override;
   void SetActivity(const std::string& sentence) override;
   void SetWaitingForCluster(bool waits) override;
   void SetOutOfService(const std::string& why) override;
@@ -97,7 +96,7 @@ class Node : public NodeControl, public FenceSink {
   TimerId poll_timer_ = 0, probe_timer_ = 0;
   rabbitmq::ProbeInstruments instruments_;
   rabbitmq::NodeState logged_state_ = rabbitmq::NodeState::kUnknown;
-  BrokerProcess keeper_;
+  BrokerProcess broker_;
   bool served_ = false;  // it was ready since its start
   int failed_starts_ = 0;
   std::unique_ptr<Threads> threads_;

@@ -23,7 +23,7 @@ constexpr size_t kMaxNote = 16 * 1024;
 constexpr size_t kMaxNodesFile = 64 * 1024;
 
 // Files that RabbitMQ creates even on a blank node (rabbit_mnesia:is_virgin_node/0 of 3.10 to 4.2).
-bool CountsForNothing(const std::string& name) {
+bool ExistsOnBlankNode(const std::string& name) {
   static constexpr std::array<const char*, 8> kNames = {
       "cluster_nodes.config", "nodes_running_at_shutdown", "node-type.txt", "quorum", "coordination",
       "feature_flags",        "enabled_feature_flags",     "lost+found"};
@@ -35,6 +35,14 @@ absl::Status Failed(const char* what, const std::string& path, const std::error_
 }
 
 }  // namespace
+
+absl::StatusOr<bool> HasBrokerData(const std::string& data_dir) {
+  std::error_code error;
+  for (fs::directory_iterator it(data_dir, error), end; !error && it != end; it.increment(error))
+    if (!ExistsOnBlankNode(it->path().filename().string())) return true;
+  if (error && error != std::errc::no_such_file_or_directory) return Failed("listing", data_dir, error);
+  return false;
+}
 
 std::string EncodeNote(const DiskMetadata& note) {
   return DumpJson(OrderedJson{{"v", 1},
@@ -88,14 +96,6 @@ absl::Status Disk::Write(const DiskMetadata& note) {
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(note_path_, EncodeNote(note) + "\n"));
   note_ = note;
   return absl::OkStatus();
-}
-
-absl::StatusOr<bool> Disk::HasData() const {
-  std::error_code error;
-  for (fs::directory_iterator it(data_, error), end; !error && it != end; it.increment(error))
-    if (!CountsForNothing(it->path().filename().string())) return true;
-  if (error && error != std::errc::no_such_file_or_directory) return Failed("listing", data_, error);
-  return false;
 }
 
 absl::StatusOr<std::vector<std::string>> Disk::AtShutdown() const {

@@ -18,6 +18,9 @@
 
 namespace mainstay::rabbitmq::cluster {
 
+// Whether RabbitMQ would consider a node with this data directory to have data.
+absl::StatusOr<bool> HasBrokerData(const std::string& data_dir);
+
 struct DiskMetadata {
   std::string disk;
   DataOrigin begun = DataOrigin::kNo;
@@ -42,8 +45,7 @@ class Disk {
   const DiskMetadata& note() const { return note_; }
   absl::Status Write(const DiskMetadata& note);
 
-  // Whether RabbitMQ would consider the node to have data.
-  absl::StatusOr<bool> HasData() const;
+  absl::StatusOr<bool> HasData() const { return HasBrokerData(data_); }
   // Nodes that ran when this one stopped; empty: not known.
   absl::StatusOr<std::vector<std::string>> AtShutdown() const;
   // Its metadata are in Khepri, by the feature flags that RabbitMQ keeps beside the data.

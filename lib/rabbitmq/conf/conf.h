@@ -27,7 +27,6 @@ bool IsNodeName(absl::string_view name);
 // Options for one start. `join` matters only for a blank node: one with data knows its cluster.
 struct StartPlan {
   std::vector<std::string> join;  // nodes of a cluster that runs; none: it bootstraps one of its own
-  bool force_boot = false;        // does not wait for peers (Control::ForceBoot says what is lost)
 };
 
 struct ConfInput {

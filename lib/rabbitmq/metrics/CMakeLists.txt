@@ -1,3 +1,3 @@
-# The broker's own metrics, handed on.
+# Relays the broker's own metrics.
 mainstay_library(NAME rabbitmq_relay SOURCES detail_pages.cc relay.cc
-  DEPS mainstay::http mainstay::metrics mainstay::base)
+  DEPS mainstay::http mainstay::net mainstay::metrics mainstay::base)

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/strings.h"
+#include "lib/net/http.h"
 
 namespace mainstay::rabbitmq {
 namespace {
@@ -69,7 +70,7 @@ absl::StatusOr<std::string> DetailTarget(const http::Request& request) {
     if (family ? !IsFamily(value) : !IsName(value))
       return absl::InvalidArgumentError(absl::StrCat("the value of filter ", key, " is not a valid name"));
     out += before;
-    absl::StrAppend(&out, key, "=", http::Encode(value));
+    absl::StrAppend(&out, key, "=", net::PercentEncode(value));
     before = '&';
   }
   return out;

@@ -64,7 +64,7 @@ const char* ToString(PluginAnswer answer) {
   return "ok";
 }
 
-FetchResult ToFetchResult(absl::StatusOr<http::GetAnswer> answer, size_t max_body) {
+FetchResult ToFetchResult(absl::StatusOr<net::HttpAnswer> answer, size_t max_body) {
   if (!answer.ok()) {
     const absl::StatusCode code = answer.status().code();
     const PluginAnswer what = code == absl::StatusCode::kUnavailable        ? PluginAnswer::kUnreachable
@@ -72,16 +72,17 @@ FetchResult ToFetchResult(absl::StatusOr<http::GetAnswer> answer, size_t max_bod
                                                                             : PluginAnswer::kUnreadable;
     return Problem(what, std::string(answer.status().message()));
   }
-  if (answer->status != 200) {
-    return Problem(PluginAnswer::kRefused, absl::StrCat("rabbitmq_prometheus answers ", answer->status, ": ",
-                                                        Cut(answer->body, 200)));
+  if (answer->code != 200) {
+    return Problem(PluginAnswer::kRefused,
+                   absl::StrCat("rabbitmq_prometheus answers ", answer->code, ": ", Cut(answer->body, 200)));
   }
-  if (!absl::StartsWith(answer->content_type, "text/plain"))
+  const std::string content_type = answer->header("Content-Type");
+  if (!absl::StartsWith(content_type, "text/plain"))
     return Problem(PluginAnswer::kUnreadable,
-                   absl::StrCat("rabbitmq_prometheus sends ", Cut(answer->content_type, 100)));
+                   absl::StrCat("rabbitmq_prometheus sends ", Cut(content_type, 100)));
   FetchResult out;
   out.text = std::move(answer->body);
-  out.cut = answer->cut;
+  out.cut = answer->truncated;
   if (out.cut) {
     out.text.resize(out.text.rfind('\n') == std::string::npos ? 0 : out.text.rfind('\n') + 1);
     absl::StrAppend(&out.text, "# mainstay: cut here, the rest is over ", max_body, " bytes\n");
@@ -92,18 +93,17 @@ FetchResult ToFetchResult(absl::StatusOr<http::GetAnswer> answer, size_t max_bod
 }
 
 FetchResult Relay::Fetch(MonoTime deadline) const {
-  http::GetRequest request;
-  request.address = options_.address;
-  request.port = options_.port;
-  request.target = options_.target;
-  request.max_body = options_.max_body;
-  request.headers.emplace_back("Accept", "text/plain; version=0.0.4");
+  net::HttpRequest request{.target = options_.target,
+                           .headers = {{"Connection", "close"}, {"Accept", "text/plain; version=0.0.4"}},
+                           .truncate_at = options_.max_body};
   if (options_.authorization) {
     absl::StatusOr<std::string> value = options_.authorization();
     if (!value.ok()) return Problem(PluginAnswer::kRefused, std::string(value.status().message()));
     request.headers.emplace_back("Authorization", *std::move(value));
   }
-  return ToFetchResult(http::Get(request, deadline), options_.max_body);
+  net::HttpClient client({.url = {.scheme = "http", .host = options_.address, .port = options_.port},
+                          .stall_timeout = deadline - BootClock().Now()});
+  return ToFetchResult(client.Send(request, deadline), options_.max_body);
 }
 
 metrics::SnapshotPtr Relay::Show(FetchResult fetched, MonoTime began, MonoTime last_ok) {

@@ -24,8 +24,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
-#include "lib/http/client.h"
 #include "lib/metrics/collector.h"
+#include "lib/net/http_client.h"
 
 namespace mainstay::rabbitmq {
 
@@ -49,7 +49,7 @@ struct FetchResult {
   bool cut = false;
 };
 // Classifies the plugin's HTTP answer and trims it to whole lines. Pure.
-FetchResult ToFetchResult(absl::StatusOr<http::GetAnswer> answer, size_t max_body);
+FetchResult ToFetchResult(absl::StatusOr<net::HttpAnswer> answer, size_t max_body);
 
 class Relay : public metrics::Collector {
  public:

@@ -41,15 +41,6 @@ std::string Split(const std::string& address, std::string* host, uint32_t* port)
   return "";
 }
 
-bool IsLoopback(const std::string& host) {
-  if (host == "localhost" || host == "[::1]") return true;
-  if (!absl::StartsWith(host, "127.")) return false;
-  for (char c : host) {
-    if (!absl::ascii_isdigit(static_cast<unsigned char>(c)) && c != '.') return false;
-  }
-  return true;
-}
-
 std::string Check(const std::string& address, bool any_port) {
   if (address.empty()) return "is missing";
   if (absl::StartsWith(address, "unix:")) return CheckUnix(address.substr(5));
@@ -64,6 +55,12 @@ std::string Check(const std::string& address, bool any_port) {
 
 std::string CheckAddress(const std::string& address) { return Check(address, false); }
 std::string CheckListenAddress(const std::string& address) { return Check(address, true); }
+
+bool IsLoopback(const std::string& host) {
+  // Digits only: the owner of 127.example.com can point that name anywhere.
+  const bool ipv4 = absl::StartsWith(host, "127.") && host.find_first_not_of("0123456789.") == host.npos;
+  return ipv4 || absl::EqualsIgnoreCase(host, "localhost") || host == "[::1]";
+}
 
 bool IsLocalAddress(const std::string& address) {
   return absl::StartsWith(address, "unix:") || IsLoopback(address.substr(0, address.rfind(':')));

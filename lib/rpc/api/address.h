@@ -10,6 +10,8 @@ namespace mainstay::rpc {
 std::string CheckAddress(const std::string& address);        // can be dialled
 std::string CheckListenAddress(const std::string& address);  // can be listened on; port 0 is any
 
+// "localhost", "[::1]" or an address in 127.0.0.0/8; no other name, whatever it resolves to.
+bool IsLoopback(const std::string& host);
 // A unix socket, or a host that only this machine reaches.
 bool IsLocalAddress(const std::string& address);
 // "0.0.0.0:1", "[::]:1": listened on, but nothing that others could dial.

@@ -1,9 +1,11 @@
 // Patroni's changing requests, over real sockets.
 #include <gmock/gmock.h>
+#include <poll.h>
 
 #include <filesystem>
 #include <fstream>
 
+#include "absl/strings/match.h"
 #include "agent/patroni/schedule.h"
 #include "lib/base/wall_clock.h"
 #include "test/unit/agent_http/api_case.h"
@@ -150,6 +152,24 @@ TEST_F(ChangesTest, WhatIsDueIsDoneOnce) {
   for (int i = 0; i < 100 && Asked().empty(); ++i) std::this_thread::sleep_for(std::chrono::milliseconds(50));
   EXPECT_THAT(Asked(), testing::ElementsAre("switchover:b"));
   EXPECT_EQ(Do("DELETE", "/switchover", ""), "404 no switchover is scheduled\n");
+}
+
+TEST_F(ChangesTest, ADroppedScheduleIsAuditedAsRefused) {
+  const auto soon = FormatWhen(UnixMillis() + 1500);
+  ASSERT_EQ(Do("POST", "/switchover", R"({"leader": "a", "scheduled_at": ")" + soon + "\"}"),
+            "202 Switchover scheduled\n");
+  Leads("b");
+  std::string audit;
+  pollfd readable{audit_[0], POLLIN, 0};
+  while (!absl::StrContains(audit, "(scheduled)") && poll(&readable, 1, 20'000) == 1) {
+    char buffer[16384];
+    const ssize_t n = read(audit_[0], buffer, sizeof buffer);
+    ASSERT_GT(n, 0);
+    audit.append(buffer, static_cast<size_t>(n));
+  }
+  EXPECT_THAT(audit, HasSubstr("switchover was not done: a is no longer the primary"));
+  EXPECT_THAT(audit, testing::Not(HasSubstr("INVALID")));
+  EXPECT_THAT(Asked(), testing::IsEmpty());
 }
 
 TEST_F(ChangesTest, AreOffWithPatronisEndpoints) {

@@ -60,6 +60,20 @@ TEST_F(WalArchiverTest, AStandbyStoresNothing) {
   EXPECT_TRUE(store_.List({.prefix = ""}, In(10s))->empty());
 }
 
+// The slot is created after archive.json was stored, and by then the log may have left that segment.
+TEST_F(WalArchiverTest, ACheckpointDuringTheStartIsRetriedOnce) {
+  FakePrimary primary;
+  const auto archiver = Agent(&primary);
+  int races = 3;
+  store_.before_put = [&] {
+    if (races-- > 0) primary.Write(kTestSegment);
+  };
+  EXPECT_TRUE(absl::IsAborted(archiver->Step())) << "two in a row are reported";
+  EXPECT_EQ(archiver->Step(), absl::OkStatus());
+  EXPECT_EQ(Archives().size(), 1u);
+  EXPECT_EQ(primary.slots.size(), 1u);
+}
+
 // Whoever reads the newest WAL meets pieces that were replaced since it looked, or their whole segment.
 TEST_F(WalArchiverTest, ReadingWhileItIsWritten) {
   FakePrimary primary;

@@ -86,13 +86,10 @@ TEST(RabbitmqRelay, CutAfterAWholeLine) {
 }
 
 TEST(RabbitmqRelay, ALastLineWithoutItsEnd) {
-  EXPECT_EQ(
-      ToFetchResult(http::GetAnswer{.status = 200, .content_type = "text/plain", .body = "a 1"}, 10).text,
-      "a 1\n");
-  EXPECT_EQ(
-      ToFetchResult(http::GetAnswer{.status = 200, .content_type = "text/plain", .body = "", .cut = true}, 10)
-          .text,
-      "# mainstay: cut here, the rest is over 10 bytes\n");
+  const auto header = [](absl::string_view) { return "text/plain"; };
+  EXPECT_EQ(ToFetchResult(net::HttpAnswer{.code = 200, .body = "a 1", .header = header}, 10).text, "a 1\n");
+  EXPECT_EQ(ToFetchResult(net::HttpAnswer{.code = 200, .truncated = true, .header = header}, 10).text,
+            "# mainstay: cut here, the rest is over 10 bytes\n");
 }
 
 TEST(RabbitmqRelay, NamesOfTheOldExporter) {

@@ -18,7 +18,6 @@ class FakeNode : public NodeControl {
     done(start_status);
   }
   void Stop(Duration, Done done) override { done(absl::OkStatus()); }
-  void SetDataAside(Done done) override { done(absl::OkStatus()); }
   void SetActivity(const std::string&) override {}
   void SetWaitingForCluster(bool) override {}
   void SetOutOfService(const std::string&) override {}

@@ -1,25 +1,28 @@
-#include "lib/http/client.h"
-
+// HttpClient against a server that sends exactly the given bytes: framing, truncation, malformed answers.
 #include <gtest/gtest.h>
 
+#include "lib/net/http_client.h"
 #include "test/unit/http/raw_server.h"
 
-namespace mainstay::http {
+namespace mainstay::net {
 namespace {
 
+using http::RawServer;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-MonoTime In(Duration d) { return BootClock().Now() + d; }
+absl::StatusOr<HttpAnswer> Get(uint16_t port, const HttpRequest& request, Duration patience = seconds(20)) {
+  HttpClient client({.url = {.scheme = "http", .host = "127.0.0.1", .port = port}});
+  return client.Send(request, BootClock().Now() + patience);
+}
 
-absl::StatusOr<GetAnswer> Ask(const RawServer& server, Duration patience = seconds(20),
-                              size_t max_body = 4 << 20) {
-  GetRequest r;
-  r.port = server.port();
-  r.target = "/metrics?family=a&vhost=%2F";
-  r.headers = {{"Accept", "text/plain"}};
-  r.max_body = max_body;
-  return Get(r, In(patience));
+absl::StatusOr<HttpAnswer> Ask(const RawServer& server, Duration patience = seconds(20),
+                               size_t max_body = 4 << 20) {
+  return Get(server.port(),
+             {.target = "/metrics?family=a&vhost=%2F",
+              .headers = {{"Accept", "text/plain"}},
+              .truncate_at = max_body},
+             patience);
 }
 
 std::string Ok(const std::string& header, const std::string& body) {
@@ -36,9 +39,9 @@ TEST(HttpClient, TheWaysABodyEnds) {
       const auto got = Ask(server);
       ASSERT_TRUE(got.ok()) << got.status();
       EXPECT_EQ(got->body, "a 1\nb");
-      EXPECT_EQ(got->status, 200);
-      EXPECT_EQ(got->content_type, "text/plain; version=0.0.4");
-      EXPECT_FALSE(got->cut);
+      EXPECT_EQ(got->code, 200);
+      EXPECT_EQ(got->header("Content-Type"), "text/plain; version=0.0.4");
+      EXPECT_FALSE(got->truncated);
     }
   }
 }
@@ -62,7 +65,7 @@ TEST(HttpClient, AHeaderThatArrivesAlone) {
     const auto got = Ask(server, seconds(20), max);
     ASSERT_TRUE(got.ok()) << got.status();
     EXPECT_EQ(got->body.size(), std::min<size_t>(max, 300'000));
-    EXPECT_EQ(got->cut, max < 300'000);
+    EXPECT_EQ(got->truncated, max < 300'000);
   }
 }
 
@@ -75,12 +78,12 @@ TEST(HttpClient, ALongBodyIsCutAndNotWaitedFor) {
     const auto got = Ask(server, seconds(20), 100'000);
     ASSERT_TRUE(got.ok()) << got.status();
     EXPECT_EQ(got->body.size(), 100'000u);
-    EXPECT_TRUE(got->cut);
+    EXPECT_TRUE(got->truncated);
   }
   RawServer exact({.answer = Ok("Content-Length: 300000\r\n", body)});
   const auto got = Ask(exact, seconds(20), 300'000);
   ASSERT_TRUE(got.ok());
-  EXPECT_FALSE(got->cut);
+  EXPECT_FALSE(got->truncated);
 }
 
 TEST(HttpClient, LargeBodies) {
@@ -132,19 +135,14 @@ TEST(HttpClient, TheDeadlineHolds) {
 }
 
 TEST(HttpClient, Refusals) {
-  GetRequest r;
-  r.port = 1;  // nobody listens there
-  EXPECT_EQ(Get(r, In(seconds(20))).status().code(), absl::StatusCode::kUnavailable);
-  for (const char* target : {"", "metrics", "/a b", "/a\r\nHost: b", "/\x80"}) {
-    r.target = target;
-    EXPECT_EQ(Get(r, In(seconds(20))).status().code(), absl::StatusCode::kInvalidArgument) << target;
-  }
-  r.target = "/";
-  r.address = "localhost";
-  EXPECT_EQ(Get(r, In(seconds(20))).status().code(), absl::StatusCode::kInvalidArgument);
+  constexpr uint16_t kClosedPort = 1;
+  EXPECT_EQ(Get(kClosedPort, {}).status().code(), absl::StatusCode::kUnavailable);
+  for (const char* target : {"", "metrics", "/a b", "/a\r\nHost: b", "/\x80"})
+    EXPECT_EQ(Get(kClosedPort, {.target = target}).status().code(), absl::StatusCode::kInvalidArgument)
+        << target;
 }
 
-TEST(HttpClient, Encodes) { EXPECT_EQ(Encode("a/b &=\xc3\xa4~_.-"), "a%2Fb%20%26%3D%C3%A4~_.-"); }
+TEST(HttpClient, Encodes) { EXPECT_EQ(PercentEncode("a/b &=\xc3\xa4~_.-"), "a%2Fb%20%26%3D%C3%A4~_.-"); }
 
 }  // namespace
-}  // namespace mainstay::http
+}  // namespace mainstay::net
