@@ -64,11 +64,11 @@ void WalArchiver::WasStandby() {
 absl::Status WalArchiver::Step() {
   for (bool retried = false;;) {
     const int64_t began_ms = UnixMillis();
-    const absl::StatusOr<bool> all = Turn();
+    const absl::StatusOr<bool> all = ArchiveOnce();
     // Losing a race with a checkpoint is normal: retry once before reporting a failure.
     if (absl::IsAborted(all.status()) && !std::exchange(retried, true)) continue;
     if (absl::IsDeadlineExceeded(all.status())) patience_ = std::min(patience_ * 2, kMostPatience);
-    Publish(all.status(), began_ms);  // after each turn: with a slow storage the step never ends
+    Publish(all.status(), began_ms);  // after each round: with a slow storage the step never ends
     if (!all.ok() || *all) return all.status();
   }
 }
@@ -85,7 +85,7 @@ void WalArchiver::Publish(const absl::Status& status, int64_t began_ms) {
   if (status_.started_ms == 0) status_.started_ms = began_ms;
 }
 
-absl::StatusOr<bool> WalArchiver::Turn() {
+absl::StatusOr<bool> WalArchiver::ArchiveOnce() {
   MAINSTAY_ASSIGN_OR_RETURN(const PrimaryFacts facts, primary_->Probe(Until()));
   if (!facts.writable) {
     slot_.clear();

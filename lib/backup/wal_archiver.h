@@ -86,7 +86,7 @@ class WalArchiver {
   };
 
   void Publish(const absl::Status& status, int64_t began_ms);
-  absl::StatusOr<bool> Turn();  // true: everything is stored
+  absl::StatusOr<bool> ArchiveOnce();  // true: everything is stored
   MonoTime Until() const { return BootClock().Now() + patience_; }
   // Determines the archive and the position at which to resume; starts a new archive if necessary.
   absl::Status ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTime deadline);

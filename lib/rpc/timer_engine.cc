@@ -20,13 +20,13 @@ using grpc_event_engine::experimental::EventEngine;
 using grpc_event_engine::experimental::MemoryAllocator;
 using grpc_event_engine::experimental::MemoryAllocatorFactory;
 
-using Turn = std::pair<MonoTime, uint64_t>;
+using TaskKey = std::pair<MonoTime, uint64_t>;
 
 // Shared with the thread, because a task may destroy the engine; the thread then exits by itself.
 struct Shared {
   std::mutex mutex;
   std::condition_variable changed;
-  std::map<Turn, absl::AnyInvocable<void()>> tasks;
+  std::map<TaskKey, absl::AnyInvocable<void()>> tasks;
   uint64_t serial = 0;
   bool ended = false;
 };
@@ -69,16 +69,16 @@ class TimerEngine : public EventEngine {
   TaskHandle RunAfter(Duration when, absl::AnyInvocable<void()> closure) override {
     const MonoTime at = BootClock().Now() + std::max(when, Duration::zero());
     const std::lock_guard<std::mutex> lock(shared_->mutex);
-    const Turn turn(at, ++shared_->serial);
-    const auto added = shared_->tasks.emplace(turn, std::move(closure)).first;
+    const TaskKey key(at, ++shared_->serial);
+    const auto added = shared_->tasks.emplace(key, std::move(closure)).first;
     if (added == shared_->tasks.begin()) shared_->changed.notify_one();
-    return {{static_cast<intptr_t>(at.nanos()), static_cast<intptr_t>(turn.second)}};
+    return {{static_cast<intptr_t>(at.nanos()), static_cast<intptr_t>(key.second)}};
   }
   bool Cancel(TaskHandle handle) override {
-    const Turn turn(MonoTime::FromNanos(handle.keys[0]), static_cast<uint64_t>(handle.keys[1]));
+    const TaskKey key(MonoTime::FromNanos(handle.keys[0]), static_cast<uint64_t>(handle.keys[1]));
     decltype(Shared::tasks)::node_type cancelled;  // destroyed after unlocking: it may call us
     const std::lock_guard<std::mutex> lock(shared_->mutex);
-    cancelled = shared_->tasks.extract(turn);
+    cancelled = shared_->tasks.extract(key);
     return !cancelled.empty();
   }
 

@@ -6,7 +6,7 @@
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/store/renewed.h"
+#include "lib/store/cached_credential.h"
 #include "lib/store/storage_api.h"
 #include "lib/store/storage_xml.h"
 #include "lib/store/token_service.h"
@@ -50,7 +50,7 @@ class RenewedLogin : public S3Login {
 
  private:
   TokenService service_;
-  Renewed<S3Keys> keys_;
+  CachedCredential<S3Keys> keys_;
 };
 
 class WebIdentityLogin : public RenewedLogin {

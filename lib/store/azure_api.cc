@@ -11,7 +11,7 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/store/azure_store.h"
-#include "lib/store/renewed.h"
+#include "lib/store/cached_credential.h"
 #include "lib/store/s3_sign.h"
 
 namespace mainstay::store {
@@ -59,7 +59,7 @@ class AzureApi : public StorageApi {
 
  private:
   const AzureOptions options_;
-  Renewed<std::string> token_;
+  CachedCredential<std::string> token_;
 };
 
 bool AzureApi::IsTaken(const net::HttpAnswer& answer) const {

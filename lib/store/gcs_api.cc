@@ -4,7 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/store/renewed.h"
+#include "lib/store/cached_credential.h"
 
 namespace mainstay::store {
 namespace {
@@ -45,7 +45,7 @@ class GcsApi : public StorageApi {
 
  private:
   const std::unique_ptr<TokenLogin> login_;
-  Renewed<std::string> token_;
+  CachedCredential<std::string> token_;
 };
 
 }  // namespace

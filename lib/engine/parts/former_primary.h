@@ -6,7 +6,7 @@
 // Service excludes this member (Details::former_primary), so every client that arrives wanted the primary.
 //
 //   FormerPrimary former_primary_;
-//   if (report.writable) former_primary_.Leads();
+//   if (report.writable) former_primary_.OnPrimary();
 //   else if (former_primary_.active()) former_primary_.RecordProbe(CutSessions(), streams, now);
 //
 // Thread rules: the engine's worker; active() from any.
@@ -28,7 +28,7 @@ class FormerPrimary {
   static constexpr Duration kMost = std::chrono::seconds(10);
 
   // Call while this member is the primary, or if it was when last seen.
-  void Leads() {
+  void OnPrimary() {
     active_ = true;
     streams_since_ = quiet_since_ = MonoTime();
   }

@@ -81,7 +81,7 @@ void AccountKeeper::Step(MonoTime until) {
     Begin();
   }
   while (phase_ == Phase::kRunning && BootClock().Now() < until) {
-    if (!Turn(until)) return;
+    if (!WorkOnce(until)) return;
   }
 }
 
@@ -145,7 +145,7 @@ absl::Status AccountKeeper::Send(const Job& job) {
   return absl::InternalError("nothing to send");
 }
 
-bool AccountKeeper::Turn(MonoTime until) {
+bool AccountKeeper::WorkOnce(MonoTime until) {
   if (jobs_.empty()) {
     End();
     return false;

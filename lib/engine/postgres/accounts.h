@@ -58,7 +58,7 @@ class AccountKeeper {
   void Begin();
   bool Connected(const std::string& database, MonoTime until);  // false: not yet, or failed (job is dropped)
   absl::Status Send(const Job& job);
-  bool Turn(MonoTime until);  // one unit of work; false: nothing to do before the next Step
+  bool WorkOnce(MonoTime until);  // one unit of work; false: nothing to do before the next Step
   void Take(const Job& job, const absl::StatusOr<Rows>& rows);
   void PlanUser(size_t index);
   absl::StatusOr<std::string> NewVerifier(const UserSpec& user, const RoleFacts* facts);

@@ -169,7 +169,7 @@ absl::Status PostgresEngine::Follow(const election::Member& leader, election::Ep
   BeginOperation();
   conf_.LoadRole();
   // A restarted agent did not see this member as primary, but clients may still be routed here.
-  if (conf_.role().primary && options_.known_address) former_primary_.Leads();
+  if (conf_.role().primary && options_.known_address) former_primary_.OnPrimary();
   return follower_.Follow(leader, epoch, cluster_id, deadline);
 }
 

@@ -218,7 +218,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
     SettleAsPrimary(deadline);
     slots_.Disconnect();
     slots_.WarnOfSlotsWithoutCopies(deadline);
-    former_primary_.Leads();
+    former_primary_.OnPrimary();
   }
   details.former_primary = options_.behind_services && former_primary_.active();
   review_.ReadPending(&probe_, deadline, &details);

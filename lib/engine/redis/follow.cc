@@ -148,7 +148,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
   // A restarted agent did not see that this member was primary.
   if (options_.known_address && data_.epoch != 0 && data_.following == 0 && !data_.unopened)
-    former_primary_.Leads();
+    former_primary_.OnPrimary();
   if (leader.name == options_.member) return absl::InvalidArgumentError("a member cannot follow itself");
   const std::optional<HostPort> address = ParseHostPort(leader.db_address);
   if (!address.has_value())

@@ -238,7 +238,7 @@ void RedisEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbRe
   if (info->replication->role == Role::kPrimary) {
     ReadPrimary(*info, (*replies)[2], report, &details);
     KeepMarks(*info, deadline);
-    former_primary_.Leads();
+    former_primary_.OnPrimary();
   } else {
     ReadReplica(*info, (*replies)[1], report);
     lost_writes_.Ended(UnixMillis());

@@ -5,7 +5,7 @@
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/store/aws_address.h"
-#include "lib/store/renewed.h"
+#include "lib/store/cached_credential.h"
 #include "lib/store/s3_sign.h"
 #include "lib/store/storage_api.h"
 #include "lib/store/storage_xml.h"
@@ -140,8 +140,8 @@ TEST(HttpDate, ReadsWhatItWrites) {
 }
 
 // Fetched before it ends; while that fails the old one serves.
-TEST(Renewed, KeepsWhatIsGood) {
-  Renewed<std::string> token;
+TEST(CachedCredential, KeepsWhatIsGood) {
+  CachedCredential<std::string> token;
   int fetched = 0;
   Duration life = std::chrono::hours(1);
   absl::Status problem;

@@ -2,8 +2,8 @@
 // fails, the old one is used until it expires.
 //
 //   MAINSTAY_ASSIGN_OR_RETURN(Token token, token_.Get([&](Duration* valid) { return Fetch(valid); }));
-#ifndef MAINSTAY_LIB_STORE_RENEWED_H_
-#define MAINSTAY_LIB_STORE_RENEWED_H_
+#ifndef MAINSTAY_LIB_STORE_CACHED_CREDENTIAL_H_
+#define MAINSTAY_LIB_STORE_CACHED_CREDENTIAL_H_
 
 #include <algorithm>
 #include <functional>
@@ -15,7 +15,7 @@
 namespace mainstay::store {
 
 template <class T>
-class Renewed {
+class CachedCredential {
  public:
   // *valid: for how long from now on.
   using Fetch = std::function<absl::StatusOr<T>(Duration* valid)>;
@@ -45,4 +45,4 @@ class Renewed {
 
 }  // namespace mainstay::store
 
-#endif  // MAINSTAY_LIB_STORE_RENEWED_H_
+#endif  // MAINSTAY_LIB_STORE_CACHED_CREDENTIAL_H_
