@@ -12,11 +12,19 @@ constexpr Duration kPollSlice = std::chrono::milliseconds(20);
 // Only a login shows whether the primary still accepts this member's password.
 constexpr Duration kSessionLifetime = std::chrono::minutes(5);
 
-// A quarter of max_connections is free. Background processes count too, which errs towards closing.
-constexpr char kSpareConnections[] =
-    "SELECT pg_catalog.count(*) OPERATOR(pg_catalog.<)"
-    " (pg_catalog.current_setting('max_connections')::pg_catalog.int4 OPERATOR(pg_catalog.*) 0.75)"
-    " FROM pg_catalog.pg_stat_get_backend_idset()";
+// Appends a column: whether a quarter of max_connections is free. Background processes count too, which errs
+// towards closing. A query of its own would cost a second round trip, which a distant standby has no time for.
+std::string WithSpareConnections(const char* sql) {
+  return absl::StrCat(
+      "SELECT q.*, (SELECT pg_catalog.count(*) OPERATOR(pg_catalog.<)"
+      " (pg_catalog.current_setting('max_connections')::pg_catalog.int4 OPERATOR(pg_catalog.*) 0.75)"
+      " FROM pg_catalog.pg_stat_get_backend_idset()) FROM (",
+      sql, ") q");
+}
+
+bool HasSpareConnections(const Rows& rows) {
+  return rows.truth(0, static_cast<int>(rows.names().size()) - 1);
+}
 
 // Without them the session of a standby whose machine died would hold its connection for two hours.
 ConnectOptions WithServerKeepalives(ConnectOptions options) {
@@ -46,8 +54,7 @@ std::optional<absl::StatusOr<Rows>> PrimaryPoller::Poll(const ConnectOptions& pr
     rows = Continue(sql, soon);
   }
   if (absl::IsDeadlineExceeded(rows.status()) && now - session_.busy_since() < timeout) return std::nullopt;
-  if (!rows.ok() || now - logged_in_at_ > kSessionLifetime || !PrimaryHasSpareConnections(deadline))
-    session_.Close();
+  if (!rows.ok() || now - logged_in_at_ > kSessionLifetime || !HasSpareConnections(*rows)) session_.Close();
   return rows;
 }
 
@@ -59,12 +66,7 @@ absl::StatusOr<Rows> PrimaryPoller::Continue(const char* sql, MonoTime deadline)
     MAINSTAY_RETURN_IF_ERROR(session_.AwaitConnected(deadline));
     logged_in_at_ = BootClock().Now();
   }
-  return session_.Query(sql, {}, deadline);
-}
-
-bool PrimaryPoller::PrimaryHasSpareConnections(MonoTime deadline) {
-  const auto rows = session_.Query(kSpareConnections, {}, std::min(deadline, BootClock().Now() + kPollSlice));
-  return rows.ok() && rows->truth(0, 0);
+  return session_.Query(WithSpareConnections(sql).c_str(), {}, deadline);
 }
 
 }  // namespace mainstay::engine::postgres

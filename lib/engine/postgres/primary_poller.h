@@ -18,7 +18,7 @@ class PrimaryPoller {
   explicit PrimaryPoller(const Canceller* canceller) : session_(canceller) {}
 
   // Starts `sql` on `primary`, or continues it, for at most 20 ms. nullopt: not finished, call again.
-  // A login or a query that takes longer than `timeout` fails.
+  // A login or a query that takes longer than `timeout` fails. The rows have one more column than `sql`, the last.
   std::optional<absl::StatusOr<Rows>> Poll(const ConnectOptions& primary, const char* sql, Duration timeout,
                                            MonoTime deadline);
   // Also discards an unfinished query, whose answer would be out of date at the next call.
@@ -26,7 +26,6 @@ class PrimaryPoller {
 
  private:
   absl::StatusOr<Rows> Continue(const char* sql, MonoTime deadline);
-  bool PrimaryHasSpareConnections(MonoTime deadline);
 
   Connection session_;
   ConnectOptions primary_;

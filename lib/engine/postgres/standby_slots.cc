@@ -25,9 +25,9 @@ constexpr Duration kInterval = seconds(5);
 
 // The row without a name is the WAL that the primary would need as a standby: from its last checkpoint.
 constexpr char kOnPrimary[] =
-    "SELECT slot_name, restart_lsn, COALESCE(wal_status, '') FROM pg_catalog.pg_replication_slots"
+    "SELECT slot_name, restart_lsn, COALESCE(wal_status, ''), false FROM pg_catalog.pg_replication_slots"
     " WHERE slot_type OPERATOR(pg_catalog.=) 'physical' AND NOT temporary"
-    " UNION ALL SELECT NULL, redo_lsn, '' FROM pg_catalog.pg_control_checkpoint()";
+    " UNION ALL SELECT NULL, redo_lsn, '', false FROM pg_catalog.pg_control_checkpoint()";
 // Before 17, logical slots as well, with their files.
 constexpr char kOnPrimaryTo16[] =
     "SELECT slot_name, restart_lsn, COALESCE(wal_status, ''), active, confirmed_flush_lsn,"

@@ -35,9 +35,10 @@ void PostgresEngine::KeepPasswords(MonoTime now) {
   board_.SetPasswordProblem(changed.ok() ? ""
                                          : absl::StrCat(changed.status().message(),
                                                         ". Until it is corrected the former passwords stay"));
-  if (changed.ok() && *changed)
-    Log(LogLevel::kInfo, "postgres", "the passwords of Mainstay's own roles have changed",
-        {{"from", options_.password_source}});
+  if (!changed.ok() || !*changed) return;
+  Log(LogLevel::kInfo, "postgres", "the passwords of Mainstay's own roles have changed",
+      {{"from", options_.password_source}});
+  slots_.Disconnect();  // the next login shows whether the primary accepts the new one
 }
 
 // Off the critical path: takes a few milliseconds of each successful probe while there is work.

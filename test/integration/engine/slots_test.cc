@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "lib/engine/postgres/text/lsn.h"
 #include "lib/engine/postgres/text/slot_plan.h"
 
@@ -106,6 +107,14 @@ bool KeepsOneSession(Node& primary, Node& standby, const std::string& prefix) {
   return false;
 }
 
+bool ReportsAWrongPassword(Node& standby) {
+  return Within(seconds(60), [&] {
+    standby.Probe();
+    const std::vector<std::string> problems = standby.engine->LastDetails().problems;
+    return absl::StrContains(absl::StrJoin(problems, " "), "the primary refuses this member's password");
+  });
+}
+
 TEST(Slots, AStandbyKeepsItsSessionOnlyWhileThePrimaryHasSpareConnections) {
   Cluster c;
   c.Open(1);
@@ -144,11 +153,21 @@ TEST(Slots, AStandbyWhoseSessionWasEndedLogsInAgainAndReportsAWrongPassword) {
 
   a.Sql("ALTER ROLE mainstay_repl PASSWORD 'another'");  // `a` is not probed, so it does not repair this
   a.Sql(absl::StrCat("SELECT pg_terminate_backend(pid)", kSessionOfB));
-  EXPECT_TRUE(Within(seconds(60), [&] {
-    b.Probe();
-    const std::vector<std::string> problems = b.engine->LastDetails().problems;
-    return absl::StrContains(absl::StrJoin(problems, " "), "the primary refuses this member's password");
-  }));
+  EXPECT_TRUE(ReportsAWrongPassword(b));
+}
+
+TEST(Slots, AStandbyTriesANewPasswordAtOnce) {
+  Cluster c;
+  c.Open(1);
+  Node &a = c[0], &b = c[1];
+  const std::string passwords = *ReadFile(b.options.password_file, 4096);
+  b.options.password_source = c.root + "/secret";
+  ASSERT_OK(AtomicWriteFile(b.options.password_source, passwords, {.mode = 0600}));
+  b.StartEngine();
+  ASSERT_TRUE(KeepsOneSession(a, b, "first")) << b.LogTail();
+  const std::string mistyped = absl::StrReplaceAll(passwords, {{":mainstay_repl:", ":mainstay_repl:x"}});
+  ASSERT_OK(AtomicWriteFile(b.options.password_source, mistyped, {.mode = 0600}));
+  EXPECT_TRUE(ReportsAWrongPassword(b));
 }
 
 TEST(Slots, LogicalSlotsOfAFormerPrimaryAreNeverReadAgain) {
