@@ -9,6 +9,7 @@
 #include <string>
 
 #include "lib/engine/postgres/text/conf.h"
+#include "lib/engine/postgres/text/conninfo.h"
 #include "lib/engine/postgres/text/controldata.h"
 #include "lib/engine/postgres/text/datadir.h"
 #include "lib/engine/postgres/text/history.h"
@@ -51,7 +52,7 @@ inline void FuzzNames(const std::string& text) {
   }
   if (const auto lsn = ParseLsn(text); lsn.has_value())
     FuzzCheck(ParseLsn(FormatLsn(*lsn)) == lsn, "a position changed");
-  if (const auto at = ParseHostPort(text); at.ok())
+  if (const auto at = ParseDatabaseAddress(text); at.ok())
     FuzzCheck(!at->host.empty() && at->port != 0, "half an address");
   // What is quoted comes back as one value, and nothing of it becomes a key.
   const std::string conninfo = "user=u x=" + QuoteConninfo(text) + " application_name=mine";

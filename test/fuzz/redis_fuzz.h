@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "lib/engine/host_port.h"
 #include "lib/engine/redis/text/data_state.h"
 #include "lib/engine/redis/text/info.h"
 #include "lib/engine/redis/text/metrics_families.h"

@@ -10,8 +10,8 @@
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/scram.h"
-#include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/passwords.h"
+#include "lib/engine/postgres/text/quoting.h"
 #include "lib/engine/postgres/text/standby_minimums.h"
 
 namespace mainstay::engine::postgres {

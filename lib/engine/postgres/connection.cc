@@ -15,7 +15,7 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/quoting.h"
 
 namespace mainstay::engine::postgres {
 namespace {

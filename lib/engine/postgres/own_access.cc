@@ -9,8 +9,8 @@
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/scram.h"
 #include "lib/engine/postgres/text/account_plan.h"
-#include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/passwords.h"
+#include "lib/engine/postgres/text/quoting.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/conf_store.h"
+#include "lib/engine/postgres/text/conninfo.h"
 #include "lib/engine/postgres/text/lsn.h"
 #include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/session_options.h"
@@ -33,7 +34,7 @@ PrimaryClient::PrimaryClient(const Instance& instance)
     : options_(instance.options), canceller_(instance.canceller), board_(instance.board) {}
 
 absl::StatusOr<ConnectOptions> PrimaryClient::OptionsFor(const election::Member& leader) const {
-  MAINSTAY_ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(leader.db_address));
+  MAINSTAY_ASSIGN_OR_RETURN(const HostPort at, ParseDatabaseAddress(leader.db_address));
   return ConnectOptions{
       {"host", at.host},
       {"port", std::to_string(at.port)},
@@ -153,7 +154,7 @@ absl::Status PrimaryClient::EnsureSlot(Connection* session, MonoTime deadline) {
 
 absl::StatusOr<std::string> PrimaryClient::Conninfo(const election::Member& leader,
                                                     const std::string& application_name) const {
-  MAINSTAY_ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(leader.db_address));
+  MAINSTAY_ASSIGN_OR_RETURN(const HostPort at, ParseDatabaseAddress(leader.db_address));
   return absl::StrCat("host=", QuoteConninfo(at.host), " port=", at.port,
                       " user=", QuoteConninfo(options_.replication_role),
                       " application_name=", QuoteConninfo(application_name),

@@ -8,6 +8,7 @@
 #include "lib/base/file.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/probe_columns.h"
+#include "lib/engine/postgres/text/conninfo.h"
 #include "lib/engine/postgres/text/lsn.h"
 #include "lib/engine/postgres/text/names.h"
 

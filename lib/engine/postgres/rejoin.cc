@@ -9,7 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/follower.h"
-#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/conninfo.h"
 
 namespace mainstay::engine::postgres {
 
@@ -146,11 +146,11 @@ absl::Status Follower::CanClone(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const PrimaryInfo facts, leader_.Ask(session.get(), target, deadline));
   const absl::Status status = cloner_.PlanClone(session.get(), facts.system_id, deadline).status();
   if (!absl::IsResourceExhausted(status)) return status;
-  return absl::ResourceExhaustedError(
-      absl::StrCat(status.message(),
-                   ". Make room, or give up this copy first, without another one until the clone is done: "
-                   "`mainstay fence ",
-                   options_.member, "`, remove ", dir_.path(), ", `mainstay unfence ", options_.member, "`"));
+  return absl::ResourceExhaustedError(absl::StrCat(
+      status.message(),
+      ". Free disk space, or delete the local data first (this member then has none until the clone ends): "
+      "`mainstay fence ",
+      options_.member, "`, remove ", dir_.path(), ", `mainstay unfence ", options_.member, "`"));
 }
 
 void Follower::Streaming(MonoTime deadline) {

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/text/conninfo.h"
 #include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/slot_plan.h"
 #include "lib/engine/postgres/text/traits.h"

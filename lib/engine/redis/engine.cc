@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/engine/host_port.h"
 
 namespace mainstay::engine::redis {
 namespace {

@@ -21,6 +21,7 @@
 
 #include "lib/base/file.h"
 #include "lib/engine/engine.h"
+#include "lib/engine/host_port.h"
 #include "lib/engine/parts/canceller.h"
 #include "lib/engine/parts/fence_guard.h"
 #include "lib/engine/parts/former_primary.h"

@@ -7,6 +7,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/host_port.h"
 #include "lib/engine/redis/engine.h"
 #include "lib/engine/redis/passwords.h"
 

@@ -7,12 +7,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "gtest/gtest.h"
+#include "lib/engine/postgres/text/conninfo.h"
 #include "lib/engine/postgres/text/controldata.h"
 #include "lib/engine/postgres/text/history.h"
 #include "lib/engine/postgres/text/lsn.h"
 #include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/passwords.h"
 #include "lib/engine/postgres/text/progress.h"
+#include "lib/engine/postgres/text/quoting.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -91,11 +93,11 @@ TEST(Names, Quoting) {
 }
 
 TEST(Names, Addresses) {
-  EXPECT_EQ(*ParseHostPort("db-0.x:5432"), (HostPort{"db-0.x", 5432}));
-  EXPECT_EQ(*ParseHostPort("[::1]:1"), (HostPort{"::1", 1}));
+  EXPECT_EQ(*ParseDatabaseAddress("db-0.x:5432"), (HostPort{"db-0.x", 5432}));
+  EXPECT_EQ(*ParseDatabaseAddress("[::1]:1"), (HostPort{"::1", 1}));
   for (const char* bad :
        {"", "x", "x:", ":1", "x:0", "x:65536", "::1:5", "a b:5", "x'y:5", "x:1 user=z", "[]:5"}) {
-    EXPECT_FALSE(ParseHostPort(bad).ok()) << bad;
+    EXPECT_FALSE(ParseDatabaseAddress(bad).ok()) << bad;
   }
 }
 

@@ -36,7 +36,7 @@ TEST(FormerPrimary, IsOneUntilNobodyComesForAWhile) {
   FormerPrimary former;
   MonoTime now = BootClock().Now();
   EXPECT_FALSE(former.active()) << "never led";
-  former.Leads();
+  former.OnPrimary();
   former.RecordProbe(0, false, now);
   former.RecordProbe(0, false, now += seconds(100));
   EXPECT_TRUE(former.active()) << "without a primary to follow no time counts";
@@ -50,7 +50,7 @@ TEST(FormerPrimary, IsOneUntilNobodyComesForAWhile) {
 
 TEST(FormerPrimary, SomebodyWhoAlwaysComesBackDoesNotKeepReadersAwayForEver) {
   FormerPrimary former;
-  former.Leads();
+  former.OnPrimary();
   const MonoTime begun = BootClock().Now();
   MonoTime now = begun;
   while (former.active() && now - begun < seconds(1000))

@@ -3,6 +3,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "lib/engine/host_port.h"
 #include "lib/engine/redis/text/conf.h"
 #include "lib/engine/redis/text/data_state.h"
 #include "lib/engine/redis/text/names.h"

@@ -3,7 +3,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/quoting.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -13,6 +13,7 @@
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/parameter_floors.h"
+#include "lib/engine/postgres/text/quoting.h"
 #include "lib/engine/postgres/text/standby_minimums.h"
 #include "lib/engine/postgres/text/traits.h"
 

@@ -8,6 +8,7 @@
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/text/conf.h"
 #include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/quoting.h"
 
 namespace mainstay::engine::postgres {
 namespace {

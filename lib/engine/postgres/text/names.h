@@ -1,5 +1,4 @@
-// Names of standbys (application_name) and replication slots, values of synchronous_standby_names, and
-// quoting for SQL, configuration files and connection strings.
+// Names of standbys (application_name) and replication slots, and values of synchronous_standby_names.
 //
 // A standby's name is "ms_<member>_<data nonce>_<epoch>", so the primary never waits for a stale clone or a
 // connection from an older epoch. A member's slot is "ms_<member>", with "-" replaced by "_".
@@ -48,34 +47,6 @@ inline constexpr char kBarrierName[] = "mainstay_barrier";
 absl::StatusOr<std::vector<std::string>> StandbyNames(const election::SyncNames& sync,
                                                       const std::vector<election::Member>& peers,
                                                       election::Epoch epoch);
-
-// 'value' for postgresql.conf. InvalidArgument for line breaks and NUL, which no quoting can carry.
-absl::StatusOr<std::string> QuoteConf(absl::string_view value);
-// 'value' for a connection string.
-std::string QuoteConninfo(absl::string_view value);
-// "value" for SQL identifiers in text that cannot take parameters (role names in CREATE ROLE), and for
-// pg_hba.conf.
-std::string QuoteIdentifier(absl::string_view value);
-// 'value' for SQL literals where no parameter is possible (CREATE ROLE ... PASSWORD). Refuses backslashes and
-// non-ASCII.
-absl::StatusOr<std::string> QuoteLiteral(absl::string_view value);
-
-// `sql` with its parameters ($1 to $9) as literals: where the protocol has none.
-absl::StatusOr<std::string> WithLiterals(absl::string_view sql, const std::vector<std::string>& parameters);
-
-struct HostPort {
-  std::string host;
-  uint16_t port = 0;
-  friend bool operator==(const HostPort&, const HostPort&) = default;
-};
-// "db-0.svc:5432", "127.0.0.1:5432", "[::1]:5432".
-absl::StatusOr<HostPort> ParseHostPort(absl::string_view text);
-
-// The value of `key` in a connection string as PostgreSQL shows it (pg_stat_wal_receiver.conninfo); "" when
-// absent.
-std::string ConninfoValue(absl::string_view conninfo, absl::string_view key);
-// "host:port" of a connection string of ours.
-std::string AddressIn(absl::string_view conninfo);
 
 }  // namespace mainstay::engine::postgres
 

@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/text/conf.h"
-#include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/parameter_floors.h"
+#include "lib/engine/postgres/text/quoting.h"
 
 namespace mainstay::engine::postgres {
 namespace {

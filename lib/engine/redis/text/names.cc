@@ -32,18 +32,4 @@ std::optional<ReplicationUser> ParseReplicationUser(absl::string_view text) {
   return out;
 }
 
-std::optional<HostPort> ParseHostPort(absl::string_view text) {
-  const size_t colon = text.rfind(':');
-  if (colon == absl::string_view::npos || colon == 0) return std::nullopt;
-  HostPort out;
-  uint32_t port = 0;
-  if (!absl::SimpleAtoi(text.substr(colon + 1), &port) || port == 0 || port > 65535) return std::nullopt;
-  absl::string_view host = text.substr(0, colon);
-  if (host.size() > 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
-  if (host.empty() || host.size() > 255) return std::nullopt;
-  out.host = std::string(host);
-  out.port = static_cast<uint16_t>(port);
-  return out;
-}
-
 }  // namespace mainstay::engine::redis

@@ -33,14 +33,6 @@ struct ReplicationUser {
 std::string FormatReplicationUser(const ReplicationUser& user);
 std::optional<ReplicationUser> ParseReplicationUser(absl::string_view text);
 
-// "10.0.0.1:6379", "[fd00::1]:6379", "name:6379". Nothing when it is no such address.
-struct HostPort {
-  std::string host;  // without brackets
-  uint16_t port = 0;
-  friend bool operator==(const HostPort&, const HostPort&) = default;
-};
-std::optional<HostPort> ParseHostPort(absl::string_view text);
-
 }  // namespace mainstay::engine::redis
 
 #endif  // MAINSTAY_LIB_ENGINE_REDIS_TEXT_NAMES_H_

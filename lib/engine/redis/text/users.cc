@@ -12,6 +12,7 @@
 #include "lib/base/plain_text.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/engine/host_port.h"
 #include "lib/engine/redis/text/names.h"
 
 namespace mainstay::engine::redis {
