@@ -62,7 +62,7 @@ def tours(o, profile, takeover):
     runs = {name: [] for name in STEPS[takeover]}
     with Cluster(3, profile=profile, takeover=takeover, build=o.build) as c:
         c.start()
-        with Progress("founding"):
+        with Progress("bootstrapping"):
             c.prepare()
             c.wait_ready(180)
         load = c.load().start()
@@ -101,7 +101,7 @@ def measure_single(o):
     runs = []
     with Cluster(1, build=o.build) as c:
         c.start()
-        with Progress("single member: founding"):
+        with Progress("single member: bootstrapping"):
             c.prepare()
             c.wait_ready(120)
         load = c.load().start()
@@ -141,7 +141,7 @@ def measure_memory(o):
     result = {}
     with Cluster(3, build=o.build) as c:
         c.start()
-        with Progress("founding"):
+        with Progress("bootstrapping"):
             c.prepare()
             c.wait_ready(180)
         time.sleep(5)

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """./dev demo: a whole cluster on this machine, to look at and to break.
 
-Starts three PostgreSQL servers, each with its shim and its agent, in a scratch folder on free ports; shows what there is and
-what to try; Ctrl-C stops and removes everything. --tour breaks them one way after the other while writers count.
+Starts three PostgreSQL servers, each with its shim and its agent, in a scratch folder on free ports; prints how to connect and
+what to try; Ctrl-C stops and removes everything. --tour injects one fault after another and counts acknowledged and lost writes.
 """
 import argparse
 import json
@@ -71,20 +71,20 @@ class Progress:
 def parse(argv):
     p = argparse.ArgumentParser(prog="./dev demo", description=__doc__.split("\n\n", 1)[1],
                                 formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--tour", action="store_true", help="crash, agent freeze, node death, switchover, return; then end")
+    p.add_argument("--tour", action="store_true", help="crash, agent freeze, node death, switchover, return; then exit")
     p.add_argument("--json", metavar="FILE", help="with --tour: write the results as a JSON array")
     p.add_argument("--members", type=int, default=3, metavar="N", help="1 to 7 (default 3)")
     p.add_argument("--profile", choices=("default", "fast"), default="default", help="timing: lease of 10 s or of 3 s")
     p.add_argument("--durability", choices=("guarded", "strict", "async"), default="guarded")
     p.add_argument("--takeover", choices=("quorum", "lease"), default="quorum")
-    p.add_argument("--keep", action="store_true", help="leave the folder with data and logs at the end")
+    p.add_argument("--keep", action="store_true", help="keep the folder with data and logs")
     p.add_argument("--build", metavar="DIR", help=argparse.SUPPRESS)
     p.add_argument("--seconds", type=float, help=argparse.SUPPRESS)  # for tests: end by itself
     o = p.parse_args(argv)
     if not 1 <= o.members <= 7:
         p.error("--members: 1 to 7")
     if o.json and not o.tour:
-        p.error("--json goes with --tour")
+        p.error("--json needs --tour")
     return o
 
 
@@ -122,7 +122,7 @@ def introduce(cluster):
     command = introduce_command(c)
     write_any = f"postgresql://{APP}:{APP}@{','.join(f'127.0.0.1:{m.pg_port}' for m in c.members)}/{APP}?target_session_attrs=read-write"
     out()
-    out(bold("Connect") + "  (whoever is the primary)")
+    out(bold("Connect") + "  (to the current primary)")
     out(f"  psql '{write_any}'")
     for m in c.members:
         out(f"  {m.name}: postgres 127.0.0.1:{m.pg_port}   HTTP http://127.0.0.1:{m.http_port}/status   logs {m.home}/")
@@ -131,14 +131,14 @@ def introduce(cluster):
     out(f"  alias mainstay={command}")
     primary = c.primary() or c.members[0]
     tries = [
-        ("watch it", "mainstay status --watch"),
+        ("watch the cluster", "mainstay status --watch"),
         ("kill the primary's postmaster", f"kill -9 $(cat {c.scratch.path}/pids/primary-postmaster)"),
-        ("freeze the primary's agent: the shim fences the database without it (later: kill -CONT)",
+        ("freeze the primary's agent: the shim fences the database (undo: kill -CONT)",
          f"kill -STOP $(cat {c.scratch.path}/pids/primary-agent)"),
-        ("change the primary as planned", "mainstay switchover --yes"),
-        ("no automatic failover for a while", "mainstay pause --yes; mainstay status; mainstay resume --yes"),
-        ("ask why", "mainstay why"),
-        ("ruin a replica's data and let it be cloned again",
+        ("switch over to another primary", "mainstay switchover --yes"),
+        ("pause and resume automatic failover", "mainstay pause --yes; mainstay status; mainstay resume --yes"),
+        ("show recent decisions and their reasons", "mainstay why"),
+        ("delete a replica's data and clone it again",
          f"mainstay reinit {next((m.name for m in c.members if m is not primary), primary.name)} --yes"),
     ]
     for i, (what, how) in enumerate(tries, 1):
@@ -172,10 +172,10 @@ def live(cluster, load, seconds, what="postmaster"):
     while end is None or time.monotonic() < end:
         for m in cluster.members:  # what was killed by the visitor comes back, as a container would
             if m.shim and not m.shim.running():
-                out(f"  {time.strftime('%H:%M:%S')} {m.name}: its shim is gone: starting it again")
+                out(f"  {time.strftime('%H:%M:%S')} {m.name}: its shim exited; restarting it")
                 m.start_shim()
             if m.agent and not m.agent.running():
-                out(f"  {time.strftime('%H:%M:%S')} {m.name}: its agent is gone: starting it again")
+                out(f"  {time.strftime('%H:%M:%S')} {m.name}: its agent exited; restarting it")
                 m.start_agent()
         write_pids(cluster, what)
         parts = []
@@ -196,7 +196,7 @@ def live(cluster, load, seconds, what="postmaster"):
             out(f"  {time.strftime('%H:%M:%S')} {line}" + (f"   (longest gap between writes {outage:.2f} s)" if last and outage > 0.2 else ""))
             last = line
         if TTY:
-            sys.stdout.write(f"\r\x1b[K{dim(f'  {load.rate():.0f} writes/s acknowledged by {load.last_ack()[1] or chr(45)}, {load.acknowledged()} in all')}")
+            sys.stdout.write(f"\r\x1b[K{dim(f'  {load.rate():.0f} writes/s acknowledged by {load.last_ack()[1] or chr(45)}, {load.acknowledged()} in total')}")
             sys.stdout.flush()
         time.sleep(0.7)
 
@@ -229,7 +229,7 @@ def tour(cluster, load, o):
     with Progress("comparing all acknowledged rows with all members"):
         lost = cluster.check(load)
     out()
-    out(f"{load.acknowledged()} writes acknowledged, {lost} lost, on {len(cluster.members)} members compared row by row.")
+    out(f"{load.acknowledged()} writes acknowledged, {lost} lost (compared row by row on {len(cluster.members)} members).")
     return 1 if failed or lost else 0
 
 
@@ -242,7 +242,7 @@ def run(o):
         if o.keep:
             cluster.keep()
         cluster.start()
-        with Progress("founding the cluster and cloning", lambda: cluster_activity(cluster)):
+        with Progress("bootstrapping the cluster and cloning", lambda: cluster_activity(cluster)):
             cluster.prepare()
             cluster.wait_ready(180)
         out(f"ready after {time.monotonic() - began:.0f} s\n")

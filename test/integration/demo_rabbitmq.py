@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """./dev demo rabbitmq: three brokers of RabbitMQ on this machine, to look at and to break.
 
-Starts three nodes, each with its shim and its agent, in a scratch folder on free ports; they found one cluster. Shows what there is
-and what to try; Ctrl-C stops and removes everything. --tour breaks them one way after the other while a publisher counts what was confirmed and
-a consumer acknowledges it: queues are quorum queues with three replicas, a message is lost when it was confirmed and never came.
+Starts three nodes, each with its shim and its agent, in a scratch folder on free ports; they form one cluster. Prints how to connect
+and what to try; Ctrl-C stops and removes everything. --tour injects one fault after another while a publisher and a consumer use
+quorum queues with three replicas. A message counts as lost if it was confirmed but never delivered.
 """
 import argparse
 import json
@@ -25,13 +25,13 @@ STEPS = ("broker", "all", "disk", "restart", "agent")
 
 def parse(argv):
     p = argparse.ArgumentParser(prog="./dev demo rabbitmq", description=__doc__.split("\n\n", 1)[1], formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--tour", action="store_true", help="a broker killed, all killed, a lost disk, all restarted by the token, an agent killed; then end")
+    p.add_argument("--tour", action="store_true", help="a broker killed, all killed, a lost disk, a rolling restart, an agent killed; then exit")
     p.add_argument("--json", metavar="FILE", help="with --tour: write the results as a JSON array")
-    p.add_argument("--keep", action="store_true", help="leave the folder with data and logs at the end")
+    p.add_argument("--keep", action="store_true", help="keep the folder with data and logs")
     p.add_argument("--seconds", type=float, help=argparse.SUPPRESS)  # for tests: end by itself
     o = p.parse_args(argv)
     if o.json and not o.tour:
-        p.error("--json goes with --tour")
+        p.error("--json needs --tour")
     return o
 
 
@@ -65,14 +65,14 @@ class Tour:
         account, said = self.load.account(), [line for line in self.news() if line["reason"] in rows]
         leader = self.agents.leader()
         return {"step": name, "outage_s": account["longest_gap"], "confirmed": account["confirmed"], "lost": account["lost_count"],
-                "whole_s": round(whole, 1), "leader": leader.name if leader else "", "why": said[-1]["msg"] if said else "nothing had to be decided"}
+                "whole_s": round(whole, 1), "leader": leader.name if leader else "", "why": said[-1]["msg"] if said else "no maintenance was needed"}
 
     def broker(self):
         """kill -9 of the maintenance leader's broker"""
         victim = self.agents.leader()
         beam = victim.beam()
         os.kill(beam, signal.SIGKILL)
-        wait("another process", lambda: victim.beam() not in (None, beam), 60)
+        wait("the broker has restarted", lambda: victim.beam() not in (None, beam), 60)
         return ("start.data",)
 
     def all(self):
@@ -81,14 +81,14 @@ class Tour:
         for beam in beams.values():
             os.kill(beam, signal.SIGKILL)
         for p in self.agents.pods:
-            wait("another process", lambda p=p: p.beam() not in (None, beams[p.name]), 60)
+            wait("the broker has restarted", lambda p=p: p.beam() not in (None, beams[p.name]), 60)
         return ("start.data",)
 
     def disk(self):
-        """a member's disk is lost: forgotten, joined again, its queues grown"""
+        """a member loses its disk: it is removed, rejoins and gets its queue replicas back"""
         joined = len(self.agents.logged("repair.joined"))
         self.agents.lose_disk(next(p for p in self.agents.pods if p is not self.agents.leader()))
-        wait("it was taken in again", lambda: len(self.agents.logged("repair.joined")) > joined, 300, 0.5)
+        wait("the member has rejoined", lambda: len(self.agents.logged("repair.joined")) > joined, 300, 0.5)
         return ("repair.rebalance",)
 
     def restart(self):
@@ -105,7 +105,7 @@ class Tour:
         victim.agent.kill()
         time.sleep(20)
         if victim.beam() != beam:
-            raise AssertionError("a broker ended with its agent")
+            raise AssertionError("a broker stopped when its agent was killed")
         victim.start_agent()
         return ("claim",)
 
@@ -113,7 +113,7 @@ class Tour:
 def tour(agents, load, o):
     t, results, failed = Tour(agents, load), [], False
     out()
-    out(bold(f"{'step':9} {'outage':>8} {'confirmed':>9} {'lost':>5} {'whole':>8}  leads the maintenance"))
+    out(bold(f"{'step':9} {'outage':>8} {'confirmed':>9} {'lost':>5} {'recovery':>8}  maintenance leader"))
     for name in STEPS:
         with Progress(f"{name}: {getattr(Tour, name).__doc__}", lambda: agents.health_problem()[:80]):
             r = t.step(name)
@@ -129,7 +129,7 @@ def tour(agents, load, o):
     with Progress("emptying the queues"):
         account = load.finish()
     out()
-    out(f"{account['confirmed']} messages confirmed, {account['lost_count']} lost, {account['doubled']} came twice; never two clusters.")
+    out(f"{account['confirmed']} messages confirmed, {account['lost_count']} lost, {account['doubled']} delivered twice; never two clusters.")
     return 1 if failed or account["lost_count"] else 0
 
 
@@ -149,12 +149,12 @@ def introduce(agents):
     out(f"  alias mainstay={command}")
     a, b = agents.pods[0], agents.pods[1]
     tries = [
-        ("watch it", "mainstay status --watch"),
-        ("kill a broker: its queues have other leaders within a second, its agent starts it again", f"kill -9 $(cat {home}/pids/{a.name}-broker)"),
-        ("restart all: one after the other, each when no queue needs it", " ; ".join(f"mainstay restart {p.name} --yes" for p in agents.pods)),
-        ("drain a broker, and have it serve again", f"mainstay fence {b.name} --yes ; sleep 15; mainstay unfence {b.name} --yes"),
-        ("throw a member's data away: taken out, taken in, its queues grown, step by step", f"mainstay reinit {b.name} --yes"),
-        ("kill an agent: no broker minds", f"kill -9 $(cat {home}/pids/{a.name}-agent)"),
+        ("watch the cluster", "mainstay status --watch"),
+        ("kill a broker: its queues get new leaders within a second, and its agent restarts it", f"kill -9 $(cat {home}/pids/{a.name}-broker)"),
+        ("restart all brokers, one at a time, each when no queue needs it", " ; ".join(f"mainstay restart {p.name} --yes" for p in agents.pods)),
+        ("drain a broker, then return it to service", f"mainstay fence {b.name} --yes ; sleep 15; mainstay unfence {b.name} --yes"),
+        ("delete a member's data: it leaves, rejoins and gets its queue replicas back", f"mainstay reinit {b.name} --yes"),
+        ("kill an agent: its broker keeps running", f"kill -9 $(cat {home}/pids/{a.name}-agent)"),
     ]
     for i, (what, how) in enumerate(tries, 1):
         out(f"  {i}. {what}\n       {bold(how)}")
@@ -180,7 +180,7 @@ def line_of(agents):
             parts.append(f"{p.name} no answer")
             continue
         broker = status["broker"]
-        parts.append(f"{p.name} {broker['state']}" + (" (leads)" if status.get("leader") == p.name else ""))
+        parts.append(f"{p.name} {broker['state']}" + (" (maintenance leader)" if status.get("leader") == p.name else ""))
         work += [w for w in broker.get("work", []) if UNDER_WAY.match(w)]
     return ", ".join(parts) + (f"   {'; '.join(sorted(set(work)))}" if work else "")
 
@@ -193,10 +193,10 @@ def live(agents, load, seconds):
     while end is None or time.monotonic() < end:
         for p in agents.pods:
             if not p.shim.running():
-                out(f"  {time.strftime('%H:%M:%S')} {p.name}: its shim is gone: starting it again")
+                out(f"  {time.strftime('%H:%M:%S')} {p.name}: its shim exited; restarting it")
                 p.start_shim()
             if not p.agent.running():
-                out(f"  {time.strftime('%H:%M:%S')} {p.name}: its agent is gone: starting it again")
+                out(f"  {time.strftime('%H:%M:%S')} {p.name}: its agent exited; restarting it")
                 p.start_agent()
         write_pids(agents)
         line = line_of(agents)

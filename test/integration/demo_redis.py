@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """./dev demo redis: three members of Redis on this machine, to look at and to break.
 
-Starts three redis-servers, each with its shim and its agent, in a scratch folder on free ports; shows what there is and what to
-try; Ctrl-C stops and removes everything. --tour breaks them one way after the other while writers count what was acknowledged
-(each write is confirmed by a replica, WAIT 1) and a prober asks every member all the time whether it is a primary.
+Starts three redis-servers, each with its shim and its agent, in a scratch folder on free ports; prints how to connect and what to
+try; Ctrl-C stops and removes everything. --tour injects one fault after another, counts acknowledged and lost writes
+(a replica confirms each write: WAIT 1), and checks continuously that there is only one primary.
 """
 import argparse
 import os
@@ -24,19 +24,19 @@ KEEP = {"rdb": {}, "aof": {"save": "", "appendonly": "yes"}, "none": {"save": ""
 def parse(argv):
     p = argparse.ArgumentParser(prog="./dev demo redis", description=__doc__.split("\n\n", 1)[1],
                                 formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--tour", action="store_true", help="crash, hang, agent freeze, node death, switchover, return; then end")
+    p.add_argument("--tour", action="store_true", help="crash, hang, agent freeze, node death, switchover, return; then exit")
     p.add_argument("--json", metavar="FILE", help="with --tour: write the results as a JSON array")
     p.add_argument("--members", type=int, default=3, metavar="N", help="1 to 7 (default 3)")
     p.add_argument("--profile", choices=("default", "fast"), default="default", help="timing: lease of 8 s or of 2.2 s")
-    p.add_argument("--persistence", choices=tuple(KEEP), default="rdb", help="files of the servers (default rdb: now and then)")
-    p.add_argument("--keep", action="store_true", help="leave the folder with data and logs at the end")
+    p.add_argument("--persistence", choices=tuple(KEEP), default="rdb", help="how the servers save their data (default rdb: periodic snapshots)")
+    p.add_argument("--keep", action="store_true", help="keep the folder with data and logs")
     p.add_argument("--build", metavar="DIR", help=argparse.SUPPRESS)
     p.add_argument("--seconds", type=float, help=argparse.SUPPRESS)  # for tests: end by itself
     o = p.parse_args(argv)
     if not 1 <= o.members <= 7:
         p.error("--members: 1 to 7")
     if o.json and not o.tour:
-        p.error("--json goes with --tour")
+        p.error("--json needs --tour")
     return o
 
 
@@ -50,20 +50,20 @@ def introduce(cluster):
     out(bold("Connect"))
     for m in c.members:
         out(f"  {m.name}: {client} -p {m.pg_port}   HTTP http://127.0.0.1:{m.http_port}/status   logs {m.home}/")
-    out(f"  where is the primary, for clients that know Sentinel:  redis-cli -p {primary.sentinel_port} sentinel get-master-addr-by-name {c.name}")
+    out(f"  find the primary as a Sentinel client:  redis-cli -p {primary.sentinel_port} sentinel get-master-addr-by-name {c.name}")
     out()
     out(bold("Try, in another terminal"))
     out(f"  alias mainstay={command}")
     pids = os.path.join(c.scratch.path, "pids")
     tries = [
-        ("watch it", "mainstay status --watch"),
+        ("watch the cluster", "mainstay status --watch"),
         ("write something", f"{client} -p {primary.pg_port} set greeting hello"),
         ("kill the primary's server", f"kill -9 $(cat {pids}/primary-server)"),
-        ("freeze the primary's agent: the shim ends the server's term without it (later: kill -CONT)", f"kill -STOP $(cat {pids}/primary-agent)"),
-        ("change the primary as planned: nothing is lost, nothing is copied again", "mainstay switchover --yes"),
-        ("no automatic failover for a while", "mainstay pause --yes; mainstay status; mainstay resume --yes"),
-        ("ask why", "mainstay why"),
-        ("throw a replica's data away and let it be copied again",
+        ("freeze the primary's agent: the shim fences the server (undo: kill -CONT)", f"kill -STOP $(cat {pids}/primary-agent)"),
+        ("switch over to another primary, without loss or a full resync", "mainstay switchover --yes"),
+        ("pause and resume automatic failover", "mainstay pause --yes; mainstay status; mainstay resume --yes"),
+        ("show recent decisions and their reasons", "mainstay why"),
+        ("delete a replica's data and copy them again",
          f"mainstay reinit {next((m.name for m in c.members if m is not primary), primary.name)} --yes"),
     ]
     for i, (what, how) in enumerate(tries if len(c.members) > 1 else tries[:3] + tries[6:7], 1):
@@ -83,7 +83,7 @@ def tour(cluster, load, o):
         lost = cluster.check(load, allow_loss=True)
     both = prober.both()
     out()
-    out(f"{load.acknowledged()} writes acknowledged, {lost} lost, on {len(cluster.members)} members compared key by key; two primaries at the "
+    out(f"{load.acknowledged()} writes acknowledged, {lost} lost (compared key by key on {len(cluster.members)} members); two primaries at the "
         f"same time: {'never seen' if not both else both}. (copies: full resyncs)")
     return 1 if failed or lost or both else 0
 
@@ -95,7 +95,7 @@ def run(o):
         if o.keep:
             cluster.keep()
         cluster.start()
-        with Progress("founding the cluster", lambda: cluster_activity(cluster)):
+        with Progress("bootstrapping the cluster", lambda: cluster_activity(cluster)):
             cluster.wait_ready(180)
         out(f"ready after {time.monotonic() - began:.0f} s\n")
         out(status_text(cluster))
