@@ -24,7 +24,7 @@ def cell(r: dict) -> str:
 def table(data: dict) -> str:
     who = {name: None for by in data["result"].values() for name in by}
     text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])}. Seconds without writes, median of {data['runs']}. "
-            f"Behind Patroni's version: ttl, loop_wait, retry_timeout. The agent hangs for {data['frozen']:.0f} s.", "",
+            f"After Patroni's version: ttl, loop_wait, retry_timeout. The agent hangs for {data['frozen']:.0f} s.", "",
             "| | " + " | ".join(FAULTS.values()) + " |", "|---" * (len(FAULTS) + 1) + "|"]
     for name in who:
         cells = [cell(data["result"][f][name]) if name in data["result"].get(f, {}) else "" for f in FAULTS]

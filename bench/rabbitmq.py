@@ -96,7 +96,7 @@ def check(o, scratch):
     return [head, "", "| a check | ms, median | ms, 95 % | own CPU ms, median | RSS MiB | n |", "|---|---|---|---|---|---|",
             row("mainstay, connection kept", kept, rss), row("mainstay, with epmd and handshake", first, rss),
             row("rabbitmq-diagnostics check_running", theirs, statistics.median(v[2] for v in theirs)), "",
-            f"CPU of one check: 1/{cpu:,.0f}; the node itself spends {statistics.median(node_cpu):.2f} ms on one of ours. Nothing is started for it."]
+            f"CPU of one check: 1/{cpu:,.0f} of rabbitmq-diagnostics'; the node itself spends {statistics.median(node_cpu):.2f} ms on one of ours. Nothing is started for it."]
 
 
 # ---- a cluster ----
@@ -202,7 +202,7 @@ def outage(o, agents):
         return f"{statistics.median(gaps):.2f}" + (f" ({min(gaps):.2f}-{max(gaps):.2f})" if len(gaps) > 1 else "") + f" | {statistics.median(v[2] for v in values):.0f}"
     longer = max(consumer - publisher for values in seen.values() for publisher, consumer, _ in values)
     return [f"{measured(version)} {o.runs} run{'s' if o.runs > 1 else ''} of each; {account['confirmed']:,} messages confirmed, {account['lost_count']} of them lost. "
-            f"Consumers waited at most {max(longer, 0):.1f} s longer.", "", "| fault | no confirm, s | all whole after, s | RabbitMQ alone: no confirm, s |", "|---|---|---|---|",
+            f"Consumers waited at most {max(longer, 0):.1f} s longer.", "", "| fault | no confirm, s | fully recovered after, s | RabbitMQ alone: no confirm, s |", "|---|---|---|---|",
             *(f"| {title} | {cells(seen[name])} | {peer} |" for name, title, peer in STEPS)], account["lost_count"]
 
 

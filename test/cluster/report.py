@@ -96,7 +96,7 @@ def table(runs):
     acknowledged, lost, unconfirmed, overlap = (sum(r.get(total) or 0 for run in runs.values() for r in run["results"]) for total in ("acknowledged", "lost", "unconfirmed", "overlap_ms"))
     lines += ["", f"**{acknowledged:,} writes acknowledged, {lost:,} lost**, besides {unconfirmed:,} unconfirmed; two primaries for {overlap:,} ms."]
     measured = sorted({f"{run['measured']}, profile {run['profile']}, lock {run['lock']}" for run in runs.values()})
-    return "\n".join([BEGIN, *lines, "", f"{len(quiet)} other faults and changes cost at most {QUIET:g} s.", "", f"Measured {'; '.join(measured)}, on 2 cores.", END])
+    return "\n".join([BEGIN, *lines, "", f"{len(quiet)} other faults and changes cost at most {QUIET:g} s.", "", f"Measured {'; '.join(measured)}, on 2 cores; CloudNativePG separately, on 2026-11-23.", END])
 
 
 def write_docs(results, o):
