@@ -25,7 +25,7 @@ class RedisTour(Tour):
 
     def steps(self):
         out = [("crash", "kill -9 of the primary's redis-server", self.crash),
-               ("hang", "SIGSTOP of the primary's redis-server until another one leads, then SIGCONT", self.hang),
+               ("hang", "SIGSTOP of the primary's redis-server until another one is primary, then SIGCONT", self.hang),
                ("agent_freeze", "SIGSTOP of the primary's agent until it is fenced and replaced, then SIGCONT", self.agent_freeze),
                ("node_death", "agent, shim and server of the primary killed at once", self.node_death),
                ("switchover", "planned switchover", self.switchover),

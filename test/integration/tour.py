@@ -87,7 +87,7 @@ class Tour:
         decisions = self.c.why(primary, 100)
         if primary is old:
             kept = [d for d in decisions if d["row"] in STAYS and d.get("time", "") >= begun_wall]
-            return sentence(kept[-1]) if kept else "it went on leading"
+            return sentence(kept[-1]) if kept else "it stayed primary"
         for i in range(len(decisions) - 1, -1, -1):
             if decisions[i]["row"] in TAKES:
                 cause = next((d for d in reversed(decisions[:i]) if d["row"] in CAUSES), None)
