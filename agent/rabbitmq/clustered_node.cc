@@ -119,7 +119,7 @@ rabbitmq::cluster::MaintainerOptions ClusteredNode::MakeOptions() {
   o.node = config_.rabbitmq.node;
   o.members = MembersOf(config_);
   o.data_dir = config_.rabbitmq.data_dir;
-  o.note = config_.rabbitmq.data_dir + ".mainstay";
+  o.metadata_path = config_.rabbitmq.data_dir + ".mainstay";
   o.elector = ElectorOf(config_);
   // `loop` outlives the maintainer's thread: End joins that thread, or abandons it as the process exits.
   o.log = [this](const char* row, const std::string& sentence) {

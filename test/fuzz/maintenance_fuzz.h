@@ -29,7 +29,9 @@ inline std::string Signed(absl::string_view text) {
 // What can be read comes back the same, and can be planned with.
 inline void FuzzMaintenance(const uint8_t* data, size_t size) {
   const absl::string_view text(reinterpret_cast<const char*>(data), size);
-  if (const auto note = DecodeNote(text); note.ok() && *DecodeNote(EncodeNote(*note)) != *note) std::abort();
+  if (const auto metadata = DecodeMetadata(text);
+      metadata.ok() && *DecodeMetadata(EncodeMetadata(*metadata)) != *metadata)
+    std::abort();
   const auto facts = DecodeFacts(text);
   if (facts.ok() && *DecodeFacts(EncodeFacts(*facts)) != *facts) std::abort();
   const auto cluster_plan = DecodeClusterPlan(Signed(text));

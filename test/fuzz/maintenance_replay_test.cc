@@ -15,7 +15,7 @@ TEST(MaintenanceFuzz, CorpusAndMutations) {
   const std::vector<std::string> corpus = Corpus("maintenance");
   ASSERT_GE(corpus.size(), 3u) << "run from the top of the repository";
   for (const std::string& text : corpus) {
-    EXPECT_TRUE(DecodeNote(text).ok() || DecodeFacts(text).ok() || DecodeClusterPlan(Signed(text)).ok())
+    EXPECT_TRUE(DecodeMetadata(text).ok() || DecodeFacts(text).ok() || DecodeClusterPlan(Signed(text)).ok())
         << text;
     Fuzz(text);
   }

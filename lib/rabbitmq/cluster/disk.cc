@@ -19,7 +19,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr size_t kMaxNote = 16 * 1024;
+constexpr size_t kMaxMetadata = 16 * 1024;
 constexpr size_t kMaxNodesFile = 64 * 1024;
 
 // Files that RabbitMQ creates even on a blank node (rabbit_mnesia:is_virgin_node/0 of 3.10 to 4.2).
@@ -44,21 +44,21 @@ absl::StatusOr<bool> HasBrokerData(const std::string& data_dir) {
   return false;
 }
 
-std::string EncodeNote(const DiskMetadata& note) {
+std::string EncodeMetadata(const DiskMetadata& metadata) {
   return DumpJson(OrderedJson{{"v", 1},
-                              {"disk", note.disk},
-                              {"begun", WordOf(kBegunWords, note.begun)},
-                              {"marker", note.marker},
-                              {"wish", note.request_id},
-                              {"wish_start", note.request_run},
-                              {"wish_kind", WordOf(kRestartKindWords, note.restart_kind)},
-                              {"accept_loss", note.accept_loss},
-                              {"drained", note.drained}});
+                              {"disk", metadata.disk},
+                              {"begun", WordOf(kBegunWords, metadata.begun)},
+                              {"marker", metadata.marker},
+                              {"wish", metadata.request_id},
+                              {"wish_start", metadata.request_run},
+                              {"wish_kind", WordOf(kRestartKindWords, metadata.restart_kind)},
+                              {"accept_loss", metadata.accept_loss},
+                              {"drained", metadata.drained}});
 }
 
-absl::StatusOr<DiskMetadata> DecodeNote(absl::string_view text) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Json json, ParseJson(text, kMaxNote));
-  const JsonView in(&json, "note");
+absl::StatusOr<DiskMetadata> DecodeMetadata(absl::string_view text) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Json json, ParseJson(text, kMaxMetadata));
+  const JsonView in(&json, "metadata");
   MAINSTAY_RETURN_IF_ERROR(in.Int("v", 1, 1).status());
   DiskMetadata out;
   MAINSTAY_ASSIGN_OR_RETURN(out.disk, in.String("disk", kMaxText));
@@ -76,25 +76,25 @@ absl::StatusOr<DiskMetadata> DecodeNote(absl::string_view text) {
 }
 
 absl::Status Disk::Open() {
-  const absl::StatusOr<std::string> text = ReadFile(note_path_, kMaxNote);
+  const absl::StatusOr<std::string> text = ReadFile(metadata_path_, kMaxMetadata);
   if (absl::IsNotFound(text.status())) {
-    MAINSTAY_RETURN_IF_ERROR(MakeDirs(DirName(note_path_), 0700));
+    MAINSTAY_RETURN_IF_ERROR(MakeDirs(DirName(metadata_path_), 0700));
     return Write(DiskMetadata{.disk = RandomHex(8)});
   }
   if (!text.ok()) return text.status();
-  absl::StatusOr<DiskMetadata> note = DecodeNote(*text);
-  if (!note.ok())
-    return absl::DataLossError(absl::StrCat(note_path_, ": ", note.status().message(),
+  absl::StatusOr<DiskMetadata> metadata = DecodeMetadata(*text);
+  if (!metadata.ok())
+    return absl::DataLossError(absl::StrCat(metadata_path_, ": ", metadata.status().message(),
                                             "; restore the previous content, or remove the file: the disk "
                                             "then counts as a new one with pre-existing data"));
-  note_ = *std::move(note);
+  metadata_ = *std::move(metadata);
   return absl::OkStatus();
 }
 
-absl::Status Disk::Write(const DiskMetadata& note) {
-  if (note == note_) return absl::OkStatus();
-  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(note_path_, EncodeNote(note) + "\n"));
-  note_ = note;
+absl::Status Disk::Write(const DiskMetadata& metadata) {
+  if (metadata == metadata_) return absl::OkStatus();
+  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(metadata_path_, EncodeMetadata(metadata) + "\n"));
+  metadata_ = metadata;
   return absl::OkStatus();
 }
 

@@ -1,10 +1,9 @@
-// Detects an empty or replaced disk and wipes a member's data. The agent keeps a metadata file (the note) on
-// the same volume as the broker's data: a disk id, the origin of the data, their cluster, and any pending
-// request.
+// Detects an empty or replaced disk and wipes a member's data. The agent keeps a metadata file on the same
+// volume as the broker's data: a disk id, the origin of the data, their cluster, and any pending request.
 //
-// A disk without a note is new. Data without a note predate Mainstay and are kept.
+// A disk without that file is new. Data without it predate Mainstay and are kept.
 //
-// Errors: those of lib/base/file.h; kDataLoss for a damaged note, in which case nothing is changed.
+// Errors: those of lib/base/file.h; kDataLoss for a damaged metadata file, in which case nothing is changed.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_DISK_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_DISK_H_
 
@@ -32,31 +31,32 @@ struct DiskMetadata {
   bool drained = false;      // this agent drained it
   friend bool operator==(const DiskMetadata&, const DiskMetadata&) = default;
 };
-std::string EncodeNote(const DiskMetadata& note);
-absl::StatusOr<DiskMetadata> DecodeNote(absl::string_view text);
+std::string EncodeMetadata(const DiskMetadata& metadata);
+absl::StatusOr<DiskMetadata> DecodeMetadata(absl::string_view text);
 
 class Disk {
  public:
-  // `data`: RabbitMQ's own directory (RABBITMQ_MNESIA_DIR); `note`: a file on the same volume.
-  Disk(std::string data, std::string note) : data_(std::move(data)), note_path_(std::move(note)) {}
+  // `data`: RabbitMQ's own directory (RABBITMQ_MNESIA_DIR); `metadata_path`: a file on the same volume.
+  Disk(std::string data, std::string metadata_path)
+      : data_(std::move(data)), metadata_path_(std::move(metadata_path)) {}
 
-  // Reads the note, or makes one.
+  // Reads the metadata file, or creates it.
   absl::Status Open();
-  const DiskMetadata& note() const { return note_; }
-  absl::Status Write(const DiskMetadata& note);
+  const DiskMetadata& metadata() const { return metadata_; }
+  absl::Status Write(const DiskMetadata& metadata);
 
   absl::StatusOr<bool> HasData() const { return HasBrokerData(data_); }
   // Nodes that ran when this one stopped; empty: not known.
   absl::StatusOr<std::vector<std::string>> AtShutdown() const;
-  // Its metadata are in Khepri, by the feature flags that RabbitMQ keeps beside the data.
+  // Whether the broker uses Khepri, according to the feature flags that it stores beside its data.
   bool OnKhepri() const;
   // Deletes the data and assigns a new disk id. The broker must be stopped.
   absl::Status Wipe();
   absl::Status MarkForceBoot();
 
  private:
-  const std::string data_, note_path_;
-  DiskMetadata note_;
+  const std::string data_, metadata_path_;
+  DiskMetadata metadata_;
 };
 
 }  // namespace mainstay::rabbitmq::cluster

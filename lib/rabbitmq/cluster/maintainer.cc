@@ -25,7 +25,7 @@ Maintainer::Maintainer(MaintainerOptions options, Ports ports)
     : options_(std::move(options)),
       ports_(ports),
       control_(ports.caller, options_.node),
-      disk_(options_.data_dir, options_.note),
+      disk_(options_.data_dir, options_.metadata_path),
       observer_(options_.name, options_.node, ports.broker, &control_, &disk_),
       members_(options_.members) {}
 
@@ -146,7 +146,7 @@ MemberInput Maintainer::MakeMemberInput(const MemberFacts& facts) const {
   own.cluster_plan_known = cell_.known;
   // Never act on a cached plan that can no longer be read.
   if (cell_.known) own.cluster_plan = cell_.cluster_plan;
-  own.drained_here = disk_.note().drained;
+  own.drained_here = disk_.metadata().drained;
   own.draining_for = BootClock().Now() - drain_began_;
   own.forced = forced_ || (marked_ && !(facts.khepri && facts.broker != Broker::kStopped));
   own.queues_alone = queues_alone_;
@@ -183,22 +183,22 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
   if (asked && *asked != RestartKind::kReinitialize && facts->wants(RestartKind::kReinitialize)) return;
   // A broker that is down has nothing to restart, and a blank one nothing to throw away.
   if (asked && (*asked == RestartKind::kReinitialize ? facts->blank : facts->start.empty())) return;
-  DiskMetadata note = disk_.note();
+  DiskMetadata metadata = disk_.metadata();
   // A new request inherits the previous one's token, so a drained member may restart. A cancelled request
   // passes nothing on.
   const bool keeps = !facts->request_id.empty() && facts->request_id != declined_;
-  note.request_id = !asked ? "" : keeps ? facts->request_id : RandomHex(8);
-  note.restart_kind = asked.value_or(RestartKind::kRestart);
-  note.accept_loss = asked && accept_loss;
-  note.request_run = facts->start;
-  if (!disk_.Write(note).ok()) {  // retry next tick, unless a newer request has arrived
+  metadata.request_id = !asked ? "" : keeps ? facts->request_id : RandomHex(8);
+  metadata.restart_kind = asked.value_or(RestartKind::kRestart);
+  metadata.accept_loss = asked && accept_loss;
+  metadata.request_run = facts->start;
+  if (!disk_.Write(metadata).ok()) {  // retry next tick, unless a newer request has arrived
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!requested_ && !cancelled_) requested_ = asked, cancelled_ = cancelled;
     return;
   }
-  facts->request_id = note.request_id;
-  facts->restart_kind = note.restart_kind;
-  facts->accept_loss = note.accept_loss;
+  facts->request_id = metadata.request_id;
+  facts->restart_kind = metadata.restart_kind;
+  facts->accept_loss = metadata.accept_loss;
 }
 
 absl::Status Maintainer::StepLocal(MemberFacts* facts) {
@@ -244,39 +244,39 @@ void Maintainer::Publish(const MemberFacts& facts, const Act& act) {
 }
 
 absl::Status Maintainer::ExecuteLocalAct(const Act& act, const MemberFacts& facts) {
-  DiskMetadata note = disk_.note();
+  DiskMetadata metadata = disk_.metadata();
   switch (act.kind) {
     case Act::Kind::kNothing:
       return absl::OkStatus();
     case Act::Kind::kStart:
-      note.begun = act.begun;
-      note.drained = false;
-      if (note.restart_kind != RestartKind::kReinitialize) note.request_id.clear();
-      MAINSTAY_RETURN_IF_ERROR(disk_.Write(note));
+      metadata.begun = act.begun;
+      metadata.drained = false;
+      if (metadata.restart_kind != RestartKind::kReinitialize) metadata.request_id.clear();
+      MAINSTAY_RETURN_IF_ERROR(disk_.Write(metadata));
       return ports_.broker->Start({.join = act.join});
     case Act::Kind::kStop:
       return ports_.broker->Stop();
     case Act::Kind::kStopApp:
       return control_.StopApp();
     case Act::Kind::kDrain:
-      note.drained = true;
-      MAINSTAY_RETURN_IF_ERROR(disk_.Write(note));
+      metadata.drained = true;
+      MAINSTAY_RETURN_IF_ERROR(disk_.Write(metadata));
       drain_began_ = BootClock().Now();
       // With many queues the drain outlasts the call; later facts show its progress.
       if (const absl::Status drained = control_.Drain(); !absl::IsDeadlineExceeded(drained)) return drained;
       return absl::OkStatus();
     case Act::Kind::kRevive:
       MAINSTAY_RETURN_IF_ERROR(control_.Revive());
-      note.drained = false;
-      return disk_.Write(note);
+      metadata.drained = false;
+      return disk_.Write(metadata);
     case Act::Kind::kWipe:
       return disk_.Wipe();
     case Act::Kind::kMark:
-      note.marker = act.marker;
-      return disk_.Write(note);
+      metadata.marker = act.marker;
+      return disk_.Write(metadata);
     case Act::Kind::kRetryRequest:
-      note.request_id = RandomHex(8);
-      return disk_.Write(note);
+      metadata.request_id = RandomHex(8);
+      return disk_.Write(metadata);
     case Act::Kind::kForceBoot:
       return ForceBoot(facts);
     case Act::Kind::kQueuesAlone:
@@ -334,9 +334,9 @@ absl::Status Maintainer::SetMembers(std::vector<MaintainerOptions::Peer> members
 
 // Shows the request in the status at once, not only after the next poll, and until the broker has restarted.
 void Maintainer::ShowRequestLocked() {
-  const bool noted = !status_.facts.request_id.empty() && !cancelled_;
+  const bool saved = !status_.facts.request_id.empty() && !cancelled_;
   status_.requested = requested_ ? kRestartKindWords[static_cast<size_t>(*requested_)]
-                      : noted    ? kRestartKindWords[static_cast<size_t>(status_.facts.restart_kind)]
+                      : saved    ? kRestartKindWords[static_cast<size_t>(status_.facts.restart_kind)]
                                  : "";
 }
 

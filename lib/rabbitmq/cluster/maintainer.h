@@ -42,7 +42,7 @@ struct MaintainerOptions {
   };
   std::vector<Peer> members;  // configured members, including this one; see SetMembers
   std::string data_dir;       // RabbitMQ's (RABBITMQ_MNESIA_DIR)
-  std::string note;           // a file on the same volume, outside of it
+  std::string metadata_path;  // the DiskMetadata file: on the same volume, outside data_dir
   Settings settings;
   lease::ElectorOptions elector;  // act: more than a call's deadline (3 s)
   Duration tick = std::chrono::seconds(1);

@@ -12,20 +12,20 @@ absl::Status Observer::OfDisk(MemberFacts* f) {
   // Read each time: the volume may have been replaced under a running agent.
   MAINSTAY_RETURN_IF_ERROR(disk_.Open());
   MAINSTAY_ASSIGN_OR_RETURN(const bool data, disk_.HasData());
-  const DiskMetadata& note = disk_.note();
-  f->disk = note.disk;
-  f->begun = note.begun;
-  f->marker = note.marker;
-  f->blank = !data && note.begun == DataOrigin::kNo;
+  const DiskMetadata& metadata = disk_.metadata();
+  f->disk = metadata.disk;
+  f->begun = metadata.begun;
+  f->marker = metadata.marker;
+  f->blank = !data && metadata.begun == DataOrigin::kNo;
   f->khepri = disk_.OnKhepri();
   // Ignore a damaged file: it is RabbitMQ's, and we only use it for the status.
   if (auto nodes = disk_.AtShutdown(); nodes.ok()) f->at_shutdown = *std::move(nodes);
   if (f->at_shutdown.size() > kMaxMembers) f->at_shutdown.resize(kMaxMembers);
-  if (!note.request_id.empty() &&
-      (note.request_run == f->start || note.restart_kind == RestartKind::kReinitialize)) {
-    f->request_id = note.request_id;
-    f->restart_kind = note.restart_kind;
-    f->accept_loss = note.accept_loss;
+  if (!metadata.request_id.empty() &&
+      (metadata.request_run == f->start || metadata.restart_kind == RestartKind::kReinitialize)) {
+    f->request_id = metadata.request_id;
+    f->restart_kind = metadata.restart_kind;
+    f->accept_loss = metadata.accept_loss;
   }
   return absl::OkStatus();
 }
@@ -57,7 +57,7 @@ absl::Status Observer::WhenReady(MemberFacts* f) {
   MAINSTAY_ASSIGN_OR_RETURN(f->draining, control_.Draining());
   // RabbitMQ 3.10 keeps every member's drain flag in the memory of one node. While that node is down or removed, a
   // drained broker reports that it serves.
-  if (!f->draining && disk_.note().drained) f->draining = control_.ListenersSuspended().value_or(false);
+  if (!f->draining && disk_.metadata().drained) f->draining = control_.ListenersSuspended().value_or(false);
   if (check.boot != BootState::kReady) return absl::UnavailableError("the broker stopped during the poll");
   f->nodes = std::move(members.all);
   f->running = std::move(members.running);

@@ -156,7 +156,7 @@ MaintainerOptions OptionsOf(const Json& c) {
   o.node = c["node"];
   for (const Json& m : c["members"]) o.members.push_back({m["name"], m["node"]});
   o.data_dir = c["data_dir"];
-  o.note = c["note"];
+  o.metadata_path = c["note"];
   o.settings.quiet = std::chrono::seconds(c.value("quiet", 5));
   o.elector.cluster = "rabbit-test";
   o.elector.name = o.name;

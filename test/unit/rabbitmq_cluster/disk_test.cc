@@ -18,7 +18,7 @@ class DiskTest : public testing::Test {
   DiskTest() : dir_(testing::TempDir() + "/disk-" + RandomHex(6)) { fs::create_directories(data()); }
   ~DiskTest() override { fs::remove_all(dir_); }
   std::string data() const { return dir_ + "/rabbit@h"; }
-  std::string note() const { return dir_ + "/mainstay-disk"; }
+  std::string metadata_path() const { return dir_ + "/mainstay-disk"; }
   void Put(const std::string& name, const std::string& text = "x") {
     fs::create_directories(fs::path(name).parent_path());
     std::ofstream(name) << text;
@@ -27,24 +27,24 @@ class DiskTest : public testing::Test {
 };
 
 TEST_F(DiskTest, ANewDiskGetsAnIdAndKeepsIt) {
-  Disk a(data(), note());
+  Disk a(data(), metadata_path());
   ASSERT_TRUE(a.Open().ok());
-  EXPECT_EQ(a.note().disk.size(), 16u);
-  Disk b(data(), note());
+  EXPECT_EQ(a.metadata().disk.size(), 16u);
+  Disk b(data(), metadata_path());
   ASSERT_TRUE(b.Open().ok());
-  EXPECT_EQ(b.note().disk, a.note().disk);
+  EXPECT_EQ(b.metadata().disk, a.metadata().disk);
 }
 
-TEST_F(DiskTest, ADamagedNoteIsAnErrorNotANewDisk) {
-  Put(note(), "{\"v\":1,\"disk\":");
-  Disk d(data(), note());
+TEST_F(DiskTest, DamagedMetadataIsAnErrorNotANewDisk) {
+  Put(metadata_path(), "{\"v\":1,\"disk\":");
+  Disk d(data(), metadata_path());
   const absl::Status s = d.Open();
   EXPECT_EQ(s.code(), absl::StatusCode::kDataLoss) << s;
-  EXPECT_NE(s.message().find(note()), absl::string_view::npos) << s;
+  EXPECT_NE(s.message().find(metadata_path()), absl::string_view::npos) << s;
 }
 
 TEST_F(DiskTest, WhatRabbitTakesForBlankIsBlank) {
-  Disk d(data(), note());
+  Disk d(data(), metadata_path());
   EXPECT_FALSE(*d.HasData());
   for (const char* f :
        {"cluster_nodes.config", "nodes_running_at_shutdown", "quorum/names.dets", "lost+found/x"})
@@ -57,7 +57,7 @@ TEST_F(DiskTest, WhatRabbitTakesForBlankIsBlank) {
 }
 
 TEST_F(DiskTest, WhoRanWhenItStopped) {
-  Disk d(data(), note());
+  Disk d(data(), metadata_path());
   EXPECT_TRUE(d.AtShutdown()->empty());
   Put(data() + "/nodes_running_at_shutdown", "[rabbit@b,rabbit@a].\n");
   EXPECT_EQ(*d.AtShutdown(), (std::vector<std::string>{"rabbit@a", "rabbit@b"}));
@@ -66,9 +66,9 @@ TEST_F(DiskTest, WhoRanWhenItStopped) {
 }
 
 TEST_F(DiskTest, AWipeTakesTheDataAndMakesAnotherDisk) {
-  Disk d(data(), note());
+  Disk d(data(), metadata_path());
   ASSERT_TRUE(d.Open().ok());
-  DiskMetadata n = d.note();
+  DiskMetadata n = d.metadata();
   n.begun = DataOrigin::kJoin;
   ASSERT_TRUE(d.Write(n).ok());
   Put(data() + "/schema.DAT");
@@ -76,8 +76,8 @@ TEST_F(DiskTest, AWipeTakesTheDataAndMakesAnotherDisk) {
   ASSERT_TRUE(d.Wipe().ok());
   EXPECT_FALSE(*d.HasData());
   EXPECT_FALSE(fs::exists(data() + "-feature_flags"));
-  EXPECT_NE(d.note().disk, n.disk);
-  EXPECT_EQ(d.note().begun, DataOrigin::kNo);
+  EXPECT_NE(d.metadata().disk, n.disk);
+  EXPECT_EQ(d.metadata().begun, DataOrigin::kNo);
 }
 
 }  // namespace

@@ -39,7 +39,7 @@ struct Act {
     kDrain,
     kRevive,
     kWipe,          // delete the data and assign a new disk id
-    kMark,          // note `marker` beside the data
+    kMark,          // save `marker` in the disk metadata
     kRetryRequest,  // request the token under a new id: the granted one is unsafe now
     kForceBoot,     // skip waiting for peers; a running Mnesia node is stopped first
     kQueuesAlone,   // shrink its quorum queues to the local replica

@@ -15,7 +15,7 @@
 
 namespace mainstay::rabbitmq::cluster {
 
-inline constexpr size_t kMaxText = 512;  // of a text in facts, cluster plan and note
+inline constexpr size_t kMaxText = 512;  // of a text in facts, cluster plan and disk metadata
 inline constexpr std::array<const char*, 3> kBegunWords = {"no", "found", "join"};
 
 template <typename E, size_t N>
