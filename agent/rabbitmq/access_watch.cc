@@ -26,7 +26,7 @@ constexpr size_t kChunk = 64 * 1024;
 constexpr size_t kLongest = 16 * 1024;  // of a record: cowboy takes 8 KiB of a request's head
 constexpr absl::string_view kName = "access.log.";
 constexpr const char* kForEver = "access.log";  // RabbitMQ 4.3 and later
-constexpr const char* kNote = "/read";
+constexpr const char* kPositionFile = "/read";
 
 }  // namespace
 
@@ -35,7 +35,7 @@ struct AccessWatch::Shared : OutputThread {
 
   void Run() override;
   std::vector<std::string> Files();
-  bool Turn();
+  bool RunOnce();
   void Choose(const std::vector<std::string>& files);
   void MoveAside();
   absl::StatusOr<std::string> ReadOn();
@@ -78,9 +78,9 @@ void AccessWatch::Shared::Remove(const std::string& name) {
 // The file that was read last, if it is still there; else the oldest.
 void AccessWatch::Shared::Choose(const std::vector<std::string>& files) {
   if (file.empty()) {
-    const absl::StatusOr<std::string> note = ReadFile(options.dir + kNote, 256);
+    const absl::StatusOr<std::string> position = ReadFile(options.dir + kPositionFile, 256);
     std::vector<std::string> words;
-    if (note.ok()) words = absl::StrSplit(*note, ' ');
+    if (position.ok()) words = absl::StrSplit(*position, ' ');
     if (words.size() == 2 && absl::SimpleAtoi(words[1], &offset)) file = words[0];
   }
   if (std::find(files.begin(), files.end(), file) != files.end()) return;
@@ -104,9 +104,11 @@ void AccessWatch::Shared::MoveAside() {
 }
 
 void AccessWatch::Shared::Remember() {
-  const UniqueFd fd(open((options.dir + kNote).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  const UniqueFd fd(
+      open((options.dir + kPositionFile).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   // If this fails, a restarted agent forwards some lines twice.
-  if (fd.valid()) WriteFd(fd.get(), absl::StrCat(file, " ", offset), options.dir + kNote).IgnoreError();
+  if (fd.valid())
+    WriteFd(fd.get(), absl::StrCat(file, " ", offset), options.dir + kPositionFile).IgnoreError();
 }
 
 // Whole lines from `offset` on; "": no more.
@@ -165,7 +167,7 @@ void AccessWatch::Shared::WarnIfMissing() {
 }
 
 // Returns true if more may be ready to read.
-bool AccessWatch::Shared::Turn() {
+bool AccessWatch::Shared::RunOnce() {
   std::vector<std::string> files = Files();
   for (; files.size() > options.most_files; files.erase(files.begin())) Remove(files.front());
   if (files.empty()) return false;
@@ -201,7 +203,7 @@ bool AccessWatch::Shared::Turn() {
 void AccessWatch::Shared::Run() {
   while (!stopping) {
     TakeOptions();
-    if (!Turn()) Pause(options.interval);
+    if (!RunOnce()) Pause(options.interval);
   }
 }
 

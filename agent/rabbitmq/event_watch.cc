@@ -37,7 +37,7 @@ struct EventWatch::Shared : OutputThread {
   ProbeError Open();
   ProbeError Serve();
   bool WriteAudit(const Event& event);
-  void Note(bool connected, std::string problem);
+  void SetConnectionState(bool connected, std::string problem);
 
   const EventWatchOptions options;
   amqp::Connection connection;
@@ -61,7 +61,7 @@ void EventWatch::Shared::Close() {
   connection.CloseGracefully(BootClock().Now() + milliseconds(200));
 }
 
-void EventWatch::Shared::Note(bool connected, std::string problem) {
+void EventWatch::Shared::SetConnectionState(bool connected, std::string problem) {
   const std::lock_guard<std::mutex> lock(mutex);
   counts.connected = connected;
   counts.problem = std::move(problem);
@@ -131,12 +131,12 @@ void EventWatch::Shared::Run() {
     ProbeError t = Open();
     if (t.ok()) {
       pause = kFirstPause;
-      Note(true, "");
+      SetConnectionState(true, "");
       t = Serve();
     }
     Close();
     if (stopping) break;
-    Note(false, t.text);
+    SetConnectionState(false, t.text);
     // The health probe already reports a broker that is down.
     uint64_t held = 0;
     if (t.failure != amqp::Failure::kRefused && limiter.Allow(BootClock().Now(), &held))

@@ -40,7 +40,7 @@ void Probe::Run(Result* r, MonoTime deadline) {
   }
   if (!connection_.open() && !Enter(r, deadline)) return;
   if (blocked_.on) return;
-  if (!Turn(r, deadline)) {
+  if (!RunOnce(r, deadline)) {
     if (!connection_.open() && !r->trouble.ok()) ScheduleReconnect(*r);
     return;
   }
@@ -197,7 +197,7 @@ bool Probe::Publish(Result* r, MonoTime deadline) {
 }
 
 // Returns true if the message was confirmed and delivered; otherwise `r` or blocked_ has the reason.
-bool Probe::Turn(Result* r, MonoTime deadline) {
+bool Probe::RunOnce(Result* r, MonoTime deadline) {
   uint32_t nacks = 0;
   for (int attempt = 0; attempt < 2; ++attempt) {
     if (!connection_.channel() || queue_.empty() || (round_ && !round_->trouble().ok())) {

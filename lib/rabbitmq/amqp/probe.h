@@ -63,7 +63,7 @@ class Probe {
   bool Enter(Result* r, MonoTime deadline);
   ProbeError Prepare(MonoTime deadline, Step* step);
   bool Listen(Result* r);
-  bool Turn(Result* r, MonoTime deadline);
+  bool RunOnce(Result* r, MonoTime deadline);
   bool Publish(Result* r, MonoTime deadline);
   void Await(Result* r, MonoTime deadline);
   void TimedOut(Result* r);

@@ -11,7 +11,7 @@
 #include "lib/base/json.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
-#include "lib/rabbitmq/cluster/plan/words.h"
+#include "lib/rabbitmq/cluster/plan/enum_names.h"
 #include "lib/rabbitmq/control/parse.h"
 
 namespace mainstay::rabbitmq::cluster {
@@ -47,11 +47,11 @@ absl::StatusOr<bool> HasBrokerData(const std::string& data_dir) {
 std::string EncodeMetadata(const DiskMetadata& metadata) {
   return DumpJson(OrderedJson{{"v", 1},
                               {"disk", metadata.disk},
-                              {"begun", WordOf(kBegunWords, metadata.begun)},
+                              {"begun", EnumName(kDataOriginNames, metadata.begun)},
                               {"marker", metadata.marker},
                               {"wish", metadata.request_id},
                               {"wish_start", metadata.request_run},
-                              {"wish_kind", WordOf(kRestartKindWords, metadata.restart_kind)},
+                              {"wish_kind", EnumName(kRestartKindNames, metadata.restart_kind)},
                               {"accept_loss", metadata.accept_loss},
                               {"drained", metadata.drained}});
 }
@@ -63,13 +63,13 @@ absl::StatusOr<DiskMetadata> DecodeMetadata(absl::string_view text) {
   DiskMetadata out;
   MAINSTAY_ASSIGN_OR_RETURN(out.disk, in.String("disk", kMaxText));
   if (out.disk.empty()) return in.Wrong("disk", "an id");
-  MAINSTAY_RETURN_IF_ERROR(ReadWord(in, "begun", kBegunWords, &out.begun, "no, found or join"));
+  MAINSTAY_RETURN_IF_ERROR(ParseEnum(in, "begun", kDataOriginNames, &out.begun, "no, found or join"));
   MAINSTAY_ASSIGN_OR_RETURN(out.marker, in.StringOr("marker", kMaxText, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.request_id, in.StringOr("wish", kMaxText, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.request_run, in.StringOr("wish_start", kMaxText, ""));
   if (in.Has("wish_kind"))
     MAINSTAY_RETURN_IF_ERROR(
-        ReadWord(in, "wish_kind", kRestartKindWords, &out.restart_kind, "restart, drain or anew"));
+        ParseEnum(in, "wish_kind", kRestartKindNames, &out.restart_kind, "restart, drain or anew"));
   MAINSTAY_ASSIGN_OR_RETURN(out.accept_loss, in.BoolOr("accept_loss", false));
   MAINSTAY_ASSIGN_OR_RETURN(out.drained, in.BoolOr("drained", false));
   return out;

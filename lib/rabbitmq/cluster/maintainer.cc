@@ -209,27 +209,27 @@ absl::Status Maintainer::StepLocal(MemberFacts* facts) {
   // The forced boot finished or was cancelled: reset for the next one.
   if (cell_.known && !(cell_.cluster_plan && cell_.cluster_plan->force_boot))
     marked_ = forced_ = queues_alone_ = false;
-  Act act = Decide(MakeMemberInput(*facts));
-  if (act.kind != Act::Kind::kNothing) {
+  MemberAction action = Decide(MakeMemberInput(*facts));
+  if (action.kind != MemberAction::Kind::kNothing) {
     // Reread the plan before acting on it.
     ReadClusterPlan();
     facts->seen_bootstrap = seen_bootstrap_;
-    act = Decide(MakeMemberInput(*facts));
+    action = Decide(MakeMemberInput(*facts));
   }
-  Publish(*facts, act);
-  if (act.kind == Act::Kind::kNothing) return absl::OkStatus();
+  Publish(*facts, action);
+  if (action.kind == MemberAction::Kind::kNothing) return absl::OkStatus();
   // Log a repeated failure only once, and again when it succeeds.
-  const std::string what = absl::StrCat(act.row, act.sentence);
-  const bool again = failed_act_ == what;
-  if (!again) LogDecision(act.row, act.sentence);
-  const absl::Status done = ExecuteLocalAct(act, *facts);
-  if (!done.ok() && !again) LogDecision(act.row, absl::StrCat("failed, will retry: ", done.message()));
-  if (done.ok() && again) LogDecision(act.row, act.sentence);
-  failed_act_ = done.ok() ? "" : what;
+  const std::string what = absl::StrCat(action.row, action.sentence);
+  const bool again = failed_action_ == what;
+  if (!again) LogDecision(action.row, action.sentence);
+  const absl::Status done = ExecuteLocalAction(action, *facts);
+  if (!done.ok() && !again) LogDecision(action.row, absl::StrCat("failed, will retry: ", done.message()));
+  if (done.ok() && again) LogDecision(action.row, action.sentence);
+  failed_action_ = done.ok() ? "" : what;
   return done;
 }
 
-void Maintainer::Publish(const MemberFacts& facts, const Act& act) {
+void Maintainer::Publish(const MemberFacts& facts, const MemberAction& action) {
   std::string text = EncodeFacts(facts);
   const std::lock_guard<std::mutex> lock(mutex_);
   published_ = std::move(text);
@@ -237,53 +237,53 @@ void Maintainer::Publish(const MemberFacts& facts, const Act& act) {
   status_.facts = facts;
   ShowRequestLocked();
   status_.cluster_plan = cell_.cluster_plan;
-  status_.own_row = act.row;
-  status_.own_sentence = act.sentence;
-  status_.in_service = act.in_service;
+  status_.own_row = action.row;
+  status_.own_sentence = action.sentence;
+  status_.in_service = action.in_service;
   status_.trouble = cell_.problem;
 }
 
-absl::Status Maintainer::ExecuteLocalAct(const Act& act, const MemberFacts& facts) {
+absl::Status Maintainer::ExecuteLocalAction(const MemberAction& action, const MemberFacts& facts) {
   DiskMetadata metadata = disk_.metadata();
-  switch (act.kind) {
-    case Act::Kind::kNothing:
+  switch (action.kind) {
+    case MemberAction::Kind::kNothing:
       return absl::OkStatus();
-    case Act::Kind::kStart:
-      metadata.begun = act.begun;
+    case MemberAction::Kind::kStart:
+      metadata.begun = action.begun;
       metadata.drained = false;
       if (metadata.restart_kind != RestartKind::kReinitialize) metadata.request_id.clear();
       MAINSTAY_RETURN_IF_ERROR(disk_.Write(metadata));
-      return ports_.broker->Start({.join = act.join});
-    case Act::Kind::kStop:
+      return ports_.broker->Start({.join = action.join});
+    case MemberAction::Kind::kStop:
       return ports_.broker->Stop();
-    case Act::Kind::kStopApp:
+    case MemberAction::Kind::kStopApp:
       return control_.StopApp();
-    case Act::Kind::kDrain:
+    case MemberAction::Kind::kDrain:
       metadata.drained = true;
       MAINSTAY_RETURN_IF_ERROR(disk_.Write(metadata));
       drain_began_ = BootClock().Now();
       // With many queues the drain outlasts the call; later facts show its progress.
       if (const absl::Status drained = control_.Drain(); !absl::IsDeadlineExceeded(drained)) return drained;
       return absl::OkStatus();
-    case Act::Kind::kRevive:
+    case MemberAction::Kind::kRevive:
       MAINSTAY_RETURN_IF_ERROR(control_.Revive());
       metadata.drained = false;
       return disk_.Write(metadata);
-    case Act::Kind::kWipe:
+    case MemberAction::Kind::kWipe:
       return disk_.Wipe();
-    case Act::Kind::kMark:
-      metadata.marker = act.marker;
+    case MemberAction::Kind::kMark:
+      metadata.marker = action.marker;
       return disk_.Write(metadata);
-    case Act::Kind::kRetryRequest:
+    case MemberAction::Kind::kRetryRequest:
       metadata.request_id = RandomHex(8);
       return disk_.Write(metadata);
-    case Act::Kind::kForceBoot:
+    case MemberAction::Kind::kForceBoot:
       return ForceBoot(facts);
-    case Act::Kind::kQueuesAlone:
+    case MemberAction::Kind::kQueuesAlone:
       MAINSTAY_RETURN_IF_ERROR(control_.QueuesAlone());
       queues_alone_ = true;
       return absl::OkStatus();
-    case Act::Kind::kSetIdentity:
+    case MemberAction::Kind::kSetIdentity:
       return control_.SetIdentity(cell_.cluster_plan ? cell_.cluster_plan->cluster_id : "",
                                   options_.elector.cluster);
   }
@@ -335,8 +335,8 @@ absl::Status Maintainer::SetMembers(std::vector<MaintainerOptions::Peer> members
 // Shows the request in the status at once, not only after the next poll, and until the broker has restarted.
 void Maintainer::ShowRequestLocked() {
   const bool saved = !status_.facts.request_id.empty() && !cancelled_;
-  status_.requested = requested_ ? kRestartKindWords[static_cast<size_t>(*requested_)]
-                      : saved    ? kRestartKindWords[static_cast<size_t>(status_.facts.restart_kind)]
+  status_.requested = requested_ ? kRestartKindNames[static_cast<size_t>(*requested_)]
+                      : saved    ? kRestartKindNames[static_cast<size_t>(status_.facts.restart_kind)]
                                  : "";
 }
 

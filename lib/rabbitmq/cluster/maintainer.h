@@ -122,9 +122,9 @@ class Maintainer {
   void TakeRequests(MemberFacts* facts);
   bool TakeBack(const MemberFacts& facts);
   MemberInput MakeMemberInput(const MemberFacts& facts) const;
-  absl::Status ExecuteLocalAct(const Act& act, const MemberFacts& facts);
+  absl::Status ExecuteLocalAction(const MemberAction& action, const MemberFacts& facts);
   absl::Status ForceBoot(const MemberFacts& facts);
-  void Publish(const MemberFacts& facts, const Act& act);
+  void Publish(const MemberFacts& facts, const MemberAction& action);
   void ShowRequestLocked();
   void ReadClusterPlan();
   void Take(const lease::StoreAnswer& answer);
@@ -165,7 +165,7 @@ class Maintainer {
   std::string seen_bootstrap_;
   std::string declined_;  // MemberFacts::declined
   std::string last_logged_;
-  std::string failed_act_;  // the last local action that failed
+  std::string failed_action_;  // the last local action that failed
   Progress progress_;
   int64_t progress_epoch_ = 0;
   std::vector<OnlyCopies> only_copies_;  // cached result of the last query

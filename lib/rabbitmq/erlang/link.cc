@@ -27,7 +27,7 @@ struct Wire {
   bool finished = false;  // the handshake is complete
 };
 
-int Note(Wire* wire, const absl::Status& status) {
+int RecordFailure(Wire* wire, const absl::Status& status) {
   if (wire->failed.ok()) wire->failed = status;
   return absl::IsDeadlineExceeded(status) ? ETIMEDOUT : EIO;
 }
@@ -45,16 +45,16 @@ int OnWrite(void* context, const char* data, ssize_t* size, unsigned /*ms*/) {
   auto* wire = static_cast<Wire*>(context);
   const absl::Status sent =
       wire->stream.WriteAll(absl::string_view(data, static_cast<size_t>(*size)), wire->deadline);
-  return sent.ok() ? 0 : Note(wire, sent);
+  return sent.ok() ? 0 : RecordFailure(wire, sent);
 }
 
 int OnRead(void* context, char* buffer, ssize_t* size, unsigned /*ms*/) {
   auto* wire = static_cast<Wire*>(context);
   // A node that sends byte after byte must not stretch the handshake.
   if (BootClock().Now() >= wire->deadline)
-    return Note(wire, absl::DeadlineExceededError("no answer in time"));
+    return RecordFailure(wire, absl::DeadlineExceededError("no answer in time"));
   const auto n = wire->stream.ReadSome(buffer, static_cast<size_t>(*size), wire->deadline);
-  if (!n.ok()) return Note(wire, n.status());
+  if (!n.ok()) return RecordFailure(wire, n.status());
   if (wire->seen.size() < kSeen) wire->seen.append(buffer, std::min(*n, kSeen - wire->seen.size()));
   *size = static_cast<ssize_t>(*n);
   return 0;

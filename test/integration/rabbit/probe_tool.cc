@@ -31,7 +31,7 @@ namespace {
 using namespace mainstay;  // NOLINT: a program of one file
 namespace rabbitmq = mainstay::rabbitmq;
 
-struct Known {  // between the thread that checks and the loop
+struct SharedState {  // between the thread that checks and the loop
   std::mutex mutex;
   rabbitmq::Facts facts;
   rabbitmq::ProbeInstruments instruments;
@@ -114,20 +114,20 @@ amqp::ProbeOptions Options(int argc, char** argv) {
   return o;
 }
 
-void Answer(Known* known, const agent::MetricsPage& page, rabbitmq::DetailPages* details,
+void Answer(SharedState* shared, const agent::MetricsPage& page, rabbitmq::DetailPages* details,
             const http::Server* server, const http::Request& request, const http::Reply& reply) {
   const MonoTime now = BootClock().Now();
   if (request.path == "/metrics")
     return page.Answer(request, rpc::StatusView(), now, server->counters(), reply);
   if (rabbitmq::DetailPages::Takes(request.path)) return details->Answer(request, now, reply);
-  const std::lock_guard<std::mutex> lock(known->mutex);
-  const rabbitmq::NodeHealth j = rabbitmq::EvaluateHealth(known->Now());
+  const std::lock_guard<std::mutex> lock(shared->mutex);
+  const rabbitmq::NodeHealth j = rabbitmq::EvaluateHealth(shared->Now());
   reply({.status = j.ready.ok ? 200 : 503,
          .body = absl::StrCat(rabbitmq::ToString(j.state), "\n", rabbitmq::Verbose(j)),
          .headers = {}});
 }
 
-void Lines(amqp::Probe* probe, const amqp::ProbeOptions& options, Known* known) {
+void Lines(amqp::Probe* probe, const amqp::ProbeOptions& options, SharedState* shared) {
   for (std::string line; std::getline(std::cin, line);) {
     std::istringstream words(line);
     std::string word, name, value;
@@ -135,8 +135,8 @@ void Lines(amqp::Probe* probe, const amqp::ProbeOptions& options, Known* known) 
     std::string out = "{}";
     if (word == "hurry") probe->Hurry();
     if (word == "fact") {
-      const std::lock_guard<std::mutex> lock(known->mutex);
-      SetFact(&known->facts, name, value);
+      const std::lock_guard<std::mutex> lock(shared->mutex);
+      SetFact(&shared->facts, name, value);
     }
     if (word == "fresh") {  // a probe of its own: it begins with a connection
       amqp::ProbeOptions o = options;
@@ -150,10 +150,10 @@ void Lines(amqp::Probe* probe, const amqp::ProbeOptions& options, Known* known) 
       const double cpu = CpuMs();
       const amqp::Result r = probe->Check(BootClock().Now() + std::chrono::milliseconds(std::stoi(name)));
       const double spent = CpuMs() - cpu;
-      const std::lock_guard<std::mutex> lock(known->mutex);
-      known->instruments.Observe(r);
-      known->facts.amqp = amqp::Fold(known->facts.amqp, r);
-      out = Show(r, known->facts.amqp, *probe, spent);
+      const std::lock_guard<std::mutex> lock(shared->mutex);
+      shared->instruments.Observe(r);
+      shared->facts.amqp = amqp::Fold(shared->facts.amqp, r);
+      out = Show(r, shared->facts.amqp, *probe, spent);
     }
     std::cout << out << std::endl;
   }
@@ -170,7 +170,7 @@ int main(int argc, char** argv) {
     return 2;
   }
   signal(SIGPIPE, SIG_IGN);
-  Known known;
+  SharedState shared;
   boost::asio::io_context loop;
   rabbitmq::RelayOptions relay;
   relay.port = static_cast<uint16_t>(std::stoi(argv[2]));
@@ -181,10 +181,10 @@ int main(int argc, char** argv) {
   sources.scraper = &scraper;
   sources.patience = rabbitmq::Relay::kPatience;
   sources.more = [&](const rpc::StatusView&, MonoTime, metrics::Writer& w) {
-    const std::lock_guard<std::mutex> lock(known.mutex);
-    const rabbitmq::Facts facts = known.Now();
+    const std::lock_guard<std::mutex> lock(shared.mutex);
+    const rabbitmq::Facts facts = shared.Now();
     rabbitmq::WriteNodeMetrics(facts, rabbitmq::EvaluateHealth(facts), w);
-    known.instruments.Write(w);
+    shared.instruments.Write(w);
   };
   const agent::MetricsPage page(sources);
   std::unique_ptr<http::Server> server;
@@ -193,7 +193,7 @@ int main(int argc, char** argv) {
   http_options.max_answer_bytes = http_options.max_pending_bytes = 10 << 20;
   auto started =
       http::Server::Start(loop, http_options, [&](const http::Request& r, const http::Reply& reply) {
-        Answer(&known, page, &details, server.get(), r, reply);
+        Answer(&shared, page, &details, server.get(), r, reply);
       });
   if (!started.ok()) {
     fprintf(stderr, "%s\n", started.status().ToString().c_str());
@@ -205,7 +205,7 @@ int main(int argc, char** argv) {
   std::thread turns([&loop] { loop.run(); });
   const amqp::ProbeOptions options = Options(argc, argv);
   amqp::Probe probe(options);
-  Lines(&probe, options, &known);
+  Lines(&probe, options, &shared);
   probe.Close(BootClock().Now() + std::chrono::seconds(1));
   loop.stop();
   turns.join();

@@ -6,7 +6,7 @@
 namespace mainstay::rabbitmq::cluster {
 namespace {
 
-using Did = Act::Kind;
+using Did = MemberAction::Kind;
 
 struct AMember {
   AMember() {

@@ -39,23 +39,24 @@ void World::Fail(const std::string& what) {
 
 // ---- the members' agents ----
 
-void World::Carry(Node* n, const Act& act) {
-  if (act.row == std::string("token.hold")) ++drains_;
-  if (act.kind != Act::Kind::kNothing) Say(absl::StrCat(n->name, " ", act.row, ": ", act.sentence));
+void World::Carry(Node* n, const MemberAction& action) {
+  if (action.row == std::string("token.hold")) ++drains_;
+  if (action.kind != MemberAction::Kind::kNothing)
+    Say(absl::StrCat(n->name, " ", action.row, ": ", action.sentence));
   const bool cut = tick_ < faults_until_ && Chance(0.05);  // the agent is killed in the middle of it
-  switch (act.kind) {
-    case Act::Kind::kNothing:
-    case Act::Kind::kForceBoot:
-    case Act::Kind::kQueuesAlone:
-    case Act::Kind::kSetIdentity:
+  switch (action.kind) {
+    case MemberAction::Kind::kNothing:
+    case MemberAction::Kind::kForceBoot:
+    case MemberAction::Kind::kQueuesAlone:
+    case MemberAction::Kind::kSetIdentity:
       return;
-    case Act::Kind::kStart:
-      n->begun = act.begun;
+    case MemberAction::Kind::kStart:
+      n->begun = action.begun;
       if (cut) break;
-      StartBroker(n, act.join);
+      StartBroker(n, action.join);
       return;
-    case Act::Kind::kStopApp:
-    case Act::Kind::kStop: {
+    case MemberAction::Kind::kStopApp:
+    case MemberAction::Kind::kStop: {
       if (n->ready && n->request_id != "" && cluster_plan_ && cluster_plan_->token &&
           cluster_plan_->token->name == n->name)
         ++stops_;
@@ -64,15 +65,15 @@ void World::Carry(Node* n, const Act& act) {
       if (n->restart_kind != RestartKind::kReinitialize) n->request_id.clear();
       return;
     }
-    case Act::Kind::kDrain:
+    case MemberAction::Kind::kDrain:
       n->drained_here = true;
       if (cut) break;
       n->draining = true;
       return;
-    case Act::Kind::kRevive:
+    case MemberAction::Kind::kRevive:
       n->draining = n->drained_here = false;
       return;
-    case Act::Kind::kWipe:
+    case MemberAction::Kind::kWipe:
       n->data = false;
       n->data_cluster.clear();
       n->at_shutdown.clear();
@@ -87,10 +88,10 @@ void World::Carry(Node* n, const Act& act) {
         n->restart_kind = RestartKind::kRestart;
       }
       return;
-    case Act::Kind::kMark:
-      n->marker = act.marker;
+    case MemberAction::Kind::kMark:
+      n->marker = action.marker;
       return;
-    case Act::Kind::kRetryRequest:
+    case MemberAction::Kind::kRetryRequest:
       n->request_id = Id("request");
       return;
   }

@@ -83,7 +83,7 @@ class World {
 
   // sim.cc
   void TurnAgent(Node* n);
-  void Carry(Node* n, const Act& act);
+  void Carry(Node* n, const MemberAction& action);
   void TurnLeader();
   void ExecuteLeaderStep(const Step& step, int64_t version);
   bool Call(const Step& step);

@@ -8,8 +8,8 @@
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/rabbitmq/cluster/plan/enum_names.h"
 #include "lib/rabbitmq/cluster/plan/facts.h"
-#include "lib/rabbitmq/cluster/plan/words.h"
 
 namespace mainstay::rabbitmq::cluster {
 namespace {
@@ -38,7 +38,7 @@ absl::Status ReadMembers(const JsonView& in, ClusterPlan* out) {
     MAINSTAY_RETURN_IF_ERROR(ReadNamedDisk(m, &e));
     MAINSTAY_ASSIGN_OR_RETURN(e.node, m.String("node", kMaxText));
     MAINSTAY_ASSIGN_OR_RETURN(e.start, m.StringOr("start", kMaxText, ""));
-    MAINSTAY_RETURN_IF_ERROR(ReadWord(m, "state", kStates, &e.state));
+    MAINSTAY_RETURN_IF_ERROR(ParseEnum(m, "state", kStates, &e.state));
     out->members.push_back(std::move(e));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> forgotten, in.Array("forgotten", kMaxForgotten));
@@ -60,7 +60,7 @@ absl::Status ReadUnderWay(const JsonView& in, ClusterPlan* out) {
     MAINSTAY_ASSIGN_OR_RETURN(const JsonView v, in.Object("repair"));
     Repair& r = out->repair.emplace();
     MAINSTAY_RETURN_IF_ERROR(ReadNamedDisk(v, &r));
-    MAINSTAY_RETURN_IF_ERROR(ReadWord(v, "step", kRepairSteps, &r.step));
+    MAINSTAY_RETURN_IF_ERROR(ParseEnum(v, "step", kRepairSteps, &r.step));
   }
   if (in.Has("token")) {
     MAINSTAY_ASSIGN_OR_RETURN(const JsonView v, in.Object("token"));
@@ -68,13 +68,13 @@ absl::Status ReadUnderWay(const JsonView& in, ClusterPlan* out) {
     MAINSTAY_RETURN_IF_ERROR(ReadNamedDisk(v, &t));
     MAINSTAY_ASSIGN_OR_RETURN(t.start, v.StringOr("start", kMaxText, ""));
     MAINSTAY_ASSIGN_OR_RETURN(t.request_id, v.StringOr("wish", kMaxText, ""));
-    MAINSTAY_RETURN_IF_ERROR(ReadWord(v, "phase", kTokenPhases, &t.phase));
+    MAINSTAY_RETURN_IF_ERROR(ParseEnum(v, "phase", kTokenPhases, &t.phase));
   }
   if (in.Has("removal")) {
     MAINSTAY_ASSIGN_OR_RETURN(const JsonView v, in.Object("removal"));
     Removal& r = out->removal.emplace();
     MAINSTAY_RETURN_IF_ERROR(ReadNamedDisk(v, &r));
-    MAINSTAY_RETURN_IF_ERROR(ReadWord(v, "step", kRemovalSteps, &r.step));
+    MAINSTAY_RETURN_IF_ERROR(ParseEnum(v, "step", kRemovalSteps, &r.step));
     MAINSTAY_ASSIGN_OR_RETURN(r.id, v.StringOr("id", kMaxText, ""));
     MAINSTAY_ASSIGN_OR_RETURN(r.accept_loss, v.BoolOr("accept_loss", false));
   }
@@ -92,7 +92,7 @@ OrderedJson MembersJson(const ClusterPlan& m) {
                    {"node", e.node},
                    {"disk", e.disk},
                    {"start", e.start},
-                   {"state", WordOf(kStates, e.state)}});
+                   {"state", EnumName(kStates, e.state)}});
   return out;
 }
 
@@ -112,9 +112,9 @@ absl::StatusOr<ClusterPlan> Read(const Json& json) {
 
 }  // namespace
 
-const char* ToString(RepairStep step) { return WordOf(kRepairSteps, step); }
-const char* ToString(RemovalStep step) { return WordOf(kRemovalSteps, step); }
-const char* ToString(TokenPhase phase) { return WordOf(kTokenPhases, phase); }
+const char* ToString(RepairStep step) { return EnumName(kRepairSteps, step); }
+const char* ToString(RemovalStep step) { return EnumName(kRemovalSteps, step); }
+const char* ToString(TokenPhase phase) { return EnumName(kTokenPhases, phase); }
 
 const MemberEntry* ClusterPlan::Find(const std::string& name) const {
   const auto it =

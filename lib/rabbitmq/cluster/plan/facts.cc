@@ -5,7 +5,7 @@
 
 #include "lib/base/json.h"
 #include "lib/base/result.h"
-#include "lib/rabbitmq/cluster/plan/words.h"
+#include "lib/rabbitmq/cluster/plan/enum_names.h"
 
 namespace mainstay::rabbitmq::cluster {
 namespace {
@@ -19,14 +19,14 @@ constexpr char kNewer[] = "a known word (is that agent newer than this one?)";
 absl::Status ReadDisk(const JsonView& in, MemberFacts* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->disk, in.String("disk", kMaxText));
   MAINSTAY_ASSIGN_OR_RETURN(out->blank, in.Bool("blank"));
-  MAINSTAY_RETURN_IF_ERROR(ReadWord(in, "begun", kBegunWords, &out->begun, kNewer));
+  MAINSTAY_RETURN_IF_ERROR(ParseEnum(in, "begun", kDataOriginNames, &out->begun, kNewer));
   MAINSTAY_ASSIGN_OR_RETURN(out->marker, in.StringOr("marker", kMaxText, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out->at_shutdown, in.Strings("at_shutdown", kMaxMembers, kMaxText));
   return absl::OkStatus();
 }
 
 absl::Status ReadBroker(const JsonView& in, MemberFacts* out) {
-  MAINSTAY_RETURN_IF_ERROR(ReadWord(in, "broker", kBrokers, &out->broker, kNewer));
+  MAINSTAY_RETURN_IF_ERROR(ParseEnum(in, "broker", kBrokers, &out->broker, kNewer));
   MAINSTAY_ASSIGN_OR_RETURN(out->start, in.StringOr("start", kMaxText, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out->cluster_id, in.StringOr("cluster_id", kMaxText, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out->nodes, in.Strings("nodes", kMaxMembers, kMaxText));
@@ -41,7 +41,7 @@ absl::Status ReadBroker(const JsonView& in, MemberFacts* out) {
 
 }  // namespace
 
-const char* ToString(Broker broker) { return WordOf(kBrokers, broker); }
+const char* ToString(Broker broker) { return EnumName(kBrokers, broker); }
 
 std::string EncodeFacts(const MemberFacts& f) {
   std::vector<std::string> critical = f.critical;
@@ -51,7 +51,7 @@ std::string EncodeFacts(const MemberFacts& f) {
                               {"node", f.node},
                               {"disk", f.disk},
                               {"blank", f.blank},
-                              {"begun", WordOf(kBegunWords, f.begun)},
+                              {"begun", EnumName(kDataOriginNames, f.begun)},
                               {"marker", f.marker},
                               {"at_shutdown", f.at_shutdown},
                               {"broker", ToString(f.broker)},
@@ -65,7 +65,7 @@ std::string EncodeFacts(const MemberFacts& f) {
                               {"khepri", f.khepri},
                               {"minority", f.minority},
                               {"wish", f.request_id},
-                              {"wish_kind", WordOf(kRestartKindWords, f.restart_kind)},
+                              {"wish_kind", EnumName(kRestartKindNames, f.restart_kind)},
                               {"accept_loss", f.accept_loss},
                               {"declined", f.declined},
                               {"critical_known", f.critical_known},
@@ -85,7 +85,7 @@ absl::StatusOr<MemberFacts> DecodeFacts(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(out.request_id, in.StringOr("wish", kMaxText, ""));
   // Older agents know only restarts.
   if (in.Has("wish_kind"))
-    MAINSTAY_RETURN_IF_ERROR(ReadWord(in, "wish_kind", kRestartKindWords, &out.restart_kind, kNewer));
+    MAINSTAY_RETURN_IF_ERROR(ParseEnum(in, "wish_kind", kRestartKindNames, &out.restart_kind, kNewer));
   MAINSTAY_ASSIGN_OR_RETURN(out.accept_loss, in.BoolOr("accept_loss", false));
   MAINSTAY_ASSIGN_OR_RETURN(out.declined, in.StringOr("declined", kMaxText, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.critical_known, in.Bool("critical_known"));

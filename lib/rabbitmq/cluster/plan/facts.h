@@ -44,7 +44,7 @@ enum class RestartKind : uint8_t {
   kDrain,         // no clients or queue leaders, until cancelled or the broker exits
   kReinitialize,  // throw its data away and join as a new member
 };
-inline constexpr std::array<const char*, 3> kRestartKindWords = {"restart", "drain", "anew"};
+inline constexpr std::array<const char*, 3> kRestartKindNames = {"restart", "drain", "anew"};
 
 struct MemberFacts {
   std::string name;    // the member's: its pod's

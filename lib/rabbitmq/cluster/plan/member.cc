@@ -8,19 +8,22 @@
 namespace mainstay::rabbitmq::cluster {
 namespace {
 
-using Kind = Act::Kind;
+using Kind = MemberAction::Kind;
 
-Act Make(Kind kind, const char* row, std::string sentence) {
-  Act out;
+MemberAction Make(Kind kind, const char* row, std::string sentence) {
+  MemberAction out;
   out.kind = kind;
   out.row = row;
   out.sentence = std::move(sentence);
   return out;
 }
-Act Rest(const char* row, std::string sentence) { return Make(Kind::kNothing, row, std::move(sentence)); }
+MemberAction NoAction(const char* row, std::string sentence) {
+  return Make(Kind::kNothing, row, std::move(sentence));
+}
 
-Act Start(const char* row, std::string sentence, DataOrigin begun, std::vector<std::string> join = {}) {
-  Act out = Make(Kind::kStart, row, std::move(sentence));
+MemberAction Start(const char* row, std::string sentence, DataOrigin begun,
+                   std::vector<std::string> join = {}) {
+  MemberAction out = Make(Kind::kStart, row, std::move(sentence));
   out.begun = begun;
   out.join = std::move(join);
   return out;
@@ -64,43 +67,45 @@ bool Reinitializes(const MemberInput& o) {
          (f.marker == o.cluster_plan->cluster_id && o.cluster_plan->Find(f.name) == nullptr);
 }
 
-Act StartWithData(const MemberInput& o) {
+MemberAction StartWithData(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (!o.cluster_plan)
     return Start("start.data", "has data: starts without waiting for the lock or a leader", f.begun);
   const ClusterPlan& m = *o.cluster_plan;
   if (m.Forgotten(f.name, f.disk))
-    return Rest(
+    return NoAction(
         "stay.forgotten",
         absl::StrCat(f.name,
                      " was removed from the cluster and cannot rejoin with its data: `mainstay reinit ",
                      f.name, "` empties its disk, and it joins as a new member"));
   if (m.removal && m.removal->name == f.name && m.removal->step >= RemovalStep::kStop)
-    return Rest("stay.removed", "stopped permanently: it is being removed from the cluster");
+    return NoAction("stay.removed", "stopped permanently: it is being removed from the cluster");
   if (!f.marker.empty() && !m.cluster_id.empty() && f.marker != m.cluster_id)
-    return Rest("stay.foreign",
-                absl::StrCat("the data on this disk belong to cluster ", f.marker, ", not to ", m.cluster_id,
-                             ": it stays down; attach the right disk, or empty this one"));
+    return NoAction("stay.foreign",
+                    absl::StrCat("the data on this disk belong to cluster ", f.marker, ", not to ",
+                                 m.cluster_id, ": it stays down; attach the right disk, or empty this one"));
   const MemberEntry* entry = m.Find(f.name);
   if (f.begun == DataOrigin::kBootstrap && f.marker.empty() && !m.cluster_id.empty() && !Mine(o, entry))
-    return Rest("stay.second",
-                absl::StrCat("began a cluster that was never confirmed, while ", m.cluster_id,
-                             " is the one on record: it stays down; empty its disk, and it joins that one"));
+    return NoAction(
+        "stay.second",
+        absl::StrCat("began a cluster that was never confirmed, while ", m.cluster_id,
+                     " is the one on record: it stays down; empty its disk, and it joins that one"));
   if (Forced(o) && !o.forced)
     return Make(Kind::kForceBoot, "start.forced", "forced boot: starts without waiting for other members");
   return Start("start.data", "has data: starts", f.begun);
 }
 
-Act WhileStopped(const MemberInput& o) {
+MemberAction WhileStopped(const MemberInput& o) {
   const MemberFacts& f = o.facts;
-  if (o.ending) return Rest("stay.ending", "the agent is shutting down: the broker stays down");
+  if (o.ending) return NoAction("stay.ending", "the agent is shutting down: the broker stays down");
   // Checked first, so that an interrupted wipe is finished even if the rest looks blank.
   if (Reinitializes(o))
     return Make(Kind::kWipe, "wipe.anew",
                 "reinit: it has left the cluster, deletes its data and joins again");
   if (!f.blank && Unconfirmed(o)) {
     if (!o.cluster_plan_known)
-      return Rest("wait.memory", "its join was never confirmed, and the cluster plan cannot be read: waits");
+      return NoAction("wait.memory",
+                      "its join was never confirmed, and the cluster plan cannot be read: waits");
     const MemberEntry* entry = o.cluster_plan ? o.cluster_plan->Find(f.name) : nullptr;
     if (!Mine(o, entry) || entry->state != MemberState::kMember)
       return Make(Kind::kWipe, "wipe.unconfirmed",
@@ -108,24 +113,24 @@ Act WhileStopped(const MemberInput& o) {
   }
   if (!f.blank) return StartWithData(o);
   if (!o.cluster_plan_known)
-    return Rest("wait.memory",
-                "blank, and the cluster plan cannot be read: waits rather than create a second cluster");
-  if (!o.cluster_plan) return Rest("wait.leader", "blank: waits for a maintenance leader");
+    return NoAction("wait.memory",
+                    "blank, and the cluster plan cannot be read: waits rather than create a second cluster");
+  if (!o.cluster_plan) return NoAction("wait.leader", "blank: waits for a maintenance leader");
   const ClusterPlan& m = *o.cluster_plan;
   if (m.cluster_id.empty()) {
     if (m.bootstrap && m.bootstrap->name == f.name && m.bootstrap->disk == f.disk && m.bootstrap->confirmed)
       return Start("start.found", "bootstraps the cluster", DataOrigin::kBootstrap);
-    return Rest("wait.founder",
-                absl::StrCat("blank: waits until ", m.bootstrap ? m.bootstrap->name : "a member",
-                             " has bootstrapped the cluster"));
+    return NoAction("wait.founder",
+                    absl::StrCat("blank: waits until ", m.bootstrap ? m.bootstrap->name : "a member",
+                                 " has bootstrapped the cluster"));
   }
   const MemberEntry* entry = m.Find(f.name);
   if (!Mine(o, entry) || entry->state != MemberState::kJoining)
-    return Rest("wait.turn", absl::StrCat("blank: waits for its turn to join cluster ", m.cluster_id));
+    return NoAction("wait.turn", absl::StrCat("blank: waits for its turn to join cluster ", m.cluster_id));
   std::vector<std::string> join;
   for (const MemberEntry& e : m.members)
     if (e.name != f.name && e.state == MemberState::kMember) join.push_back(e.node);
-  if (join.empty()) return Rest("wait.peers", "blank: there is no member to join");
+  if (join.empty()) return NoAction("wait.peers", "blank: there is no member to join");
   std::string sentence = absl::StrCat("joins ", absl::StrJoin(join, ", "));
   return Start("start.join", std::move(sentence), DataOrigin::kJoin, std::move(join));
 }
@@ -140,7 +145,7 @@ std::string RestartDanger(const MemberFacts& f) {
 }
 
 // The member's next action while it holds the restart token; nullopt without the token.
-std::optional<Act> WithToken(const MemberInput& o) {
+std::optional<MemberAction> WithToken(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   const std::optional<Token>& t = o.cluster_plan->token;
   if (!t || t->phase != TokenPhase::kGranted || t->name != f.name || t->disk != f.disk || t->start != f.start)
@@ -156,16 +161,16 @@ std::optional<Act> WithToken(const MemberInput& o) {
                 absl::StrCat("has the restart token, but ", danger, ": asks again"));
   if (f.ready() && !f.draining) return Make(Kind::kDrain, "token.drain", "has the restart token; drains");
   if (f.ready() && f.leads > 0 && o.draining_for < kDrainTime)
-    return Rest("token.draining", absl::StrCat("has the restart token; drains, and still leads ", f.leads,
-                                               f.leads == 1 ? " queue" : " queues"));
+    return NoAction("token.draining", absl::StrCat("has the restart token; drains, and still leads ", f.leads,
+                                                   f.leads == 1 ? " queue" : " queues"));
   // If another member goes down meanwhile, this one requests the token again (above) and serves until that
   // member is back.
   if (f.ready() && f.wants(RestartKind::kDrain))
-    return Rest("token.hold", "is drained on request: takes no clients until `mainstay unfence`");
+    return NoAction("token.hold", "is drained on request: takes no clients until `mainstay unfence`");
   return Make(Kind::kStop, "token.stop", "has the restart token, and is drained: stops");
 }
 
-std::optional<Act> WhileRemoved(const MemberInput& o) {
+std::optional<MemberAction> WhileRemoved(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   const std::optional<Removal>& r = o.cluster_plan->removal;
   if (!r || r->name != f.name) return std::nullopt;
@@ -173,29 +178,30 @@ std::optional<Act> WhileRemoved(const MemberInput& o) {
     const char* const sentence = "stays a member: the removal was cancelled";
     // If the application has already stopped, stop the process so that it is restarted.
     return f.broker == Broker::kPaused ? Make(Kind::kStop, "removal.back", sentence)
-                                       : Rest("removal.back", sentence);
+                                       : NoAction("removal.back", sentence);
   }
   if (r->step >= RemovalStep::kStop && o.cluster_plan->LeavesPair())
     return f.ready()
                ? Make(Kind::kStopApp, "removal.stop", "its replicas are elsewhere: stops serving permanently")
-               : Rest("removal.leave", "has stopped; its process ends when the other member goes on alone");
+               : NoAction("removal.leave",
+                          "has stopped; its process ends when the other member goes on alone");
   if (r->step >= RemovalStep::kStop)
     return Make(Kind::kStop, "removal.stop", "its replicas are elsewhere: stops permanently");
   // Drain only in this step: a queue with fewer than three replicas needs this one until it gets another.
   if (r->step == RemovalStep::kDrain && f.ready() && !f.draining)
     return Make(Kind::kDrain, "removal.drain", "is being removed from the cluster: drains");
-  return Rest("removal.wait",
-              absl::StrCat("is being removed from the cluster, replicas first; `mainstay unfence ", f.name,
-                           "` cancels that"));
+  return NoAction("removal.wait",
+                  absl::StrCat("is being removed from the cluster, replicas first; `mainstay unfence ",
+                               f.name, "` cancels that"));
 }
 
-Act WhileRunning(const MemberInput& o) {
+MemberAction WhileRunning(const MemberInput& o) {
   const MemberFacts& f = o.facts;
-  if (!o.cluster_plan) return Rest("run", "runs");
+  if (!o.cluster_plan) return NoAction("run", "runs");
   const ClusterPlan& m = *o.cluster_plan;
   // Another member was force-booted. A majority with the old data would form a second cluster.
   if ((f.khepri || f.broker == Broker::kPaused) && m.Forgotten(f.name, f.disk) && !Mine(o, m.Find(f.name))) {
-    Act out =
+    MemberAction out =
         Make(Kind::kStop, "forgotten.stop", "was removed from the cluster while it ran or started: stops");
     out.in_service = false;
     return out;
@@ -205,35 +211,37 @@ Act WhileRunning(const MemberInput& o) {
       return Make(Kind::kSetIdentity, "identity",
                   absl::StrCat("imported definitions changed its cluster id to ", f.cluster_id,
                                ": resetting it to ", m.cluster_id));
-    Act out = Unconfirmed(o)
-                  ? Make(Kind::kStop, "stray.stop", "came up in a cluster of its own: stops")
-                  : Rest("second",
-                         absl::StrCat("belongs to cluster ", f.cluster_id, ", while ", m.cluster_id,
-                                      " is on record: it gets no clients; decide which of its data to keep"));
+    MemberAction out =
+        Unconfirmed(o)
+            ? Make(Kind::kStop, "stray.stop", "came up in a cluster of its own: stops")
+            : NoAction("second",
+                       absl::StrCat("belongs to cluster ", f.cluster_id, ", while ", m.cluster_id,
+                                    " is on record: it gets no clients; decide which of its data to keep"));
     out.in_service = false;
     return out;
   }
-  if (std::optional<Act> act = WhileRemoved(o)) return *act;
-  if (std::optional<Act> act = WithToken(o)) return *act;
+  if (std::optional<MemberAction> action = WhileRemoved(o)) return *action;
+  if (std::optional<MemberAction> action = WithToken(o)) return *action;
   if (Forced(o) && !o.forced && (f.broker == Broker::kStarting || f.minority))
     return Make(Kind::kForceBoot, "start.forced", "forced boot: continues without waiting for other members");
-  if (!f.ready()) return Rest("run", absl::StrCat("is ", ToString(f.broker)));
+  if (!f.ready()) return NoAction("run", absl::StrCat("is ", ToString(f.broker)));
   if (Forced(o) && !o.queues_alone && f.khepri && f.nodes.size() == 1)
     return Make(Kind::kQueuesAlone, "queues.alone",
                 "forced boot: its quorum queues continue with the local replicas");
   if (!m.cluster_id.empty() && f.cluster_id == m.cluster_id && f.marker != m.cluster_id) {
-    Act out = Make(Kind::kMark, "mark", "has joined the recorded cluster: its data are kept from now on");
+    MemberAction out =
+        Make(Kind::kMark, "mark", "has joined the recorded cluster: its data are kept from now on");
     out.marker = m.cluster_id;
     return out;
   }
   if (f.draining && o.drained_here)
     return Make(Kind::kRevive, "revive", "no longer needs to be drained: serves again");
-  return Rest("run", "runs");
+  return NoAction("run", "runs");
 }
 
 }  // namespace
 
-const char* ToString(Act::Kind kind) {
+const char* ToString(MemberAction::Kind kind) {
   switch (kind) {
     case Kind::kNothing:
       return "nothing";
@@ -263,10 +271,10 @@ const char* ToString(Act::Kind kind) {
   return "";
 }
 
-Act Decide(const MemberInput& own) {
+MemberAction Decide(const MemberInput& own) {
   if (own.facts.broker == Broker::kUnknown)
-    return Rest("unknown",
-                "the broker's process does not answer: the agent takes no action; check the broker's log");
+    return NoAction(
+        "unknown", "the broker's process does not answer: the agent takes no action; check the broker's log");
   return own.facts.broker == Broker::kStopped ? WhileStopped(own) : WhileRunning(own);
 }
 

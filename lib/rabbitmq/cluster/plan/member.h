@@ -30,7 +30,7 @@ struct MemberInput {
   bool queues_alone = false;           // its quorum queues were shrunk to the local replica
 };
 
-struct Act {
+struct MemberAction {
   enum class Kind : uint8_t {
     kNothing,
     kStart,    // record `begun`, then start; empty `join`: as seed node or from its data
@@ -53,9 +53,9 @@ struct Act {
   std::string marker;
   bool in_service = true;  // false: clients must not be sent here
 };
-const char* ToString(Act::Kind kind);
+const char* ToString(MemberAction::Kind kind);
 
-Act Decide(const MemberInput& own);
+MemberAction Decide(const MemberInput& own);
 
 }  // namespace mainstay::rabbitmq::cluster
 

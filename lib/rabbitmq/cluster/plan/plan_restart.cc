@@ -36,7 +36,7 @@ Step Grant(const PlanContext& c, const MemberFacts& f, const std::string& reques
 }
 
 // Why `f` may not go down now; "": it may.
-std::string Danger(const PlanContext& c, const MemberFacts& f) {
+std::string WhyUnsafeToStop(const PlanContext& c, const MemberFacts& f) {
   const MemberEntry* e = c.m.Find(f.name);
   if (e == nullptr || e->state != MemberState::kMember) return absl::StrCat(f.name, " is not a member yet");
   // Restarting a broker that is already down harms no queue.
@@ -64,7 +64,7 @@ std::vector<const MemberFacts*> Waiting(const PlanContext& c) {
 }
 
 // Describes the queues that its restart makes unavailable; waiting would not help them.
-std::string Needed(const PlanContext& c, const MemberFacts& f) {
+std::string DescribeUnavailableQueues(const PlanContext& c, const MemberFacts& f) {
   const std::vector<std::string> down = c.DownWith(f.node);
   if (down.empty() || c.m.members.size() < kFewestForQuorum)
     return "the cluster is healthy, no queue needs it";
@@ -72,9 +72,9 @@ std::string Needed(const PlanContext& c, const MemberFacts& f) {
 }
 
 // Another member whose restart is all that is missing to be healthy again. Null: none.
-const MemberFacts* Cure(const PlanContext& c, const std::string& but) {
+const MemberFacts* MemberWhoseRestartHeals(const PlanContext& c, const std::string& but) {
   for (const MemberFacts* f : Waiting(c))
-    if (f->name != but && Danger(c, *f).empty()) return f;
+    if (f->name != but && WhyUnsafeToStop(c, *f).empty()) return f;
   return nullptr;
 }
 
@@ -128,7 +128,7 @@ std::optional<Step> ContinueToken(const PlanContext& c) {
     if (missing)
       return Drop(c, "token.missing",
                   "all are back, replicas are missing: they are added before the next restart");
-    if (const MemberFacts* cure = trouble.empty() ? nullptr : Cure(c, t.name)) {
+    if (const MemberFacts* cure = trouble.empty() ? nullptr : MemberWhoseRestartHeals(c, t.name)) {
       Step out =
           Drop(c, "token.cure",
                absl::StrCat(t.name, " is back, and the restart of ", cure->name, " may fix this: ", trouble));
@@ -182,13 +182,13 @@ std::optional<Step> GrantToken(const PlanContext& c) {
         absl::StrCat(waiting[0]->name, " waits for the restart token; a member is being added or removed"));
   std::string danger;
   for (const MemberFacts* f : waiting) {
-    const std::string of_this = Danger(c, *f);
+    const std::string of_this = WhyUnsafeToStop(c, *f);
     if (danger.empty()) danger = of_this;
     if (!of_this.empty()) continue;  // a blocked member must not delay the restart it waits for
     return Grant(
         c, *f, f->request_id, "token.grant",
         absl::StrCat(f->name, f->restart_kind == RestartKind::kDrain ? " may be drained" : " may restart",
-                     ": ", Needed(c, *f)));
+                     ": ", DescribeUnavailableQueues(c, *f)));
   }
   // Missing replicas may be added (keep.grow) while the member waits.
   if (std::optional<Step> keep = KeepReplicas(c)) return keep;
