@@ -70,6 +70,9 @@ Step Record(const char* row, std::string sentence, ClusterPlan next);
 Step Execute(Step::Kind kind, const char* row, std::string sentence, std::string node = "");
 Step AddReplica(const char* row, const PlanContext::MissingReplica& missing);
 Step DeleteReplica(const char* row, std::string sentence, const PlanContext::MissingReplica& where);
+// Gives the restart token to `f`. An empty `request_id`: the restart heals a partition.
+Step Grant(const PlanContext& c, const MemberFacts& f, const std::string& request_id, const char* row,
+           std::string sentence);
 
 // The rows; Plan defines their order. nullopt: the row does not apply.
 Step PlanFromScratch(const View& view, int64_t epoch);        // plan_bootstrap.cc
@@ -83,7 +86,7 @@ std::optional<Step> Repairs(const PlanContext& c);            // plan_members.cc
 std::optional<Step> KeepReplicas(const PlanContext& c);       // plan_members.cc
 std::optional<Step> ContinueToken(const PlanContext& c);      // plan_restart.cc
 std::optional<Step> GrantToken(const PlanContext& c);         // plan_restart.cc
-std::optional<Step> HealPartition(const PlanContext& c);      // plan_restart.cc
+std::optional<Step> HealPartition(const PlanContext& c);      // plan_partition.cc
 std::optional<Step> RebalanceDue(const PlanContext& c);       // plan_restart.cc
 
 }  // namespace mainstay::rabbitmq::cluster

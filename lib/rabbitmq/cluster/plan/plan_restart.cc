@@ -1,9 +1,8 @@
-// Rolling restarts: the restart token lets one member go down at a time. Also heals network partitions and
-// rebalances queue leaders after a member returns.
+// Rolling restarts: the restart token lets one member go down at a time. Also rebalances queue leaders
+// after a member returns.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "lib/rabbitmq/cluster/plan/plan_context.h"
 
 namespace mainstay::rabbitmq::cluster {
@@ -26,13 +25,6 @@ Step Unused(const PlanContext& c, const MemberFacts& f) {
   Step out = Drop(c, "token.unused", absl::StrCat(f.name, " withdrew its restart request"));
   out.next->rebalance_due = true;
   return out;
-}
-
-Step Grant(const PlanContext& c, const MemberFacts& f, const std::string& request_id, const char* row,
-           std::string sentence) {
-  ClusterPlan next = c.m;
-  next.token = Token{.name = f.name, .disk = f.disk, .start = f.start, .request_id = request_id};
-  return Record(row, std::move(sentence), std::move(next));
 }
 
 // Why `f` may not go down now; "": it may.
@@ -88,6 +80,13 @@ std::optional<Step> PassToPartitioned(const PlanContext& c) {
 }
 
 }  // namespace
+
+Step Grant(const PlanContext& c, const MemberFacts& f, const std::string& request_id, const char* row,
+           std::string sentence) {
+  ClusterPlan next = c.m;
+  next.token = Token{.name = f.name, .disk = f.disk, .start = f.start, .request_id = request_id};
+  return Record(row, std::move(sentence), std::move(next));
+}
 
 std::optional<Step> ContinueToken(const PlanContext& c) {
   if (!c.m.token) return std::nullopt;
@@ -149,28 +148,6 @@ std::optional<Step> ContinueToken(const PlanContext& c) {
                      absl::StrCat("the restart of ", t.name, " is over: queue leaders are rebalanced"));
   out.next = std::move(next);
   return out;
-}
-
-std::optional<Step> HealPartition(const PlanContext& c) {
-  if (c.m.repair || c.m.removal) return std::nullopt;
-  std::vector<const MemberFacts*> cut;
-  for (const MemberEntry& e : c.m.members) {
-    if (!c.Ready(e)) return std::nullopt;  // first all must be back
-    if (!c.Facts(e)->partitions.empty()) cut.push_back(c.Facts(e));
-  }
-  if (cut.empty()) return std::nullopt;
-  // Each side lists the other, so the node that lists the most was on the smaller side.
-  std::stable_sort(cut.begin(), cut.end(),
-                   [](auto* a, auto* b) { return a->partitions.size() > b->partitions.size(); });
-  if (cut[0]->partitions.size() * 2 < c.m.members.size())
-    return Wait("heal.person", absl::StrCat("the network was partitioned into sides of the same size: ",
-                                            cut[0]->name, " and ", absl::StrJoin(cut[0]->partitions, ", "),
-                                            "; choose the side to keep and run `rabbitmqctl stop` on each "
-                                            "member of the other: their agents start them again"));
-  return Grant(c, *cut[0], "", "heal.restart",
-               absl::StrCat(cut[0]->name,
-                            " was on the minority side of a partition: it restarts and syncs from the "
-                            "others; what was declared on it meanwhile is lost"));
 }
 
 std::optional<Step> GrantToken(const PlanContext& c) {
