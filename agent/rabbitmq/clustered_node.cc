@@ -226,7 +226,7 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
                                              " does not apply; use restart, fence (drain), unfence, reinit, "
                                              "forget, failover --accept-loss (a forced boot) or reload")});
   if (!s.cluster_plan || s.cluster_plan->cluster_id.empty())
-    return done({AdminStatus::kRefused, "no cluster is on record yet: nothing to remove or reinitialize"});
+    return done({AdminStatus::kRefused, "the cluster has not formed yet: nothing to remove or reinitialize"});
   if (!s.leading)
     return done({AdminStatus::kRefused,
                  s.leader.empty()

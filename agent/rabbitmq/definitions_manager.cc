@@ -195,7 +195,8 @@ DefinitionsManager::Result DefinitionsManager::OfFlags(const Job& job, bool enab
   out.status = off.status();
   if (!off.ok()) return out;
   out.answer = {AdminStatus::kDone,
-                off->empty() ? "all stable feature flags are enabled" : absl::StrCat(off->size(), " are off"),
+                off->empty() ? "all stable feature flags are enabled"
+                             : absl::StrCat(off->size(), " feature flags are disabled"),
                 *off};
   out.flags_off = *std::move(off);
   return out;
@@ -255,7 +256,7 @@ void DefinitionsManager::Submit(const rpc::AdminCommand& command, Done done) {
     return refuse("another operation on the definitions is still running; try again");
   parts_.loop->At(parts_.loop->Now() + std::chrono::milliseconds(100),
                   [this, command, done = std::move(done)] {
-                    if (ended_) return done({AdminStatus::kRefused, "the agent is ending"});
+                    if (ended_) return done({AdminStatus::kRefused, "the agent is shutting down"});
                     Submit(command, done);
                   });
 }

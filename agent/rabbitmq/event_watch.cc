@@ -113,7 +113,7 @@ ProbeError EventWatch::Shared::Serve() {
         if (!t.ok()) return t;
         break;
       case Event::Kind::kCancel:
-        return {.failure = amqp::Failure::kLost, .code = 0, .text = "the queue is gone"};
+        return {.failure = amqp::Failure::kLost, .code = 0, .text = "the event queue was deleted"};
       case Event::Kind::kChannelClose:
       case Event::Kind::kConnectionClose:
         return amqp::FromClose(event.code, event.text, amqp::Step::kDeliver);

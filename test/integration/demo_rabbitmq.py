@@ -151,9 +151,9 @@ def introduce(agents):
     tries = [
         ("watch it", "mainstay status --watch"),
         ("kill a broker: its queues have other leaders within a second, its agent starts it again", f"kill -9 $(cat {home}/pids/{a.name}-broker)"),
-        ("restart all: one after the other, each when no queue needs it", " ; ".join(f"mainstay restart {p.name} --yes" for p in agents.pods)),
+        ("restart all: one after the other, each when no queue depends on it", " ; ".join(f"mainstay restart {p.name} --yes" for p in agents.pods)),
         ("drain a broker, and have it serve again", f"mainstay fence {b.name} --yes ; sleep 15; mainstay unfence {b.name} --yes"),
-        ("throw a member's data away: taken out, taken in, its queues grown, step by step", f"mainstay reinit {b.name} --yes"),
+        ("reinitialize a member: it leaves, deletes its data, rejoins and gets its replicas", f"mainstay reinit {b.name} --yes"),
         ("kill an agent: no broker minds", f"kill -9 $(cat {home}/pids/{a.name}-agent)"),
     ]
     for i, (what, how) in enumerate(tries, 1):

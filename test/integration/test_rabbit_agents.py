@@ -131,7 +131,7 @@ class Agents(unittest.TestCase):
         wait("it drains", lambda: len(self.agents.logged("token.drain")) > drains, 120)
         time.sleep(10)
         self.assertEqual(len(self.agents.logged("token.stop")), stops, "it stopped in the middle of it")
-        self.assertRegex(" ".join(pod.status()["broker"]["work"]), "drains, and still leads [1-9]")
+        self.assertRegex(" ".join(pod.status()["broker"]["work"]), "still the leader of [1-9]")
         begin = time.monotonic()
         pod.node.eval("holder ! go.")
         wait("it stops", lambda: len(self.agents.logged("token.stop")) > stops, 60)

@@ -39,7 +39,7 @@ MUTATIONS = [
      "nobody may go while somebody is down"),
     ("grant-critical", "plan_restart.cc", "if (!f.critical.empty())", "if (false)", "nobody may go whom a queue needs"),
     ("grant-behind", "plan_queues.cc", "return behind.empty() ?", "return true ?", "online is not caught up"),
-    ("silent-holder", "plan_restart.cc", "if (f == nullptr || !f->heard)\n    return Wait(\"token.silent\"", "if (f == nullptr || !f->heard)\n    return Drop(c, \"token.silent\"",
+    ("silent-holder", "plan_restart.cc", "if (f == nullptr || !f->heard)\n    return Wait(\n        \"token.silent\"", "if (f == nullptr || !f->heard)\n    return Drop(c, \"token.silent\"",
      "a holder that does not answer keeps the token"),
     ("lost-holder", "plan_restart.cc", "if (e == nullptr || c.Lost(*e) || (f->blank && f->broker == Broker::kStopped))", "if (e == nullptr)",
      "a holder without its disk is repaired"),
@@ -59,7 +59,7 @@ MUTATIONS = [
     ("anew-danger", "plan_removal.cc", "    if (!danger.empty())\n      return Wait(\"anew.wait\"", "    if (false)\n      return Wait(\"anew.wait\"", "nobody begins anew while a queue needs it"),
     ("drain-stops", "member.cc", "if (f.ready() && f.wants(RestartKind::kDrain))", "if (false)", "a drain does not stop the broker"),
     ("drain-forgotten", "plan_restart.cc", "\n  out.next->rebalance_due = true;", "", "leaders come back after a drain"),
-    ("reinit-unconfirmed", "plan_admin.cc", "if (r.confirm != c.m.cluster_id)\n    return Refuse(\"starting", "if (false) return Refuse(\"starting",
+    ("reinit-unconfirmed", "plan_admin.cc", "const Request& r) {\n  if (r.confirm != c.m.cluster_id)", "const Request& r) {\n  if (false)",
      "beginning anew needs the id"),
 ]
 

@@ -76,7 +76,9 @@ class Maintenance {
   // Whether this member is the maintenance leader. A standalone node always is.
   virtual bool Leads() const { return true; }
   // This member's facts for the other agents. Any thread.
-  virtual absl::StatusOr<std::string> Facts() const { return absl::UnavailableError("this node is alone"); }
+  virtual absl::StatusOr<std::string> Facts() const {
+    return absl::UnavailableError("this node is standalone");
+  }
   virtual void WriteMetrics(metrics::Writer& w) = 0;
   // False: something did not end in time.
   virtual bool End(Duration patience) = 0;

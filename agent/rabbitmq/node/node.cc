@@ -281,7 +281,7 @@ void Node::OnShim(const ShimFacts& facts, bool other_shim) {
 // ---- NodeControl ----
 
 void Node::Start(const rabbitmq::StartPlan& plan, Done done) {
-  if (shim_.running) return done(absl::FailedPreconditionError("the broker runs already"));
+  if (shim_.running) return done(absl::FailedPreconditionError("the broker is already running"));
   served_ = false;
   if (parts_.words != nullptr) parts_.words->Begin();
   broker_.Start(plan, [this, done](const absl::Status& status) {

@@ -22,7 +22,7 @@ absl::Status NodeProbe::Reach() {
   if (client_.connected() && client_.KeepAlive().ok()) return absl::OkStatus();
   introduced_ = false;
   const MonoTime now = BootClock().Now();
-  if (!backoff_.Due(now)) return absl::UnavailableError("not connected; the next attempt comes soon");
+  if (!backoff_.Due(now)) return absl::UnavailableError("not connected; will retry shortly");
   absl::Status status = client_.Connect();
   if (status.ok()) {
     backoff_.Succeeded();

@@ -22,7 +22,7 @@ ProbeError Connection::Open(const Endpoint& endpoint, const Login& login, MonoTi
   Close();
   *step = Step::kConnect;
   state_ = amqp_new_connection();
-  if (state_ == nullptr) return {.failure = Failure::kLocal, .code = 0, .text = "no memory"};
+  if (state_ == nullptr) return {.failure = Failure::kLocal, .code = 0, .text = "out of memory"};
   if (ProbeError t = Connect(endpoint, deadline); !t.ok()) {
     Close();
     return t;

@@ -43,7 +43,7 @@ ProbeError PrepareTls(amqp_socket_t_* socket, const TlsFiles& files) {
   ERR_clear_error();
   if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1) return Local("TLS 1.2 is not available");
   if (SSL_CTX_load_verify_locations(context, files.ca.c_str(), nullptr) != 1)
-    return Local(absl::StrCat("the authority's certificate ", files.ca, " cannot be used"));
+    return Local(absl::StrCat("the CA certificate ", files.ca, " cannot be used"));
   if (!files.cert.empty() &&
       (SSL_CTX_use_certificate_chain_file(context, files.cert.c_str()) != 1 ||
        SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1)) {

@@ -19,9 +19,8 @@ constexpr int64_t kShortageMs = 500;
 absl::Status NoForceBoot(const Traits& traits) {
   return absl::UnimplementedError(absl::StrCat(
       "RabbitMQ ", traits.major, ".", traits.minor,
-      " keeps its metadata in Khepri: a node needs a majority of its peers, whoever stopped last; with the "
-      "majority lost for ever, "
-      "`rabbitmqctl force_standalone_khepri_boot` on one that is left makes it a cluster of its own"));
+      " keeps its metadata in Khepri: a node needs a majority of its peers to start. If the majority is "
+      "permanently lost, run `rabbitmqctl force_standalone_khepri_boot` on a surviving node"));
 }
 
 }  // namespace
@@ -234,7 +233,7 @@ absl::Status Control::StandAlone() {
   // What `rabbitmqctl force_standalone_khepri_boot` calls.
   MAINSTAY_ASSIGN_OR_RETURN(const Term answer,
                             Ask(budget, {"rabbit_khepri", "force_shrink_member_to_current_member"}));
-  return In(ParseDone(answer), "making it a cluster of its own");
+  return In(ParseDone(answer), "forcing a standalone boot");
 }
 
 absl::Status Control::SetIdentity(const std::string& id, const std::string& name) {

@@ -145,7 +145,7 @@ absl::StatusOr<const Term*> FieldOfReplica(const Term& replica, std::initializer
     if (const Term* found = replica.FindBinary(name); found != nullptr) return found;
   return absl::DataLossError(
       absl::StrCat("the status of a quorum queue's replica has no \"", *names.begin(),
-                   "\", so this RabbitMQ is newer than this Mainstay knows: ", replica.ToString()));
+                   "\", so this RabbitMQ version needs a newer Mainstay: ", replica.ToString()));
 }
 
 }  // namespace

@@ -208,20 +208,21 @@ absl::StatusOr<int64_t> Declarer::Connections(const std::string& user) {
   MAINSTAY_ASSIGN_OR_RETURN(const Term count, Ask("rabbit_connection_tracking", "count_tracked_items_in",
                                                   {Term::Tuple({Term::Atom("user"), Term::Binary(user)})}));
   if (count.kind() != Term::Kind::kInteger)
-    return absl::DataLossError(absl::StrCat("no number of connections: ", count.ToString()));
+    return absl::DataLossError(absl::StrCat("expected a connection count, got ", count.ToString()));
   return count.integer();
 }
 
 absl::StatusOr<std::vector<std::string>> Declarer::FlagsOff() {
   MAINSTAY_ASSIGN_OR_RETURN(const Term flags, Ask("rabbit_ff_extra", "cli_info", {}));
-  if (!flags.IsList()) return absl::DataLossError(absl::StrCat("no feature flags: ", flags.ToString()));
+  if (!flags.IsList())
+    return absl::DataLossError(absl::StrCat("expected a list of feature flags, got ", flags.ToString()));
   std::vector<std::string> out;
   for (const Term& flag : flags.items()) {
     const Term* name = flag.Find("name");
     const Term* state = flag.Find("state");
     const Term* stability = flag.Find("stability");
     if (name == nullptr || state == nullptr)
-      return absl::DataLossError(absl::StrCat("no feature flag: ", flag.ToString()));
+      return absl::DataLossError(absl::StrCat("expected a feature flag, got ", flag.ToString()));
     const bool stable = stability == nullptr || stability->IsAtom("stable");
     if (state->IsAtom("disabled") && stable) out.push_back(name->Words());
   }
@@ -242,7 +243,7 @@ absl::StatusOr<std::vector<std::string>> Declarer::Versions(const std::vector<st
                               {Term::List(std::move(names)), Term::Atom("rabbit_misc"), Term::Atom("version"),
                                Term::List({}), Term::Integer(kVersionMs)}));
   if (!answers.IsList() || answers.items().size() != nodes.size())
-    return absl::DataLossError(absl::StrCat("no answer per node: ", answers.ToString()));
+    return absl::DataLossError(absl::StrCat("expected one answer per node, got ", answers.ToString()));
   std::vector<std::string> out;
   for (size_t i = 0; i < nodes.size(); ++i) {
     const Term& answer = answers.items()[i];

@@ -58,7 +58,7 @@ std::string Lacks(const DefinitionKind& kind, const Json& object, const Keys& th
     const std::pair<std::string, std::string> key(other, ObjectKey(need, needed));
     if (there.count(key) > 0) continue;
     return absl::StrCat("needs ", need.name, " ", Cut(name, 120), ", which ",
-                        refused.count(key) > 0 ? "was refused" : "is not there");
+                        refused.count(key) > 0 ? "was refused" : "does not exist");
   }
   return "";
 }

@@ -41,8 +41,9 @@ Json Scalar(const YAML::Node& node) {
 class Converter {
  public:
   absl::StatusOr<Json> Convert(const YAML::Node& node, int depth) {
-    if (depth > kMaxJsonDepth) return AtLine(node.Mark(), "too deep");
-    if (++values_ > kMaxYamlValues) return AtLine(node.Mark(), "too many values (aliases that multiply?)");
+    if (depth > kMaxJsonDepth) return AtLine(node.Mark(), "nested too deeply");
+    if (++values_ > kMaxYamlValues)
+      return AtLine(node.Mark(), "too many values (check for nested YAML aliases)");
     if (!node.IsDefined() || node.IsNull()) return Json();
     if (node.IsScalar()) return Scalar(node);
     Json out = node.IsMap() ? Json::object() : Json::array();

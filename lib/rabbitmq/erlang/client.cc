@@ -78,7 +78,7 @@ absl::StatusOr<Term> Client::TryCall(absl::string_view module, absl::string_view
   MAINSTAY_RETURN_IF_ERROR(link_->stream().WriteAll(call, deadline));
   auto answer = Await(self, deadline);
   if (!absl::IsUnavailable(answer.status())) return answer;
-  return absl::UnknownError(absl::StrCat("the connection ended before the answer; it may have been done: ",
+  return absl::UnknownError(absl::StrCat("the connection closed before the answer; the call may have run: ",
                                          answer.status().message()));
 }
 
@@ -104,7 +104,7 @@ absl::StatusOr<std::string> Client::ReadFrame(MonoTime deadline) {
   }
   if (size > options_.max_answer)
     return absl::ResourceExhaustedError(
-        absl::StrCat("an answer of ", size, " bytes; at most ", options_.max_answer, " are taken"));
+        absl::StrCat("the answer has ", size, " bytes; the limit is ", options_.max_answer));
   std::string frame(size, '\0');
   MAINSTAY_RETURN_IF_ERROR(link_->stream().ReadAll(frame.data(), size, deadline));
   return frame;

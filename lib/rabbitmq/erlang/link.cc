@@ -145,7 +145,7 @@ absl::StatusOr<std::unique_ptr<Link>> Link::Open(Stream stream, const LinkNames&
   if (ei_connect_xinit_ussi(&impl->node, self[1].c_str(), self[0].c_str(), names.self.c_str(), &nowhere,
                             cookie.c_str(), creation, Callbacks(), sizeof(ei_socket_callbacks),
                             &impl->wire) != 0)
-    return absl::InvalidArgumentError(absl::StrCat("libei does not take the name ", names.self));
+    return absl::InvalidArgumentError(absl::StrCat("libei rejects the node name ", names.self));
   const int fd = ei_xconnect_host_port_tmo(&impl->node, &nowhere, 0, 0);
   if (fd < 0) return Refused(impl->wire, names);
   impl->wire.finished = true;

@@ -107,7 +107,7 @@ Diagnosis WhileStopped(const Facts& f) {
                      Remembered(f.unreachable) ? absl::StrCat(", cannot reach ", Names(*f.unreachable)) : "",
                      "; resumes when a majority is back")};
   }
-  return {NodeState::kStopped, "RabbitMQ is stopped (stop_app); start it: start_app"};
+  return {NodeState::kStopped, "RabbitMQ is stopped (stop_app); run `rabbitmqctl start_app`"};
 }
 
 Diagnosis Find(const Facts& f, const Limits& limits) {
@@ -115,7 +115,7 @@ Diagnosis Find(const Facts& f, const Limits& limits) {
     if (f.blank)
       return {
           NodeState::kWaiting,
-          "waiting for peers: its disk is blank and no member of its cluster answers; it does not bootstrap "
+          "waiting for peers: its disk is empty and no member of its cluster answers; it does not bootstrap "
           "a second one"};
     return {NodeState::kDead, f.ended.empty() ? "no process" : absl::StrCat("no process: ", f.ended)};
   }
@@ -127,7 +127,7 @@ Diagnosis Find(const Facts& f, const Limits& limits) {
                                FormatDuration(f.silence), " (", f.failed_tries, " tries)")};
   }
   if (f.answered.is_past()) {
-    if (!f.process) return {NodeState::kUnknown, "nothing is known yet"};
+    if (!f.process) return {NodeState::kUnknown, "not probed yet"};
     return WhileBooting(f);
   }
   if (f.draining.value_or(false))

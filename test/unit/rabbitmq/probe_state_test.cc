@@ -134,7 +134,7 @@ const Row kRows[] = {
        f->silence = minutes(3);
        f->failed_tries = 60;
      },
-     NodeState::kUnknown, true, false, false, "nothing is known"},
+     NodeState::kUnknown, true, false, false, "not probed yet"},
     {"booting", [](Facts* f) { f->boot = BootState::kBooting; }, NodeState::kStarting, true, false, false,
      "booting"},
     {"core started",

@@ -25,11 +25,11 @@ TEST(Work, EachStepOfARepairIsNamed) {
   s.cluster_plan->repair = rabbitmq::cluster::Repair{"c", "d9", rabbitmq::cluster::RepairStep::kGrow};
   s.sentence = "queue 'q' gets a replica on c";
   s.own_row = "wait.turn";
-  s.own_sentence = "blank: waits for its turn";
+  s.own_sentence = "no data: waiting for its turn";
   s.trouble = "no answer";
   EXPECT_THAT(WorkSentences(s), ElementsAre("repairing c, step 3 of 5: adding its queue replicas",
                                             "leader: queue 'q' gets a replica on c",
-                                            "here: blank: waits for its turn", "trouble: no answer"));
+                                            "here: no data: waiting for its turn", "trouble: no answer"));
 }
 
 TEST(Work, WhoMayBeDown) {

@@ -226,7 +226,7 @@ TEST(Members, AQueueWithoutAnyMemberLeftHoldsNobodyUp) {
   ACluster c;
   c.view.queues.push_back({.vhost = "/", .name = "old", .members = {"rabbit@gone"}});
   EXPECT_THAT(Findings(c.view, c.cluster_plan),
-              Contains("the members that had replicas are gone: delete queue 'old' in vhost '/'"));
+              Contains("all replicas were on removed members: delete queue 'old' in vhost '/'"));
   c["n2"].request_id = "w";
   EXPECT_EQ(c.Take(), "token.grant");
 }

@@ -107,7 +107,7 @@ TEST(Token, GivenForTheRestartThatMayCureAReplica) {
   c["n3"].request_id = "w3";
   EXPECT_EQ(
       c.Next().sentence,
-      "n3 waits for the restart token; queue 'orders' in vhost '/' has a replica on n2 that does not run");
+      "n3 waits for the restart token; queue 'orders' in vhost '/' has a replica on n2 that is not running");
   c["n2"].request_id = "w2";
   EXPECT_EQ(c.Take(), "token.grant");
   EXPECT_EQ(c.mem().token->name, "n2") << "the request of a healthy member holds it up no more";

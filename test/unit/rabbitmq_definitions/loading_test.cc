@@ -97,7 +97,7 @@ TEST_F(Loading, WhatNeedsSomethingThatWasRefusedSaysSo) {
       {"vhost": "/", "source": "amq.topic", "destination": "q", "destination_type": "queue", "routing_key": "a"}]})"),
               ElementsAre(HasSubstr("(exchange delayed in vhost /): no: "),
                           HasSubstr("needs exchange delayed, which was refused"),
-                          HasSubstr("needs exchange gone, which is not there"),
+                          HasSubstr("needs exchange gone, which does not exist"),
                           HasSubstr("the broker accepted it but did not create it")));
 }
 

@@ -20,7 +20,7 @@ inline constexpr std::array<const char*, 3> kDataOriginNames = {"no", "found", "
 
 template <typename E, size_t N>
 absl::Status ParseEnum(const JsonView& from, const char* key, const std::array<const char*, N>& names, E* out,
-                       const char* want = "a known word") {
+                       const char* want = "a known value") {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string name, from.String(key, kMaxText));
   for (size_t i = 0; i < N; ++i) {
     if (name != names[i]) continue;

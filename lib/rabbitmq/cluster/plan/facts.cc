@@ -14,7 +14,7 @@ constexpr size_t kMaxCritical = 64;  // sent to the leader; one is enough to blo
 
 constexpr std::array<const char*, 5> kBrokers = {"unknown", "stopped", "starting", "paused", "ready"};
 
-constexpr char kNewer[] = "a known word (is that agent newer than this one?)";
+constexpr char kNewer[] = "a known value (is that agent newer than this one?)";
 
 absl::Status ReadDisk(const JsonView& in, MemberFacts* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->disk, in.String("disk", kMaxText));

@@ -36,7 +36,7 @@ void OfQueues(const PlanContext& c, std::vector<std::string>* out) {
       few.push_back(absl::StrCat(name, " (", q.online.size(), " of ", c.Target(q), ")"));
   }
   if (!orphans.empty())
-    out->push_back(absl::StrCat("the members that had replicas are gone: delete ", Listed(orphans)));
+    out->push_back(absl::StrCat("all replicas were on removed members: delete ", Listed(orphans)));
   if (!leaderless.empty()) out->push_back(absl::StrCat("no leader: ", Listed(leaderless)));
   if (!few.empty()) out->push_back(absl::StrCat("too few replicas are online: ", Listed(few)));
 }
@@ -48,7 +48,7 @@ std::vector<std::string> Findings(const View& view, const std::optional<ClusterP
   for (const MemberFacts& f : view.members) {
     if (!f.named)
       out.push_back(absl::StrCat(f.name,
-                                 " is a member on record, but is missing from the configuration: add it "
+                                 " is a cluster member, but is missing from the configuration: add it "
                                  "back, or remove it with `mainstay forget ",
                                  f.name, "`"));
     else if (!f.heard)
@@ -75,7 +75,7 @@ std::string BootPlan(const View& view) {
     if (f.heard && f.khepri && !f.blank && (f.minority || f.broker == Broker::kStarting))
       return absl::StrCat(f.name,
                           " waits for a majority of its cluster; if that never returns: `mainstay failover ",
-                          f.name, " --accept-loss`, and the others join it as new members, with blank disks");
+                          f.name, " --accept-loss`, and the others join it as new members, with empty disks");
   std::vector<std::string> missing;
   for (const MemberFacts& f : view.members) {
     if (!f.heard || f.blank || f.ready()) continue;

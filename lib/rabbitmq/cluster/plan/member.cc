@@ -88,8 +88,8 @@ MemberAction StartWithData(const MemberInput& o) {
   if (f.begun == DataOrigin::kBootstrap && f.marker.empty() && !m.cluster_id.empty() && !Mine(o, entry))
     return NoAction(
         "stay.second",
-        absl::StrCat("began a cluster that was never confirmed, while ", m.cluster_id,
-                     " is the one on record: it stays down; empty its disk, and it joins that one"));
+        absl::StrCat("its data are from an unfinished bootstrap, but the cluster is ", m.cluster_id,
+                     ": it stays down; empty its disk so that it joins ", m.cluster_id));
   if (Forced(o) && !o.forced)
     return Make(Kind::kForceBoot, "start.forced", "forced boot: starts without waiting for other members");
   return Start("start.data", "has data: starts", f.begun);
@@ -114,23 +114,24 @@ MemberAction WhileStopped(const MemberInput& o) {
   if (!f.blank) return StartWithData(o);
   if (!o.cluster_plan_known)
     return NoAction("wait.memory",
-                    "blank, and the cluster plan cannot be read: waits rather than create a second cluster");
-  if (!o.cluster_plan) return NoAction("wait.leader", "blank: waits for a maintenance leader");
+                    "no data, and the cluster plan cannot be read: waiting, to avoid a second cluster");
+  if (!o.cluster_plan) return NoAction("wait.leader", "no data: waiting for a maintenance leader");
   const ClusterPlan& m = *o.cluster_plan;
   if (m.cluster_id.empty()) {
     if (m.bootstrap && m.bootstrap->name == f.name && m.bootstrap->disk == f.disk && m.bootstrap->confirmed)
       return Start("start.found", "bootstraps the cluster", DataOrigin::kBootstrap);
     return NoAction("wait.founder",
-                    absl::StrCat("blank: waits until ", m.bootstrap ? m.bootstrap->name : "a member",
+                    absl::StrCat("no data: waiting until ", m.bootstrap ? m.bootstrap->name : "a member",
                                  " has bootstrapped the cluster"));
   }
   const MemberEntry* entry = m.Find(f.name);
   if (!Mine(o, entry) || entry->state != MemberState::kJoining)
-    return NoAction("wait.turn", absl::StrCat("blank: waits for its turn to join cluster ", m.cluster_id));
+    return NoAction("wait.turn",
+                    absl::StrCat("no data: waiting for its turn to join cluster ", m.cluster_id));
   std::vector<std::string> join;
   for (const MemberEntry& e : m.members)
     if (e.name != f.name && e.state == MemberState::kMember) join.push_back(e.node);
-  if (join.empty()) return NoAction("wait.peers", "blank: there is no member to join");
+  if (join.empty()) return NoAction("wait.peers", "no data: there is no member to join");
   std::string sentence = absl::StrCat("joins ", absl::StrJoin(join, ", "));
   return Start("start.join", std::move(sentence), DataOrigin::kJoin, std::move(join));
 }
@@ -140,8 +141,8 @@ MemberAction WhileStopped(const MemberInput& o) {
 std::string RestartDanger(const MemberFacts& f) {
   if (f.draining) return f.running.size() < f.nodes.size() ? "another member went down" : "";
   if (!f.nodes.empty() && f.nodes.size() < kFewestForQuorum) return "";
-  if (!f.critical_known) return "does not know which queues need it";
-  return f.critical.empty() ? "" : absl::StrCat(f.critical[0], " needs it now");
+  if (!f.critical_known) return "cannot tell which queues would lose their quorum";
+  return f.critical.empty() ? "" : absl::StrCat(f.critical[0], " would lose its quorum");
 }
 
 // The member's next action while it holds the restart token; nullopt without the token.
@@ -158,16 +159,16 @@ std::optional<MemberAction> WithToken(const MemberInput& o) {
   const std::string danger = f.ready() ? RestartDanger(f) : "";
   if (!danger.empty())
     return Make(Kind::kRetryRequest, "token.critical",
-                absl::StrCat("has the restart token, but ", danger, ": asks again"));
-  if (f.ready() && !f.draining) return Make(Kind::kDrain, "token.drain", "has the restart token; drains");
+                absl::StrCat("has the restart token, but ", danger, ": requesting it again"));
+  if (f.ready() && !f.draining) return Make(Kind::kDrain, "token.drain", "has the restart token: draining");
   if (f.ready() && f.leads > 0 && o.draining_for < kDrainTime)
-    return NoAction("token.draining", absl::StrCat("has the restart token; drains, and still leads ", f.leads,
+    return NoAction("token.draining", absl::StrCat("draining; still the leader of ", f.leads,
                                                    f.leads == 1 ? " queue" : " queues"));
   // If another member goes down meanwhile, this one requests the token again (above) and serves until that
   // member is back.
   if (f.ready() && f.wants(RestartKind::kDrain))
     return NoAction("token.hold", "is drained on request: takes no clients until `mainstay unfence`");
-  return Make(Kind::kStop, "token.stop", "has the restart token, and is drained: stops");
+  return Make(Kind::kStop, "token.stop", "has the restart token: stopping");
 }
 
 std::optional<MemberAction> WhileRemoved(const MemberInput& o) {
@@ -181,12 +182,11 @@ std::optional<MemberAction> WhileRemoved(const MemberInput& o) {
                                        : NoAction("removal.back", sentence);
   }
   if (r->step >= RemovalStep::kStop && o.cluster_plan->LeavesPair())
-    return f.ready()
-               ? Make(Kind::kStopApp, "removal.stop", "its replicas are elsewhere: stops serving permanently")
-               : NoAction("removal.leave",
-                          "has stopped; its process ends when the other member goes on alone");
+    return f.ready() ? Make(Kind::kStopApp, "removal.stop",
+                            "being removed, holds no replicas: stopping the RabbitMQ application")
+                     : NoAction("removal.leave", "stopped; exits once the remaining member runs alone");
   if (r->step >= RemovalStep::kStop)
-    return Make(Kind::kStop, "removal.stop", "its replicas are elsewhere: stops permanently");
+    return Make(Kind::kStop, "removal.stop", "being removed, holds no replicas: stopping permanently");
   // Drain only in this step: a queue with fewer than three replicas needs this one until it gets another.
   if (r->step == RemovalStep::kDrain && f.ready() && !f.draining)
     return Make(Kind::kDrain, "removal.drain", "is being removed from the cluster: drains");
@@ -213,10 +213,9 @@ MemberAction WhileRunning(const MemberInput& o) {
                                ": resetting it to ", m.cluster_id));
     MemberAction out =
         Unconfirmed(o)
-            ? Make(Kind::kStop, "stray.stop", "came up in a cluster of its own: stops")
-            : NoAction("second",
-                       absl::StrCat("belongs to cluster ", f.cluster_id, ", while ", m.cluster_id,
-                                    " is on record: it gets no clients; decide which of its data to keep"));
+            ? Make(Kind::kStop, "stray.stop", "started as a separate cluster: stopping it")
+            : NoAction("second", absl::StrCat("belongs to cluster ", f.cluster_id, ", not to ", m.cluster_id,
+                                              ": it gets no clients; decide which of its data to keep"));
     out.in_service = false;
     return out;
   }

@@ -15,9 +15,10 @@ std::optional<Step> Lead(const PlanContext& c) {
   if (c.SelfUsable()) return std::nullopt;
   for (const MemberEntry& e : c.m.members) {
     if (e.name == c.v.self || !c.Usable(e)) continue;
-    return Execute(Step::Kind::kYield, "yield",
-                   absl::StrCat("this broker cannot do maintenance now, but that of ", e.name,
-                                " can: steps down as leader"));
+    return Execute(
+        Step::Kind::kYield, "yield",
+        absl::StrCat("stepping down as maintenance leader: this broker is not serving, but the broker of ",
+                     e.name, " is"));
   }
   const bool lost =
       !c.m.members.empty() && std::all_of(c.m.members.begin(), c.m.members.end(), [&](const auto& e) {
@@ -28,7 +29,7 @@ std::optional<Step> Lead(const PlanContext& c) {
                                      " lost its disk, and no new cluster is created automatically; restore a "
                                      "disk, or start over with `mainstay reinit` on the maintenance leader"));
   const std::string plan = BootPlan(c.v);
-  return Wait("boot", plan.empty() ? "no broker that could do the maintenance is ready" : plan);
+  return Wait("boot", plan.empty() ? "maintenance is waiting for a broker to become ready" : plan);
 }
 
 }  // namespace
@@ -148,7 +149,7 @@ std::string PlanContext::HealthProblem(const std::string& but) const {
       return absl::StrCat(e.name, " was cut off from ", absl::StrJoin(f->partitions, ", "));
     for (const MemberEntry& other : m.members)
       if (other.name != but && !Contains(f->running, other.node))
-        return absl::StrCat(e.name, " does not see ", other.name, " run");
+        return absl::StrCat(e.name, " does not see ", other.name, " running");
   }
   return "";
 }

@@ -37,7 +37,9 @@ Step AskForceBoot(const PlanContext& c, const Request& r) {
   const MemberFacts* f = c.v.Find(r.name);
   if (r.confirm != c.m.cluster_id)
     return Refuse(
-        "a forced boot may lose data that only other members have: confirm it with the id of the cluster");
+        absl::StrCat("the request does not match the current cluster id; check `mainstay status`, then run "
+                     "`mainstay failover ",
+                     r.name, " --accept-loss` again"));
   if (c.m.Find(r.name) == nullptr || f == nullptr || !f->heard || f->blank)
     return Refuse(absl::StrCat(r.name, " is not a reachable member with data"));
   for (const MemberFacts& o : c.v.members)
@@ -53,11 +55,14 @@ Step AskForceBoot(const PlanContext& c, const Request& r) {
 
 Step AskReinitialize(const PlanContext& c, const Request& r) {
   if (r.confirm != c.m.cluster_id)
-    return Refuse("starting over abandons the cluster: confirm it with its id");
+    return Refuse(
+        absl::StrCat("the request does not match the current cluster id; check `mainstay status`, then run "
+                     "`mainstay reinit ",
+                     c.v.self, "` again"));
   for (const MemberFacts& f : c.v.members)
     if (!f.heard || !f.blank)
       return Refuse(absl::StrCat(f.name, f.heard ? " has data" : " does not answer",
-                                 ": a new cluster is created only when every member is blank"));
+                                 ": a new cluster is created only when no member has data"));
   ClusterPlan next;
   next.epoch = c.m.epoch;
   return Accept("reinitialize",

@@ -66,10 +66,10 @@ Step Propose(const View& v, int64_t epoch, const char* row) {
   ClusterPlan next;
   next.epoch = epoch;
   next.bootstrap = Bootstrap{.name = v.self, .disk = v.Find(v.self)->disk, .nonce = v.nonce};
-  return Record(row,
-                absl::StrCat("every member is blank: ", v.self,
-                             " will create the cluster once all have confirmed that"),
-                std::move(next));
+  return Record(
+      row,
+      absl::StrCat("no member has data: ", v.self, " will create the cluster once all have confirmed that"),
+      std::move(next));
 }
 
 }  // namespace
@@ -84,24 +84,27 @@ Step PlanFromScratch(const View& view, int64_t epoch) {
     });
     if (!unheard.empty() && best->second.ready * 2 <= view.members.size())
       return Wait("adopt.wait",
-                  absl::StrCat("a cluster runs and nothing is on record: waits for ",
+                  absl::StrCat("a cluster is running, but no cluster plan is stored: waiting for ",
                                absl::StrJoin(unheard, ", "), ", which may belong to a larger one"));
-    return Record("adopt",
-                  absl::StrCat("nothing is on record, cluster ", best->first, " runs with ",
-                               best->second.ready, " ready members: puts it on record"),
-                  Adopted(view, best->first, best->second, epoch));
+    return Record(
+        "adopt",
+        absl::StrCat("no cluster plan is stored; adopting the running cluster ", best->first, " (",
+                     best->second.ready, best->second.ready == 1 ? " member ready)" : " members ready)"),
+        Adopted(view, best->first, best->second, epoch));
   }
   const std::vector<std::string> data = WithData(view);
   if (!data.empty())
-    return Wait("adopt.boot", absl::StrCat("nothing is on record, and ", absl::StrJoin(data, ", "),
-                                           " have data: waits until they are up. ", BootPlan(view)));
+    return Wait("adopt.boot", absl::StrCat("no cluster plan is stored, and ", absl::StrJoin(data, ", "),
+                                           " have data: waiting until they are up. ", BootPlan(view)));
   if (!unheard.empty())
     return Wait(
         "found.wait",
-        absl::StrCat("blank: creates no cluster until every member is known to be blank; unreachable: ",
+        absl::StrCat("no cluster is created until every member has reported an empty disk; unreachable: ",
                      absl::StrJoin(unheard, ", ")));
   if (view.Find(view.self) == nullptr)
-    return Wait("found.stranger", "this member is not listed in the configuration: creates no cluster");
+    return Wait(
+        "found.stranger",
+        "this member is not listed in the configuration, so it creates no cluster; add it to `members`");
   return Propose(view, epoch, "found.propose");
 }
 
@@ -123,7 +126,7 @@ Step PlanBootstrap(const PlanContext& c) {
     next.bootstrap->confirmed = true;
     return Record(
         "found.confirm",
-        absl::StrCat("all members have confirmed that they are blank: ", fo.name, " creates the cluster"),
+        absl::StrCat("all members have confirmed that they have no data: ", fo.name, " creates the cluster"),
         std::move(next));
   }
   if (f == nullptr || !f->ready() || f->cluster_id.empty() || f->disk != fo.disk)

@@ -48,16 +48,16 @@ Step Forget(const PlanContext& c, const MemberFacts& f) {
   if (!f.blank || f.broker != Broker::kStopped) {
     ClusterPlan next = c.m;
     next.repair.reset();
-    return Record("repair.off", absl::StrCat(f.name, " is not blank any more: nothing to repair"),
-                  std::move(next));
+    return Record("repair.off", absl::StrCat(f.name, " has data now: nothing to repair"), std::move(next));
   }
   const std::string others = OthersTrouble(c, f.name);
   if (!others.empty())
-    return Wait("repair.others",
-                absl::StrCat(f.name, " has a blank disk; it is added when all others serve: ", others));
+    return Wait(
+        "repair.others",
+        absl::StrCat(f.name, " has an empty disk; it joins once all other members are serving: ", others));
   for (const MemberEntry& e : c.m.members)
     if (c.Ready(e) && Contains(c.Facts(e)->running, f.node))
-      return Wait("repair.alive", absl::StrCat(e.name, " still sees ", f.node, " run"));
+      return Wait("repair.alive", absl::StrCat(e.name, " still sees ", f.node, " running"));
   ClusterPlan next = c.m;
   next.repair->step = RepairStep::kJoin;
   MemberEntry* e = EntryFor(&next, f);
@@ -73,7 +73,7 @@ Step Forget(const PlanContext& c, const MemberFacts& f) {
   for (const QueueFacts& q : c.v.queues)
     if (Contains(q.members, f.node) && q.members.size() > 1)  // the last one cannot go; its data are lost
       return DropStaleReplica("repair.ghost", {&q, f.node});
-  return Record("repair.join", absl::StrCat(f.name, " may now join with its blank disk"), std::move(next));
+  return Record("repair.join", absl::StrCat(f.name, " may now join with its empty disk"), std::move(next));
 }
 
 Step Join(const PlanContext& c, const MemberFacts& f) {
@@ -97,7 +97,7 @@ Step Grow(const PlanContext& c, const MemberFacts& f) {
   if (const auto missing = c.FindMissing(f.name)) {
     if (c.Syncing() >= c.s.syncing)
       return Wait("repair.throttle",
-                  absl::StrCat(c.Syncing(), " queues catch up: the next replica is added after that"));
+                  absl::StrCat(c.Syncing(), " queues are catching up: the next replica is added after that"));
     return AddReplica("repair.grow", *missing);
   }
   return To(c, RepairStep::kSync, "repair.grown", absl::StrCat(f.name, " has its replicas; they catch up"));
@@ -183,17 +183,16 @@ std::optional<Step> Repairs(const PlanContext& c) {
   if (!c.m.repair) {
     if (first == c.v.members.end()) return std::nullopt;
     return Begin(c, *first, "repair.begin",
-                 absl::StrCat(first->name, " has a blank disk: it is added, step by step"));
+                 absl::StrCat(first->name, " has an empty disk: adding it to the cluster"));
   }
   const MemberFacts* f = c.v.Find(c.m.repair->name);
   if (f != nullptr && f->heard && f->blank && f->disk != c.m.repair->disk)
-    return Begin(c, *f, "repair.again",
-                 absl::StrCat(f->name, " has another blank disk: its join starts over"));
+    return Begin(c, *f, "repair.again", absl::StrCat(f->name, " lost its disk again: its join starts over"));
   if (f == nullptr || !f->heard) {
     if (first != c.v.members.end())
-      return Begin(
-          c, *first, "repair.other",
-          absl::StrCat("the agent of ", c.m.repair->name, " does not answer: ", first->name, " first"));
+      return Begin(c, *first, "repair.other",
+                   absl::StrCat("the agent of ", c.m.repair->name, " does not answer: adding ", first->name,
+                                " first"));
     return Wait("repair.silent",
                 absl::StrCat("the agent of ", c.m.repair->name, ", which is being added, does not answer"));
   }

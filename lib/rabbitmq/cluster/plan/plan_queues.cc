@@ -79,7 +79,7 @@ std::string PlanContext::Trouble(const QueueFacts& q, const std::string& but) co
     return absl::StrCat("has ", q.members.size(), " of ", Target(q), " replicas");
   for (const std::string& node : q.members)
     if (node != but && !Contains(q.online, node))
-      return absl::StrCat("has a replica on ", MemberOf(node), " that does not run");
+      return absl::StrCat("has a replica on ", MemberOf(node), " that is not running");
   std::vector<std::string> behind;
   for (const std::string& node : q.behind)
     if (node != but) behind.push_back(MemberOf(node));

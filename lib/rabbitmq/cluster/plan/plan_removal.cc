@@ -38,7 +38,7 @@ bool Down(const PlanContext& c, const MemberEntry& e) {
 std::string CopiesUnknown(const PlanContext& c, const MemberEntry& e) {
   const OnlyCopies* copies = c.CopiesOnlyOn(e.node);
   if (copies != nullptr && copies->problem.empty()) return "";
-  return absl::StrCat("it is not known which queues only ", e.name, " has",
+  return absl::StrCat("cannot tell which queues exist only on ", e.name,
                       copies == nullptr ? "" : absl::StrCat(": ", copies->problem));
 }
 
@@ -50,7 +50,7 @@ std::string Loss(const PlanContext& c, const MemberEntry& e) {
   const std::string accept =
       absl::StrCat("`mainstay ", reinit ? "reinit " : "forget ", e.name, " --accept-loss`");
   if (const std::string unknown = CopiesUnknown(c, e); !unknown.empty())
-    return absl::StrCat(unknown, "; try again, or lose them: ", accept);
+    return absl::StrCat(unknown, "; try again, or accept their loss: ", accept);
   const OnlyCopies* copies = c.CopiesOnlyOn(e.node);
   std::vector<std::string> lost;
   // If the member runs, its sole replicas are moved first.
@@ -183,14 +183,14 @@ Step DrainOrShrink(const PlanContext& c, const MemberEntry& e, bool down) {
   if (std::optional<Step> step = Shrink(c, e)) return *std::move(step);
   if (!drained)
     return To(c, RemovalStep::kDrain, "removal.moved",
-              absl::StrCat(r.name, " has no replica any more: it is drained"));
+              absl::StrCat(r.name, " has no replicas left: draining it"));
   // Check again: clients may have declared queues before the drain.
   if (const std::string unknown = r.accept_loss ? "" : CopiesUnknown(c, e); !unknown.empty())
     return Wait("removal.copies", unknown);
   if (const std::string loss = r.accept_loss ? "" : Loss(c, e); !loss.empty())
     return Off(c, "removal.loss", absl::StrCat(r.name, " stays a member: ", loss));
   Step stop =
-      To(c, RemovalStep::kStop, "removal.shrunk", absl::StrCat(r.name, " has no replica any more: it stops"));
+      To(c, RemovalStep::kStop, "removal.shrunk", absl::StrCat(r.name, " has no replicas left: stopping it"));
   if (c.m.LeavesPair() && !down) {
     stop.kind = Step::Kind::kLeaveStreams;
     stop.node = e.node;
@@ -214,12 +214,13 @@ std::vector<std::string> LeavingNodes(const View& view, const std::optional<Clus
 
 Step AskRemoval(const PlanContext& c, const Request& r) {
   const MemberEntry* e = c.m.Find(r.name);
-  if (e == nullptr) return Refuse(absl::StrCat(r.name, " is not a member on record"));
+  if (e == nullptr)
+    return Refuse(absl::StrCat(r.name, " is not a cluster member; `mainstay status` lists the members"));
   std::string danger = RemovalDanger(c, *e);
   if (danger.empty() && !r.accept_loss) danger = Loss(c, *e);
   if (!danger.empty()) return Refuse(absl::StrCat("cannot remove the member: ", danger));
   Step out = BeginRemoval(c, *e, c.v.nonce, r.accept_loss, "removal.begin",
-                          absl::StrCat(e->name, " is removed from the cluster, step by step"));
+                          absl::StrCat(e->name, " is being removed from the cluster"));
   out.answers = true;
   return out;
 }

@@ -38,7 +38,8 @@ std::string WhyUnsafeToStop(const PlanContext& c, const MemberFacts& f) {
   const std::string queues = c.QueueTrouble(f.node);
   if (!queues.empty()) return queues;
   if (c.m.members.size() < kFewestForQuorum) return "";
-  if (!f.critical_known) return absl::StrCat("it is not known which queues need ", f.name);
+  if (!f.critical_known)
+    return absl::StrCat("cannot tell which queues would lose their quorum without ", f.name);
   if (!f.critical.empty())
     return absl::StrCat(f.critical[0], " would lose its quorum: too few of its other replicas run");
   return "";
@@ -59,7 +60,7 @@ std::vector<const MemberFacts*> Waiting(const PlanContext& c) {
 std::string DescribeUnavailableQueues(const PlanContext& c, const MemberFacts& f) {
   const std::vector<std::string> down = c.DownWith(f.node);
   if (down.empty() || c.m.members.size() < kFewestForQuorum)
-    return "the cluster is healthy, no queue needs it";
+    return "the cluster is healthy and no queue depends on it";
   return absl::StrCat(Listed(down), " will be unavailable until it is back (fewer than 3 replicas)");
 }
 
@@ -126,7 +127,7 @@ std::optional<Step> ContinueToken(const PlanContext& c) {
     const bool missing = c.v.queues_known && c.HealthProblem().empty() && c.FindMissing().has_value();
     if (missing)
       return Drop(c, "token.missing",
-                  "all are back, replicas are missing: they are added before the next restart");
+                  "all members are back: adding missing replicas before the next restart");
     if (const MemberFacts* cure = trouble.empty() ? nullptr : MemberWhoseRestartHeals(c, t.name)) {
       Step out =
           Drop(c, "token.cure",
@@ -178,7 +179,7 @@ std::optional<Step> RebalanceDue(const PlanContext& c) {
   if (std::any_of(c.v.members.begin(), c.v.members.end(), [](const auto& f) { return f.heard && f.alarm; }))
     return Wait("rebalance.alarm", "queue leaders are rebalanced when there is no alarm");
   if (c.v.calm < c.s.quiet)
-    return Wait("rebalance.quiet", "queue leaders are rebalanced when nothing changed for a while");
+    return Wait("rebalance.quiet", "queue leaders are rebalanced once the cluster is stable");
   ClusterPlan next = c.m;
   next.rebalance_due = false;
   Step out = Execute(Step::Kind::kRebalance, "rebalance",

@@ -156,7 +156,7 @@ class Reader {
       MAINSTAY_ASSIGN_OR_RETURN(const absl::string_view b, Take(31));
       if (!absl::SimpleAtod(b.substr(0, std::min(b.find('\0'), b.size())), &value)) value = NAN;
     }
-    if (!std::isfinite(value)) return absl::DataLossError(absl::StrCat("no number at byte ", at_));
+    if (!std::isfinite(value)) return absl::DataLossError(absl::StrCat("non-finite float at byte ", at_));
     return Term::Float(value);
   }
 
@@ -215,7 +215,7 @@ class Reader {
   // A node's name and `rest` bytes of numbers after it.
   absl::Status SkipNode(size_t rest, int depth) {
     MAINSTAY_ASSIGN_OR_RETURN(const Term node, Read(depth + 1));
-    if (!node.IsAtom()) return absl::DataLossError(absl::StrCat("no node's name at byte ", at_));
+    if (!node.IsAtom()) return absl::DataLossError(absl::StrCat("expected a node name at byte ", at_));
     return Take(rest).status();
   }
 
@@ -251,7 +251,7 @@ class Reader {
         for (int i = 0; i < 3; ++i) MAINSTAY_RETURN_IF_ERROR(Read(depth + 1).status());
         return absl::OkStatus();
       default:
-        return absl::UnimplementedError(absl::StrCat("a term of the form ", tag, " at byte ", at_ - 1));
+        return absl::UnimplementedError(absl::StrCat("unsupported term tag ", tag, " at byte ", at_ - 1));
     }
   }
 
@@ -325,7 +325,8 @@ void AppendFloat(double value, std::string* out) {
 absl::StatusOr<Term> Decode(absl::string_view bytes, const DecodeLimits& limits, size_t* used) {
   Reader reader(bytes, limits);
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t version, reader.Number(1));
-  if (version != kVersion) return absl::DataLossError(absl::StrCat("no term: it begins with ", version));
+  if (version != kVersion)
+    return absl::DataLossError(absl::StrCat("not an Erlang term: its version byte is ", version));
   MAINSTAY_ASSIGN_OR_RETURN(Term out, reader.Read(0));
   if (used != nullptr) {
     *used = reader.at();
