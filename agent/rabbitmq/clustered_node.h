@@ -56,8 +56,7 @@ class ClusteredNode : public Maintenance {
 
  private:
   rabbitmq::cluster::MaintainerOptions MakeOptions();
-  // Submits a command that concerns this member's own broker and returns the reply text; null for other
-  // commands.
+  // Submits a command for this member's own broker and returns the reply text; null for other commands.
   const char* SubmitLocalRequest(const rpc::AdminCommand& command);
   void AskLeader(rabbitmq::cluster::Request request, std::function<void(rpc::AdminAnswer)> done);
 

@@ -1,6 +1,6 @@
 // Manages the cluster's definitions: topology drift checks and repair, scheduled definition backups, restore
-// and feature flags (`mainstay broker ...`). Only the maintenance leader does this, over a separate
-// connection.
+// and feature flags (`mainstay broker ...`).
+// Only the maintenance leader does this, over a separate connection.
 //
 // Costs nothing unless a topology or backups are configured: there is no timer, and the thread and connection
 // exist only during a job. Thread rules: loop only.

@@ -1,5 +1,4 @@
-// One input through the readers of what agents tell each
-// other, what lies in the lock's store and beside the data.
+// Feeds one input to the decoders of member facts, the cluster plan and the disk metadata.
 #ifndef MAINSTAY_TEST_FUZZ_MAINTENANCE_FUZZ_H_
 #define MAINSTAY_TEST_FUZZ_MAINTENANCE_FUZZ_H_
 

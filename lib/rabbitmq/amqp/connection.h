@@ -1,5 +1,5 @@
-// One AMQP connection over librabbitmq 0.11 that never waits past a deadline. It works around these limits of
-// the library:
+// One AMQP connection over librabbitmq 0.11 that never waits past a deadline.
+// It works around these limits of the library:
 //
 //   - Calls block forever by default, and sends always do. Each call gets the remaining time, and a send
 //     starts only when the socket is writable.

@@ -12,8 +12,8 @@
 // - A refused (nacked) or returned message is tried once more on a new channel before it counts: brokers 3.10
 //   and 3.11 refuse for ever on a channel whose queue's leader died (Result::stale_nacks).
 // - An unanswered message stays in flight and the next check waits for it. A frozen broker therefore has only
-//   one to answer, and its recovery is seen at once. After `silence` and at least four checks the connection
-//   is closed.
+//   one to answer, and its recovery is seen at once.
+//   After `silence` and at least four checks the connection is closed.
 // - Reconnects use backoff; a check during the backoff returns at once (Result::skipped).
 // - Every `fresh_every` a second connection is opened and closed, to check that new clients can connect.
 //

@@ -1,5 +1,4 @@
-// The interfaces through which cluster maintenance controls the local broker's process and polls the other
-// agents.
+// Interfaces for cluster maintenance to control the local broker's process and poll the other agents.
 //
 // Thread rules: called from the Maintainer's thread alone; each call returns within a few seconds. Errors:
 // kUnavailable, kDeadlineExceeded: the outcome is unknown and the call is retried.
@@ -27,8 +26,7 @@ class BrokerControl {
   virtual ~BrokerControl() = default;
   virtual absl::StatusOr<Process> GetProcess() = 0;
   virtual absl::Status Start(const StartPlan& plan) = 0;  // returns once it was begun
-  // Requests a graceful stop and returns; the implementation kills the broker after its own timeout.
-  // Idempotent.
+  // Requests a graceful stop and returns; the broker is killed after a timeout. Idempotent.
   virtual absl::Status Stop() = 0;
 };
 

@@ -155,8 +155,7 @@ MemberInput Maintainer::MakeMemberInput(const MemberFacts& facts) const {
   return own;
 }
 
-// Cancels the request. Returns false if it is too late: the member has left the cluster, so its data are
-// useless.
+// Cancels the request. False if it is too late: the member has left the cluster, so its data are useless.
 bool Maintainer::TakeBack(const MemberFacts& facts) {
   const std::optional<ClusterPlan>& plan = cell_.cluster_plan;
   if (plan && facts.wants(RestartKind::kReinitialize) &&

@@ -90,17 +90,17 @@ class Maintainer {
   absl::StatusOr<std::string> Facts() const;
   MaintainerStatus Status() const;
   // Requests a restart, drain or reinit, which the leader must approve. A new request replaces the pending
-  // one, but none replaces kReinitialize. With `accept_loss`, a reinit may delete queues that only this
-  // member has.
+  // one, but none replaces kReinitialize.
+  // With `accept_loss`, a reinit may delete queues that only this member has.
   void RequestRestart(RestartKind kind, bool accept_loss = false);
-  // Cancels the pending request and undoes its drain. Also cancels this member's removal, unless it has
-  // already stopped.
+  // Cancels the pending request and undoes its drain.
+  // Also cancels this member's removal, unless it has already stopped.
   void CancelRequest();
   // The pod ends: once its broker has stopped it stays down.
   void Ending();
   // Submits an admin request to the leader. `done` is called once, on any thread, with ok,
-  // kFailedPrecondition (refused, with the reason) or kUnavailable (this member is not the leader, or is
-  // busy).
+  // kFailedPrecondition (refused, with the reason) or kUnavailable
+  // (this member is not the leader, or is busy).
   void Ask(Request request, std::function<void(absl::Status)> done);
 
  private:

@@ -7,8 +7,8 @@
 //   guard.StartFailed(log_tail);        // after a failed boot; true: it fell back to other settings
 //   guard.Ran();                        // once ready; saves the settings for later starts
 //
-// A rejected parameter keeps its last working value, or RabbitMQ's default, and stays in Problems() until the
-// configuration changes.
+// A rejected parameter keeps its last working value, or RabbitMQ's default,
+// and stays in Problems() until the configuration changes.
 //
 // Thread rules: any thread.
 #ifndef MAINSTAY_LIB_RABBITMQ_CONF_SETTINGS_GUARD_H_
@@ -31,11 +31,9 @@ struct Settings {
   friend bool operator==(const Settings&, const Settings&) = default;
 };
 
-// Extracts the reason for a failed boot from the broker's output: the errors that it names, or else the last
-// line.
+// Extracts the reason for a failed boot from the broker's output: its errors, or else the last line.
 std::string BootError(absl::string_view words);
-// The parameters that the broker's parser rejected, with its reasons. Names that it merely suggests are
-// ignored.
+// The parameters that the broker's parser rejected, with its reasons. Suggested names are ignored.
 std::map<std::string, std::string> RefusedParameters(absl::string_view words,
                                                      const std::map<std::string, std::string>& parameters);
 
@@ -44,8 +42,8 @@ class SettingsGuard {
   // `path` stores the last working settings. An unreadable file counts as missing.
   SettingsGuard(std::string path, Settings configured);
 
-  // Sets the configured settings for the next start. Passing the same ones again retries those that were only
-  // suspected.
+  // Sets the configured settings for the next start.
+  // Passing the same ones again retries those that were only suspected.
   void Configure(Settings configured);
   Settings Starting();
   std::vector<std::string> Problems() const;  // one line each: name, value, error, value in use

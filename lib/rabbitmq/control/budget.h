@@ -1,5 +1,5 @@
-// Internals of Control: one deadline shared by all calls of a function, and a prefix for errors. Only for
-// control*.cc.
+// Internals of Control: one deadline shared by all calls of a function, and a prefix for errors.
+// Only for control*.cc.
 #ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_BUDGET_H_
 #define MAINSTAY_LIB_RABBITMQ_CONTROL_BUDGET_H_
 

@@ -70,8 +70,8 @@ class Control {
   absl::StatusOr<bool> OnKhepri();
   // Lists quorum queues, then streams. More than about 4,000 yield kResourceExhausted.
   absl::StatusOr<std::vector<ReplicatedQueue>> ReplicatedQueues();
-  // The progress of each replica of one queue. Members are queried in sequence, so a frozen one uses up the
-  // deadline.
+  // The progress of each replica of one queue.
+  // Members are queried in sequence, so a frozen one uses up the deadline.
   absl::StatusOr<std::vector<ReplicaProgress>> Progress(const ReplicatedQueue& queue);
   // Display names of the classic queues that would be lost with `node`. More than about 15,000 classic queues
   // in the cluster yield kResourceExhausted.

@@ -1,5 +1,5 @@
-// Validates rabbitmq.conf parameters with a running broker's own parser (cuttlefish), before a start depends
-// on them.
+// Validates rabbitmq.conf parameters with a running broker's own parser (cuttlefish),
+// before a start depends on them.
 //
 // Each call to the node blocks for up to 10 s. Errors: those of lib/rabbitmq/erlang/client.h.
 #ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_SETTINGS_VALIDATION_H_

@@ -40,8 +40,8 @@ std::string ObjectName(const DefinitionKind& kind, const Json& object);
 // A key that is unique among the objects of one kind.
 std::string ObjectKey(const DefinitionKind& kind, const Json& object);
 
-// Converts a node's list of one kind to JSON, without cluster-specific objects (internal_cluster_id, ...) and
-// undefined fields.
+// Converts a node's list of one kind to JSON, without cluster-specific objects
+// (internal_cluster_id, ...) and undefined fields.
 absl::StatusOr<Json> ReadObjects(const DefinitionKind& kind, const erlang::Term& answer);
 
 // The importable objects of an export from any cluster and version, without that cluster's identity

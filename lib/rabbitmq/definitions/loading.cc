@@ -83,8 +83,8 @@ absl::StatusOr<LoadReport> LoadDefinitions(Declarer* declarer, absl::string_view
   for (const DefinitionKind& kind : DefinitionKinds())
     if (const auto list = wanted.find(kind.key); list != wanted.end()) out.objects += list->size();
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Refusal> refused, declarer->Import(wanted));
-  // The import counts as done even if the broker cannot list the result: repeating it would undo later
-  // changes.
+  // The import counts as done even if the broker cannot list the result:
+  // repeating it would undo later changes.
   const absl::StatusOr<Json> actual = declarer->Read();
   if (!actual.ok()) out.unverified = Cut(actual.status().message(), kMaxSentence);
   const Keys there = KeysOf(actual.ok() ? *actual : wanted);

@@ -1,5 +1,4 @@
-// Hashes and verifies passwords in RabbitMQ's format: base64 of a 4-byte salt and the digest of salt and
-// password.
+// Hashes and verifies passwords in RabbitMQ's format: base64(4-byte salt + digest(salt + password)).
 #ifndef MAINSTAY_LIB_RABBITMQ_DEFINITIONS_PASSWORD_H_
 #define MAINSTAY_LIB_RABBITMQ_DEFINITIONS_PASSWORD_H_
 

@@ -1,6 +1,6 @@
 // Parses the declarative topology file (YAML or JSON): users, vhosts, permissions, policies, exchanges,
-// queues and bindings. Fields are named as in RabbitMQ's messaging topology operator or as in a definitions
-// export.
+// queues and bindings. Fields are named as in RabbitMQ's messaging topology
+// operator or as in a definitions export.
 //
 //   vhosts: [{name: shop, defaultQueueType: quorum}]
 //   users: [{name: shop, passwordFile: /run/secrets/shop/password}]

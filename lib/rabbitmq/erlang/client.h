@@ -1,5 +1,5 @@
-// An RPC client for an Erlang node, like rpc:call but without an Erlang VM: one connection, one call at a
-// time.
+// An RPC client for an Erlang node, like rpc:call but without an Erlang VM:
+// one connection, one call at a time.
 //
 //   Client client({.node = "rabbit@host", .self = "mainstay-5f3a@host", .cookie_file = "/run/cookie"});
 //   MAINSTAY_RETURN_IF_ERROR(client.Connect(3s));

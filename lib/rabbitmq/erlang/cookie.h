@@ -1,5 +1,4 @@
-// Reads and checks the Erlang cookie, the secret that gives full control of a node, including running
-// programs.
+// Reads and checks the Erlang cookie, the secret that lets its holder run any program on a node.
 //
 // Errors: those of ReadMountedFile; kPermissionDenied (others than its owner may read or change the file),
 // kInvalidArgument (empty, too long, or with characters that no cookie has). No error quotes the cookie.

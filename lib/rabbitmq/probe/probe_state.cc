@@ -51,8 +51,8 @@ bool IsBlocked(const Facts& f) {
   return f.amqp.state == amqp::State::kBlocked || !f.alarms_memory.empty() || !f.alarms_disk.empty();
 }
 
-// Whether the probe fails in a way that clients would too. Its own credentials, TLS setup and files do not
-// count.
+// Whether the probe fails in a way that clients would too.
+// Its own credentials, TLS setup and files do not count.
 bool Failing(const Facts& f, const Limits& limits) {
   using F = amqp::Failure;
   const F why = f.amqp.trouble.failure;

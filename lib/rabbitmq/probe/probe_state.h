@@ -6,8 +6,8 @@
 //
 // The reasoning (docs/RABBITMQ.md): liveness checks only that the process exists and its Erlang VM answers,
 // because anything stricter kills healthy brokers. An alarm must not fail readiness, or the consumers that
-// could clear it are cut off. A node that waits for peers counts as started, because a restart would not
-// help.
+// could clear it are cut off. A node that waits for peers counts as started,
+// because a restart would not help.
 //
 // Facts may be absent. An unknown fact never counts against the node, and the sentence says what is missing.
 #ifndef MAINSTAY_LIB_RABBITMQ_PROBE_PROBE_STATE_H_

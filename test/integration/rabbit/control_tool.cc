@@ -6,7 +6,7 @@
 //   sleep MS                                                        keeps the connection alive meanwhile
 //
 // Answers: {"ok":true,"value":...,"ms":1.2,"cpu_us":80} or
-// {"ok":false,"code":"UNAVAILABLE","message":"...","ms":...}.
+//          {"ok":false,"code":"UNAVAILABLE","message":"...","ms":...}.
 #include <sys/resource.h>
 #include <unistd.h>
 

@@ -3,12 +3,11 @@
 //   rabbit_maintainer_tool CONFIG.json
 //   {"name":"n1","node":"rmq1@localhost","members":[{"name":"n1","node":"rmq1@localhost"},...],"run":DIR,
 //    "data_dir":DIR,"note":FILE,"cookie":FILE,"epmd_port":N,"fast":true}
-//   DIR/keeper-NAME.sock   whoever owns the broker's process (test/integration/rabbit_supervisor.py): one line of
-//   JSON each way DIR/facts-NAME.sock    this program sends its facts to whoever connects
+//   DIR/keeper-NAME.sock   the broker's supervisor (rabbit_supervisor.py): one line of JSON each way
+//   DIR/facts-NAME.sock    this program sends its facts to whoever connects
 //
 // Commands on standard input, one a line: status | restart | drain | reinit | cancel | ending | remove NAME |
-// force_boot NAME ID | reinitialize ID | quit. Answers: one line of JSON each. What is done and decided goes to
-// standard error.
+// force_boot NAME ID | reinitialize ID | quit. Answers: one line of JSON each. Decisions go to stderr.
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/un.h>

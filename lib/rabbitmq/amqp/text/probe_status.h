@@ -1,5 +1,5 @@
-// The result of one end-to-end AMQP check, and the probe's status (ok, blocked, failed) over consecutive
-// checks. Pure.
+// The result of one end-to-end AMQP check, and the probe's status
+// (ok, blocked, failed) over consecutive checks. Pure.
 //
 //   ProbeStatus v;
 //   v = Fold(v, probe.Check(deadline));        // after each check
@@ -57,8 +57,7 @@ struct BlockState {
 // Parses the reason of connection.blocked, which may be any bytes.
 BlockState ReadBlocked(absl::string_view reason, MonoTime now);
 
-// Classifies a close from the broker. 403 is always an authorization failure; 530 is one only while
-// connecting.
+// Classifies a close from the broker. 403 is always an authorization failure; 530 only while connecting.
 ProbeError FromClose(int code, absl::string_view text, Step step);
 
 // One check.

@@ -9,8 +9,7 @@
 namespace mainstay::rabbitmq::cluster {
 namespace {
 
-// The leader controls the cluster through its own broker, so it yields if only another member's broker is
-// usable.
+// The leader controls the cluster through its own broker, so it yields if only another's is usable.
 std::optional<Step> Lead(const PlanContext& c) {
   if (c.SelfUsable()) return std::nullopt;
   for (const MemberEntry& e : c.m.members) {

@@ -50,8 +50,7 @@ ClusterPlan Adopted(const View& v, const std::string& id, const RunningCluster& 
   for (const MemberFacts& f : v.members) {
     if (!Contains(seen.nodes, f.node)) continue;
     MemberEntry e{.name = f.name, .node = f.node};
-    // Other disks stay unknown: a blank member has lost its disk, and one with data is recorded once it is
-    // ready.
+    // Other disks stay unknown: a blank member has lost its disk; one with data is recorded once ready.
     if (f.heard && !f.blank && (f.cluster_id == id || f.marker == id)) e.disk = f.disk;
     if (f.ready() && f.cluster_id == id) e.start = f.start;
     out.members.push_back(std::move(e));

@@ -28,8 +28,7 @@ struct PlanContext {
   bool Lost(const MemberEntry& e) const;
   bool NeedsRepair(const MemberFacts& f) const;
 
-  // Why the cluster is not healthy, that is, not every member serves and sees all others. Ignores member
-  // `but`.
+  // Why the cluster is unhealthy: a member does not serve or see all others. Ignores member `but`.
   std::string HealthProblem(const std::string& but = "") const;
   // ---- plan_queues.cc: the queues with replicas ----
   std::string QueuesUnknown() const;         // the sentence for a view without them
@@ -37,8 +36,7 @@ struct PlanContext {
   size_t Syncing() const;                    // queues that catch up
   bool Orphan(const QueueFacts& q) const;    // all its replicas were on nodes that are no members any more
   std::string MemberOf(const std::string& node) const;  // the member's name, or else `node`
-  // The first queue that lacks a leader or a replica, or has a lagging replica. Ignores problems on node
-  // `but`.
+  // The first queue with no leader, or a missing or lagging replica. Ignores problems on node `but`.
   std::string QueueTrouble(const std::string& but = "") const;
   const OnlyCopies* CopiesOnlyOn(const std::string& node) const;  // null: not asked
   // Queues that are unavailable whenever `node` is down, because they have fewer than 3 replicas.

@@ -4,8 +4,8 @@
 // overread. Everything is bounded: bytes, number of terms, depth.
 //
 // Errors of Decode: kDataLoss (truncated or malformed), kOutOfRange (an integer beyond 64 bits),
-// kUnimplemented (a tag that nodes do not send to clients like ours), kResourceExhausted (too many terms, or
-// too deep).
+// kUnimplemented (a tag that nodes do not send to clients like ours), kResourceExhausted
+// (too many terms, or too deep).
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_TEXT_CODEC_H_
 #define MAINSTAY_LIB_RABBITMQ_ERLANG_TEXT_CODEC_H_
 

@@ -47,8 +47,8 @@ class Term {
   double real() const { return real_; }         // 0: it is no float
   // An atom's name, the bytes of a binary, of a string or of an opaque term.
   const std::string& text() const { return text_; }
-  // The term as text: an atom's name, the bytes of a binary or string, or a list of code points as UTF-8;
-  // otherwise "".
+  // The term as text: an atom's name, the bytes of a binary or string,
+  // or a list of code points as UTF-8; otherwise "".
   std::string Words() const;
   // The elements of a list or tuple. For a map, keys and values alternate.
   const std::vector<Term>& items() const { return items_; }
