@@ -69,7 +69,7 @@ TEST(AmqpVerdict, ASkippedCheckChangesNothing) {
   EXPECT_EQ(after.since, At(1));
 }
 
-TEST(AmqpVerdict, AClosedEntranceFailsButTheRoundCounts) {
+TEST(AmqpVerdict, ARefusedNewConnectionFailsButTheRoundCounts) {
   Result r = Good(9);
   r.trouble = {.failure = Failure::kRefused, .code = 0, .text = "Connection refused"};
   r.step = Step::kConnect;

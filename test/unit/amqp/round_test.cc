@@ -74,7 +74,7 @@ TEST(AmqpRound, WhichConfirmsCount) {
   }
 }
 
-TEST(AmqpRound, MessagesOfEarlierRoundsAreAcknowledgedAndNobodys) {
+TEST(AmqpRound, MessagesOfEarlierRoundsAreAcknowledgedAndIgnored) {
   Round r(2, "n-2", Ms(0));
   r.Feed(Deliver(1, "n-1"), Ms(1));
   r.Feed(Deliver(2, std::string("n-2\0", 4)), Ms(1));

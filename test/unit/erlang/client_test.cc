@@ -66,7 +66,7 @@ TEST(ErlangClient, CallsOneAfterTheOther) {
   EXPECT_TRUE(client.KeepAlive().ok());
 }
 
-TEST(ErlangClient, SaysWhoWhatAndWhy) {
+TEST(ErlangClient, ErrorsNameTheNodeFunctionAndReason) {
   FakeNode node(kName, "SECRET", [](int fd) {
     const Asked a = ReadCall(fd);
     WriteBytes(fd, Answer(a.from, Term::Tuple({Term::Atom("badrpc"), Term::Atom("nodedown")})));
@@ -255,7 +255,7 @@ TEST(ErlangClient, TicksAreAnsweredBetweenCalls) {
 }
 
 // An answer to another question is passed over, also one that came between two calls.
-TEST(ErlangClient, WhatWasNotAskedForIsPassedOver) {
+TEST(ErlangClient, UnsolicitedMessagesAreSkipped) {
   FakeNode node(kName, "SECRET", [](int fd) {
     const Asked first = ReadCall(fd);
     WriteBytes(fd, Answer(first.from, Term::Atom("first")) + Answer(first.from, Term::Atom("again")));

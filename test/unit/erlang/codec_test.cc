@@ -61,7 +61,7 @@ TEST(Codec, EachForm) {
   EXPECT_EQ(FromHex("83680261016102"), Term::Tuple({Term::Integer(1), Term::Integer(2)}));
 }
 
-TEST(Codec, WhatCannotBeLookedIntoStaysAsItCame) {
+TEST(Codec, OpaqueTermsKeepTheirBytes) {
   const char* const opaque[] = {
       "8358770161000000010000000200000003",  // NEW_PID_EXT
       "8367770161"

@@ -12,7 +12,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-TEST(Cookie, OfItsOwnerAlone) {
+TEST(Cookie, MustBeReadableOnlyByItsOwner) {
   EXPECT_EQ(*ReadCookie(CookieFile("SECRET\n", 0400)), "SECRET");
   EXPECT_EQ(*ReadCookie(CookieFile("SECRET", 0600)), "SECRET");
   for (const mode_t mode : {0644, 0444, 0660, 0604, 0700}) {
@@ -26,7 +26,7 @@ TEST(Cookie, OfItsOwnerAlone) {
   EXPECT_EQ(secret.ok(), geteuid() == 0);
 }
 
-TEST(Cookie, WhatIsNone) {
+TEST(Cookie, RejectsInvalidCookies) {
   EXPECT_TRUE(absl::IsNotFound(ReadCookie("/nonexistent/cookie").status()));
   EXPECT_TRUE(absl::IsInvalidArgument(ReadCookie(CookieFile("", 0400)).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(ReadCookie(CookieFile(" \n", 0400)).status()));

@@ -9,7 +9,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-TEST(RabbitConf, WhatMainstayKeepsAndWhatIsTheUsers) {
+TEST(RabbitConf, ManagedAndUserSettings) {
   for (const char* kept :
        {"listeners.tcp", "listeners.tcp.default", "prometheus.tcp.ip", "log.console", "log.console.formatter",
         "log.file.level", "cluster_formation.k8s.host", "cluster_name", "mnesia_table_loading_retry_limit"})
@@ -64,7 +64,7 @@ TEST(RabbitConf, ABlankNodeBootstrapsOrJoinsTheGivenNodes) {
 }
 
 // RabbitMQ's publishers wait below it: on a volume of 1 GiB the 2 GB of larger ones would let none publish.
-TEST(RabbitConf, TheFreeSpaceThatIsInsistedOnFitsTheVolume) {
+TEST(RabbitConf, DiskFreeLimitFitsTheVolume) {
   ConfInput input{.cluster = "shop", .node = "rabbit@a", .bind = "::", .parameters = {}, .plugins = {}};
   for (const auto& [volume, limit] : std::map<uint64_t, std::string>{{0, "2GB"},
                                                                      {100'000'000, "50MB"},
@@ -85,7 +85,7 @@ TEST(Formation, TheSeedNodeWaitsForNoPeer) {
   EXPECT_EQ(conf.find("nodes.2"), std::string::npos);
 }
 
-TEST(Formation, WhoJoinsNeverGivesUp) {
+TEST(Formation, AJoiningNodeNeverGivesUp) {
   const std::string conf = FormationConf({{"rabbit@b", "rabbit@c"}}, "rabbit@a");
   EXPECT_NE(conf.find("nodes.1 = rabbit@b\n"), std::string::npos) << conf;
   EXPECT_NE(conf.find("nodes.2 = rabbit@c\n"), std::string::npos) << conf;

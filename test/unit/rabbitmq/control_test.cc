@@ -174,7 +174,7 @@ TEST(Control, NoStreamGoesWithANodeThatIsForgotten) {
   EXPECT_TRUE(control.Forget("r@b").ok());
 }
 
-TEST(Control, LeavesTheGroupThatLeadsAllStreams) {
+TEST(Control, LeavesTheStreamCoordinator) {
   Node node("4.2.5");
   Control control(&node, "r@a");
   node.Says("ra:members/2", "{error,noproc}");
@@ -193,7 +193,7 @@ TEST(Control, LeavesTheGroupThatLeadsAllStreams) {
   EXPECT_EQ(node.calls.size(), 1u);
 }
 
-TEST(Control, StreamsAreToldWithTheQueues) {
+TEST(Control, StreamsAreListedWithTheQueues) {
   Node node("4.2.5");
   node.Says("rabbit_amqqueue:list_by_type/1", "[]");
   node.Says("rabbit_stream_queue:add_replica/3", "{error,{disallowed,out_of_sync_replica}}");
@@ -220,7 +220,7 @@ TEST(Control, ForgettingStopsWhereItIsNotSafe) {
   EXPECT_TRUE(Control(&gone, "r@a").Forget("r@c").ok());  // is forgotten already
 }
 
-TEST(Control, KhepriIsToldThatItIsAlone) {
+TEST(Control, KhepriIsForcedToBootStandalone) {
   Node node("4.2.5");
   node.Says("rabbit_khepri:is_enabled/0", "true");
   node.Says("rabbit_khepri:force_shrink_member_to_current_member/0", "ok");
@@ -250,7 +250,7 @@ TEST(Control, AnAlarmsAmountsAreAskedOfItsNode) {
   EXPECT_FALSE(Control(&node, "r@a").ShortageOf({"file_descriptor_limit", ""}).ok());
 }
 
-TEST(Control, ForceBootWhereThereIsSuchAThing) {
+TEST(Control, ForceBootOnlyWithMnesia) {
   Node old("3.10.8");
   old.Says("rabbit_mnesia:force_load_next_boot/0", "ok");
   EXPECT_TRUE(Control(&old, "r@a").ForceBoot().ok());

@@ -188,7 +188,7 @@ http::Response AskPage(DetailPages* pages, const http::Request& request) {
   return *std::move(got);
 }
 
-TEST(RabbitmqDetailPages, SayOfThemselvesWhetherTheyAreThere) {
+TEST(RabbitmqDetailPages, ReportTheirOwnAvailability) {
   RawServer server({.answer = Ok(kText)});
   DetailPages pages({.relay = {.port = server.port()}});
   const http::Request r = Asks("/metrics/detailed", {{"family", "queue_coarse_metrics"}});

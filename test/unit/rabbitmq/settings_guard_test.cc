@@ -73,7 +73,7 @@ TEST_F(Guard, ARefusedParameterKeepsItsFormerValueOrIsLeftOut) {
   EXPECT_THAT(guard.Problems(), IsEmpty());
 }
 
-TEST_F(Guard, WithoutANameTheLastGoodOnesAreTriedAndAcquittedAgain) {
+TEST_F(Guard, AnUnattributedFailureTriesTheLastGoodSettings) {
   SettingsGuard first = Make({{{"a", "1"}}, {"rabbitmq_management"}});
   first.Starting();
   ASSERT_TRUE(first.Ran().ok());
@@ -108,7 +108,7 @@ TEST_F(Guard, WhatWasOnlySuspectedIsTriedAgainOnRequest) {
   EXPECT_THAT(guard.Problems(), IsEmpty());
 }
 
-TEST_F(Guard, ARunningBrokerJudgesBeforeTheNextStart) {
+TEST_F(Guard, ARunningBrokerValidatesBeforeTheNextStart) {
   SettingsGuard first = Make({{{"heartbeat", "60"}}, {}});
   first.Starting();
   ASSERT_TRUE(first.Ran().ok());
@@ -127,7 +127,7 @@ TEST_F(Guard, ARunningBrokerJudgesBeforeTheNextStart) {
   EXPECT_THAT(guard.Problems(), IsEmpty()) << "that was asked about other settings";
 }
 
-TEST_F(Guard, PasswordsAreNotTold) {
+TEST_F(Guard, PasswordsAreRedacted) {
   SettingsGuard guard = Make({{{"auth_ldap.dn_lookup_bind.password", "geheim"}}, {}});
   EXPECT_TRUE(guard.StartFailed("auth_ldap.dn_lookup_bind.password invalid, too short"));
   ASSERT_THAT(guard.Problems(), SizeIs(1));

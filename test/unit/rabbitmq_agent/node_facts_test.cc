@@ -48,7 +48,7 @@ class KnownTest : public testing::Test {
   NodeFacts node_facts_{"rabbit@a", seconds(1)};
 };
 
-TEST_F(KnownTest, NothingIsKnownUntilSomebodySaysSomething) {
+TEST_F(KnownTest, StateIsUnknownBeforeTheFirstReport) {
   EXPECT_EQ(State(0), NodeState::kUnknown);
   EXPECT_FALSE(node_facts_.Shim(false, false, At(0)));
   EXPECT_EQ(State(1), NodeState::kUnknown);
@@ -62,7 +62,7 @@ TEST_F(KnownTest, NothingIsKnownUntilSomebodySaysSomething) {
 }
 
 // While it began the port refused, with pauses that grow; now that it serves nobody waits for the next one.
-TEST_F(KnownTest, ABrokerThatServesIsNotHeldToARefusalOfBefore) {
+TEST_F(KnownTest, AServingBrokerClearsAnEarlierRefusal) {
   amqp::Result refused;
   refused.trouble.failure = amqp::Failure::kRefused;
   node_facts_.Shim(true, true, At(0));
@@ -106,7 +106,7 @@ TEST_F(KnownTest, AShimThatIsAwayChangesNothing) {
   EXPECT_EQ(node_facts_.starts(), 1u);
 }
 
-TEST_F(KnownTest, HungNeedsSilenceThatWasLookedAt) {
+TEST_F(KnownTest, HungRequiresUnansweredProbes) {
   node_facts_.Shim(true, true, At(0));
   node_facts_.Add(Answer(1));
   // The agent stood still for ten minutes; then one look without an answer.
@@ -120,7 +120,7 @@ TEST_F(KnownTest, HungNeedsSilenceThatWasLookedAt) {
   EXPECT_EQ(node_facts_.Now(At(631)).silence, Duration::zero());
 }
 
-TEST_F(KnownTest, ABootThatWaitsNamesWhomItWaitsFor) {
+TEST_F(KnownTest, AWaitingBootNamesTheAwaitedPeers) {
   node_facts_.Shim(true, true, At(0));
   ProbeResult l = Answer(2, BootState::kBooting);
   l.at_shutdown = {"rabbit@a", "rabbit@b", "rabbit@c"};

@@ -60,7 +60,7 @@ TEST_F(AloneTest, StartsWhatDoesNotRun) {
   EXPECT_EQ(node_.starts, 1);
 }
 
-TEST_F(AloneTest, AnEndIsAnsweredByAStartWithAPauseThatGrows) {
+TEST_F(AloneTest, RestartsAfterAnExitWithBackoff) {
   StandaloneNode care(&loop_);
   care.Begin(&node_);
   Poll(&care, true);

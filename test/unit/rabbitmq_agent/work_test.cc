@@ -32,7 +32,7 @@ TEST(Work, EachStepOfARepairIsNamed) {
                                             "here: no data: waiting for its turn", "trouble: no answer"));
 }
 
-TEST(Work, WhoMayBeDown) {
+TEST(Work, NamesTheRestartTokenHolder) {
   MaintainerStatus s;
   s.cluster_plan = rabbitmq::cluster::ClusterPlan();
   s.cluster_plan->token =

@@ -46,7 +46,7 @@ TEST(Bootstrap, DataOnAnyMemberMeansThatThereIsACluster) {
   EXPECT_STREQ(c.Next().row, "adopt.boot");
 }
 
-TEST(Bootstrap, OneWhoHasNotSeenTheProposalKeepsItFromBeingConfirmed) {
+TEST(Bootstrap, ConfirmationWaitsUntilAllHaveSeenTheProposal) {
   ACluster c;
   c.Blank();
   c.Take();
@@ -58,7 +58,7 @@ TEST(Bootstrap, OneWhoHasNotSeenTheProposalKeepsItFromBeingConfirmed) {
   EXPECT_STREQ(c.Next().row, "found.seen");
 }
 
-TEST(Bootstrap, WhoeverBeganUnderAFormerOneStopsANewOne) {
+TEST(Bootstrap, DataFromAnEarlierBootstrapBlocksANewOne) {
   ACluster c;
   c.Blank();
   c.Take();
@@ -115,7 +115,7 @@ TEST(ClusterPlan, ReinitNeedsTheIdAndAllMembersBlank) {
   EXPECT_EQ(c.Take(), "found.propose");
 }
 
-TEST(ClusterPlan, WhenItIsMissingTheRunningClusterIsPutOnRecord) {
+TEST(ClusterPlan, WhenItIsMissingTheRunningClusterIsAdopted) {
   ACluster c;
   c.cluster_plan.reset();
   EXPECT_EQ(c.Take(), "adopt");
@@ -142,7 +142,7 @@ TEST(ClusterPlan, MissingWhileAMinorityRunsWaitsForTheOthersAgents) {
   EXPECT_STREQ(c.Next().row, "adopt.wait");
 }
 
-TEST(ClusterPlan, OfTwoClustersTheLargerIsPutOnRecordAndTheOtherIsFound) {
+TEST(ClusterPlan, TheLargerOfTwoClustersIsAdoptedAndTheOtherReported) {
   ACluster c(3, "n2");
   c.cluster_plan.reset();
   c["n1"].cluster_id = "B";
@@ -163,7 +163,7 @@ TEST(ClusterPlan, AWriterOfALaterEpochEndsAFormerLead) {
   EXPECT_STREQ(c.Next().row, "superseded");
 }
 
-TEST(FullStop, SaysForWhomItWaits) {
+TEST(FullStop, NamesTheAwaitedMembers) {
   ACluster c;
   for (const char* n : {"n1", "n2", "n3"}) c.Down(n);
   c["n1"].broker = c["n2"].broker = Broker::kStarting;
@@ -227,7 +227,7 @@ TEST(FullStop, ABrokerWithoutAMajorityIsNoReasonToRefuseAForcedBoot) {
   EXPECT_EQ(c.Next().kind, Kind::kWait) << "not over before it has one";
 }
 
-TEST(Lead, WhoseBrokerIsDownGivesTheLeadToOneWhoCan) {
+TEST(Lead, ALeaderWithAStoppedBrokerStepsDown) {
   ACluster c;
   c.Down("n1");
   EXPECT_EQ(c.Next().kind, Kind::kYield);

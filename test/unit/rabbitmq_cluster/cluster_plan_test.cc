@@ -71,7 +71,7 @@ TEST(FactsText, ComeBackAsTheyWere) {
 }
 
 // While members are updated one after the other.
-TEST(FactsText, AnAgentOfBeforeRequestsRestarts) {
+TEST(FactsText, AnOlderAgentsRequestIsARestart) {
   MemberFacts f;
   f.request_id = "w";
   std::string text = EncodeFacts(f);

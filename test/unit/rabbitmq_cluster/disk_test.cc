@@ -56,7 +56,7 @@ TEST_F(DiskTest, WhatRabbitTakesForBlankIsBlank) {
   EXPECT_FALSE(*d.HasData());
 }
 
-TEST_F(DiskTest, WhoRanWhenItStopped) {
+TEST_F(DiskTest, ReadsTheNodesRunningAtShutdown) {
   Disk d(data(), metadata_path());
   EXPECT_TRUE(d.AtShutdown()->empty());
   Put(data() + "/nodes_running_at_shutdown", "[rabbit@b,rabbit@a].\n");

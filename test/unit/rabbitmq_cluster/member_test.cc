@@ -49,7 +49,7 @@ struct AMember {
   MemberInput own;
 };
 
-TEST(Start, DataStartWhateverThereIsOfTheClusterPlan) {
+TEST(Start, AMemberWithDataStartsRegardlessOfThePlan) {
   AMember m;
   m.Data();
   EXPECT_EQ(m.What(), Did::kStart);
@@ -148,7 +148,7 @@ TEST(Run, ASecondClusterGetsNoClients) {
 }
 
 // Definitions that were exported from another cluster have its id, and an import makes it this one's.
-TEST(Run, TheClustersIdIsSetBackWhenItsMembersAreThoseOnRecord) {
+TEST(Run, TheClusterIdIsRestoredWhenTheMembersMatchThePlan) {
   AMember m;
   m.Running();
   m.own.facts.cluster_id = "theirs";
@@ -252,7 +252,7 @@ TEST(MemberToken, StopsWhenItsQueuesAreLedElsewhere) {
   EXPECT_EQ(m.What(), Did::kStop) << "waited for ever";
 }
 
-TEST(MemberToken, OfAFormerRequestOrRunOrDiskIsVoid) {
+TEST(MemberToken, IsVoidForAnEarlierRequestRunOrDisk) {
   AMember m;
   m.Running().Token("w2");
   EXPECT_EQ(m.What(), Did::kNothing);
@@ -308,7 +308,7 @@ TEST(MemberRemoval, ServesWhileItsReplicasAreMovedFirst) {
 }
 
 // Without its process the other one would pause, and could not take it out.
-TEST(MemberRemoval, OfTwoStaysInSightUntilItIsOut) {
+TEST(MemberRemoval, OneOfTwoKeepsItsProcessUntilRemoved) {
   AMember m;
   m.Running();
   m.mem().members.pop_back();
@@ -322,7 +322,7 @@ TEST(MemberRemoval, OfTwoStaysInSightUntilItIsOut) {
   EXPECT_EQ(m.What(), Did::kStop);
 }
 
-TEST(MemberRemoval, DoesNotStopForOneThatWasTakenBack) {
+TEST(MemberRemoval, DoesNotStopForACancelledRemoval) {
   AMember m;
   m.Running();
   m.own.facts.declined = "w";
@@ -333,7 +333,7 @@ TEST(MemberRemoval, DoesNotStopForOneThatWasTakenBack) {
   EXPECT_EQ(m.What(), Did::kStop);
 }
 
-TEST(MemberDrain, StaysDrainedUntilTheRequestIsTakenBack) {
+TEST(MemberDrain, StaysDrainedUntilTheRequestIsCancelled) {
   AMember m;
   m.Running().Token("w");
   m.own.facts.restart_kind = RestartKind::kDrain;

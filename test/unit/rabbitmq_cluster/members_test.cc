@@ -122,7 +122,7 @@ TEST(Repair, StartsOverIfTheMemberLosesAnotherDisk) {
   EXPECT_EQ(c.mem().repair->step, RepairStep::kForget);
 }
 
-TEST(Repair, AReplicaThatAQueueStillCountsOfANodeThatIsNoMemberIsTakenAway) {
+TEST(Repair, AStaleReplicaOnANonMemberIsDeleted) {
   ACluster c;
   c.LoseDisk("n2");
   for (MemberFacts& f : c.view.members) std::erase(f.nodes, "rabbit@h2");  // forgotten, but not its replicas
@@ -200,7 +200,7 @@ TEST(Streams, AreNotCopiedWhileThereIsAnAlarm) {
   EXPECT_EQ(c.Take(), "watch");
 }
 
-TEST(Streams, AreWholeAgainAfterALostDisk) {
+TEST(Streams, AreRestoredAfterALostDisk) {
   ACluster c;
   QueueFacts& stream = c.AddStream(3);
   c.LoseDisk("n2");

@@ -108,7 +108,7 @@ TEST(Removal, OfTwoMembersTheReplicasGoFirst) {
   EXPECT_EQ(c.Take(), "removal.forget");
 }
 
-TEST(Removal, EndsWhenItIsTakenBack) {
+TEST(Removal, EndsWhenCancelled) {
   for (const int steps : {0, 1, 2, 3, 4}) {
     ACluster c;
     c["n3"].request_id = "w";
@@ -126,7 +126,7 @@ TEST(Removal, EndsWhenItIsTakenBack) {
   }
 }
 
-TEST(Removal, RefusedWhileTheClusterIsNotWhole) {
+TEST(Removal, RefusedWhileTheClusterIsUnhealthy) {
   ACluster c(4);
   c.Down("n3");
   c.view.request = Request{Request::Kind::kRemove, "n2"};

@@ -176,7 +176,7 @@ TEST(Token, AHolderThatReturnsWithoutItsDiskIsRepaired) {
   EXPECT_EQ(c.Take(), "repair.begin");
 }
 
-TEST(Token, ARequestThatWasTakenBackFreesIt) {
+TEST(Token, ACancelledRequestReleasesIt) {
   ACluster c;
   c["n2"].request_id = "w";
   c.Take();
@@ -187,7 +187,7 @@ TEST(Token, ARequestThatWasTakenBackFreesIt) {
 }
 
 // What drains for a person holds the token until the person, or the broker's end, takes it back.
-TEST(Drain, HeldUntilItIsTakenBack) {
+TEST(Drain, HeldUntilCancelled) {
   ACluster c;
   c["n2"].request_id = "w";
   c["n2"].restart_kind = RestartKind::kDrain;
@@ -244,7 +244,7 @@ TEST(Token, NotDuringARepair) {
   for (int i = 0; i < 5; ++i) EXPECT_EQ(c.Take().find("token"), std::string::npos);
 }
 
-TEST(Partition, ACutIsSeenFromOutsideWhileItLasts) {
+TEST(Partition, AnOngoingPartitionIsReported) {
   ACluster c;
   std::erase(c["n1"].running, "rabbit@h3");
   std::erase(c["n3"].running, "rabbit@h1");
@@ -253,7 +253,7 @@ TEST(Partition, ACutIsSeenFromOutsideWhileItLasts) {
   EXPECT_EQ(findings[0], "network partition: n1 cannot reach n3, although n3 is running");
 }
 
-TEST(Partition, WhatStaysOfItIsHealedByARestartOfTheSmallerSide) {
+TEST(Partition, IsHealedByRestartingTheSmallerSide) {
   ACluster c;
   c["n1"].partitions = c["n2"].partitions = {"rabbit@h3"};
   c["n3"].partitions = {"rabbit@h1", "rabbit@h2"};

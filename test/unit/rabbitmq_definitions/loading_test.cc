@@ -74,7 +74,7 @@ TEST_F(Loading, AVhostWithoutADefaultTypeIsMade) {
   EXPECT_EQ(broker.definitions["vhosts"].size(), 1u);
 }
 
-TEST_F(Loading, WhatABrokerTakesAndDoesNotMakeIsToldUntilItIsThere) {
+TEST_F(Loading, AcceptedButMissingObjectsAreReportedUntilTheyExist) {
   broker.definitions["vhosts"] = {{{"name", "/"}}};
   broker.ignores = "orders";
   EXPECT_THAT(
@@ -113,7 +113,7 @@ TEST_F(Loading, MoreThanTheBrokerCanListIsLoadedOnce) {
 }
 
 // Passwords of shovels and federation stand in their URIs, which brokers quote: also those that are wrong.
-TEST_F(Loading, NoPasswordOfAUriIsTold) {
+TEST_F(Loading, UriPasswordsAreRedacted) {
   broker.refuses = "upstream";
   for (const char* uri : {"amqp://bob:ge%zzheim@far:5672", "amqp://bob:gehe/im@far", "amqp://bob:gehe im@far",
                           "amqp://bob:ge@heim@far"}) {
@@ -163,7 +163,7 @@ TEST_F(Loading, ManyRefusalsAreCounted) {
   EXPECT_EQ(last.more, 100u);
 }
 
-TEST_F(Loading, ATextThatIsNoneIsAnError) {
+TEST_F(Loading, InvalidTextIsAnError) {
   for (const char* text : {"", "[]", "{}", "{\"queues\": "})
     EXPECT_TRUE(absl::IsInvalidArgument(LoadDefinitions(&declarer, text, "").status())) << text;
 }

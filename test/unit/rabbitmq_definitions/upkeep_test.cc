@@ -28,7 +28,7 @@ constexpr char kRotated[] =
     "{users: [{name: shop, rotation: [shop-a, shop-b], usernameFile: /u, passwordFile: /p}], permissions: "
     "[{user: shop, write: '.*'}]}";
 
-TEST_F(Upkeep, ComparesWithoutATouchAndRepairsOnce) {
+TEST_F(Upkeep, ComparesWithoutChangesAndRepairsOnce) {
   const Declaration declared = Of("{queues: [{name: orders}], vhosts: [{name: shop}]}");
   auto report = CompareTopology(&declarer, declared);
   ASSERT_TRUE(report.ok()) << report.status();
@@ -86,7 +86,7 @@ TEST_F(Upkeep, ARotationEndsWhenNobodyIsConnected) {
   EXPECT_TRUE(report->drift.empty());
 }
 
-TEST_F(Upkeep, ARefusedImportIsToldWithoutSecrets) {
+TEST_F(Upkeep, ARefusedImportIsReportedWithoutSecrets) {
   broker.refuses = "password_hash";
   const auto report = RepairTopology(&declarer, Of("{users: [{name: bob, passwordFile: /p}]}"));
   ASSERT_TRUE(report.ok());
