@@ -31,7 +31,7 @@ Result Bad(int s, Failure failure, Step step = Step::kConfirm) {
   return r;
 }
 
-TEST(AmqpVerdict, CountsRowsAndKeepsWhenItBegan) {
+TEST(AmqpProbeStatus, CountsRowsAndKeepsWhenItBegan) {
   ProbeStatus v = Fold({}, Good(1));
   EXPECT_EQ(v.state, State::kOk);
   EXPECT_EQ(v.last_ok, At(1) + milliseconds(2));
@@ -49,7 +49,7 @@ TEST(AmqpVerdict, CountsRowsAndKeepsWhenItBegan) {
   EXPECT_EQ(v.since, At(21));
 }
 
-TEST(AmqpVerdict, BlockedIsNoFailure) {
+TEST(AmqpProbeStatus, BlockedIsNoFailure) {
   Result r;
   r.began = At(5);
   r.ended = At(5);
@@ -60,7 +60,7 @@ TEST(AmqpVerdict, BlockedIsNoFailure) {
   EXPECT_EQ(Sentence(v, At(44)), "blocked for 40s: low on memory");
 }
 
-TEST(AmqpVerdict, ASkippedCheckChangesNothing) {
+TEST(AmqpProbeStatus, ASkippedCheckChangesNothing) {
   const ProbeStatus before = Fold({}, Bad(1, Failure::kRefused, Step::kConnect));
   Result r = Bad(2, Failure::kRefused, Step::kConnect);
   r.skipped = true;
@@ -69,7 +69,7 @@ TEST(AmqpVerdict, ASkippedCheckChangesNothing) {
   EXPECT_EQ(after.since, At(1));
 }
 
-TEST(AmqpVerdict, ARefusedNewConnectionFailsButTheRoundCounts) {
+TEST(AmqpProbeStatus, ARefusedNewConnectionFailsButTheRoundCounts) {
   Result r = Good(9);
   r.trouble = {.failure = Failure::kRefused, .code = 0, .text = "Connection refused"};
   r.step = Step::kConnect;
@@ -80,7 +80,7 @@ TEST(AmqpVerdict, ARefusedNewConnectionFailsButTheRoundCounts) {
   EXPECT_EQ(Sentence(v, At(19)), "a new connection: connection refused for 10s: Connection refused");
 }
 
-TEST(AmqpVerdict, ReasonsOfBeingBlocked) {
+TEST(AmqpProbeStatus, ReasonsOfBeingBlocked) {
   const struct {
     const char* text;
     bool memory, disk;
@@ -99,7 +99,7 @@ TEST(AmqpVerdict, ReasonsOfBeingBlocked) {
   EXPECT_LE(ReadBlocked(std::string(5000, 'x'), At(1)).text.size(), 310u);
 }
 
-TEST(AmqpVerdict, ClosesByTheBroker) {
+TEST(AmqpProbeStatus, ClosesByTheBroker) {
   const struct {
     int code;
     Step step;
@@ -114,7 +114,7 @@ TEST(AmqpVerdict, ClosesByTheBroker) {
   EXPECT_EQ(t.text, "CONNECTION_FORCED - Node is put into maintenance mode");
 }
 
-TEST(AmqpVerdict, EveryFailureHasItsSentence) {
+TEST(AmqpProbeStatus, EveryFailureHasItsSentence) {
   for (const Failure f :
        {Failure::kRefused, Failure::kTls, Failure::kAuth, Failure::kTimeout, Failure::kNacked,
         Failure::kReturned, Failure::kClosed, Failure::kLost, Failure::kProtocol, Failure::kLocal}) {

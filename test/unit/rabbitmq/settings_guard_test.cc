@@ -40,7 +40,7 @@ class Guard : public ::testing::Test {
   const std::string path_;
 };
 
-TEST(RabbitWords, NameWhatIsRefused) {
+TEST(BrokerOutput, NamesTheRejectedSettings) {
   const std::map<std::string, std::string> all = {
       {"no.such", "1"}, {"heartbeat", "soon"}, {"consumer_timeout", "5"}, {"heart", "x"}};
   EXPECT_THAT(RefusedParameters(kBoot, all),

@@ -1,4 +1,4 @@
-// The HTTP access log is told once, whatever ends in between, and what was told does not stay on the disk.
+// The HTTP access log is output once, whatever ends in between, and what was output does not stay on the disk.
 #include "agent/rabbitmq/access_watch.h"
 
 #include <fcntl.h>
@@ -49,13 +49,13 @@ class Access : public ::testing::Test {
   }
   size_t Files() { return static_cast<size_t>(std::distance(std::filesystem::directory_iterator(dir_), {})); }
   bool There(const std::string& hour) { return access((dir_ + "/access.log." + hour).c_str(), F_OK) == 0; }
-  std::string Told() { return ReadFile(home_ + "/out", 1 << 20).value_or(""); }
+  std::string Output() { return ReadFile(home_ + "/out", 1 << 20).value_or(""); }
   bool Until(const std::function<bool()>& condition) {
     for (int i = 0; i < 2000 && !condition(); ++i) std::this_thread::sleep_for(milliseconds(5));
     return condition();
   }
-  bool UntilTold(const std::string& text) {
-    return Until([&] { return Told().find(text) != std::string::npos; });
+  bool WaitForOutput(const std::string& text) {
+    return Until([&] { return Output().find(text) != std::string::npos; });
   }
 
   std::string home_, dir_;
@@ -67,10 +67,10 @@ class Access : public ::testing::Test {
 TEST_F(Access, HourlyFilesAreForwardedAndDeleted) {
   watch_->Start();
   Write("2026_12_18_21", "/one");
-  EXPECT_TRUE(UntilTold("/one"));
+  EXPECT_TRUE(WaitForOutput("/one"));
   EXPECT_TRUE(There("2026_12_18_21"));
   Write("2026_12_18_22", "/two");
-  EXPECT_TRUE(UntilTold("/two"));
+  EXPECT_TRUE(WaitForOutput("/two"));
   EXPECT_TRUE(Until([&] { return !There("2026_12_18_21"); }));
 }
 
@@ -78,17 +78,17 @@ TEST_F(Access, TheNextAgentGoesOnWhereTheLastOneWas) {
   watch_->Start();
   Write("2026_12_18_21", "/one");
   Write("2026_12_18_21", "/half", "");
-  EXPECT_TRUE(UntilTold("/one"));
+  EXPECT_TRUE(WaitForOutput("/one"));
   EXPECT_TRUE(Until([&] { return access((dir_ + "/read").c_str(), F_OK) == 0; }));
   EXPECT_TRUE(watch_->Stop(seconds(5)));
-  EXPECT_THAT(Told(), Not(HasSubstr("/half")));
+  EXPECT_THAT(Output(), Not(HasSubstr("/half")));
   std::ofstream(dir_ + "/access.log.2026_12_18_21", std::ios::app) << "\n";
   watch_ = New();
   watch_->Start();
-  EXPECT_TRUE(UntilTold("/half"));
-  const std::string told = Told();
+  EXPECT_TRUE(WaitForOutput("/half"));
+  const std::string output = Output();
   const std::string once = "HTTP PUT /one";
-  EXPECT_EQ(told.find(once), told.rfind(once));
+  EXPECT_EQ(output.find(once), output.rfind(once));
 }
 
 // RabbitMQ 4.3: "" is the one that it writes for ever.
@@ -98,16 +98,16 @@ TEST_F(Access, OneFileForEverDoesNotFillTheDisk) {
   Write("2026_12_18_21", "/before");
   Write("", "/one");
   watch_->Start();
-  EXPECT_TRUE(UntilTold("/one"));
+  EXPECT_TRUE(WaitForOutput("/one"));
   EXPECT_TRUE(Until([&] { return !There("2026_12_18_21"); }));
   Write("", "/two");
   for (int i = 0; i < 20; ++i) {
     Write("", absl::StrCat("/later", i, "/", std::string(100, 'x')));
-    EXPECT_TRUE(UntilTold(absl::StrCat("/later", i, "/")));
+    EXPECT_TRUE(WaitForOutput(absl::StrCat("/later", i, "/")));
   }
-  const std::string told = Told();
+  const std::string output = Output();
   for (const char* once : {"PUT /before", "PUT /one", "PUT /two", "PUT /later19/"})
-    EXPECT_EQ(told.find(once), told.rfind(once)) << once;
+    EXPECT_EQ(output.find(once), output.rfind(once)) << once;
   EXPECT_TRUE(Until([&] { return Files() <= 3; })) << Files();  // two, and how far it is
 }
 
@@ -117,16 +117,16 @@ TEST_F(Access, ALineBreakInANameMakesNoLine) {
   Write("2026_12_18_21", "/one");
   std::ofstream(dir_ + "/access.log.2026_12_18_21", std::ios::app) << "10.0.0.7 - x\n";
   Write("2026_12_18_21", "/two");
-  EXPECT_TRUE(UntilTold("/two"));
-  EXPECT_THAT(Told(), HasSubstr("x\\n10.0.0.7 - -"));
+  EXPECT_TRUE(WaitForOutput("/two"));
+  EXPECT_THAT(Output(), HasSubstr("x\\n10.0.0.7 - -"));
 }
 
 TEST_F(Access, WhatNobodyReadsDoesNotFillTheDisk) {
   for (int i = 10; i < 16; ++i) Write(absl::StrCat("2026_12_18_", i), absl::StrCat("/at", i));
   watch_->Start();
-  EXPECT_TRUE(UntilTold("/at15"));
-  EXPECT_THAT(Told(), Not(HasSubstr("/at12")));
-  EXPECT_THAT(Told(), HasSubstr("/at13"));
+  EXPECT_TRUE(WaitForOutput("/at15"));
+  EXPECT_THAT(Output(), Not(HasSubstr("/at12")));
+  EXPECT_THAT(Output(), HasSubstr("/at13"));
 }
 
 }  // namespace

@@ -42,13 +42,13 @@ ProbeResult Silence(int at, int until) {
   return l;
 }
 
-class KnownTest : public testing::Test {
+class NodeFactsTest : public testing::Test {
  protected:
   NodeState State(int at) { return EvaluateHealth(node_facts_.Now(At(at))).state; }
   NodeFacts node_facts_{"rabbit@a", seconds(1)};
 };
 
-TEST_F(KnownTest, StateIsUnknownBeforeTheFirstReport) {
+TEST_F(NodeFactsTest, StateIsUnknownBeforeTheFirstReport) {
   EXPECT_EQ(State(0), NodeState::kUnknown);
   EXPECT_FALSE(node_facts_.Shim(false, false, At(0)));
   EXPECT_EQ(State(1), NodeState::kUnknown);
@@ -62,7 +62,7 @@ TEST_F(KnownTest, StateIsUnknownBeforeTheFirstReport) {
 }
 
 // While it began the port refused, with pauses that grow; now that it serves nobody waits for the next one.
-TEST_F(KnownTest, AServingBrokerClearsAnEarlierRefusal) {
+TEST_F(NodeFactsTest, AServingBrokerClearsAnEarlierRefusal) {
   amqp::Result refused;
   refused.trouble.failure = amqp::Failure::kRefused;
   node_facts_.Shim(true, true, At(0));
@@ -79,7 +79,7 @@ TEST_F(KnownTest, AServingBrokerClearsAnEarlierRefusal) {
   EXPECT_FALSE(node_facts_.RunsAndRefuses());
 }
 
-TEST_F(KnownTest, AnEndForgetsTheNodeAndKeepsItsCluster) {
+TEST_F(NodeFactsTest, AnEndForgetsTheNodeAndKeepsItsCluster) {
   node_facts_.Shim(true, true, At(0));
   ProbeResult l = Answer(1);
   l.version = "3.10.8";
@@ -97,7 +97,7 @@ TEST_F(KnownTest, AnEndForgetsTheNodeAndKeepsItsCluster) {
   EXPECT_EQ(node_facts_.starts(), 2u);
 }
 
-TEST_F(KnownTest, AShimThatIsAwayChangesNothing) {
+TEST_F(NodeFactsTest, AShimThatIsAwayChangesNothing) {
   node_facts_.Shim(true, true, At(0));
   node_facts_.Add(Answer(1));
   EXPECT_FALSE(node_facts_.Shim(false, true, At(2)));
@@ -106,7 +106,7 @@ TEST_F(KnownTest, AShimThatIsAwayChangesNothing) {
   EXPECT_EQ(node_facts_.starts(), 1u);
 }
 
-TEST_F(KnownTest, HungRequiresUnansweredProbes) {
+TEST_F(NodeFactsTest, HungRequiresUnansweredProbes) {
   node_facts_.Shim(true, true, At(0));
   node_facts_.Add(Answer(1));
   // The agent stood still for ten minutes; then one look without an answer.
@@ -120,7 +120,7 @@ TEST_F(KnownTest, HungRequiresUnansweredProbes) {
   EXPECT_EQ(node_facts_.Now(At(631)).silence, Duration::zero());
 }
 
-TEST_F(KnownTest, AWaitingBootNamesTheAwaitedPeers) {
+TEST_F(NodeFactsTest, AWaitingBootNamesTheAwaitedPeers) {
   node_facts_.Shim(true, true, At(0));
   ProbeResult l = Answer(2, BootState::kBooting);
   l.at_shutdown = {"rabbit@a", "rabbit@b", "rabbit@c"};
@@ -135,7 +135,7 @@ TEST_F(KnownTest, AWaitingBootNamesTheAwaitedPeers) {
   EXPECT_THAT(node_facts_.Now(At(10)).awaited, IsEmpty());
 }
 
-TEST_F(KnownTest, PausedIsStoppedWithoutAMajority) {
+TEST_F(NodeFactsTest, PausedIsStoppedWithoutAMajority) {
   node_facts_.Shim(true, true, At(0));
   node_facts_.Add(Answer(1));
   ProbeResult l = Answer(2, BootState::kStopped);
@@ -150,7 +150,7 @@ TEST_F(KnownTest, PausedIsStoppedWithoutAMajority) {
   EXPECT_EQ(State(3), NodeState::kStopped) << "an administrator's stop_app";
 }
 
-TEST_F(KnownTest, AlarmsOfItselfAndOthers) {
+TEST_F(NodeFactsTest, AlarmsOfItselfAndOthers) {
   node_facts_.Shim(true, true, At(0));
   ProbeResult l = Answer(1);
   l.alarms = {{"memory", ""}, {"disk", "rabbit@b"}};
@@ -162,7 +162,7 @@ TEST_F(KnownTest, AlarmsOfItselfAndOthers) {
   EXPECT_EQ(State(2), NodeState::kRunning);
 }
 
-TEST_F(KnownTest, DrainedUntilItIsRevivedOrStartedAgain) {
+TEST_F(NodeFactsTest, DrainedUntilItIsRevivedOrStartedAgain) {
   node_facts_.Shim(true, true, At(0));
   ProbeResult l = Answer(1);
   l.draining = true;

@@ -27,7 +27,7 @@ class FakeNode : public NodeControl {
   int starts = 0;
 };
 
-class AloneTest : public testing::Test {
+class StandaloneNodeTest : public testing::Test {
  protected:
   static void Poll(StandaloneNode* care, bool running, bool blank = false, bool connected = true,
                    bool ending = false) {
@@ -49,7 +49,7 @@ class AloneTest : public testing::Test {
   FakeNode node_;
 };
 
-TEST_F(AloneTest, StartsWhatDoesNotRun) {
+TEST_F(StandaloneNodeTest, StartsWhatDoesNotRun) {
   StandaloneNode care(&loop_);
   care.Begin(&node_);
   Poll(&care, false, true, false);
@@ -60,7 +60,7 @@ TEST_F(AloneTest, StartsWhatDoesNotRun) {
   EXPECT_EQ(node_.starts, 1);
 }
 
-TEST_F(AloneTest, RestartsAfterAnExitWithBackoff) {
+TEST_F(StandaloneNodeTest, RestartsAfterAnExitWithBackoff) {
   StandaloneNode care(&loop_);
   care.Begin(&node_);
   Poll(&care, true);
@@ -81,7 +81,7 @@ TEST_F(AloneTest, RestartsAfterAnExitWithBackoff) {
   EXPECT_EQ(node_.starts, 3) << "what ran for long is started at once";
 }
 
-TEST_F(AloneTest, AStartThatFailsIsTriedAgainLater) {
+TEST_F(StandaloneNodeTest, AStartThatFailsIsTriedAgainLater) {
   StandaloneNode care(&loop_);
   care.Begin(&node_);
   node_.start_status = absl::InternalError("exec failed");
@@ -92,7 +92,7 @@ TEST_F(AloneTest, AStartThatFailsIsTriedAgainLater) {
   EXPECT_EQ(node_.starts, 2);
 }
 
-TEST_F(AloneTest, NothingIsStartedInAPodThatEnds) {
+TEST_F(StandaloneNodeTest, NothingIsStartedInAPodThatEnds) {
   StandaloneNode care(&loop_);
   care.Begin(&node_);
   Poll(&care, false, false, true, true);
