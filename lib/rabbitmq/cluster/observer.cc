@@ -55,8 +55,8 @@ absl::Status Observer::WhenReady(MemberFacts* f) {
   MAINSTAY_ASSIGN_OR_RETURN(rabbitmq::ClusterMembers members, control_.Members());
   MAINSTAY_ASSIGN_OR_RETURN(const rabbitmq::Check check, control_.CheckHealth());
   MAINSTAY_ASSIGN_OR_RETURN(f->draining, control_.Draining());
-  // RabbitMQ 3.10 keeps every member's drain flag in the memory of one node. While that node is down or removed, a
-  // drained broker reports that it serves.
+  // RabbitMQ 3.10 keeps every member's drain flag in the memory of one node. While that node is down or
+  // removed, a drained broker reports that it serves.
   if (!f->draining && disk_.metadata().drained) f->draining = control_.ListenersSuspended().value_or(false);
   if (check.boot != BootState::kReady) return absl::UnavailableError("the broker stopped during the poll");
   f->nodes = std::move(members.all);

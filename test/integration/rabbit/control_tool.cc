@@ -2,7 +2,7 @@
 //
 //   rabbit_control_tool NODE COOKIE_FILE ADDRESS PORT EPMD_PORT     PORT 0: epmd is asked
 //   health | members | drain | forget NODE | ...                      (see Commands below)
-//   raw MODULE FUNCTION [ATOM...]                                   the answer as Erlang prints it, and its bytes in hex
+//   raw MODULE FUNCTION [ATOM...]                                   the answer as Erlang text and as hex
 //   sleep MS                                                        keeps the connection alive meanwhile
 //
 // Answers: {"ok":true,"value":...,"ms":1.2,"cpu_us":80} or

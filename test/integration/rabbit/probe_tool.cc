@@ -1,4 +1,4 @@
-// RabbitMQ's end-to-end probe, health evaluation and relay of metrics without an agent, for tests and benchmarks.
+// RabbitMQ's end-to-end probe, health check and metrics relay without an agent, for tests and benchmarks.
 //
 //   rabbit_probe_tool AMQP_PORT PLUGIN_PORT USER_FILE PASSWORD_FILE VHOST [CA_FILE SERVER_NAME [CERT KEY]]
 //
@@ -7,7 +7,7 @@
 //   check MS        one check of the probe, at most so long
 //   hurry           the next one connects without waiting
 //   fresh           the next one tries a second connection, too
-//   fact NAME VALUE process, running, draining 0|1; boot WORD; silent SECONDS: what control would have reported
+//   fact NAME VALUE process, running, draining 0|1; boot WORD; silent SECONDS: fakes a poll result
 #include <csignal>
 #include <cstdio>
 #include <ctime>

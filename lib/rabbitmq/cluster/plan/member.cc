@@ -151,7 +151,7 @@ std::optional<MemberAction> WithToken(const MemberInput& o) {
   const std::optional<Token>& t = o.cluster_plan->token;
   if (!t || t->phase != TokenPhase::kGranted || t->name != f.name || t->disk != f.disk || t->start != f.start)
     return std::nullopt;
-  // A token without a request heals a partition. The node sees no peer to hand its queues to, so it does not drain.
+  // A token without a request heals a partition. No drain: the node sees no peer to hand its queues to.
   if (t->request_id.empty())
     return Make(Kind::kStop, "token.stop", "was on the minority side of a partition: restarts");
   if (t->request_id != f.request_id) return std::nullopt;

@@ -71,8 +71,8 @@ const MemberFacts* MemberWhoseRestartHeals(const PlanContext& c, const std::stri
   return nullptr;
 }
 
-// A member that is back keeps the token until the cluster is healthy, which a partitioned one never becomes by
-// waiting: the token passes to the minority side.
+// A member that is back keeps the token until the cluster is healthy, which a partitioned one never
+// becomes by waiting: the token passes to the minority side.
 std::optional<Step> PassToPartitioned(const PlanContext& c) {
   if (c.m.members.size() < kFewestForQuorum) return std::nullopt;
   std::optional<Step> heal = HealPartition(c);
