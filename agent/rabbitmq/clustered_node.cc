@@ -119,7 +119,7 @@ rabbitmq::cluster::MaintainerOptions ClusteredNode::MakeOptions() {
   o.node = config_.rabbitmq.node;
   o.members = MembersOf(config_);
   o.data_dir = config_.rabbitmq.data_dir;
-  o.note = config_.rabbitmq.data_dir + ".mainstay";
+  o.metadata_path = config_.rabbitmq.data_dir + ".mainstay";
   o.elector = ElectorOf(config_);
   // `loop` outlives the maintainer's thread: End joins that thread, or abandons it as the process exits.
   o.log = [this](const char* row, const std::string& sentence) {
@@ -226,7 +226,7 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
                                              " does not apply; use restart, fence (drain), unfence, reinit, "
                                              "forget, failover --accept-loss (a forced boot) or reload")});
   if (!s.cluster_plan || s.cluster_plan->cluster_id.empty())
-    return done({AdminStatus::kRefused, "no cluster is on record yet: nothing to remove or reinitialize"});
+    return done({AdminStatus::kRefused, "the cluster has not formed yet: nothing to remove or reinitialize"});
   if (!s.leading)
     return done({AdminStatus::kRefused,
                  s.leader.empty()

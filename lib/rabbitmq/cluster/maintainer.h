@@ -42,7 +42,7 @@ struct MaintainerOptions {
   };
   std::vector<Peer> members;  // configured members, including this one; see SetMembers
   std::string data_dir;       // RabbitMQ's (RABBITMQ_MNESIA_DIR)
-  std::string note;           // a file on the same volume, outside of it
+  std::string metadata_path;  // the DiskMetadata file: on the same volume, outside data_dir
   Settings settings;
   lease::ElectorOptions elector;  // act: more than a call's deadline (3 s)
   Duration tick = std::chrono::seconds(1);
@@ -90,17 +90,17 @@ class Maintainer {
   absl::StatusOr<std::string> Facts() const;
   MaintainerStatus Status() const;
   // Requests a restart, drain or reinit, which the leader must approve. A new request replaces the pending
-  // one, but none replaces kReinitialize. With `accept_loss`, a reinit may delete queues that only this
-  // member has.
+  // one, but none replaces kReinitialize.
+  // With `accept_loss`, a reinit may delete queues that only this member has.
   void RequestRestart(RestartKind kind, bool accept_loss = false);
-  // Cancels the pending request and undoes its drain. Also cancels this member's removal, unless it has
-  // already stopped.
+  // Cancels the pending request and undoes its drain.
+  // Also cancels this member's removal, unless it has already stopped.
   void CancelRequest();
   // The pod ends: once its broker has stopped it stays down.
   void Ending();
   // Submits an admin request to the leader. `done` is called once, on any thread, with ok,
-  // kFailedPrecondition (refused, with the reason) or kUnavailable (this member is not the leader, or is
-  // busy).
+  // kFailedPrecondition (refused, with the reason) or kUnavailable
+  // (this member is not the leader, or is busy).
   void Ask(Request request, std::function<void(absl::Status)> done);
 
  private:
@@ -122,9 +122,9 @@ class Maintainer {
   void TakeRequests(MemberFacts* facts);
   bool TakeBack(const MemberFacts& facts);
   MemberInput MakeMemberInput(const MemberFacts& facts) const;
-  absl::Status ExecuteLocalAct(const Act& act, const MemberFacts& facts);
+  absl::Status ExecuteLocalAction(const MemberAction& action, const MemberFacts& facts);
   absl::Status ForceBoot(const MemberFacts& facts);
-  void Publish(const MemberFacts& facts, const Act& act);
+  void Publish(const MemberFacts& facts, const MemberAction& action);
   void ShowRequestLocked();
   void ReadClusterPlan();
   void Take(const lease::StoreAnswer& answer);
@@ -165,7 +165,7 @@ class Maintainer {
   std::string seen_bootstrap_;
   std::string declined_;  // MemberFacts::declined
   std::string last_logged_;
-  std::string failed_act_;  // the last local action that failed
+  std::string failed_action_;  // the last local action that failed
   Progress progress_;
   int64_t progress_epoch_ = 0;
   std::vector<OnlyCopies> only_copies_;  // cached result of the last query

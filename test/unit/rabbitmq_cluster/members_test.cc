@@ -122,7 +122,7 @@ TEST(Repair, StartsOverIfTheMemberLosesAnotherDisk) {
   EXPECT_EQ(c.mem().repair->step, RepairStep::kForget);
 }
 
-TEST(Repair, AReplicaThatAQueueStillCountsOfANodeThatIsNoMemberIsTakenAway) {
+TEST(Repair, AStaleReplicaOnANonMemberIsDeleted) {
   ACluster c;
   c.LoseDisk("n2");
   for (MemberFacts& f : c.view.members) std::erase(f.nodes, "rabbit@h2");  // forgotten, but not its replicas
@@ -200,7 +200,7 @@ TEST(Streams, AreNotCopiedWhileThereIsAnAlarm) {
   EXPECT_EQ(c.Take(), "watch");
 }
 
-TEST(Streams, AreWholeAgainAfterALostDisk) {
+TEST(Streams, AreRestoredAfterALostDisk) {
   ACluster c;
   QueueFacts& stream = c.AddStream(3);
   c.LoseDisk("n2");
@@ -226,7 +226,7 @@ TEST(Members, AQueueWithoutAnyMemberLeftHoldsNobodyUp) {
   ACluster c;
   c.view.queues.push_back({.vhost = "/", .name = "old", .members = {"rabbit@gone"}});
   EXPECT_THAT(Findings(c.view, c.cluster_plan),
-              Contains("the members that had replicas are gone: delete queue 'old' in vhost '/'"));
+              Contains("all replicas were on removed members: delete queue 'old' in vhost '/'"));
   c["n2"].request_id = "w";
   EXPECT_EQ(c.Take(), "token.grant");
 }

@@ -30,7 +30,7 @@ struct MemberInput {
   bool queues_alone = false;           // its quorum queues were shrunk to the local replica
 };
 
-struct Act {
+struct MemberAction {
   enum class Kind : uint8_t {
     kNothing,
     kStart,    // record `begun`, then start; empty `join`: as seed node or from its data
@@ -39,7 +39,7 @@ struct Act {
     kDrain,
     kRevive,
     kWipe,          // delete the data and assign a new disk id
-    kMark,          // note `marker` beside the data
+    kMark,          // save `marker` in the disk metadata
     kRetryRequest,  // request the token under a new id: the granted one is unsafe now
     kForceBoot,     // skip waiting for peers; a running Mnesia node is stopped first
     kQueuesAlone,   // shrink its quorum queues to the local replica
@@ -53,9 +53,9 @@ struct Act {
   std::string marker;
   bool in_service = true;  // false: clients must not be sent here
 };
-const char* ToString(Act::Kind kind);
+const char* ToString(MemberAction::Kind kind);
 
-Act Decide(const MemberInput& own);
+MemberAction Decide(const MemberInput& own);
 
 }  // namespace mainstay::rabbitmq::cluster
 

@@ -28,8 +28,7 @@ struct PlanContext {
   bool Lost(const MemberEntry& e) const;
   bool NeedsRepair(const MemberFacts& f) const;
 
-  // Why the cluster is not healthy, that is, not every member serves and sees all others. Ignores member
-  // `but`.
+  // Why the cluster is unhealthy: a member does not serve or see all others. Ignores member `but`.
   std::string HealthProblem(const std::string& but = "") const;
   // ---- plan_queues.cc: the queues with replicas ----
   std::string QueuesUnknown() const;         // the sentence for a view without them
@@ -37,8 +36,7 @@ struct PlanContext {
   size_t Syncing() const;                    // queues that catch up
   bool Orphan(const QueueFacts& q) const;    // all its replicas were on nodes that are no members any more
   std::string MemberOf(const std::string& node) const;  // the member's name, or else `node`
-  // The first queue that lacks a leader or a replica, or has a lagging replica. Ignores problems on node
-  // `but`.
+  // The first queue with no leader, or a missing or lagging replica. Ignores problems on node `but`.
   std::string QueueTrouble(const std::string& but = "") const;
   const OnlyCopies* CopiesOnlyOn(const std::string& node) const;  // null: not asked
   // Queues that are unavailable whenever `node` is down, because they have fewer than 3 replicas.
@@ -70,6 +68,9 @@ Step Record(const char* row, std::string sentence, ClusterPlan next);
 Step Execute(Step::Kind kind, const char* row, std::string sentence, std::string node = "");
 Step AddReplica(const char* row, const PlanContext::MissingReplica& missing);
 Step DeleteReplica(const char* row, std::string sentence, const PlanContext::MissingReplica& where);
+// Gives the restart token to `f`. An empty `request_id`: the restart heals a partition.
+Step Grant(const PlanContext& c, const MemberFacts& f, const std::string& request_id, const char* row,
+           std::string sentence);
 
 // The rows; Plan defines their order. nullopt: the row does not apply.
 Step PlanFromScratch(const View& view, int64_t epoch);        // plan_bootstrap.cc
@@ -83,7 +84,7 @@ std::optional<Step> Repairs(const PlanContext& c);            // plan_members.cc
 std::optional<Step> KeepReplicas(const PlanContext& c);       // plan_members.cc
 std::optional<Step> ContinueToken(const PlanContext& c);      // plan_restart.cc
 std::optional<Step> GrantToken(const PlanContext& c);         // plan_restart.cc
-std::optional<Step> HealPartition(const PlanContext& c);      // plan_restart.cc
+std::optional<Step> HealPartition(const PlanContext& c);      // plan_partition.cc
 std::optional<Step> RebalanceDue(const PlanContext& c);       // plan_restart.cc
 
 }  // namespace mainstay::rabbitmq::cluster

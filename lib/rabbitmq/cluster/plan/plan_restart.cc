@@ -1,9 +1,8 @@
-// Rolling restarts: the restart token lets one member go down at a time. Also heals network partitions and
-// rebalances queue leaders after a member returns.
+// Rolling restarts: the restart token lets one member go down at a time. Also rebalances queue leaders
+// after a member returns.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "lib/rabbitmq/cluster/plan/plan_context.h"
 
 namespace mainstay::rabbitmq::cluster {
@@ -28,15 +27,8 @@ Step Unused(const PlanContext& c, const MemberFacts& f) {
   return out;
 }
 
-Step Grant(const PlanContext& c, const MemberFacts& f, const std::string& request_id, const char* row,
-           std::string sentence) {
-  ClusterPlan next = c.m;
-  next.token = Token{.name = f.name, .disk = f.disk, .start = f.start, .request_id = request_id};
-  return Record(row, std::move(sentence), std::move(next));
-}
-
 // Why `f` may not go down now; "": it may.
-std::string Danger(const PlanContext& c, const MemberFacts& f) {
+std::string WhyUnsafeToStop(const PlanContext& c, const MemberFacts& f) {
   const MemberEntry* e = c.m.Find(f.name);
   if (e == nullptr || e->state != MemberState::kMember) return absl::StrCat(f.name, " is not a member yet");
   // Restarting a broker that is already down harms no queue.
@@ -46,7 +38,8 @@ std::string Danger(const PlanContext& c, const MemberFacts& f) {
   const std::string queues = c.QueueTrouble(f.node);
   if (!queues.empty()) return queues;
   if (c.m.members.size() < kFewestForQuorum) return "";
-  if (!f.critical_known) return absl::StrCat("it is not known which queues need ", f.name);
+  if (!f.critical_known)
+    return absl::StrCat("cannot tell which queues would lose their quorum without ", f.name);
   if (!f.critical.empty())
     return absl::StrCat(f.critical[0], " would lose its quorum: too few of its other replicas run");
   return "";
@@ -64,22 +57,22 @@ std::vector<const MemberFacts*> Waiting(const PlanContext& c) {
 }
 
 // Describes the queues that its restart makes unavailable; waiting would not help them.
-std::string Needed(const PlanContext& c, const MemberFacts& f) {
+std::string DescribeUnavailableQueues(const PlanContext& c, const MemberFacts& f) {
   const std::vector<std::string> down = c.DownWith(f.node);
   if (down.empty() || c.m.members.size() < kFewestForQuorum)
-    return "the cluster is healthy, no queue needs it";
+    return "the cluster is healthy and no queue depends on it";
   return absl::StrCat(Listed(down), " will be unavailable until it is back (fewer than 3 replicas)");
 }
 
 // Another member whose restart is all that is missing to be healthy again. Null: none.
-const MemberFacts* Cure(const PlanContext& c, const std::string& but) {
+const MemberFacts* MemberWhoseRestartHeals(const PlanContext& c, const std::string& but) {
   for (const MemberFacts* f : Waiting(c))
-    if (f->name != but && Danger(c, *f).empty()) return f;
+    if (f->name != but && WhyUnsafeToStop(c, *f).empty()) return f;
   return nullptr;
 }
 
-// A member that is back keeps the token until the cluster is healthy, which a partitioned one never becomes by
-// waiting: the token passes to the minority side.
+// A member that is back keeps the token until the cluster is healthy, which a partitioned one never
+// becomes by waiting: the token passes to the minority side.
 std::optional<Step> PassToPartitioned(const PlanContext& c) {
   if (c.m.members.size() < kFewestForQuorum) return std::nullopt;
   std::optional<Step> heal = HealPartition(c);
@@ -88,6 +81,13 @@ std::optional<Step> PassToPartitioned(const PlanContext& c) {
 }
 
 }  // namespace
+
+Step Grant(const PlanContext& c, const MemberFacts& f, const std::string& request_id, const char* row,
+           std::string sentence) {
+  ClusterPlan next = c.m;
+  next.token = Token{.name = f.name, .disk = f.disk, .start = f.start, .request_id = request_id};
+  return Record(row, std::move(sentence), std::move(next));
+}
 
 std::optional<Step> ContinueToken(const PlanContext& c) {
   if (!c.m.token) return std::nullopt;
@@ -127,8 +127,8 @@ std::optional<Step> ContinueToken(const PlanContext& c) {
     const bool missing = c.v.queues_known && c.HealthProblem().empty() && c.FindMissing().has_value();
     if (missing)
       return Drop(c, "token.missing",
-                  "all are back, replicas are missing: they are added before the next restart");
-    if (const MemberFacts* cure = trouble.empty() ? nullptr : Cure(c, t.name)) {
+                  "all members are back: adding missing replicas before the next restart");
+    if (const MemberFacts* cure = trouble.empty() ? nullptr : MemberWhoseRestartHeals(c, t.name)) {
       Step out =
           Drop(c, "token.cure",
                absl::StrCat(t.name, " is back, and the restart of ", cure->name, " may fix this: ", trouble));
@@ -151,28 +151,6 @@ std::optional<Step> ContinueToken(const PlanContext& c) {
   return out;
 }
 
-std::optional<Step> HealPartition(const PlanContext& c) {
-  if (c.m.repair || c.m.removal) return std::nullopt;
-  std::vector<const MemberFacts*> cut;
-  for (const MemberEntry& e : c.m.members) {
-    if (!c.Ready(e)) return std::nullopt;  // first all must be back
-    if (!c.Facts(e)->partitions.empty()) cut.push_back(c.Facts(e));
-  }
-  if (cut.empty()) return std::nullopt;
-  // Each side lists the other, so the node that lists the most was on the smaller side.
-  std::stable_sort(cut.begin(), cut.end(),
-                   [](auto* a, auto* b) { return a->partitions.size() > b->partitions.size(); });
-  if (cut[0]->partitions.size() * 2 < c.m.members.size())
-    return Wait("heal.person", absl::StrCat("the network was partitioned into sides of the same size: ",
-                                            cut[0]->name, " and ", absl::StrJoin(cut[0]->partitions, ", "),
-                                            "; choose the side to keep and run `rabbitmqctl stop` on each "
-                                            "member of the other: their agents start them again"));
-  return Grant(c, *cut[0], "", "heal.restart",
-               absl::StrCat(cut[0]->name,
-                            " was on the minority side of a partition: it restarts and syncs from the "
-                            "others; what was declared on it meanwhile is lost"));
-}
-
 std::optional<Step> GrantToken(const PlanContext& c) {
   const std::vector<const MemberFacts*> waiting = Waiting(c);
   if (waiting.empty()) return std::nullopt;
@@ -182,13 +160,13 @@ std::optional<Step> GrantToken(const PlanContext& c) {
         absl::StrCat(waiting[0]->name, " waits for the restart token; a member is being added or removed"));
   std::string danger;
   for (const MemberFacts* f : waiting) {
-    const std::string of_this = Danger(c, *f);
+    const std::string of_this = WhyUnsafeToStop(c, *f);
     if (danger.empty()) danger = of_this;
     if (!of_this.empty()) continue;  // a blocked member must not delay the restart it waits for
     return Grant(
         c, *f, f->request_id, "token.grant",
         absl::StrCat(f->name, f->restart_kind == RestartKind::kDrain ? " may be drained" : " may restart",
-                     ": ", Needed(c, *f)));
+                     ": ", DescribeUnavailableQueues(c, *f)));
   }
   // Missing replicas may be added (keep.grow) while the member waits.
   if (std::optional<Step> keep = KeepReplicas(c)) return keep;
@@ -201,7 +179,7 @@ std::optional<Step> RebalanceDue(const PlanContext& c) {
   if (std::any_of(c.v.members.begin(), c.v.members.end(), [](const auto& f) { return f.heard && f.alarm; }))
     return Wait("rebalance.alarm", "queue leaders are rebalanced when there is no alarm");
   if (c.v.calm < c.s.quiet)
-    return Wait("rebalance.quiet", "queue leaders are rebalanced when nothing changed for a while");
+    return Wait("rebalance.quiet", "queue leaders are rebalanced once the cluster is stable");
   ClusterPlan next = c.m;
   next.rebalance_due = false;
   Step out = Execute(Step::Kind::kRebalance, "rebalance",
