@@ -49,7 +49,7 @@ constexpr Duration kAct = milliseconds(500);  // from checking the lease to send
 constexpr Duration kLockPollInterval = milliseconds(200);
 constexpr double kReviews = 50;  // token reviews a second
 constexpr Duration kReview = seconds(3);
-constexpr Duration kTurn = seconds(1);  // wakes the loop, or health reports a stall
+constexpr Duration kWakeInterval = seconds(1);  // wakes the loop, or health reports a stall
 
 lease::ElectorOptions ElectorOf(const CoordinatorSettings& s) {
   lease::ElectorOptions o;
@@ -80,7 +80,7 @@ class Coordinator {
   void FindListed();
   absl::Status MayChange() const;
   void PollLock();
-  void Turn();
+  void KeepLoopAwake();
   void OnStatus(const std::string& address, std::shared_ptr<const v1::Status> status);
   void Failed(const std::string& address, const absl::Status& why);
   void Reload();
@@ -288,7 +288,7 @@ int Coordinator::Run() {
   FindListed();
   if (pods_ != nullptr) pods_->Start();
   PollLock();
-  Turn();
+  KeepLoopAwake();
   server_->SetServing(true);
   io_.run();
   return Finish();
@@ -301,8 +301,8 @@ void Coordinator::PollLock() {
   if (elector_ != nullptr) loop_.At(loop_.Now() + kLockPollInterval, [this] { PollLock(); });
 }
 
-void Coordinator::Turn() {
-  loop_.At(loop_.Now() + kTurn, [this] { Turn(); });
+void Coordinator::KeepLoopAwake() {
+  loop_.At(loop_.Now() + kWakeInterval, [this] { KeepLoopAwake(); });
 }
 
 void Coordinator::OnStatus(const std::string& address, std::shared_ptr<const v1::Status> status) {

@@ -165,13 +165,13 @@ void Warn(Cluster* cluster) {
 
 }  // namespace
 
-std::string WordOf(const google::protobuf::EnumDescriptor* type, int value) {
+std::string EnumName(const google::protobuf::EnumDescriptor* type, int value) {
   const google::protobuf::EnumValueDescriptor* known = type->FindValueByNumber(value);
   return known == nullptr ? "?" : rpc::EnumText(known);
 }
 
 std::string StateText(const Cluster::MemberInfo& known) {
-  if (known.unasked) return WordOf(v1::DbState_descriptor(), known.row.state());
+  if (known.unasked) return EnumName(v1::DbState_descriptor(), known.row.state());
   if (known.own == nullptr) return "no answer";
   const auto& db = known.own->database();
   if (db.state() == v1::DB_STATE_RUNNING) {
@@ -180,7 +180,7 @@ std::string StateText(const Cluster::MemberInfo& known) {
     if (known.own->role() == v1::ROLE_REPLICA) return db.streaming_from().empty() ? "waiting" : "streaming";
   }
   if (db.empty() && db.state() == v1::DB_STATE_STOPPED) return "empty";
-  return WordOf(v1::DbState_descriptor(), db.state());
+  return EnumName(v1::DbState_descriptor(), db.state());
 }
 
 double Seconds(const google::protobuf::Duration& d) {

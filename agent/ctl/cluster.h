@@ -65,7 +65,7 @@ struct Cluster {
 
 double Seconds(const google::protobuf::Duration& d);
 // An enum value in lower case ("running"); "?" for a value of a newer version.
-std::string WordOf(const google::protobuf::EnumDescriptor* type, int value);
+std::string EnumName(const google::protobuf::EnumDescriptor* type, int value);
 // A member's state in the STATE column of `mainstay status`: "streaming", "hung", "no answer".
 std::string StateText(const Cluster::MemberInfo& known);
 

@@ -101,12 +101,13 @@ int ShowClusters(const CommonFlags& common, const Program& program) {
     const std::string problem = s.plan_id().empty()
                                     ? Printable(s.problem())
                                     : absl::StrCat("plan under way; ", Printable(s.problem()));
-    table.Add({NameOf(s.cluster()), Printable(s.engine()), WordOf(v1::ClusterHealth_descriptor(), s.health()),
-               s.leader().empty() ? "-" : Printable(s.leader()), absl::StrCat(s.epoch()),
-               absl::StrCat(s.members_up(), "/", s.members()),
-               s.has_worst_lag_bytes() ? Bytes(s.worst_lag_bytes()) : "-",
-               absl::StrCat(s.paused() ? "PAUSED; " : "", problem)},
-              ColourOf(s.health()));
+    table.Add(
+        {NameOf(s.cluster()), Printable(s.engine()), EnumName(v1::ClusterHealth_descriptor(), s.health()),
+         s.leader().empty() ? "-" : Printable(s.leader()), absl::StrCat(s.epoch()),
+         absl::StrCat(s.members_up(), "/", s.members()),
+         s.has_worst_lag_bytes() ? Bytes(s.worst_lag_bytes()) : "-",
+         absl::StrCat(s.paused() ? "PAUSED; " : "", problem)},
+        ColourOf(s.health()));
   }
   *program.out << table.ToString(UseColour(program));
   for (const v1::AgentView& v : all.unheard())

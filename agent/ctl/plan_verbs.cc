@@ -23,7 +23,7 @@
 namespace mainstay::ctl {
 namespace {
 
-std::string StateWord(v1::StepState state) { return WordOf(v1::StepState_descriptor(), state); }
+std::string StateWord(v1::StepState state) { return EnumName(v1::StepState_descriptor(), state); }
 
 std::string LineOfStep(const v1::Step& step, int steps) {
   return absl::StrCat(

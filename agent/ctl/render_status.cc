@@ -57,7 +57,7 @@ std::string MemberTable(const Cluster& cluster, bool colours, bool wide) {
     std::vector<std::string> cells = {Printable(name),
                                       known.own == nullptr && row.role() == v1::ROLE_UNSPECIFIED
                                           ? "-"
-                                          : WordOf(v1::Role_descriptor(), row.role()),
+                                          : EnumName(v1::Role_descriptor(), row.role()),
                                       StateText(known),
                                       row.timeline() == 0 ? "-" : absl::StrCat(row.timeline()),
                                       leads                 ? "-"
@@ -76,7 +76,7 @@ std::string MemberTable(const Cluster& cluster, bool colours, bool wide) {
 std::string LockLine(const Cluster& cluster) {
   const auto& lock = cluster.best->lock();
   std::string out =
-      absl::StrCat(Printable(lock.where()), ": ", WordOf(v1::LockHealth_descriptor(), lock.health()));
+      absl::StrCat(Printable(lock.where()), ": ", EnumName(v1::LockHealth_descriptor(), lock.health()));
   if (lock.has_record_age())
     absl::StrAppend(&out, ", record changed ", FormatSeconds(Seconds(lock.record_age())), " ago");
   if (lock.has_remaining())
@@ -87,13 +87,13 @@ std::string LockLine(const Cluster& cluster) {
 
 std::string DurabilityLine(const Cluster& cluster) {
   const auto& d = cluster.best->durability();
-  const std::string in_force = WordOf(v1::Durability_descriptor(), d.in_force());
+  const std::string in_force = EnumName(v1::Durability_descriptor(), d.in_force());
   std::string out = in_force;
   if (d.wished() != d.in_force())
-    absl::StrAppend(&out, " (requested: ", WordOf(v1::Durability_descriptor(), d.wished()), ")");
+    absl::StrAppend(&out, " (requested: ", EnumName(v1::Durability_descriptor(), d.wished()), ")");
   if (d.configured() != v1::DURABILITY_UNSPECIFIED && d.configured() != d.wished()) {
     absl::StrAppend(&out, " (by `mainstay durability`; configured: ",
-                    WordOf(v1::Durability_descriptor(), d.configured()), ")");
+                    EnumName(v1::Durability_descriptor(), d.configured()), ")");
   }
   if (d.in_force() == v1::DURABILITY_ASYNC) return out + ": the primary acknowledges alone";
   if (d.sync_k() > 0) {

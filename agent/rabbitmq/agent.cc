@@ -234,7 +234,7 @@ int RabbitAgent::Run() {
   shim_->Start(node_.get(), [](uint64_t) {});
   api_servers_->SetServing(true);
   KeepMemorySmall(&loop_);
-  if (refused_.empty()) SaveLastGoodConfig(options_.source, config_, options_.environment);
+  if (refused_.empty()) SaveAcceptedConfig(options_.source, config_, options_.environment);
   WatchConfigFiles(&loop_, &config_watch_, [this] { Reload(); });
   CheckResources();
   io_.run();
@@ -336,7 +336,7 @@ std::string RabbitAgent::Reload() {
   LogWarnings(next->loaded);
   maintenance_->Configure(config_);
   journal_->ConfigReloaded(next->change.ToString(), true);
-  SaveLastGoodConfig(options_.source, config_, options_.environment);
+  SaveAcceptedConfig(options_.source, config_, options_.environment);
   return "";
 }
 

@@ -25,7 +25,7 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr Duration kTurnEvery = std::chrono::seconds(1);
+constexpr Duration kBackupPollInterval = std::chrono::seconds(1);
 constexpr Duration kStorageRetryDelay = std::chrono::seconds(30);  // when it did not answer
 constexpr Duration kStoragePollInterval = std::chrono::minutes(5);
 constexpr Duration kStandbyPatience = std::chrono::minutes(2);  // then back up the primary instead
@@ -66,7 +66,7 @@ struct BackupSchedule::Shared : BackgroundThread {
     const std::lock_guard<std::mutex> lock(mutex);
     if (store != nullptr) store->Interrupt();
   }
-  void Turn();
+  void RunOnce();
   void Begin(const std::string& archive_id);
   absl::Status StartCopy(const std::string& archive_id);
   void Copied(const HelperProcess::End& end);
@@ -225,7 +225,7 @@ void BackupSchedule::Shared::Kill(const std::string& why) {
   PublishStatus(next);
 }
 
-void BackupSchedule::Shared::Turn() {
+void BackupSchedule::Shared::RunOnce() {
   if (!look()->database.writable) {
     Kill("this member is no longer the primary");
     if (!known_archive.empty()) PublishStatus({});
@@ -274,7 +274,7 @@ void BackupSchedule::Shared::Turn() {
 }
 
 void BackupSchedule::Shared::Run() {
-  while (Pause(kTurnEvery)) Turn();
+  while (Pause(kBackupPollInterval)) RunOnce();
   Kill("the agent is shutting down");
 }
 

@@ -21,7 +21,7 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr Duration kDumpTurnEvery = std::chrono::seconds(2);
+constexpr Duration kDumpPollInterval = std::chrono::seconds(2);
 constexpr Duration kDumpsPollInterval = std::chrono::minutes(5);
 constexpr Duration kDumpsRetryDelay = std::chrono::seconds(30);  // when the storage did not answer
 
@@ -31,14 +31,14 @@ struct DumpSchedule::Shared : BackgroundThread {
   Shared(Config c, StatusSource l) : config(std::move(c)), look(std::move(l)) {}
 
   void Run() override {
-    while (Pause(kDumpTurnEvery)) Turn();
+    while (Pause(kDumpPollInterval)) RunOnce();
     worker.Kill();
   }
   void Interrupt() override {
     const std::lock_guard<std::mutex> lock(mutex);
     if (store != nullptr) store->Interrupt();
   }
-  void Turn();
+  void RunOnce();
   void End(const HelperProcess::End& end);
   absl::Status PollStorage();
   std::vector<std::string> Arguments() const;
@@ -118,7 +118,7 @@ void DumpSchedule::Shared::End(const HelperProcess::End& end) {
       {{"error", end.said}});
 }
 
-void DumpSchedule::Shared::Turn() {
+void DumpSchedule::Shared::RunOnce() {
   const auto now = look();
   const bool here = MakesDumps(*now);
   if (!here) {

@@ -29,7 +29,7 @@ FenceKeeper::~FenceKeeper() {
 void FenceKeeper::Start(FenceSink* sink, std::function<void(uint64_t)> on_shim) {
   sink_ = sink;
   on_shim_ = std::move(on_shim);
-  Turn();
+  ReadEvents();
 }
 
 bool FenceKeeper::Stop(Duration patience) {
@@ -40,7 +40,7 @@ bool FenceKeeper::Stop(Duration patience) {
   return killer_ == nullptr || killer_->Stop(patience);
 }
 
-void FenceKeeper::Turn() {
+void FenceKeeper::ReadEvents() {
   if (sink_ == nullptr) return;
   // The link may close its descriptor: Asio must have let go of it before.
   if (descriptor_.is_open()) descriptor_.release();
@@ -54,13 +54,13 @@ void FenceKeeper::Watch() {
   if (fd < 0) {
     loop_->Cancel(retry_);
     retry_ = loop_->At(std::max(loop_->Now() + std::chrono::milliseconds(1), link_.next_try()),
-                       [this] { Turn(); });
+                       [this] { ReadEvents(); });
     return;
   }
   descriptor_.assign(fd);
   descriptor_.async_wait(boost::asio::posix::stream_descriptor::wait_read,
                          [this](boost::system::error_code error) {
-                           if (!error) Turn();
+                           if (!error) ReadEvents();
                          });
 }
 
@@ -120,7 +120,7 @@ void FenceKeeper::Arm(MonoTime until, election::Epoch epoch) {
   const absl::Status status = link_.Arm(until, epoch);
   if (status.ok()) return;
   Log(LogLevel::kWarn, "shim", "the deadline could not be sent", {{"error", status}});
-  loop_->Post([this] { Turn(); });
+  loop_->Post([this] { ReadEvents(); });
 }
 
 void FenceKeeper::EnsureKillWorker() {

@@ -38,8 +38,8 @@ class FenceKeeper : public FenceControl {
 
  private:
   void EnsureKillWorker();
-  void Turn();   // reads what is there, reconnects
-  void Watch();  // for the next event
+  void ReadEvents();  // reads what is there, reconnects
+  void Watch();       // for the next event
   void OnFenceEvent(const shim::FenceEvent& event);
 
   Loop* const loop_;

@@ -112,7 +112,7 @@ struct RedisWatch::Shared : OutputThread {
       : OutputThread(log), options(std::move(o)), session(options.login) {}
 
   void Run() override;
-  absl::Status Turn(MonoTime deadline);
+  absl::Status PollOnce(MonoTime deadline);
   absl::StatusOr<std::vector<redis::Reply>> Ask(const std::vector<redis::MetricsSession::Words>& commands,
                                                 MonoTime deadline);
   absl::Status ReadSlow(const Counters& counters, const redis::Reply& newest, MonoTime deadline);
@@ -137,7 +137,7 @@ void RedisWatch::Shared::Run() {
     Pause(options.interval);
     if (stopping) break;
     TakeOptions();
-    const absl::Status status = Turn(BootClock().Now() + options.patience);
+    const absl::Status status = PollOnce(BootClock().Now() + options.patience);
     // The health probe reports a server that is down, loading or hung.
     if (status.ok() || absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status) ||
         absl::IsNotFound(status))  // (no password yet: not bootstrapped)
@@ -153,7 +153,7 @@ absl::StatusOr<std::vector<redis::Reply>> RedisWatch::Shared::Ask(
   return session.Take(deadline);
 }
 
-absl::Status RedisWatch::Shared::Turn(MonoTime deadline) {
+absl::Status RedisWatch::Shared::PollOnce(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(session.Ready(deadline));
   // Discard the replies to a poll that timed out.
   if (session.busy()) MAINSTAY_RETURN_IF_ERROR(session.Take(deadline).status());

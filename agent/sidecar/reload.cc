@@ -28,7 +28,7 @@ absl::StatusOr<Reloaded> ReloadConfig(const SidecarOptions& options, Config* con
   return Reloaded{std::move(loaded), std::move(change)};
 }
 
-void SaveLastGoodConfig(const ConfigSource& source, const Config& config, const char* const* environment) {
+void SaveAcceptedConfig(const ConfigSource& source, const Config& config, const char* const* environment) {
   const absl::Status kept = KeepAccepted(source, config, environment);
   if (!kept.ok())
     Log(mainstay::LogLevel::kWarn, "config",

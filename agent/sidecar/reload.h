@@ -1,7 +1,7 @@
 // Configuration reload, shared by all agents: watches the files, applies changes, and saves the last good
 // configuration as a fallback for the next start.
 //
-// Thread rules: the loop; SaveLastGoodConfig from any thread.
+// Thread rules: the loop; SaveAcceptedConfig from any thread.
 #ifndef MAINSTAY_AGENT_SIDECAR_RELOAD_H_
 #define MAINSTAY_AGENT_SIDECAR_RELOAD_H_
 
@@ -32,7 +32,7 @@ absl::StatusOr<Reloaded> ReloadConfig(
 
 // Saves a copy of the configuration in force, as a fallback if the file is invalid at the next start. A
 // failure is logged.
-void SaveLastGoodConfig(const ConfigSource& source, const Config& config, const char* const* environment);
+void SaveAcceptedConfig(const ConfigSource& source, const Config& config, const char* const* environment);
 // Logs the configuration's warnings after a reload. At startup they are already on standard error.
 void LogWarnings(const LoadedConfig& loaded);
 // Polls the configuration's files for as long as the loop runs: Kubernetes swaps the files of a ConfigMap or

@@ -335,7 +335,7 @@ std::string Sidecar::Reload() {
 // On the engine's thread: a slow disk must not hold up the loop, which renews the lock.
 void Sidecar::KeepConfig() {
   engine_worker_->Run([source = options_.source, config = config_, environment = options_.environment] {
-    SaveLastGoodConfig(source, config, environment);
+    SaveAcceptedConfig(source, config, environment);
   });
 }
 

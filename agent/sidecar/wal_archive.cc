@@ -95,7 +95,7 @@ struct WalArchive::Shared : BackgroundThread {
     if (store != nullptr) store->Interrupt();
     if (leader != nullptr) leader->Cancel();
   }
-  void Turn();
+  void RunOnce();
   void KeepUnarchivedWal(const rpc::StatusView& view);
 
   const Duration lag;
@@ -122,7 +122,7 @@ struct WalArchive::Shared : BackgroundThread {
   backup::ArchiveStatus unopened;                   // the status while there is no archiver
 };
 
-void WalArchive::Shared::Turn() {
+void WalArchive::Shared::RunOnce() {
   static LogLimiter limiter(std::chrono::minutes(1));
   absl::Status status;
   if (archiver == nullptr) {
@@ -199,7 +199,7 @@ void WalArchive::Shared::Run() {
       continue;
     }
     if (const MonoTime began = BootClock().Now(); began >= next) {
-      Turn();
+      RunOnce();
       next = began + UploadInterval(lag, BootClock().Now() - began);
     }
     pause = std::clamp(next - BootClock().Now(), Duration::zero(), poll_interval);
