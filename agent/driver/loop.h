@@ -5,7 +5,7 @@
 //   TimerId t = loop.At(loop.Now() + 500ms, [this] {...});  // loop thread; once
 //
 // Boost.Asio's own timers run on CLOCK_MONOTONIC, which stands still in a suspend; so AsioLoop has one
-// timerfd on BOOTTIME for all timers. Tests bring a loop with simulated time (test/unit/sidecar/sim_loop.h).
+// timerfd on BOOTTIME for all timers. Tests bring a loop with simulated time (test/unit/driver/sim_loop.h).
 //
 // Thread rules: Post and Now from any thread; everything else on the loop. Callbacks must not block.
 #ifndef MAINSTAY_AGENT_DRIVER_LOOP_H_

@@ -300,7 +300,7 @@ class World {
   int Primary() const;
   bool CutAgent(int a, int b) const { return cut_agent_[a][b] > 0 || !nodes_[b].node_up; }
   bool CutDb(int a, int b) const { return cut_db_[a][b] > 0; }
-  // ---- people.cc ----
+  // ---- admin.cc ----
   void Admin(int m, election::AdminAsked asked);
   void BeginAdmin(const Fault& f, int m);
   void PutRight();

@@ -1,7 +1,7 @@
 // A member that is told to end, by a signal or with its pod. Times are simulated.
 #include <gtest/gtest.h>
 
-#include "test/unit/sidecar/sim_cluster.h"
+#include "test/unit/driver/sim_cluster.h"
 
 namespace mainstay::agent {
 namespace {

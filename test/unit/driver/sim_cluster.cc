@@ -1,4 +1,4 @@
-#include "test/unit/sidecar/sim_cluster.h"
+#include "test/unit/driver/sim_cluster.h"
 
 #include <gtest/gtest.h>
 #include <sys/mman.h>

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/base/log.h"
-#include "test/unit/sidecar/sim_cluster.h"
+#include "test/unit/driver/sim_cluster.h"
 
 namespace mainstay::agent {
 namespace {

@@ -1,7 +1,7 @@
 // What an administrator asks of a running cluster. Times are simulated.
 #include <gtest/gtest.h>
 
-#include "test/unit/sidecar/sim_cluster.h"
+#include "test/unit/driver/sim_cluster.h"
 
 namespace mainstay::agent {
 namespace {

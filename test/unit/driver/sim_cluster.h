@@ -2,8 +2,8 @@
 // can be cut.
 //
 // Thread rules: one thread.
-#ifndef MAINSTAY_TEST_UNIT_SIDECAR_SIM_CLUSTER_H_
-#define MAINSTAY_TEST_UNIT_SIDECAR_SIM_CLUSTER_H_
+#ifndef MAINSTAY_TEST_UNIT_DRIVER_SIM_CLUSTER_H_
+#define MAINSTAY_TEST_UNIT_DRIVER_SIM_CLUSTER_H_
 
 #include <functional>
 #include <map>
@@ -19,7 +19,7 @@
 #include "lib/engine/fake/fake_engine.h"
 #include "lib/lease/fault_store.h"
 #include "lib/lease/memory_store.h"
-#include "test/unit/sidecar/sim_loop.h"
+#include "test/unit/driver/sim_loop.h"
 
 namespace mainstay::agent {
 
@@ -201,4 +201,4 @@ std::vector<election::Name> Others(SimCluster& cluster, const election::Name& wi
 
 }  // namespace mainstay::agent
 
-#endif  // MAINSTAY_TEST_UNIT_SIDECAR_SIM_CLUSTER_H_
+#endif  // MAINSTAY_TEST_UNIT_DRIVER_SIM_CLUSTER_H_
