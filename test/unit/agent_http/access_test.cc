@@ -130,7 +130,7 @@ TEST_F(AccessTest, TheListOfAddressesComesFirst) {
   EXPECT_EQ(Ask("", "unix:"), 0);
 }
 
-TEST_F(AccessTest, AMissingOrEmptyPasswordIsTold) {
+TEST_F(AccessTest, AMissingOrEmptyPasswordIsReported) {
   HttpAccess access;
   std::ofstream(file_, std::ios::trunc) << "\n";
   EXPECT_THAT(std::string(access.Configure(config_).message()), HasSubstr("is empty"));

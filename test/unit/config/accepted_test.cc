@@ -64,7 +64,7 @@ TEST_F(AcceptedTest, TheConfigurationThatWorkedLastIsTaken) {
   }
 }
 
-TEST_F(AcceptedTest, WithoutACopyTheErrorsAreTold) {
+TEST_F(AcceptedTest, WithoutACopyTheErrorsAreReported) {
   Write(Good() + "durabilty: strict\n");
   const LoadedConfig loaded = Load();
   EXPECT_FALSE(loaded.ok());
@@ -171,7 +171,7 @@ TEST_F(AcceptedTest, ACopyBelongsToTheFileThatWasInForceLast) {
   EXPECT_FALSE(Load().ok());
 }
 
-TEST_F(AcceptedTest, FlagsAndEnvironmentTellThePlaceOfAFileThatIsGone) {
+TEST_F(AcceptedTest, FlagsAndEnvironmentLocateTheCopyOfAMissingFile) {
   Write(Good());
   Keep();
   unlink(source_.file.c_str());

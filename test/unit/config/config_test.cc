@@ -205,7 +205,7 @@ durability: [a]
   }
 }
 
-TEST(Config, DatabaseSettingsThatTheEngineRefusesAreToldBeforeItStarts) {
+TEST(Config, InvalidDatabaseSettingsAreReportedBeforeTheStart) {
   const std::string text = std::string(kGood) + R"(    fsync: off
     max_connections: 2
     synchronous_commit: local
@@ -222,7 +222,7 @@ TEST(Config, DatabaseSettingsThatTheEngineRefusesAreToldBeforeItStarts) {
   EXPECT_THAT(problems, Not(HasSubstr("hba[1]")));
 }
 
-TEST(Config, WhoMayChangeSomethingByHttp) {
+TEST(Config, AccessControlForHttpChanges) {
   const LoadedConfig good = Load(std::string(kGood) + R"(http:
   {user: admin, password_file: /run/pw, allow: ["10.0.0.0/8", "fd00::1"], patroni_metrics: true}
 tags: {no_load_balance: true, labels: {zone: a-1}}
@@ -345,7 +345,7 @@ TEST(Config, ChangesAndProblemsHoldNoSecrets) {
   EXPECT_EQ(problem, "x.yaml:3: redis.parameters.requirepass = \"***\" is wrong");
 }
 
-TEST(Config, AReloadTellsWhatChangedAndTakesOnlyWhatMayChange) {
+TEST(Config, AReloadListsChangesAndAppliesOnlyReloadableOnes) {
   const LoadedConfig before = Load(kGood);
   std::string text = kGood;
   text.replace(text.find("8MB"), 3, "9MB");

@@ -33,14 +33,14 @@ TEST_F(ConfigWatchTest, NothingChanged) {
   for (int i = 0; i < 3; ++i) EXPECT_FALSE(watch.Poll());
 }
 
-TEST_F(ConfigWatchTest, AReplacedFileIsToldAtOnceAndOnce) {
+TEST_F(ConfigWatchTest, AReplacedFileIsReportedImmediatelyAndOnce) {
   ConfigWatch watch({file_});
   ASSERT_TRUE(AtomicWriteFile(file_, "a: 1\n").ok());  // the same content is a reason to look, too
   EXPECT_TRUE(watch.Poll());
   EXPECT_FALSE(watch.Poll());
 }
 
-TEST_F(ConfigWatchTest, OneWrittenInPlaceIsToldWhenItRests) {
+TEST_F(ConfigWatchTest, AFileWrittenInPlaceIsReportedOnceStable) {
   ConfigWatch watch({file_});
   std::ofstream(file_, std::ios::app) << "b: ";
   EXPECT_FALSE(watch.Poll());
@@ -62,7 +62,7 @@ TEST_F(ConfigWatchTest, OneThatIsGoneIsNoChangeUntilItIsBack) {
   EXPECT_FALSE(watch.Poll());
 }
 
-TEST_F(ConfigWatchTest, OneThatStaysGoneIsToldOnce) {
+TEST_F(ConfigWatchTest, AMissingFileIsReportedOnce) {
   ConfigWatch watch({file_});
   unlink(file_.c_str());
   EXPECT_FALSE(watch.Poll());
@@ -73,7 +73,7 @@ TEST_F(ConfigWatchTest, OneThatStaysGoneIsToldOnce) {
   EXPECT_TRUE(watch.Poll());
 }
 
-TEST_F(ConfigWatchTest, OneThatBecameReadableIsToldWhenItRests) {
+TEST_F(ConfigWatchTest, AFileThatBecameReadableIsReportedOnceStable) {
   ConfigWatch watch({file_});
   ASSERT_EQ(chmod(file_.c_str(), 0644), 0);
   EXPECT_FALSE(watch.Poll());

@@ -12,7 +12,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(BackupReader, TellsTheNewestFirst) {
+TEST(BackupReader, ListsTheNewestFirst) {
   backup::Listing listing;
   for (int archive = 0; archive < 2; ++archive) {
     backup::ArchiveEntry& entry = listing.catalog.archives.emplace_back();

@@ -153,7 +153,7 @@ std::vector<std::string> ReadEvents(Cursor* cursor, Fleet& fleet, MonoTime now) 
   return out;
 }
 
-TEST(Cursor, TellsAllThenWhatChanges) {
+TEST(Cursor, ReturnsEverythingThenOnlyChanges) {
   Fleet fleet;
   ReportAll(&fleet, "pg", "a", 5, At(0));
   ReportAll(&fleet, "x", "a", 5, At(0));

@@ -354,7 +354,7 @@ TEST_F(Plans, CancellingEndsARestartAndNoHandover) {
   EXPECT_FALSE(handover.Cancel("local"));
 }
 
-TEST_F(Plans, EventsTellThePlanItsChangesAndItsEnd) {
+TEST_F(Plans, EventsReportThePlanItsChangesAndItsEnd) {
   PlanRun run(Make(An(AdminVerb::kPause)));
   const v1::Plan first = run.plan();
   auto events = Events(nullptr, {.plan = first});

@@ -43,7 +43,7 @@ TEST(PlanText, KeepsTheNewestAndTheOneThatRuns) {
   EXPECT_EQ(back->at(1).id(), "ended-100");
 }
 
-TEST(PlanText, DamageIsTold) {
+TEST(PlanText, DamageIsReported) {
   const std::string good = EncodePlans({APlan("running-1", v1::STEP_STATE_RUNNING)});
   const auto problem = [&](const std::string& text) {
     const auto back = DecodePlans(text);

@@ -53,7 +53,7 @@ TEST_F(Cluster3, StatusWithTheLeaderDead) {
 }
 
 // What is not known is left out: PostgreSQL's former primary knows neither times nor keys.
-TEST_F(Cluster3, StatusTellsWhatAFailoverLost) {
+TEST_F(Cluster3, StatusShowsWhatAFailoverLost) {
   const auto lost = [&](rpc::LossView loss) {
     loss.found = "rejoin";
     loss.unix_ms = 1767225600000;
@@ -136,7 +136,7 @@ TEST_F(Cluster3, WatchShowsAgainAndAgain) {
 }
 
 // Agents or a coordinator: what went wrong is told after the screen was emptied, and it is asked again.
-TEST(Ctl, WatchTellsWhyThereIsNothingToSee) {
+TEST(Ctl, WatchExplainsWhyThereIsNoStatus) {
   for (const char* whom : {"--address", "--coordinator"}) {
     std::ostringstream screen;
     const char* const nothing[] = {nullptr};

@@ -66,7 +66,7 @@ postgresql: {data_dir: /data, socket_dir: /run/x, password_file: /data/p}
 };
 
 // kubectl exec pod -c mainstay -- mainstay status
-TEST_F(TlsCluster3, InsideAPodTheConfigurationTellsEverything) {
+TEST_F(TlsCluster3, InsideAPodTheConfigurationIsEnough) {
   const std::string config = "MAINSTAY_CONFIG=" + dir_ + "/mainstay.yaml";
   const Result r = RunWith({"status", "--check"}, {config.c_str(), "MAINSTAY_NAME=b"});
   EXPECT_EQ(r.code, 0) << r.err << r.out;

@@ -28,7 +28,7 @@ Cluster TwoThatTakeWrites(const char* engine, const char* leader) {
   return FromCoordinator(std::move(reply));
 }
 
-TEST(Warnings, TwoPrimariesAreToldOf) {
+TEST(Warnings, TwoPrimariesAreReported) {
   EXPECT_THAT(TwoThatTakeWrites("postgresql", "a").warnings,
               Contains(HasSubstr("more than one member says that it accepts writes: a, b")));
 }

@@ -87,7 +87,7 @@ TEST(Cluster, AnEndingPodWaitsUntilTheOthersAreWell) {
 }
 
 // The handover has stopped the database, and nobody asks this member for anything any more.
-TEST(Cluster, AnEndingPodIsToldToHaveEndedWithNothingLeftToStop) {
+TEST(Cluster, PodTerminationCompletesWithNothingLeftToStop) {
   SimCluster c({.members = 1, .audit = true});
   c.StartAll();
   ASSERT_TRUE(c.WaitConverged(1, seconds(60))) << c.Dump();
@@ -99,7 +99,7 @@ TEST(Cluster, AnEndingPodIsToldToHaveEndedWithNothingLeftToStop) {
 }
 
 // The shim goes with its database (no --term-wait), before the lock is given up.
-TEST(Cluster, AnEndingPodIsToldToHaveEndedWithoutItsShim) {
+TEST(Cluster, PodTerminationCompletesWithoutTheShim) {
   SimCluster c({.audit = true});
   c.StartAll();
   ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();

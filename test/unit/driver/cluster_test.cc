@@ -84,7 +84,7 @@ TEST(Cluster, NodeDeathFailsOverFastInTheFastProfile) {
   EXPECT_TRUE(c.HasAll(c.Primary()));
 }
 
-TEST(Cluster, NodeDeathFailsOverByLeaseWhenToldTo) {
+TEST(Cluster, NodeDeathFailsOverByLeaseIfConfigured) {
   SimCluster c({.takeover = election::Takeover::kLease});
   c.StartAll();
   ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();

@@ -44,7 +44,7 @@ class LossesTest : public ::testing::Test {
   MonoTime now_ = MonoTime::FromNanos(int64_t{1} << 40);
 };
 
-TEST_F(LossesTest, TheSuccessorTellsWhatItLastHeard) {
+TEST_F(LossesTest, TheSuccessorReportsWhatItLastHeard) {
   Observe();
   Open(4200);
   const auto told = losses_.TakeNew();

@@ -71,7 +71,7 @@ TEST(Follow, NotWhileItStreamsOrThePrimaryIsClosed) {
 }
 
 // `mainstay forget c`, done by the primary.
-TEST(Follow, WhoWasForgottenIsNoPeerOfAReplicaEither) {
+TEST(Follow, AReplicaAlsoDropsAForgottenPeer) {
   State s = Follower();
   Record before = *s.view;
   before.members.push_back({"c", "", "", "", "", 100, false});

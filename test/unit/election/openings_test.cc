@@ -46,7 +46,7 @@ TEST(Openings, EachMemberHasItsTurnAtOnceThenTheWaitGrowsToABound) {
   EXPECT_EQ(wait(kMaxFailedOpenings), seconds(40));
 }
 
-TEST(Openings, TheWaitIsKeptAndToldOnce) {
+TEST(Openings, TheBackoffIsKeptAndReportedOnce) {
   State s = Free({"b", "c", "a"});
   Result r = Step(s, Tick{}, kNow);
   EXPECT_THAT(Decided(r), HasSubstr("replica.pause: b, c, a; next attempt in 19.00s"));
@@ -82,7 +82,7 @@ std::vector<Name> FailedAfter(State s, const Event& event) {
   return written == nullptr ? std::vector<Name>{"nothing was written"} : written->failed_openings;
 }
 
-TEST(Openings, WhoCouldNotOpenItsDatabaseIsNamedInTheRecord) {
+TEST(Openings, TheRecordNamesAMemberWhosePromotionFailed) {
   State s = MakePrimary(kGuarded, std::nullopt);
   s.phase = Phase::kOpening;
   s.open_epoch = 0;

@@ -112,7 +112,7 @@ TEST(PriorData, AFormerClustersLockChoosesNothing) {
 }
 
 // Its server may load for longer than a lease: the others must not reinitialize meanwhile.
-TEST(PriorData, WhoHasSomeIsNotEmptyBesideAFormerClustersLock) {
+TEST(PriorData, AMemberWithDataIsNotEmptyUnderAFormerClustersLock) {
   State s = Former(First("x", 700));
   EXPECT_FALSE(Describe(s, kNow).empty);
   EXPECT_EQ(Describe(s, kNow).system_id, "") << "they are not the cluster's";

@@ -114,7 +114,7 @@ TEST(Record, EverythingComesBack) {
   }
 }
 
-TEST(Record, HistoryIsDatedByWhoWritesIt) {
+TEST(Record, HistoryIsDatedByItsWriter) {
   HistoryDates dates;
   Record r = Small();
   r.epoch = 7;

@@ -134,7 +134,7 @@ TEST_F(PageTest, ServesThePageWithItsPolicy) {
   EXPECT_EQ(Post("/", "").status, 405);
 }
 
-TEST_F(PageTest, TellsClusters) {
+TEST_F(PageTest, ListsClusters) {
   EXPECT_THAT(Get("/api/clusters").body, HasSubstr("\"leader\":\"b\""));
   EXPECT_THAT(Get("/api/cluster?cluster=pg").body, HasSubstr("\"health\":\"ok\""));
   EXPECT_EQ(Get("/api/cluster?cluster=nonesuch").status, 404);
@@ -172,7 +172,7 @@ TEST_F(PageTest, StreamsAllThenChanges) {
   EXPECT_THAT(got, HasSubstr("event: missing\n"));
 }
 
-TEST_F(PageTest, ChangesForWhoMay) {
+TEST_F(PageTest, ChangesNeedAuthorization) {
   EXPECT_EQ(Post("/api/change", kSwitchover).status, 200);
   EXPECT_EQ(api.changed, "pg");
   EXPECT_EQ(api.asked.verb, AdminVerb::kSwitchover);

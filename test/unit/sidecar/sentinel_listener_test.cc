@@ -37,7 +37,7 @@ rpc::StatusView Cluster() {
 
 sentinel::View Seen(const rpc::StatusView& v) { return ToSentinelView(v, 26379, seconds(3), kNow); }
 
-TEST(SentinelListener, TellsTheMembersAsTheyAre) {
+TEST(SentinelListener, ReportsTheMembersAsTheyAre) {
   const sentinel::View view = Seen(Cluster());
   ASSERT_TRUE(view.primary.has_value());
   EXPECT_EQ(view.primary->port, 1);
@@ -50,13 +50,13 @@ TEST(SentinelListener, TellsTheMembersAsTheyAre) {
   EXPECT_TRUE(view.can_elect);
 }
 
-TEST(SentinelListener, APrimaryThatWasNotHeardOfIsNotTold) {
+TEST(SentinelListener, ASilentPrimaryIsNotAnnounced) {
   rpc::StatusView v = Cluster();
   v.members[0].heard_at = kNow - seconds(4);  // the record still names it
   EXPECT_FALSE(Seen(v).primary.has_value());
 }
 
-TEST(SentinelListener, AHolderThatDoesNotLeadYetIsNotTold) {
+TEST(SentinelListener, AHolderThatIsNotPrimaryYetIsNotAnnounced) {
   rpc::StatusView v = Cluster();
   v.members[0].role = election::Role::kReplica;
   EXPECT_FALSE(Seen(v).primary.has_value());
