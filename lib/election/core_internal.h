@@ -80,7 +80,7 @@ std::string SwitchoverWaitsFor(const Context& c);  // "": nothing, or no switcho
 // Back-off: settings.retry, doubled with each failure up to 16 times it, and never more than `at_most`.
 void Retry(Context& c, MonoTime* at, int failures, Duration at_most = std::chrono::minutes(1));
 
-// ---- events into facts (ingest.cc, ingest_database.cc, ingest_peers.cc) ----
+// ---- events into facts (ingest.cc, ingest_database.cc, ingest_peers.cc, ingest_admin.cc) ----
 void Ingest(Context& c, const Event& event);
 void IngestDb(Context& c, const DbReport& e);
 void IngestEngine(Context& c, const EngineDone& e);

@@ -59,6 +59,8 @@ void ActCrashFailover(Context& c);
 void ActReopen(Context& c);
 void ActHung(Context& c);
 bool Hung(const Context& c);
+
+// rows_members.cc
 bool MembersChanged(const Context& c);
 bool RaiseNeeded(const Context& c);
 void ActRaise(Context& c);

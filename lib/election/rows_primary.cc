@@ -1,7 +1,4 @@
-// A crashed or hung primary: failover or restart in place. Also membership changes and raising the epoch
-// (rows primary.*).
-#include <algorithm>
-
+// A crashed or hung primary: failover or restart in place (rows primary.*).
 #include "lib/election/rows_internal.h"
 
 namespace mainstay::election {
@@ -76,41 +73,6 @@ void ActHung(Context& c) {
 bool Hung(const Context& c) {
   return c.set().database && c.s.open_epoch != 0 && c.s.db.verdict == Verdict::kHung && EngineIdle(c.s) &&
          !c.s.view->paused;
-}
-
-// The record needs an early update: a member joined, its data or address changed, or the system identifier
-// became known.
-bool MembersChanged(const Context& c) {
-  const State& s = c.s;
-  if (!MayWrite(c) || s.phase != Phase::kPrimary) return false;
-  if (c.now < s.renewed_at + c.set().retry) return false;
-  if (s.view->cluster_id.empty() && !s.db.system_id.empty()) return true;
-  for (const Peer& p : s.peers) {
-    if (!PeerFresh(s, p, c.now) || p.report.self.name.empty()) continue;
-    if (!p.report.system_id.empty() && p.report.system_id != s.view->cluster_id) continue;
-    const Member* m = s.view->FindMember(p.report.name);
-    if (m == nullptr ? s.view->members.size() < kMaxMembers : !(*m == p.report.self)) return true;
-  }
-  return false;
-}
-
-bool RaiseNeeded(const Context& c) {
-  const State& s = c.s;
-  if (!MayWrite(c) || s.phase != Phase::kPrimary || !EngineIdle(s) || c.now < s.renewed_at + c.set().retry)
-    return false;
-  for (const Peer& p : s.peers)
-    if (PeerFresh(s, p, c.now) && p.report.promised > s.view->epoch && p.report.record_epoch <= s.view->epoch)
-      return true;
-  return false;
-}
-
-void ActRaise(Context& c) {
-  Record r = NextRecord(c);
-  // One more than was promised: a promise of that very epoch may have been given to one candidate alone.
-  for (const Peer& p : c.s.peers) r.epoch = std::max(r.epoch, p.report.promised + 1);
-  c.facts = "epoch " + std::to_string(c.s.view->epoch) + " -> " + std::to_string(r.epoch);
-  c.s.memory.max_epoch = std::max(c.s.memory.max_epoch, r.epoch);
-  Write(c, std::move(r), Purpose::kAcquire);
 }
 
 }  // namespace mainstay::election

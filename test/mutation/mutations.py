@@ -92,7 +92,7 @@ MUTATIONS = [
     # ---- followers ----
     _m("follow-the-old", "rows_replica.cc", "if (s.view->epoch < s.memory.promised && !InjectedBug(Bug::kNoSup)) return false;", "",
        "who froze streams from nobody of a lower epoch (Q1)", "again3"),
-    _m("no-raise", "rows_primary.cc", "if (PeerFresh(s, p, c.now) && p.report.promised > s.view->epoch &&",
+    _m("no-raise", "rows_members.cc", "if (PeerFresh(s, p, c.now) && p.report.promised > s.view->epoch &&",
        "if (p.report.promised < 0 &&", "an abandoned takeover is raised over, else its members never follow again"),
     _m("older-record", "ingest.cc", "if (r.epoch < m.record_epoch || (r.epoch == m.record_epoch && r.change < m.record_change))",
        "if (false)", "a record older than one that was seen is not believed", "restore", "lock"),
