@@ -1,15 +1,12 @@
-// Parses the command line and dispatches to the verb; runs `status`, --watch and `why`. The grammar is in
-// flags.cc. CLI11's exceptions are caught in Main.
+// Parses the command line and dispatches to the verb. The grammar is in flags.cc.
+// CLI11's exceptions are caught in Main.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <ostream>
-#include <sstream>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -34,118 +31,12 @@
 #include "agent/ctl/grammar.h"
 #include "agent/ctl/list_options.h"
 #include "agent/ctl/logs_verb.h"
-#include "agent/ctl/output_format.h"
 #include "agent/ctl/plan_verbs.h"
-#include "agent/ctl/render_status.h"
-#include "agent/ctl/render_why.h"
-#include "agent/ctl/risks.h"
-#include "agent/ctl/table.h"
+#include "agent/ctl/status_verbs.h"
 #include "lib/base/wall_clock.h"
-#include "lib/election/table.h"
 
 namespace mainstay::ctl {
 namespace {
-
-// Calls `show` once, or repeatedly with --watch. Each round is buffered and printed at once, against flicker.
-int RunOrWatch(const CommandLine& p, const Program& program, const std::function<int(const Program&)>& show) {
-  const auto interval = agent::schema::ParseDurationText(p.status.interval);
-  if (!interval || *interval < std::chrono::milliseconds(100)) {
-    *program.err << "mainstay: --interval " << p.status.interval
-                 << " must be a duration of at least 100ms, such as 1s\n";
-    return kExitUsage;
-  }
-  if (!p.status.watch) return show(program);
-  for (int64_t round = 1;; ++round) {
-    std::ostringstream text, problems;
-    Program buffered = program;
-    buffered.out = &text;
-    buffered.err = &problems;
-    const int code = show(buffered);
-    *program.out << (program.out_is_terminal ? "\033[H\033[2J" : "") << text.str() << std::flush;
-    *program.err << problems.str() << std::flush;  // after clearing the screen, which would erase them
-    if (round == p.status.rounds || code == kExitUsage) return code;
-    if (!program.out_is_terminal && p.common.output != "json")
-      *program.out << (p.common.output == "yaml" ? "---\n" : "\n");
-    std::this_thread::sleep_for(*interval);
-  }
-}
-
-int PrintStatus(const Cluster& cluster, const CommandLine& p, const Program& program) {
-  const bool all = p.status.check == "all";
-  *program.out << (IsMachineReadable(p.common)
-                       ? FormatMachineReadable(StatusJson(cluster, !p.status.watch, all), p.common)
-                       : RenderStatus(cluster, UseColour(program), p.common.output == "wide", all));
-  if (p.status.check.empty()) return kExitOk;
-  const bool good = cluster.leader_answers && cluster.members.at(cluster.leader).own->database().writable();
-  const bool safe = !all || (cluster.warnings.empty() && Risks(cluster).empty());
-  return good && safe ? kExitOk : kExitFailed;
-}
-
-// `status` through a coordinator.
-int ShowStatusOf(const CommandLine& p, const Program& program) {
-  const auto cluster = AskCoordinator(p.common, program);
-  if (!cluster.ok()) return ExplainCoordinator("status", cluster.status(), p.common, program);
-  return PrintStatus(*cluster, p, program);
-}
-
-int ShowStatus(const CommandLine& p, const Program& program) {
-  if (!Coordinators(p.common, program).empty())
-    return RunOrWatch(p, program, [&p](const Program& to) { return ShowStatusOf(p, to); });
-  const Seeds seeds = FindSeeds(p.common, program);
-  if (!seeds.problem.empty()) {
-    *program.err << "mainstay status: " << seeds.problem;
-    return kExitUsage;
-  }
-  std::vector<std::string> addresses = seeds.addresses;
-  return RunOrWatch(p, program, [&](const Program& to) {
-    const Cluster cluster =
-        Discover(addresses, false, std::min<Duration>(kPatience, p.common.timeout), seeds.tls);
-    if (const int code = CheckAnswers("status", cluster, seeds, p.common, to); code != kExitOk) return code;
-    // Members may be replaced while watching: also use every known member as a seed from now on.
-    for (const std::string& a : cluster.closed ? std::vector<std::string>() : cluster.Addresses()) {
-      if (std::find(addresses.begin(), addresses.end(), a) == addresses.end() && addresses.size() < 32)
-        addresses.push_back(a);
-    }
-    return PrintStatus(cluster, p, to);
-  });
-}
-
-int ShowWhy(const CommandLine& p, const Program& program) {
-  if (!Coordinators(p.common, program).empty()) return CoordinatorWhy(p.member, p.limit, p.common, program);
-  const Seeds seeds = FindSeeds(p.common, program);
-  if (!seeds.problem.empty()) {
-    *program.err << "mainstay why: " << seeds.problem;
-    return kExitUsage;
-  }
-  const Cluster cluster =
-      Discover(seeds.addresses, true, std::min<Duration>(kPatience, p.common.timeout), seeds.tls);
-  if (const int code = CheckAnswers("why", cluster, seeds, p.common, program); code != kExitOk) return code;
-  if (!p.member.empty()) {
-    const auto it = cluster.members.find(p.member);
-    if (it == cluster.members.end()) {
-      *program.err << "mainstay why: " << Printable(p.member)
-                   << " is not a member; `mainstay status` lists them\n";
-      return kExitUsage;
-    }
-    if (it->second.own == nullptr) {
-      *program.err << "mainstay why: " << p.member << " does not answer: " << Printable(it->second.error)
-                   << "\n";
-      return kExitUnreachable;
-    }
-  }
-  const auto decisions = CollectDecisions(cluster, p.member, p.limit);
-  *program.out << (IsMachineReadable(p.common) ? FormatMachineReadable(DecisionsJson(decisions), p.common)
-                                               : RenderDecisions(decisions, UseColour(program)));
-  return kExitOk;
-}
-
-int ShowFsm(const CommandLine& p, const Program& program) {
-  const std::string text = p.common.output == "json"      ? election::TableAsJson()
-                           : p.common.output == "mermaid" ? election::TableAsMermaid()
-                                                          : election::TableAsText();
-  *program.out << text << (absl::EndsWith(text, "\n") ? "" : "\n");
-  return kExitOk;
-}
 
 // `words`: `--` and the command line so far.
 int CompleteWords(std::vector<std::string> words, const CLI::App& root, const Program& program) {
