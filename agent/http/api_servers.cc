@@ -10,9 +10,8 @@
 #include "agent/http/changes.h"
 #include "agent/http/health_checks.h"
 #include "agent/http/metrics_page.h"
-#include "agent/http/routes.h"
+#include "agent/http/router.h"
 #include "agent/http/settings_reader.h"
-#include "agent/http/status_pages.h"
 #include "agent/patroni/patroni.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
@@ -22,10 +21,6 @@
 
 namespace mainstay::agent {
 namespace {
-
-// Liveness fails once the event loop has stalled for this long; it normally runs at least every heartbeat.
-// The shim's deadline catches a stall much sooner than the kubelet's probe.
-constexpr Duration kStalledAfter = std::chrono::seconds(10);
 
 // Scheduled switchovers and restarts are stored with the agent's other state.
 std::string ScheduleFile(const Config& config) {
@@ -67,7 +62,15 @@ class ApiServersImpl : public ApiServers {
                   .audit = AuditSink(),
                   .tls = tls,
                   .schedule_file = ScheduleFile(config),
-                  .options = &patroni_}) {}
+                  .options = &patroni_}),
+        router_({.api = api,
+                 .config = &config_,
+                 .serving = &serving_,
+                 .metrics = &metrics_,
+                 .changes = &changes_,
+                 .counters = [this] { return http_->counters(); },
+                 .facts = [this](const StatusView& view, MonoTime now) { return FactsOf(view, now); },
+                 .extra_pages = extras_.pages}) {}
 
   ~ApiServersImpl() override {
     if (subscription_ != 0) api_->Unsubscribe(subscription_);
@@ -82,7 +85,7 @@ class ApiServersImpl : public ApiServers {
     if (config_.http.tls && tls_ != nullptr) http_options.tls = [tls = tls_] { return ToTexts(*tls); };
     auto http = http::Server::Start(
         loop_, std::move(http_options),
-        [this](const http::Request& request, const http::Reply& reply) { Answer(request, reply); });
+        [this](const http::Request& request, const http::Reply& reply) { router_.Answer(request, reply); });
     if (!http.ok()) return http.status();
     http_ = *std::move(http);
     patroni_ = patroni::ToOptions(config_, http_->address());
@@ -154,62 +157,6 @@ class ApiServersImpl : public ApiServers {
     grpc_->SetHealth("replica", serving_ && patroni::IsReplica(f));
   }
 
-  void Answer(const http::Request& request, http::Reply reply) {
-    if (http::IsSafe(request.method) && extras_.pages && extras_.pages(request, reply)) return;
-    std::string check;
-    const Route* route = FindRoute(request.path, config_.http.patroni, &check);
-    if (route == nullptr && request.path == "/") {
-      return reply(Landing(*api_->Snapshot()));
-    }
-    if (route == nullptr) {
-      return reply(
-          {.status = 404, .body = "not found; try /livez /readyz /startupz /metrics /status /decisions\n"});
-    }
-    if (!AllowsMethod(*route, request.method)) {
-      return reply({.status = 405,
-                    .body = absl::StrCat("only ", AllowHeader(*route), "\n"),
-                    .headers = {{"Allow", AllowHeader(*route)}}});
-    }
-    if (!http::IsSafe(request.method)) {
-      http::Request plain = request;
-      plain.path = route->path;  // without a slash at the end
-      return changes_.Answer(plain, std::move(reply));
-    }
-    if (request.method == http::Method::kOptions) {  // HAProxy's checks use only the status code
-      reply = [reply = std::move(reply), allow = AllowHeader(*route)](http::Response response) {
-        response.body.clear();
-        response.headers.emplace_back("Allow", allow);
-        reply(std::move(response));
-      };
-    }
-    if (route->page == Page::kMetrics)
-      return metrics_.Answer(request, *api_->Snapshot(), BootClock().Now(), http_->counters(), reply);
-    reply(Answer(*route, request, check));
-  }
-
-  http::Response Answer(const Route& route, const http::Request& request, const std::string& check) const {
-    const auto view = api_->Snapshot();
-    const MonoTime now = BootClock().Now();
-    switch (route.page) {
-      case Page::kLive:
-      case Page::kPatroniLiveness:
-        return ProbeAnswer(request, "livez", check,
-                           LiveChecks(*view, api_->LoopTurnedAt(), now, kStalledAfter));
-      case Page::kReady:
-        return ProbeAnswer(request, "readyz", check, ReadyChecks(*view, serving_));
-      case Page::kStart:
-        return ProbeAnswer(request, "startupz", check, StartChecks(*view));
-      case Page::kStatus:
-        return StatusPage(request, *view, now, false);
-      case Page::kDecisions:
-        return StatusPage(request, *view, now, true);
-      case Page::kMetrics:
-        return {.status = 500};  // answered above
-      default:
-        return PatroniPage(route, request, FactsOf(*view, now));
-    }
-  }
-
   boost::asio::io_context& loop_;
   Config config_;
   const ApiExtras extras_;
@@ -222,6 +169,7 @@ class ApiServersImpl : public ApiServers {
   patroni::Options patroni_;
   HttpChanges changes_;
   bool serving_ = true;
+  const Router router_;
   const std::shared_ptr<std::atomic<bool>> audit_reads_ =
       std::make_shared<std::atomic<bool>>(config_.audit_reads);
   uint64_t subscription_ = 0;

@@ -1,4 +1,4 @@
-// Starts the agent's HTTP and gRPC servers, and routes HTTP requests. Both servers use the same AgentInterface.
+// Starts the agent's HTTP and gRPC servers. Both use the same AgentInterface; router.h routes HTTP requests.
 //
 //   absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> tls = OpenTls(config);  // null: none is configured
 //   auto servers = ApiServers::Start(loop, config, &api, &instruments, &audit_log, *tls);
