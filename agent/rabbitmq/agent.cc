@@ -1,7 +1,5 @@
 #include "agent/rabbitmq/agent.h"
 
-#include <unistd.h>
-
 #include <boost/asio/io_context.hpp>
 #include <csignal>
 #include <memory>
@@ -33,6 +31,7 @@
 #include "agent/sidecar/process.h"
 #include "agent/sidecar/reload.h"
 #include "agent/sidecar/resource_watch.h"
+#include "agent/sidecar/shutdown.h"
 #include "agent/sidecar/signals.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
@@ -369,12 +368,7 @@ int RabbitAgent::Finish() {
   all = scraper_->Stop(seconds(1)) && all;
   all = (events_ == nullptr || events_->Stop(seconds(1))) && all;
   all = (access_ == nullptr || access_->Stop(seconds(1))) && all;
-  journal_->Lifecycle("agent.stop", code_ == kExitStopped ? audit::Stage::kCompleted : audit::Stage::kFailed,
-                      "the agent ends");
-  journal_->Close("the agent ended first");
-  all = outputs_->Stop(seconds(1)) && all;
-  if (!all) _exit(code_);  // a thread that hangs still uses what would be destroyed now
-  return code_;
+  return FinishShutdown(journal_.get(), outputs_.get(), code_, all);
 }
 
 }  // namespace

@@ -1,7 +1,5 @@
 #include "agent/sidecar/sidecar.h"
 
-#include <unistd.h>
-
 #include <boost/asio/io_context.hpp>
 #include <csignal>
 #include <cstdio>
@@ -34,6 +32,7 @@
 #include "agent/sidecar/reload.h"
 #include "agent/sidecar/resource_watch.h"
 #include "agent/sidecar/sentinel_listener.h"
+#include "agent/sidecar/shutdown.h"
 #include "agent/sidecar/signals.h"
 #include "agent/sidecar/wal_archive.h"
 #include "lib/base/log.h"
@@ -378,13 +377,7 @@ int Sidecar::Finish() {
   all = engine_worker_->Stop(seconds(2)) && all;
   all = volume_worker_->Stop(seconds(1)) && all;
   if (labels_ != nullptr) labels_->Stop(seconds(1));
-  driver_->journal().Lifecycle("agent.stop",
-                               code_ == kExitStopped ? audit::Stage::kCompleted : audit::Stage::kFailed,
-                               "the agent ends");
-  driver_->journal().Close("the agent ended first");
-  all = outputs_->Stop(seconds(1)) && all;
-  if (!all) _exit(code_);  // a thread that hangs still uses what would be destroyed now
-  return code_;
+  return FinishShutdown(&driver_->journal(), outputs_.get(), code_, all);
 }
 
 }  // namespace
