@@ -255,7 +255,7 @@ TEST(Config, ATextThatIsNoYamlIsTheOnlyProblem) {
 TEST(Config, UnsafeTimingsAreRefusedWithTheArithmetic) {
   const LoadedConfig c = Load(std::string(kGood), {.file = "", .flags = {{"election.validity", "9s"}}});
   EXPECT_FALSE(c.ok());
-  EXPECT_THAT(c.Problems(), HasSubstr("validity/(1-rho) + fence = 11.009 s"));
+  EXPECT_THAT(c.Problems(), HasSubstr("may accept writes for 11.009 s (validity + fence + clock drift)"));
   EXPECT_THAT(c.Problems(), HasSubstr("raise election.lease to at least"));
 }
 
