@@ -15,6 +15,14 @@ namespace {
 using google::protobuf::Descriptor;
 using google::protobuf::EnumDescriptor;
 
+// "file, configmap or lease". The engine `fake` is accepted, but only for tests, so it is not offered.
+std::string EnumChoices(const EnumDescriptor* type) {
+  if (type == v1::AgentConfig::Engine_descriptor()) return "postgresql, redis, valkey or rabbitmq";
+  const std::vector<std::string> names = EnumNames(type);
+  if (names.size() < 2) return absl::StrJoin(names, "");
+  return absl::StrCat(absl::StrJoin(names.begin(), names.end() - 1, ", "), " or ", names.back());
+}
+
 // "LOCK_CONFIGMAP" of enum Lock -> "configmap".
 std::string ShortName(const EnumDescriptor* type, const std::string& value) {
   const std::string lower = absl::AsciiStrToLower(value);
@@ -208,7 +216,7 @@ std::string Syntax(const FieldDescriptor* f) {
   if (IsDuration(f)) return "a duration such as 500ms, 10s or 1m30s";
   switch (f->cpp_type()) {
     case FieldDescriptor::CPPTYPE_ENUM:
-      return absl::StrJoin(EnumNames(f->enum_type()), " or ");
+      return EnumChoices(f->enum_type());
     case FieldDescriptor::CPPTYPE_BOOL:
       return "true or false";
     case FieldDescriptor::CPPTYPE_UINT64:

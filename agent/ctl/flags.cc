@@ -209,6 +209,14 @@ void AddAgentFlags(CLI::App* app, CommandLine* p) {
   for (const NamedFlag& f : NamedFlags()) app->add_option(f.flag, p->agent.named[f.flag], f.help);
 }
 
+// The agent's flags. Those without a coordinator's setting still parse, but --help does not show them.
+void AddCoordinatorFlags(CLI::App* app, CommandLine* p) {
+  AddAgentFlags(app, p);
+  for (const char* agent_only : {"--cluster", "--profile", "--data-dir"})
+    app->get_option(agent_only)->group("");
+  app->get_option("--name")->description("name of this coordinator");
+}
+
 // `logs`, `config show` and `config edit` (logs_verb.h, config_edit_verbs.h).
 void AddConfigAndLogs(CLI::App* root, CLI::App* config, CommandLine* p) {
   const auto verb = [p](CLI::App* parent, const char* name, const char* full, const char* help) {
@@ -288,7 +296,7 @@ void BuildGrammar(CLI::App* root, CommandLine* p) {
     return app;
   };
   AddAgentFlags(verb(root, "agent", "run the agent beside a database"), p);
-  AddAgentFlags(verb(root, "coordinator", "run the coordinator of many clusters"), p);
+  AddCoordinatorFlags(verb(root, "coordinator", "run the coordinator of many clusters"), p);
   for (const auto& [name, help] :
        {std::pair("clusters", "list a coordinator's clusters"),
         std::pair("plans", "list a coordinator's running and recent plans, with their steps")}) {

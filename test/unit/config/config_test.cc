@@ -259,6 +259,11 @@ TEST(Config, UnsafeTimingsAreRefusedWithTheArithmetic) {
   EXPECT_THAT(c.Problems(), HasSubstr("raise election.lease to at least"));
 }
 
+TEST(Config, AMistypedEngineListsTheRealOnes) {
+  const LoadedConfig c = Load(std::string(kGood), {.file = "", .flags = {{"engine", "mysql"}}});
+  EXPECT_THAT(c.Problems(), HasSubstr("write postgresql, redis, valkey or rabbitmq"));
+}
+
 TEST(Config, ProbesTooRareForTheSuspicionAreRefused) {
   const LoadedConfig c = Load(std::string(kGood), {.file = "", .flags = {{"probe.interval", "1001ms"}}});
   EXPECT_FALSE(c.ok());

@@ -31,6 +31,13 @@ CommandLine Read(const std::vector<std::string>& words) {
   return parsed;
 }
 
+TEST(Flags, TheCoordinatorsHelpHidesTheAgentsFlags) {
+  const std::string help = Invoke({"coordinator", "--help"}).out;
+  EXPECT_THAT(help, HasSubstr("name of this coordinator"));
+  EXPECT_THAT(help, ::testing::Not(HasSubstr("--data-dir")));
+  EXPECT_EQ(Read({"coordinator", "--data-dir", "/d"}).agent.named.at("--data-dir"), "/d");
+}
+
 TEST(Flags, AMemberMayFollowAnAddress) {
   CommandLine p = Read({"restart", "--coordinator", "unix:/c", "a", "--yes"});
   EXPECT_THAT(p.common.coordinators, ElementsAre("unix:/c"));
