@@ -100,8 +100,8 @@ std::string DurabilityLine(const Cluster& cluster) {
     absl::StrAppend(&out, ": each write waits for ", d.sync_k(), " of ", absl::StrJoin(d.sync_names(), ", "));
   } else {
     absl::StrAppend(&out, d.in_force() == v1::DURABILITY_STRICT
-                              ? ": no standby acknowledges, writes wait"
-                              : ": no standby acknowledges, the primary is alone");
+                              ? ": no replica acknowledges, writes wait"
+                              : ": no replica acknowledges, the primary is alone");
   }
   if (d.voters_size() > 0) {
     absl::StrAppend(&out, "; a failover needs ", d.freeze(), " of ", absl::StrJoin(d.voters(), ", "));
@@ -155,7 +155,7 @@ std::string RestartLines(const Cluster& cluster) {
 // ---- RabbitMQ: no primary, no lock to write under, no position ----
 
 std::string BrokerTable(const Cluster& cluster, bool colours, bool wide) {
-  Table table({"MEMBER", "NODE", "STATE", "READY", "SEES", "DETAIL"}, 5, wide ? kUnbounded : kWidth);
+  Table table({"MEMBER", "NODE", "STATE", "READY", "RUNNING", "DETAIL"}, 5, wide ? kUnbounded : kWidth);
   for (const auto& [name, known] : cluster.members) {
     if (known.own == nullptr || !known.own->has_broker()) {
       table.Add({Printable(name), "-", "no answer", "-", "-", Printable(known.error)}, Colour::kRed);
@@ -163,8 +163,8 @@ std::string BrokerTable(const Cluster& cluster, bool colours, bool wide) {
     }
     const v1::Broker& b = known.own->broker();
     const bool well = b.state() == "running";
-    const std::string sees = absl::StrCat(b.running_size(), "/", b.members_size());
-    table.Add({Printable(name), Printable(b.node()), Printable(b.state()), b.ready() ? "yes" : "no", sees,
+    const std::string running = absl::StrCat(b.running_size(), "/", b.members_size());
+    table.Add({Printable(name), Printable(b.node()), Printable(b.state()), b.ready() ? "yes" : "no", running,
                well ? "" : Printable(b.sentence())},
               well && b.ready() ? Colour::kGreen
               : b.live()        ? Colour::kYellow
@@ -187,12 +187,12 @@ std::string RenderBrokers(const Cluster& cluster, bool colours, bool wide) {
                    Printable(s.database().version()), "  ", Printable(s.broker().cluster_id()), "\n",
                    BrokerTable(cluster, colours, wide));
   for (const std::string& w : s.broker().work())
-    absl::StrAppend(&out, "Work        ", Wrap(Printable(w), 12), "\n");
-  // Only the maintenance leader reports upkeep.
+    absl::StrAppend(&out, "Maintenance ", Wrap(Printable(w), 12), "\n");
+  // Only the maintenance leader reports on the definitions.
   for (const auto& [name, known] : cluster.members) {
     if (known.own == nullptr) continue;
     for (const std::string& u : known.own->broker().upkeep())
-      absl::StrAppend(&out, "Upkeep      ", Wrap(Printable(u), 12), "\n");
+      absl::StrAppend(&out, "Definitions ", Wrap(Printable(u), 12), "\n");
   }
   out += RestartLines(cluster);
   for (const std::string& w : cluster.warnings) {

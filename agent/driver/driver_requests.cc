@@ -66,7 +66,8 @@ void Driver::BeginAdmin(const rpc::AdminCommand& command) {
       return admin_.Answer(command.id, answer.status, std::move(answer.message));
     }
     case rpc::AdminVerb::kBroker:
-      admin_.Answer(command.id, election::AdminStatus::kRefused, "this is not RabbitMQ");
+      admin_.Answer(command.id, election::AdminStatus::kRefused,
+                    "`mainstay broker` is only for RabbitMQ clusters");
       return;
   }
   Handle(std::move(asked));
@@ -107,7 +108,7 @@ void Driver::BeginTask(const rpc::AdminCommand& command, EngineTask task) {
   }
   if (task == EngineTask::kReinit && state_.view != nullptr && state_.view->HasVoter(state_.set->self.name) &&
       state_.view->voters.size() == 1) {
-    return refuse("this member is the only one that acknowledges writes: bring another standby back first");
+    return refuse("this member is the only one that acknowledges writes: bring another replica back first");
   }
   if (task == EngineTask::kRestart && state_.memory.fenced)
     return refuse("this member is fenced: `mainstay unfence` first");

@@ -28,7 +28,7 @@ void Journal::LockSent(const election::State& state, const election::Record& nex
 }
 
 void Journal::LockLost(const election::State& state) {
-  audit::Event event = Event(Stage::kFailed, "lease.lost", "The right to write ended");
+  audit::Event event = Event(Stage::kFailed, "lease.lost", "The permission to write ended");
   if (state.view != nullptr && state.view->holder != state.set->identity)
     event.msg += state.view->holder.empty() ? ": nobody holds the lock"
                                             : ": " + state.view->holder + " holds the lock";
@@ -38,7 +38,7 @@ void Journal::LockLost(const election::State& state) {
   before.epoch = role_epoch_;
   event.before = before;
   Write(event);
-  Log(LogLevel::kWarn, "store", "the right to write ended", {{"row", last_row_}});
+  Log(LogLevel::kWarn, "store", "the permission to write ended", {{"row", last_row_}});
 }
 
 // Logs each change of the data's lineage, because it decides which member may become primary.

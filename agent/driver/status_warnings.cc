@@ -32,19 +32,20 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
          ". Check the connection to the Kubernetes API server, or the lock's directory.");
   }
   if (s.lock == election::LockView::kDamaged) {
-    warn("The lock is unreadable: " + s.lock_problem +
-         ". No primary is elected until it is repaired or deleted.");
+    warn(
+        "The lock is unreadable: " + s.lock_problem +
+        ". The members rewrite it after one lease if all of them answer. If this lasts, run `mainstay why`.");
   }
   if (v->paused) warn("Paused: automatic failover is off. Run `mainstay resume` to turn it on.");
   if (v->fenced) warn("This member is fenced: its database stays stopped until `mainstay unfence`.");
   if (v->durability.requested != v->durability.in_force && s.view != nullptr) {
     warn(std::string("Durability in force is ") + ToString(v->durability.in_force) + ", but " +
          ToString(v->durability.requested) +
-         " was requested. If this lasts, check that the standbys are streaming, and run `mainstay why`.");
+         " was requested. If this lasts, check that the replicas are streaming, and run `mainstay why`.");
   }
   if (v->durability.in_force == election::Durability::kGuarded && s.view != nullptr &&
       s.view->voters.empty() && s.lead) {
-    warn("No standby acknowledges writes: a failover now would need an administrator. Bring a standby back.");
+    warn("No replica acknowledges writes: a failover now would need an administrator. Bring a replica back.");
   }
   if (v->leader.empty() && s.lock == election::LockView::kAbsent && s.db.empty && !s.set->expected.empty()) {
     warn(

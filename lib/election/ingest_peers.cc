@@ -48,18 +48,18 @@ std::string RefuseFreeze(const Context& c, const FreezeAsked& e) {
     return "epoch already promised";
   // Older agents match on this text: do not change it.
   if (Leads(c)) return "I lead and my permission runs";
-  if (s.phase == Phase::kAcquiring && !StoreIdle(s)) return "I am taking the lock";
+  if (s.phase == Phase::kAcquiring && !StoreIdle(s)) return "it is acquiring the lock";
   if (s.phase == Phase::kStepdown || (!EngineIdle(s) && s.engine.op == EngineOp::kKill))
     return "the database is being killed";
-  if (c.now < s.promised_until) return "I promised the holder not to take over";
+  if (c.now < s.promised_until) return "it promised the primary not to take over";
   if (Present(s) && s.view->paused && e.cause != Cause::kForced && !s.view->release.released) return "paused";
   if (e.cause == Cause::kSuspected && Present(s) && !s.view->release.released &&
       s.view->holder_name != c.set().self.name) {
     // A little less than S: the members' silences did not begin at the same moment.
     const Duration limit = c.set().suspicion * 3 / 4;
-    if (c.now - s.seen_at < limit) return "I saw the lock renewed " + Seconds(c.now - s.seen_at) + " ago";
+    if (c.now - s.seen_at < limit) return "it saw the lock renewed " + Seconds(c.now - s.seen_at) + " ago";
     if (c.now - StreamAt(s) < limit)
-      return "I saw the primary's stream " + Seconds(c.now - StreamAt(s)) + " ago";
+      return "it received replication data " + Seconds(c.now - StreamAt(s)) + " ago";
   }
   return "";
 }

@@ -108,7 +108,7 @@ void ActOpen(Context& c) {
                                           : "start as a replica first";
   if (!op.sync.names.empty())
     c.facts += ", " + std::to_string(op.sync.k) + " of " + std::to_string(op.sync.names.size()) +
-               " standbys acknowledge";
+               " replicas acknowledge";
   StartEngine(c, std::move(op));
 }
 

@@ -95,7 +95,7 @@ const Row kRows[] = {
     {"primary.crash-failover", In(Phase::kPrimary),
      "the database has exited, and either its data are lost, or enough voters are alive and the lock's store "
      "answers",
-     "The database died, and either its in-memory data are lost or synchronous standbys are ready: release "
+     "The database died, and either its in-memory data are lost or synchronous replicas are ready: release "
      "the lock at once; a failover is faster and safer than a restart.",
      "releasing", false, CrashFailover, ActCrashFailover},
     // Recovery in place is the fastest way left.
@@ -168,12 +168,12 @@ const Row kRows[] = {
      "A takeover was begun and abandoned: raise the epoch so that its members may follow again.", "", false,
      RaiseNeeded, ActRaise},
     // Names contain the epoch and the standby's data: an old clone does not count.
-    {"sync.reapply", In(Phase::kPrimary), "the epoch or a standby's data changed",
-     "Set the database's synchronous standbys again.", "", true, SyncReapply, ActSyncReapply},
+    {"sync.reapply", In(Phase::kPrimary), "the epoch or a replica's data changed",
+     "Set the database's synchronous replicas again.", "", true, SyncReapply, ActSyncReapply},
     // Before the record when the set shrinks, after it when it grows (S2).
     {"sync.database", In(Phase::kPrimary),
-     "the record allows a different set of standbys than the database uses",
-     "Change which standbys acknowledge writes, and wait until every WAL sender has applied it.", "", false,
+     "the record allows a different set of replicas than the database uses",
+     "Change which replicas acknowledge writes, and wait until every WAL sender has applied it.", "", false,
      SyncDatabase, ActSyncDatabase},
     // Weakened only when the voters that stay have everything (S3).
     {"sync.record", In(Phase::kPrimary),
@@ -228,7 +228,7 @@ const Row kRows[] = {
     // Quorum takeover: does not wait for the lease.
     {"replica.suspect", In(Phase::kReplica),
      "lock and stream are silent, all reachable members agree, and the lock was read again",
-     "The primary seems to be down: freeze enough of its synchronous standbys that it cannot acknowledge any "
+     "The primary seems to be down: freeze enough of its synchronous replicas that it cannot acknowledge any "
      "more writes.",
      "freezing", false, TryQuorum, ActBeginTakeover},
     // Lease takeover.

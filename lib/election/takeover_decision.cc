@@ -248,7 +248,7 @@ TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& a
   if (!enough) {
     return {TakeoverDecision::kBlocked, "",
             "only " + std::to_string(counted.size()) + " of the " + std::to_string(r.freeze) +
-                " required standbys confirmed, so acknowledged writes could be missing (" +
+                " required replicas confirmed, so acknowledged writes could be missing (" +
                 DescribeAnswers(all) + ")" + kWaitOrAcceptLoss};
   }
   return Best(s, all, false, counted);

@@ -129,7 +129,7 @@ FreezeAnswered Replaying() {
 TEST(Takeover, WhereItsLogMayCountAMemberThatReplaysIsWaitedFor) {
   State s = Candidate(Durability::kGuarded);
   EXPECT_THAT(Decided(s, Replaying()),
-              HasSubstr("candidate.blocked: only 1 of the 2 required standbys confirmed, so acknowledged "
+              HasSubstr("candidate.blocked: only 1 of the 2 required replicas confirmed, so acknowledged "
                         "writes could be missing"));
   s = Candidate(Durability::kAsync);
   EXPECT_THAT(Decided(s, Replaying()), HasSubstr("candidate.blocked: waiting for c, which may be ahead"));
