@@ -93,8 +93,7 @@ class Reader {
     if (field == "name") {
       if (const std::string name = Text(node); !name.empty()) q->name = name;
     } else if (field == "primary" || field == "master") {
-      // In postgres_exporter, `master` selects the main one of several servers. An agent has only one, so it
-      // is ignored.
+      // In postgres_exporter, `master` selects the main one of several servers. An agent has one: ignored.
       bool yes = false;
       if (!absl::SimpleAtob(Text(node), &yes))
         return Problem(where, path, "is neither true nor false", "write true or false");

@@ -1,5 +1,5 @@
-// Reads the file of custom SQL queries for /metrics (docs/METRICS.md), in the format of CloudNativePG and
-// postgres_exporter:
+// Reads the file of custom SQL queries for /metrics (docs/METRICS.md),
+// in the format of CloudNativePG and postgres_exporter:
 //
 //   pg_orders:
 //     query: "SELECT status, count(*) AS n FROM public.orders GROUP BY 1"
@@ -8,8 +8,8 @@
 //       - status: {usage: LABEL, description: "Status of the order"}
 //       - n: {usage: GAUGE, description: "Orders"}
 //
-// Reports all problems at once, each with its line. A file with a problem is not used at all. Blocks on the
-// disk.
+// Reports all problems at once, each with its line. A file with a problem is not used at all.
+// Blocks on the disk.
 #ifndef MAINSTAY_AGENT_CONFIG_QUERIES_H_
 #define MAINSTAY_AGENT_CONFIG_QUERIES_H_
 

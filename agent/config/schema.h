@@ -1,8 +1,7 @@
-// Reads and writes mainstay.v1.AgentConfig and CoordinatorConfig as YAML and as single values, by protobuf
-// reflection.
+// Reads and writes mainstay.v1.AgentConfig and CoordinatorConfig as YAML or single values, by reflection.
 //
-// A path names a setting ("election.lease"), a map entry ("postgresql.parameters.work_mem") or a whole list
-// ("members").
+// A path names a setting ("election.lease"),
+// a map entry ("postgresql.parameters.work_mem") or a whole list ("members").
 #ifndef MAINSTAY_AGENT_CONFIG_SCHEMA_H_
 #define MAINSTAY_AGENT_CONFIG_SCHEMA_H_
 
@@ -83,8 +82,8 @@ std::string AlwaysQuoteYaml(const std::string& text);
 // Replaces no-break spaces before a key or after its colon by plain spaces. Web pages and chats put them into
 // copied YAML, where they are invisible.
 std::string WithPlainBlanks(const std::string& text);
-// Describes a look-alike character or invalid UTF-8 in `text`: "has a no-break space (U+00A0)"; "" if there
-// is none.
+// Describes a look-alike character or invalid UTF-8 in `text`: "has a no-break space (U+00A0)";
+// "" if there is none.
 std::string DescribeOddCharacter(const std::string& text);
 
 // The nearest of `words` to `word`, "" when none is near.

@@ -1,5 +1,4 @@
-// TLS from the coordinator to agents: chooses each cluster's client certificate and the server name to
-// verify.
+// TLS from the coordinator to agents: each cluster's client certificate and the server name to verify.
 //
 //   AgentTls tls(own_files, {.directory = "/etc/mainstay/clusters"});
 //   tls.SetCluster("10.0.0.7:7400", "pg");      // at discovery; "": a local agent, without TLS

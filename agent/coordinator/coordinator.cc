@@ -63,8 +63,7 @@ lease::ElectorOptions ElectorOf(const CoordinatorSettings& s) {
   return o;
 }
 
-// Owns all parts of a coordinator. Members are destroyed in reverse order, so callers are declared after what
-// they call.
+// Owns all parts of a coordinator. Members are destroyed in reverse order, so callers are declared last.
 class Coordinator {
  public:
   Coordinator(CoordinatorSettings settings, ConfigSource source)

@@ -1,8 +1,7 @@
 // Implements the coordinator's API (cluster status, history, logs, configuration, backups, plans) for gRPC
 // and the web page, on top of the fleet and the planners.
 //
-// Thread rules: the public methods may be called from any thread (they post to the loop); the rest runs on
-// the loop.
+// Thread rules: public methods from any thread (they post to the loop); the rest runs on the loop.
 #ifndef MAINSTAY_AGENT_COORDINATOR_COORDINATOR_API_H_
 #define MAINSTAY_AGENT_COORDINATOR_COORDINATOR_API_H_
 

@@ -1,5 +1,5 @@
-// Reads and writes the record of a cluster's plans, stored beside its lock. Blocks and fails as described in
-// lock_document.h.
+// Reads and writes the record of a cluster's plans, stored beside its lock.
+// Blocks and fails as described in lock_document.h.
 #ifndef MAINSTAY_AGENT_COORDINATOR_PLAN_RECORD_H_
 #define MAINSTAY_AGENT_COORDINATOR_PLAN_RECORD_H_
 

@@ -3,8 +3,8 @@
 // resume it after a crash.
 //
 // Only the leading coordinator replica starts or continues plans. A new leader reads each cluster's record
-// once and resumes the running plans. Plans that are not recorded (see IsRecorded) end with their
-// coordinator.
+// once and resumes the running plans.
+// Plans that are not recorded (see IsRecorded) end with their coordinator.
 //
 // Call it on the loop; callbacks run there too. Bounds per cluster: one running plan, one scheduled plan,
 // kMaxEndedPlans ended ones.

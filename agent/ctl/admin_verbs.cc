@@ -183,8 +183,7 @@ class Run {
 
   int Ask() {
     absl::StatusOr<v1::AdminReply> reply = absl::UnavailableError("not asked");
-    // Retrying with the same id is safe: the agent runs it once. One retry covers a connection that was just
-    // lost.
+    // Retrying with the same id is safe: the agent runs it once. One retry covers a just-lost connection.
     for (int attempt = 0; attempt < 2; ++attempt) {
       const Duration left = std::max<Duration>(end_ - BootClock().Now(), std::chrono::milliseconds(100));
       reply = rpc::AdminClient(address_, tls_).Call(command_, Meta(), left);

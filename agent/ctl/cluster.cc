@@ -40,8 +40,8 @@ bool LeadsNow(const v1::Status& s) {
   return s.role() == v1::ROLE_PRIMARY && s.lock().has_remaining() && Seconds(s.lock().remaining()) > 0;
 }
 
-// Picks the newest status: the highest epoch, then the primary's own, then the one that saw the record change
-// most recently.
+// Picks the newest status: the highest epoch, then the primary's own,
+// then the one that saw the record change most recently.
 void ChooseBest(Cluster* cluster) {
   std::tuple<int64_t, bool, double> best_key;
   for (const Answer& a : cluster->answers) {

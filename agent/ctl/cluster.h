@@ -29,8 +29,8 @@ struct Seeds {
   std::shared_ptr<rpc::TlsFiles> tls;  // null: none
 };
 Seeds FindSeeds(const CommonFlags& common, const Program& program);
-// Credentials for a remote coordinator, from flags and environment only. The TLS files are null if none are
-// given.
+// Credentials for a remote coordinator, from flags and environment only.
+// The TLS files are null if none are given.
 absl::StatusOr<std::string> CoordinatorToken(const CommonFlags& common, const Program& program);  // "" : none
 absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> CoordinatorTls(const CommonFlags& common,
                                                               const Program& program);

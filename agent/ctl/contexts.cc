@@ -95,8 +95,7 @@ void FillFrom(const Context& context, const std::string& name, CommonFlags* comm
     common->from = absl::StrCat("context ", name);
   }
   if (common->cluster.empty() && !elsewhere) common->cluster = context.cluster;
-  // Take all credentials from the context or none: a certificate and a key from different sources do not
-  // match.
+  // Take all credentials from the context or none: a certificate and a key from two sources do not match.
   if (!common->tls_dir.empty() || !common->tls_ca.empty() || !common->tls_cert.empty() ||
       !common->tls_key.empty())
     return;

@@ -57,8 +57,7 @@ class Progress {
 // While this object exists, ^C prints `text` and exits with code 130; a request that was sent continues.
 class OnInterrupt {
  public:
-  // With `cancel`, the first ^C calls it on another thread instead of exiting, so that the work can be
-  // undone.
+  // With `cancel`, the first ^C calls it on another thread instead of exiting, to undo the work.
   explicit OnInterrupt(const std::string& text, std::function<void()> cancel = nullptr);
   ~OnInterrupt();
   OnInterrupt(const OnInterrupt&) = delete;

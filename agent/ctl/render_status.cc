@@ -128,8 +128,8 @@ std::string LossText(const v1::Loss& l, const char* log) {
   return out;
 }
 
-// Shows each member's newest loss. One failover can appear twice: on the new primary and on the member that
-// rejoined.
+// Shows each member's newest loss. One failover can appear twice:
+// on the new primary and on the member that rejoined.
 std::string LossLines(const Cluster& cluster, bool colours) {
   std::string out;
   for (const auto& [name, known] : cluster.members) {

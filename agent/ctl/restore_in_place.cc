@@ -41,8 +41,8 @@ absl::Status RequirePrimary(const agent::Config& config, const CommonFlags& comm
                                                     " -c mainstay -- mainstay restore --in-place ...`"));
 }
 
-// Lists all folders of the previous data: deleting only the data directory would leave WAL and tablespaces on
-// their volumes.
+// Lists all folders of the previous data:
+// deleting only the data directory would leave WAL and tablespaces on their volumes.
 void PrintFormerData(const agent::Config& config, const Program& program) {
   const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
   const std::vector<std::string> former = data.OldDirectories();

@@ -14,8 +14,8 @@
 
 namespace mainstay::ctl {
 
-// Without a terminal (a script, or `kubectl exec` without -it), requires --yes, because later writes are
-// lost.
+// Without a terminal (a script, or `kubectl exec` without -it), requires --yes,
+// because later writes are lost.
 absl::Status CheckConsent(const BackupFlags& flags, const CommonFlags& common, const Program& program);
 
 // Returns the exit code once the agent was asked to swap the data, or after ^C; before that, the error.

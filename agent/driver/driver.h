@@ -88,8 +88,7 @@ class Driver : public FenceSink {
   void OnFreeze(const election::FreezeAsked& asked, std::function<void(election::FreezeAnswered)> done);
   void OnPromise(const election::PromiseAsked& asked, std::function<void(election::PromiseAnswered)> done);
 
-  // Called by `mainstay reload`; returns "" or the error. If unset, only the engine's parameters are
-  // reloaded.
+  // Called by `mainstay reload`; returns "" or the error. If unset, reloads only the engine's parameters.
   void SetReload(std::function<std::string()> reload) { reload_ = std::move(reload); }
   // Why the configuration file was rejected; "" if it is in force.
   void SetRefused(std::string problems);

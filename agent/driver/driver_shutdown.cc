@@ -1,5 +1,5 @@
-// Graceful shutdown: when the pod terminates or the agent gets SIGTERM, a primary hands over (switchover)
-// first.
+// Graceful shutdown: on pod termination or SIGTERM,
+// a primary hands over (switchover) first.
 #include <algorithm>
 #include <utility>
 

@@ -1,5 +1,4 @@
-// Scheduled logical dumps: which member makes them, and the warnings and log events for failed or overdue
-// dumps.
+// Scheduled logical dumps: which member makes them, and warnings and log events for failed or overdue ones.
 #ifndef MAINSTAY_AGENT_DRIVER_DUMP_HEALTH_H_
 #define MAINSTAY_AGENT_DRIVER_DUMP_HEALTH_H_
 

@@ -122,8 +122,8 @@ void EngineRunner::ProbeNow() {
   Dispatch();
 }
 
-// Cancels the running job, repeatedly until it returns: a Cancel before the worker has started the job is
-// lost.
+// Cancels the running job, repeatedly until it returns:
+// a Cancel before the worker has started the job is lost.
 void EngineRunner::Supersede() {
   if (!current_.has_value() || current_->superseded) return;
   current_->superseded = true;
@@ -142,8 +142,8 @@ void EngineRunner::KeepCancelling() {
 }
 
 // Kills through the shim, because the busy worker must not delay a kill. The engine's own Kill follows once
-// the worker is free, to stop anything started meanwhile. If the worker stays busy, the shim's result is the
-// answer.
+// the worker is free, to stop anything started meanwhile.
+// If the worker stays busy, the shim's result is the answer.
 void EngineRunner::KillViaShim() {
   const uint64_t id = next_op_->op.id;
   kill_serial_ = id;

@@ -1,5 +1,5 @@
-// Runs database operations and health probes, one at a time, on the engine's worker thread, with timeouts and
-// cancellation.
+// Runs database operations and health probes, one at a time, on the engine's worker thread,
+// with timeouts and cancellation.
 //
 // - An operation of the core cancels the running job, whose result is discarded.
 // - Kill does not queue: if the worker is busy or hung, the request goes directly to the shim.

@@ -1,8 +1,8 @@
 // The incarnation id lets a restarted agent resume its primary without a failover. It identifies one run of
 // the shim, and so all processes that may still write. An agent restarted beside the same shim is the same
 // lock holder and adopts the running database (the engine's lock on the data directory keeps a second agent
-// out). With a new shim the old database is dead, and a record naming the old incarnation belongs to another
-// holder.
+// out). With a new shim the old database is dead,
+// and a record naming the old incarnation belongs to another holder.
 //
 // In a pod the agent starts before its shim. It then generates the id and saves it beside the shim's socket,
 // with the nonce of the first shim that connects. That directory lives as long as the pod.

@@ -1,5 +1,5 @@
-// The driver's interfaces to the shim, the peers, pod labels and backups. Tests substitute fakes
-// (test/unit/driver).
+// The driver's interfaces to the shim, the peers, pod labels and backups.
+// Tests substitute fakes (test/unit/driver).
 //
 // Thread rules: every method is called on the loop and returns at once; callbacks run on the loop.
 #ifndef MAINSTAY_AGENT_DRIVER_INTERFACES_H_

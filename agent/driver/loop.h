@@ -49,8 +49,8 @@ class AsioLoop : public Loop {
   TimerId At(MonoTime when, std::function<void()> task) override;
   void Cancel(TimerId id) override;
 
-  // turned_at: when a timer last ran (any thread). TakeMaxLag: the largest timer delay since the last call
-  // (loop only).
+  // turned_at: when a timer last ran (any thread).
+  // TakeMaxLag: the largest timer delay since the last call (loop only).
   MonoTime turned_at() const { return MonoTime::FromNanos(turned_at_.load(std::memory_order_relaxed)); }
   Duration TakeMaxLag();
 

@@ -21,8 +21,8 @@ constexpr int kTimesAfterGrowth = 3;
 constexpr int kCalmAtMost = 60;  // intervals; some kernels report the resident size only roughly
 
 // Only segments that were never writable may be dropped (so not relocated constants): written pages are in no
-// file. Text relocations are such writes too. This program and glibc have none; other objects declare them
-// (DT_TEXTREL).
+// file. Text relocations are such writes too. This program and glibc have none;
+// other objects declare them (DT_TEXTREL).
 bool HasTextRelocations(const dl_phdr_info& object) {
   for (int i = 0; i < object.dlpi_phnum; ++i) {
     const ElfW(Phdr)& p = object.dlpi_phdr[i];

@@ -13,8 +13,7 @@ namespace {
 constexpr uint64_t kLeastFree = 20;  // warn below 1/20 (5 %) free, a common alert threshold
 constexpr int64_t kDay = 24 * 3600;
 constexpr int64_t kMostNotice = 14 * kDay;  // warning period for long-lived certificates
-// Short-lived certificates: warn in the last fifth of their life. Automatic renewal happens with a third
-// left.
+// Short-lived certificates: warn in the last fifth of their life. They are renewed with a third left.
 constexpr int64_t kNoticeShare = 5;
 
 }  // namespace

@@ -1,5 +1,4 @@
-// Early warnings of `mainstay status`: the data volume is nearly full, or a TLS certificate or CA expires
-// soon.
+// Early warnings of `mainstay status`: a nearly full data volume, an expiring TLS certificate or CA.
 //
 // VolumeSpace may block on a hung disk. Units: bytes, seconds since 1970.
 #ifndef MAINSTAY_AGENT_DRIVER_RESOURCE_WARNINGS_H_

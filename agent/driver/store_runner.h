@@ -68,8 +68,8 @@ class StoreRunner {
 // Decodes what a store answered to a Read.
 election::StoreDone ToStoreDone(const lease::StoreAnswer& answer, int64_t* acquire_unix_ms);
 
-// Watches the lock on its own thread until stopped, and posts each new version. The core treats this only as
-// a hint.
+// Watches the lock on its own thread until stopped, and posts each new version.
+// The core treats this only as a hint.
 class StoreWatcher {
  public:
   using Sink = std::function<void(election::RecordSeen)>;

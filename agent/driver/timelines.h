@@ -19,8 +19,8 @@ namespace mainstay::agent {
 
 class Timelines {
  public:
-  // The record and the database are read at different moments, so a pair counts only once it is stable this
-  // long.
+  // The record and the database are read at different moments,
+  // so a pair counts only once it is stable this long.
   static constexpr Duration kSettled = std::chrono::seconds(5);
 
   // Cheap; call it for every view.

@@ -145,8 +145,7 @@ class ApiServersImpl : public ApiServers {
     return {view, patroni_, changes_.schedules(), now, UnixMillis()};
   }
 
-  // Mirrors the HTTP probes in the gRPC health service. Called on every change, because Watch depends on
-  // that.
+  // Mirrors the HTTP probes in the gRPC health service. Called on every change, which Watch needs.
   void PublishHealth() {
     const auto view = api_->Snapshot();
     const patroni::Facts f = FactsOf(*view, BootClock().Now());

@@ -17,8 +17,8 @@ std::string Ip(const std::string& peer) {
   return peer.substr(begin + 1, end - begin - 1);
 }
 
-// Records an unauthorized call. gRPC methods look like "/mainstay.v1.Agent/Pause", HTTP ones like "POST
-// /switchover".
+// Records an unauthorized call. gRPC methods look like "/mainstay.v1.Agent/Pause",
+// HTTP ones like "POST /switchover".
 void Deny(const rpc::CallRecord& call, audit::Event* e) {
   e->stage = audit::Stage::kFailed;
   e->level = "warn";

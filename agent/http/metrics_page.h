@@ -1,5 +1,5 @@
-// Serves the Prometheus page /metrics: the status view, the agent's counters, and the database's metrics from
-// a Scraper.
+// Serves the Prometheus page /metrics: the status view, the agent's counters,
+// and the database's metrics from a Scraper.
 //
 //   MetricsPage page({.loop = &loop, .instruments = &instruments, .log = &audit_log, .scraper = &scraper});
 //   page.Answer(request, view, now, server->counters(), reply);

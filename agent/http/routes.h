@@ -38,8 +38,8 @@ struct Route {
 };
 
 const std::vector<Route>& Routes();
-// Ignores trailing slashes. For "/livez/shim", returns /livez and sets `check` to "shim". Returns null for an
-// unknown path.
+// Ignores trailing slashes. For "/livez/shim", returns /livez and sets `check` to "shim".
+// Returns null for an unknown path.
 const Route* FindRoute(std::string path, bool patroni, std::string* check);
 bool AllowsMethod(const Route& route, http::Method method);
 std::string AllowHeader(const Route& route);  // "GET, HEAD, OPTIONS, PATCH, PUT"

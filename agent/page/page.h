@@ -7,8 +7,8 @@
 // Options::authorize checks each API request against the rights of the matching gRPC method. Changes also
 // need a header that no page of another site can send. Everything that a browser loads is compiled in.
 //
-// Thread rules: Answer on the server's loop; replies come from any thread. The coordinator's API must outlive
-// the server.
+// Thread rules: Answer on the server's loop; replies come from any thread.
+// The coordinator's API must outlive the server.
 #ifndef MAINSTAY_AGENT_PAGE_PAGE_H_
 #define MAINSTAY_AGENT_PAGE_PAGE_H_
 

@@ -75,8 +75,8 @@ election::Durability RequestedDurability(const Facts& f);
 int64_t LockSeen(const Facts& f);
 // True while this primary cannot reach the lock and stays primary on the other members' failsafe promises.
 bool FailsafeActive(const Facts& f);
-// Parses "16kB", "64MB", "1GB", "1048576" or "0x10". Returns nullopt if malformed; Patroni then applies no
-// limit.
+// Parses "16kB", "64MB", "1GB", "1048576" or "0x10". Returns nullopt if malformed;
+// Patroni then applies no limit.
 std::optional<uint64_t> ParseLag(const std::string& text);
 
 // ---- health checks: 200 or 503 ----

@@ -1,5 +1,5 @@
-// Builds the command lines of the `mainstay backup` helper processes: base backup, retention, storage
-// options.
+// Builds the command lines of the `mainstay backup` helper processes:
+// base backup, retention, storage options.
 #ifndef MAINSTAY_AGENT_SIDECAR_BACKUP_ARGUMENTS_H_
 #define MAINSTAY_AGENT_SIDECAR_BACKUP_ARGUMENTS_H_
 

@@ -293,8 +293,8 @@ void BackupJobs::Shared::PollReads() {
 
 // ---- the thread ----
 
-// Polls copies of the jobs without the mutex: starting or killing a process is slow and must not block the
-// loop.
+// Polls copies of the jobs without the mutex:
+// starting or killing a process is slow and must not block the loop.
 void BackupJobs::Shared::PollJobs() {
   std::vector<Job> open;
   {

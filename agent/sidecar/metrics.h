@@ -1,5 +1,5 @@
-// Sets up the Prometheus collector of PostgreSQL's or Redis' metrics, including custom queries, from the
-// configuration.
+// Sets up the Prometheus collector of PostgreSQL's or Redis' metrics, including custom queries,
+// from the configuration.
 //
 //   DatabaseMetrics metrics(config);
 //   ApiServers::Start(..., metrics.scraper());  // null for the fake engine

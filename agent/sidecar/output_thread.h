@@ -1,5 +1,5 @@
-// Base class for the threads that write database log lines to standard output, with a minimum level and a
-// rate limit.
+// Base class for the threads that write database log lines to standard output,
+// with a minimum level and a rate limit.
 //
 // Thread rules: as background_thread.h; Configure from any thread.
 #ifndef MAINSTAY_AGENT_SIDECAR_OUTPUT_THREAD_H_

@@ -1,5 +1,5 @@
-// Implements PodApi with the Kubernetes API: patches the pod's role label and one annotation, and creates
-// Events (events.k8s.io/v1).
+// Implements PodApi with the Kubernetes API: patches the pod's role label and one annotation,
+// and creates Events (events.k8s.io/v1).
 //
 // RBAC: get and patch on the members' pods (by resourceNames); create on events (events.k8s.io).
 // Thread rules: as PodApi. The client must outlive this object.

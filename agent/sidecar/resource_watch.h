@@ -1,5 +1,5 @@
-// Checks the free space of the data volume and the expiry of the agent's and the database's TLS certificates
-// (resource_warnings.h).
+// Checks the free space of the data volume and the expiry of the agent's and the database's
+// TLS certificates (resource_warnings.h).
 #ifndef MAINSTAY_AGENT_SIDECAR_RESOURCE_WATCH_H_
 #define MAINSTAY_AGENT_SIDECAR_RESOURCE_WATCH_H_
 

@@ -1,5 +1,5 @@
-// Bootstraps a new cluster from a backup (point-in-time recovery) instead of initdb, when restore.cluster is
-// set.
+// Bootstraps a new cluster from a backup (point-in-time recovery) instead of initdb,
+// when restore.cluster is set.
 //
 // Runs on the engine's worker. Errors say what cannot be restored and what can (lib/backup/catalog.h).
 #ifndef MAINSTAY_AGENT_SIDECAR_RESTORE_SOURCE_H_

@@ -47,8 +47,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// Owns all parts of an agent. Members are destroyed in reverse order, so each is declared after those it
-// calls.
+// Owns all parts of an agent. Members are destroyed in reverse order, so callers are declared last.
 class Sidecar {
  public:
   explicit Sidecar(const SidecarOptions& options)
@@ -114,8 +113,8 @@ class Sidecar {
   int code_ = kExitStopped;
 };
 
-// The data volume may appear later (another container prepares it). Waits for it, with a warning, until
-// SIGTERM.
+// The data volume may appear later (another container prepares it).
+// Waits for it, with a warning, until SIGTERM.
 absl::StatusOr<election::PersistentState> Sidecar::LoadPersistentState() {
   LogLimiter limiter(seconds(10));
   for (;;) {
@@ -338,8 +337,8 @@ void Sidecar::KeepConfig() {
   });
 }
 
-// A reload that found no change suggests that a ConfigMap update has not reached the pod yet: fetch it and
-// check again.
+// A reload that found no change suggests that a ConfigMap update has not reached the pod yet:
+// fetch it and check again.
 void Sidecar::AwaitFiles() {
   if (labels_ == nullptr) return;
   labels_->RefreshMountedFiles();

@@ -44,8 +44,8 @@ struct Output {
 };
 Output StepInPlace(State* state, const Event& event, MonoTime now);
 
-// The requested durability: from the last configuration change or the last `mainstay durability`, whichever
-// came later.
+// The requested durability: from the last configuration change or the last `mainstay durability`,
+// whichever came later.
 Durability WantedDurability(const State& state);
 
 // After every eligible member has failed to open its database, the next attempt waits until this time. A time

@@ -105,8 +105,8 @@ bool SafeSets(int32_t k, int32_t q, const std::vector<Name>& voters, const std::
 SyncStep NextSyncStep(const State& s, MonoTime now);
 SyncNames OpeningSync(const State& s);  // the sync set that a database is opened with
 std::vector<Member> SyncPeers(const State& s);
-// Changes whenever the database's standby names must be set again: they contain the epoch and each standby's
-// data identity.
+// Changes whenever the database's standby names must be set again:
+// they contain the epoch and each standby's data identity.
 std::string SyncKey(const Name& self, Epoch epoch, const SyncNames& sync, const std::vector<Member>& members);
 
 // ---- taking over (takeover.cc, takeover_decision.cc), rules Q1-Q4, S5-S7 ----

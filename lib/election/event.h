@@ -34,8 +34,8 @@ struct StoreDone {
   std::optional<Record> record;  // what was read (kRead, kOk)
   std::string problem;           // for display
 };
-// A watch delivered the object, or its deletion (no record, version ""). This is only a hint and never grants
-// a permission.
+// A watch delivered the object, or its deletion (no record, version "").
+// This is only a hint and never grants a permission.
 struct RecordSeen {
   std::string version;
   std::optional<Record> record;
@@ -168,8 +168,8 @@ struct PeerReport {
   bool lock_changed = false;  // "read the lock now": sent when the sender changed it
   bool take = false;          // "you are the best: take over"
 };
-// Why a member wants to take over. Only for kSuspected does the asked member check whether it still sees the
-// primary alive.
+// Why a member wants to take over.
+// Only for kSuspected does the asked member check whether it still sees the primary alive.
 enum class Cause : uint8_t {
   kReleased,   // the holder gave the lock up
   kExpired,    // the record was unchanged for L

@@ -116,8 +116,8 @@ void See(Context& c, const std::string& version, const Record& record, bool read
   s.seen_at = c.now;
   // A release ends the failsafe promise not to take over.
   if (record.release.released) s.promised_until = MonoTime();
-  // A chosen successor skips the backoff left from the previous failover. Backoff from its own next attempt
-  // still applies.
+  // A chosen successor skips the backoff left from the previous failover.
+  // Backoff from its own next attempt still applies.
   if (Chosen(s)) s.next_attempt = std::min(s.next_attempt, c.now);
   if (InjectedBug(Bug::kReadGrant) && record.holder == s.set->identity) {
     s.lead = true;

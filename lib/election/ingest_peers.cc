@@ -40,8 +40,8 @@ std::string RefuseFreeze(const Context& c, const FreezeAsked& e) {
     return "the record is at epoch " + std::to_string(s.view->epoch) + " already";
   if (e.epoch <= m.record_epoch && e.cause != Cause::kLost)
     return "epoch " + std::to_string(m.record_epoch) + " was seen";
-  // In the lost-record path a promise is given to one candidate only, so that two cannot both act on the same
-  // epoch.
+  // In the lost-record path a promise is given to one candidate only,
+  // so that two cannot both act on the same epoch.
   if (!m.promised_to.empty() && e.epoch == m.promised && m.promised_to != e.from)
     return "promised to " + m.promised_to;
   if (e.cause == Cause::kLost && e.epoch == m.promised && m.promised_to != e.from)
@@ -95,8 +95,7 @@ void IngestFreezeAsked(Context& c, const FreezeAsked& e) {
   m.detached = true;
   if (e.cause == Cause::kLost) Insert(&m.known, e.from);
   s.following_epoch = 0;
-  // Let the candidate finish. If this member started its own freeze now, the two could void each other
-  // forever.
+  // Let the candidate finish. If this member began its own freeze now, they could void each other forever.
   if (e.from != c.set().self.name) s.next_attempt = std::max(s.next_attempt, c.now + c.set().freeze_wait * 2);
   if (again && s.saved.promised_to == m.promised_to) {
     c.out.push_back(AnswerFreeze{e.from, Answer(c, e, true, "")});

@@ -1,7 +1,7 @@
 // Bugs that can be injected into the core or the models, some known from other elections
 // (docs/SIMULATION.md). The simulation is tested by switching each on and finding a violation. In the product
-// InjectedBug() is a constant false; only the target mainstay_election_bugs is built with
-// MAINSTAY_INJECTED_BUGS.
+// InjectedBug() is a constant false;
+// only the target mainstay_election_bugs is built with MAINSTAY_INJECTED_BUGS.
 #ifndef MAINSTAY_LIB_ELECTION_INJECTED_BUG_H_
 #define MAINSTAY_LIB_ELECTION_INJECTED_BUG_H_
 

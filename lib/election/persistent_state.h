@@ -1,5 +1,5 @@
-// The election state that a member keeps on disk across restarts (promises, epochs, its fence), and its JSON
-// encoding.
+// The election state that a member keeps on disk across restarts (promises, epochs, its fence),
+// and its JSON encoding.
 #ifndef MAINSTAY_LIB_ELECTION_PERSISTENT_STATE_H_
 #define MAINSTAY_LIB_ELECTION_PERSISTENT_STATE_H_
 
@@ -33,8 +33,8 @@ struct PersistentState {
   std::vector<Name> known;  // its members, plus candidates that asked for a freeze since; sorted
   friend bool operator==(const PersistentState&, const PersistentState&) = default;
 };
-// One JSON object; engines store exactly this text. If it is damaged, decoding returns nullopt and sets
-// `problem`.
+// One JSON object; engines store exactly this text.
+// If it is damaged, decoding returns nullopt and sets `problem`.
 std::string EncodePersistentState(const PersistentState& memory);
 std::optional<PersistentState> DecodePersistentState(const std::string& text, std::string* problem);
 

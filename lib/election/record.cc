@@ -32,8 +32,8 @@ int64_t LeaseMs(const Record& record) {  // rounded up: a candidate may wait lon
 int64_t LeaseSeconds(int64_t lease_ms) { return std::max<int64_t>(1, (lease_ms + 999) / 1000); }
 
 // The lease duration advertised to foreign electors. client-go sees whole seconds, so of two renewals within
-// one second it counts from the first; one extra second compensates. A released record says 1, as in
-// client-go.
+// one second it counts from the first; one extra second compensates.
+// A released record says 1, as in client-go.
 int64_t AdvertisedSeconds(const Record& record) {
   return record.holder.empty() ? 1 : LeaseSeconds(LeaseMs(record)) + 1;
 }
@@ -339,8 +339,8 @@ bool Record::HasVoter(const Name& name) const {
 StateText EncodeState(const Record& record) {
   StateText out;
   out.json = DumpJson(StateJson(record));
-  // Summed over what a reader will parse, not over what was meant (a byte that is not UTF-8 is replaced on
-  // the way).
+  // Summed over what a reader will parse,
+  // not over what was meant (a byte that is not UTF-8 is replaced on the way).
   out.sum = StateSum(Json::parse(out.json, nullptr, /*allow_exceptions=*/false));
   return out;
 }

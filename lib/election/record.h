@@ -1,6 +1,6 @@
 // The record: the one object per cluster that holds the lock and the cluster's state, so that every decision
-// is one compare-and-swap (docs/ARCHITECTURE.md). Written only by its holder, or by a candidate that becomes
-// it.
+// is one compare-and-swap (docs/ARCHITECTURE.md).
+// Written only by its holder, or by a candidate that becomes it.
 //
 // A record is encoded into three strings (Document) that every store keeps together under one version:
 //   leader   client-go's LeaderElectionRecord as JSON with whole seconds
@@ -21,15 +21,15 @@
 
 namespace mainstay::election {
 
-// Fencing token: rises with each acquisition of the lock, never falls, also after the object was deleted. 0
-// is "none".
+// Fencing token: rises with each acquisition of the lock, never falls, also after the object was deleted.
+// 0 is "none".
 using Epoch = int64_t;
 // A member's stable name (its pod's name): [a-z0-9-]{1,40}.
 using Name = std::string;
 bool IsValidName(std::string_view name);
 
-// How many copies an acknowledged write has. The mode in the record is the one in force, not the one
-// requested.
+// How many copies an acknowledged write has.
+// The mode in the record is the one in force, not the one requested.
 enum class Durability : uint8_t {
   kAsync,    // the primary acknowledges alone; a failover may lose the last moments
   kGuarded,  // standbys acknowledge; when none is left, writes go on after the record says so
@@ -77,8 +77,8 @@ struct DurabilityRequest {
 // What the holder records when it releases the lock.
 struct Release {
   bool released = false;
-  // The database stopped cleanly and `final` is the end of its log: a member at that position has every
-  // write.
+  // The database stopped cleanly and `final` is the end of its log:
+  // a member at that position has every write.
   bool complete = false;
   Position final;
   Name from;  // who released
@@ -108,13 +108,13 @@ struct Record {
   Epoch base = 0;
   // Counts renewals: rises with every write of the record.
   int64_t renewal = 0;
-  // Counts changes of content (everything but renewal and times) within an epoch; with epoch it orders
-  // records.
+  // Counts changes of content (everything but renewal and times) within an epoch;
+  // with epoch it orders records.
   int64_t change = 0;
   Duration lease{};  // L: how long candidates wait
   Durability durability = Durability::kGuarded;
-  // The sync set: an acknowledged write of this epoch is on at least |voters| - freeze + 1 of the voters
-  // (rules S1-S4).
+  // The sync set:
+  // an acknowledged write of this epoch is on at least |voters| - freeze + 1 of the voters (rules S1-S4).
   std::vector<Name> voters;     // sorted
   int32_t freeze = 0;           // q: how many voters a takeover must freeze
   std::vector<Member> members;  // sorted by name
@@ -144,8 +144,8 @@ struct Document {
 
 inline constexpr size_t kMaxDocumentBytes = 256 * 1024;
 
-// Encodes with `unix_ms` as renewTime and `acquire_unix_ms` as acquireTime. A released record gets `unix_ms`
-// for both.
+// Encodes with `unix_ms` as renewTime and `acquire_unix_ms` as acquireTime.
+// A released record gets `unix_ms` for both.
 Document Encode(const Record& record, int64_t unix_ms, int64_t acquire_unix_ms);
 
 // The part of a document that renewals do not change, so that the holder encodes it only once.

@@ -1,5 +1,5 @@
-// Switchover, and the clean handover of a primary that shuts down or is fenced (rows switchover.*,
-// handover.*).
+// Switchover, and the clean handover of a primary that shuts down or is fenced
+// (rows switchover.*, handover.*).
 #include <algorithm>
 #include <utility>
 

@@ -15,8 +15,8 @@ void ActJoin(Context& c) {
   c.out.push_back(Publish{Role::kReplica, c.s.memory.max_epoch});
 }
 
-// The record names this incarnation, but this agent is not acting as holder: it restarted, or its permission
-// lapsed.
+// The record names this incarnation, but this agent is not acting as holder:
+// it restarted, or its permission lapsed.
 static bool OwnRecord(const Context& c) {
   const State& s = c.s;
   const bool fast = InjectedBug(Bug::kFastPath) && s.lock == LockView::kAbsent && s.view != nullptr &&
@@ -49,8 +49,8 @@ static bool HeldInSync(const Context& c) {
 }
 
 // The term is unbroken if the permission never lapsed (the shim's deadline still stands), if the version is
-// that of the last acknowledged write, or if the voters rule out a takeover. The next acknowledged write
-// confirms it.
+// that of the last acknowledged write, or if the voters rule out a takeover.
+// The next acknowledged write confirms it.
 static bool Unbroken(const Context& c) {
   const State& s = c.s;
   const bool known = s.view->epoch == s.memory.held || s.view->epoch == s.tried_epoch;

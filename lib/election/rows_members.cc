@@ -7,8 +7,8 @@
 
 namespace mainstay::election {
 
-// The record needs an early update: a member joined, its data or address changed, or the system identifier
-// became known.
+// The record needs an early update: a member joined, its data or address changed,
+// or the system identifier became known.
 bool MembersChanged(const Context& c) {
   const State& s = c.s;
   if (!MayWrite(c) || s.phase != Phase::kPrimary) return false;

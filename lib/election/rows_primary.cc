@@ -29,8 +29,7 @@ bool Crashed(const Context& c) {
   return c.set().database && c.s.open_epoch != 0 && Dead(c.s) && EngineIdle(c.s) && !c.s.view->paused;
 }
 
-// While the lock's store is down the lock cannot be released, so a restart in place is faster than a
-// failover.
+// While the lock's store is down the lock cannot be released, so restarting in place beats a failover.
 bool CrashFailover(const Context& c) {
   return Crashed(c) &&
          ((SuccessorReady(c) && c.s.store_failures == 0) || c.s.reopen_tries >= 3 || c.set().volatile_data);

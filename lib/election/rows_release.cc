@@ -23,8 +23,8 @@ void ActStepdownDone(Context& c) {
 bool StepdownRetry(const Context& c) { return EngineIdle(c.s) && c.now >= c.s.engine_retry; }
 
 // With a sync set, only the winner of the lock is known to have every write, but its database failed to open.
-// If its log has not grown since it won, nothing was acknowledged, and any member at that position may take
-// over.
+// If its log has not grown since it won, nothing was acknowledged,
+// and any member at that position may take over.
 static bool EndInDoubt(const Context& c) {
   const State& s = c.s;
   return s.in_vain && SyncMode(s) && c.set().database && s.frozen && s.tried_open == s.view->epoch &&

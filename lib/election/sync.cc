@@ -31,8 +31,8 @@ bool KnowsItStreams(const State& s, const Name& name) {
   return p != nullptr && p->report.can_vote && p->report.record_epoch == s.view->epoch;
 }
 
-// The standbys that should acknowledge: those that stream, and those that stopped less than sync_patience
-// ago.
+// The standbys that should acknowledge: those that stream,
+// and those that stopped less than sync_patience ago.
 Names Target(const State& s, MonoTime now) {
   Names out;
   for (const auto& h : s.standbys) {

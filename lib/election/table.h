@@ -1,8 +1,8 @@
 // The election's state machine as a table with one row per transition, modelled on pg_auto_failover's fsm.c.
 // The log, the audit log, `mainstay why` and `mainstay fsm` print a row's sentence.
 //
-// Rows are tried from the top; the first whose phase and condition fit fires; then again from the top, until
-// none fits.
+// Rows are tried from the top; the first whose phase and condition fit fires;
+// then again from the top, until none fits.
 //
 // Comments cite the rules R, Q and S of docs/ARCHITECTURE.md.
 #ifndef MAINSTAY_LIB_ELECTION_TABLE_H_

@@ -11,8 +11,8 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using ::testing::HasSubstr;
 
-// Member b of a, b and c, where nobody has made a record yet: it has data of `history`, and so has nobody who
-// answered before.
+// Member b of a, b and c, where nobody has made a record yet: it has data of `history`,
+// and so has nobody who answered before.
 State First(const std::string& history, uint64_t offset) {
   auto set = std::make_shared<Settings>();
   set->cluster = "shop";
