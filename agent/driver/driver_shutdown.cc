@@ -1,5 +1,4 @@
-// Graceful shutdown: on pod termination or SIGTERM,
-// a primary hands over (switchover) first.
+// Graceful shutdown: on pod termination or SIGTERM, a primary hands over (switchover) first.
 #include <algorithm>
 #include <utility>
 

@@ -1,7 +1,8 @@
 // Reads, writes and watches the lock (ConfigMap, Lease or file) off the loop. Each request is answered
 // exactly once, even if the store hangs.
 //
-//   StoreRunner runner(&loop, &worker, &store, {.timeout = 2s}, [&](election::StoreDone d) { driver.Handle(d); });
+//   StoreRunner runner(&loop, &worker, &store, {.timeout = 2s},
+//                      [&](election::StoreDone d) { driver.Handle(d); });
 //   runner.Update(action.id, action.record, action.if_version);
 //
 // A request still queued at its deadline (behind a hung one) is not sent; one that hangs is answered
