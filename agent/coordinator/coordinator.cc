@@ -49,7 +49,7 @@ constexpr Duration kAct = milliseconds(500);  // from checking the lease to send
 constexpr Duration kLockPollInterval = milliseconds(200);
 constexpr double kReviews = 50;  // token reviews a second
 constexpr Duration kReview = seconds(3);
-constexpr Duration kTurn = seconds(1);  // wakes the loop, or health reports a stall
+constexpr Duration kWakeInterval = seconds(1);  // wakes the loop, or health reports a stall
 
 lease::ElectorOptions ElectorOf(const CoordinatorSettings& s) {
   lease::ElectorOptions o;
@@ -63,8 +63,7 @@ lease::ElectorOptions ElectorOf(const CoordinatorSettings& s) {
   return o;
 }
 
-// Owns all parts of a coordinator. Members are destroyed in reverse order, so callers are declared after what
-// they call.
+// Owns all parts of a coordinator. Members are destroyed in reverse order, so callers are declared last.
 class Coordinator {
  public:
   Coordinator(CoordinatorSettings settings, ConfigSource source)
@@ -80,7 +79,7 @@ class Coordinator {
   void FindListed();
   absl::Status MayChange() const;
   void PollLock();
-  void Turn();
+  void KeepLoopAwake();
   void OnStatus(const std::string& address, std::shared_ptr<const v1::Status> status);
   void Failed(const std::string& address, const absl::Status& why);
   void Reload();
@@ -288,7 +287,7 @@ int Coordinator::Run() {
   FindListed();
   if (pods_ != nullptr) pods_->Start();
   PollLock();
-  Turn();
+  KeepLoopAwake();
   server_->SetServing(true);
   io_.run();
   return Finish();
@@ -301,8 +300,8 @@ void Coordinator::PollLock() {
   if (elector_ != nullptr) loop_.At(loop_.Now() + kLockPollInterval, [this] { PollLock(); });
 }
 
-void Coordinator::Turn() {
-  loop_.At(loop_.Now() + kTurn, [this] { Turn(); });
+void Coordinator::KeepLoopAwake() {
+  loop_.At(loop_.Now() + kWakeInterval, [this] { KeepLoopAwake(); });
 }
 
 void Coordinator::OnStatus(const std::string& address, std::shared_ptr<const v1::Status> status) {

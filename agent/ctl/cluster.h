@@ -29,8 +29,8 @@ struct Seeds {
   std::shared_ptr<rpc::TlsFiles> tls;  // null: none
 };
 Seeds FindSeeds(const CommonFlags& common, const Program& program);
-// Credentials for a remote coordinator, from flags and environment only. The TLS files are null if none are
-// given.
+// Credentials for a remote coordinator, from flags and environment only.
+// The TLS files are null if none are given.
 absl::StatusOr<std::string> CoordinatorToken(const CommonFlags& common, const Program& program);  // "" : none
 absl::StatusOr<std::shared_ptr<rpc::TlsFiles>> CoordinatorTls(const CommonFlags& common,
                                                               const Program& program);
@@ -65,7 +65,7 @@ struct Cluster {
 
 double Seconds(const google::protobuf::Duration& d);
 // An enum value in lower case ("running"); "?" for a value of a newer version.
-std::string WordOf(const google::protobuf::EnumDescriptor* type, int value);
+std::string EnumName(const google::protobuf::EnumDescriptor* type, int value);
 // A member's state in the STATE column of `mainstay status`: "streaming", "hung", "no answer".
 std::string StateText(const Cluster::MemberInfo& known);
 

@@ -57,7 +57,7 @@ std::string MemberTable(const Cluster& cluster, bool colours, bool wide) {
     std::vector<std::string> cells = {Printable(name),
                                       known.own == nullptr && row.role() == v1::ROLE_UNSPECIFIED
                                           ? "-"
-                                          : WordOf(v1::Role_descriptor(), row.role()),
+                                          : EnumName(v1::Role_descriptor(), row.role()),
                                       StateText(known),
                                       row.timeline() == 0 ? "-" : absl::StrCat(row.timeline()),
                                       leads                 ? "-"
@@ -76,7 +76,7 @@ std::string MemberTable(const Cluster& cluster, bool colours, bool wide) {
 std::string LockLine(const Cluster& cluster) {
   const auto& lock = cluster.best->lock();
   std::string out =
-      absl::StrCat(Printable(lock.where()), ": ", WordOf(v1::LockHealth_descriptor(), lock.health()));
+      absl::StrCat(Printable(lock.where()), ": ", EnumName(v1::LockHealth_descriptor(), lock.health()));
   if (lock.has_record_age())
     absl::StrAppend(&out, ", record changed ", FormatSeconds(Seconds(lock.record_age())), " ago");
   if (lock.has_remaining())
@@ -87,21 +87,21 @@ std::string LockLine(const Cluster& cluster) {
 
 std::string DurabilityLine(const Cluster& cluster) {
   const auto& d = cluster.best->durability();
-  const std::string in_force = WordOf(v1::Durability_descriptor(), d.in_force());
+  const std::string in_force = EnumName(v1::Durability_descriptor(), d.in_force());
   std::string out = in_force;
   if (d.wished() != d.in_force())
-    absl::StrAppend(&out, " (requested: ", WordOf(v1::Durability_descriptor(), d.wished()), ")");
+    absl::StrAppend(&out, " (requested: ", EnumName(v1::Durability_descriptor(), d.wished()), ")");
   if (d.configured() != v1::DURABILITY_UNSPECIFIED && d.configured() != d.wished()) {
     absl::StrAppend(&out, " (by `mainstay durability`; configured: ",
-                    WordOf(v1::Durability_descriptor(), d.configured()), ")");
+                    EnumName(v1::Durability_descriptor(), d.configured()), ")");
   }
   if (d.in_force() == v1::DURABILITY_ASYNC) return out + ": the primary acknowledges alone";
   if (d.sync_k() > 0) {
     absl::StrAppend(&out, ": each write waits for ", d.sync_k(), " of ", absl::StrJoin(d.sync_names(), ", "));
   } else {
     absl::StrAppend(&out, d.in_force() == v1::DURABILITY_STRICT
-                              ? ": no standby acknowledges, writes wait"
-                              : ": no standby acknowledges, the primary is alone");
+                              ? ": no replica acknowledges, writes wait"
+                              : ": no replica acknowledges, the primary is alone");
   }
   if (d.voters_size() > 0) {
     absl::StrAppend(&out, "; a failover needs ", d.freeze(), " of ", absl::StrJoin(d.voters(), ", "));
@@ -128,8 +128,8 @@ std::string LossText(const v1::Loss& l, const char* log) {
   return out;
 }
 
-// Shows each member's newest loss. One failover can appear twice: on the new primary and on the member that
-// rejoined.
+// Shows each member's newest loss. One failover can appear twice:
+// on the new primary and on the member that rejoined.
 std::string LossLines(const Cluster& cluster, bool colours) {
   std::string out;
   for (const auto& [name, known] : cluster.members) {
@@ -155,7 +155,7 @@ std::string RestartLines(const Cluster& cluster) {
 // ---- RabbitMQ: no primary, no lock to write under, no position ----
 
 std::string BrokerTable(const Cluster& cluster, bool colours, bool wide) {
-  Table table({"MEMBER", "NODE", "STATE", "READY", "SEES", "DETAIL"}, 5, wide ? kUnbounded : kWidth);
+  Table table({"MEMBER", "NODE", "STATE", "READY", "RUNNING", "DETAIL"}, 5, wide ? kUnbounded : kWidth);
   for (const auto& [name, known] : cluster.members) {
     if (known.own == nullptr || !known.own->has_broker()) {
       table.Add({Printable(name), "-", "no answer", "-", "-", Printable(known.error)}, Colour::kRed);
@@ -163,8 +163,8 @@ std::string BrokerTable(const Cluster& cluster, bool colours, bool wide) {
     }
     const v1::Broker& b = known.own->broker();
     const bool well = b.state() == "running";
-    const std::string sees = absl::StrCat(b.running_size(), "/", b.members_size());
-    table.Add({Printable(name), Printable(b.node()), Printable(b.state()), b.ready() ? "yes" : "no", sees,
+    const std::string running = absl::StrCat(b.running_size(), "/", b.members_size());
+    table.Add({Printable(name), Printable(b.node()), Printable(b.state()), b.ready() ? "yes" : "no", running,
                well ? "" : Printable(b.sentence())},
               well && b.ready() ? Colour::kGreen
               : b.live()        ? Colour::kYellow
@@ -187,12 +187,12 @@ std::string RenderBrokers(const Cluster& cluster, bool colours, bool wide) {
                    Printable(s.database().version()), "  ", Printable(s.broker().cluster_id()), "\n",
                    BrokerTable(cluster, colours, wide));
   for (const std::string& w : s.broker().work())
-    absl::StrAppend(&out, "Work        ", Wrap(Printable(w), 12), "\n");
-  // Only the maintenance leader reports upkeep.
+    absl::StrAppend(&out, "Maintenance ", Wrap(Printable(w), 12), "\n");
+  // Only the maintenance leader reports on the definitions.
   for (const auto& [name, known] : cluster.members) {
     if (known.own == nullptr) continue;
     for (const std::string& u : known.own->broker().upkeep())
-      absl::StrAppend(&out, "Upkeep      ", Wrap(Printable(u), 12), "\n");
+      absl::StrAppend(&out, "Definitions ", Wrap(Printable(u), 12), "\n");
   }
   out += RestartLines(cluster);
   for (const std::string& w : cluster.warnings) {

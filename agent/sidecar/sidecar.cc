@@ -1,7 +1,5 @@
 #include "agent/sidecar/sidecar.h"
 
-#include <unistd.h>
-
 #include <boost/asio/io_context.hpp>
 #include <csignal>
 #include <cstdio>
@@ -34,6 +32,7 @@
 #include "agent/sidecar/reload.h"
 #include "agent/sidecar/resource_watch.h"
 #include "agent/sidecar/sentinel_listener.h"
+#include "agent/sidecar/shutdown.h"
 #include "agent/sidecar/signals.h"
 #include "agent/sidecar/wal_archive.h"
 #include "lib/base/log.h"
@@ -48,8 +47,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// Owns all parts of an agent. Members are destroyed in reverse order, so each is declared after those it
-// calls.
+// Owns all parts of an agent. Members are destroyed in reverse order, so callers are declared last.
 class Sidecar {
  public:
   explicit Sidecar(const SidecarOptions& options)
@@ -115,8 +113,8 @@ class Sidecar {
   int code_ = kExitStopped;
 };
 
-// The data volume may appear later (another container prepares it). Waits for it, with a warning, until
-// SIGTERM.
+// The data volume may appear later (another container prepares it).
+// Waits for it, with a warning, until SIGTERM.
 absl::StatusOr<election::PersistentState> Sidecar::LoadPersistentState() {
   LogLimiter limiter(seconds(10));
   for (;;) {
@@ -335,12 +333,12 @@ std::string Sidecar::Reload() {
 // On the engine's thread: a slow disk must not hold up the loop, which renews the lock.
 void Sidecar::KeepConfig() {
   engine_worker_->Run([source = options_.source, config = config_, environment = options_.environment] {
-    SaveLastGoodConfig(source, config, environment);
+    SaveAcceptedConfig(source, config, environment);
   });
 }
 
-// A reload that found no change suggests that a ConfigMap update has not reached the pod yet: fetch it and
-// check again.
+// A reload that found no change suggests that a ConfigMap update has not reached the pod yet:
+// fetch it and check again.
 void Sidecar::AwaitFiles() {
   if (labels_ == nullptr) return;
   labels_->RefreshMountedFiles();
@@ -378,13 +376,7 @@ int Sidecar::Finish() {
   all = engine_worker_->Stop(seconds(2)) && all;
   all = volume_worker_->Stop(seconds(1)) && all;
   if (labels_ != nullptr) labels_->Stop(seconds(1));
-  driver_->journal().Lifecycle("agent.stop",
-                               code_ == kExitStopped ? audit::Stage::kCompleted : audit::Stage::kFailed,
-                               "the agent ends");
-  driver_->journal().Close("the agent ended first");
-  all = outputs_->Stop(seconds(1)) && all;
-  if (!all) _exit(code_);  // a thread that hangs still uses what would be destroyed now
-  return code_;
+  return FinishShutdown(&driver_->journal(), outputs_.get(), code_, all);
 }
 
 }  // namespace

@@ -80,7 +80,7 @@ std::string SwitchoverWaitsFor(const Context& c);  // "": nothing, or no switcho
 // Back-off: settings.retry, doubled with each failure up to 16 times it, and never more than `at_most`.
 void Retry(Context& c, MonoTime* at, int failures, Duration at_most = std::chrono::minutes(1));
 
-// ---- events into facts (ingest.cc, ingest_database.cc, ingest_peers.cc) ----
+// ---- events into facts (ingest.cc, ingest_database.cc, ingest_peers.cc, ingest_admin.cc) ----
 void Ingest(Context& c, const Event& event);
 void IngestDb(Context& c, const DbReport& e);
 void IngestEngine(Context& c, const EngineDone& e);
@@ -105,8 +105,8 @@ bool SafeSets(int32_t k, int32_t q, const std::vector<Name>& voters, const std::
 SyncStep NextSyncStep(const State& s, MonoTime now);
 SyncNames OpeningSync(const State& s);  // the sync set that a database is opened with
 std::vector<Member> SyncPeers(const State& s);
-// Changes whenever the database's standby names must be set again: they contain the epoch and each standby's
-// data identity.
+// Changes whenever the database's standby names must be set again:
+// they contain the epoch and each standby's data identity.
 std::string SyncKey(const Name& self, Epoch epoch, const SyncNames& sync, const std::vector<Member>& members);
 
 // ---- taking over (takeover.cc, takeover_decision.cc), rules Q1-Q4, S5-S7 ----

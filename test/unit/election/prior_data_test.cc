@@ -11,8 +11,8 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using ::testing::HasSubstr;
 
-// Member b of a, b and c, where nobody has made a record yet: it has data of `history`, and so has nobody who
-// answered before.
+// Member b of a, b and c, where nobody has made a record yet: it has data of `history`,
+// and so has nobody who answered before.
 State First(const std::string& history, uint64_t offset) {
   auto set = std::make_shared<Settings>();
   set->cluster = "shop";
@@ -112,7 +112,7 @@ TEST(PriorData, AFormerClustersLockChoosesNothing) {
 }
 
 // Its server may load for longer than a lease: the others must not reinitialize meanwhile.
-TEST(PriorData, WhoHasSomeIsNotEmptyBesideAFormerClustersLock) {
+TEST(PriorData, AMemberWithDataIsNotEmptyUnderAFormerClustersLock) {
   State s = Former(First("x", 700));
   EXPECT_FALSE(Describe(s, kNow).empty);
   EXPECT_EQ(Describe(s, kNow).system_id, "") << "they are not the cluster's";
