@@ -34,7 +34,8 @@ class PostgresqlChecker {
     for (int i = 0; i < p_.hba_size(); ++i) {
       const auto problem = engine::postgres::CheckHbaLine(p_.hba(i));
       if (!problem.what.empty())
-        add_(absl::StrCat("postgresql.hba[", i, "]"), p_.hba(i), problem.what, problem.remedy);
+        add_(absl::StrCat("postgresql.hba[", i, "]"), engine::postgres::RedactHbaLine(p_.hba(i)),
+             problem.what, problem.remedy);
     }
     for (int i = 0; i < p_.initdb_size(); ++i) {
       if (!absl::StartsWith(p_.initdb(i), "-")) {

@@ -339,7 +339,7 @@ void BuildGrammar(CLI::App* root, CommandLine* p) {
       root->add_subcommand("config", "check, print, document, show or change the configuration");
   config->require_subcommand(1);
   AddAgentFlags(verb(config, "check", "validate a configuration and list all errors"), p);
-  CLI::App* print = verb(config, "print", "print the effective settings");
+  CLI::App* print = verb(config, "print", "print the effective settings, inline secrets included");
   AddAgentFlags(print, p);
   print->add_flag("--origin", p->origin, "show where each value comes from");
   verb(config, "docs", "print the reference of all settings, as Markdown");

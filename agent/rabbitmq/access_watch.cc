@@ -130,7 +130,7 @@ absl::StatusOr<std::string> AccessWatch::Shared::ReadOn() {
 }
 
 void AccessWatch::Shared::ForwardLine(const audit::DatabaseLine& line) {
-  if (audit::IsOwnScrape(line) || audit::WeightOf(line) < least) return;
+  if (audit::IsOwnScrape(line) || audit::SeverityOf(line) < least) return;
   if (audit::ClassOf(line) == audit::LogClass::kLog && !limit.Allow(BootClock().Now())) {
     ++missing.lines;
     missing.bytes += line.bytes();

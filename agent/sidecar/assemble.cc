@@ -212,7 +212,7 @@ absl::StatusOr<BuiltEngine> BuildEngine(const Config& config, audit::Log* log) {
           auto redis, engine::redis::RedisEngine::Create(RedisOptions(config, log, own_kills, last_error)));
       BuiltEngine built = Built(std::move(redis), RedisSettings);
       built.log_line = [last_error](const audit::DatabaseLine& line) {
-        if (audit::WeightOf(line) >= audit::LogWeight::kWarn) last_error->Set(line.message.head());
+        if (audit::SeverityOf(line) >= audit::LogSeverity::kWarn) last_error->Set(line.message.head());
       };
       built.own_kills = std::move(own_kills);
       return built;
@@ -225,7 +225,7 @@ absl::StatusOr<BuiltEngine> BuildEngine(const Config& config, audit::Log* log) {
       BuiltEngine built = Built(std::move(postgres), PostgresSettings);
       built.log_line = [refused, last_error](const audit::DatabaseLine& line) {
         if (line.sqlstate == kReadOnlyTransaction) refused->Add(line.pid);
-        if (line.user.empty() && audit::WeightOf(line) == audit::LogWeight::kError)
+        if (line.user.empty() && audit::SeverityOf(line) == audit::LogSeverity::kError)
           last_error->Set(line.message.head());
       };
       return built;

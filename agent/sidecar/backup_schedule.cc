@@ -18,7 +18,7 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/conninfo.h"
 #include "lib/net/backoff.h"
 #include "lib/store/object_store.h"
 
@@ -42,7 +42,7 @@ BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::strin
   std::vector<BackupSource> sources;
   for (const rpc::ReplicaView* standby : standbys) {
     for (const rpc::MemberView& member : view.members) {
-      const auto at = engine::postgres::ParseHostPort(member.db_address);
+      const auto at = engine::postgres::ParseDatabaseAddress(member.db_address);
       if (member.name == standby->name && at.ok())
         sources.push_back({member.name, at->host, at->port, member.peer_address});
     }

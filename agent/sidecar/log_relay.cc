@@ -104,7 +104,7 @@ void LogRelay::Shared::Take(const shim::LogBytes& chunk) {
 
 void LogRelay::Shared::Line(const audit::DatabaseLine& line) {
   if (seen) seen(line);
-  if (audit::WeightOf(line) < least) return;
+  if (audit::SeverityOf(line) < least) return;
   // pgaudit's lines are never rate-limited: an audit trail must be complete.
   if (audit::ClassOf(line) != audit::LogClass::kAudit && !limit.Allow(BootClock().Now())) {
     ++limited.lines;

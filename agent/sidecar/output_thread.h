@@ -34,7 +34,7 @@ class LogLimit {
 };
 
 struct LogRelayOptions {
-  audit::LogWeight least = audit::LogWeight::kInfo;
+  audit::LogSeverity least = audit::LogSeverity::kInfo;
   int64_t rate = 1000;  // of classes log and slow_query; 0: no limit
   int64_t burst = 5000;
 };
@@ -51,7 +51,7 @@ class OutputThread : public BackgroundThread {
   bool Put(const std::function<std::string(const audit::Identity&, uint64_t, int64_t)>& format);
 
   audit::Log* const out;
-  audit::LogWeight least = audit::LogWeight::kInfo;
+  audit::LogSeverity least = audit::LogSeverity::kInfo;
   LogLimit limit;
 
  private:

@@ -37,16 +37,16 @@ LogRelayOptions RelayOptions(const Config& config) {
   LogRelayOptions o;
   switch (config.database_log.level) {
     case LogLevel::kDebug:
-      o.least = audit::LogWeight::kDebug;
+      o.least = audit::LogSeverity::kDebug;
       break;
     case LogLevel::kInfo:
-      o.least = audit::LogWeight::kInfo;
+      o.least = audit::LogSeverity::kInfo;
       break;
     case LogLevel::kWarn:
-      o.least = audit::LogWeight::kWarn;
+      o.least = audit::LogSeverity::kWarn;
       break;
     case LogLevel::kError:
-      o.least = audit::LogWeight::kError;
+      o.least = audit::LogSeverity::kError;
       break;
   }
   o.rate = config.database_log.rate;

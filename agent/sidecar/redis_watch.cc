@@ -239,7 +239,7 @@ void RedisWatch::Shared::ReportEntries(const redis::ServerLogBatch& turn, const 
   for (const ServerLogEntry& e : turn.events) {
     if (stopping) return;
     const audit::DatabaseLine line = ToLine(e);
-    if (audit::WeightOf(line) < least) continue;
+    if (audit::SeverityOf(line) < least) continue;
     if (e.kind != ServerLogEntry::Kind::kDenied && !limit.Allow(BootClock().Now())) {
       ++limited;
       continue;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
+#include "lib/engine/host_port.h"
 #include "lib/engine/redis/text/names.h"
 
 namespace mainstay::agent {
@@ -19,7 +20,7 @@ constexpr size_t kMaxPasswordFile = 4096;
 constexpr Duration kRepublishInterval = std::chrono::milliseconds(500);
 
 std::optional<sentinel::Address> ToAddress(const std::string& host_port) {
-  std::optional<engine::redis::HostPort> at = engine::redis::ParseHostPort(host_port);
+  std::optional<engine::HostPort> at = engine::ParseHostPort(host_port);
   if (!at.has_value()) return std::nullopt;
   return sentinel::Address{std::move(at->host), at->port};
 }

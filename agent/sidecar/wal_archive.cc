@@ -15,6 +15,7 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/text/conninfo.h"
 #include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/slot_plan.h"
 #include "lib/store/object_store.h"
@@ -49,7 +50,7 @@ backup::ServerLogin Login(const PostgresqlConfig& p) {
 std::optional<backup::ServerLogin> PrimaryLogin(const PostgresqlConfig& p, const rpc::StatusView& view) {
   for (const rpc::MemberView& member : view.members) {
     if (member.name != view.leader || member.name == view.member) continue;
-    const auto at = engine::postgres::ParseHostPort(member.db_address);
+    const auto at = engine::postgres::ParseDatabaseAddress(member.db_address);
     if (at.ok())
       return backup::ServerLogin{
           .host = at->host, .port = at->port, .user = p.replication_role, .password_file = p.password_file};

@@ -20,17 +20,17 @@ constexpr absl::string_view kDurationMark = "duration: ";
 
 struct Severity {
   absl::string_view name;
-  LogWeight weight;
+  LogSeverity severity;
 };
 constexpr Severity kSeverities[] = {
-    {"LOG", LogWeight::kInfo},        {"ERROR", LogWeight::kError},    {"FATAL", LogWeight::kError},
-    {"WARNING", LogWeight::kWarn},    {"NOTICE", LogWeight::kInfo},    {"INFO", LogWeight::kInfo},
-    {"PANIC", LogWeight::kError},     {"DEBUG", LogWeight::kDebug},    {"DEBUG1", LogWeight::kDebug},
-    {"DEBUG2", LogWeight::kDebug},    {"DEBUG3", LogWeight::kDebug},   {"DEBUG4", LogWeight::kDebug},
-    {"DEBUG5", LogWeight::kDebug},    {"debug", LogWeight::kDebug},    {"verbose", LogWeight::kDebug},
-    {"notice", LogWeight::kInfo},     {"warning", LogWeight::kWarn},   {"info", LogWeight::kInfo},
-    {"error", LogWeight::kError},     {"critical", LogWeight::kError}, {"alert", LogWeight::kError},
-    {"emergency", LogWeight::kError},
+    {"LOG", LogSeverity::kInfo},        {"ERROR", LogSeverity::kError},    {"FATAL", LogSeverity::kError},
+    {"WARNING", LogSeverity::kWarn},    {"NOTICE", LogSeverity::kInfo},    {"INFO", LogSeverity::kInfo},
+    {"PANIC", LogSeverity::kError},     {"DEBUG", LogSeverity::kDebug},    {"DEBUG1", LogSeverity::kDebug},
+    {"DEBUG2", LogSeverity::kDebug},    {"DEBUG3", LogSeverity::kDebug},   {"DEBUG4", LogSeverity::kDebug},
+    {"DEBUG5", LogSeverity::kDebug},    {"debug", LogSeverity::kDebug},    {"verbose", LogSeverity::kDebug},
+    {"notice", LogSeverity::kInfo},     {"warning", LogSeverity::kWarn},   {"info", LogSeverity::kInfo},
+    {"error", LogSeverity::kError},     {"critical", LogSeverity::kError}, {"alert", LogSeverity::kError},
+    {"emergency", LogSeverity::kError},
 };
 
 // The fields of one record of CSV; an unfinished last one counts.
@@ -160,27 +160,27 @@ const char* ToString(LogClass c) {
   return "?";
 }
 
-const char* ToString(LogWeight w) {
-  switch (w) {
-    case LogWeight::kDebug:
+const char* ToString(LogSeverity severity) {
+  switch (severity) {
+    case LogSeverity::kDebug:
       return "debug";
-    case LogWeight::kInfo:
+    case LogSeverity::kInfo:
       return "info";
-    case LogWeight::kWarn:
+    case LogSeverity::kWarn:
       return "warn";
-    case LogWeight::kError:
+    case LogSeverity::kError:
       return "error";
   }
   return "?";
 }
 
-LogWeight WeightOf(const DatabaseLine& line) {
+LogSeverity SeverityOf(const DatabaseLine& line) {
   for (const Severity& s : kSeverities) {
-    if (line.severity == s.name) return s.weight;
+    if (line.severity == s.name) return s.severity;
   }
-  if (line.sqlstate.size() != 5 || absl::StartsWith(line.sqlstate, "00")) return LogWeight::kInfo;
-  return absl::StartsWith(line.sqlstate, "01") || absl::StartsWith(line.sqlstate, "02") ? LogWeight::kWarn
-                                                                                        : LogWeight::kError;
+  if (line.sqlstate.size() != 5 || absl::StartsWith(line.sqlstate, "00")) return LogSeverity::kInfo;
+  return absl::StartsWith(line.sqlstate, "01") || absl::StartsWith(line.sqlstate, "02") ? LogSeverity::kWarn
+                                                                                        : LogSeverity::kError;
 }
 
 LogClass ClassOf(const DatabaseLine& line) {
@@ -238,7 +238,8 @@ std::string Format(const DatabaseLine& l, const Identity& who, uint64_t seq, int
   for (const size_t cap : {size_t{6144}, size_t{2048}, size_t{512}, size_t{128}, size_t{32}}) {
     out.clear();
     JsonObject o(&out, cap);
-    AppendHead(o, l.unix_us != 0 ? l.unix_us : now_unix_us, ToString(WeightOf(l)), who, seq, ToString(clazz));
+    AppendHead(o, l.unix_us != 0 ? l.unix_us : now_unix_us, ToString(SeverityOf(l)), who, seq,
+               ToString(clazz));
     // pgaudit's text is in `audit` already.
     o.Text("msg", audit.has_value()
                       ? absl::StrCat("AUDIT: ", audit->type, " ", audit->clazz, " ", audit->command)

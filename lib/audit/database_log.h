@@ -58,8 +58,8 @@ enum class LogClass : uint8_t {
 const char* ToString(LogClass c);  // "slow_query"
 
 // In order of severity.
-enum class LogWeight : uint8_t { kDebug, kInfo, kWarn, kError };
-const char* ToString(LogWeight w);  // "info"
+enum class LogSeverity : uint8_t { kDebug, kInfo, kWarn, kError };
+const char* ToString(LogSeverity w);  // "info"
 
 // What pgaudit wrote behind "AUDIT: ".
 struct PgAudit {
@@ -116,7 +116,7 @@ struct DatabaseLine {
 };
 
 // By severity, or by SQLSTATE where that is translated.
-LogWeight WeightOf(const DatabaseLine& line);
+LogSeverity SeverityOf(const DatabaseLine& line);
 LogClass ClassOf(const DatabaseLine& line);
 // Parses "duration: 12.345 ms ...".
 std::optional<double> DurationMs(absl::string_view message);

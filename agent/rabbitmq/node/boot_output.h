@@ -19,7 +19,7 @@ class BootOutput {
   }
   // Keeps the first errors: later ones come from processes that depended on the one that failed.
   void Add(const audit::DatabaseLine& line) {
-    if (!line.severity.empty() && audit::WeightOf(line) < audit::LogWeight::kError) return;
+    if (!line.severity.empty() && audit::SeverityOf(line) < audit::LogSeverity::kError) return;
     const std::lock_guard<std::mutex> guard(mutex_);
     if (words_.size() < kMost) words_ += line.message.head() + "\n";
   }

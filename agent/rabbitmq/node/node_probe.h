@@ -49,7 +49,7 @@ class NodeProbe {
   const std::string node_;
   erlang::Client client_;
   rabbitmq::Control control_;
-  erlang::Backoff backoff_;
+  erlang::ReconnectDelay backoff_;
   bool introduced_ = false;  // version and cluster id of this connection are known
 };
 

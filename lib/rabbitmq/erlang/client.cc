@@ -25,7 +25,7 @@ std::string MakeSelf(absl::string_view node) {
                       at == absl::string_view::npos ? absl::string_view("localhost") : node.substr(at + 1));
 }
 
-void Backoff::Failed(MonoTime now) {
+void ReconnectDelay::Failed(MonoTime now) {
   next_ = now + pause_;
   pause_ = std::min<Duration>(2 * pause_, std::chrono::seconds(5));
 }

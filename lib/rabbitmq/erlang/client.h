@@ -5,7 +5,7 @@
 //   MAINSTAY_RETURN_IF_ERROR(client.Connect(3s));
 //   MAINSTAY_ASSIGN_OR_RETURN(Term alarms, client.Call("rabbit_alarm", "get_alarms", {}, 3s));
 //
-// A connection error closes the client; the caller reconnects with Backoff. KeepAlive must run at least every
+// A connection error closes the client; the caller reconnects with ReconnectDelay. KeepAlive must run at least every
 // 15 s between calls, because a node drops a peer that ignores its ticks for 60 s.
 //
 // A call blocks up to its deadline and 10 ms, never longer, whatever the node does. Errors name the node, the
@@ -75,10 +75,10 @@ class Client : public Caller {
 };
 
 // How long to wait before the next attempt to connect: 0.1 s at first, doubling up to 5 s.
-class Backoff {
+class ReconnectDelay {
  public:
   void Failed(MonoTime now);
-  void Succeeded() { *this = Backoff(); }
+  void Succeeded() { *this = ReconnectDelay(); }
   bool Due(MonoTime now) const { return now >= next_; }
   MonoTime next() const { return next_; }
 

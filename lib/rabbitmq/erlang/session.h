@@ -26,7 +26,7 @@ class Session : public Caller {
   absl::Status EnsureConnected(Duration deadline);
 
   Client client_;
-  Backoff backoff_;
+  ReconnectDelay backoff_;
   absl::Status last_;  // why the last attempt to connect failed
 };
 

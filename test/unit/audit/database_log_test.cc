@@ -72,7 +72,7 @@ TEST(PgStderr, FieldsAndContinuationsInPiecesOfAnySize) {
     EXPECT_EQ(l.message.head(), "relation \"x\" does not exist at character 15");
     EXPECT_EQ(l.hint.head(), "look again");
     EXPECT_EQ(l.statement.head(), "select *\nfrom x\n\twhere true");
-    EXPECT_EQ(WeightOf(l), LogWeight::kError);
+    EXPECT_EQ(SeverityOf(l), LogSeverity::kError);
     EXPECT_EQ(ClassOf(l), LogClass::kLog);
     EXPECT_EQ(ClassOf(lines[1]), LogClass::kSlowQuery);
     EXPECT_DOUBLE_EQ(*DurationMs(lines[1].message.head()), 1234.567);

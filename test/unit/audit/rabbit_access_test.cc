@@ -16,7 +16,7 @@ TEST(RabbitAccess, AChangeIsAudit) {
   EXPECT_EQ(l.user, "eve b");
   EXPECT_EQ(l.application, "curl/7.88");
   EXPECT_EQ(l.unix_us, 1797628502000000);
-  EXPECT_EQ(WeightOf(l), LogWeight::kInfo);
+  EXPECT_EQ(SeverityOf(l), LogSeverity::kInfo);
   ASSERT_TRUE(l.event.has_value());
   EXPECT_EQ(l.event->name, "http.request");
 }
@@ -29,7 +29,7 @@ TEST(RabbitAccess, ReadsAndRefusals) {
   const DatabaseLine denied = RabbitAccessLine(
       R"(10.0.0.7 - - [18/Dec/2026:21:15:02 +0000] "GET /api/overview HTTP/1.1" 401 5 "" "")");
   EXPECT_EQ(ClassOf(denied), LogClass::kDenied);
-  EXPECT_EQ(WeightOf(denied), LogWeight::kWarn);
+  EXPECT_EQ(SeverityOf(denied), LogSeverity::kWarn);
 }
 
 TEST(RabbitAccess, WhatAClientChoosesIsNoFieldOfAnother) {

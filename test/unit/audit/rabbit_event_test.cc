@@ -23,7 +23,7 @@ TEST(RabbitEvent, WhoDidWhat) {
   EXPECT_EQ(l.database, "/");
   EXPECT_EQ(l.unix_us, 1796083200123000);
   EXPECT_EQ(l.message.head(), "permission.created: user bob");
-  EXPECT_EQ(WeightOf(l), LogWeight::kInfo);
+  EXPECT_EQ(SeverityOf(l), LogSeverity::kInfo);
 }
 
 TEST(RabbitEvent, ARefusedLoginHasItsAddress) {
@@ -32,7 +32,7 @@ TEST(RabbitEvent, ARefusedLoginHasItsAddress) {
       {{"name", "eve"}, {"peer_host", "{127,0,0,1}"}, {"peer_port", "40000"}, {"error", "refused"}});
   EXPECT_EQ(l.user, "eve");
   EXPECT_EQ(l.remote, "127.0.0.1(40000)");
-  EXPECT_EQ(WeightOf(l), LogWeight::kWarn);
+  EXPECT_EQ(SeverityOf(l), LogSeverity::kWarn);
 }
 
 TEST(RabbitEvent, ALineOfOurs) {

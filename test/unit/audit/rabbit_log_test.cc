@@ -46,7 +46,7 @@ TEST(RabbitLog, RecordsBannerAndTheFirstRecordGluedToIt) {
     EXPECT_EQ(lines[2].backend, "rabbitmq.prelaunch");
     EXPECT_EQ(lines[2].location, "rabbit.erl:806");
     EXPECT_EQ(lines[3].message.head(), "\xc3\xbc");
-    EXPECT_EQ(WeightOf(lines[3]), LogWeight::kError);
+    EXPECT_EQ(SeverityOf(lines[3]), LogSeverity::kError);
     EXPECT_EQ(lines[4].message.head(), " completed with 3 plugins.");
   }
 }

@@ -58,11 +58,11 @@ TEST(RedisLog, HeadAndText) {
     EXPECT_EQ(lines[0].severity, "notice");
     EXPECT_EQ(lines[0].backend, "primary");
     EXPECT_EQ(lines[0].message.head(), "Background saving started by pid 4712");
-    EXPECT_EQ(WeightOf(lines[0]), LogWeight::kInfo);
+    EXPECT_EQ(SeverityOf(lines[0]), LogSeverity::kInfo);
     EXPECT_EQ(lines[1].backend, "child");
     EXPECT_EQ(lines[2].backend, "replica");
-    EXPECT_EQ(WeightOf(lines[2]), LogWeight::kWarn);
-    EXPECT_EQ(WeightOf(lines[3]), LogWeight::kDebug);
+    EXPECT_EQ(SeverityOf(lines[2]), LogSeverity::kWarn);
+    EXPECT_EQ(SeverityOf(lines[3]), LogSeverity::kDebug);
     EXPECT_EQ(lines[4].severity, "");
     EXPECT_EQ(lines[4].message.head(), "                _._");
     EXPECT_EQ(ClassOf(lines[5]), LogClass::kDenied);

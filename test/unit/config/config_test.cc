@@ -209,7 +209,8 @@ TEST(Config, InvalidDatabaseSettingsAreReportedBeforeTheStart) {
   const std::string text = std::string(kGood) + R"(    fsync: off
     max_connections: 2
     synchronous_commit: local
-  hba: ["host all all 10.0.0.0/8 trust", "host all all 10.0.0.0/8 scram-sha-256"]
+  hba: ["host all all 10.0.0.0/8 trust", "host all all 10.0.0.0/8 scram-sha-256",
+        'host all trust all ldap "ldapbindpasswd=two words"']
 )";
   const std::string problems = Load(text).Problems();
   EXPECT_THAT(problems,
@@ -220,6 +221,8 @@ TEST(Config, InvalidDatabaseSettingsAreReportedBeforeTheStart) {
               HasSubstr("postgresql.parameters.synchronous_commit = local acknowledges writes that"));
   EXPECT_THAT(problems, HasSubstr("m.yaml:17: postgresql.hba[0] = "));
   EXPECT_THAT(problems, Not(HasSubstr("hba[1]")));
+  EXPECT_THAT(problems, HasSubstr("hba[2]"));
+  EXPECT_THAT(problems, Not(HasSubstr("words")));
 }
 
 TEST(Config, AccessControlForHttpChanges) {

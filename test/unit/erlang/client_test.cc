@@ -338,8 +338,8 @@ TEST(ErlangSession, PausesAfterWhatFailed) {
   EXPECT_EQ(second, first);  // at once: nothing was tried
 }
 
-TEST(Backoff, GrowsToFiveSeconds) {
-  Backoff b;
+TEST(ReconnectDelay, GrowsToFiveSeconds) {
+  ReconnectDelay b;
   MonoTime now = MonoTime::FromNanos(0);
   EXPECT_TRUE(b.Due(now));
   b.Failed(now);
