@@ -40,6 +40,8 @@ class RabbitMaintenance(unittest.TestCase):
     def tearDown(self):
         """After every fault: healthy by itself, one cluster, messages flow."""
         self.cluster.wait_healthy()
+        # A repair whose plan was deleted is not on record while it adds replicas; the next lost disk would cost a queue its quorum.
+        wait("every queue has three replicas", lambda: self.replicas() == [3, 3, 3], 60)
         took = time.monotonic() - self.begin
         before = self.load.account()["confirmed"]
         wait("messages are confirmed", lambda: self.load.account()["confirmed"] > before + 20, 60)

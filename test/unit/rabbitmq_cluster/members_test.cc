@@ -31,6 +31,18 @@ TEST(Repair, ALostDiskStepByStep) {
   EXPECT_EQ(c.Take(), "watch");
 }
 
+// A second disk is lost before the queue has regained its third replica.
+TEST(Repair, AQueueThatLostItsQuorumIsNamedWithTheWayOut) {
+  ACluster c;
+  c.LoseDisk("n3");
+  c.queue().leader.clear();
+  EXPECT_THAT(Findings(c.view, c.cluster_plan), Contains(testing::StartsWith("no leader: ")));
+  std::erase(c.queue().members, "rabbit@h2");
+  EXPECT_THAT(
+      Findings(c.view, c.cluster_plan),
+      Contains(testing::StartsWith("too many replicas were on lost disks: restore a disk, or delete queue")));
+}
+
 TEST(Repair, AFormerFirstMemberIsRepairedLikeAnyOther) {
   ACluster c(3, "n2");
   c.LoseDisk("n1");

@@ -24,12 +24,22 @@ void CutsNow(const View& v, std::vector<std::string>* out) {
   }
 }
 
+// Such a queue cannot elect a leader, so it cannot drop the lost replica either.
+bool LostItsQuorum(const PlanContext& c, const QueueFacts& q) {
+  size_t lost = 0;
+  for (const MemberEntry& e : c.m.members)
+    if (c.Lost(e) && Contains(q.members, e.node)) ++lost;
+  return q.leader.empty() && lost > 0 && lost * 2 >= q.members.size();
+}
+
 void OfQueues(const PlanContext& c, std::vector<std::string>* out) {
-  std::vector<std::string> leaderless, few, orphans;
+  std::vector<std::string> leaderless, few, orphans, without_quorum;
   for (const QueueFacts& q : c.v.queues) {
     const std::string name = NameOf(q);
     if (c.Orphan(q))
       orphans.push_back(name);
+    else if (LostItsQuorum(c, q))
+      without_quorum.push_back(name);
     else if (q.leader.empty())
       leaderless.push_back(name);
     else if (q.online.size() < c.Target(q))
@@ -37,6 +47,9 @@ void OfQueues(const PlanContext& c, std::vector<std::string>* out) {
   }
   if (!orphans.empty())
     out->push_back(absl::StrCat("all replicas were on removed members: delete ", Listed(orphans)));
+  if (!without_quorum.empty())
+    out->push_back(absl::StrCat("too many replicas were on lost disks: restore a disk, or delete ",
+                                Listed(without_quorum)));
   if (!leaderless.empty()) out->push_back(absl::StrCat("no leader: ", Listed(leaderless)));
   if (!few.empty()) out->push_back(absl::StrCat("too few replicas are online: ", Listed(few)));
 }
