@@ -1,4 +1,4 @@
-// The address of a member's database.
+// Host and port of a member's database, as the record and the configuration spell them.
 #ifndef MAINSTAY_LIB_ENGINE_HOST_PORT_H_
 #define MAINSTAY_LIB_ENGINE_HOST_PORT_H_
 
