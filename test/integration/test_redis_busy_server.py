@@ -128,6 +128,7 @@ class Trouble(RedisCase):
             for n in range(2000):
                 if answer(p, "SET", f"m:{n}", "x" * 10_000) != "OK":
                     break
+            self.set_all({"maxmemory": "4mb"})  # at the very limit, a freed replication buffer makes room again
             self.assertRegex(answer(p, "SET", "m", "x" * 10_000), "^OOM")
             self.stays(p, 4, epoch)
             self.assertEqual(self.database(p).get("verdict"), "ok")

@@ -162,6 +162,8 @@ class Losses(SeenCase):
         os.rename(c.lock_dir, away)
         try:
             c.wait("it gives up", lambda: p.info().get("role") != "master", BOUND, 0.05)
+            # Paused before it has cancelled the shim's deadline, the agent would leave the server to be killed later.
+            p.told(BOUND, lambda e: e.get("action") in ("role.kill", "role.demote") and e.get("stage") in ("completed", "failed"))
             p.agent.pause()
         finally:
             os.rename(away, c.lock_dir)

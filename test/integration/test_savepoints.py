@@ -58,15 +58,15 @@ class Savepoints(ClusterCase):
         for m in self.c.members:
             m.start()
         self.c.wait_ready(BOUND)
-        self.finish(load)
 
         def lowered(m):
             try:
                 return m.superuser("SHOW max_connections") == "60"
             except Failure:
                 return False
-        for m in self.c.members:  # else these restarts fall into the next test
+        for m in self.c.members:  # else these restarts fall into the comparison of the rows
             self.c.wait(f"{m.name} has restarted with the new value", lambda m=m: lowered(m), 2 * BOUND, 1)
+        self.finish(load)
 
     def test_nothing_is_left_of_an_opening_that_failed(self):
         """With recovery.signal a primary does not start again."""

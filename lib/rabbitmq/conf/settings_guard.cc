@@ -62,7 +62,10 @@ std::map<std::string, std::string> RefusedParameters(absl::string_view words,
 
 std::string BootError(absl::string_view words) {
   std::vector<std::string> listed;
-  std::string startup, last;
+  // RabbitMQ prints the error twice, to its log and line by line to standard error. The log's copy may arrive
+  // in the middle of the other, so the longest copy counts.
+  std::string startup, copy, last;
+  absl::string_view first_line;
   bool goes_on = false;  // a term over several lines
   for (const absl::string_view line : absl::StrSplit(words, '\n')) {
     const absl::string_view bare = Bare(line);
@@ -70,14 +73,18 @@ std::string BootError(absl::string_view words) {
       goes_on = false;
       continue;
     }
-    if (goes_on) absl::StrAppend(&startup, absl::EndsWith(startup, "{") ? "" : " ", bare);
     if (absl::StrContains(line, "  - ") && std::find(listed.begin(), listed.end(), bare) == listed.end())
       listed.emplace_back(bare);
-    if (startup.empty() &&
-        (absl::StartsWith(bare, "Error during startup:") || absl::StartsWith(bare, "error:"))) {
-      startup = std::string(bare);
+    if (first_line.empty() &&
+        (absl::StartsWith(bare, "Error during startup:") || absl::StartsWith(bare, "error:")))
+      first_line = bare;
+    if (bare == first_line) {
+      copy = std::string(bare);
       goes_on = true;
+    } else if (goes_on) {
+      absl::StrAppend(&copy, absl::EndsWith(copy, "{") ? "" : " ", bare);
     }
+    if (copy.size() > startup.size()) startup = copy;
     last = std::string(bare);
   }
   return Cut(!listed.empty() ? absl::StrJoin(listed, "; ") : !startup.empty() ? startup : last, 400);

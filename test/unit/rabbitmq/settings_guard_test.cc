@@ -52,6 +52,11 @@ TEST(BrokerOutput, NamesTheRejectedSettings) {
   EXPECT_THAT(BootError(kBoot), HasSubstr("unknown variable: no.such; Error transforming"));
   EXPECT_EQ(BootError("Error during startup: {error,\n    {listener,\n   eaddrinuse}}\n\nlast"),
             "Error during startup: {error, {listener, eaddrinuse}}");
+  EXPECT_EQ(BootError("Error during startup: {error,\n    {listener,\n"
+                      "\nBOOT FAILED\n===\nError during startup: {error,\n    {listener,\n   eaddrinuse}}\n\n"
+                      "   eaddrinuse}}\n"),
+            "Error during startup: {error, {listener, eaddrinuse}}")
+      << "the log's copy interrupts that on standard error";
   EXPECT_EQ(BootError("BOOT FAILED\n===\nError during startup: {error,x}\n\n"),
             "Error during startup: {error,x}");
 }
