@@ -149,15 +149,16 @@ void KeepLittleLog(Cluster& c) {
   }
 }
 
-// Until the leader's files begin after the end of `n`.
-void DropLogOf(Node& leader, const Node& n) {
-  leader.TrySql("SELECT pg_drop_replication_slot('ms_" + n.name + "')", seconds(5));
-  const std::string first = leader.Sql("SELECT min(name) FROM pg_ls_waldir()");
-  for (int i = 0; i < 30 && leader.Sql("SELECT min(name) FROM pg_ls_waldir()") <= first; ++i) {
+// Writes until the leader no longer has its current segment, the last that the members `away` can have.
+void DropLogOf(Node& leader, const std::vector<std::string>& away) {
+  for (const std::string& name : away)
+    leader.TrySql("SELECT pg_drop_replication_slot('ms_" + name + "')", seconds(5));
+  const std::string current = leader.Sql("SELECT pg_walfile_name(pg_current_wal_insert_lsn())");
+  for (int i = 0; i < 30 && leader.Sql("SELECT min(name) FROM pg_ls_waldir()") <= current; ++i) {
     leader.Sql("SELECT pg_logical_emit_message(true, 'test', repeat('x', 1000000)); SELECT pg_switch_wal()");
     leader.Sql("CHECKPOINT");
   }
-  EXPECT_GT(leader.Sql("SELECT min(name) FROM pg_ls_waldir()"), first);
+  EXPECT_GT(leader.Sql("SELECT min(name) FROM pg_ls_waldir()"), current);
 }
 
 TEST(History, AMemberWhoseLogIsGoneIsCloned) {
@@ -168,8 +169,7 @@ TEST(History, AMemberWhoseLogIsGoneIsCloned) {
   const ino_t of_b = DirectoryOf(b), of_d = DirectoryOf(d);
   ASSERT_OK(b.engine->Stop(In(seconds(10))));
   ASSERT_OK(d.engine->Freeze(c.MemoryOf(1), In(seconds(5))));
-  DropLogOf(a, b);
-  DropLogOf(a, d);
+  DropLogOf(a, {b.name, d.name});
   // One after the other: whoever has its turn first holds it until it is back.
   ExpectFollows(c, b, a, 1);
   EXPECT_NE(DirectoryOf(b), of_b);
@@ -196,7 +196,7 @@ TEST(History, DataThatWaitForALogThatIsGoneAreCloned) {
   EXPECT_EQ(DirectoryOf(b), before) << "all that it needs was there";
   ASSERT_OK(b.engine->Stop(In(seconds(10))));
   ASSERT_OK(Touch(b.options.data_dir + "/mainstay.fresh"));
-  DropLogOf(a, b);
+  DropLogOf(a, {b.name});
   ExpectFollows(c, b, a, 1);
   EXPECT_NE(DirectoryOf(b), before);
 }
