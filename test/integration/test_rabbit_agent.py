@@ -218,6 +218,15 @@ class Agent(unittest.TestCase):
         b.node.ctl("start_app")
         self.running()
 
+    def test_12a_a_failed_resume_is_restarted(self):
+        """pause_minority stops the application, waits and starts it again in this process; 3.10 has crashed there."""
+        b = self.beside
+        pid = b.beam()
+        # That process is linked to its caller, which must therefore end normally, unlike a remote call.
+        b.node.eval("spawn(rabbit_node_monitor, run_outside_applications, [fun() -> rabbit:stop(), error(resume_failed) end, false]).")
+        self.until("another process", lambda: b.beam() not in (None, pid), 120)
+        self.running()
+
     def test_13_frozen_is_not_alive(self):
         b = self.beside
         pid = b.beam()

@@ -133,11 +133,25 @@ void Node::EndPoll(const ProbeResult& probed, bool blank) {
   blank_ = blank;
   if (!probed.began.is_past()) node_facts_.Add(probed);
   Publish();
+  RestartAfterFailedResume(probed.began);
   // The probe backed off while the broker booted. Probe now, or readiness would wait for that backoff.
   if (threads_->probe != nullptr && node_facts_.RunsAndRefuses()) {
     hurry_ = true;
     if (!probing_) ProbeAt(parts_.loop->Now());
   }
+}
+
+// After a pause in a minority, RabbitMQ tries only once to start its application. If that crashes, the node
+// stays as after stop_app. It serves nobody, so stopping it needs no restart token; maintenance starts it again.
+void Node::RestartAfterFailedResume(MonoTime polled_at) {
+  if (parts_.words == nullptr || broker_.busy()) return;
+  const NodeState state = View()->health.state;
+  const bool stopped = state == NodeState::kStopped || state == NodeState::kPaused;
+  // A node that runs again was started by hand: forget the failure, or it would undo the next stop_app.
+  if (!stopped && !node_facts_.booted()) return;
+  if (!parts_.words->TakeResumeFailure(polled_at) || !stopped) return;
+  Log(LogLevel::kWarn, "rabbitmq", "RabbitMQ failed to resume after a partition: restarting the broker");
+  broker_.Stop(config_.rabbitmq.stop_timeout, [](const absl::Status&) {});
 }
 
 // ---- end-to-end probe ----

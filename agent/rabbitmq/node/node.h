@@ -72,6 +72,7 @@ class Node : public NodeControl, public FenceSink {
   void PollAt(MonoTime when);
   void BeginPoll();
   void EndPoll(const ProbeResult& probed, bool blank);
+  void RestartAfterFailedResume(MonoTime polled_at);
   void ProbeAt(MonoTime when);
   void BeginProbe();
   void EndProbe(const amqp::Result& result);
