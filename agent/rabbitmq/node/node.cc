@@ -142,7 +142,8 @@ void Node::EndPoll(const ProbeResult& probed, bool blank) {
 }
 
 // After a pause in a minority, RabbitMQ tries only once to start its application. If that crashes, the node
-// stays as after stop_app. It serves nobody, so stopping it needs no restart token; maintenance starts it again.
+// stays as after stop_app. It serves nobody, so stopping it needs no restart token.
+// Maintenance then starts it like any stopped broker.
 void Node::RestartAfterFailedResume(MonoTime polled_at) {
   if (parts_.words == nullptr || broker_.busy()) return;
   const NodeState state = View()->health.state;

@@ -13,7 +13,7 @@ constexpr Duration kPollSlice = std::chrono::milliseconds(20);
 constexpr Duration kSessionLifetime = std::chrono::minutes(5);
 
 // Appends a column: whether a quarter of max_connections is free. Background processes count too, which errs
-// towards closing. A query of its own would cost a second round trip, which a distant standby has no time for.
+// towards closing. A separate query would not finish within kPollSlice on a slow link.
 std::string WithSpareConnections(const char* sql) {
   return absl::StrCat(
       "SELECT q.*, (SELECT pg_catalog.count(*) OPERATOR(pg_catalog.<)"

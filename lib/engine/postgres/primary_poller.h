@@ -18,7 +18,8 @@ class PrimaryPoller {
   explicit PrimaryPoller(const Canceller* canceller) : session_(canceller) {}
 
   // Starts `sql` on `primary`, or continues it, for at most 20 ms. nullopt: not finished, call again.
-  // A login or a query that takes longer than `timeout` fails. The rows have one more column than `sql`, the last.
+  // A login or a query that takes longer than `timeout` fails.
+  // The poller appends a column of its own to the result: ignore the last one.
   std::optional<absl::StatusOr<Rows>> Poll(const ConnectOptions& primary, const char* sql, Duration timeout,
                                            MonoTime deadline);
   // Also discards an unfinished query, whose answer would be out of date at the next call.

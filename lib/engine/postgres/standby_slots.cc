@@ -24,6 +24,7 @@ using std::chrono::seconds;
 constexpr Duration kInterval = seconds(5);
 
 // The row without a name is the WAL that the primary would need as a standby: from its last checkpoint.
+// `false` fills kActive, which would otherwise read the column that PrimaryPoller appends.
 constexpr char kOnPrimary[] =
     "SELECT slot_name, restart_lsn, COALESCE(wal_status, ''), false FROM pg_catalog.pg_replication_slots"
     " WHERE slot_type OPERATOR(pg_catalog.=) 'physical' AND NOT temporary"
