@@ -141,6 +141,9 @@ struct RedisConfig {
   std::string sentinel_listen;  // "" : none
   std::vector<std::string> sentinel_names;
   std::string sentinel_password_file;  // "" : none
+  uint32_t sentinel_max_clients = 0;
+  bool sentinel_tls_port = false;
+  uint64_t memory_limit_bytes = 0;  // 0: none
 };
 
 struct RabbitmqConfig {

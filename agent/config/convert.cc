@@ -172,6 +172,9 @@ RedisConfig ToRedis(const v1::AgentConfig& m) {
   out.sentinel_listen = r.sentinel_listen();
   out.sentinel_names = {r.sentinel_names().begin(), r.sentinel_names().end()};
   out.sentinel_password_file = r.sentinel_password_file();
+  out.sentinel_max_clients = r.sentinel_max_clients();
+  out.sentinel_tls_port = r.sentinel_tls_port();
+  out.memory_limit_bytes = r.memory_limit();
   return out;
 }
 

@@ -161,6 +161,11 @@ struct ArchiveView {
   std::string bad_source;      // a member that could not be backed up, and why
   std::string other_cluster;   // another cluster that writes to the same location
 
+  // What the agent saw when it last looked at the storage.
+  int64_t looked_ms = 0;              // when a look last succeeded
+  std::string look_problem;           // why the last look failed; "" : it succeeded
+  std::vector<std::string> findings;  // what is missing or cannot be restored, a sentence each
+
   // Why there is a gap between the previous archive and this one. "": no gap, or no previous archive is kept.
   std::string gap;
   int64_t gap_from_ms = 0, gap_to_ms = 0;  // what was written in between cannot be restored
