@@ -9,6 +9,8 @@ import unittest
 from procs import now_ns
 from redis_load import Ack
 from torture import WORLDS
+from torture_backup_life import Living
+from torture_backup_plan import STEPS, Model, draw_life
 from torture_faults import Faults
 from torture_plan import BEFORE, FAULTS, SCENES, draw
 from torture_redis import holds
@@ -48,6 +50,31 @@ class Plan(unittest.TestCase):
         steps = {step.what for n in range(1, 500) for step in draw("postgresql", 1, n, "abc", ("power_cut", "reinit")).steps}
         self.assertFalse(steps & {"power_cut", "reinit"})
         self.assertIn("accept_loss", steps)
+
+
+class Lives(unittest.TestCase):
+    def test_same_seed_same_lives_and_every_step_can_be_done(self):
+        lives = [draw_life(7, n, upgrades=True) for n in range(1, 200)]
+        self.assertEqual(lives, [draw_life(7, n, upgrades=True) for n in range(1, 200)])
+        self.assertNotEqual(lives, [draw_life(8, n, upgrades=True) for n in range(1, 200)])
+        drawn = {name for life in lives for name, _ in life.steps}
+        self.assertEqual(drawn, {*STEPS, "upgrade"})
+        self.assertEqual([name for name in drawn if not hasattr(Living, name)], [])
+
+    def test_the_model_knows_each_second(self):
+        model = Model()
+        for key, adds, sent, acked in (("row1", True, 1, 2), ("table1", True, 3, 4), ("row2", True, 5, None), ("table1", False, 6, 8), ("row3", True, 9, 10)):
+            model.sent(key, adds, sent).acked = acked
+        for when, has, right in ((2.5, {"row1"}, True), (2.5, set(), False), (2.5, {"row1", "table1"}, False), (5.5, {"row1", "table1"}, True),
+                                 (5.5, {"row1", "row2", "table1"}, True), (7, {"row1"}, True), (7, {"row1", "table1"}, True),
+                                 (8.5, {"row1", "table1"}, False), (11, {"row1"}, False)):
+            self.assertEqual(not model.differences(when, has), right, (when, has))
+        self.assertEqual(model.differences(11, {"row1"}, settled=9.5), [])
+        self.assertEqual(model.lose({"row1"}), 1)
+        model.replaced(12, 14, {"row1"})
+        self.assertEqual(model.differences(11, {"row1"}), [])
+        self.assertIsNone(model.era_at(13))
+        self.assertEqual(model.differences(15, {"row1", "row3"}), ["1 not of that time: ['row3']"])
 
 
 class Held(unittest.TestCase):

@@ -5,19 +5,22 @@ Each round is drawn from the seed: servers, agents and shims killed or stopped, 
 not synced is gone; some come back first, in any order), replay that is paused, held up by a report or hundreds of MB behind, switchovers,
 restarts, changed settings, an administrator who accepts a loss. Clients write meanwhile. Then everybody must be well again by itself, and
 after every few rounds what was acknowledged is compared on all members. It ends at the first acknowledged write that is missing, the first
-moment with two writable members, the first cluster that does not heal; it keeps the logs and prints the command that repeats the rounds.
+moment with two writable members, the first cluster that does not heal, the first `status --check=all` that passes while a new client cannot
+write; it keeps the logs and prints the command that repeats the rounds. Backups and restores: ./dev torture --backup --help.
 
 PostgreSQL: every acknowledged row counts; with --durability async a failover may lose some, and they are counted.
 Redis answers before any replica has it: what counts is what WAIT confirmed, and after a power cut of all what was on a disk.
 Needs root: members have networks and disks of their own.
 """
 import argparse
+import json
 import os
 import shlex
 import sys
 import time
 
 import procs
+import torture_backup
 import torture_report
 from base import save_logs
 from disks import private_mounts
@@ -43,7 +46,7 @@ class Run:
         self.cluster, self.faults = self.world.cluster, Faults(self.world, say)
         self.number, self.judged, self.gaps = o.first - 1, o.first - 1, []
         self.begun = time.monotonic()
-        self.acknowledged = self.lost = self.given_up = 0
+        self.acknowledged = self.lost = self.given_up = self.green = 0
         self.end = time.monotonic() + o.minutes * 60
 
     def more(self):
@@ -70,12 +73,37 @@ class Run:
         hit = self.faults.play(plan, primary)
         # A deleted lock is noticed with the next renewal: until then its holder only seems ready.
         self.cluster.wait("there is a lock", lambda: os.path.exists(os.path.join(self.cluster.lock_dir, "lock.json")), self.o.heal)
-        primary = self.cluster.wait_ready(self.o.heal, self.cluster.members)
+        primary = self.heal()
         self.world.after(hit, since)
         self.writes()
         if all(step.on != ALL for step in plan.steps):
             self.gaps.append(self.world.load.outage(since)[0])
         return primary
+
+    def heal(self):
+        """Returns the primary once all is well. Until then no fault is added, so whenever `status` passes it must be right."""
+        end = time.monotonic() + self.o.heal
+        while True:
+            self.confirm_status()
+            try:
+                primary = self.cluster.wait_ready(0, self.cluster.members)
+            except Failure as failure:
+                if time.monotonic() > end:
+                    raise Failure(f"not well after {self.o.heal:g} s; {failure}") from None
+                time.sleep(0.1)
+                continue
+            self.confirm_status()
+            return primary
+
+    def confirm_status(self):
+        out = self.cluster.members[0].ctl("status", "--check=all", "-o", "json", check=False)
+        if out.returncode:
+            return
+        self.green += 1
+        status = json.loads(out.stdout)
+        problem = self.world.contradict(self.cluster[status["leader"]], {m["name"] for m in status["members"] if m.get("sync")})
+        if problem:
+            raise Failure(f"`status --check=all` passes, but {problem}\n--- status\n{out.stdout}\n{self.cluster.describe()}")
 
     def writes(self):
         if not self.world.load.wait_acked(after_ns=now_ns(), count=3, timeout=self.o.heal):
@@ -84,8 +112,8 @@ class Run:
     def summary(self):
         gaps = sorted(self.gaps) or [0]
         accepted = f", {self.given_up} {self.world.why_given_up}" if self.given_up else ""
-        return (f"{self.number - self.o.first + 1} rounds, {self.acknowledged} acknowledged, {self.lost} lost{accepted}, never two primaries; outage of a "
-                f"fault: median {gaps[len(gaps) // 2]:.2f} s, worst {gaps[-1]:.2f} s")
+        return (f"{self.number - self.o.first + 1} rounds, {self.acknowledged} acknowledged, {self.lost} lost{accepted}, never two primaries, {self.green} green "
+                f"statuses confirmed; outage of a fault: median {gaps[len(gaps) // 2]:.2f} s, worst {gaps[-1]:.2f} s")
 
     def command(self, first, rounds):
         """With what is not so by default."""
@@ -141,6 +169,8 @@ def parse(argv):
 
 
 def main(argv):
+    if "--backup" in argv:
+        return torture_backup.main([word for word in argv if word != "--backup"], say)
     o = parse(argv)
     if o.schedule:
         for number in range(o.first, o.first + (o.rounds or 20)):

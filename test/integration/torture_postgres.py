@@ -6,7 +6,7 @@ that member did not have is no longer owed; it is counted apart. All members mus
 import subprocess
 
 import psycopg2
-from harness import APP, Cluster, Failure, Member
+from harness import APP, Cluster, Failure, Member, names_member
 from networks import InNetwork, MachinesCluster
 from procs import now_ns
 from workload import Late, Load, Session, compare
@@ -154,6 +154,16 @@ class Postgres:
         return (("mainstay_rows", list(load.write_acks)), ("mainstay_probe", list(load.probe_acks) + list(load.fresh_acks)))
 
     # ---- judgement ----
+    def contradict(self, primary, synchronous):
+        """What a new client finds wrong with a green status that names these members; "": nothing."""
+        try:
+            primary.sql("SELECT txid_current(), pg_logical_emit_message(true, 'torture', '')", timeout=5)
+        except (psycopg2.Error, Late) as error:
+            return f"a new client cannot commit at {primary.name}: {error!r}"
+        listed = primary.superuser("SELECT application_name FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')").split()
+        unlisted = sorted(name for name in synchronous if not any(names_member(row, name) for row in listed))
+        return f"the server does not list {unlisted} as synchronous" if unlisted else ""
+
     def judge(self):
         """(acknowledged, lost, given up); raises when a row is missing that is owed, when two wrote at once, when members differ."""
         c, load = self.cluster, self.load

@@ -194,6 +194,14 @@ class Redis:
             self.parameter(None, o, ({"appendonly": "yes"}, {"appendonly": "no"}))
 
     # ---- judgement ----
+    def contradict(self, primary, _synchronous):
+        """What a new client finds wrong with a green status that names this primary; "": nothing."""
+        try:
+            primary.ask("SET", "status:green", now_ns(), timeout=5)
+            return ""
+        except (OSError, RespError) as error:
+            return f"a new client cannot write at {primary.name}: {error!r}"
+
     def judge(self):
         """(acknowledged, lost, given up); raises when anything is missing that is owed, when two were primaries, when members differ."""
         c, load = self.cluster, self.load

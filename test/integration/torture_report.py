@@ -14,9 +14,13 @@ BEGIN, END = "<!-- torture: begin (written by ./dev torture --write-docs) -->", 
 def table(entries):
     text = [BEGIN, "| command | rounds | acknowledged | lost | given up | outage of a fault, median / worst |",
             "|---|---|---|---|---|---|"]
-    for e in sorted(entries.values(), key=lambda e: e["command"]):
+    ordered = sorted(entries.values(), key=lambda e: e["command"])
+    for e in (e for e in ordered if "rounds" in e):
         text.append(f"| `{e['command']}` | {e['rounds']:,} | {e['acknowledged']:,} | {e['lost']:,} | {e['given_up']:,} | "
                     f"{e['median_s']:.2f} / {e['worst_s']:.1f} s |")
+    if backups := [e for e in ordered if "lives" in e]:
+        text += ["", "| command | PostgreSQL | lives | steps | restores, all right |", "|---|---|---|---|---|"]
+        text += [f"| `{e['command']}` | {e['version']} | {e['lives']:,} | {e['steps']:,} | {e['restores']:,} |" for e in backups]
     return "\n".join([*text, END])
 
 

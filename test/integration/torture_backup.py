@@ -1,0 +1,91 @@
+"""./dev torture --backup: lives of PostgreSQL clusters that archive, each ended by restores that are compared with a model.
+
+A life is drawn from the seed: numbered writes, tables that come and go, full and incremental backups, switchovers, failovers with and without
+loss, restores in place, changed keys, retention, a storage that is slow, full or away, objects that vanish. Then `status` must have no warning
+and name a range that reaches the present. Seconds of that range are restored with the present key alone, seconds of each range of `backup list`
+and the newest state into a directory, and one of them as a new cluster, which must become healthy, archive and survive a failover.
+The run ends at the first violation; it keeps the logs and prints the command that repeats that life.
+
+MAINSTAY_PG_BIN names another PostgreSQL's programs than Debian's; incremental backups need 17 or later.
+"""
+import argparse
+import os
+import random
+import shlex
+import subprocess
+import time
+
+import procs
+import torture_report
+from base import save_logs
+from harness import PG_BIN, Failure
+from torture_backup_life import Living
+from torture_backup_plan import draw_life
+
+
+def parse(argv):
+    p = argparse.ArgumentParser(prog="./dev torture --backup", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    p.add_argument("--lives", type=int, default=10)
+    p.add_argument("--seed", type=int, default=int(time.time()))
+    p.add_argument("--first", type=int, default=1, metavar="N", help="begin with life N of the seed")
+    p.add_argument("--without", default=(), type=lambda text: tuple(text.split(",")), metavar="STEP,...", help="leave these out")
+    p.add_argument("--released", metavar="DIR", help="build/release of a released version: every fourth life begins with it and is upgraded")
+    p.add_argument("--schedule", action="store_true", help="print the lives and do nothing")
+    p.add_argument("--heal", type=float, default=120, help="seconds until all must be well again (default 120)")
+    p.add_argument("--logs", default="build/torture-logs", metavar="DIR", help="where the logs of a failure go")
+    p.add_argument("--write-docs", action="store_true", help="put the counts into docs/RELIABILITY.md when all went well")
+    p.add_argument("--build", metavar="DIR", help=argparse.SUPPRESS)
+    return p.parse_args(argv)
+
+
+def command(o, first, lives):
+    return shlex.join(map(str, ["./dev", "torture", "--backup", "--seed", o.seed, *(["--first", first] if first > 1 else []), "--lives", lives,
+                                *(["--without", ",".join(o.without)] if o.without else []), *(["--released", "DIR"] if o.released else [])]))
+
+
+def live(life, o, say):
+    """The finished Living; None after a violation."""
+    living = Living(life, o, say)
+    try:
+        living.begin()
+        for step in life.steps:
+            living.play(*step)
+        living.judge(random.Random(f"judge/{o.seed}/{life.number}"))
+        return living
+    except (Failure, subprocess.TimeoutExpired) as failure:
+        folder = os.path.abspath(os.path.join(o.logs, f"backup-{o.seed}-{life.number}"))
+        save_logs(living.c, folder)
+        with open(os.path.join(folder, "failure.txt"), "w", encoding="utf-8") as f:
+            f.write("\n".join([str(life), str(failure), getattr(failure, "cluster", ""), "objects:", *sorted(living.c.storage.storage.objects), ""]))
+        say(f"FAILED in life {life.number} of seed {o.seed}: " + str(failure).split("\n--- ", maxsplit=1)[0])
+        say(f"logs: {folder}\nagain: {command(o, life.number, 1)}")
+        return None
+    finally:
+        living.close()
+
+
+def main(argv, say):
+    o = parse(argv)
+    lives = [draw_life(o.seed, number, o.without, bool(o.released)) for number in range(o.first, o.first + o.lives)]
+    if o.schedule:
+        print(*lives, sep="\n")
+        return 0
+    procs.unwind_on_signals()
+    version = subprocess.run([os.path.join(PG_BIN, "postgres"), "--version"], capture_output=True, text=True, timeout=30, check=True).stdout.split()[2]
+    say(f"backups of PostgreSQL {version}, seed {o.seed}, {o.lives} lives")
+    entry = {"command": command(o, o.first, o.lives), "version": version, "lives": 0, "steps": 0, "restores": 0}
+    try:
+        for life in lives:
+            say(f"life {life}")
+            living = live(life, o, say)
+            if living is None:
+                return 1
+            for key, more in (("lives", 1), ("steps", len(life.steps)), ("restores", living.restores)):
+                entry[key] += more
+            say(f"{entry['lives']} lives, {entry['restores']} restores, no violation")
+    except (KeyboardInterrupt, procs.Interrupted):
+        say("stopped; nothing wrong so far")
+        return 0
+    if o.write_docs:
+        torture_report.write(f"backup {version.split('.')[0]}", entry)
+    return 0
