@@ -129,14 +129,15 @@ class Run {
       address_ = cluster_.members.begin()->second.address;
       return kExitOk;
     }
-    // A failover needs no primary: send it to the target, or without one to any member that answers.
+    // A failover needs no primary: send it to the target, or without one to a member that answers, with data
+    // if one has them.
     if (command_.verb == AdminVerb::kFailover) {
       for (const auto& [name, known] : cluster_.members) {
-        if (known.own != nullptr && (command_.target.empty() || command_.target == name)) {
-          address_ = known.address;
-          return kExitOk;
-        }
+        if (known.own == nullptr || (!command_.target.empty() && command_.target != name)) continue;
+        address_ = known.address;
+        if (!known.own->database().empty()) break;
       }
+      if (!address_.empty()) return kExitOk;
       return Say(kExitUnreachable,
                  absl::StrCat(command_.target, " does not answer; choose another target or start its agent"));
     }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "agent/ctl/table.h"
 #include "lib/rpc/admin_client.h"
 #include "lib/rpc/api/address.h"
@@ -34,6 +35,25 @@ void Ask(const std::vector<std::string>& addresses, bool decisions, Duration pat
   if (fresh.empty()) return;
   auto statuses = rpc::GetStatuses(fresh, decisions, patience, tls);
   for (size_t i = 0; i < fresh.size(); ++i) cluster->answers.push_back({fresh[i], std::move(statuses[i])});
+}
+
+// NAMESPACE/NAME of the agent's lock on Kubernetes; "" for a directory, whose path may differ among members.
+absl::string_view LockHome(const v1::Status& s) {
+  absl::string_view where = s.lock().where();
+  return absl::ConsumePrefix(&where, "configmap:") || absl::ConsumePrefix(&where, "lease:") ? where : "";
+}
+
+// A copy of the cluster has the same name and certificates, and one of its pods may have been given the
+// address of a member that is gone. The first agent that answered says which cluster is meant.
+void RefuseCopies(Cluster* cluster) {
+  absl::string_view home;
+  for (Answer& a : cluster->answers) {
+    const absl::string_view its = a.status.ok() ? LockHome(*a.status) : "";
+    if (home.empty()) home = its;
+    if (its.empty() || its == home) continue;
+    a.status = absl::FailedPreconditionError(
+        absl::StrCat("the agent there belongs to another cluster, with the lock ", its));
+  }
 }
 
 bool LeadsNow(const v1::Status& s) {
@@ -220,6 +240,7 @@ Cluster Discover(const std::vector<std::string>& seeds, bool decisions, Duration
     }
   }
   Ask(more, decisions, patience, tls, &cluster);
+  RefuseCopies(&cluster);
   ChooseBest(&cluster);
   if (cluster.best != nullptr) {
     Merge(&cluster);

@@ -1,6 +1,7 @@
 #include "agent/ctl/risks.h"
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -16,7 +17,11 @@ void AddBrokerRisks(const Cluster& cluster, std::vector<std::string>* out) {
 void AddReplicaRisks(const Cluster& cluster, std::vector<std::string>* out) {
   size_t others = 0, able = 0;
   for (const auto& [name, known] : cluster.members) {
-    if (name == cluster.leader) continue;
+    if (name == cluster.leader) {
+      if (StateText(known) == "saturated")
+        out->push_back(absl::StrCat(name, " is saturated: new clients may wait or be refused"));
+      continue;
+    }
     ++others;
     if (known.row.no_failover() || known.own == nullptr) continue;  // no answer is a warning
     const std::string state = StateText(known);
@@ -43,6 +48,10 @@ std::vector<std::string> Risks(const Cluster& cluster) {
   }
   for (const auto& [name, known] : cluster.members) {
     if (known.own == nullptr) continue;
+    if (const auto& pending = known.own->database().pending_restart(); !pending.empty()) {
+      out.push_back(absl::StrCat(name, " runs with other settings than its next start will bring: ",
+                                 absl::StrJoin(pending, ", "), "; run `mainstay restart ", name, "`"));
+    }
     for (const std::string& risk : known.own->risks()) out.push_back(absl::StrCat(name, ": ", risk));
   }
   return out;

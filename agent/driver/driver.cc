@@ -315,6 +315,7 @@ void Driver::PublishView() {
     parts_.publisher->Publish(news_);
   }
   extras_.label_problem = parts_.publisher->Problem();
+  extras_.peer_warnings = peers_.Warnings();
   timelines_.Observe(state_, details.former_timelines, viewed_at_);
   extras_.former_timelines = timelines_.former();
   losses_.Rejoined(state_, details);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 
 namespace mainstay::agent {
@@ -13,6 +14,8 @@ using election::Name;
 using election::PeerReport;
 
 namespace {
+
+constexpr Duration kUnreachableAfter = std::chrono::seconds(60);  // longer than a pod's restart
 
 int Sum(const Name& name) { return std::accumulate(name.begin(), name.end(), 0); }
 
@@ -91,7 +94,22 @@ void PeerHub::Configure(std::map<Name, std::string> configured, const election::
 
 void PeerHub::Heard(const PeerReport& report) {
   const auto found = members_.find(report.name);
-  if (found != members_.end()) found->second.heard = loop_->Now();
+  if (found == members_.end()) return;
+  found->second.heard = loop_->Now();
+  found->second.failure = absl::OkStatus();
+}
+
+std::vector<std::string> PeerHub::Warnings() const {
+  std::vector<std::string> out;
+  for (const auto& [name, member] : members_) {
+    if (member.failure.ok()) continue;
+    if (!absl::IsFailedPrecondition(member.failure) &&
+        loop_->Now() - member.failing_since < kUnreachableAfter)
+      continue;
+    out.push_back(absl::StrCat("This agent cannot reach the agent of ", name,
+                               ", so a failover may have to do without it: ", member.failure.message(), "."));
+  }
+  return out;
 }
 
 void PeerHub::Beat() {
@@ -138,6 +156,8 @@ void PeerHub::Returned(const Name& name, const absl::StatusOr<PeerReport>& answe
   found->second.in_flight = false;
   if (!running_) return;
   if (answer.ok()) found->second.heard = loop_->Now();
+  if (found->second.failure.ok()) found->second.failing_since = loop_->Now();
+  found->second.failure = answer.status();
   if (found->second.again && answer.ok()) {
     Send(name, false, false);
   } else if (found->second.again) {

@@ -50,6 +50,9 @@ class PeerHub {
   // Notes an incoming report.
   void Heard(const election::PeerReport& report);
 
+  // A sentence for each member that refuses this one, or with which no report was exchanged for a long time.
+  std::vector<std::string> Warnings() const;
+
   void Notify(const election::Notify& notify);
   void SendFreeze(const election::SendFreeze& ask);
   void SendPromise(const election::SendPromise& ask);
@@ -58,6 +61,8 @@ class PeerHub {
   struct Member {
     std::string address;
     MonoTime heard;
+    absl::Status failure;  // of the last report to it; ok once it was heard again
+    MonoTime failing_since;
     bool in_flight = false;
     bool again = false;         // send another report when the one in flight returns
     bool lock_changed = false;  // flag of that next report, as is `take`

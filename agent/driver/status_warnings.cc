@@ -1,8 +1,12 @@
 #include "agent/driver/status_warnings.h"
 
+#include <set>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "agent/driver/archive_health.h"
 #include "agent/driver/dump_health.h"
 #include "lib/election/core.h"
@@ -10,6 +14,68 @@
 namespace mainstay::agent {
 
 using election::State;
+
+namespace {
+
+// The lock's object as kubectl names it, from Store::Describe(); "" for a directory.
+std::string LockInKubectl(const std::string& lock) {
+  const std::vector<std::string> parts = absl::StrSplit(lock, absl::MaxSplits(absl::ByAnyChar(":/"), 2));
+  if (parts.size() != 3 || (parts[0] != "configmap" && parts[0] != "lease")) return "";
+  return absl::StrCat("-n ", parts[1], " ", parts[0], " ", parts[2]);
+}
+
+// The lock names a cluster of which no member has data, as after a reinstall on new volumes. "": it does not.
+// In-memory engines begin anew by themselves.
+std::string FormerClusterWarning(const State& s, const ViewExtras& extras, MonoTime now) {
+  if (s.lock != election::LockView::kPresent || s.view->cluster_id.empty() || !s.db.empty ||
+      s.set->volatile_data || now < s.seen_at + s.view->lease)
+    return "";
+  std::set<election::Name> silent;
+  for (const election::Member& m : s.view->members) silent.insert(m.name);
+  silent.erase(s.set->self.name);
+  for (const election::Peer& p : s.peers) {
+    if (now - p.at >= s.set->suspicion) continue;
+    if (!p.report.empty) return "";
+    silent.erase(p.report.name);
+  }
+  const std::string object = LockInKubectl(extras.lock);
+  const std::string remove =
+      object.empty() ? "empty the lock's directory" : "run `kubectl delete " + object + "`";
+  const std::string found =
+      absl::StrCat("The lock ", extras.lock, " names a cluster (", s.view->cluster_id, ")");
+  if (!silent.empty()) {
+    return absl::StrCat(
+        found, " of which no member that answers has data. Start ", absl::StrJoin(silent, ", "),
+        ". To give up its data instead, stop all members, delete their volumes, and ", remove, ".");
+  }
+  // A member that once had the data never creates another cluster (rows_bootstrap.cc).
+  const bool had_data = s.memory.lineage != 0 || s.memory.held != 0;
+  return absl::StrCat(found, " of which no member has data, as after a reinstall on new volumes. Mount its ",
+                      "volumes again, or ", had_data ? "stop all members, delete their volumes, and " : "",
+                      remove, " to begin a new cluster.");
+}
+
+// Why there is no primary; "" until the lock was read.
+std::string NoPrimaryWarning(const State& s, const ViewExtras& extras, MonoTime now) {
+  if (s.lock == election::LockView::kAbsent && s.db.empty && !s.set->expected.empty()) {
+    return "There is no cluster yet. It is created when more than half of the members are up and have no "
+           "data: " +
+           s.set->self.name + ", " + absl::StrJoin(s.set->expected, ", ") + ".";
+  }
+  if (now < election::NextOpeningAt(s)) {
+    return "There is no primary: the last " + std::to_string(s.view->failed_openings.size()) +
+           " promotions failed. The next try is in " +
+           std::to_string((election::NextOpeningAt(s) - now) / std::chrono::seconds(1) + 1) +
+           " s; run `mainstay failover` to try now.";
+  }
+  if (s.lock == election::LockView::kUnread) return "";
+  if (std::string former = FormerClusterWarning(s, extras, now); !former.empty())
+    return "There is no primary. " + former;
+  return "There is no primary." +
+         (s.attempt.verdict.empty() ? std::string() : " No failover yet: " + s.attempt.verdict + ".");
+}
+
+}  // namespace
 
 std::string WithSettingOrigin(const std::string& problem, const std::map<std::string, std::string>& origins) {
   const auto at = origins.find(problem.substr(0, problem.find_first_of(" :")));
@@ -47,20 +113,10 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
       s.view->voters.empty() && s.lead) {
     warn("No replica acknowledges writes: a failover now would need an administrator. Bring a replica back.");
   }
-  if (v->leader.empty() && s.lock == election::LockView::kAbsent && s.db.empty && !s.set->expected.empty()) {
-    warn(
-        "There is no cluster yet. It is created when more than half of the members are up and have no "
-        "data: " +
-        s.set->self.name + ", " + absl::StrJoin(s.set->expected, ", ") + ".");
-  } else if (v->leader.empty() && now < election::NextOpeningAt(s)) {
-    warn("There is no primary: the last " + std::to_string(s.view->failed_openings.size()) +
-         " promotions failed. The next try is in " +
-         std::to_string((election::NextOpeningAt(s) - now) / std::chrono::seconds(1) + 1) +
-         " s; run `mainstay failover` to try now.");
-  } else if (v->leader.empty() && s.lock != election::LockView::kUnread) {
-    warn("There is no primary." +
-         (s.attempt.verdict.empty() ? std::string() : " No failover yet: " + s.attempt.verdict + "."));
+  if (v->leader.empty()) {
+    if (std::string why = NoPrimaryWarning(s, extras, now); !why.empty()) warn(std::move(why));
   }
+  for (const std::string& peer : extras.peer_warnings) warn(peer);
   if (extras.failure.times > 1) warn("On this member, " + Sentence(extras.failure) + ".");
   if (!extras.refused.empty()) warn(extras.refused);
   for (const std::string& doubt : extras.doubts) warn(WithSettingOrigin(doubt, extras.origins));

@@ -113,8 +113,11 @@ void FillMembers(const State& s, const engine::Details& details, const ViewExtra
   for (const Name& name : names) {
     rpc::MemberView m = name == s.set->self.name ? Self(s, details, extras, now) : Other(s, name, now);
     FillFromRecord(s, &m);
-    m.sync =
-        s.lead && std::find(s.applied.names.begin(), s.applied.names.end(), name) != s.applied.names.end();
+    // Being named in the server's settings is not enough: the server itself must list it as synchronous.
+    m.sync = s.lead &&
+             std::find(s.applied.names.begin(), s.applied.names.end(), name) != s.applied.names.end() &&
+             std::any_of(details.replicas.begin(), details.replicas.end(),
+                         [&name](const auto& replica) { return replica.name == name && replica.sync; });
     if (name == v->leader) head = m.offset;
     v->members.push_back(std::move(m));
   }

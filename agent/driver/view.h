@@ -37,6 +37,7 @@ struct ViewExtras {
   std::string refused;              // warning about a rejected configuration file; "": none
   std::vector<std::string> doubts;  // warnings about settings in force (agent/config/config_warnings.h)
   std::string label_problem;        // why the role label could not be set; "": it is set
+  std::vector<std::string> peer_warnings;  // PeerHub::Warnings
   OperationFailure failure;
   std::map<std::string, std::string> origins;  // of settings, by path
   std::vector<std::string> dangers;            // resource_warnings.h

@@ -95,6 +95,7 @@ class ApiServersImpl : public ApiServers {
     options.admin_address = config_.listen_admin;
     options.tls = tls_;
     options.cluster = config_.cluster;
+    options.home = extras_.home;
     options.member = config_.name;
     options.api = api_;
     options.stalled_after = kStalledAfter;

@@ -45,6 +45,7 @@ struct ApiExtras {
   // The configuration's source, for `mainstay config show` and `config edit`.
   ConfigSource source;
   const char* const* environment = nullptr;
+  std::string home;  // rpc::Server::Options::home
 };
 
 // Opens the certificates of the section tls; null if TLS is off. Errors name the file.

@@ -122,6 +122,7 @@ class RabbitAgent {
   std::unique_ptr<ApiServers> api_servers_;
   std::string shown_key_;
   MonoTime shown_at_, started_at_;
+  std::string home_;  // HomeOf
   bool ending_ = false;
   int code_ = kExitStopped;
 };
@@ -136,7 +137,9 @@ absl::Status RabbitAgent::BuildMaintenance(const std::shared_ptr<rpc::TlsFiles>&
   parts.loop = &loop_;
   parts.audit = outputs_->audit();
   MAINSTAY_ASSIGN_OR_RETURN(parts.stores, BuildMaintenanceStores(config_));
-  parts.peers = std::make_unique<PeerFacts>(config_.cluster, config_.name, ConfiguredPeers(config_), tls);
+  home_ = HomeOf(config_, parts.stores.kube.get());
+  parts.peers =
+      std::make_unique<PeerFacts>(config_.cluster, home_, config_.name, ConfiguredPeers(config_), tls);
   parts.decided = [this](const std::string& row, const std::string& sentence) {
     journal_->Note(row, sentence, 0);
   };
@@ -203,6 +206,7 @@ ApiExtras RabbitAgent::Extras() {
   ApiExtras extras;
   extras.scrape_patience = rabbitmq::Relay::kPatience;
   extras.largest_answer = kLargestPage;
+  extras.home = home_;
   extras.source = options_.source;
   extras.environment = options_.environment;
   extras.families = [this](const rpc::StatusView&, MonoTime, metrics::Writer& w) {

@@ -11,9 +11,11 @@ namespace {
 constexpr Duration kGrace = std::chrono::milliseconds(500);  // gRPC answers each call at its timeout
 
 // Without a loop's timers, answers arrive on gRPC's threads and any thread may call.
-rpc::PeerClient::Options ClientOptions(std::string cluster, std::shared_ptr<rpc::TlsFiles> tls) {
+rpc::PeerClient::Options ClientOptions(std::string cluster, std::string home,
+                                       std::shared_ptr<rpc::TlsFiles> tls) {
   rpc::PeerClient::Options options;
   options.cluster = std::move(cluster);
+  options.home = std::move(home);
   options.post = [](const std::function<void()>& task) { task(); };
   options.tls = std::move(tls);
   return options;
@@ -21,11 +23,11 @@ rpc::PeerClient::Options ClientOptions(std::string cluster, std::shared_ptr<rpc:
 
 }  // namespace
 
-PeerFacts::PeerFacts(std::string cluster, std::string self, std::map<std::string, std::string> addresses,
-                     std::shared_ptr<rpc::TlsFiles> tls)
+PeerFacts::PeerFacts(std::string cluster, std::string home, std::string self,
+                     std::map<std::string, std::string> addresses, std::shared_ptr<rpc::TlsFiles> tls)
     : self_(std::move(self)),
       addresses_(std::move(addresses)),
-      client_(ClientOptions(std::move(cluster), std::move(tls))) {}
+      client_(ClientOptions(std::move(cluster), std::move(home), std::move(tls))) {}
 
 void PeerFacts::SetAddresses(std::map<std::string, std::string> addresses) {
   const std::lock_guard<std::mutex> lock(mutex_);

@@ -17,9 +17,9 @@ namespace mainstay::agent {
 
 class PeerFacts : public rabbitmq::cluster::PeerDirectory {
  public:
-  // `addresses`: by member.
-  PeerFacts(std::string cluster, std::string self, std::map<std::string, std::string> addresses,
-            std::shared_ptr<rpc::TlsFiles> tls);
+  // `home`: rpc::Server::Options::home. `addresses`: by member.
+  PeerFacts(std::string cluster, std::string home, std::string self,
+            std::map<std::string, std::string> addresses, std::shared_ptr<rpc::TlsFiles> tls);
 
   void SetAddresses(std::map<std::string, std::string> addresses);
   std::vector<absl::StatusOr<std::string>> AskFacts(const std::vector<std::string>& names,

@@ -250,8 +250,10 @@ absl::StatusOr<std::unique_ptr<kube::Client>> BuildKubeClient(const Config& conf
   return kube::Client::Create(std::move(cluster), std::move(options));
 }
 
-absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(const Config& config, kube::Client* client) {
+absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(const Config& config, kube::Client* client,
+                                                             std::shared_ptr<lease::LockOrigin> origin) {
   lease::KubeStoreOptions options;
+  options.origin = std::move(origin);
   options.kind = config.lock == LockKind::kLease ? lease::KubeStoreOptions::Kind::kLease
                                                  : lease::KubeStoreOptions::Kind::kConfigMap;
   options.ns = client->config().ns;
@@ -261,6 +263,10 @@ absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(const Config& confi
   // no chart contains it.
   options.former_labels["app.kubernetes.io/instance"] = config.cluster;
   return lease::OpenKubeStore(client, std::move(options));
+}
+
+std::string HomeOf(const Config& config, const kube::Client* client) {
+  return client == nullptr ? "" : absl::StrCat(client->config().ns, "/", config.kubernetes.lock_name);
 }
 
 std::unique_ptr<LabelPublisher> BuildLabelPublisher(const Config& config, kube::Client* client) {

@@ -18,6 +18,10 @@
 #include "lib/kube/client.h"
 #include "lib/rpc/peer_client.h"
 
+namespace mainstay::lease {
+class LockOrigin;
+}
+
 namespace mainstay::agent {
 
 struct BuiltEngine {
@@ -35,7 +39,10 @@ engine::redis::MetricsLogin RedisLogin(const Config& config);
 
 // The Kubernetes API client, and the lock and role publisher that use it.
 absl::StatusOr<std::unique_ptr<kube::Client>> BuildKubeClient(const Config& config);
-absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(const Config& config, kube::Client* client);
+absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(
+    const Config& config, kube::Client* client, std::shared_ptr<lease::LockOrigin> origin = nullptr);
+// What tells this cluster from a copy of it: NAMESPACE/NAME of its lock. "" if `client` is null.
+std::string HomeOf(const Config& config, const kube::Client* client);
 std::unique_ptr<LabelPublisher> BuildLabelPublisher(const Config& config, kube::Client* client);
 
 // Peer addresses of the members that the configuration names.
@@ -46,8 +53,9 @@ EngineDeadlines BuildDeadlines(const Config& config);
 // PeerLink over gRPC.
 class RpcPeerLink : public PeerLink {
  public:
-  RpcPeerLink(Loop* loop, std::string cluster, std::shared_ptr<rpc::TlsFiles> tls)
+  RpcPeerLink(Loop* loop, std::string cluster, std::string home, std::shared_ptr<rpc::TlsFiles> tls)
       : client_({.cluster = std::move(cluster),
+                 .home = std::move(home),
                  .post = [loop](std::function<void()> task) { loop->Post(std::move(task)); },
                  .at = [loop](MonoTime when,
                               std::function<void()> task) { return loop->At(when, std::move(task)); },

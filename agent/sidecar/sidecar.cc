@@ -24,6 +24,7 @@
 #include "agent/sidecar/assemble.h"
 #include "agent/sidecar/backup_jobs.h"
 #include "agent/sidecar/backup_schedule.h"
+#include "agent/sidecar/copy_guard.h"
 #include "agent/sidecar/dump_schedule.h"
 #include "agent/sidecar/fence_keeper.h"
 #include "agent/sidecar/metrics.h"
@@ -84,7 +85,8 @@ class Sidecar {
   std::optional<Signals> signals_;
   const std::string nonce_;
   metrics::AgentInstruments instruments_;
-  std::unique_ptr<kube::Client> kube_;  // null: another lock
+  std::unique_ptr<kube::Client> kube_;         // null: another lock
+  std::shared_ptr<lease::LockOrigin> origin_;  // likewise
   std::unique_ptr<RolePublisher> publisher_;
   LabelPublisher* labels_ = nullptr;  // publisher_ on Kubernetes, else null
   Incarnation incarnation_;
@@ -149,7 +151,9 @@ absl::Status Sidecar::BuildLock() {
     return absl::OkStatus();
   }
   MAINSTAY_ASSIGN_OR_RETURN(kube_, BuildKubeClient(config_));
-  MAINSTAY_ASSIGN_OR_RETURN(store_, BuildKubeStore(config_, kube_.get()));
+  origin_ = std::make_shared<lease::LockOrigin>(HomeOf(config_, kube_.get()), nullptr);
+  origin_->SetBackups(BackupsFingerprint(config_));
+  MAINSTAY_ASSIGN_OR_RETURN(store_, BuildKubeStore(config_, kube_.get(), origin_));
   auto labels = BuildLabelPublisher(config_, kube_.get());
   labels_ = labels.get();
   publisher_ = std::move(labels);
@@ -172,7 +176,7 @@ absl::Status Sidecar::Build() {
   volume_worker_ = std::make_unique<ThreadWorker>("volume", 1);
   fence_ = std::make_unique<FenceKeeper>(io_, &loop_, config_.shim_socket);
   MAINSTAY_ASSIGN_OR_RETURN(tls_, OpenTls(config_));
-  peers_ = std::make_unique<RpcPeerLink>(&loop_, config_.cluster, tls_);
+  peers_ = std::make_unique<RpcPeerLink>(&loop_, config_.cluster, HomeOf(config_, kube_.get()), tls_);
   BeginIncarnation();
   DriverParts parts;
   parts.loop = &loop_;
@@ -191,9 +195,9 @@ absl::Status Sidecar::Build() {
   api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
   BuildBackups();
   metrics_ = std::make_unique<DatabaseMetrics>(config_);
-  absl::StatusOr<std::unique_ptr<ApiServers>> servers =
-      ApiServers::Start(io_, config_, api_.get(), &instruments_, outputs_->audit(), tls_, metrics_->scraper(),
-                        {.source = options_.source, .environment = options_.environment});
+  absl::StatusOr<std::unique_ptr<ApiServers>> servers = ApiServers::Start(
+      io_, config_, api_.get(), &instruments_, outputs_->audit(), tls_, metrics_->scraper(),
+      {.source = options_.source, .environment = options_.environment, .home = HomeOf(config_, kube_.get())});
   if (!servers.ok()) return servers.status();
   api_servers_ = *std::move(servers);
   MAINSTAY_ASSIGN_OR_RETURN(sentinel_, SentinelListener::Start(io_, &loop_, config_, api_.get()));

@@ -83,6 +83,11 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
                    " holds a valid lease: use switchover, or wait until its lease expires");
         return;
       }
+      if (Present(s) && !s.view->cluster_id.empty() && !c.set().volatile_data && s.db.empty) {
+        answer(AdminStatus::kRefused,
+               c.set().self.name + " has no data, so it cannot become primary; see `mainstay status`");
+        return;
+      }
       s.forced_until = c.now + LeaseWait(s) * 3;
       s.forced_loss = e.force;
       s.admin = e;

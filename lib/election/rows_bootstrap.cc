@@ -18,9 +18,12 @@ bool BootstrapDue(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || !NoCluster(c) || !s.db.empty || !StoreIdle(s) || s.must_read || s.shutdown)
     return false;
-  if (s.memory.fenced || c.set().self.no_failover || c.now < s.next_attempt || c.now < s.promised_until ||
-      !s.memory.cluster_id.empty())
+  if (s.memory.fenced || c.set().self.no_failover || c.now < s.next_attempt || c.now < s.promised_until)
     return false;
+  // A member that had a cluster's data never creates another. One that only read the record of a former
+  // installation may, once an administrator has deleted that record.
+  const bool only_read = s.memory.lineage == 0 && s.memory.held == 0 && s.lock != LockView::kDamaged;
+  if (!s.memory.cluster_id.empty() && !only_read) return false;
   if (c.now < NextOpeningAt(s)) return false;
   std::vector<Name> ask = s.memory.known;
   for (const Name& n : c.set().expected) Insert(&ask, n);
@@ -45,6 +48,11 @@ void ActBootstrapRecord(Context& c) {
   s.attempt = Attempt{};
   s.attempt.epoch = s.memory.max_epoch + 1;
   s.memory.max_epoch = s.attempt.epoch;
+  if (!s.memory.cluster_id.empty()) {  // nothing of a former installation's record applies
+    s.memory.cluster_id.clear();
+    s.memory.durability_asked.reset();
+    if (s.lock == LockView::kAbsent) s.view.reset();
+  }
   s.probation = s.lock == LockView::kAbsent && !InjectedBug(Bug::kCreateNow);
   s.reopen = true;
   SetPhase(c, Phase::kAcquiring);

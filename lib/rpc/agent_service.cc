@@ -3,7 +3,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/util/time_util.h"
+#include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/rpc/call_parts.h"
 #include "lib/rpc/status.h"
@@ -17,10 +19,23 @@ namespace {
 constexpr Duration kShortestInterval = std::chrono::milliseconds(100);
 
 // A call from another cluster usually means a misconfigured address, so the error says that.
-absl::Status CheckCluster(const std::string& theirs, const std::string& ours) {
-  if (theirs == ours) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat("this agent belongs to cluster ", ours,
-                                                    ", the caller to another one; check the peer addresses"));
+template <typename Request>
+absl::Status CheckCluster(const Request& request, const Server::Options& ours) {
+  if (request.cluster() != ours.cluster) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("this agent belongs to cluster ", ours.cluster,
+                     ", the caller to another one; check the peer addresses"));
+  }
+  if (request.home().empty() || ours.home.empty() || request.home() == ours.home) return absl::OkStatus();
+  const std::string theirs = Cut(request.home(), 400);
+  static LogLimiter limiter(std::chrono::minutes(1));
+  if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
+    Log(LogLevel::kWarn, "agent", "refused a member of another cluster of the same name",
+        {{"its_lock", theirs}, {"our_lock", ours.home}});
+  }
+  return absl::FailedPreconditionError(absl::StrCat("this agent belongs to the cluster with the lock ",
+                                                    ours.home, ", the caller to the one with the lock ",
+                                                    theirs, "; check the peer addresses"));
 }
 
 }  // namespace
@@ -30,7 +45,7 @@ absl::Status CheckCluster(const std::string& theirs, const std::string& ours) {
 template <typename Asked, typename Request, typename Reply, typename Ask>
 AgentService::Reactor* AgentService::Peer(Context* context, const Request* request, Reply* reply, Ask ask) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
-  if (auto status = CheckCluster(request->cluster(), options_.cluster); !status.ok()) return EndNow(status);
+  if (auto status = CheckCluster(*request, options_); !status.ok()) return EndNow(status);
   absl::StatusOr<Asked> asked = FromProto(*request);
   if (!asked.ok()) return EndNow(asked.status());
   auto call = UnaryCall::Make();
@@ -74,7 +89,7 @@ AgentService::Reactor* AgentService::Promise(Context* context, const v1::Promise
 AgentService::Reactor* AgentService::BrokerFacts(Context* context, const v1::BrokerFactsRequest* request,
                                                  v1::BrokerFactsReply* reply) {
   if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
-  if (auto status = CheckCluster(request->cluster(), options_.cluster); !status.ok()) return EndNow(status);
+  if (auto status = CheckCluster(*request, options_); !status.ok()) return EndNow(status);
   absl::StatusOr<std::string> facts = options_.api->BrokerFacts();
   if (!facts.ok()) return EndNow(facts.status());
   reply->set_facts(*std::move(facts));

@@ -88,6 +88,7 @@ class PeerClient::Impl : public std::enable_shared_from_this<PeerClient::Impl> {
                            0);
     }
     call->request = std::move(request);
+    call->request.set_home(options_.home);
     call->context.set_deadline(DeadlineIn(timeout));
     {
       std::lock_guard lock(mu_);

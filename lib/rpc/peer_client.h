@@ -31,6 +31,7 @@ class PeerClient {
  public:
   struct Options {
     std::string cluster;
+    std::string home = "";  // Server::Options::home
     std::function<void(std::function<void()>)>
         post;  // runs the answer's callback where it belongs (the loop)
     // Timers of that loop: `at` returns what `cancel` takes. With them all methods belong to the loop, and a

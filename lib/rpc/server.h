@@ -51,6 +51,9 @@ class Server {
     // (PeerClient::Options::renew_channel).
     Duration max_connection_age = std::chrono::hours(1);
     std::string cluster;
+    // The cluster's lock on Kubernetes, NAMESPACE/NAME. A restored copy of a namespace has the cluster's name
+    // and certificates, but not this. Peers with another are refused. "": not known.
+    std::string home;
     std::string member;
     AgentInterface* api = nullptr;
     // Not null: mainstay.v1.Coordinator is served instead of mainstay.v1.Agent; `api`, `cluster` and

@@ -57,6 +57,11 @@ bool FakeWorld::Write(const Name& name) {
   return true;
 }
 
+void FakeWorld::Wipe(const Name& name) {
+  Lock lock(mutex_);
+  Of(name) = Db{.address = Of(name).address};
+}
+
 std::vector<uint64_t> FakeWorld::Log(const Name& name) const {
   Lock lock(mutex_);
   const auto found = dbs_.find(name);
@@ -173,6 +178,14 @@ DbReport FakeEngine::Probe(MonoTime) {
 Details FakeEngine::LastDetails() {
   Details details;
   details.version = "fake";
+  Lock lock(world_->mutex_);
+  const FakeWorld::Db& db = world_->Of(name_);
+  for (const auto& [other, standby] : world_->dbs_) {
+    if (!db.writable || standby.upstream != name_ || !world_->Streams(other, standby)) continue;
+    const uint64_t at = FakeWorld::Offset(standby);
+    const bool sync = std::binary_search(db.sync.names.begin(), db.sync.names.end(), other);
+    details.replicas.push_back({other, "streaming", at, at, at, sync});
+  }
   return details;
 }
 

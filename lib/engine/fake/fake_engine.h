@@ -42,6 +42,7 @@ class FakeWorld {
 
   // Faults.
   void Kill(const election::Name& name);                                 // every process dies
+  void Wipe(const election::Name& name);                                 // a new, empty volume
   void Hang(const election::Name& name, bool hung);                      // runs, answers nothing
   void Cut(const election::Name& a, const election::Name& b, bool cut);  // no replication between them
   void FailNext(const election::Name& name, election::EngineOp op, std::string why);

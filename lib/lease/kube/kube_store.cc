@@ -30,13 +30,12 @@ class ConfigMapStore : public Store {
   ConfigMapStore(kube::Client* client, const KubeStoreOptions& options)
       : labels_(options.labels),
         former_labels_(options.former_labels),
-        object_(client, {"", "v1", options.ns, "configmaps", options.name, ""}) {}
+        object_(client, {"", "v1", options.ns, "configmaps", options.name, ""}, options.origin) {}
 
   StoreAnswer Read(MonoTime deadline) override {
     VersionedObject held;
     StoreAnswer answer = object_.Get(deadline, &held);
-    if (answer.outcome == StoreOutcome::kOk) answer.document = FromConfigMap(*held.object);
-    return answer;
+    return answer.outcome == StoreOutcome::kOk ? Compose(held) : answer;
   }
 
   StoreAnswer Create(const Document& document, MonoTime deadline) override {
@@ -44,7 +43,7 @@ class ConfigMapStore : public Store {
     Json object = NewObject("v1", "ConfigMap", object_.resource(), labels_);
     PutIntoConfigMap(document, &object);
     VersionedObject held;
-    return object_.Post(object, deadline, &held);
+    return object_.Post(std::move(object), deadline, &held);
   }
 
   StoreAnswer Update(const Document& document, const std::string& if_version, MonoTime deadline) override {
@@ -70,7 +69,7 @@ class ConfigMapStore : public Store {
     if (!object_.Await(seen, deadline, &held)) return std::nullopt;
     if (held.object == nullptr)
       return StoreAnswer{StoreOutcome::kNotFound, "", {}, "kube store: the watch sees no object"};
-    return StoreAnswer{StoreOutcome::kOk, held.version, FromConfigMap(*held.object), ""};
+    return Compose(held);
   }
 
   void Interrupt() override { object_.Interrupt(); }
@@ -79,6 +78,11 @@ class ConfigMapStore : public Store {
   }
 
  private:
+  StoreAnswer Compose(const VersionedObject& held) {
+    if (std::optional<StoreAnswer> copy = object_.RefuseCopy(held)) return *std::move(copy);
+    return {StoreOutcome::kOk, held.version, FromConfigMap(*held.object), ""};
+  }
+
   const std::map<std::string, std::string> labels_, former_labels_;
   LockObject object_;
 };

@@ -63,6 +63,8 @@ class Client;
 
 namespace mainstay::lease {
 
+class LockOrigin;
+
 struct KubeStoreOptions {
   enum class Kind : uint8_t { kConfigMap, kLease };
   Kind kind = Kind::kConfigMap;
@@ -72,6 +74,8 @@ struct KubeStoreOptions {
   std::map<std::string, std::string> labels = {{"app.kubernetes.io/managed-by", "mainstay"}};
   // Labels that earlier versions set. The next write removes each, unless its value was changed.
   std::map<std::string, std::string> former_labels = {};
+  // Not null: a copy of the lock reads as kUnreadable (lock_origin.h).
+  std::shared_ptr<LockOrigin> origin = nullptr;
 };
 
 // InvalidArgument when name or namespace cannot be names. Sends nothing.

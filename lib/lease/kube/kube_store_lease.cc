@@ -155,7 +155,7 @@ void StateTexts::MarkDead(const std::set<std::string>& listed, const std::string
 LeaseStore::LeaseStore(kube::Client* client, const KubeStoreOptions& options)
     : labels_(options.labels),
       former_labels_(options.former_labels),
-      lock_(client, {"coordination.k8s.io", "v1", options.ns, "leases", options.name, ""}),
+      lock_(client, {"coordination.k8s.io", "v1", options.ns, "leases", options.name, ""}, options.origin),
       texts_(client, options) {}
 
 std::string LeaseStore::Describe() const {
@@ -164,6 +164,7 @@ std::string LeaseStore::Describe() const {
 
 // Builds the document for this version of the Lease. Sets *key_is_gone if the ConfigMap lacks its state.
 StoreAnswer LeaseStore::Compose(const VersionedObject& held, MonoTime deadline, bool* key_is_gone) {
+  if (std::optional<StoreAnswer> copy = lock_.RefuseCopy(held)) return *std::move(copy);
   StoreAnswer answer = Fine();
   answer.version = held.version;
   answer.document = FromLease(*held.object);
@@ -227,7 +228,7 @@ StoreAnswer LeaseStore::Create(const Document& document, MonoTime deadline) {
   PutRef(ref, &lease);
   const std::set<std::string> listed = texts_.Listed();
   VersionedObject held;
-  StoreAnswer answer = lock_.Post(lease, deadline, &held);
+  StoreAnswer answer = lock_.Post(std::move(lease), deadline, &held);
   if (answer.outcome == StoreOutcome::kOk) texts_.MarkDead(listed, held.version, ref.key);
   return answer;
 }

@@ -45,12 +45,19 @@ StoreAnswer ToAnswer(const kube::Error& error) {
   return {StoreOutcome::kUnknown, "", {}, detail};
 }
 
-LockObject::LockObject(kube::Client* client, kube::Resource resource)
-    : client_(client), resource_(std::move(resource)) {}
+LockObject::LockObject(kube::Client* client, kube::Resource resource, std::shared_ptr<LockOrigin> origin)
+    : client_(client), resource_(std::move(resource)), origin_(std::move(origin)) {}
 
 // ---- calls ----
 
+std::optional<StoreAnswer> LockObject::RefuseCopy(const VersionedObject& held) {
+  std::string copy = origin_ == nullptr ? "" : origin_->See(*held.object);
+  if (copy.empty()) return std::nullopt;
+  return StoreAnswer{StoreOutcome::kUnreadable, held.version, {}, std::move(copy)};
+}
+
 void LockObject::Keep(const VersionedObject& held) {
+  if (origin_ != nullptr) origin_->See(*held.object);
   const std::lock_guard<std::mutex> lock(mutex_);
   answered_ = held;
 }
@@ -71,7 +78,8 @@ StoreAnswer LockObject::Get(MonoTime deadline, VersionedObject* held) {
   return {StoreOutcome::kOk, held->version, {}, ""};
 }
 
-StoreAnswer LockObject::Post(const Json& object, MonoTime deadline, VersionedObject* held) {
+StoreAnswer LockObject::Post(Json object, MonoTime deadline, VersionedObject* held) {
+  if (origin_ != nullptr) origin_->Stamp(&object);
   kube::Resource where = resource_;
   where.name.clear();
   kube::Result r = client_->Create(where, object, CallUntil(deadline));
@@ -105,6 +113,10 @@ StoreAnswer LockObject::Put(const std::string& if_version, const Change& change,
   Json next = *base.object;
   StoreAnswer refused = change(&next);
   if (refused.outcome != StoreOutcome::kOk) return refused;
+  if (origin_ != nullptr) {
+    origin_->See(*base.object);  // the watch may have shown an older one since
+    origin_->Stamp(&next);
+  }
   kube::Result r = client_->Replace(resource_, next, CallUntil(deadline));
   if (!r.ok()) {
     StoreAnswer answer = ToAnswer(r.error);

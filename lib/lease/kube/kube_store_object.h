@@ -10,9 +10,11 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "lib/kube/client.h"
+#include "lib/lease/kube/lock_origin.h"
 #include "lib/lease/store.h"
 
 namespace mainstay::lease {
@@ -28,12 +30,12 @@ class LockObject {
   // How long an opened watch waits for the object before it counts as absent.
   static constexpr Duration kAbsentAfter = std::chrono::seconds(1);
 
-  LockObject(kube::Client* client, kube::Resource resource);
+  LockObject(kube::Client* client, kube::Resource resource, std::shared_ptr<LockOrigin> origin);
 
   // kOk with `held`, kNotFound, kUnknown. A consistent read.
   StoreAnswer Get(MonoTime deadline, VersionedObject* held);
   // Returns kOk, kConflict or kUnknown.
-  StoreAnswer Post(const Json& object, MonoTime deadline, VersionedObject* held);
+  StoreAnswer Post(Json object, MonoTime deadline, VersionedObject* held);
   // `change` edits a copy of the object at `if_version`, which is then put in its place. `change` may refuse:
   // then its answer is the answer. kOk, kConflict, kNotFound, kUnknown.
   using Change = std::function<StoreAnswer(Json* object)>;
@@ -44,6 +46,9 @@ class LockObject {
   // deadline, or Interrupt.
   bool Await(const std::string& seen, MonoTime deadline, VersionedObject* held);
   void Interrupt();
+
+  // kUnreadable, with the reason, if `held` is a copy of another cluster's lock; else nullopt.
+  std::optional<StoreAnswer> RefuseCopy(const VersionedObject& held);
 
   const kube::Resource& resource() const { return resource_; }
   kube::Call CallUntil(MonoTime deadline) const { return {deadline, kube::Priority::kLease}; }
@@ -61,6 +66,7 @@ class LockObject {
 
   kube::Client* const client_;
   const kube::Resource resource_;
+  const std::shared_ptr<LockOrigin> origin_;  // may be null
 
   std::mutex mutex_;  // guards the fields below, except the waiter's
   std::condition_variable wake_;

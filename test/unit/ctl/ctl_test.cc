@@ -109,6 +109,31 @@ TEST_F(Cluster3, CheckNamesWhatWouldHurt) {
   EXPECT_EQ(check("--check=all").code, 1);
 }
 
+TEST_F(Cluster3, CheckFailsForSettingsThatWaitForARestartAndForAPrimaryThatIsFull) {
+  const auto check = [&] { return Invoke({"status", "--check=all", "--address", Address("a")}); };
+  agents_["b"]->api.Publish([](rpc::StatusView& v) { v.database.pending_restart = {"shared_buffers"}; });
+  EXPECT_EQ(check().code, 1);
+  EXPECT_THAT(check().out, HasSubstr("Risk        b runs with other settings than its next start"));
+  agents_["b"]->api.Publish([](rpc::StatusView& v) { v.database.pending_restart.clear(); });
+  EXPECT_EQ(check().code, 0);
+  agents_["a"]->api.Publish([](rpc::StatusView& v) { v.database.verdict = election::Verdict::kSaturated; });
+  EXPECT_EQ(check().code, 1);
+  EXPECT_THAT(check().out, HasSubstr("Risk        a is saturated"));
+}
+
+TEST_F(Cluster3, APodOfACopyAtAMembersAddressIsNotTakenForIt) {
+  for (const char* name : {"a", "b"})
+    agents_[name]->api.Publish([](rpc::StatusView& v) { v.lock.where = "configmap:db/pg"; });
+  agents_["c"]->api.Publish([](rpc::StatusView& v) {
+    v.lock.where = "configmap:staging/pg";
+    v.epoch = 99;
+  });
+  const Result r = Invoke({"status", "--check=all", "-o", "json", "--address", Address("a")});
+  EXPECT_EQ(r.code, 1);
+  EXPECT_THAT(r.out, HasSubstr("belongs to another cluster, with the lock staging/pg"));
+  EXPECT_THAT(r.out, Not(HasSubstr("configmap:staging/pg")));
+}
+
 TEST_F(Cluster3, StatusAsJson) {
   const Result r = Invoke({"status", "-o", "json", "--address", Address("c")});
   const auto j = ParseJson(r.out, 1 << 20);

@@ -1,5 +1,5 @@
 if(NOT MAINSTAY_AGENT)
   return()
 endif()
-mainstay_test(NAME unit_driver_cluster SOURCES cluster_admin_test.cc cluster_ending_test.cc cluster_test.cc sim_cluster.cc DEPS mainstay::driver mainstay::engine_fake LABELS unit TIMEOUT 200)
+mainstay_test(NAME unit_driver_cluster SOURCES cluster_admin_test.cc cluster_ending_test.cc cluster_test.cc sim_cluster.cc cluster_status_test.cc DEPS mainstay::driver mainstay::engine_fake LABELS unit TIMEOUT 200)
 mainstay_test(NAME unit_driver_threads SOURCES archive_health_test.cc resource_warnings_test.cc due_restart_test.cc dump_health_test.cc engine_runner_test.cc losses_test.cc publisher_test.cc memory_trim_test.cc threads_test.cc timelines_test.cc DEPS mainstay::driver mainstay::engine_fake LABELS unit threads)

@@ -149,6 +149,7 @@ class SimCluster {
 
   SimLoop& loop() { return loop_; }
   engine::FakeWorld& world() { return *world_; }
+  lease::MemoryCell& lock() { return *cell_; }
   Node& node(const election::Name& name) { return *nodes_.at(name); }
   Driver& driver(const election::Name& name) { return *nodes_.at(name)->driver; }
   std::vector<election::Name> names() const;

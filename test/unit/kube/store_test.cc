@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "lib/lease/kube/kube_store_text.h"
+#include "lib/lease/kube/lock_origin.h"
 #include "test/unit/kube/client_test.h"
 
 namespace mainstay::kube {
@@ -49,6 +50,7 @@ class KubeStore : public KubeClient {
     options.kind = kind;
     options.name = "lock";
     options.former_labels = {{"app.kubernetes.io/instance", "pg"}};
+    options.origin = origin_;
     store_ = *OpenKubeStore(&Make(), options);
   }
   std::vector<std::string> Verbs() {
@@ -60,6 +62,7 @@ class KubeStore : public KubeClient {
 
   std::mutex mutex_;
   std::vector<std::string> answers_, requests_;
+  std::shared_ptr<lease::LockOrigin> origin_;
   std::unique_ptr<Store> store_;
 };
 
@@ -103,6 +106,23 @@ TEST_F(KubeStore, ALabelOfAnEarlierVersionGoesWithTheNextWrite) {
   ASSERT_EQ(store_->Update({"l", "3", state}, "u/7", In(2s)).outcome, StoreOutcome::kOk);
   EXPECT_THAT(Verbs(), ElementsAre("GET", "GET", "PUT", "GET", "PATCH", "PUT"));
   EXPECT_THAT(requests_[4], HasSubstr(R"("labels":{"app.kubernetes.io/instance":null})"));
+}
+
+TEST_F(KubeStore, ACopyOfAnotherLockIsUnreadableAndCanBeOverwritten) {
+  Json copy = Json::parse(ObjectAt(7));
+  lease::PutIntoConfigMap({"l", "1", "s"}, &copy);
+  lease::LockOrigin("production/lock", nullptr).Stamp(&copy);
+  for (const auto kind : {KubeStoreOptions::Kind::kConfigMap, KubeStoreOptions::Kind::kLease}) {
+    origin_ = std::make_shared<lease::LockOrigin>("db/lock", nullptr);
+    Script({Answer(200, DumpJson(copy)), Answer(200, ObjectAt(8))}, kind);
+    const StoreAnswer read = store_->Read(In(2s));
+    EXPECT_EQ(read.outcome, StoreOutcome::kUnreadable);
+    EXPECT_THAT(read.detail, HasSubstr("a copy of the lock production/lock"));
+    EXPECT_EQ(read.document, lease::Document());
+    ASSERT_EQ(Update(read.version).outcome, StoreOutcome::kOk);
+    EXPECT_THAT(requests_[1], AllOf(HasSubstr(R"("mainstay.io/home":"db/lock")"),
+                                    HasSubstr(R"("mainstay.io/copy-of":"production/lock")")));
+  }
 }
 
 TEST_F(KubeStore, AnUnknownVersionIsLookedUpFirst) {

@@ -20,6 +20,7 @@ struct Agent {
     Server::Options o;
     o.address = address;
     o.cluster = "demo";
+    o.home = "db/demo";
     o.member = name;
     o.api = &api;
     o.audit = [this](const CallRecord& r) {

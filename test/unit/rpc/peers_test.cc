@@ -64,6 +64,24 @@ TEST(Peers, AnotherClusterIsRefused) {
   EXPECT_THAT(std::string(r.status().message()), HasSubstr("another one"));
 }
 
+TEST(Peers, ACopyOfTheClusterIsRefusedAndNamed) {
+  Agent b("b");
+  PeerClient::Options options = Direct();
+  options.home = "db/demo";
+  PeerClient own(options);
+  EXPECT_TRUE(Exchange(own, b.server->address(), seconds(5)).ok());
+  options.home = "staging/demo";
+  PeerClient copy(options);
+  const absl::Status refused = Exchange(copy, b.server->address(), seconds(5)).status();
+  EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_THAT(std::string(refused.message()),
+              ::testing::AllOf(HasSubstr("db/demo"), HasSubstr("staging/demo")));
+  std::promise<absl::StatusOr<election::FreezeAnswered>> frozen;
+  copy.Freeze(b.server->address(), {.ask = 9, .from = "a", .epoch = 6}, seconds(5),
+              [&](auto r) { frozen.set_value(std::move(r)); });
+  EXPECT_EQ(frozen.get_future().get().status().code(), absl::StatusCode::kFailedPrecondition);
+}
+
 absl::StatusOr<std::string> AskFacts(PeerClient& peers, const std::string& address) {
   std::promise<absl::StatusOr<std::string>> done;
   peers.BrokerFacts(address, "a", seconds(5), [&](auto r) { done.set_value(std::move(r)); });

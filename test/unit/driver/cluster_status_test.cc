@@ -1,0 +1,103 @@
+// Three drivers in one process: what their status claims, against what is so. Times are simulated.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "agent/driver/status_warnings.h"
+#include "test/unit/driver/sim_cluster.h"
+
+namespace mainstay::agent {
+namespace {
+
+using election::Name;
+using std::chrono::seconds;
+using ::testing::AllOf;
+using ::testing::Contains;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+
+std::vector<std::string> WarningsOf(SimCluster& c, const Name& name) {
+  return c.driver(name).board().Get()->warnings;
+}
+
+void Reinstall(SimCluster& c) {
+  c.StartAll();
+  ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();
+  for (const Name& n : c.names()) c.KillNode(n);
+  for (const Name& n : c.names()) c.world().Wipe(n);
+}
+
+TEST(Status, AReinstallOnEmptyVolumesNamesTheOldLockAndBeginsOnceItIsDeleted) {
+  SimCluster c({});
+  ASSERT_NO_FATAL_FAILURE(Reinstall(c));
+  c.StartAll();
+  EXPECT_FALSE(c.WaitPrimary(seconds(60)).has_value()) << "the volumes may only be mounted wrongly";
+  for (const Name& n : c.names()) {
+    EXPECT_THAT(WarningsOf(c, n), Contains(AllOf(HasSubstr("of which no member has data"),
+                                                 HasSubstr("or empty the lock's directory"))));
+  }
+  const rpc::AdminAnswer answer = c.Ask("a", rpc::AdminVerb::kFailover, "", seconds(1));
+  EXPECT_THAT(answer.message, HasSubstr("a has no data"));
+
+  ViewExtras extras;
+  extras.lock = "configmap:db/pg-mainstay";
+  rpc::StatusView view;
+  FillWarnings(c.driver("a").state(), {}, extras, c.loop().Now(), &view);
+  EXPECT_THAT(view.warnings, Contains(HasSubstr("run `kubectl delete -n db configmap pg-mainstay`")));
+
+  c.lock().Delete();
+  ASSERT_TRUE(c.WaitConverged(3, seconds(90))) << c.Dump();
+  c.loop().RunFor(seconds(10));
+  EXPECT_TRUE(c.world().Write(c.Primary()));
+  for (const Name& n : c.names()) EXPECT_THAT(WarningsOf(c, n), IsEmpty()) << n;
+}
+
+TEST(Status, DeletingTheOldLockBeginsNothingWhileAMemberThatMayHaveDataIsAway) {
+  SimCluster c({});
+  ASSERT_NO_FATAL_FAILURE(Reinstall(c));
+  c.StartAgent("a");
+  c.StartAgent("b");
+  c.loop().RunFor(seconds(30));
+  EXPECT_THAT(WarningsOf(c, "a"), Contains(HasSubstr("no member that answers has data. Start c.")));
+  c.lock().Delete();
+  EXPECT_FALSE(c.WaitPrimary(seconds(120)).has_value()) << c.Dump();
+}
+
+TEST(Status, OnlyAStandbyThatTheServerListsIsCalledSynchronous) {
+  SimCluster c({});
+  c.StartAll();
+  ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();
+  c.loop().RunFor(seconds(10));
+  Driver& primary = c.driver(c.Primary());
+  const std::vector<Name> standbys = Others(c, c.Primary());
+  const auto synchronous = [&](const engine::Details& details) {
+    std::vector<Name> out;
+    for (const auto& m : BuildView(primary.state(), primary.journal(), details, {}, c.loop().Now()).members)
+      if (m.sync) out.push_back(m.name);
+    return out;
+  };
+  engine::Details details = c.node(c.Primary()).engine->LastDetails();
+  ASSERT_EQ(synchronous(details), standbys);
+  details.replicas[0].sync = false;
+  details.replicas.pop_back();
+  EXPECT_THAT(synchronous(details), IsEmpty());
+}
+
+TEST(Status, TwoAgentsThatCannotReachEachOtherSaySoUntilTheyCan) {
+  SimCluster c({});
+  c.StartAll();
+  ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();
+  const std::vector<Name> standbys = Others(c, c.Primary());
+  const auto warns = Contains(HasSubstr("cannot reach the agent of " + standbys[1]));
+  c.Cut(standbys[0], standbys[1], true);
+  c.loop().RunFor(seconds(30));
+  EXPECT_THAT(WarningsOf(c, standbys[0]), Not(warns));
+  c.loop().RunFor(seconds(45));
+  EXPECT_THAT(WarningsOf(c, standbys[0]), warns);
+  c.Cut(standbys[0], standbys[1], false);
+  c.loop().RunFor(seconds(5));
+  EXPECT_THAT(WarningsOf(c, standbys[0]), IsEmpty());
+}
+
+}  // namespace
+}  // namespace mainstay::agent
