@@ -85,8 +85,11 @@ The agent's configuration as YAML, the parts that all engines share. Dict: root,
 {{- $cluster := include "mainstay.fullname" .root -}}
 {{- $any := ternary "[::]" "0.0.0.0" (eq .root.Values.ipFamily "IPv6") -}}
 {{- $members := list -}}
+{{- /* Without the namespace, so that the members of a restored copy find each other. RabbitMQ's node names follow from these, and keep it. */ -}}
+{{- $domain := include "mainstay.headlessName" $root -}}
+{{- if eq .engine "rabbitmq" }}{{- $domain = printf "%s.%s.svc" $domain $root.Release.Namespace -}}{{- end -}}
 {{- range $i := until (int .root.Values.instances) -}}
-{{- $members = append $members (dict "name" (printf "%s-%d" $cluster $i) "peer" (printf "%s-%d.%s.%s.svc:%d" $cluster $i (include "mainstay.headlessName" $root) $root.Release.Namespace (int $v.ports.grpc))) -}}
+{{- $members = append $members (dict "name" (printf "%s-%d" $cluster $i) "peer" (printf "%s-%d.%s:%d" $cluster $i $domain (int $v.ports.grpc))) -}}
 {{- end -}}
 {{- $election := merge (dict "lock" $v.election.lock "takeover" $v.election.takeover "failsafe" $v.election.failsafe) $v.election.timings -}}
 {{- $probe := dict -}}
