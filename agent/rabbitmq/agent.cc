@@ -26,6 +26,7 @@
 #include "agent/rabbitmq/pod_event.h"
 #include "agent/rabbitmq/settings_validator.h"
 #include "agent/sidecar/assemble.h"
+#include "agent/sidecar/copy_guard.h"
 #include "agent/sidecar/fence_keeper.h"
 #include "agent/sidecar/outputs.h"
 #include "agent/sidecar/process.h"
@@ -37,6 +38,7 @@
 #include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
+#include "lib/kube/config.h"
 #include "lib/rabbitmq/metrics/detail_pages.h"
 #include "lib/rabbitmq/metrics/relay.h"
 
@@ -148,6 +150,8 @@ absl::Status RabbitAgent::BuildMaintenance(const std::shared_ptr<rpc::TlsFiles>&
 }
 
 absl::Status RabbitAgent::Build() {
+  if (const auto pod = kube::LoadConfig(""); pod.ok())
+    MAINSTAY_RETURN_IF_ERROR(CheckNodeIsOfPod(config_.rabbitmq.node, pod->ns));
   signals_.emplace(io_, [this](int signal) { OnSignal(signal); });
   started_at_ = loop_.Now();
   outputs_ = std::make_unique<Outputs>(config_, nonce_);

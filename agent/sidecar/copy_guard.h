@@ -26,6 +26,10 @@ absl::Status SaveOrigin(const Config& config, const lease::Origin& origin);
 // Why this cluster must not write to `backup.url`, with the remedies; "" if it may.
 std::string WhyNoBackups(const Config& config, const lease::Origin& origin);
 
+// RabbitMQ's node names contain the namespace, and its data cannot be renamed. A copy's broker would connect to
+// the original's brokers under the name of one of them, so it must not start.
+absl::Status CheckNodeIsOfPod(const std::string& node, const std::string& pod_namespace);
+
 }  // namespace mainstay::agent
 
 #endif  // MAINSTAY_AGENT_SIDECAR_COPY_GUARD_H_

@@ -272,6 +272,9 @@ class Postgresql(Case):
                 self.assertIn("tls.crt: OK", openssl("verify", "-CAfile", "ca.crt", "-purpose", purpose, "-verify_hostname", name, "tls.crt"))
         self.assertNotIn("tls.crt: OK", openssl("verify", "-CAfile", "ca.crt", "-verify_hostname", "agent.other.mainstay", "tls.crt"))
 
+    def test_members_of_a_restored_namespace_find_each_other(self):
+        self.assertEqual([m["peer"] for m in config_of(self.helm.template())["members"]], [f"pg-{i}.pg-members:7400" for i in range(3)])
+
     def test_image_volume(self):
         spec = self.pod(*sets({"mainstay.shim.imageVolume": True, "mainstay.image.tag": "dev"}))["spec"]
         self.assertEqual([c["name"] for c in spec["initContainers"]], ["prepare", "mainstay"])

@@ -34,6 +34,16 @@ TEST(CopyGuard, ACopyMakesNoBackupsWhereTheOriginalDoes) {
   EXPECT_EQ(WhyNoBackups(original, origin), "");
 }
 
+TEST(CopyGuard, ABrokerWithTheNodeNameOfAnotherNamespaceIsNotStarted) {
+  for (const char* node :
+       {"rabbit@a", "rabbit@mq.example.org", "rabbit@a.b.example.org", "rabbit@mq-0.mq.db.svc"})
+    EXPECT_TRUE(CheckNodeIsOfPod(node, "db").ok()) << node;
+  for (const char* node : {"rabbit@mq-0.mq.db.svc", "rabbit@mq-0.mq.db.svc.cluster.local"}) {
+    EXPECT_THAT(std::string(CheckNodeIsOfPod(node, "staging").message()),
+                ::testing::HasSubstr("in the namespace db, but this pod is in staging"));
+  }
+}
+
 TEST(CopyGuard, TheVolumeRemembers) {
   Config config = BackingUpTo("");
   config.state_dir = ::testing::TempDir() + "origin-XXXXXX";
