@@ -41,6 +41,8 @@ engine::postgres::Settings PostgresSettings(const Config& config) {
   s.clone_timeout = p.clone_timeout;
   s.users = p.users;
   s.databases = p.databases;
+  s.archives = !config.backup.url.empty();
+  if (s.archives) s.incremental_for = config.backup.full_interval;
   return s;
 }
 
@@ -108,14 +110,10 @@ engine::postgres::Options PostgresOptions(const Config& config, audit::Log* log,
   o.agent_role = p.agent_role;
   o.replication_role = p.replication_role;
   o.initdb = p.initdb;
-  o.archives = !config.backup.url.empty();
-  if (o.archives) {
-    o.incremental_for = config.backup.full_interval;
-    o.inherit_archive = [data_dir = p.data_dir](engine::postgres::Connection* session, MonoTime deadline) {
-      backup::PostgresPrimary leader(session);
-      return backup::InheritSlot(data_dir, &leader, deadline);
-    };
-  }
+  o.inherit_archive = [data_dir = p.data_dir](engine::postgres::Connection* session, MonoTime deadline) {
+    backup::PostgresPrimary leader(session);
+    return backup::InheritSlot(data_dir, &leader, deadline);
+  };
   BootstrapFromArchive(config, &o);
   if (config.database_log.enabled) o.log_prefix = audit::kPgPrefix;
   o.told = DataWorkAuditor<engine::postgres::DataWork>(log);

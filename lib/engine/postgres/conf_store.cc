@@ -162,11 +162,11 @@ absl::StatusOr<uint64_t> ConfStore::Unsummarized(MonoTime deadline) {
 // fill the disk. Backups work without summaries.
 void ConfStore::KeepSummaries(const election::DbReport& report, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
-  if (options_.incremental_for == Duration::zero() || report.state != election::DbState::kRunning ||
-      report.verdict != election::Verdict::kOk || now < next_summaries_ ||
-      !HasIncrementalBackups(binaries_.ConfMajor()))
+  if (report.state != election::DbState::kRunning || report.verdict != election::Verdict::kOk ||
+      now < next_summaries_ || !HasIncrementalBackups(binaries_.ConfMajor()))
     return;
   next_summaries_ = now + kSummaryCheckInterval;
+  if (guard_.Active().incremental_for == Duration::zero()) return;
   if (summarize_) {
     const absl::StatusOr<uint64_t> behind = Unsummarized(deadline);
     if (!behind.ok() || *behind <= guard_.Active().slot_wal_cap_bytes) return;

@@ -35,6 +35,7 @@ class ConfStore {
 
   void LoadRole();  // from mainstay.conf, unless it is known
   const RoleState& role() const { return role_; }
+  bool archives() const { return guard_.Active().archives; }
   bool role_known() const { return role_known_; }
   absl::Status SetRole(const RoleState& role);  // writes the data directory's files, and remembers it
   // Call after swapping in a directory whose files already contain `role`.

@@ -72,6 +72,7 @@ TEST(Rejoin, TheArchivesSlotIsInheritedOnlyBeforeTheFirstStart) {
   Cluster c;
   c.Open(0);
   Node &a = c[0], &b = c[1];
+  b.options.settings.archives = true;
   b.options.inherit_archive = [&asked](Connection*, MonoTime) {
     ++asked;
     return absl::OkStatus();

@@ -74,7 +74,7 @@ TEST(Conf, IncrementalBackupsNeedSummaries) {
   Options o = TestOptions();
   Settings s;
   EXPECT_EQ(LastValue(*BuildConf({&o, &s, 18}, {}), "summarize_wal"), "(none)") << "nobody makes any";
-  o.incremental_for = std::chrono::hours(168);
+  s.incremental_for = std::chrono::hours(168);
   EXPECT_EQ(LastValue(*BuildConf({&o, &s, 16}, {}), "summarize_wal"), "(none)")
       << "it does not know the word";
   EXPECT_EQ(LastValue(*BuildConf({&o, &s, 17}, {}), "summarize_wal"), "'on'");

@@ -71,7 +71,7 @@ absl::Status PutSlotCopies(std::string* out, const ConfInput& input, const RoleS
 // Incremental backups need WAL summaries (a few KB per segment). They are kept since the last full backup,
 // plus a day for that backup's duration.
 absl::Status PutWalSummaries(std::string* out, const ConfInput& input) {
-  const Duration since = input.options->incremental_for;
+  const Duration since = input.settings->incremental_for;
   if (since == Duration::zero() || !input.summarize || !HasIncrementalBackups(input.version))
     return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(Put(out, "summarize_wal", "on"));

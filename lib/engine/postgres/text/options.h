@@ -58,6 +58,10 @@ struct Settings {
   Duration clone_timeout = std::chrono::hours(6);
   std::vector<UserSpec> users;
   std::vector<DatabaseSpec> databases;
+  // WAL is archived. If false, the archive's replication slots are dropped.
+  bool archives = false;
+  // The maximum age of the backup that an incremental backup builds on; 0: only full backups.
+  Duration incremental_for{};
 };
 
 // A clone or rewind, reported at its start and at its end.
@@ -105,12 +109,8 @@ struct Options {
                                             const std::function<void(std::string)>& say)>
       restore;
   std::function<void()> restored;  // called once the restored data have opened; may be empty
-  // WAL is archived. If false, the archive's replication slots are dropped.
-  bool archives = false;
   // Copies the primary's unarchived WAL into cloned or rewound data before their first start; may be empty.
   std::function<absl::Status(Connection* leader, MonoTime deadline)> inherit_archive;
-  // The maximum age of the backup that an incremental backup builds on; 0: only full backups.
-  Duration incremental_for{};
   std::shared_ptr<RefusedWrites> refused_writes;  // filled from the server's log; may be null
   std::function<void(const DataWork&)> told;      // on the engine's worker; may be empty
   std::function<std::string()> last_error;        // from the server's log; may be empty
