@@ -161,9 +161,7 @@ std::optional<WalObject> ParseWalObject(absl::string_view name, uint64_t segment
 }
 
 uint32_t TimelineOfSegment(const engine::postgres::Lineage& lineage, uint64_t start, uint64_t segment) {
-  for (const engine::postgres::TimelineEnd& former : lineage.ancestors)
-    if (former.end - former.end % segment > start) return former.timeline;
-  return lineage.current;
+  return engine::postgres::TimelineOfPosition(lineage, start + segment - 1);
 }
 
 }  // namespace mainstay::backup

@@ -15,12 +15,11 @@ namespace mainstay::backup {
 
 std::vector<WalRange> WalRanges(const engine::postgres::Lineage& lineage, WalRange whole) {
   std::vector<WalRange> out = {whole};
-  for (size_t i = 0; i < lineage.ancestors.size(); ++i) {
-    const engine::postgres::TimelineEnd& left = lineage.ancestors[i];
-    if (left.timeline != out.back().timeline || left.end >= whole.end) continue;
-    out.back().end = left.end;
-    const bool last = i + 1 == lineage.ancestors.size();
-    out.push_back({last ? lineage.current : lineage.ancestors[i + 1].timeline, left.end, whole.end});
+  for (;;) {
+    const uint64_t left = engine::postgres::SharedUntil(lineage, UINT64_MAX, out.back().timeline);
+    if (left == 0 || left >= whole.end) break;
+    out.back().end = left;
+    out.push_back({engine::postgres::TimelineOfPosition(lineage, left), left, whole.end});
   }
   return out;
 }

@@ -79,9 +79,9 @@ absl::StatusOr<std::string> LogMatcher::LeaderHash(uint64_t from, uint64_t to, M
   // Newest first, try the primary's timelines that have this segment and did not end before `to`.
   for (size_t i = line_.ancestors.size() + 1; i-- > 0;) {
     const bool current = i == line_.ancestors.size();
+    if (!current && line_.ancestors[i].end < to) break;
     const uint64_t begin = i == 0 ? 0 : line_.ancestors[i - 1].end;
     if (begin / segment_ > from / segment_) continue;
-    if (!current && line_.ancestors[i].end < to) break;
     const std::string name = absl::StrCat(
         "pg_wal/", WalFileName(current ? line_.current : line_.ancestors[i].timeline, from, segment_));
     // An archiving server renames the last file of a timeline that it left.

@@ -22,6 +22,7 @@ absl::StatusOr<Ancestry> WalComparer::CompareLogs(Connection* session, const Tar
                                                   const Position& at, MonoTime deadline) {
   LogMatcher logs(session, facts.lineage, dir_.In("pg_wal"), facts.wal_segment);
   Ancestry out = Compare(facts.lineage, leader_end, at.timeline, at.offset);
+  if (PositionsFall(facts.lineage, at.timeline)) return out;
   const uint64_t shared = std::min(at.offset, SharedUntil(facts.lineage, leader_end, at.timeline));
   if (shared != 0) {
     MAINSTAY_ASSIGN_OR_RETURN(const LogMatch match, logs.Match(at.timeline, shared, deadline));

@@ -120,11 +120,48 @@ TEST(History, Parses) {
   EXPECT_TRUE(ParseHistory(1, "")->ancestors.empty());
   EXPECT_TRUE(ParseHistory(2, "# comment\n1\t0/1\n").ok());
   for (const char* bad : {"x\t0/1\n", "1\n", "0\t0/1\n", "1\t0-1\n", "3\t0/1\n", "4\t0/1\n",
-                          "2\t0/2\n1\t0/1\n", "1\t0/2\n2\t0/1\n", "1\t0/1\n1\t0/2\n"}) {
+                          "2\t0/2\n1\t0/1\n", "1\t0/1\n1\t0/2\n"}) {
     EXPECT_FALSE(ParseHistory(3, bad).ok()) << bad;
   }
   EXPECT_FALSE(ParseHistory(0, "").ok());
   EXPECT_FALSE(ParseHistory(2, std::string(kMaxHistoryBytes + 1, '\n')).ok());
+}
+
+// Timeline 2 was passed over, and a failover followed the restore.
+TEST(History, ARestoreIsRememberedForTheTimelinesThatItSkipped) {
+  const Lineage later =
+      *ParseHistory(4, "1\t0/100\tbefore LSN 0/100\n\n3\t0/900\tno recovery target specified\n");
+  EXPECT_TRUE(LeftByRestore(later, 1));
+  EXPECT_TRUE(LeftByRestore(later, 2));
+  EXPECT_FALSE(LeftByRestore(later, 3));
+}
+
+// A recovery to timeline 3 stopped at 0x250, on timeline 2.
+TEST(History, ALaterEntryOverridesEarlierOnes) {
+  const auto leader = ParseHistory(4,
+                                   "1\t0/100\tno recovery target specified\n"
+                                   "2\t0/400\tno recovery target specified\n"
+                                   "3\t0/250\tbefore 2026-12-24 08:21:51.357+00\n");
+  ASSERT_TRUE(leader.ok()) << leader.status();
+  EXPECT_EQ(TimelineOfPosition(*leader, 0xFF), 1U);
+  EXPECT_EQ(TimelineOfPosition(*leader, 0x24F), 2U);
+  EXPECT_EQ(TimelineOfPosition(*leader, 0x250), 4U);
+  EXPECT_EQ(TimelineOfPosition(*leader, 0x400), 4U);
+  EXPECT_EQ(SharedUntil(*leader, 0x900, 1), 0x100U);
+  EXPECT_EQ(SharedUntil(*leader, 0x900, 2), 0x250U);
+  EXPECT_EQ(SharedUntil(*leader, 0x900, 3), 0x250U);
+  EXPECT_FALSE(LeftByRestore(*leader, 1));
+  EXPECT_TRUE(LeftByRestore(*leader, 2));
+  EXPECT_EQ(Compare(*leader, 0x900, 2, 0x300).beyond, 0xB0U) << "before its end as written, but discarded";
+  EXPECT_TRUE(Compare(*leader, 0x900, 4, 0x300).ancestor);
+  for (const uint32_t timeline : {1U, 2U}) {
+    EXPECT_TRUE(PositionsFall(*leader, timeline));
+    const Ancestry behind = Compare(*leader, 0x900, timeline, 0x100);
+    EXPECT_FALSE(behind.ancestor) << "it would stream what was discarded";
+    EXPECT_TRUE(behind.log_gone);
+  }
+  EXPECT_FALSE(PositionsFall(*leader, 3)) << "pg_rewind finds the right point";
+  EXPECT_EQ(DivergencePoint(Lineage{3, {{1, 0x100}, {2, 0x400}}}, *leader), 0x250U);
 }
 
 // Who may simply follow whom.

@@ -36,8 +36,7 @@ absl::StatusOr<Lineage> ParseHistory(uint32_t current, absl::string_view text) {
     }
     entry.end = *end;
     if (fields.size() > 2) entry.reason = Cut(absl::StripAsciiWhitespace(fields[2]), kMaxReason);
-    const bool rises = out.ancestors.empty() || (entry.timeline > out.ancestors.back().timeline &&
-                                                 entry.end >= out.ancestors.back().end);
+    const bool rises = out.ancestors.empty() || entry.timeline > out.ancestors.back().timeline;
     if (!rises || entry.timeline >= current) {
       return absl::InvalidArgumentError(absl::StrCat("the history of timeline ", current, ", line ", number,
                                                      ": timeline ", entry.timeline,
@@ -48,14 +47,34 @@ absl::StatusOr<Lineage> ParseHistory(uint32_t current, absl::string_view text) {
   return out;
 }
 
+uint32_t TimelineOfPosition(const Lineage& lineage, uint64_t position) {
+  uint32_t out = lineage.current;
+  for (auto a = lineage.ancestors.rbegin(); a != lineage.ancestors.rend() && position < a->end; ++a)
+    out = a->timeline;
+  return out;
+}
+
+bool PositionsFall(const Lineage& leader, uint32_t timeline) {
+  const auto falls = [timeline](const TimelineEnd& a, const TimelineEnd& next) {
+    return a.timeline >= timeline && next.end < a.end;
+  };
+  return std::adjacent_find(leader.ancestors.begin(), leader.ancestors.end(), falls) !=
+         leader.ancestors.end();
+}
+
+const TimelineEnd* SwitchAwayFrom(const Lineage& leader, uint32_t timeline) {
+  // A timeline outside the history was passed over by the switch that skipped its number.
+  const TimelineEnd* out = nullptr;
+  for (const TimelineEnd& a : leader.ancestors)
+    if (out == nullptr || a.timeline <= timeline || a.end < out->end) out = &a;
+  return out;
+}
+
 bool LeftByRestore(const Lineage& leader, uint32_t timeline) {
-  if (leader.ancestors.empty()) return false;
-  const auto at = std::find_if(leader.ancestors.begin(), leader.ancestors.end(),
-                               [&](const TimelineEnd& a) { return a.timeline == timeline; });
-  // For a timeline outside the primary's history, use the primary's last switch.
-  const std::string& why = at == leader.ancestors.end() ? leader.ancestors.back().reason : at->reason;
-  for (const char* target : {"before 2", "after 2", "at restore point"})  // (a promotion has no target)
-    if (absl::StartsWith(why, target)) return true;
+  const TimelineEnd* const left = SwitchAwayFrom(leader, timeline);
+  if (left == nullptr) return false;
+  for (const char* target : {"before ", "after ", "at restore point"})  // (a promotion has no target)
+    if (absl::StartsWith(left->reason, target)) return true;
   return false;
 }
 
@@ -67,23 +86,32 @@ Ancestry Compare(const Lineage& leader, uint64_t leader_end, uint32_t timeline, 
                          ", the primary's at ", FormatLsn(leader_end)),
             end - leader_end};
   }
-  for (const TimelineEnd& a : leader.ancestors) {
-    if (a.timeline != timeline) continue;
-    if (end <= a.end) return {true, ""};
-    return {false,
-            absl::StrCat("the primary left timeline ", timeline, " at ", FormatLsn(a.end),
-                         ", these data continue to ", FormatLsn(end)),
-            end - a.end};
+  const uint64_t left = SharedUntil(leader, leader_end, timeline);
+  if (left == 0) {
+    return {false, absl::StrCat("timeline ", timeline,
+                                " of these data is not among the ancestors of the primary's timeline ",
+                                leader.current)};
   }
-  return {false, absl::StrCat("timeline ", timeline,
-                              " of these data is not among the ancestors of the primary's timeline ",
-                              leader.current)};
+  if (end > left) {
+    return {false,
+            absl::StrCat("the primary left timeline ", timeline, " at ", FormatLsn(left),
+                         ", these data continue to ", FormatLsn(end)),
+            end - left};
+  }
+  if (!PositionsFall(leader, timeline)) return {true, ""};
+  Ancestry out{false,
+               absl::StrCat("a restore went back beyond a timeline switch, and PostgreSQL cannot stream ",
+                            "from timeline ", timeline, " across that")};
+  out.log_gone = true;
+  return out;
 }
 
 uint64_t SharedUntil(const Lineage& leader, uint64_t leader_end, uint32_t timeline) {
   if (timeline == leader.current) return leader_end;
-  for (const TimelineEnd& a : leader.ancestors) {
-    if (a.timeline == timeline) return a.end;
+  uint64_t end = UINT64_MAX;
+  for (auto a = leader.ancestors.rbegin(); a != leader.ancestors.rend(); ++a) {
+    end = std::min(end, a->end);
+    if (a->timeline == timeline) return end;
   }
   return 0;
 }
