@@ -54,6 +54,61 @@ TEST(WalScan, StopsAtTheFirstTransactionAfterTheTime) {
   }
 }
 
+// The header of a record's first block. `image`: the bytes that a page image adds to it.
+std::string BlockOf(uint32_t tablespace, uint32_t database, uint32_t file, size_t image = 0) {
+  return std::string{'\0', image == 0 ? '\x20' : '\x10', '\0', '\0'} + std::string(image, '\x7f') +
+         LogWriter::Number(tablespace) + LogWriter::Number(database) + LogWriter::Number(file) +
+         LogWriter::Number(uint32_t{0});
+}
+uint64_t CommitAt(LogWriter& log, uint32_t transaction, int64_t unix_ms, int64_t micros = 0) {
+  return log.Add(1, 0, LogWriter::Number((unix_ms - kYear2000Ms) * 1000 + micros), "", transaction);
+}
+
+TEST(WalScan, StopsBeforeADropThatCommitsAfterTheTime) {
+  for (const size_t image : {0U, 5U, 7U}) {
+    LogWriter log(kFileOfLog);
+    CommitAt(log, 700, kNoonMs);
+    log.Add(10, 0x70, "row", BlockOf(1663, 5, 1259));  // of one database's pg_class
+    const uint64_t invalid = log.Add(10, 0x70, "row", BlockOf(1664, 0, 17000, image));
+    log.Add(10, 0x10, "row", BlockOf(1664, 0, 17000), 701);
+    CommitAt(log, 702, kNoonMs + 1000);  // while the drop waits for its checkpoint
+    CommitAt(log, 701, kNoonMs + 2000);
+    const uint64_t last = CommitAt(log, 703, kNoonMs + 3000);
+
+    const WalScan before = Scan(log, 0, kNoonMs + 500);
+    EXPECT_TRUE(before.stops_early());
+    EXPECT_EQ(before.stop(), invalid);
+    EXPECT_EQ(before.unfinished_drop_ms(), std::nullopt);
+    const WalScan during = Scan(log, 0, kNoonMs + 1500);
+    EXPECT_FALSE(during.stops_early()) << "that would lose a commit";
+    EXPECT_EQ(during.unfinished_drop_ms(), kNoonMs);
+    const WalScan after = Scan(log, 0, kNoonMs + 2500);
+    EXPECT_FALSE(after.stops_early());
+    EXPECT_EQ(after.stop(), last);
+    EXPECT_EQ(after.unfinished_drop_ms(), std::nullopt);
+    EXPECT_EQ(Scan(log, invalid + 8, kNoonMs + 500).unfinished_drop_ms(), kNoonMs) << "the backup holds it";
+  }
+}
+
+TEST(WalScan, DropsOfTablespacesAndOnesThatACrashEnded) {
+  LogWriter log(kFileOfLog);
+  CommitAt(log, 700, kNoonMs);
+  log.Add(10, 0x10, "row", BlockOf(1664, 0, 1260), 701);  // DROP ROLE destroys nothing
+  const uint64_t drop = log.Add(5, 0x10, LogWriter::Number(16400), "", 702);
+  CommitAt(log, 703, kNoonMs + 1000);
+  EXPECT_EQ(Scan(log, 0, kNoonMs).stop(), drop);
+  EXPECT_EQ(Scan(log, 0, INT64_MAX).unfinished_drop_ms(), kNoonMs);
+  log.Add(0, 0x90, "end of recovery");
+  EXPECT_EQ(Scan(log, 0, INT64_MAX).unfinished_drop_ms(), std::nullopt);
+}
+
+TEST(WalScan, StopsWhereTheServerDoesWithinAMillisecond) {
+  LogWriter log(kFileOfLog);
+  CommitAt(log, 700, kNoonMs);
+  const uint64_t next = CommitAt(log, 701, kNoonMs, 1);
+  EXPECT_EQ(Scan(log, 0, kNoonMs).stop(), next);
+}
+
 // Pieces of a segment overlap, and one may be missing.
 TEST(WalScan, PiecesThatOverlapOrLack) {
   LogWriter log(kFileOfLog);

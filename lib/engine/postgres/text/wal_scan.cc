@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
+#include <utility>
 
 #include "lib/engine/postgres/text/wal_records.h"
 
@@ -14,7 +15,9 @@ namespace {
 constexpr size_t kScanHeader = 24, kTransactionAt = 4, kPreviousAt = 8, kOperationAt = 16, kManagerAt = 17;
 constexpr size_t kHead = 64;                // enough for a commit's timestamp
 constexpr size_t kLongHead = kHead + 1024;  // enough for a tablespace's folder
-constexpr uint8_t kTablespaceManager = 5;
+constexpr uint8_t kTablespaceManager = 5, kHeapManager = 10;
+constexpr size_t kMaxOpenDrops = 1000;
+constexpr int64_t kDropStepMs = 10'000;        // between the two first records of a DROP DATABASE, at most
 constexpr int64_t kEpochMs = 946'684'800'000;  // 2000-01-01
 
 template <typename T>
@@ -41,6 +44,26 @@ std::optional<size_t> DataAt(absl::string_view head) {
 bool EndsTransaction(uint8_t manager, uint8_t operation) {
   operation &= 0x70;
   return manager == 1 && (operation == 0x00 || operation == 0x20 || operation == 0x30 || operation == 0x40);
+}
+
+// A shutdown checkpoint or the end of a recovery: no transaction outlives them.
+bool EndsAllTransactions(uint8_t manager, uint8_t operation) {
+  return manager == 0 && ((operation & 0xF0) == 0x00 || (operation & 0xF0) == 0x90);
+}
+
+// The file number of the record's first block, if that is of a catalog which all databases share; else 0.
+uint32_t SharedCatalogFile(absl::string_view head) {
+  constexpr uint32_t kGlobalTablespace = 1664;
+  constexpr size_t kFileAt = kScanHeader + 4, kLocator = 12;
+  if (head.size() < kFileAt || head[kScanHeader] != 0) return 0;
+  // A page image adds a header of 5 or 7 bytes, by flags that differ between versions.
+  const bool image = (head[kScanHeader + 1] & 0x10) != 0;
+  for (const size_t at : {image ? kFileAt + 5 : kFileAt, image ? kFileAt + 7 : kFileAt}) {
+    if (at + kLocator <= head.size() && ScanNumber<uint32_t>(head, at) == kGlobalTablespace &&
+        ScanNumber<uint32_t>(head, at + 4) == 0)
+      return ScanNumber<uint32_t>(head, at + 8);
+  }
+  return 0;
 }
 
 // pg_switch_wal, archive_timeout, the end of a backup.
@@ -171,6 +194,51 @@ bool WalScan::OnlyProbes(uint64_t from, uint64_t to) const {
   return probes_to_ != 0 && probes_from_ <= from && probes_to_ == to;
 }
 
+// DROP DATABASE marks the database's row as invalid in place, perhaps before it has a transaction number, and
+// then deletes the row. Of the shared catalogs only pg_database is changed in place, by VACUUM too.
+void WalScan::TrackDrops() {
+  const auto manager = static_cast<uint8_t>(head_[kManagerAt]);
+  const auto operation = static_cast<uint8_t>(head_[kOperationAt]);
+  if (!passed_ && EndsAllTransactions(manager, operation)) drops_.clear();
+  const uint32_t file = manager == kHeapManager ? SharedCatalogFile(head_) : 0;
+  const bool overwrites = file != 0 && (operation & 0x70) == 0x70;
+  const bool database = file == databases_file_ && (operation & 0x70) == 0x10;
+  const bool tablespace = manager == kTablespaceManager && (operation & 0xF0) == 0x10;
+  if (!overwrites && !database && !tablespace) return;
+  if (destroys_ == 0 && begin_ >= from_) destroys_ = begin_;
+  Mark first{begin_, newest_ms_};
+  if (overwrites) {
+    databases_file_ = file;
+    overwritten_ = first;
+    return;
+  }
+  if (database && overwritten_.position != 0 && newest_ms_ - overwritten_.after_ms <= kDropStepMs)
+    first = std::exchange(overwritten_, Mark());
+  if (drops_.size() < kMaxOpenDrops) drops_.emplace(ScanNumber<uint32_t>(head_, kTransactionAt), first);
+}
+
+// The server compares microseconds.
+void WalScan::EndTransaction(int64_t time_us) {
+  const int64_t time_ms = kEpochMs + time_us / 1000;
+  newest_ms_ = std::max(newest_ms_, time_ms);
+  if (passed_) return;
+  passed_ = begin_ >= from_ && (time_ms > target_ms_ || (time_ms == target_ms_ && time_us % 1000 > 0));
+  if (passed_) {
+    stops_early_ = destroys_ != 0;
+    stop_ = stops_early_ ? destroys_ : begin_;
+    return;
+  }
+  destroys_ = 0;
+  drops_.erase(ScanNumber<uint32_t>(head_, kTransactionAt));
+}
+
+std::optional<int64_t> WalScan::unfinished_drop_ms() const {
+  std::optional<int64_t> out;
+  for (const auto& [transaction, first] : drops_)
+    if (!passed_ || first.position < stop_) out = std::min(out.value_or(INT64_MAX), first.after_ms);
+  return out;
+}
+
 void WalScan::ReadRecord(uint64_t end) {
   const bool follows = before_ == 0 || ScanNumber<uint64_t>(head_, kPreviousAt) == before_;
   TrackProbes(follows && before_ != 0, end);
@@ -180,12 +248,10 @@ void WalScan::ReadRecord(uint64_t end) {
   const auto manager = static_cast<uint8_t>(head_[kManagerAt]);
   const auto operation = static_cast<uint8_t>(head_[kOperationAt]);
   switched_ = EndsFile(manager, operation) ? end : 0;
+  TrackDrops();
   if (!data) return;
-  if (EndsTransaction(manager, operation) && *data + sizeof(int64_t) <= head_.size()) {
-    const int64_t time_ms = kEpochMs + ScanNumber<int64_t>(head_, *data) / 1000;
-    newest_ms_ = std::max(newest_ms_, time_ms);
-    passed_ = passed_ || (begin_ >= from_ && time_ms > target_ms_);
-  }
+  if (EndsTransaction(manager, operation) && *data + sizeof(int64_t) <= head_.size())
+    EndTransaction(ScanNumber<int64_t>(head_, *data));
   if (const size_t folder = *data + sizeof(uint32_t);  // behind its number
       manager == kTablespaceManager && (operation & 0xF0) == 0 && !passed_ && folder < head_.size())
     tablespaces_[head_.substr(folder, head_.find('\0', folder) - folder)] = begin_;
