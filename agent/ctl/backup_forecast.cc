@@ -91,9 +91,7 @@ void ForecastRestore(const backup::RestorePlan& plan, const backup::DrillResult&
   const size_t before = plan.backup.Chain().size() - 1;
   const std::string others =
       before == 0 ? "" : absl::StrCat(", and ", before, " before it: this one has only what changed since");
-  const std::string lost = plan.target_ms == 0 && !plan.wal.missing.empty()
-                               ? "\nLOST         what was written later: WAL is missing, " + plan.wal.missing
-                               : "";
+  const std::string lost = plan.lost.empty() ? "" : "\nLOST         what was written later: " + plan.lost;
   *program.out << "state of     "
                << (plan.target_ms == 0 ? "the end of the archive, " + FormatUtcMillis(plan.wal.complete_ms)
                                        : FormatUtcMillis(plan.target_ms))

@@ -92,7 +92,7 @@ int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, st
   *program.out << "the data of " << FormatUtcMillis(plan.target_ms) << " are ready, from " << plan.backup.id
                << (restore.why_wal_moves().empty() ? ""
                                                    : "; " + std::string(kWalMoves) + restore.why_wal_moves())
-               << "\n";
+               << (restore.warning().empty() ? "" : "; " + restore.warning()) << "\n";
   return kExitOk;
 }
 
@@ -132,6 +132,7 @@ absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::Re
     if (interrupted) return kExitInterrupted;
     return prepared;
   }
+  if (!restore.warning().empty()) *program.err << "WARNING: " << restore.warning() << "\n";
   *program.out << "The data of " << FormatUtcMillis(plan.target_ms)
                << " are ready: the database stops and starts with them.\n"
                << std::flush;

@@ -86,7 +86,9 @@ absl::Status RestoreTo(const std::string& dir, const backup::RestorePlan& plan, 
   MAINSTAY_RETURN_IF_ERROR(engine::postgres::Remove(mark));
   *program.out << "The data are there. Start PostgreSQL " << plan.backup.server_version / 10000 << " on "
                << restore.dir() << ": it recovers to that time and accepts writes. Then " << restore.WalDir()
-               << " may be deleted.\n";
+               << " may be deleted.\n"
+               << "Archiving, TLS and subscriptions are off in this copy: see its postgresql.auto.conf.\n";
+  if (!restore.Warning().empty()) *program.err << "WARNING: " << restore.Warning() << "\n";
   return absl::OkStatus();
 }
 

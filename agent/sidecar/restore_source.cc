@@ -2,9 +2,12 @@
 
 #include <filesystem>
 #include <system_error>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "lib/backup/copy_settings.h"
 #include "lib/backup/decrypting_store.h"
 #include "lib/backup/postgres/recover.h"
 #include "lib/backup/restore.h"
@@ -75,10 +78,8 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
       {{"cluster", r.cluster},
        {"backup", plan.backup.id},
        {"time", FormatUtcMillis(r.time_ms == 0 ? plan.wal.complete_ms : r.time_ms)}});
-  if (r.time_ms == 0 && !plan.wal.missing.empty()) {
-    Log(mainstay::LogLevel::kError, "backup", "WAL has a gap: writes after it cannot be restored",
-        {{"missing", plan.wal.missing}});
-  }
+  if (!plan.lost.empty())
+    Log(mainstay::LogLevel::kError, "backup", "later writes cannot be restored", {{"why", plan.lost}});
   backup::Restore restore(plan, dir, store.get(), RestoreWorkDir(config));
   RemoveAll(restore.WalDir());  // left by an interrupted bootstrap
   RemoveAll(restore.TablespaceDir());
@@ -88,6 +89,15 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
                      TimeLeft(now, BootClock().Now() - begun)));
   }));
   MAINSTAY_RETURN_IF_ERROR(backup::CheckNewTablespaces(plan, restore));
+  if (const std::string warning = restore.Warning(); !warning.empty())
+    Log(mainstay::LogLevel::kError, "backup", "the restored data are not all usable", {{"why", warning}});
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> dropped, backup::DropInheritedSettings(dir));
+  if (!dropped.empty()) {
+    Log(mainstay::LogLevel::kWarn, "backup",
+        "settings of the cluster that was backed up are turned off; set this cluster's own in "
+        "postgresql.parameters",
+        {{"parameters", absl::StrJoin(dropped, " ")}});
+  }
   // The replay of CREATE TABLESPACE stops the server if the folder is missing, as on a new volume.
   for (const auto& [folder, position] : restore.scan()->tablespaces())
     if (position >= plan.backup.start && !folder.empty()) MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));

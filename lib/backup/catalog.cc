@@ -10,15 +10,37 @@
 namespace mainstay::backup {
 namespace {
 
+using engine::postgres::Lineage;
+using engine::postgres::SharedUntil;
+using engine::postgres::TimelineOfPosition;
 using store::ObjectInfo;
 using store::ObjectStore;
 
+// The timeline on which a backup ended, if done.json does not say. Only a standby's can span a switch. A
+// backup became complete only once its WAL was archived, so another branch is to blame only if its WAL
+// reaches that far.
+absl::StatusOr<uint32_t> InferEndTimeline(const BackupInfo& backup, const Lineage& newest, WalIndex* wal) {
+  if (!backup.from_standby || backup.file_list.parts > 0) return backup.timeline;
+  const uint32_t kept = TimelineOfPosition(newest, backup.end - 1);
+  for (uint32_t other = backup.timeline; other < newest.current; ++other) {
+    if (other >= kept && SharedUntil(newest, UINT64_MAX, other) != 0) continue;
+    if (other != backup.timeline) {
+      MAINSTAY_ASSIGN_OR_RETURN(const Lineage* const branch, wal->LineageOf(other));
+      if (TimelineOfPosition(*branch, backup.start) != backup.timeline ||
+          TimelineOfPosition(*branch, backup.end - 1) != other)
+        continue;
+    }
+    MAINSTAY_ASSIGN_OR_RETURN(const bool reaches, wal->Reaches(other, backup.end));
+    if (reaches) return other;
+  }
+  return kept;
+}
+
 // Splits the archive at gaps in the WAL: the times before and after a gap can still be restored.
 absl::Status FindRecoveryWindows(WalIndex* wal, ArchiveEntry* out) {
+  MAINSTAY_ASSIGN_OR_RETURN(out->abandoned, TakeAbandoned(wal, &out->backups));
   for (size_t i = 0; i < out->backups.size(); ++i) {
     const BackupInfo& backup = out->backups[i];
-    MAINSTAY_ASSIGN_OR_RETURN(const uint64_t left, wal->LeftAt(backup.timeline));
-    if (backup.start >= left) continue;  // taken on a deposed primary
     RecoveryWindow* const last = out->windows.empty() ? nullptr : &out->windows.back();
     if (last != nullptr && backup.start >= out->backups[last->first].start && backup.end <= last->end) {
       last->last = i;
@@ -55,6 +77,7 @@ absl::StatusOr<ArchiveEntry> ReadArchive(ObjectStore* store, const ArchiveInfo& 
   MAINSTAY_ASSIGN_OR_RETURN(WalIndex wal,
                             WalIndex::Read(store, out.info, oldest.start, oldest.timeline, deadline));
   out.wal_stored_bytes = wal.stored_bytes();
+  out.highest_timeline = wal.Highest(oldest.timeline);
   out.last_ms = std::max({out.last_ms, wal.last_ms(), out.backups.back().ended_ms});
   const absl::Status found = FindRecoveryWindows(&wal, &out);
   if (!found.ok() && !absl::IsDataLoss(found)) return found;
@@ -63,6 +86,35 @@ absl::StatusOr<ArchiveEntry> ReadArchive(ObjectStore* store, const ArchiveInfo& 
 }
 
 }  // namespace
+
+absl::StatusOr<bool> IsAbandoned(const BackupInfo& backup, WalIndex* wal) {
+  const uint32_t newest = wal->Newest(backup.timeline);
+  // The WAL of the timeline on which it ended may be still to come.
+  if (newest == backup.timeline || newest < backup.end_timeline) return false;
+  MAINSTAY_ASSIGN_OR_RETURN(const Lineage* const lineage, wal->LineageOf(newest));
+  if (backup.start >= SharedUntil(*lineage, UINT64_MAX, backup.timeline)) return true;
+  uint32_t last = backup.end_timeline;
+  if (last == 0) {
+    MAINSTAY_ASSIGN_OR_RETURN(last, InferEndTimeline(backup, *lineage, wal));
+  }
+  return backup.end > SharedUntil(*lineage, UINT64_MAX, last);
+}
+
+absl::StatusOr<std::vector<BackupInfo>> TakeAbandoned(WalIndex* wal, std::vector<BackupInfo>* backups) {
+  std::vector<BackupInfo> out;
+  for (const BackupInfo& backup : *backups) {
+    MAINSTAY_ASSIGN_OR_RETURN(const bool abandoned, IsAbandoned(backup, wal));
+    if (abandoned) out.push_back(backup);
+  }
+  std::erase_if(*backups, [&out](const BackupInfo& backup) {
+    return std::any_of(out.begin(), out.end(), [&](const BackupInfo& b) { return b.id == backup.id; });
+  });
+  return out;
+}
+
+std::string DescribeAbandoned(const std::string& id) {
+  return absl::StrCat("the backup ", id, " cannot be restored: it holds writes that a failover lost");
+}
 
 bool IsRestorable(const ArchiveEntry& archive, size_t i) {
   return std::any_of(archive.windows.begin(), archive.windows.end(),

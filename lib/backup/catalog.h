@@ -50,7 +50,11 @@ struct BackupInfo {
   std::string builds_on;                     // the backup that an increment needs; "": this is a full one
   uint32_t block_bytes = 0;                  // of an increment: of the server's files
   std::shared_ptr<const BackupInfo> former;  // `builds_on`, as ReadBackups found it
+  uint32_t end_timeline = 0;                 // of `end`; 0: an earlier release did not record it
+  // Of the recipients that it is encrypted for (KeyFingerprints); an earlier release recorded none.
+  std::vector<std::string> keys;
 
+  bool encrypted() const;
   uint64_t bytes() const;  // of this one alone
   uint64_t stored_bytes() const;
   std::string Folder(const ArchiveInfo& info) const { return info.Folder() + "base/" + FolderInBase(); }
@@ -68,6 +72,14 @@ inline constexpr size_t kMaxIncrements = 30;
 std::string ToJson(const BackupInfo& info);
 absl::StatusOr<BackupInfo> ParseBackupInfo(absl::string_view text);
 
+// Whether the cluster went on without the end of this backup, as after a failover that lost writes. No
+// recovery along the newest timeline can use it. `wal`: read from the backup's timeline or an earlier one.
+absl::StatusOr<bool> IsAbandoned(const BackupInfo& backup, WalIndex* wal);
+// Removes those from `backups`, and returns them.
+absl::StatusOr<std::vector<BackupInfo>> TakeAbandoned(WalIndex* wal, std::vector<BackupInfo>* backups);
+// Says that of the backup `id`.
+std::string DescribeAbandoned(const std::string& id);
+
 // A recovery window: WAL without a gap, and the base backups in it. Any second after the end of the first
 // backup can be restored.
 struct RecoveryWindow {
@@ -82,11 +94,13 @@ inline int64_t NewestSecond(const RecoveryWindow& window) { return window.comple
 
 struct ArchiveEntry {
   ArchiveInfo info;
-  std::vector<BackupInfo> backups;      // complete ones, oldest first
+  std::vector<BackupInfo> backups;      // complete ones that are not abandoned, oldest first
   std::vector<RecoveryWindow> windows;  // oldest first
   std::string missing;                  // the first gap in the WAL; "": none
   uint64_t wal_stored_bytes = 0;
-  int64_t last_ms = 0;  // time of the last write
+  int64_t last_ms = 0;                // time of the last write
+  std::vector<BackupInfo> abandoned;  // see IsAbandoned; oldest first
+  uint32_t highest_timeline = 0;      // see WalIndex::Highest; 0 without a backup
 };
 // Whether the WAL of `backups[i]` is there.
 bool IsRestorable(const ArchiveEntry& archive, size_t i);

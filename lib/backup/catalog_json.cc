@@ -17,7 +17,7 @@ namespace {
 using engine::postgres::FormatLsn;
 using engine::postgres::ParseLsn;
 
-constexpr size_t kMaxStreams = 10000;
+constexpr size_t kMaxStreams = 10000, kMaxKeys = 1000;
 constexpr uint64_t kMaxBytes = uint64_t{1} << 60;
 constexpr uint64_t kMinBlockBytes = 1024, kMaxBlockBytes = 32768;  // that a server can be built with
 
@@ -107,6 +107,9 @@ std::map<std::string, uint64_t> BackupInfo::RoomNeeded() const {
   return most;
 }
 
+bool BackupInfo::encrypted() const {
+  return std::any_of(streams.begin(), streams.end(), [](const BackupStream& s) { return s.encrypted; });
+}
 uint64_t BackupInfo::bytes() const {
   uint64_t out = 0;
   for (const BackupStream& s : streams) out += s.bytes;
@@ -128,6 +131,8 @@ std::string ToJson(const BackupInfo& info) {
                       {"ended", FormatUtcMillis(info.ended_ms)},
                       {"server_version", info.server_version},
                       {"from_standby", info.from_standby}};
+  if (info.end_timeline != 0) json["end_timeline"] = info.end_timeline;
+  if (!info.keys.empty()) json["keys"] = info.keys;
   json["streams"] = OrderedJson::array();
   for (const BackupStream& s : info.streams) json["streams"].push_back(StreamJson(s));
   if (info.file_list.parts > 0) json["file_list"] = StreamJson(info.file_list);
@@ -150,6 +155,11 @@ absl::StatusOr<BackupInfo> ParseBackupInfo(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(out.end, Position(view, "end"));
   MAINSTAY_ASSIGN_OR_RETURN(const uint64_t timeline, view.Uint("timeline", UINT32_MAX));
   out.timeline = static_cast<uint32_t>(timeline);
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t end_timeline, view.IntOr("end_timeline", 0, UINT32_MAX, 0));
+  out.end_timeline = static_cast<uint32_t>(end_timeline);
+  if (view.Has("keys")) {
+    MAINSTAY_ASSIGN_OR_RETURN(out.keys, view.Strings("keys", kMaxKeys, 64));
+  }
   MAINSTAY_ASSIGN_OR_RETURN(out.started_ms, ReadTime(view, "started"));
   MAINSTAY_ASSIGN_OR_RETURN(out.ended_ms, ReadTime(view, "ended"));
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t version, view.Int("server_version", 130000, 999999));

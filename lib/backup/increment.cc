@@ -35,15 +35,15 @@ uint64_t IncrementHeader::Length() const {
 }
 
 absl::StatusOr<std::optional<IncrementHeader>> ParseIncrementHeader(absl::string_view text,
-                                                                    uint32_t block_bytes,
-                                                                    uint64_t file_bytes) {
+                                                                    uint32_t block_bytes, uint64_t file_bytes,
+                                                                    uint32_t file_blocks) {
   if (text.size() < kFixed) return std::nullopt;
   if (NumberAt(text, 0) != kMagic) return absl::DataLossError("it has no valid increment header");
   const uint32_t count = NumberAt(text, kNumber);
   IncrementHeader out;
-  out.kept = NumberAt(text, 2 * kNumber);
-  if (count > kMaxFileBlocks || out.kept > kMaxFileBlocks)
-    return absl::DataLossError("an increment has more blocks than a file can");
+  // After a truncation, PostgreSQL 17.0 to 17.7, 18.0 and 18.1 count the blocks of the table's later files too.
+  out.kept = std::min(NumberAt(text, 2 * kNumber), file_blocks);
+  if (count > file_blocks) return absl::DataLossError("an increment has more blocks than a file can");
   out.size = kFixed + uint64_t{count} * kNumber;
   const uint64_t numbers_end = out.size;
   if (count > 0) out.size = (out.size + block_bytes - 1) / block_bytes * block_bytes;
@@ -53,10 +53,21 @@ absl::StatusOr<std::optional<IncrementHeader>> ParseIncrementHeader(absl::string
   out.blocks.reserve(count);
   for (size_t at = kFixed; at < numbers_end; at += kNumber) {
     const uint32_t block = NumberAt(text, at);
-    if (block >= kMaxFileBlocks) return absl::DataLossError("an increment has a block number out of range");
+    if (block >= file_blocks) return absl::DataLossError("an increment has a block number out of range");
     out.blocks.push_back(block);
   }
   return out;
+}
+
+// The fields before them differ between versions, but blcksz and relseg_size always follow floatFormat.
+std::optional<uint32_t> FileBlocksOf(absl::string_view pg_control) {
+  constexpr absl::string_view kFloatFormat("\0\0\0\0\x87\xd6\x32\x41", 8);  // 1234567.0
+  const size_t at = pg_control.find(kFloatFormat);
+  if (at == absl::string_view::npos || pg_control.size() - at < kFloatFormat.size() + 2 * kNumber)
+    return std::nullopt;
+  const uint32_t blocks = NumberAt(pg_control, at + kFloatFormat.size() + kNumber);
+  if (blocks == 0 || blocks > kMaxFileBlocks) return std::nullopt;
+  return blocks;
 }
 
 std::optional<std::string> NameOfIncrement(absl::string_view name, bool tablespace) {
@@ -95,7 +106,7 @@ absl::Status IncrementWriter::Write(absl::string_view piece) {
   if (!header_) {
     const size_t before = begun_.size();
     begun_.append(piece.data(), piece.size());
-    MAINSTAY_ASSIGN_OR_RETURN(header_, ParseIncrementHeader(begun_, block_bytes_, file_bytes_));
+    MAINSTAY_ASSIGN_OR_RETURN(header_, ParseIncrementHeader(begun_, block_bytes_, file_bytes_, file_blocks_));
     if (!header_) return absl::OkStatus();
     MAINSTAY_RETURN_IF_ERROR(SetLength());
     // The zeros before the first block may be still to come.

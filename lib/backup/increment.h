@@ -34,10 +34,14 @@ struct IncrementHeader {
   uint64_t size = 0;             // of this header
   uint64_t Length() const;       // of the result, in blocks
 };
-// `file_bytes`: the size of the whole incremental file. nullopt: `text` is too short.
+// `file_bytes`: the size of the whole incremental file. `file_blocks`: the most blocks that the server puts
+// into one file. nullopt: `text` is too short.
 absl::StatusOr<std::optional<IncrementHeader>> ParseIncrementHeader(absl::string_view text,
-                                                                    uint32_t block_bytes,
-                                                                    uint64_t file_bytes);
+                                                                    uint32_t block_bytes, uint64_t file_bytes,
+                                                                    uint32_t file_blocks = kMaxFileBlocks);
+
+// `file_blocks` of the server that wrote this global/pg_control; nullopt if it is no such file.
+std::optional<uint32_t> FileBlocksOf(absl::string_view pg_control);
 
 // "base/5/INCREMENTAL.16384" -> "base/5/16384"; nullopt for an ordinary file.
 // `tablespace`: `name` is relative to a tablespace.
@@ -46,8 +50,13 @@ std::optional<std::string> NameOfIncrement(absl::string_view name, bool tablespa
 class IncrementWriter {
  public:
   // `fd`: the previous backup's file; the caller keeps ownership.
-  IncrementWriter(int fd, std::string path, uint32_t block_bytes, uint64_t file_bytes)
-      : fd_(fd), path_(std::move(path)), block_bytes_(block_bytes), file_bytes_(file_bytes) {}
+  IncrementWriter(int fd, std::string path, uint32_t block_bytes, uint64_t file_bytes,
+                  uint32_t file_blocks = kMaxFileBlocks)
+      : fd_(fd),
+        path_(std::move(path)),
+        block_bytes_(block_bytes),
+        file_bytes_(file_bytes),
+        file_blocks_(file_blocks) {}
   absl::Status Write(absl::string_view piece);
   absl::Status Finish() const;
 
@@ -59,6 +68,7 @@ class IncrementWriter {
   const std::string path_;
   const uint32_t block_bytes_;
   const uint64_t file_bytes_;
+  const uint32_t file_blocks_;
   std::string begun_;  // the header bytes received so far
   std::optional<IncrementHeader> header_;
   uint64_t padding_ = 0;  // zeros between header and blocks that are still to come

@@ -44,6 +44,16 @@ absl::StatusOr<std::vector<RecoveryWindow>> ReadRecoveryWindows(const JsonView& 
   return out;
 }
 
+absl::StatusOr<std::vector<BackupInfo>> ReadListedBackups(const JsonView& view, const char* key) {
+  std::vector<BackupInfo> out;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> backups, view.Array(key, kMaxListed));
+  for (const JsonView& one : backups) {
+    MAINSTAY_ASSIGN_OR_RETURN(BackupInfo backup, ParseBackupInfo(DumpJson(one.json())));
+    out.push_back(std::move(backup));
+  }
+  return out;
+}
+
 absl::StatusOr<ArchiveEntry> ReadArchive(const JsonView& view) {
   ArchiveEntry out;
   MAINSTAY_ASSIGN_OR_RETURN(out.info.id, view.String("archive", 64));
@@ -54,10 +64,9 @@ absl::StatusOr<ArchiveEntry> ReadArchive(const JsonView& view) {
   MAINSTAY_ASSIGN_OR_RETURN(out.last_ms, ReadTimeOr0(view, "written_to"));
   MAINSTAY_ASSIGN_OR_RETURN(out.wal_stored_bytes, view.Uint("wal_stored_bytes", kMaxWalBytes));
   MAINSTAY_ASSIGN_OR_RETURN(out.missing, view.StringOr("missing", 4096, ""));
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> backups, view.Array("backups", kMaxListed));
-  for (const JsonView& one : backups) {
-    MAINSTAY_ASSIGN_OR_RETURN(BackupInfo backup, ParseBackupInfo(DumpJson(one.json())));
-    out.backups.push_back(std::move(backup));
+  MAINSTAY_ASSIGN_OR_RETURN(out.backups, ReadListedBackups(view, "backups"));
+  if (view.Has("abandoned")) {
+    MAINSTAY_ASSIGN_OR_RETURN(out.abandoned, ReadListedBackups(view, "abandoned"));
   }
   if (!out.backups.empty()) out.info.server_version = out.backups.back().server_version;
   MAINSTAY_ASSIGN_OR_RETURN(out.windows, ReadRecoveryWindows(view, out.backups));
@@ -86,6 +95,7 @@ OrderedJson ArchiveJson(const ArchiveEntry& entry) {
     out["restorable_to"] = to;
   }
   for (const BackupInfo& b : entry.backups) out["backups"].push_back(OrderedJson::parse(ToJson(b)));
+  for (const BackupInfo& b : entry.abandoned) out["abandoned"].push_back(OrderedJson::parse(ToJson(b)));
   return out;
 }
 

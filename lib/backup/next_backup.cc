@@ -1,15 +1,18 @@
 #include "lib/backup/next_backup.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "lib/backup/increment.h"
+#include "lib/backup/restorable_backups.h"
 #include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::backup {
 
 // Not checked here: the server refuses increments that it cannot make, and BaseBackup::Run compares the
-// timelines once the server reports the new backup's.
+// timelines once the server reports the new backup's. That also rules out an abandoned backup as the parent.
 NextBackup PlanNextBackup(const std::vector<BackupInfo>& complete, const ServerBuild& server, int64_t now_ms,
-                          Duration full_interval) {
+                          Duration full_interval, const std::vector<std::string>& keys) {
   const int major = server.version / 10000;
   if (full_interval == Duration::zero() || !engine::postgres::HasIncrementalBackups(major)) return {};
   if (server.file_blocks > kMaxFileBlocks) return {nullptr, "the server was built with files of over 32 GB"};
@@ -24,6 +27,9 @@ NextBackup PlanNextBackup(const std::vector<BackupInfo>& complete, const ServerB
     return {nullptr, absl::StrCat("the clock was set back since ", last.id)};
   if (last.file_list.parts == 0 || last.server_version / 10000 != major)
     return {nullptr, absl::StrCat("no incremental backup can build on ", last.id)};
+  for (const BackupInfo* needed : chain) {
+    if (std::string other = WhyOtherKeys(*needed, keys); !other.empty()) return {nullptr, std::move(other)};
+  }
   return {&last, ""};
 }
 

@@ -24,8 +24,9 @@ struct NextBackup {
 };
 // `complete`: the backups of the current archive, oldest first.
 // `full_interval`: the time between full backups; 0: every backup is full.
+// `keys`: the KeyFingerprints of its recipients.
 NextBackup PlanNextBackup(const std::vector<BackupInfo>& complete, const ServerBuild& server, int64_t now_ms,
-                          Duration full_interval);
+                          Duration full_interval, const std::vector<std::string>& keys);
 
 }  // namespace mainstay::backup
 

@@ -11,11 +11,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "lib/backup/copy_settings.h"
 #include "lib/backup/former_files.h"
+#include "lib/backup/increment.h"
 #include "lib/backup/tar_reader.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/text/lsn.h"
 #include "lib/engine/postgres/text/standby_minimums.h"
 #include "lib/engine/postgres/text/volumes.h"
 
@@ -28,6 +31,13 @@ constexpr size_t kMaxConf = 4 << 20;
 // For /bin/sh.
 std::string ShellQuoted(const std::string& text) {
   return absl::StrCat("'", absl::StrReplaceAll(text, {{"'", "'\\''"}}), "'");
+}
+
+absl::StatusOr<uint32_t> ReadFileBlocks(const std::string& pg_control) {
+  const absl::StatusOr<std::string> bytes = ReadFile(pg_control, kMaxConf);
+  if (!bytes.ok()) return MissingIsDataLoss(bytes.status());
+  if (const std::optional<uint32_t> blocks = FileBlocksOf(*bytes)) return *blocks;
+  return absl::DataLossError(pg_control + " of the backup does not say how large the files of a table are");
 }
 
 }  // namespace
@@ -108,6 +118,7 @@ absl::Status Restore::Unpack(const BackupInfo& backup, const BackupStream& strea
     MAINSTAY_ASSIGN_OR_RETURN(former.dir, SetAside(dir));
     former.block_bytes = backup.block_bytes;
     former.tablespace = stream.name != kBase;
+    former.file_blocks = file_blocks_;
   }
   TarReader tar(dir, former);
   MAINSTAY_RETURN_IF_ERROR(
@@ -128,6 +139,9 @@ absl::Status Restore::DropTablespaces(const BackupInfo& backup) const {
 absl::Status Restore::FetchBackup(const BackupInfo& backup) {
   progress_.doing = backup.builds_on.empty() ? "copying the base backup"
                                              : absl::StrCat("copying the incremental backup ", backup.id);
+  if (!backup.builds_on.empty()) {
+    MAINSTAY_ASSIGN_OR_RETURN(file_blocks_, ReadFileBlocks(dir_ + "/global/pg_control"));
+  }
   for (const BackupStream& stream : backup.streams) {
     if (stream.name != kManifest) {
       MAINSTAY_RETURN_IF_ERROR(Unpack(backup, stream, stream.name == kBase ? dir_ : FolderOf(stream)));
@@ -180,14 +194,7 @@ absl::Status Restore::FetchPiece(const WalObject& piece, int fd) {
 
 // Downloads only the WAL that recovery needs: WAL beyond the first commit after the target may be damaged.
 absl::Status Restore::FetchWal() {
-  for (const std::string& history : plan_.wal.histories) {
-    const std::string object = plan_.archive.Folder() + history;
-    MAINSTAY_ASSIGN_OR_RETURN(const std::string text,
-                              store::GetText(store_, object, engine::postgres::kMaxHistoryBytes,
-                                             BootClock().Now() + kObjectPatience));
-    const std::string path = absl::StrCat(WalDir(), history.substr(history.rfind('/')));
-    MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(path, text, {.mode = 0600}));
-  }
+  WalObject last;
   scan_.emplace(plan_.archive.segment, plan_.backup.end, plan_.target_ms == 0 ? INT64_MAX : plan_.target_ms);
   const absl::Status status = ForEachWal(plan_, store_, [&](const WalObject& piece) {
     if (scan_->passed()) return absl::OkStatus();
@@ -199,12 +206,14 @@ absl::Status Restore::FetchWal() {
     const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
     if (!fd.valid()) return ErrnoStatus(errno, "creating", path);
     MAINSTAY_RETURN_IF_ERROR(FetchPiece(piece, fd.get()));
+    last = piece;
     // The server takes whole segments only; behind the end of the log there are zeros.
     if (ftruncate(fd.get(), static_cast<off_t>(plan_.archive.segment)) != 0)
       return ErrnoStatus(errno, "lengthening", path);
     return absl::OkStatus();
   });
   scan_->Finish();
+  if (status.ok()) return ChooseTimeline(last);
   if (!absl::IsDataLoss(status) || scan_->newest_ms() <= plan_.backup.ended_ms) return status;
   return absl::DataLossError(absl::StrCat(status.message(), ". Until ",
                                           FormatUtcSeconds(scan_->newest_ms() - 1),
@@ -217,10 +226,14 @@ std::string Restore::Settings() const {
   std::string out =
       absl::StrCat("\n# Of the restore from ", store_->Describe(), "/", plan_.backup.Folder(plan_.archive),
                    "\nrestore_command = ", QuoteSetting(absl::StrCat("cp ", wal_dir, "/%f \"%p\"")),
-                   "\nrecovery_target_timeline = 'latest'\nrecovery_target_action = 'promote'\n");
+                   "\nrecovery_target_timeline = '", timeline_, "'\nrecovery_target_action = 'promote'\n");
   // Limits such as max_connections may have been raised since the backup; replay would stop at that record.
   if (scan_) absl::StrAppend(&out, engine::postgres::AtLeast("", scan_->minimums()));
   if (plan_.target_ms == 0) return out;
+  if (scan_ && scan_->stops_early()) {
+    return absl::StrCat(out, "recovery_target_lsn = '", engine::postgres::FormatLsn(scan_->stop()),
+                        "'\nrecovery_target_inclusive = off\n");
+  }
   // The server accepts only a numeric time zone here.
   const std::string target =
       absl::StrReplaceAll(FormatUtcMillis(plan_.target_ms), {{"T", " "}, {"Z", "+00"}});
@@ -228,10 +241,17 @@ std::string Restore::Settings() const {
   return out;
 }
 
+std::string Restore::Warning() const {
+  const std::optional<int64_t> before_ms = scan_ ? scan_->unfinished_drop_ms() : std::nullopt;
+  if (!before_ms) return "";
+  return absl::StrCat(
+      "DROP DATABASE or DROP TABLESPACE was under way at that time, so what it drops is listed but unusable. "
+      "To get that back, restore to ",
+      *before_ms > plan_.backup.ended_ms ? FormatUtcMillis(*before_ms - 1) : "a time before the drop began");
+}
+
 absl::Status Restore::WriteSettings() const {
-  // Clear the replication settings: they belong to the cluster that was backed up.
-  MAINSTAY_RETURN_IF_ERROR(AddSettings(
-      dir_, Settings() + "primary_conninfo = ''\nprimary_slot_name = ''\nsynchronous_standby_names = ''\n"));
+  MAINSTAY_RETURN_IF_ERROR(AddSettings(dir_, Settings() + kCopySettings));
   return AtomicWriteFile(dir_ + "/recovery.signal", "", {.mode = 0600});
 }
 

@@ -5,6 +5,9 @@
 //   DIR.wal              the WAL; may be deleted once the server has opened
 //   DIR.tablespaces/OID  tablespaces
 //
+// The target timeline is the one on which recovery stops: with a later one the server would write a history
+// whose positions fall (history.h).
+//
 // An incremental backup is applied over the backups that it builds on, oldest first, so no file exists twice.
 //
 // Errors: FailedPrecondition (one of these directories is not empty); ResourceExhausted (no room); DataLoss
@@ -43,7 +46,8 @@ class Restore {
         dir_(AbsolutePath(dir)),
         beside_(beside.empty() ? dir_ : beside),
         folders_(std::move(folders)),
-        store_(store) {}
+        store_(store),
+        timeline_(plan_.backup.timeline) {}
   // Downloading WAL leaves this much free on the volume, which a running server shares.
   void KeepFree(uint64_t bytes) { keep_free_ = bytes; }
   absl::Status Run(const std::function<void(const RestoreProgress&)>& tell);
@@ -51,6 +55,8 @@ class Restore {
   absl::Status Fetch(const std::function<void(const RestoreProgress&)>& tell);
   // Lines of a configuration file: where the WAL is, and how far to recover.
   std::string Settings() const;
+  // After Fetch: what will be unusable in the restored data, and the remedy; "": nothing.
+  std::string Warning() const;
 
   const std::string& dir() const { return dir_; }
   const std::optional<engine::postgres::WalScan>& scan() const { return scan_; }  // after Fetch
@@ -68,6 +74,9 @@ class Restore {
   absl::Status CopyManifest(const BackupStream& stream);
   absl::Status MoveTablespaces() const;
   absl::Status FetchWal();
+  absl::Status FetchHistories(uint32_t newest);
+  absl::Status ChooseTimeline(const WalObject& last);
+  absl::Status ReserveTimelines() const;
   absl::Status FetchPiece(const WalObject& piece, int fd);
   absl::Status WriteSettings() const;
   absl::Status Read(const std::string& object, const store::Sink& sink);
@@ -77,6 +86,8 @@ class Restore {
   const std::string beside_;
   const std::map<std::string, std::string> folders_;
   store::ObjectStore* const store_;
+  uint32_t timeline_;         // on which recovery stops
+  uint32_t file_blocks_ = 0;  // see FileBlocksOf
   uint64_t keep_free_ = 0;
   std::function<void(const RestoreProgress&)> tell_;
   RestoreProgress progress_;

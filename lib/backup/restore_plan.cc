@@ -1,10 +1,13 @@
 #include "lib/backup/restore_plan.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "lib/backup/wal_histories.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 
@@ -41,6 +44,7 @@ std::vector<size_t> Predecessors(const std::vector<ArchiveEntry>& all) {
 struct Choice {
   const ArchiveEntry* archive = nullptr;
   const BackupInfo* backup = nullptr;
+  std::vector<const ArchiveEntry*> passed_over;  // the cluster's later archives, newest first
 };
 
 Choice ChooseIn(const ArchiveEntry& archive, int64_t target_ms) {
@@ -59,11 +63,13 @@ std::vector<Choice> Choices(const Catalog& catalog, int64_t target_ms) {
   const std::vector<size_t> formers = Predecessors(catalog.archives);
   for (const size_t last : LastArchives(catalog)) {
     Choice choice;
-    for (size_t i = last; i != kNone && choice.archive == nullptr; i = formers[i])
+    std::vector<const ArchiveEntry*> later;
+    for (size_t i = last; i != kNone && choice.archive == nullptr; i = formers[i]) {
       choice = ChooseIn(catalog.archives[i], target_ms);
-    const bool known =
-        std::any_of(out.begin(), out.end(), [&](const Choice& c) { return c.archive == choice.archive; });
-    if (choice.archive != nullptr && !known) out.push_back(choice);
+      choice.passed_over = later;
+      later.push_back(&catalog.archives[i]);
+    }
+    if (choice.archive != nullptr) out.push_back(choice);
   }
   return out;
 }
@@ -97,6 +103,49 @@ absl::Status SeveralClusters(const std::vector<Choice>& choices, const std::stri
       absl::StrCat(choices.size(), " clusters have written to ", first.cluster, " in ", where, ": ", each,
                    ". Name the archive of the one that you want: --cluster ", first.cluster, "/", first.id,
                    ", or restore.cluster in the configuration"));
+}
+
+// Fails if a restore discarded the end of the plan's WAL, and `later` is the archive of the restored data.
+absl::Status CheckNotDiscarded(store::ObjectStore* store, const RestorePlan& plan, const ArchiveInfo& later,
+                               MonoTime deadline) {
+  namespace postgres = engine::postgres;
+  const absl::StatusOr<std::optional<postgres::Lineage>> read = FirstLineage(store, later, deadline);
+  if (!read.ok() && !IsDamage(read.status())) return read.status();
+  const std::optional<postgres::Lineage> lineage = read.value_or(std::nullopt);
+  const bool restored =
+      lineage ? lineage->current > plan.wal.timeline && postgres::LeftByRestore(*lineage, plan.wal.timeline)
+              : later.reason == kBeganByRestore;
+  if (!restored) return absl::OkStatus();
+  // The server notes the time of the first commit that it did not replay.
+  const std::optional<int64_t> stop_ms =
+      lineage ? ParseUtc(absl::StripPrefix(postgres::SwitchAwayFrom(*lineage, plan.wal.timeline)->reason,
+                                           "before "))
+              : std::nullopt;
+  return absl::FailedPreconditionError(
+      absl::StrCat("the newest state cannot be restored: at ", FormatUtcSeconds(later.created_ms),
+                   " the cluster was restored to an earlier time, and its archive since then, ", later.id,
+                   ", has no base backup. Give a time (--time, or restore.time in the configuration)",
+                   stop_ms ? ": that restore went back to " + FormatUtcMillis(*stop_ms - 1) : "",
+                   ". For the data that it discarded, name their archive: --cluster ", later.cluster, "/",
+                   plan.archive.id, ", or restore.cluster"));
+}
+
+// Why the newest state that can be restored is not the last that the cluster had; "" if it is.
+absl::StatusOr<std::string> WhyLaterWritesAreLost(store::ObjectStore* store, const Catalog& catalog,
+                                                  const Choice& choice, const RestorePlan& plan,
+                                                  MonoTime deadline) {
+  for (const ArchiveEntry* later : choice.passed_over)
+    MAINSTAY_RETURN_IF_ERROR(CheckNotDiscarded(store, plan, later->info, deadline));
+  if (!plan.wal.missing.empty()) return "WAL is missing, " + plan.wal.missing;
+  if (!choice.passed_over.empty()) {
+    const ArchiveInfo& later = choice.passed_over.back()->info;
+    return absl::StrCat("the archive ", later.id, ", begun at ", FormatUtcSeconds(later.created_ms),
+                        ", has no base backup");
+  }
+  // Each entry begins with the object's name, and names sort by time.
+  for (const std::string& damage : catalog.damaged)
+    if (damage > plan.archive.Folder() + "~") return "a later archive is damaged, " + damage;
+  return "";
 }
 
 }  // namespace
@@ -150,6 +199,8 @@ std::string DescribeArchive(const ArchiveEntry& archive) {
 absl::Status SelectBackup(const std::string& id, Catalog* catalog) {
   Catalog out;
   for (ArchiveEntry& entry : catalog->archives) {
+    for (const BackupInfo& abandoned : entry.abandoned)
+      if (abandoned.id == id) return absl::DataLossError(DescribeAbandoned(id));
     for (size_t i = 0; i < entry.backups.size(); ++i) {
       if (entry.backups[i].id != id) continue;
       std::vector<RecoveryWindow> own;
@@ -219,15 +270,21 @@ absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog
                                             plan.wal.missing.empty() ? "" : ": ", plan.wal.missing,
                                             ranges.empty() ? "" : absl::StrCat(". With a time, ", ranges)));
   }
+  for (const ArchiveEntry& other : catalog.archives) {
+    if (other.info.system_id == archive.info.system_id)
+      plan.highest_timeline = std::max(plan.highest_timeline, other.highest_timeline);
+  }
+  if (target_ms == 0) {
+    MAINSTAY_ASSIGN_OR_RETURN(plan.lost, WhyLaterWritesAreLost(store, catalog, choices[0], plan, deadline));
+  }
   return plan;
 }
 
 absl::Status CheckNoRecentLoss(store::ObjectStore* store, const Catalog& catalog, int64_t since_ms,
                                MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const RestorePlan newest, PlanRestore(store, catalog, 0, deadline));
-  if (!newest.wal.missing.empty())
-    return absl::DataLossError(
-        absl::StrCat("the newest state cannot be restored: WAL is missing, ", newest.wal.missing));
+  if (!newest.lost.empty())
+    return absl::DataLossError(absl::StrCat("the newest state cannot be restored: ", newest.lost));
   // Each entry begins with the object's name, and names sort by time.
   for (const std::string& damage : catalog.damaged) {
     if (damage > newest.backup.Folder(newest.archive))

@@ -8,7 +8,8 @@
 // one had ended when it began.
 //
 // Errors: those of the storage; NotFound, OutOfRange and DataLoss say what is missing and what can be
-// restored instead; FailedPrecondition names the clusters if several cover the target time.
+// restored instead; FailedPrecondition names the clusters if several cover the target time, or asks for a time if the newest
+// state that can be restored is one that an earlier restore discarded.
 #ifndef MAINSTAY_LIB_BACKUP_RESTORE_PLAN_H_
 #define MAINSTAY_LIB_BACKUP_RESTORE_PLAN_H_
 
@@ -39,7 +40,7 @@ std::vector<size_t> LastArchives(const Catalog& catalog);
 // A human-readable description that distinguishes an archive from those of other clusters.
 std::string DescribeArchive(const ArchiveEntry& archive);
 
-// Removes all backups but `id` from the catalog. NotFound: there is no such backup.
+// Removes all backups but `id` from the catalog. NotFound: there is no such backup. DataLoss: it is abandoned.
 absl::Status SelectBackup(const std::string& id, Catalog* catalog);
 
 // ReadCatalog, limited to `name`. NotFound: there is no such archive.
@@ -49,7 +50,9 @@ struct RestorePlan {
   ArchiveInfo archive;
   BackupInfo backup;
   WalChain wal;
-  int64_t target_ms = 0;  // 0: the end of the archive
+  int64_t target_ms = 0;          // 0: the end of the archive
+  uint32_t highest_timeline = 0;  // that these data have had; the restored ones get a higher number
+  std::string lost;               // without a target: why later writes cannot be restored; "": none are known
   uint64_t stored_bytes() const { return backup.chain_stored_bytes() + wal.stored_bytes; }  // to copy
 };
 // The newest backup before `target_ms`, in the archive that has that time. 0: the newest state there is.

@@ -138,7 +138,7 @@ absl::Status TarReader::OpenIncrement(const std::string& name, uint64_t size) {
   if (!file_.valid()) return ErrnoStatus(errno, "opening", path_);
   if (fstat(file_.get(), &st) != 0 || !S_ISREG(st.st_mode))
     return absl::DataLossError(absl::StrCat(name, " is not a regular file in the previous backup"));
-  changes_.emplace(file_.get(), path_, former_.block_bytes, size);
+  changes_.emplace(file_.get(), path_, former_.block_bytes, size, former_.file_blocks);
   return absl::OkStatus();
 }
 

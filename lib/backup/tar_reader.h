@@ -43,6 +43,7 @@ struct FormerBackup {
   std::string dir;  // "": a full backup is unpacked
   uint32_t block_bytes = 0;
   bool tablespace = false;  // the tar holds a tablespace, not the data directory
+  uint32_t file_blocks = kMaxFileBlocks;
 };
 
 class TarReader {

@@ -37,9 +37,7 @@ absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTi
       }
     }
     was_standby_ = false;
-    return Begin(facts,
-                 restored ? "the data were restored to an earlier time" : "no member has an archive slot",
-                 deadline);
+    return Begin(facts, restored ? kBeganByRestore : "no member has an archive slot", deadline);
   }
   was_standby_ = false;
   if (slots[0].lost) {

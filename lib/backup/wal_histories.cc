@@ -83,6 +83,14 @@ absl::StatusOr<Lineage> ReadLineage(const std::string& wal_dir, uint32_t timelin
   return engine::postgres::ParseHistory(timeline, text);
 }
 
+absl::StatusOr<std::optional<Lineage>> FirstLineage(store::ObjectStore* store, const ArchiveInfo& info,
+                                                    MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(WalIndex wal, WalIndex::ReadTimelines(store, info, 0, deadline));
+  if (wal.first_history() == 0) return std::nullopt;
+  MAINSTAY_ASSIGN_OR_RETURN(const Lineage* const lineage, wal.LineageOf(wal.first_history()));
+  return *lineage;
+}
+
 absl::StatusOr<bool> EndsOnParentTimeline(store::ObjectStore* store, const ArchiveInfo& info,
                                           const Lineage& lineage, MonoTime deadline) {
   if (lineage.ancestors.empty() || lineage.ancestors.back().end < info.begin) return false;

@@ -4,6 +4,7 @@
 #define MAINSTAY_LIB_BACKUP_WAL_HISTORIES_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -19,10 +20,17 @@ absl::StatusOr<engine::postgres::Lineage> StoreHistories(store::ObjectStore* sto
                                                          const std::string& wal_dir, uint32_t timeline,
                                                          MonoTime deadline);
 
-// Whether an administrator's restore to an earlier time began this timeline.
+// ArchiveInfo::reason of an archive whose timeline an administrator's restore to an earlier time began.
+inline constexpr char kBeganByRestore[] = "the data were restored to an earlier time";
+// Whether that is so of this timeline.
 bool BeganByRestore(const std::string& wal_dir, uint32_t timeline);
 
 absl::StatusOr<engine::postgres::Lineage> ReadLineage(const std::string& wal_dir, uint32_t timeline);
+
+// Of the timeline with which an archive began; nullopt if it holds no history. DataLoss: that is damaged.
+absl::StatusOr<std::optional<engine::postgres::Lineage>> FirstLineage(store::ObjectStore* store,
+                                                                      const ArchiveInfo& info,
+                                                                      MonoTime deadline);
 
 // Whether the archive's newest timeline is the one that `lineage` was promoted from.
 absl::StatusOr<bool> EndsOnParentTimeline(store::ObjectStore* store, const ArchiveInfo& info,

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/text/wal_records.h"
 
@@ -14,7 +15,8 @@ namespace {
 
 using engine::postgres::Lineage;
 
-constexpr size_t kPieces = 64;  // of the last segment, about
+constexpr size_t kPieces = 64;       // of the last segment, about
+constexpr size_t kTimelinePage = 8;  // enough for a timeline's history and its first WAL
 // A full segment is stored within this time, as long as the storage keeps up.
 constexpr int64_t kStoredWithinMs = 60'000;
 
@@ -83,6 +85,24 @@ absl::StatusOr<WalIndex> WalIndex::Read(store::ObjectStore* store, const Archive
   return out;
 }
 
+absl::StatusOr<WalIndex> WalIndex::ReadTimelines(store::ObjectStore* store, const ArchiveInfo& info,
+                                                 uint32_t timeline, MonoTime deadline) {
+  WalIndex out(store, info, deadline);
+  const std::string folder = info.Folder();
+  const auto after = [&](uint32_t t) { return absl::StrFormat("%swal/%08X", folder, t + 1); };
+  for (store::ListQuery query{folder + "wal/", after(timeline), kTimelinePage};;) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> page, store->List(query, deadline));
+    for (const store::ObjectInfo& object : page) {
+      const auto wal = ParseWalObject(absl::string_view(object.name).substr(folder.size()), info.segment);
+      if (wal) out.Add(*wal, object);
+      query.after = std::max(query.after, object.name);
+      if (wal && wal->kind != WalObject::Kind::kHistory)
+        query.after = std::max(query.after, after(wal->timeline));
+    }
+    if (page.size() < query.limit) return out;
+  }
+}
+
 bool WalIndex::HasLog(uint32_t timeline) const {
   const auto in = [&](const auto& by_place) {
     const auto it = by_place.lower_bound({timeline, 0});
@@ -112,13 +132,28 @@ absl::StatusOr<const Lineage*> WalIndex::LineageOf(uint32_t timeline) {
   return &lineages_.emplace(timeline, *std::move(lineage)).first->second;
 }
 
-absl::StatusOr<uint64_t> WalIndex::LeftAt(uint32_t timeline) {
+uint32_t WalIndex::Newest(uint32_t timeline) const {
   const std::vector<uint32_t> later = Later(timeline);
-  if (later.empty() || later.back() == timeline) return UINT64_MAX;
-  MAINSTAY_ASSIGN_OR_RETURN(const Lineage* const lineage, LineageOf(later.back()));
-  for (const engine::postgres::TimelineEnd& former : lineage->ancestors)
-    if (former.timeline == timeline) return former.end;
-  return UINT64_MAX;
+  return later.empty() ? timeline : later.back();
+}
+
+uint32_t WalIndex::Highest(uint32_t timeline) const {
+  for (const uint32_t next : histories_)
+    if (next == timeline + 1) timeline = next;
+  return timeline;
+}
+
+absl::StatusOr<bool> WalIndex::Reaches(uint32_t timeline, uint64_t end) const {
+  const std::string folder = info_.Folder();
+  bool out = false;
+  const auto look = [&](const store::ObjectInfo& object) {
+    const auto wal = ParseWalObject(absl::string_view(object.name).substr(folder.size()), info_.segment);
+    if (wal && (wal->kind == WalObject::Kind::kSegment || wal->start + wal->to >= end)) out = true;
+  };
+  MAINSTAY_RETURN_IF_ERROR(store_->ListAll(
+      absl::StrCat(folder, "wal/", engine::postgres::WalFileName(timeline, end - 1, info_.segment)), "", look,
+      deadline_));
+  return out;
 }
 
 std::pair<const WalIndex::Run*, size_t> WalIndex::Find(const Place& place) const {
@@ -150,6 +185,7 @@ absl::StatusOr<WalChain> WalIndex::From(uint64_t start, uint32_t timeline, uint6
   if (!later.empty()) {
     MAINSTAY_ASSIGN_OR_RETURN(lineage, LineageOf(later.back()));
   }
+  chain.timeline = lineage->current;
   const auto place = [&](uint64_t at) { return Place{TimelineOfSegment(*lineage, at, info_.segment), at}; };
   uint64_t at = start - start % info_.segment;
   int64_t before_s = 0, last_s = 0;  // when the last two segments were written

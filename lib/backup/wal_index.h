@@ -29,6 +29,7 @@ struct WalChain {
   uint64_t end = 0;
   int64_t complete_ms = 0;  // it holds all writes acknowledged until then; 0: unknown
   std::string missing;      // a segment that is not there although later ones are; "": none
+  uint32_t timeline = 0;    // the newest one, which it follows
 };
 
 class WalIndex {
@@ -37,13 +38,22 @@ class WalIndex {
   static absl::StatusOr<WalIndex> Read(store::ObjectStore* store, const ArchiveInfo& info, uint64_t start,
                                        uint32_t timeline, MonoTime deadline);
 
+  // Lists only which timelines follow `timeline`, with at most one request for each. Not for From.
+  static absl::StatusOr<WalIndex> ReadTimelines(store::ObjectStore* store, const ArchiveInfo& info,
+                                                uint32_t timeline, MonoTime deadline);
+
   // `start` and `timeline`: those of Read or later. WalChain::segments has only what begins before `until`.
   absl::StatusOr<WalChain> From(uint64_t start, uint32_t timeline, uint64_t until = UINT64_MAX);
 
-  // Where the newest timeline branched off `timeline`; UINT64_MAX if `timeline` is the newest or not one of
-  // its ancestors.
-  absl::StatusOr<uint64_t> LeftAt(uint32_t timeline);
+  // The newest timeline that has WAL; `timeline` if none follows it.
+  uint32_t Newest(uint32_t timeline) const;
+  // The highest number that a server has given to a timeline after `timeline`, even to one without WAL.
+  uint32_t Highest(uint32_t timeline) const;
+  absl::StatusOr<const engine::postgres::Lineage*> LineageOf(uint32_t timeline);
+  // Asks the storage whether a file of `timeline` holds the byte before `end`.
+  absl::StatusOr<bool> Reaches(uint32_t timeline, uint64_t end) const;
 
+  uint32_t first_history() const { return histories_.empty() ? 0 : histories_.front(); }
   uint64_t stored_bytes() const { return stored_bytes_; }
   int64_t last_ms() const { return last_ms_; }  // time of the newest tail, on any timeline
 
@@ -66,7 +76,6 @@ class WalIndex {
   bool HasLog(uint32_t timeline) const;
   // The histories that lead from `timeline` to the newest one that has WAL.
   std::vector<uint32_t> Later(uint32_t timeline) const;
-  absl::StatusOr<const engine::postgres::Lineage*> LineageOf(uint32_t timeline);
   // The run that holds the segment, and the index in it; null if the segment is missing.
   std::pair<const Run*, size_t> Find(const Place& place) const;
   void AddPieces(const Place& place, uint64_t until, WalChain* chain) const;

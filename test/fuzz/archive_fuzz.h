@@ -93,6 +93,8 @@ inline void FuzzTarHeader(const std::string& bytes) {
 // A file of an incremental backup, over an empty one.
 inline void FuzzIncrement(const std::string& bytes) {
   constexpr uint32_t kBlock = 1024;
+  if (backup::FileBlocksOf(bytes).value_or(0) > backup::kMaxFileBlocks)
+    FuzzFailed("pg_control", "larger files than any server has", bytes);
   const auto header = backup::ParseIncrementHeader(bytes, kBlock, bytes.size());
   if (header.ok() && *header &&
       ((*header)->size + (*header)->blocks.size() * kBlock != bytes.size() ||

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "lib/backup/postgres/recover.h"
@@ -37,6 +38,31 @@ absl::Status RemoveWhenFree(shim::Client* shim, const std::string& dir) {
     if (shim::RefusalCode(removed) != shim::wire::Code::kBusy || BootClock().Now() >= until) return removed;
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
+}
+
+// The paths of the history files in `wal`, by timeline.
+absl::StatusOr<std::map<uint32_t, std::filesystem::path>> HistoryFiles(const std::string& wal) {
+  std::map<uint32_t, std::filesystem::path> out;
+  std::error_code error;
+  for (std::filesystem::directory_iterator it(wal, error), end; !error && it != end; it.increment(error)) {
+    uint32_t timeline = 0;
+    if (it->path().extension() == ".history" && absl::SimpleHexAtoi(it->path().stem().string(), &timeline))
+      out[timeline] = it->path();
+  }
+  if (error) return ErrnoStatus(error.value(), "reading", wal);
+  return out;
+}
+
+// A standby that follows asks for the history of each number after its own timeline, also of discarded ones.
+absl::Status CopyHistories(const std::string& from, const std::string& wal) {
+  MAINSTAY_ASSIGN_OR_RETURN(const auto files, HistoryFiles(from));
+  for (const auto& [timeline, file] : files) {
+    const std::string to = absl::StrCat(wal, "/", file.filename().string());
+    if (postgres::Exists(to)) continue;
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadFile(file.string(), postgres::kMaxHistoryBytes));
+    MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(to, text, {.mode = 0600}));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -170,21 +196,6 @@ absl::Status InPlace::CheckRoom() const {
                    "into a new cluster with restore.cluster"));
 }
 
-// Copies the history files, so that the new timeline's number also differs from those not yet archived.
-absl::Status InPlace::CopyHistories() const {
-  std::error_code error;
-  for (const auto& file : std::filesystem::directory_iterator(data_.In("pg_wal"), error)) {
-    if (file.path().extension() != ".history") continue;
-    const std::string to = absl::StrCat(data_.Earlier(), ".wal/", file.path().filename().string());
-    if (postgres::Exists(to)) continue;
-    MAINSTAY_ASSIGN_OR_RETURN(const std::string text,
-                              ReadFile(file.path().string(), postgres::kMaxHistoryBytes));
-    MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(to, text, {.mode = 0600}));
-  }
-  return error ? absl::InternalError(absl::StrCat("reading ", data_.In("pg_wal"), ": ", error.message()))
-               : absl::OkStatus();
-}
-
 void InPlace::Cancel() {
   shim_.Cancel();
   store_->Interrupt();
@@ -192,12 +203,16 @@ void InPlace::Cancel() {
 
 absl::Status InPlace::Run(const std::function<void(const RestoreProgress&)>& tell) {
   const std::string dir = data_.Earlier();
-  Restore restore(plan_, dir, store_, dir, folders_);
+  RestorePlan plan = plan_;  // the members' timeline may not be archived yet
+  MAINSTAY_ASSIGN_OR_RETURN(const auto histories, HistoryFiles(data_.In("pg_wal")));
+  if (!histories.empty()) plan.highest_timeline = std::max(plan.highest_timeline, histories.rbegin()->first);
+  Restore restore(std::move(plan), dir, store_, dir, folders_);
   restore.KeepFree(kRoomForServer);
   MAINSTAY_RETURN_IF_ERROR(restore.Fetch(tell));
-  MAINSTAY_RETURN_IF_ERROR(CopyHistories());
+  warning_ = restore.Warning();
   if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(postgres::LinkWal(dir, wal_folder_));
   MAINSTAY_RETURN_IF_ERROR(Recover(plan_, restore, dir, &shim_, tell));
+  MAINSTAY_RETURN_IF_ERROR(CopyHistories(restore.WalDir(), dir + "/pg_wal"));
   MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(restore.WalDir(), In(kSoon * 10)));
   MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(dir));
   if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(wal_folder_));

@@ -45,6 +45,7 @@ class InPlace {
   absl::Status RemoveLeftovers();
   // After Check: why pg_wal cannot stay on its own volume; "" if it can, or has no such volume.
   const std::string& why_wal_moves() const { return why_wal_moves_; }
+  const std::string& warning() const { return warning_; }  // after Run: Restore::Warning
 
  private:
   absl::Status Lock();
@@ -52,7 +53,6 @@ class InPlace {
   absl::StatusOr<std::vector<engine::postgres::Tablespace>> TablespacesInUse() const;
   absl::Status PlaceTablespaces();
   absl::Status CheckRoom() const;
-  absl::Status CopyHistories() const;
 
   const Options options_;
   const RestorePlan plan_;
@@ -62,6 +62,7 @@ class InPlace {
   std::map<std::string, std::string> folders_;
   std::string wal_folder_;  // "": in the data directory
   std::string why_wal_moves_;
+  std::string warning_;
   std::optional<FileLock> lock_;
 };
 

@@ -8,6 +8,7 @@
 #include "lib/backup/file_list.h"
 #include "lib/backup/next_backup.h"
 #include "lib/backup/postgres/local_backup.h"
+#include "lib/backup/restorable_backups.h"
 #include "lib/backup/retention.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -135,19 +136,18 @@ absl::Status MakeBackup::AwaitWal(const ArchiveInfo& archive, const BackupInfo& 
   const MonoTime until = BootClock().Now() + options_.wal_patience;
   BackupProgress progress{absl::StrCat("waiting for the WAL up to ", engine::postgres::FormatLsn(backup.end)),
                           backup.bytes(), backup.stored_bytes()};
-  uint64_t have = backup.start, left = UINT64_MAX;
-  for (;;) {
+  uint64_t have = backup.start;
+  for (uint32_t timeline = backup.timeline;;) {
     MAINSTAY_ASSIGN_OR_RETURN(WalIndex wal, WalIndex::Read(store_, archive, have, backup.timeline, until));
-    MAINSTAY_ASSIGN_OR_RETURN(const uint64_t left_at, wal.LeftAt(backup.timeline));
-    if (end_timeline_ == backup.timeline && left_at < backup.end)
-      return absl::AbortedError("a failover lost the end of this backup's WAL");
-    if (left_at != left) {  // a timeline switch: start over
-      left = left_at;
+    MAINSTAY_ASSIGN_OR_RETURN(const bool abandoned, IsAbandoned(backup, &wal));
+    if (abandoned) return absl::AbortedError("a failover lost the end of this backup's WAL");
+    if (const uint32_t newest = wal.Newest(backup.timeline); newest != timeline) {  // a switch: start over
+      timeline = newest;
       have = backup.start;
       continue;
     }
     MAINSTAY_ASSIGN_OR_RETURN(const WalChain chain, wal.From(have, backup.timeline, 0));
-    if (chain.end >= backup.end) return absl::OkStatus();
+    if (chain.end >= backup.end && timeline >= backup.end_timeline) return absl::OkStatus();
     have = std::max(have, chain.end - chain.end % archive.segment);
     MAINSTAY_RETURN_IF_ERROR(CheckArchive(archive));
     tell(progress);
@@ -182,13 +182,15 @@ absl::StatusOr<BackupInfo> MakeBackup::Begin(const ArchiveInfo& archive) {
   info.server_version = server.version;
   info.started_ms = UnixMillis();
   info.id = NewId(info.started_ms);
+  info.keys = KeyFingerprints(options_.parts.recipients);
   std::vector<BackupInfo> complete;
   if (options_.full_interval != Duration::zero() &&
       engine::postgres::HasIncrementalBackups(server.version / 10000)) {
     MAINSTAY_ASSIGN_OR_RETURN(complete,
                               ReadBackups(store_, archive.Folder(), BootClock().Now() + kPartPatience));
   }
-  const NextBackup next = PlanNextBackup(complete, server, info.started_ms, options_.full_interval);
+  const NextBackup next =
+      PlanNextBackup(complete, server, info.started_ms, options_.full_interval, info.keys);
   why_full_ = next.why_full;
   if (next.builds_on == nullptr) return info;
   info.builds_on = next.builds_on->id;
@@ -228,7 +230,7 @@ absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, c
   info->start = ran->start;
   info->end = ran->end;
   info->timeline = ran->start_timeline;
-  end_timeline_ = ran->end_timeline;
+  info->end_timeline = ran->end_timeline;
   info->server_version = ran->server_version;
   info->streams = writer.streams();
   for (const BackupStream& stream : manifest_writer.streams()) info->streams.push_back(stream);

@@ -63,7 +63,6 @@ class MakeBackup {
   engine::Canceller canceller_;
   std::string why_full_;
   std::optional<uint64_t> data_bytes_;
-  uint32_t end_timeline_ = 0;  // of the backup that was received last
 };
 
 }  // namespace mainstay::backup

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "lib/backup/copy_settings.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/text/datadir.h"
@@ -22,8 +23,7 @@ constexpr size_t kMaxConf = 4 << 20;
 // hot_standby off, max_connections may be lower than on the server that wrote the WAL.
 constexpr char kRecoverySettings[] =
     "hot_standby = off\nshared_buffers = '64MB'\nhuge_pages = off\nlogging_collector = off\n"
-    "log_destination = 'stderr'\nlc_messages = 'C'\nlog_min_messages = log\narchive_mode = off\nssl = off\n"
-    "primary_conninfo = ''\nprimary_slot_name = ''\nsynchronous_standby_names = ''\n";
+    "log_destination = 'stderr'\nlc_messages = 'C'\nlog_min_messages = log\n";
 constexpr absl::string_view kReplays = "restored log file";
 
 }  // namespace
@@ -72,14 +72,11 @@ absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std:
   const absl::StatusOr<std::string> kept = ReadFile(conf, kMaxConf);
   if (!kept.ok() && !absl::IsNotFound(kept.status())) return kept.status();
   const std::string before = kept.value_or("");
-  // Not "latest": that may be the timeline of an earlier restore, which branched off before the target.
-  const std::string timeline =
-      absl::StrCat("recovery_target_timeline = '", plan.wal.segments.back().timeline, "'\n");
   // Prepared transactions need the limits that the original server had.
   MAINSTAY_ASSIGN_OR_RETURN(const engine::postgres::ControlData control, ControlDataOf(dir, shim));
   const std::string settings = engine::postgres::AtLeast(restore.Settings(), control.minimums);
-  MAINSTAY_RETURN_IF_ERROR(
-      AtomicWriteFile(conf, absl::StrCat(before, settings, kRecoverySettings, timeline), {.mode = 0600}));
+  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(
+      conf, absl::StrCat(before, settings, kRecoverySettings, kCopySettings), {.mode = 0600}));
   MAINSTAY_RETURN_IF_ERROR(engine::postgres::Touch(dir + "/recovery.signal"));
   RestoreProgress progress{"replaying WAL", 0, WalBytes(plan)};
   const auto hear = [&](int, absl::string_view text) {

@@ -39,12 +39,13 @@ std::string Increment(uint32_t kept, const std::vector<std::pair<uint32_t, char>
 }
 
 // What becomes of `before`, in pieces of `step` bytes.
-absl::StatusOr<std::string> Apply(const std::string& before, const std::string& increment, size_t step) {
+absl::StatusOr<std::string> Apply(const std::string& before, const std::string& increment, size_t step,
+                                  uint32_t file_blocks = kMaxFileBlocks) {
   const TempDir dir;
   const std::string path = dir.path() + "/file";
   EXPECT_TRUE(AtomicWriteFile(path, before).ok());
   const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CLOEXEC));
-  IncrementWriter changes(fd.get(), path, kBlock, increment.size());
+  IncrementWriter changes(fd.get(), path, kBlock, increment.size(), file_blocks);
   for (size_t at = 0; at < increment.size(); at += step) {
     const absl::Status status = changes.Write(absl::string_view(increment).substr(at, step));
     if (!status.ok()) return status;
@@ -78,6 +79,23 @@ TEST(Increment, WritesOverTheFormerFile) {
   for (uint32_t i = 0; i < 700; ++i) many.emplace_back(i, static_cast<char>('a' + i % 20));
   for (const auto& [number, content] : many) numbers += Block(content);
   EXPECT_EQ(Apply("", Increment(0, many), 4096).value_or("?"), numbers);
+}
+
+// The first file of a truncated table, from a server that gives the length of the whole table.
+TEST(Increment, NoFileGrowsBeyondTheServersLimit) {
+  const std::string before = Block('a') + Block('b') + Block('c');
+  for (const uint32_t kept : {5U, kMaxFileBlocks + 1})
+    EXPECT_EQ(Apply(before, Increment(kept, {{1, 'x'}}), 100, 3).value_or("?"),
+              Block('a') + Block('x') + Block('c'));
+  EXPECT_FALSE(Apply(before, Increment(3, {{3, 'x'}}), 100, 3).ok());
+
+  const double format = 1234567.0;
+  const std::string control = std::string(208, '\1') +
+                              std::string(reinterpret_cast<const char*>(&format), 8) + Number(8192) +
+                              Number(131072);
+  EXPECT_EQ(FileBlocksOf(control), 131072U);
+  EXPECT_EQ(FileBlocksOf(control.substr(0, control.size() - 1)), std::nullopt);
+  EXPECT_EQ(FileBlocksOf(std::string(8192, '\0')), std::nullopt);
 }
 
 TEST(Increment, WhatIsDamagedIsNoticed) {
@@ -227,6 +245,8 @@ class NextBackupTest : public ::testing::Test {
     b.id = NewId(now_);
     b.server_version = 170004;
     b.file_list.parts = 1;
+    b.keys = keys_;
+    b.streams.emplace_back().encrypted = !keys_.empty();
     if (!full) {
       b.builds_on = all_.back().id;
       b.former = std::make_shared<const BackupInfo>(all_.back());
@@ -235,10 +255,11 @@ class NextBackupTest : public ::testing::Test {
     now_ += kDay;
   }
   std::string Next(int version = 180001, Duration interval = std::chrono::hours(24 * 7)) const {
-    const NextBackup next = PlanNextBackup(all_, {version, 8192, 131072}, now_, interval);
+    const NextBackup next = PlanNextBackup(all_, {version, 8192, 131072}, now_, interval, keys_);
     return next.builds_on == nullptr ? "full: " + next.why_full : next.builds_on->id;
   }
   std::vector<BackupInfo> all_;
+  std::vector<std::string> keys_;
   int64_t now_ = *ParseUtc("2026-01-01T00:00:00Z");
 };
 
@@ -267,6 +288,23 @@ TEST_F(NextBackupTest, AChainHasAnEnd) {
   }
   EXPECT_EQ(all_.back().Chain().size(), kMaxIncrements + 1);
   EXPECT_THAT(Next(170004, std::chrono::hours(24 * 365)), HasSubstr("follow the last full one"));
+}
+
+TEST_F(NextBackupTest, OnlyOnBackupsForTheSameKeys) {
+  Add(true);
+  keys_ = {"a"};
+  EXPECT_THAT(Next(170004), HasSubstr("encryption was turned on"));
+  Add(true);
+  EXPECT_EQ(Next(170004), all_.back().id);
+  for (const std::vector<std::string>& other : {std::vector<std::string>{"b"}, {"a", "c", "d"}}) {
+    keys_ = other;
+    EXPECT_THAT(Next(170004), HasSubstr("backup.recipients changed"));
+  }
+  keys_.clear();
+  EXPECT_THAT(Next(170004), HasSubstr("encryption was turned off"));
+  keys_ = {"a"};
+  all_.back().keys.clear();
+  EXPECT_THAT(Next(170004), HasSubstr("does not record"));
 }
 
 TEST_F(NextBackupTest, NotWithAClockThatWasSetBack) {

@@ -35,6 +35,7 @@ Listing AListing(int backups) {
   entry.windows = {{0, 0, 0, kBegan + kADay / 2, "000000010000000000000003"},
                    {1, all - 1, 0, kBegan + backups * kADay, ""}};
   entry.wal_stored_bytes = 4711;
+  entry.abandoned = {ABackup(backups)};
   entry.missing = "000000010000000000000003";
   out.catalog.damaged = {"pg/20261224t001500z_7f3a/base/20261224t001500z_7f3b/done.json: it is empty"};
   out.catalog.archives.back().info.id = "20261225t001500z_7f3a";
