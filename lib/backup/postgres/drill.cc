@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/backup/catalog.h"
+#include "lib/backup/copy_settings.h"
 #include "lib/backup/layout.h"
 #include "lib/backup/postgres/make_dump.h"
 #include "lib/backup/postgres/postgres_primary.h"
@@ -39,10 +40,9 @@ constexpr char kHba[] = "mainstay.drill.hba";
 // Disables background work: the copy's scheduled jobs and subscriptions would act on the outside world,
 // duplicating the real database's. Also uses little memory and no fsync.
 constexpr char kQuiet[] =
-    "port = 5432\nmax_worker_processes = 0\nmax_logical_replication_workers = 0\nautovacuum = off\n"
+    "port = 5432\nmax_worker_processes = 0\nautovacuum = off\n"
     "shared_buffers = '128MB'\nhuge_pages = off\nlogging_collector = off\nlog_destination = 'stderr'\n"
-    "archive_mode = off\nssl = off\nfsync = off\nsynchronous_commit = off\nprimary_conninfo = ''\n"
-    "primary_slot_name = ''\nsynchronous_standby_names = ''\n";
+    "fsync = off\nsynchronous_commit = off\n";
 
 MonoTime Until(Duration wait) { return BootClock().Now() + wait; }
 
@@ -163,7 +163,7 @@ absl::Status Drill::WriteSettings() {
   MAINSTAY_ASSIGN_OR_RETURN(const postgres::ControlData data, ControlDataOf(options_.data_dir, &shim_));
   return AddSettings(options_.data_dir,
                      absl::StrCat("\n# Of the restore drill\n", postgres::AtLeast("", data.minimums), kQuiet,
-                                  "hba_file = ", QuoteSetting(hba), "\n"));
+                                  kCopySettings, "hba_file = ", QuoteSetting(hba), "\n"));
 }
 
 std::string Drill::ServerLogError() const {
