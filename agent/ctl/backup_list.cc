@@ -47,6 +47,8 @@ std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
                                              name ? " in " + entry.info.id : "", ").\n")
                               : ".\n");
   }
+  for (const backup::BackupInfo& b : entry.abandoned)
+    absl::StrAppend(&out, "Left out: ", backup::DescribeAbandoned(b.id), ".\n");
   if (entry.backups.empty())
     absl::StrAppend(&out, "Archive ", entry.info.id,
                     " has no base backup: nothing of it can be restored yet.\n");

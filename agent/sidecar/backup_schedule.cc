@@ -116,8 +116,10 @@ absl::Status BackupSchedule::Shared::PollStorage(const std::string& archive_id) 
   const bool other = next.archive.info.id != archive_id;
   const std::string newest = next.archive.newest.id;
   const MonoTime deadline = BootClock().Now() + std::chrono::minutes(1);
-  MAINSTAY_RETURN_IF_ERROR(
-      backup::RefreshSummary(store.get(), config.cluster, archive_id, look_at_all, deadline, &next.archive));
+  MAINSTAY_ASSIGN_OR_RETURN(const auto recipients, backup::ParseRecipients(config.backup.recipients));
+  MAINSTAY_RETURN_IF_ERROR(backup::RefreshSummary(store.get(), config.cluster, archive_id, look_at_all,
+                                                  deadline, &next.archive,
+                                                  backup::KeyFingerprints(recipients)));
   MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store.get(), config.cluster, next.archive.info.system_id,
                                                  deadline, &next.drills));
   MAINSTAY_ASSIGN_OR_RETURN(next.other_cluster,
@@ -129,6 +131,11 @@ absl::Status BackupSchedule::Shared::PollStorage(const std::string& archive_id) 
     if (!next.archive.newest.id.empty())
       due = due + std::min(config.backup.interval, config.backup.interval - age);
     next.problem.clear();
+  }
+  const backup::BackupNeed& need = next.archive.need;
+  if (!need.why.empty() && (other || need.cause != status.archive.need.cause)) {
+    Log(mainstay::LogLevel::kInfo, "backup", "a base backup is due at once", {{"why", need.why}});
+    due = BootClock().Now();
   }
   PublishStatus(next);
   return absl::OkStatus();
@@ -156,6 +163,7 @@ void BackupSchedule::Shared::Begin(const std::string& archive_id) {
   for (auto bad = bad_sources.begin(); bad != bad_sources.end();)
     bad = BootClock().Now() - bad->second > kAvoid ? bad_sources.erase(bad) : std::next(bad);
   source = ChooseSource(*look(), bad_sources);
+  if (status.archive.need.cause == backup::BackupNeed::Cause::kOtherKeys) source = {look()->member, "", 0};
   if (const absl::Status started = StartCopy(archive_id); !started.ok()) {
     Ended(false, std::string(started.message()));
     due = BootClock().Now() + again.Next();

@@ -191,6 +191,8 @@ Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms) {
     first = FirstNeeded(entry->backups, first);
     for (size_t i = first; i-- > 0;) archive.backups.push_back(Old(entry->backups[i]));
     archive.oldest = entry->backups[first].id;
+    for (const BackupInfo& abandoned : entry->abandoned)
+      if (abandoned.id < archive.oldest) archive.backups.insert(archive.backups.begin(), Old(abandoned));
     archive.wal_before = UINT64_MAX;
     for (size_t i = first; i < entry->backups.size(); ++i)
       archive.wal_before = std::min(archive.wal_before, entry->backups[i].start);

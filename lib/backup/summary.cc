@@ -29,9 +29,10 @@ absl::Status ReadFormer(store::ObjectStore* store, const std::string& cluster, M
 }  // namespace
 
 absl::Status RefreshSummary(store::ObjectStore* store, const std::string& cluster, const std::string& archive,
-                            bool again, MonoTime deadline, ArchiveSummary* known) {
+                            bool again, MonoTime deadline, ArchiveSummary* known,
+                            const std::vector<std::string>& keys) {
   const std::string folder = absl::StrCat(cluster, "/", archive, "/base/");
-  if (known->info.id == archive && !again) {
+  if (known->info.id == archive && !again && known->keys == keys) {
     // "0" is the character after "/": whatever follows belongs to a newer backup, perhaps one that is being
     // made.
     const std::string after = known->newest.id.empty() ? "" : absl::StrCat(folder, known->newest.id, "0");
@@ -43,6 +44,8 @@ absl::Status RefreshSummary(store::ObjectStore* store, const std::string& cluste
   MAINSTAY_ASSIGN_OR_RETURN(next.info, ReadArchiveInfo(store, cluster, archive, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(std::vector<BackupInfo> backups,
                             ReadBackups(store, next.info.Folder(), deadline));
+  next.keys = keys;
+  MAINSTAY_ASSIGN_OR_RETURN(next.need, KeepRestorable(store, next.info, keys, deadline, &backups));
   if (!backups.empty()) {
     next.oldest = backups.front();
     next.newest = std::move(backups.back());
