@@ -55,6 +55,7 @@ mainstay_cluster_test(backup_flipped 400 clusters)
 # Where the server is PostgreSQL 17 or later (./dev test --versions).
 mainstay_cluster_test(incremental 600 clusters)
 mainstay_cluster_test(restore_in_place 600 clusters)
+mainstay_cluster_test(restore_timelines 600 clusters)
 mainstay_cluster_test(restore_volumes 900 clusters)
 mainstay_cluster_test(backup_verbs 900 clusters)
 mainstay_cluster_test(backup_audit 900 clusters)

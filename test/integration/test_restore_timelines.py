@@ -1,0 +1,79 @@
+#!/usr/bin/python3
+"""Restores that go back beyond a switchover or a DROP DATABASE, and the cluster that comes of them: docs/BACKUP.md."""
+import glob
+import os
+import pathlib
+
+from archive_case import ArchivingCluster, RestoredServer
+from base import BOUND, ClusterCase, main, say
+
+
+def history(member):
+    """The newest history file, and its lines as (timeline, position)."""
+    path = pathlib.Path(max(glob.glob(os.path.join(member.data_dir, "pg_wal", "*.history"))))
+    lines = [line.split("\t") for line in path.read_text().splitlines() if line]
+    return path, [(int(fields[0]), fields[1]) for fields in lines]
+
+
+class Timelines(ClusterCase):
+    CLUSTER = ArchivingCluster
+    OPTIONS = {"n": 3, "profile": "fast"}
+
+    def switchover(self):
+        old = self.c.primary()
+        self.c.wait("a switchover", lambda: old.ctl("switchover", check=False).returncode == 0, BOUND, 1)
+        self.c.wait_primary(BOUND, other_than=old)
+        return self.c.wait_ready(BOUND * 2, self.c.members)
+
+    def test_back_beyond_a_switchover(self):
+        """The time is a moment before DROP DATABASE, and a switchover came after it."""
+        primary = self.c.primary()
+        primary.sql("CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
+        primary.superuser("CREATE DATABASE shop")
+        primary.archive("backup")
+        self.c.restorable_now()
+        before = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
+        primary.superuser("DROP DATABASE shop")
+        primary.sql("DELETE FROM orders")
+        primary = self.switchover()
+        discarded, _ = history(primary)
+        self.c.restorable_now()
+
+        say(primary.archive("restore", "--in-place", "--time", before, "--yes", timeout=300).stdout)
+        primary = self.c.wait_ready(BOUND * 2, self.c.members)
+        self.assertEqual(primary.sql("SELECT count(*) FROM orders"), [(1000,)])
+        self.assertEqual(primary.superuser("SELECT current_database()", "shop"), "shop")
+        path, lines = history(primary)
+        self.assertGreater(path.name, discarded.name)
+        self.assertNotIn(int(discarded.stem, 16), [timeline for timeline, _ in lines])
+
+        # Until the next base backup, the only newest state is the discarded one.
+        self.c.await_archived()
+        target = os.path.join(self.c.folder("copies"), "data")
+        refused = primary.archive("restore", "--to", target, check=False)
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertIn("Give a time", refused.stderr)
+
+        # The history that a recovery to the later timeline writes, as adopted data may have it.
+        *earlier, (parent, stopped) = lines
+        falling = "".join(f"{timeline}\t{end}\tpromoted\n" for timeline, end in earlier)
+        falling += f"{parent}\t1/0\tpromoted\n{int(discarded.stem, 16)}\t{stopped}\tbefore {before}\n"
+        self.c.standbys_have(primary)
+        for m in self.c.members:
+            history(m)[0].write_text(falling)
+        primary = self.switchover()
+        self.assertIn((parent, "1/0"), history(primary)[1])
+        primary.sql("INSERT INTO orders VALUES (0)")
+        self.c.await_archived()
+        primary.archive("backup")
+        primary.archive("backup", "verify")
+        primary.archive("restore", "--to", target)
+        server = RestoredServer(self.c, target)
+        try:
+            self.assertEqual(server.sql("SELECT count(*), current_setting('max_logical_replication_workers') FROM orders"), [(1001, "0")])
+        finally:
+            server.stop()
+
+
+if __name__ == "__main__":
+    main()
