@@ -16,6 +16,25 @@ using engine::postgres::TimelineOfPosition;
 using store::ObjectInfo;
 using store::ObjectStore;
 
+constexpr size_t kNamesOfBackups = 1000;
+
+// The ids of the folders directly below `folder`. Skips the rest of the folder in which a page ends.
+absl::StatusOr<std::vector<std::string>> ListFolders(ObjectStore* store, const std::string& folder,
+                                                     size_t page, MonoTime deadline) {
+  std::vector<std::string> out;
+  for (std::string after;;) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> found,
+                              store->List({folder, after, page}, deadline));
+    std::string name;
+    for (const ObjectInfo& object : found) {
+      name = object.name.substr(folder.size(), object.name.find('/', folder.size()) - folder.size());
+      if (IsId(name) && (out.empty() || out.back() != name)) out.push_back(name);
+    }
+    if (found.size() < page) return out;
+    after = absl::StrCat(folder, name, "0");  // the character after "/"
+  }
+}
+
 // The timeline on which a backup ended, if done.json does not say. Only a standby's can span a switch. A
 // backup became complete only once its WAL was archived, so another branch is to blame only if its WAL
 // reaches that far.
@@ -123,16 +142,7 @@ bool IsRestorable(const ArchiveEntry& archive, size_t i) {
 
 absl::StatusOr<std::vector<std::string>> ListBelow(ObjectStore* store, const std::string& folder,
                                                    MonoTime deadline) {
-  std::vector<std::string> out;
-  std::string after;
-  for (;;) {  // one request per folder; its content is skipped
-    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> found, store->List({folder, after, 1}, deadline));
-    if (found.empty()) return out;
-    const std::string name =
-        found[0].name.substr(folder.size(), found[0].name.find('/', folder.size()) - folder.size());
-    if (IsId(name)) out.push_back(name);
-    after = absl::StrCat(folder, name, "0");  // the character after "/"
-  }
+  return ListFolders(store, folder, kNamesOfBackups, deadline);
 }
 
 absl::StatusOr<ArchiveInfo> ReadArchiveInfo(ObjectStore* store, const std::string& cluster,
@@ -148,7 +158,7 @@ absl::StatusOr<ArchiveInfo> ReadArchiveInfo(ObjectStore* store, const std::strin
 
 absl::StatusOr<std::vector<std::string>> ListArchives(ObjectStore* store, const std::string& cluster,
                                                       MonoTime deadline) {
-  return ListBelow(store, cluster + "/", deadline);
+  return ListFolders(store, cluster + "/", 1, deadline);  // an archive fills any page
 }
 
 bool IsDamage(const absl::Status& status) {
