@@ -79,11 +79,25 @@ void AddPostgresql(const PostgresqlConfig& p, std::vector<std::string>* out) {
   AddUnits("postgresql", p.parameters, kPostgresql, out);
 }
 
+// Earlier releases of docs/BACKUP.md showed it.
+constexpr char kExampleRecipient[] = "age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj";
+
+void AddBackupWarnings(const BackupConfig& backup, std::vector<std::string>* out) {
+  for (const std::string& recipient : backup.recipients) {
+    if (!absl::StrContains(absl::AsciiStrToLower(recipient), kExampleRecipient)) continue;
+    out->push_back(absl::StrCat(
+        "backup.recipients has ", kExampleRecipient,
+        ", the example of age's specification. Its private key is public, so whoever can read the "
+        "storage can decrypt the backups. Replace it with a key from `age-keygen` (docs/BACKUP.md)."));
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> ConfigWarnings(const Config& config) {
   std::vector<std::string> out;
   if (config.engine == EngineKind::kPostgresql) AddPostgresql(config.postgresql, &out);
+  AddBackupWarnings(config.backup, &out);
   if (config.engine == EngineKind::kRedis) AddUnits("redis", config.redis.parameters, kRedis, &out);
   if (config.engine == EngineKind::kRabbitmq) {
     if (const std::string& peer = config.settings.self.peer_address; absl::StartsWith(peer, "["))

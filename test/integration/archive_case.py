@@ -15,9 +15,9 @@ from harness import PG_BIN, Cluster, Failure, Member, Session
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "store"))
 import s3_server  # noqa: E402  pylint: disable=wrong-import-position
 
-# A pair of keys for age.
-PUBLIC = "age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj"
-PRIVATE = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX"
+# A pair of keys for age, for tests only.
+PUBLIC = "age10mnwwv58vyaztvx8ggttceeuejxlasufzf92c6egs4tvk7f0jvgqk46srg"
+PRIVATE = "AGE-SECRET-KEY-12SKF3XL8UUZZW3M46D3MMJ6XJZ9QD9TN9US03KG7UZCJNQVWYHDQAY7Z6R"
 
 
 def as_user(user):

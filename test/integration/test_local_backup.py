@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import procs
-from archive_case import ArchivingCluster, RestoredServer, as_user
+from archive_case import PUBLIC, ArchivingCluster, RestoredServer, as_user
 from base import BOUND, ClusterCase, main, say
 from harness import PG_BIN, Session
 
@@ -169,7 +169,7 @@ class OtherKeys(Scheduled):
     OPTIONS = {"n": 2, "profile": "default", "storage": "directory"}
 
     def test_a_standby_that_does_not_encrypt_yet(self):
-        self.c.overrides.update({"backup/interval": "24h", "backup/recipients": ["age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj"]})
+        self.c.overrides.update({"backup/interval": "24h", "backup/recipients": [PUBLIC]})
         self.standby.agent.terminate(30)
         self.standby.start_agent()
         self.c.wait_ready(BOUND)

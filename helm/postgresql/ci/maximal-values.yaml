@@ -22,7 +22,7 @@ postgresql:
   cloneRate: 100MB
   serverTlsSecret: server-certificate
   env: [{name: TZ, value: Europe/Berlin}]
-backup: {url: "s3://company-backups/databases?region=eu-central-1", existingSecret: backup-keys, caKey: ca.crt, recipients: [age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj], tokenAudience: sts.amazonaws.com, lag: 1s, idleInterval: 1m, interval: 12h, fullInterval: 336h, keep: 2160h, dumps: {interval: 24h, keep: 30},
+backup: {url: "s3://company-backups/databases?region=eu-central-1", existingSecret: backup-keys, caKey: ca.crt, recipients: [age15rkr6zgxea77c26sw8euywakwkmuza5ewvnaye5qe48cc4ts2ueqptca0d], tokenAudience: sts.amazonaws.com, lag: 1s, idleInterval: 1m, interval: 12h, fullInterval: 336h, keep: 2160h, dumps: {interval: 24h, keep: 30},
          drill: {schedule: "0 4 * * 0", every: 168h, checks: ["app=SELECT count(*) > 0 FROM orders"], dump: true, size: 200Gi, timeout: 43200, existingSecret: backup-readers, identitySecret: backup-identity}}
 restore: {cluster: orders, identitySecret: backup-identity, time: "2026-12-23T14:03:00Z"}
 resources:
