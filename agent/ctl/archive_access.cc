@@ -10,6 +10,7 @@
 #include "agent/ctl/output_format.h"
 #include "agent/ctl/table.h"
 #include "lib/backup/decrypting_store.h"
+#include "lib/backup/patient_store.h"
 #include "lib/backup/restore_plan.h"
 #include "lib/base/result.h"
 
@@ -60,6 +61,7 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags&
   out.cluster = name.cluster;
   out.id = name.archive;
   MAINSTAY_ASSIGN_OR_RETURN(out.store, store::OpenObjectStore(out.options));
+  out.store = backup::WithTimeForEachRequest(std::move(out.store));
   const bool usual = flags.identity.empty() && out.config;
   MAINSTAY_ASSIGN_OR_RETURN(
       out.store,

@@ -40,9 +40,11 @@ std::string TimeByDrill(const backup::BackupInfo& b, const backup::DrillResult& 
 // Oldest first. Ignores storage errors: the backup itself reports them.
 std::vector<backup::BackupInfo> EarlierBackups(const Archive& archive) {
   const MonoTime until = BootClock().Now() + kForecastPatience;
-  const auto ids = backup::ListArchives(archive.store.get(), archive.cluster, until);
+  const auto store = store::OpenObjectStore(archive.options);  // archive.store would outlast the deadline
+  if (!store.ok()) return {};
+  const auto ids = backup::ListArchives(store->get(), archive.cluster, until);
   if (!ids.ok() || ids->empty()) return {};
-  return backup::ReadBackups(archive.store.get(), absl::StrCat(archive.cluster, "/", ids->back(), "/"), until)
+  return backup::ReadBackups(store->get(), absl::StrCat(archive.cluster, "/", ids->back(), "/"), until)
       .value_or(std::vector<backup::BackupInfo>());
 }
 

@@ -22,7 +22,9 @@
 #include "agent/ctl/restore_in_place.h"
 #include "agent/ctl/restore_verb.h"
 #include "agent/ctl/table.h"
+#include "lib/backup/patient_store.h"
 #include "lib/backup/postgres/make_backup.h"
+#include "lib/backup/postgres/postgres_primary.h"
 #include "lib/backup/postgres/recover.h"
 #include "lib/backup/restore.h"
 #include "lib/backup/restore_plan.h"
@@ -32,6 +34,7 @@
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/text/datadir.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -59,20 +62,36 @@ absl::StatusOr<backup::MakeBackup::Options> MakeOptions(const BackupFlags& flags
   return out;
 }
 
-// Applies retention, but only to the cluster that writes to the archive `id`: other archives in the same
-// storage may belong to another cluster.
-absl::Status Expire(const Archive& archive, const std::string& id, Duration keep) {
-  const int64_t now_ms = UnixMillis();
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const backup::Catalog all,
-      backup::ReadCatalog(archive.store.get(), archive.cluster, BootClock().Now() + kListPatience));
-  const backup::Catalog own = backup::HistoryOf(all, id, now_ms - backup::kQuietMs);
-  const int64_t keep_ms = std::chrono::duration_cast<std::chrono::milliseconds>(keep).count();
-  MAINSTAY_RETURN_IF_ERROR(
-      backup::Expire(archive.store.get(), backup::PlanExpiry(own, now_ms - keep_ms), now_ms));
-  const std::string system_id = own.archives.empty() ? "" : own.archives.back().info.system_id;
-  return backup::ExpireDrills(archive.store.get(), archive.cluster, system_id, now_ms - keep_ms,
-                              BootClock().Now() + kListPatience);
+// `id`: the archive that this cluster writes to; "": not known.
+absl::Status Expire(const Archive& archive, const BackupFlags& flags, const std::string& id, Duration keep) {
+  const std::string data_dir =
+      flags.worker || !archive.config ? flags.data_dir : archive.config->postgresql.data_dir;
+  const absl::StatusOr<std::string> system_id = engine::postgres::DataDir(data_dir, "").SystemId();
+  if (id.empty() && !system_id.ok()) return system_id.status();
+  return backup::ApplyRetention(
+      archive.store.get(),
+      {.cluster = archive.cluster,
+       .archive = id,
+       .system_id = system_id.value_or(""),
+       .keep_ms = std::chrono::duration_cast<std::chrono::milliseconds>(keep).count(),
+       .before_newest = flags.worker},
+      UnixMillis());
+}
+
+// A full storage takes no backup until something is deleted.
+void ExpireFirst(const Archive& archive, const BackupFlags& flags, const backup::ServerLogin& server,
+                 Duration keep, const Program& program) {
+  Progress progress(program, "backup");
+  progress.SetActivity("deleting what has expired");
+  const auto slots = backup::PostgresPrimary(server).Slots(BootClock().Now() + backup::kRequestTimeout);
+  std::string id;
+  for (size_t i = 0; slots.ok() && i < slots->size(); ++i)
+    id = std::max(id, (*slots)[i].name.substr(sizeof backup::kArchiveSlotPrefix - 1));
+  const absl::Status expired = slots.ok() ? Expire(archive, flags, id, keep) : slots.status();
+  progress.Clear();
+  if (!expired.ok())
+    *program.err << "mainstay backup: not all old backups could be deleted beforehand: "
+                 << Printable(std::string(expired.message())) << "\n";
 }
 
 int Make(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
@@ -85,12 +104,13 @@ int Make(const BackupFlags& flags, const CommonFlags& common, const Program& pro
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, !flags.worker, program);
   if (!archive.ok()) return FailVerb("backup", archive.status(), program);
   flags.worker ? BecomeWorker() : YieldToDatabase();
-  if (flags.worker && flags.host.empty()) {  // retention only, which the primary runs after a backup
-    const absl::Status expired = keep ? Expire(*archive, flags.archive, *keep) : absl::OkStatus();
+  if (flags.worker && flags.host.empty()) {  // retention only, for the primary's agent
+    const absl::Status expired = keep ? Expire(*archive, flags, flags.archive, *keep) : absl::OkStatus();
     return expired.ok() ? kExitOk : FailVerb("backup", expired, program);
   }
   const absl::StatusOr<backup::MakeBackup::Options> options = MakeOptions(flags, *archive);
   if (!options.ok()) return FailVerb("backup", options.status(), program);
+  if (!flags.expire.empty()) ExpireFirst(*archive, flags, options->server, *keep, program);
   backup::MakeBackup make(*options, archive->store.get());
   const OnInterrupt interrupted(
       "\nmainstay backup: interrupted; an unfinished backup is not listed, and its parts expire\n");
@@ -113,7 +133,7 @@ int Make(const BackupFlags& flags, const CommonFlags& common, const Program& pro
     if (!make.why_full().empty()) *program.out << "It is a full backup: " << make.why_full() << "\n";
   }
   if (flags.expire.empty()) return kExitOk;
-  const absl::Status expired = Expire(*archive, made->archive, *keep);
+  const absl::Status expired = Expire(*archive, flags, made->archive, *keep);
   if (expired.ok()) return kExitOk;
   const absl::Status told(
       expired.code(),
@@ -148,12 +168,14 @@ void AddBackupVerbs(CLI::App* root, BackupFlags* f, CommonFlags* common, std::st
   CLI::App* backup = root->add_subcommand("backup", "PostgreSQL: make a base backup now, from this member");
   AddStorage(backup, f, common);
   AddFormat(backup, common);
-  backup->add_option("--expire", f->expire,
-                     "then delete backups and WAL not needed to restore this far back, such as 720h");
+  backup->add_option(
+      "--expire", f->expire,
+      "before and after it, delete backups and WAL not needed to restore this far back, such as 720h");
   AddWorker(backup, f);
   backup->add_flag("--full", f->full,
                    "copy everything, not only what changed since the last one (PostgreSQL 17 and later)");
   backup->add_option("--archive", f->archive)->group("");
+  backup->add_option("--data-dir", f->data_dir)->group("");
   backup->add_option("--full-interval", f->full_interval)->group("");
   backup->add_option("--rate", f->rate)->group("");
   backup->require_subcommand(0, 1);

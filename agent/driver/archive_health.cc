@@ -18,8 +18,26 @@ uint64_t Behind(const rpc::ArchiveView& a) { return a.flushed - std::min(a.flush
 
 std::string Gap(const rpc::ArchiveView& a) {
   return absl::StrCat(a.gap_from_ms == 0 ? "" : absl::StrCat("since ", FormatUtcSeconds(a.gap_from_ms), " "),
-                      a.gap_to_ms == 0 ? "until a base backup of the new archive is complete"
+                      a.gap_to_ms == 0 ? "until the next base backup is complete"
                                        : absl::StrCat("until ", FormatUtcSeconds(a.gap_to_ms + 999)));
+}
+
+std::string Loss(const rpc::ArchiveView& a, const std::string& finding) {
+  return absl::StrCat(
+      "Part of the archive in ", a.where, " cannot be restored: ", finding,
+      a.backup_interval == Duration::zero() ? ". `mainstay backup --full` makes a new backup"
+                                            : ". The agent makes a full backup",
+      ". If objects are missing, check the storage's lifecycle rules and who may delete there.");
+}
+
+void AddLookWarnings(const rpc::ArchiveView& a, std::vector<std::string>* out) {
+  for (const std::string& finding : a.findings) out->push_back(Loss(a, finding));
+  if (a.look_problem.empty() || !a.problem.empty()) return;  // one warning for a storage that is away
+  out->push_back(
+      absl::StrCat("The backups in ", a.where, " could not be checked",
+                   a.looked_ms == 0 ? "" : " since " + FormatUtcSeconds(a.looked_ms), ": ", a.look_problem,
+                   ". What can be restored is uncertain, and base backups may be late. Check that the "
+                   "storage's credentials allow listing and reading; the agent keeps retrying."));
 }
 
 }  // namespace
@@ -44,6 +62,7 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
                      " the server deletes it, leaving a gap that cannot be restored. Repair the storage, or "
                      "raise postgresql.slot_wal_cap."));
   }
+  AddLookWarnings(a, &out);
   if (!a.backup_problem.empty())
     out.push_back(absl::StrCat("The last base backup failed: ", a.backup_problem, ". The agent will retry."));
   if (!a.bad_source.empty() && a.backup_problem.empty()) {
@@ -120,13 +139,18 @@ std::vector<ArchiveEvent> ArchiveWatch::Observe(const rpc::ArchiveView* now, int
   if (now->backup_problem != backup_problem_ && !now->backup_problem.empty())
     out.push_back({"backup.make", false, absl::StrCat("A base backup failed: ", now->backup_problem)});
   backup_problem_ = now->backup_problem;
-  if (now->backup != backup_ && !now->backup.empty()) {
+  for (const std::string& finding : now->findings) {
+    if (std::find(findings_.begin(), findings_.end(), finding) == findings_.end())
+      out.push_back({"archive.store", false, Loss(*now, finding)});
+  }
+  findings_ = now->findings;
+  if (now->backup > backup_) {  // after a loss, an earlier one is the newest
+    backup_ = now->backup;
     out.push_back(
         {"backup.make", true,
          absl::StrCat("The base backup ", now->backup, " is complete: ", MegaBytes(now->backup_bytes),
                       ", stored as ", MegaBytes(now->backup_stored_bytes))});
   }
-  backup_ = now->backup;
   const rpc::DrillView& drill = now->drill;
   if (drill.failed_ms != drill_.failed_ms && drill.failed_ms != 0)
     out.push_back({"backup.drill", false, absl::StrCat("A restore drill found a problem: ", drill.problem)});

@@ -32,6 +32,7 @@ class ArchiveWatch {
 
  private:
   std::string archive_, backup_, backup_problem_;
+  std::vector<std::string> findings_;
   rpc::DrillView drill_;
   bool reported_failing_ = false;
 };

@@ -1,5 +1,6 @@
 #include "agent/driver/dump_health.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/wall_clock.h"
 
@@ -18,8 +19,12 @@ bool MakesDumps(const rpc::StatusView& view) {
 
 std::vector<std::string> DumpWarnings(const rpc::DumpView& d, int64_t unix_ms) {
   std::vector<std::string> out;
-  if (!d.problem.empty())
+  if (absl::StartsWith(d.problem, kDumpUnseen)) {
+    out.push_back(
+        absl::StrCat(d.problem, ". Check the storage; the agents look again, and replace a lost dump."));
+  } else if (!d.problem.empty()) {
     out.push_back(absl::StrCat("The last logical dump failed: ", d.problem, ". The agent will retry."));
+  }
   if (rpc::IsOverdue(d, unix_ms)) {
     const std::string newest =
         absl::StrCat("The newest logical dump is from ", FormatUtcSeconds(d.newest_ms));
@@ -35,6 +40,7 @@ std::vector<ArchiveEvent> DumpWatch::Observe(const rpc::DumpView* now) {
   problem_ = now == nullptr ? "" : now->problem;
   if (problem_ == before || now == nullptr) return {};
   if (problem_.empty()) return {{"backup.dump", true, "Logical dumps are made again"}};
+  if (absl::StartsWith(problem_, kDumpUnseen)) return {{"backup.dump", false, problem_}};
   return {{"backup.dump", false, absl::StrCat("A logical dump failed: ", problem_)}};
 }
 

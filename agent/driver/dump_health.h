@@ -15,6 +15,9 @@ namespace mainstay::agent {
 // is an extra dump.
 bool MakesDumps(const rpc::StatusView& view);
 
+// Begins a DumpView::problem that is not the failure of a dump.
+inline constexpr char kDumpUnseen[] = "The newest logical dump was not found whole in the storage: ";
+
 // Each warning includes the remedy.
 std::vector<std::string> DumpWarnings(const rpc::DumpView& d, int64_t unix_ms);
 

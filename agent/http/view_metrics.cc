@@ -118,7 +118,7 @@ void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w
   if (a.since_ms != 0) w.Sample(FromMillis(a.since_ms));
   w.Family("mainstay_archive_newest_restorable_timestamp_seconds", Type::kGauge, "Latest restorable time.");
   if (a.since_ms != 0 && a.uploaded_ms != 0) w.Sample(FromMillis(a.uploaded_ms));
-  Gauge(w, "mainstay_archive_gap", "1 while a period between two archives cannot be restored.",
+  Gauge(w, "mainstay_archive_gap", "1 while a period between two restorable ones cannot be restored.",
         a.gap.empty() ? 0 : 1);
   w.Family("mainstay_backup_last_success_timestamp_seconds", Type::kGauge,
            "When the newest base backup finished.");
@@ -129,8 +129,11 @@ void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w
   if (a.backup_ms != 0) w.Sample(static_cast<double>(a.backup_stored_bytes));
   Gauge(w, "mainstay_backup_overdue", "1 if no base backup finished within twice backup.interval.",
         rpc::IsBackupOverdue(a, unix_ms) ? 1 : 0);
-  Gauge(w, "mainstay_backup_failing", "1 if the last scheduled base backup failed.",
-        a.backup_problem.empty() ? 0 : 1);
+  const bool well =
+      a.backup_problem.empty() && a.not_expired.empty() && a.look_problem.empty() && a.findings.empty();
+  Gauge(w, "mainstay_backup_failing",
+        "1 if the last scheduled base backup, check of the storage or expiry failed, or objects are lost.",
+        well ? 0 : 1);
   w.Family("mainstay_restore_proven_timestamp_seconds", Type::kGauge, "When a restore drill last passed.");
   if (a.drill.proven_ms != 0) w.Sample(FromMillis(a.drill.proven_ms));
   w.Family("mainstay_restore_proven_seconds", Type::kGauge, "Restore time of the last passed drill.");
@@ -147,7 +150,8 @@ void WriteDumps(const rpc::DumpView& d, int64_t unix_ms, metrics::Writer& w) {
   if (d.newest_ms != 0) w.Sample(FromMillis(d.newest_ms));
   Gauge(w, "mainstay_dump_overdue", "1 if the newest logical dump is older than twice backup.dumps.interval.",
         rpc::IsOverdue(d, unix_ms) ? 1 : 0);
-  Gauge(w, "mainstay_dump_failing", "1 if the last scheduled logical dump failed here.",
+  Gauge(w, "mainstay_dump_failing",
+        "1 if the last scheduled logical dump failed here, or the newest was not found whole.",
         d.problem.empty() ? 0 : 1);
 }
 

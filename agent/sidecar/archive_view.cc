@@ -22,7 +22,7 @@ rpc::DrillView MakeDrillView(const backup::DrillLog& log) {
 std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
                                                         const backup::ArchiveStatus& archive,
                                                         const BackupStatus& backups) {
-  if (!archive.active && archive.problem.empty()) return nullptr;
+  if (config.backup.url.empty() || (!archive.active && archive.problem.empty())) return nullptr;
   auto out = std::make_shared<rpc::ArchiveView>();
   const std::string& url = config.backup.url;
   out->where = url.substr(0, url.find('?'));
@@ -42,18 +42,23 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   out->not_expired = backups.not_expired;
   out->bad_source = backups.bad_source;
   out->other_cluster = backups.other_cluster;
+  out->looked_ms = backups.looked_ms;
+  out->look_problem = backups.look_problem;
+  if (out->look_problem.empty() && BootClock().Now() >= backups.look_overdue_at)
+    out->look_problem = "it answers too slowly";
   const backup::ArchiveSummary& known = backups.archive;
   if (known.info.id != archive.archive) return out;  // the summary is of another archive, or unread
   out->id = archive.archive;
   out->created_ms = known.info.created_ms;
   out->drill = MakeDrillView(backups.drills);
-  if (known.former_kept) {
-    out->gap = known.info.reason;
-    out->gap_from_ms = known.former_complete_ms;
-    out->gap_to_ms = known.oldest.ended_ms;
+  out->findings = known.findings;
+  if (!known.gap.empty()) {
+    out->gap = known.gap;
+    out->gap_from_ms = known.gap_from_ms;
+    out->gap_to_ms = known.since_ms;
   }
   if (known.newest.id.empty()) return out;
-  out->since_ms = known.oldest.ended_ms;
+  out->since_ms = known.since_ms;
   out->backup = known.newest.id;
   out->backup_ms = known.newest.ended_ms;
   out->backup_took_ms = known.newest.ended_ms - known.newest.started_ms;

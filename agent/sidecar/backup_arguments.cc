@@ -29,6 +29,10 @@ uint64_t StorageHash(const Config& config) {
   return Fnv1a64(absl::StrCat(config.backup.url, " ", absl::StrJoin(config.backup.recipients, " ")));
 }
 
+bool SameStorage(const BackupConfig& a, const BackupConfig& b) {
+  return a.url == b.url && a.credentials == b.credentials && a.ca == b.ca;
+}
+
 std::vector<std::string> BackupArguments(const Config& config, const rpc::BackupJobRequest& order,
                                          const std::string& host, uint16_t port) {
   const PostgresqlConfig& p = config.postgresql;
@@ -59,10 +63,11 @@ std::vector<std::string> ExpireArguments(const Config& config, const std::string
   std::vector<std::string> out = {"mainstay",
                                   "backup",
                                   "--worker",
-                                  "--archive",
-                                  archive,
+                                  "--data-dir",
+                                  config.postgresql.data_dir,
                                   "--expire",
                                   SecondsArgument(config.backup.keep)};
+  if (!archive.empty()) out.insert(out.end(), {"--archive", archive});
   AddStorage(config, &out);
   return out;
 }

@@ -17,10 +17,13 @@ void AddStorage(const Config& config, std::vector<std::string>* arguments);
 // Equal on members whose backups go to the same place and can be read by the same keys.
 uint64_t StorageHash(const Config& config);
 
+// Whether a connection to the storage that was opened with one still serves the other.
+bool SameStorage(const BackupConfig& a, const BackupConfig& b);
+
 // Makes a base backup of the server at `host`; "": of the own one.
 std::vector<std::string> BackupArguments(const Config& config, const rpc::BackupJobRequest& order,
                                          const std::string& host = "", uint16_t port = 0);
-// Deletes what backup.keep no longer needs.
+// Deletes what backup.keep no longer needs. `archive` may be "".
 std::vector<std::string> ExpireArguments(const Config& config, const std::string& archive);
 
 // A worker's error, "mainstay backup: no such bucket", without the words before the colon.

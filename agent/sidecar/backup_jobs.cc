@@ -36,6 +36,8 @@ struct BackupJobs::Shared : BackgroundThread {
     MonoTime since;
     std::vector<std::string> arguments;  // of its process; empty once that is started
     election::Epoch ordered_in = 0;      // epoch of the primary that requested it; 0: none did
+    rpc::BackupJobRequest order;         // of that primary
+    uint64_t rate = 0;                   // with which its process was started
     bool cancel = false;
   };
   struct Question {
@@ -44,7 +46,7 @@ struct BackupJobs::Shared : BackgroundThread {
     std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done;
   };
 
-  Shared(const Config& c, Parts p) : config(c), parts(std::move(p)) {}
+  Shared(const Config& c, Parts p) : parts(std::move(p)), current(std::make_shared<const Config>(c)) {}
 
   void Run() override;
   AdminAnswer Begin(const rpc::AdminCommand& command);
@@ -65,8 +67,14 @@ struct BackupJobs::Shared : BackgroundThread {
   std::vector<std::string> RestoreArguments(const rpc::AdminCommand& command) const;
   std::vector<std::string> ReadArguments(const rpc::BackupQuery& question) const;
 
-  const Config config;
+  std::shared_ptr<const Config> config() const {
+    const std::lock_guard<std::mutex> lock(config_mutex);
+    return current;
+  }
+
   const Parts parts;
+  mutable std::mutex config_mutex;  // guards `current`; taken last
+  std::shared_ptr<const Config> current;
   // Used only by the background thread.
   HelperProcess copier, restorer, cleaner, reader;
   std::optional<Question> reading;
@@ -130,7 +138,7 @@ AdminAnswer BackupJobs::Shared::Begin(const rpc::AdminCommand& command) {
 
 // With `mutex` held.
 AdminAnswer BackupJobs::Shared::BeginOrdered(const rpc::AdminCommand& command, const rpc::StatusView& view) {
-  if (command.order.storage != StorageHash(config))
+  if (command.order.storage != StorageHash(*config()))
     return {AdminStatus::kRefused, "its backup.url or backup.recipients differ from the primary's"};
   if (!backup::IsId(command.order.archive)) return {AdminStatus::kRefused, "archive: expected an archive id"};
   if (view.role != election::Role::kReplica || view.epoch == 0)
@@ -143,7 +151,10 @@ AdminAnswer BackupJobs::Shared::BeginOrdered(const rpc::AdminCommand& command, c
   Job& job = Add(command.id);
   job.view.message = "a base backup begins";
   job.ordered_in = view.epoch;
-  job.arguments = BackupArguments(config, command.order);
+  const auto now = config();
+  job.order = command.order;
+  job.rate = now->postgresql.clone_rate_bytes;
+  job.arguments = BackupArguments(*now, job.order);
   return {AdminStatus::kAccepted, job.view.message};
 }
 
@@ -185,6 +196,13 @@ void BackupJobs::Shared::PollOrdered(Job* job) {
   if (job->cancel || parts.look()->epoch != job->ordered_in) {  // the next primary orders its own
     copier.Kill();
     return Finish(job, false, job->cancel ? "it was cancelled" : "the primary changed meanwhile");
+  }
+  // If the storage or the keys changed, too, the primary cancels it once it has the same configuration.
+  const auto now = config();
+  if (now->postgresql.clone_rate_bytes != job->rate && StorageHash(*now) == job->order.storage) {
+    copier.Kill();
+    job->rate = now->postgresql.clone_rate_bytes;
+    job->arguments = BackupArguments(*now, job->order);
   }
   Advance(job, &copier);
 }
@@ -232,7 +250,8 @@ void BackupJobs::Shared::CleanUp() {
 }
 
 std::vector<std::string> BackupJobs::Shared::LocalMemberArguments() const {
-  return {"--shim", config.shim_socket, "--data-dir", config.postgresql.data_dir, "--member", config.name};
+  const auto now = config();
+  return {"--shim", now->shim_socket, "--data-dir", now->postgresql.data_dir, "--member", now->name};
 }
 
 std::vector<std::string> BackupJobs::Shared::RestoreArguments(const rpc::AdminCommand& command) const {
@@ -245,6 +264,7 @@ std::vector<std::string> BackupJobs::Shared::RestoreArguments(const rpc::AdminCo
 // ---- queries of the storage ----
 
 std::vector<std::string> BackupJobs::Shared::ReadArguments(const rpc::BackupQuery& question) const {
+  const auto now = config();
   std::vector<std::string> out = {"mainstay", "backup", "list", "--worker"};
   if (question.restore_ms != 0) {
     out = {"mainstay",
@@ -257,9 +277,9 @@ std::vector<std::string> BackupJobs::Shared::ReadArguments(const rpc::BackupQuer
     const std::vector<std::string> beside = LocalMemberArguments();
     out.insert(out.end(), beside.begin(), beside.end());
     if (!question.backup.empty()) out.insert(out.end(), {"--backup", question.backup});
-    if (!config.restore.identity.empty()) out.insert(out.end(), {"--identity", config.restore.identity});
+    if (!now->restore.identity.empty()) out.insert(out.end(), {"--identity", now->restore.identity});
   }
-  AddStorage(config, &out);
+  AddStorage(*now, &out);
   return out;
 }
 
@@ -271,12 +291,14 @@ void BackupJobs::Shared::PollReads() {
     if (!late && !end) return;
     const Question asked = *std::exchange(reading, std::nullopt);
     if (late) {
-      asked.done(absl::DeadlineExceededError("the storage did not answer in time"));
+      asked.done(absl::DeadlineExceededError(
+          "the storage did not answer in time; on a member, the command waits as long as the archive takes"));
     } else if (!end->ok) {
       asked.done(absl::FailedPreconditionError(StripCommandPrefix(end->said)));
     } else {
       rpc::BackupAnswer answer;
-      answer.where = config.backup.url.substr(0, config.backup.url.find('?'));
+      const std::string url = config()->backup.url;
+      answer.where = url.substr(0, url.find('?'));
       (asked.question.restore_ms == 0 ? answer.catalog : answer.plan) = std::move(end->said);
       asked.done(std::move(answer));
     }
@@ -308,6 +330,7 @@ void BackupJobs::Shared::PollJobs() {
     Job* kept = Find(job.view.id);
     kept->view = std::move(job.view);
     kept->arguments = std::move(job.arguments);
+    kept->rate = job.rate;
   }
 }
 
@@ -339,7 +362,13 @@ BackupJobs::~BackupJobs() { Stop(std::chrono::seconds(1)); }
 void BackupJobs::Start() { BackgroundThread::Start(shared_, "backup-jobs", 0); }
 bool BackupJobs::Stop(Duration patience) { return shared_->Stop(patience); }
 
+void BackupJobs::Configure(const Config& config) {
+  const std::lock_guard<std::mutex> lock(shared_->config_mutex);
+  shared_->current = std::make_shared<const Config>(config);
+}
+
 AdminAnswer BackupJobs::Ask(const rpc::AdminCommand& command) {
+  if (shared_->config()->backup.url.empty()) return {AdminStatus::kRefused, kNoBackups};
   const AdminAnswer answer =
       command.verb == AdminVerb::kEndBackupJob ? shared_->End(command.job) : shared_->Begin(command);
   shared_->Wake();
@@ -355,6 +384,7 @@ std::vector<rpc::BackupJobView> BackupJobs::Jobs() const {
 
 void BackupJobs::Read(rpc::BackupQuery question, MonoTime deadline,
                       std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) {
+  if (shared_->config()->backup.url.empty()) return done(absl::FailedPreconditionError(kNoBackups));
   {
     const std::lock_guard<std::mutex> lock(shared_->mutex);
     if (shared_->reads.size() < kMaxReads) {

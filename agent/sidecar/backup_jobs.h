@@ -43,6 +43,8 @@ class BackupJobs : public BackupControl {
   void Start();
   // False: the thread did not end in time and was left behind.
   bool Stop(Duration patience);
+  // A backup that runs for the primary starts over if its rate changes.
+  void Configure(const Config& config);
 
   rpc::AdminAnswer Ask(const rpc::AdminCommand& command) override;
   std::vector<rpc::BackupJobView> Jobs() const override;

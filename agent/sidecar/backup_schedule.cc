@@ -6,14 +6,17 @@
 #include <atomic>
 #include <iterator>
 #include <mutex>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "agent/sidecar/background_thread.h"
 #include "agent/sidecar/backup_arguments.h"
+#include "agent/sidecar/backup_expiry.h"
 #include "agent/sidecar/helper_process.h"
 #include "agent/sidecar/standby_backup.h"
+#include "lib/backup/patient_store.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
@@ -26,10 +29,10 @@ namespace mainstay::agent {
 namespace {
 
 constexpr Duration kBackupPollInterval = std::chrono::seconds(1);
-constexpr Duration kStorageRetryDelay = std::chrono::seconds(30);  // when it did not answer
-constexpr Duration kStoragePollInterval = std::chrono::minutes(5);
-constexpr Duration kStandbyPatience = std::chrono::minutes(2);  // then back up the primary instead
-constexpr Duration kAvoid = std::chrono::hours(24);             // how long to avoid a member that failed
+constexpr Duration kLookInterval = std::chrono::minutes(5);
+constexpr Duration kLookIntervalWhileExpiring = std::chrono::seconds(10);  // the range shrinks meanwhile
+constexpr Duration kStandbyPatience = std::chrono::minutes(2);             // then back up the primary instead
+constexpr Duration kAvoid = std::chrono::hours(24);  // how long to avoid a member that failed
 
 }  // namespace
 
@@ -67,82 +70,114 @@ struct BackupSchedule::Shared : BackgroundThread {
     if (store != nullptr) store->Interrupt();
   }
   void RunOnce();
+  void TakeConfig();
+  void Forget(const std::string& why);  // all that is known of the storage
+  void PollCopy();
+  bool IsDue() const;
   void Begin(const std::string& archive_id);
   absl::Status StartCopy(const std::string& archive_id);
-  void Copied(const HelperProcess::End& end);
-  void End(const HelperProcess::End& end, const std::string& not_expired);
+  void End(const HelperProcess::End& end);
   void Kill(const std::string& why);
   void Ended(bool ok, const std::string& said);
-  // Learns which backups there are, and when the next one is due.
-  absl::Status PollStorage(const std::string& archive_id);
+  void Look(const backup::ArchiveStatus& now);
+  absl::Status ReadStorage(const backup::ArchiveStatus& now, BackupStatus* next);
   void SourceEnded(const HelperProcess::End& end, BackupStatus* next);
   void PublishStatus(const BackupStatus& next) {
     const std::lock_guard<std::mutex> lock(mutex);
     status = next;
   }
 
-  const Config config;
+  Config config;  // changed by the background thread with `mutex` held
   const StatusSource look;
   const Archive archive;
   // Used only by the background thread.
+  bool primary = false;
   std::string known_archive;  // id of the archive being written
-  MonoTime due, due_since = MonoTime::Never();
-  MonoTime next_check;
-  bool look_at_all = false;
+  std::optional<backup::ArchiveSurvey> survey;
+  MonoTime looked_at, next_look;
+  MonoTime last_backup_at, retry_at, heal_at, due_since = MonoTime::Never();
+  bool healing = false;                         // the running backup was needed before its time
+  bool made_one = false;                        // since this member became primary
   int failed = 0;                               // failures in a row; two force a full backup
   BackupSource source;                          // of the running or last backup
   std::map<std::string, MonoTime> bad_sources;  // members that could not be read, and when
   StandbyBackup standby;
-  HelperProcess worker, expirer;
-  HelperProcess::End copied;  // while the expirer runs
+  HelperProcess worker;
+  BackupExpiry expiry;
   net::Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
+  net::Backoff heal_again{std::chrono::minutes(1), std::chrono::hours(6)};  // a storage may keep losing them
+  net::Backoff look_again{std::chrono::seconds(2), std::chrono::seconds(30)};
 
   mutable std::mutex mutex;  // guards what follows; `status` is read by the thread without it
   std::unique_ptr<store::ObjectStore> store;
+  std::optional<Config> next_config;
+  bool interrupted = false;  // `store` was, for `next_config`
   BackupStatus status;
   BackupRun run;
   std::atomic<bool> requested = false, cancelled = false;
 };
 
-absl::Status BackupSchedule::Shared::PollStorage(const std::string& archive_id) {
+absl::Status BackupSchedule::Shared::ReadStorage(const backup::ArchiveStatus& now, BackupStatus* next) {
   if (store == nullptr) {
     MAINSTAY_ASSIGN_OR_RETURN(
         auto opened,
         store::OpenObjectStore({config.backup.url, config.backup.credentials, config.backup.ca}));
     const std::lock_guard<std::mutex> lock(mutex);
-    store = std::move(opened);
+    store = backup::WithTimeForEachRequest(std::move(opened));
   }
-  BackupStatus next = status;
-  const bool other = next.archive.info.id != archive_id;
-  const std::string newest = next.archive.newest.id;
-  const MonoTime deadline = BootClock().Now() + std::chrono::minutes(1);
+  if (!survey) survey.emplace(store.get(), config.cluster);
+  const auto keep = std::chrono::duration_cast<std::chrono::milliseconds>(config.backup.keep);
   MAINSTAY_ASSIGN_OR_RETURN(const auto recipients, backup::ParseRecipients(config.backup.recipients));
-  MAINSTAY_RETURN_IF_ERROR(backup::RefreshSummary(store.get(), config.cluster, archive_id, look_at_all,
-                                                  deadline, &next.archive,
-                                                  backup::KeyFingerprints(recipients)));
-  MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store.get(), config.cluster, next.archive.info.system_id,
-                                                 deadline, &next.drills));
-  MAINSTAY_ASSIGN_OR_RETURN(next.other_cluster,
-                            backup::FindOtherCluster(store.get(), config.cluster, archive_id, deadline));
-  look_at_all = false;
-  if (other || newest != next.archive.newest.id) {
-    const Duration age = std::chrono::milliseconds(UnixMillis() - next.archive.newest.ended_ms);
-    due = BootClock().Now();
-    if (!next.archive.newest.id.empty())
-      due = due + std::min(config.backup.interval, config.backup.interval - age);
-    next.problem.clear();
-  }
-  const backup::BackupNeed& need = next.archive.need;
-  if (!need.why.empty() && (other || need.cause != status.archive.need.cause)) {
-    Log(mainstay::LogLevel::kInfo, "backup", "a base backup is due at once", {{"why", need.why}});
-    due = BootClock().Now();
-  }
-  PublishStatus(next);
+  const absl::Status looked =
+      survey->Look(now, backup::KeyFingerprints(recipients), UnixMillis() - keep.count());
+  next->archive = survey->summary();
+  MAINSTAY_RETURN_IF_ERROR(looked);
+  if (next->archive.info.system_id.empty()) return absl::OkStatus();
+  MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store.get(), config.cluster, next->archive.info.system_id,
+                                                 backup::kNoDeadlineOfItsOwn, &next->drills));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      next->other_cluster,
+      backup::FindOtherCluster(store.get(), config.cluster, now.archive, backup::kNoDeadlineOfItsOwn));
   return absl::OkStatus();
 }
 
+void BackupSchedule::Shared::Look(const backup::ArchiveStatus& now) {
+  BackupStatus next = status;
+  if (next.look_overdue_at.is_never()) {
+    next.look_overdue_at = BootClock().Now() + 3 * kLookInterval;
+    PublishStatus(next);
+  }
+  if (!next.archive.unfinished && next.look_problem.empty()) archive.check_soon();
+  const absl::Status read = ReadStorage(now, &next);
+  if (absl::IsCancelled(read)) return;
+  looked_at = BootClock().Now();
+  if (read.ok()) {
+    look_again.Reset();
+    next_look = next.archive.unfinished ? looked_at : looked_at + kLookInterval;
+    next.looked_ms = UnixMillis();
+    next.look_overdue_at = looked_at + 3 * kLookInterval;
+  } else {
+    next_look = looked_at + look_again.Next();
+    if (next.look_problem.empty())
+      Log(mainstay::LogLevel::kWarn, "backup", "the backups cannot be checked; the agent will retry",
+          {{"error", read}});
+  }
+  next.look_problem = std::string(read.message());
+  if (const std::string& why = next.archive.need.why; !why.empty() && why != status.archive.need.why)
+    Log(mainstay::LogLevel::kInfo, "backup", "a base backup is due at once", {{"why", why}});
+  const backup::BackupInfo& newest = next.archive.newest;
+  if (newest.id != status.archive.newest.id && !newest.id.empty()) {
+    const std::chrono::milliseconds age(std::max<int64_t>(0, UnixMillis() - newest.ended_ms));
+    last_backup_at = std::max(last_backup_at, looked_at - age);  // after a loss, `heal_at` decides
+  }
+  if (newest.id > status.archive.newest.id) next.problem.clear();
+  PublishStatus(next);
+}
+
 absl::Status BackupSchedule::Shared::StartCopy(const std::string& archive_id) {
-  const rpc::BackupJobRequest order{archive_id, failed > 1, StorageHash(config)};
+  // An increment might build on what is lost.
+  const bool full = failed > 1 || !status.archive.findings.empty();
+  const rpc::BackupJobRequest order{archive_id, full, StorageHash(config)};
   if (!source.host.empty()) {
     const absl::Status asked = standby.Start(source.member, source.agent_address, order);
     if (asked.ok()) return absl::OkStatus();
@@ -163,13 +198,10 @@ void BackupSchedule::Shared::Begin(const std::string& archive_id) {
   for (auto bad = bad_sources.begin(); bad != bad_sources.end();)
     bad = BootClock().Now() - bad->second > kAvoid ? bad_sources.erase(bad) : std::next(bad);
   source = ChooseSource(*look(), bad_sources);
-  if (status.archive.need.cause == backup::BackupNeed::Cause::kOtherKeys) source = {look()->member, "", 0};
-  if (const absl::Status started = StartCopy(archive_id); !started.ok()) {
-    Ended(false, std::string(started.message()));
-    due = BootClock().Now() + again.Next();
-    Log(mainstay::LogLevel::kError, "backup", "cannot start the base backup process", {{"error", started}});
-    return;
-  }
+  if (status.archive.needs_primary) source = {look()->member, "", 0};
+  healing = status.archive.needs_backup;
+  if (const absl::Status started = StartCopy(archive_id); !started.ok())
+    return End({false, std::string(started.message())});
   Log(mainstay::LogLevel::kInfo, "backup", "a base backup begins",
       {{"archive", archive_id}, {"from", source.member}});
   BackupStatus next = status;
@@ -190,30 +222,23 @@ void BackupSchedule::Shared::SourceEnded(const HelperProcess::End& end, BackupSt
   if (bad_sources.empty()) next->bad_source.clear();
 }
 
-void BackupSchedule::Shared::Copied(const HelperProcess::End& end) {
-  if (!end.ok) return End(end, "");
-  copied = end;
-  const absl::Status started = expirer.Start(ExpireArguments(config, known_archive));
-  if (!started.ok()) End(end, std::string(started.message()));
-}
-
-void BackupSchedule::Shared::End(const HelperProcess::End& end, const std::string& not_expired) {
+void BackupSchedule::Shared::End(const HelperProcess::End& end) {
   BackupStatus next = status;
   next.running = false;
-  next.not_expired = not_expired;
-  if (!not_expired.empty())
-    Log(mainstay::LogLevel::kWarn, "backup", "old backups could not be deleted", {{"error", not_expired}});
   SourceEnded(end, &next);
   failed = end.ok ? 0 : failed + 1;
+  if (end.ok || config.backup.interval != Duration::zero()) expiry.Soon();
   if (end.ok) {
     again.Reset();
-    due = BootClock().Now() + config.backup.interval;
-    next_check = MonoTime();
-    look_at_all = true;  // older ones were deleted
+    made_one = true;
+    if (!healing) heal_again.Reset();
+    last_backup_at = BootClock().Now();
+    heal_at = healing ? last_backup_at + heal_again.Next() : MonoTime();
+    next_look = retry_at = MonoTime();
     next.problem.clear();
     Log(mainstay::LogLevel::kInfo, "backup", "a base backup is complete", {{"said", end.said}});
   } else {
-    due = BootClock().Now() + again.Next();
+    retry_at = BootClock().Now() + again.Next();
     next.problem = end.said;
     Log(mainstay::LogLevel::kError, "backup", "a base backup failed; the agent will retry",
         {{"error", next.problem}});
@@ -225,7 +250,6 @@ void BackupSchedule::Shared::End(const HelperProcess::End& end, const std::strin
 void BackupSchedule::Shared::Kill(const std::string& why) {
   if (!status.running) return;
   worker.Kill();
-  expirer.Kill();
   standby.Cancel();
   Ended(false, why);
   BackupStatus next = status;
@@ -233,45 +257,92 @@ void BackupSchedule::Shared::Kill(const std::string& why) {
   PublishStatus(next);
 }
 
-void BackupSchedule::Shared::RunOnce() {
-  if (!look()->database.writable) {
-    Kill("this member is no longer the primary");
-    if (!known_archive.empty()) PublishStatus({});
-    known_archive.clear();
-    bad_sources.clear();
-    requested = false;
-    return;
+void BackupSchedule::Shared::Forget(const std::string& why) {
+  Kill(why);
+  expiry.Stop();
+  survey.reset();
+  known_archive.clear();
+  bad_sources.clear();
+  requested = false;
+  primary = made_one = false;
+  const std::lock_guard<std::mutex> lock(mutex);
+  store.reset();
+  status = {};
+}
+
+void BackupSchedule::Shared::TakeConfig() {
+  std::unique_lock<std::mutex> lock(mutex);
+  if (!next_config) return;
+  const Config before = std::exchange(config, *std::exchange(next_config, std::nullopt));
+  const bool reopen = std::exchange(interrupted, false);
+  lock.unlock();
+  next_look = MonoTime();
+  if (reopen) return Forget("the storage's settings changed");
+  if (config.backup.keep != before.backup.keep || config.backup.interval != before.backup.interval) {
+    if (config.backup.keep > before.backup.keep) expiry.Stop();
+    if (config.backup.interval != Duration::zero()) expiry.Soon();
   }
-  const backup::ArchiveStatus now = archive();
-  if (const auto end = standby.running() ? standby.Ended() : worker.Ended()) Copied(*end);
-  if (const auto end = expirer.Ended()) End(copied, end->ok ? "" : StripCommandPrefix(end->said));
+  if (config.backup.recipients != before.backup.recipients) {
+    retry_at = heal_at = MonoTime();
+    return Kill("backup.recipients changed meanwhile");
+  }
+  // A standby applies its own rate.
+  if (config.postgresql.clone_rate_bytes == before.postgresql.clone_rate_bytes || !worker.running()) return;
+  worker.Kill();
+  Begin(known_archive);
+}
+
+void BackupSchedule::Shared::PollCopy() {
+  if (const auto end = standby.running() ? standby.Ended() : worker.Ended()) End(*end);
   if (cancelled.exchange(false) && status.running) {
     Kill("it was cancelled");
-    due = std::max(due, BootClock().Now() + again.Next());
+    retry_at = BootClock().Now() + again.Next();
   }
-  if (status.running) {
+  if (!status.running) return;
+  const std::lock_guard<std::mutex> lock(mutex);
+  run.doing = standby.running() ? standby.doing() : worker.Doing();
+  if (const backup::BackupInfo& last = status.archive.newest; !last.id.empty() && !run.doing.empty()) {
+    const auto took = std::chrono::seconds((last.ended_ms - last.started_ms + 999) / 1000);
+    absl::StrAppend(&run.doing, "; the last one took ", FormatDuration(took));
+  }
+}
+
+bool BackupSchedule::Shared::IsDue() const {
+  const MonoTime now = BootClock().Now();
+  if (config.backup.interval == Duration::zero() || status.archive.info.id != known_archive ||
+      status.archive.lost || now < retry_at)
+    return false;
+  if (status.archive.need.cause == backup::BackupNeed::Cause::kUnknownKeys && !made_one) return true;
+  return now >= last_backup_at + config.backup.interval || (status.archive.needs_backup && now >= heal_at);
+}
+
+void BackupSchedule::Shared::RunOnce() {
+  TakeConfig();
+  if (!look()->database.writable || config.backup.url.empty()) {
+    requested = false;
+    if (primary) Forget("this member is no longer the primary");
+    return;
+  }
+  if (!std::exchange(primary, true) && config.backup.interval != Duration::zero()) expiry.Soon();
+  const backup::ArchiveStatus now = archive.status();
+  PollCopy();
+  if (expiry.Poll(config, now)) next_look = MonoTime();
+  if (expiry.running()) next_look = std::min(next_look, looked_at + kLookIntervalWhileExpiring);
+  if (status.not_expired != expiry.problem()) {
     const std::lock_guard<std::mutex> lock(mutex);
-    run.doing = "deleting old backups";
-    if (!expirer.running()) run.doing = standby.running() ? standby.doing() : worker.Doing();
-    if (const backup::BackupInfo& last = status.archive.newest; !last.id.empty() && !run.doing.empty()) {
-      const auto took = std::chrono::seconds((last.ended_ms - last.started_ms + 999) / 1000);
-      absl::StrAppend(&run.doing, "; the last one took ", FormatDuration(took));
-    }
+    status.not_expired = expiry.problem();
   }
   if (!now.active || now.complete_ms == 0) return;
   if (now.archive != known_archive) {
     Kill("a new archive began meanwhile");  // the WAL that the backup waits for will never be archived
     known_archive = now.archive;
-    next_check = MonoTime();
+    next_look = last_backup_at = retry_at = heal_at = MonoTime();
+    heal_again.Reset();
   }
-  if (BootClock().Now() >= next_check) {
-    const bool read = PollStorage(now.archive).ok();  // the archiver reports an unreachable storage
-    next_check = BootClock().Now() + (read ? kStoragePollInterval : kStorageRetryDelay);
-  }
-  if (status.running || now.archive != status.archive.info.id) return;
+  if (BootClock().Now() >= next_look) Look(now);
+  if (status.running) return;
   if (requested) return Begin(now.archive);
-  if (config.backup.interval == Duration::zero()) return;
-  if (BootClock().Now() < due) {
+  if (!IsDue()) {
     due_since = MonoTime::Never();
     return;
   }
@@ -284,6 +355,7 @@ void BackupSchedule::Shared::RunOnce() {
 void BackupSchedule::Shared::Run() {
   while (Pause(kBackupPollInterval)) RunOnce();
   Kill("the agent is shutting down");
+  expiry.Stop();
 }
 
 BackupSchedule::BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, StatusSource look,
@@ -294,6 +366,16 @@ BackupSchedule::~BackupSchedule() { Stop(std::chrono::seconds(1)); }
 // Normal priority, because the backup process inherits this thread's.
 void BackupSchedule::Start() { BackgroundThread::Start(shared_, "backups", 0); }
 bool BackupSchedule::Stop(Duration patience) { return shared_->Stop(patience); }
+
+void BackupSchedule::Configure(const Config& config) {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  shared_->next_config = config;
+  if (!SameStorage(shared_->config.backup, config.backup)) {
+    shared_->interrupted = true;
+    if (shared_->store != nullptr) shared_->store->Interrupt();
+  }
+  shared_->Wake();
+}
 
 void BackupSchedule::Request() {
   shared_->requested = true;

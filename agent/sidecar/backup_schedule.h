@@ -1,9 +1,9 @@
-// Scheduled base backups and their retention, plus the first backup of each archive. The primary's agent has
-// a standby make each backup (standby_backup.h), or else runs `mainstay backup` itself. Then it deletes what
-// backup.keep no longer needs. All this stops when the agent exits or the member is no longer primary. It
-// also lists the storage every few minutes, to see backups made by others.
+// Scheduled base backups, the first backup of each archive, and one after each loss. The primary's agent has
+// a standby make each backup (standby_backup.h), or else runs `mainstay backup` itself. It also deletes what
+// backup.keep no longer needs (backup_expiry.h), and looks at the storage every few minutes
+// (lib/backup/summary.h). All this stops when the agent exits or the member is no longer primary.
 //
-//   BackupSchedule schedule(config, tls, [api] { return api->Snapshot(); }, [archive] { return archive->status(); });
+//   BackupSchedule schedule(config, tls, [api] { return api->Snapshot(); }, archiver);
 //   schedule.Start();
 //   schedule.Stop(seconds(1));
 //
@@ -34,6 +34,9 @@ struct BackupStatus {
   std::string other_cluster;       // another cluster that writes to the same place
   backup::ArchiveSummary archive;  // without an id: not read yet
   backup::DrillLog drills;
+  int64_t looked_ms = 0;     // when a look at the storage last succeeded
+  std::string look_problem;  // of the last one; "": it succeeded
+  MonoTime look_overdue_at = MonoTime::Never();
 };
 
 // The running or last base backup, scheduled or requested.
@@ -47,9 +50,12 @@ struct BackupRun {
 
 class BackupSchedule {
  public:
-  // Both are called on the schedule's thread and must not block.
+  // All are called on the schedule's thread and must not block.
   using StatusSource = std::function<std::shared_ptr<const rpc::StatusView>()>;
-  using Archive = std::function<backup::ArchiveStatus()>;
+  struct Archive {
+    std::function<backup::ArchiveStatus()> status;
+    std::function<void()> check_soon;  // WalArchiver::CheckSoon
+  };
   BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, StatusSource look,
                  Archive archive);
   ~BackupSchedule();
@@ -61,6 +67,9 @@ class BackupSchedule {
   bool Stop(Duration patience);
   BackupStatus status() const;
 
+  // Also looks at the storage at once. A running backup ends if its storage or keys change, and starts over if
+  // its rate does.
+  void Configure(const Config& config);
   // Starts a backup now, unless one is running. run() shows its progress.
   void Request();
   // Drops a pending request and kills a running backup.

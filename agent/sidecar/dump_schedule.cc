@@ -1,6 +1,7 @@
 #include "agent/sidecar/dump_schedule.h"
 
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,7 +11,8 @@
 #include "agent/sidecar/background_thread.h"
 #include "agent/sidecar/backup_arguments.h"
 #include "agent/sidecar/helper_process.h"
-#include "lib/backup/dumps.h"
+#include "lib/backup/newest_dump.h"
+#include "lib/backup/patient_store.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -39,6 +41,7 @@ struct DumpSchedule::Shared : BackgroundThread {
     if (store != nullptr) store->Interrupt();
   }
   void RunOnce();
+  void TakeConfig();
   void End(const HelperProcess::End& end);
   absl::Status PollStorage();
   std::vector<std::string> Arguments() const;
@@ -47,17 +50,22 @@ struct DumpSchedule::Shared : BackgroundThread {
     view = std::move(next);
   }
 
-  const Config config;
+  Config config;  // changed by the background thread with `mutex` held
   const StatusSource look;
   // Used only by the background thread.
   rpc::DumpView known;
   MonoTime next_check, not_before;
-  bool read = false;  // the dumps in the storage were listed
+  bool read = false;   // the dumps in the storage were listed
+  std::string newest;  // the id of the newest dump that was seen
+  std::string lost;    // what that dump or a later one lacks; "": nothing
+  std::string look_problem;
   HelperProcess worker;
   net::Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
 
   mutable std::mutex mutex;  // guards what follows
   std::unique_ptr<store::ObjectStore> store;
+  std::optional<Config> next_config;
+  bool interrupted = false;  // `store` was, for `next_config`
   std::shared_ptr<const rpc::DumpView> view;
 };
 
@@ -67,15 +75,15 @@ absl::Status DumpSchedule::Shared::PollStorage() {
         auto opened,
         store::OpenObjectStore({config.backup.url, config.backup.credentials, config.backup.ca}));
     const std::lock_guard<std::mutex> lock(mutex);
-    store = std::move(opened);
+    store = backup::WithTimeForEachRequest(std::move(opened));
   }
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const std::vector<backup::DumpInfo> dumps,
-      backup::ReadDumps(store.get(), config.cluster, BootClock().Now() + std::chrono::minutes(1)));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string system_id,
                             engine::postgres::DataDir(config.postgresql.data_dir, config.name).SystemId());
-  const std::vector<backup::DumpInfo> own = backup::OwnDumps(dumps, system_id);
-  known.newest_ms = own.empty() ? 0 : own.back().started_ms;
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::NewestDump found,
+                            backup::FindNewestDump(store.get(), config.cluster, system_id, newest));
+  lost = found.lost;
+  if (lost.empty()) newest = found.id;
+  known.newest_ms = found.started_ms;
   read = true;
   return absl::OkStatus();
 }
@@ -107,7 +115,8 @@ std::vector<std::string> DumpSchedule::Shared::Arguments() const {
 void DumpSchedule::Shared::End(const HelperProcess::End& end) {
   next_check = MonoTime();
   if (end.ok) {
-    again.Reset();
+    if (lost.empty()) again.Reset();
+    if (!lost.empty()) not_before = BootClock().Now() + again.Next();  // the storage may keep losing them
     known.problem.clear();
     Log(mainstay::LogLevel::kInfo, "backup", "a logical dump is complete", {{"said", end.said}});
     return;
@@ -118,14 +127,36 @@ void DumpSchedule::Shared::End(const HelperProcess::End& end) {
       {{"error", end.said}});
 }
 
+void DumpSchedule::Shared::TakeConfig() {
+  std::unique_lock<std::mutex> lock(mutex);
+  if (!next_config) return;
+  const bool other_keys = next_config->backup.recipients != config.backup.recipients;
+  config = *std::exchange(next_config, std::nullopt);
+  const bool reopen = std::exchange(interrupted, false);
+  if (reopen) store.reset();
+  lock.unlock();
+  next_check = MonoTime();
+  if (reopen || other_keys) worker.Kill();
+  if (!reopen) return;
+  known = {};
+  read = false;
+  newest.clear();
+  lost.clear();
+  not_before = MonoTime();
+}
+
 void DumpSchedule::Shared::RunOnce() {
+  TakeConfig();
   const auto now = look();
-  const bool here = MakesDumps(*now);
+  const bool wanted = !config.backup.url.empty() && config.backup.dump_interval != Duration::zero();
+  const bool here = wanted && MakesDumps(*now);
   if (!here) {
     worker.Kill();
     known.problem.clear();  // another member's turn
   }
-  if (!here && !now->database.writable) {
+  if (!wanted || (!here && !now->database.writable)) {
+    next_check = MonoTime();
+    newest.clear();  // it may expire meanwhile
     known.since_ms = 0;
     return PublishStatus(nullptr);
   }
@@ -133,12 +164,19 @@ void DumpSchedule::Shared::RunOnce() {
   known.interval = config.backup.dump_interval;
   if (const auto end = worker.Ended()) End(*end);
   if (BootClock().Now() >= next_check) {
-    // The archiver reports an unreachable storage.
-    next_check = BootClock().Now() + (PollStorage().ok() ? kDumpsPollInterval : kDumpsRetryDelay);
+    const absl::Status looked = PollStorage();
+    if (absl::IsCancelled(looked)) return;
+    look_problem = std::string(looked.message());
+    next_check = BootClock().Now() + (looked.ok() && lost.empty() ? kDumpsPollInterval : kDumpsRetryDelay);
   }
-  PublishStatus(std::make_shared<rpc::DumpView>(known));
+  auto next = std::make_shared<rpc::DumpView>(known);
+  if (next->problem.empty() && !(look_problem.empty() && lost.empty()))
+    next->problem = absl::StrCat(kDumpUnseen, look_problem.empty() ? lost : look_problem);
+  PublishStatus(std::move(next));
   const Duration age = std::chrono::milliseconds(UnixMillis() - known.newest_ms);
-  if (!here || !read || worker.running() || age < known.interval || BootClock().Now() < not_before) return;
+  // After a failed look, the last dump of this agent may not have been seen yet.
+  if (!here || !read || !look_problem.empty() || worker.running() || BootClock().Now() < not_before) return;
+  if (age < known.interval && lost.empty()) return;
   const absl::Status started = worker.Start(Arguments());
   if (!started.ok()) End({false, std::string(started.message())});
 }
@@ -149,6 +187,16 @@ DumpSchedule::~DumpSchedule() { Stop(std::chrono::seconds(1)); }
 
 void DumpSchedule::Start() { BackgroundThread::Start(shared_, "dumps", 0); }
 bool DumpSchedule::Stop(Duration patience) { return shared_->Stop(patience); }
+
+void DumpSchedule::Configure(const Config& config) {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  shared_->next_config = config;
+  if (!SameStorage(shared_->config.backup, config.backup)) {
+    shared_->interrupted = true;
+    if (shared_->store != nullptr) shared_->store->Interrupt();
+  }
+  shared_->Wake();
+}
 
 std::shared_ptr<const rpc::DumpView> DumpSchedule::view() const {
   const std::lock_guard<std::mutex> lock(shared_->mutex);

@@ -30,6 +30,8 @@ class DumpSchedule {
   void Start();
   // False: the thread did not end in time and was left behind.
   bool Stop(Duration patience);
+  // A running dump starts over if its storage or keys change.
+  void Configure(const Config& config);
   // Null: this member is not the primary and makes no dumps.
   std::shared_ptr<const rpc::DumpView> view() const;
 

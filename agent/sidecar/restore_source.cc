@@ -9,6 +9,7 @@
 #include "absl/strings/strip.h"
 #include "lib/backup/copy_settings.h"
 #include "lib/backup/decrypting_store.h"
+#include "lib/backup/patient_store.h"
 #include "lib/backup/postgres/recover.h"
 #include "lib/backup/restore.h"
 #include "lib/backup/restore_plan.h"
@@ -63,6 +64,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
   MAINSTAY_ASSIGN_OR_RETURN(const std::string wal_folder, FreeWalFolder(config));
   MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<store::ObjectStore> store,
                             store::OpenObjectStore({r.url, r.credentials, r.ca}));
+  store = backup::WithTimeForEachRequest(std::move(store));
   MAINSTAY_ASSIGN_OR_RETURN(store, backup::ReadEncrypted(std::move(store), r.identity));
   const MonoTime until = BootClock().Now() + kPlanPatience;
   MAINSTAY_ASSIGN_OR_RETURN(const backup::ArchiveName name, backup::ParseArchiveName(r.cluster));

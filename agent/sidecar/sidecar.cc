@@ -20,11 +20,8 @@
 #include "agent/driver/store_runner.h"
 #include "agent/driver/worker.h"
 #include "agent/http/api_servers.h"
-#include "agent/sidecar/archive_view.h"
 #include "agent/sidecar/assemble.h"
-#include "agent/sidecar/backup_jobs.h"
-#include "agent/sidecar/backup_schedule.h"
-#include "agent/sidecar/dump_schedule.h"
+#include "agent/sidecar/backup_parts.h"
 #include "agent/sidecar/fence_keeper.h"
 #include "agent/sidecar/metrics.h"
 #include "agent/sidecar/outputs.h"
@@ -34,7 +31,6 @@
 #include "agent/sidecar/sentinel_listener.h"
 #include "agent/sidecar/shutdown.h"
 #include "agent/sidecar/signals.h"
-#include "agent/sidecar/wal_archive.h"
 #include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
@@ -65,7 +61,6 @@ class Sidecar {
   absl::StatusOr<election::PersistentState> LoadPersistentState();
   void BeginIncarnation();
   absl::Status BuildLock();
-  void BuildBackups();
   void CheckResources();
   void OnSignal(int signal);
   void AwaitHandover(MonoTime until);
@@ -103,10 +98,7 @@ class Sidecar {
   std::unique_ptr<ApiServers> api_servers_;
   std::unique_ptr<SentinelListener> sentinel_;  // null: none
   std::unique_ptr<StoreWatcher> watcher_;
-  std::unique_ptr<WalArchive> archive_;      // null: no backups
-  std::unique_ptr<BackupSchedule> backups_;  // null: no backups
-  std::unique_ptr<DumpSchedule> dumps_;      // null: no dumps by schedule
-  std::unique_ptr<BackupJobs> jobs_;         // null: no backups
+  std::unique_ptr<BackupParts> backups_;  // null: not PostgreSQL
   bool ending_ = false;
   bool was_leading_ = false;
   int reloads_ = 0;
@@ -189,7 +181,8 @@ absl::Status Sidecar::Build() {
       std::make_unique<Driver>(BuildDriverOptions(config_, incarnation_.id()), parts, *std::move(memory));
   driver_->SetReload([this] { return Reload(); });
   api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
-  BuildBackups();
+  if (config_.engine == EngineKind::kPostgresql)
+    backups_ = std::make_unique<BackupParts>(&config_, tls_, driver_.get(), api_.get());
   metrics_ = std::make_unique<DatabaseMetrics>(config_);
   absl::StatusOr<std::unique_ptr<ApiServers>> servers =
       ApiServers::Start(io_, config_, api_.get(), &instruments_, outputs_->audit(), tls_, metrics_->scraper(),
@@ -198,22 +191,6 @@ absl::Status Sidecar::Build() {
   api_servers_ = *std::move(servers);
   MAINSTAY_ASSIGN_OR_RETURN(sentinel_, SentinelListener::Start(io_, &loop_, config_, api_.get()));
   return absl::OkStatus();
-}
-
-void Sidecar::BuildBackups() {
-  if (config_.backup.url.empty()) return;
-  const auto look = [api = api_.get()] { return api->Snapshot(); };
-  archive_ = std::make_unique<WalArchive>(config_, look);
-  backups_ = std::make_unique<BackupSchedule>(config_, tls_, look, [this] { return archive_->status(); });
-  if (config_.backup.dump_interval != Duration::zero()) {
-    dumps_ = std::make_unique<DumpSchedule>(config_, look);
-    driver_->SetDumps([this] { return dumps_->view(); });
-  }
-  driver_->SetArchive([this] { return MakeArchiveView(config_, archive_->status(), backups_->status()); });
-  jobs_ = std::make_unique<BackupJobs>(
-      config_, BackupJobs::Parts{look, [this] { return archive_->status(); }, backups_.get()});
-  driver_->SetBackups(jobs_.get());
-  api_->SetBackups(jobs_.get());
 }
 
 int Sidecar::Run() {
@@ -225,16 +202,13 @@ int Sidecar::Run() {
   driver_->SetOrigins(options_.origins);
   driver_->SetConfigWarnings(ConfigWarnings(config_));
   driver_->SetRefused(RefusedWarning(options_.refused));
+  if (backups_ != nullptr) backups_->Start();
   driver_->Start();
   if (options_.refused.empty()) KeepConfig();
   fence_->Start(driver_.get(), [this](uint64_t nonce) { incarnation_.Connected(nonce); });
   const Duration timeout = std::max<Duration>(milliseconds(500), config_.settings.renew);
   watcher_ = std::make_unique<StoreWatcher>(
       &loop_, store_.get(), timeout, [this](election::RecordSeen seen) { driver_->Handle(std::move(seen)); });
-  if (archive_ != nullptr) archive_->Start();
-  if (backups_ != nullptr) backups_->Start();
-  if (dumps_ != nullptr) dumps_->Start();
-  if (jobs_ != nullptr) jobs_->Start();
   api_servers_->SetServing(true);
   KeepMemorySmall(&loop_);
   WatchConfigFiles(&loop_, &config_watch_, [this] { ReloadAs("file", "the file"); });
@@ -275,6 +249,7 @@ void Sidecar::OnSignal(int signal) {
                                was_leading_ ? "agent shutting down: hand over first"
                                             : "agent shutting down; the database keeps running");
   api_servers_->SetServing(false);
+  if (backups_ != nullptr) backups_->Leave();
   driver_->Leave();
   const Duration stop =
       config_.engine == EngineKind::kRedis ? config_.redis.stop_timeout : config_.postgresql.stop_timeout;
@@ -313,6 +288,7 @@ std::string Sidecar::Reload() {
   driver_->SetOrigins(next->loaded.origin);
   metrics_->Configure(config_);
   outputs_->Configure(config_);
+  if (backups_ != nullptr) backups_->Reconfigure();
   driver_->engine_runner().SetProbe(config_.probe_interval, config_.probe_timeout, config_.hung_after);
   election::TagsChanged tags;
   tags.priority = config_.settings.self.priority;
@@ -364,12 +340,11 @@ void Sidecar::ReloadAs(const std::string& what, const std::string& actor) {
 int Sidecar::Finish() {
   sentinel_.reset();
   api_servers_.reset();  // no more calls from outside
+  // After the handover, so that no client waits for it. A running operation may be a rewind.
+  const bool last_upload = code_ != kExitForced && driver_->state().engine.id == 0;
   driver_->Stop();
   bool all = watcher_->Stop(seconds(1));
-  all = (jobs_ == nullptr || jobs_->Stop(seconds(1))) && all;
-  all = (dumps_ == nullptr || dumps_->Stop(seconds(1))) && all;
-  all = (backups_ == nullptr || backups_->Stop(seconds(1))) && all;
-  all = (archive_ == nullptr || archive_->Stop(seconds(1))) && all;
+  all = (backups_ == nullptr || backups_->Stop(last_upload)) && all;
   all = metrics_->Stop(seconds(1)) && all;
   all = fence_->Stop(seconds(1)) && all;
   all = store_worker_->Stop(seconds(1)) && all;

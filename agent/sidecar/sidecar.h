@@ -3,8 +3,8 @@
 //
 //   return RunSidecar({.config = loaded.config, .source = source, .environment = environ});
 //
-// SIGTERM and SIGINT stop the agent; a primary hands over first, bounded by election.handover. A second
-// signal stops it at once. SIGHUP reloads the configuration. The database is left running: the shim's
+// SIGTERM and SIGINT stop the agent; a primary hands over first, bounded by election.handover, and then
+// archives the rest of its WAL. A second signal during the handover stops it at once. SIGHUP reloads the configuration. The database is left running: the shim's
 // deadline bounds what it may do without an agent.
 //
 // Thread rules: call it from the main thread, before any other thread is started (signals are blocked here).

@@ -3,19 +3,26 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <atomic>
+#include <future>
 #include <mutex>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/sidecar/background_thread.h"
+#include "agent/sidecar/backup_arguments.h"
 #include "lib/backup/postgres/postgres_primary.h"
+#include "lib/backup/stopped_primary.h"
 #include "lib/backup/unarchived_wal.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
+#include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/text/conninfo.h"
+#include "lib/engine/postgres/text/lsn.h"
 #include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/slot_plan.h"
 #include "lib/store/object_store.h"
@@ -58,7 +65,7 @@ std::optional<backup::ServerLogin> PrimaryLogin(const PostgresqlConfig& p, const
   return std::nullopt;
 }
 
-// This standby's copy of the archive's slot.
+// The archive's slot in this member's files; on a standby, its copy.
 struct SlotCopy {
   backup::Slot slot;
   ino_t folder = 0;  // inode; it changes if the slot is recreated in new data
@@ -79,15 +86,7 @@ std::optional<SlotCopy> FindSlotCopy(const std::string& data_dir) {
 }  // namespace
 
 struct WalArchive::Shared : BackgroundThread {
-  Shared(const Config& config, StatusSource l)
-      : lag(config.backup.lag),
-        options{.url = config.backup.url,
-                .credentials_dir = config.backup.credentials,
-                .ca_file = config.backup.ca},
-        archiver_options(ArchiverOptions(config)),
-        postgresql(config.postgresql),
-        look(std::move(l)),
-        primary(Login(config.postgresql)) {}
+  Shared(const Config& c, StatusSource l) : config(c), look(std::move(l)), primary(Login(c.postgresql)) {}
 
   void Run() override;
   void Interrupt() override {
@@ -96,16 +95,25 @@ struct WalArchive::Shared : BackgroundThread {
     if (store != nullptr) store->Interrupt();
     if (leader != nullptr) leader->Cancel();
   }
+  void TakeConfig();
+  absl::Status OpenStore();
+  void Close();
   void RunOnce();
+  absl::Status StoreRest();
+  void DropSlots();
   void KeepUnarchivedWal(const rpc::StatusView& view);
 
-  const Duration lag;
-  const store::StoreOptions options;
-  const backup::WalArchiver::Options archiver_options;
-  const PostgresqlConfig postgresql;
+  Config config;  // changed by the background thread with `mutex` held
   const StatusSource look;
   backup::PostgresPrimary primary;
-  // Used only by the background thread, on a standby.
+  std::atomic<bool> leaving = false, hurry = false, ending = false;
+  // When the server was last known to be writable; 0: not since it streamed.
+  std::atomic<int64_t> writable_ms = 0;
+  std::promise<absl::Status> rest_stored;
+  // Used only by the background thread.
+  MonoTime next_upload;
+  bool slots_dropped = false;
+  bool moved = false;  // a reload has changed backup.url, and nothing was stored there yet
   bool was_standby = false;
   MonoTime next_keep_check;
   struct RetainedWal {
@@ -118,30 +126,96 @@ struct WalArchive::Shared : BackgroundThread {
 
   std::mutex mutex;  // guards what follows
   std::unique_ptr<store::ObjectStore> store;
+  std::optional<Config> next_config;
+  bool interrupted = false;  // `store` was, for `next_config`
   std::unique_ptr<backup::WalArchiver> archiver;
   std::unique_ptr<backup::PostgresPrimary> leader;  // while WAL is copied from it
   backup::ArchiveStatus unopened;                   // the status while there is no archiver
 };
 
+// With `mutex` held. The next archiver resumes from the slot and the storage, as after a restart.
+void WalArchive::Shared::Close() {
+  archiver.reset();
+  store.reset();
+  unopened = {};
+}
+
+void WalArchive::Shared::TakeConfig() {
+  const std::lock_guard<std::mutex> lock(mutex);
+  if (!next_config) return;
+  const BackupConfig before = config.backup;
+  config = *std::exchange(next_config, std::nullopt);
+  const bool reopen = std::exchange(interrupted, false) || config.backup.recipients != before.recipients ||
+                      config.backup.idle_interval != before.idle_interval;
+  if (reopen) Close();
+  moved = moved || config.backup.url != before.url;
+  next_upload = MonoTime();
+  slots_dropped = false;
+}
+
+absl::Status WalArchive::Shared::OpenStore() {
+  if (store != nullptr) return absl::OkStatus();
+  absl::StatusOr<std::unique_ptr<store::ObjectStore>> opened =
+      store::OpenObjectStore({config.backup.url, config.backup.credentials, config.backup.ca});
+  const std::lock_guard<std::mutex> lock(mutex);
+  if (stopping) return absl::CancelledError("the agent is shutting down");
+  if (unopened.failing_ms == 0) unopened.failing_ms = UnixMillis();
+  unopened.problem = std::string(opened.status().message());
+  if (!opened.ok()) return opened.status();
+  store = *std::move(opened);
+  backup::WalArchiver::Options options = ArchiverOptions(config);
+  if (moved) options.away = Duration::zero();  // an empty directory is no volume that is not mounted
+  archiver = std::make_unique<backup::WalArchiver>(std::move(options), &primary, store.get());
+  return absl::OkStatus();
+}
+
+// The slot would retain WAL up to postgresql.slot_wal_cap. The engine drops it only when a primary opens.
+void WalArchive::Shared::DropSlots() {
+  const MonoTime deadline = BootClock().Now() + kKeepPatience;
+  const absl::StatusOr<std::vector<backup::Slot>> slots = primary.Slots(deadline);
+  absl::Status status = slots.status();
+  for (size_t i = 0; status.ok() && i < slots->size(); ++i)
+    status = primary.DropSlot((*slots)[i].name, deadline);
+  slots_dropped = status.ok();
+  if (!status.ok())
+    Log(mainstay::LogLevel::kWarn, "backup", "the archive's slot could not be dropped; the agent will retry",
+        {{"error", status}});
+}
+
+absl::Status WalArchive::Shared::StoreRest() {
+  if (config.backup.url.empty() || writable_ms == 0) return absl::OkStatus();
+  const std::optional<SlotCopy> slot = FindSlotCopy(config.postgresql.data_dir);
+  if (!slot) return absl::FailedPreconditionError("this member has no slot of an archive");
+  MAINSTAY_RETURN_IF_ERROR(OpenStore());
+  backup::StoppedPrimary stopped(config.postgresql.data_dir, slot->slot, writable_ms);
+  backup::WalArchiver last(ArchiverOptions(config), &stopped, store.get());
+  MAINSTAY_RETURN_IF_ERROR(last.Step());
+  if (const backup::ArchiveStatus end = last.status(); end.active) {
+    Log(mainstay::LogLevel::kInfo, "backup", "all WAL of this member is archived",
+        {{"until", engine::postgres::FormatLsn(end.stored)}});
+  }
+  return absl::OkStatus();
+}
+
 void WalArchive::Shared::RunOnce() {
   static LogLimiter limiter(std::chrono::minutes(1));
-  absl::Status status;
-  if (archiver == nullptr) {
-    absl::StatusOr<std::unique_ptr<store::ObjectStore>> opened = store::OpenObjectStore(options);
-    status = opened.status();
-    const std::lock_guard<std::mutex> lock(mutex);
-    if (stopping) return;
-    if (unopened.failing_ms == 0) unopened.failing_ms = UnixMillis();
-    unopened.problem = std::string(status.message());
-    if (opened.ok()) {
-      store = *std::move(opened);
-      archiver = std::make_unique<backup::WalArchiver>(archiver_options, &primary, store.get());
-    }
+  if (config.backup.url.empty()) {
+    if (!slots_dropped) DropSlots();
+    return;
   }
-  if (archiver != nullptr) {
+  if (writable_ms == 0) writable_ms = UnixMillis();
+  absl::Status status = OpenStore();
+  if (status.ok()) {
     if (std::exchange(was_standby, false)) archiver->WasStandby();
     status = archiver->Step();
+    writable_ms = std::max(writable_ms.load(), archiver->status().complete_ms);
   }
+  if (status.ok() && std::exchange(moved, false)) {
+    const std::lock_guard<std::mutex> lock(mutex);
+    Close();  // the next one waits for a volume again
+    hurry = true;
+  }
+  if (!status.ok() && leaving) return;  // the server stops meanwhile; StoreRest has the last word
   if (status.ok() || absl::IsCancelled(status)) return;
   if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
     Log(mainstay::LogLevel::kError, "backup",
@@ -154,15 +228,15 @@ void WalArchive::Shared::RunOnce() {
 void WalArchive::Shared::KeepUnarchivedWal(const rpc::StatusView& view) {
   if (BootClock().Now() < next_keep_check) return;
   next_keep_check = BootClock().Now() + kKeepWalInterval;
-  const std::optional<SlotCopy> copy = FindSlotCopy(postgresql.data_dir);
+  const std::optional<SlotCopy> copy = FindSlotCopy(config.postgresql.data_dir);
   if (!copy) return;
-  const std::string& dir = archiver_options.kept_dir;
+  const std::string dir = backup::UnarchivedWalDir(config.postgresql.data_dir);
   if (kept && kept->slot == copy->slot.name && kept->folder == copy->folder && kept->epoch == view.epoch) {
     // The slot has advanced past the copied WAL, so that WAL is archived.
     if (copy->slot.restart > kept->until) backup::RemoveUnarchivedWal(dir);
     return;
   }
-  const std::optional<backup::ServerLogin> login = PrimaryLogin(postgresql, view);
+  const std::optional<backup::ServerLogin> login = PrimaryLogin(config.postgresql, view);
   if (!login) return;
   {
     const std::lock_guard<std::mutex> lock(mutex);
@@ -186,24 +260,30 @@ void WalArchive::Shared::KeepUnarchivedWal(const rpc::StatusView& view) {
 }
 
 void WalArchive::Shared::Run() {
-  MonoTime next;
-  const Duration poll_interval = std::min(lag, kLeaderCheckInterval);
-  for (Duration pause = poll_interval; Pause(pause);) {
+  for (Duration pause = kLeaderCheckInterval; Pause(pause);) {
+    TakeConfig();
+    if (ending) return rest_stored.set_value(StoreRest());
     const auto view = look();
     if (!view->database.writable) {
-      next = MonoTime();
-      pause = poll_interval;
+      next_upload = MonoTime();
+      pause = kLeaderCheckInterval;
       // pg_rewind may be running, and it fails if files appear or vanish.
       if (view->database.streaming_from.empty()) continue;
-      was_standby = true;
-      KeepUnarchivedWal(*view);
+      if (!std::exchange(was_standby, true)) {
+        const std::lock_guard<std::mutex> lock(mutex);
+        Close();  // what it knows is of an earlier term
+      }
+      writable_ms = 0;
+      moved = false;
+      if (!config.backup.url.empty()) KeepUnarchivedWal(*view);
       continue;
     }
-    if (const MonoTime began = BootClock().Now(); began >= next) {
+    if (const MonoTime began = BootClock().Now(); hurry.exchange(false) || began >= next_upload) {
       RunOnce();
-      next = began + UploadInterval(lag, BootClock().Now() - began);
+      next_upload = began + UploadInterval(config.backup.lag, BootClock().Now() - began);
     }
-    pause = std::clamp(next - BootClock().Now(), Duration::zero(), poll_interval);
+    if (hurry) next_upload = MonoTime();
+    pause = std::clamp(next_upload - BootClock().Now(), Duration::zero(), kLeaderCheckInterval);
   }
 }
 
@@ -214,9 +294,48 @@ WalArchive::~WalArchive() { Stop(std::chrono::seconds(1)); }
 void WalArchive::Start() { BackgroundThread::Start(shared_, "wal-archive"); }
 bool WalArchive::Stop(Duration patience) { return shared_->Stop(patience); }
 
+void WalArchive::Configure(const Config& config) {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  shared_->next_config = config;
+  if (!SameStorage(shared_->config.backup, config.backup)) {
+    shared_->interrupted = true;
+    if (shared_->store != nullptr) shared_->store->Interrupt();
+  }
+  shared_->Wake();
+}
+
+void WalArchive::Hurry() {
+  // A member that has just become primary may stop before the thread has noticed.
+  int64_t never = 0;
+  if (shared_->look()->database.writable) shared_->writable_ms.compare_exchange_strong(never, UnixMillis());
+  shared_->leaving = shared_->hurry = true;
+  shared_->Wake();
+}
+
+void WalArchive::StoreRest(Duration timeout) {
+  if (shared_->writable_ms == 0) return;
+  std::future<absl::Status> stored = shared_->rest_stored.get_future();
+  shared_->ending = true;
+  shared_->Wake();
+  const absl::Status status = stored.wait_for(timeout) == std::future_status::ready
+                                  ? stored.get()
+                                  : absl::DeadlineExceededError("the storage did not take it in time");
+  if (status.ok()) return;
+  Log(mainstay::LogLevel::kError, "backup",
+      "the last WAL of this member was not archived: the next primary does that, so keep the "
+      "members' volumes until one has",
+      {{"error", status}});
+}
+
+void WalArchive::CheckSoon() {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  if (shared_->archiver != nullptr) shared_->archiver->CheckSoon();
+}
+
 backup::ArchiveStatus WalArchive::status() const {
   if (!shared_->look()->database.writable) return {};
   const std::lock_guard<std::mutex> lock(shared_->mutex);
+  if (shared_->interrupted) return {};  // what the archiver knows is of another storage
   return shared_->archiver == nullptr ? shared_->unopened : shared_->archiver->status();
 }
 

@@ -6,7 +6,7 @@
 //   archive.Stop(seconds(1));
 //
 // One thread at a lower priority; neither the loop nor the probe ever waits for it.
-// Thread rules: the owner's thread; status from any.
+// Thread rules: the owner's thread; status and CheckSoon from any.
 #ifndef MAINSTAY_AGENT_SIDECAR_WAL_ARCHIVE_H_
 #define MAINSTAY_AGENT_SIDECAR_WAL_ARCHIVE_H_
 
@@ -33,6 +33,13 @@ class WalArchive {
   void Start();
   // False: the thread did not end in time and was left behind.
   bool Stop(Duration patience);
+  void Configure(const Config& config);
+  // The agent begins to stop: uploads now, beside the handover.
+  void Hurry();
+  // If this member was the primary last, waits until the rest of its WAL is stored, from the files if the server
+  // has stopped. A failure is logged. Nothing may be changing the data directory.
+  void StoreRest(Duration timeout);
+  void CheckSoon();  // WalArchiver::CheckSoon
   backup::ArchiveStatus status() const;
 
  private:

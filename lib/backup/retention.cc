@@ -3,12 +3,17 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "lib/backup/drill_log.h"
+#include "lib/backup/patient_store.h"
+#include "lib/backup/restore_plan.h"
+#include "lib/backup/stored_backups.h"
 #include "lib/base/result.h"
 
 namespace mainstay::backup {
@@ -43,7 +48,7 @@ bool IsOfAnyBackup(absl::string_view name) {
 }
 
 // If the storage refuses a deletion (object lock, missing permission), the others still happen. Backups
-// continue, and the agent retries after each one (Copied in agent/sidecar/backup_schedule.cc).
+// continue, and the agent retries (agent/sidecar/backup_expiry.h).
 class Deleter {
  public:
   explicit Deleter(store::ObjectStore* store) : store_(store) {}
@@ -116,17 +121,21 @@ absl::Status DeleteArchive(Deleter* deleter, const Expiry::Archive& archive) {
 // Deletes backups begun before the id `limit` that are incomplete or whose chain is broken (an older version
 // of Mainstay, which sees no increments, may have deleted their base). A backup with a damaged done.json may
 // be complete, so it is deleted only if it is older than `oldest`.
-absl::Status DeleteUnfinished(store::ObjectStore* store, Deleter* deleter, const std::string& archive_folder,
-                              const std::string& oldest, const std::string& limit) {
-  const std::string folder = archive_folder + "base/";
+absl::Status DeleteUnfinished(store::ObjectStore* store, Deleter* deleter, const Expiry::Archive& archive,
+                              const std::string& limit) {
+  const std::string archive_folder = archive.info.Folder(), folder = archive_folder + "base/";
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> seen, ListBelow(store, folder, Until()));
+  const auto unfinished = [&](const std::string& id) {
+    return id < limit && !std::binary_search(archive.complete.begin(), archive.complete.end(), id);
+  };
+  if (std::none_of(seen.begin(), seen.end(), unfinished)) return absl::OkStatus();
   std::map<std::string, std::string> damaged;
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<BackupInfo> complete,
                             ReadBackups(store, archive_folder, Until() + kDeletePatience, &damaged));
   std::set<std::string> needed;
   for (const BackupInfo& backup : complete) needed.insert(backup.id);
   for (const auto& [id, why] : damaged)
-    if (id >= oldest) needed.insert(id);
+    if (id >= archive.oldest) needed.insert(id);
   for (const std::string& id : seen) {
     if (id < limit && needed.count(id) == 0)
       MAINSTAY_RETURN_IF_ERROR(deleter->DeleteBackup(absl::StrCat(folder, id, "/")).status());
@@ -162,16 +171,43 @@ size_t FirstNeeded(const std::vector<BackupInfo>& backups, size_t first) {
 
 Expiry::Backup Old(const BackupInfo& backup) { return {backup.id, backup.builds_on, backup.start}; }
 
+// The index of the last backup that ended by `until_ms` and can be restored.
+std::optional<size_t> LastRestorable(const ArchiveEntry& entry, int64_t until_ms, const HasParts& has_parts) {
+  for (size_t i = entry.backups.size(); i-- > 0;) {
+    if (entry.backups[i].ended_ms > until_ms || !IsRestorable(entry, i)) continue;
+    const std::vector<const BackupInfo*> chain = entry.backups[i].Chain();
+    const auto whole = [&](const BackupInfo* link) { return !has_parts || has_parts(entry.info, *link); };
+    if (std::all_of(chain.begin(), chain.end(), whole)) return i;
+  }
+  return std::nullopt;
+}
+
+// When the newest backup that can be restored ended; 0: there is none.
+int64_t NewestRestorableMs(const Catalog& catalog, const HasParts& has_parts) {
+  int64_t out = 0;
+  for (const ArchiveEntry& entry : catalog.archives) {
+    if (const auto last = LastRestorable(entry, INT64_MAX, has_parts))
+      out = std::max(out, entry.backups[*last].ended_ms);
+  }
+  return out;
+}
+
+// Other archives in the same place may belong to another cluster.
+Catalog ArchivesToExpire(const Catalog& all, const Retention& retention, int64_t now_ms) {
+  Catalog own = HistoryOf(all, retention.archive, now_ms - kQuietMs);
+  if (!own.archives.empty()) return own;
+  std::vector<const ArchiveEntry*> same_data;
+  for (const size_t i : LastArchives(all))
+    if (all.archives[i].info.system_id == retention.system_id) same_data.push_back(&all.archives[i]);
+  if (same_data.size() != 1 || same_data[0]->last_ms > now_ms - kQuietMs) return own;
+  return HistoryOf(all, same_data[0]->info.id, now_ms - kQuietMs);
+}
+
 }  // namespace
 
-Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms) {
+Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms, const HasParts& has_parts) {
   Expiry plan;
-  // If no backup succeeded within the retention period, keep the old ones: there are no others.
-  int64_t newest_ms = 0;
-  for (const ArchiveEntry& entry : catalog.archives)
-    if (!entry.windows.empty())
-      newest_ms = std::max(newest_ms, entry.backups[entry.windows.back().last].ended_ms);
-  if (newest_ms < since_ms) return plan;
+  if (NewestRestorableMs(catalog, has_parts) < since_ms) return plan;
   bool later_has_backup = false;  // the newest one of all stays, whatever its age
   for (auto entry = catalog.archives.rbegin(); entry != catalog.archives.rend(); ++entry) {
     Expiry::Archive archive;
@@ -182,13 +218,11 @@ Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms) {
       plan.archives.push_back(std::move(archive));
       continue;
     }
-    if (entry->windows.empty()) continue;
+    if (!LastRestorable(*entry, INT64_MAX, has_parts)) continue;
     later_has_backup = true;
+    for (const BackupInfo& backup : entry->backups) archive.complete.push_back(backup.id);
     // Keep the last backup before `since_ms`: the start of the period is restored from it.
-    size_t first = 0;
-    for (size_t i = 0; i < entry->backups.size(); ++i)
-      if (entry->backups[i].ended_ms <= since_ms && IsRestorable(*entry, i)) first = i;
-    first = FirstNeeded(entry->backups, first);
+    const size_t first = FirstNeeded(entry->backups, LastRestorable(*entry, since_ms, has_parts).value_or(0));
     for (size_t i = first; i-- > 0;) archive.backups.push_back(Old(entry->backups[i]));
     archive.oldest = entry->backups[first].id;
     for (const BackupInfo& abandoned : entry->abandoned)
@@ -211,8 +245,7 @@ absl::Status Expire(store::ObjectStore* store, const Expiry& plan, int64_t now_m
     }
     uint64_t wal_before = archive.wal_before;
     MAINSTAY_RETURN_IF_ERROR(DeleteBackups(&deleter, archive, &wal_before));
-    MAINSTAY_RETURN_IF_ERROR(
-        DeleteUnfinished(store, &deleter, folder, archive.oldest, NewId(now_ms - kUnfinishedMs)));
+    MAINSTAY_RETURN_IF_ERROR(DeleteUnfinished(store, &deleter, archive, NewId(now_ms - kUnfinishedMs)));
     MAINSTAY_RETURN_IF_ERROR(deleter.DeleteBelow(folder + "wal/", [&](absl::string_view name) {
       const auto wal = ParseWalObject(absl::StrCat("wal/", name), archive.info.segment);
       // Keep one more segment: it shows the next primary where to resume (wal_archiver_resume.cc).
@@ -221,6 +254,30 @@ absl::Status Expire(store::ObjectStore* store, const Expiry& plan, int64_t now_m
     }));
   }
   return deleter.Result();
+}
+
+absl::Status ApplyRetention(store::ObjectStore* store, const Retention& retention, int64_t now_ms) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Catalog all, ReadCatalog(store, retention.cluster, kNoDeadlineOfItsOwn));
+  const Catalog own = ArchivesToExpire(all, retention, now_ms);
+  if (own.archives.empty()) return absl::OkStatus();
+  absl::Status listed;
+  std::map<std::string, bool> checked;  // by folder
+  const HasParts has_parts = [&](const ArchiveInfo& archive, const BackupInfo& backup) {
+    const auto [known, is_new] = checked.try_emplace(backup.Folder(archive), false);
+    if (!is_new || !listed.ok()) return known->second;
+    const absl::StatusOr<std::string> missing = FindMissingPart(store, archive, backup, kNoDeadlineOfItsOwn);
+    listed = missing.status();
+    known->second = missing.ok() && missing->empty();
+    return known->second;
+  };
+  const int64_t newest_ms = NewestRestorableMs(own, has_parts);
+  const int64_t since_ms = retention.before_newest ? std::min(now_ms, newest_ms) - retention.keep_ms
+                                                   : std::min(now_ms - retention.keep_ms, newest_ms);
+  const Expiry plan = PlanExpiry(own, since_ms, has_parts);
+  MAINSTAY_RETURN_IF_ERROR(listed);
+  MAINSTAY_RETURN_IF_ERROR(Expire(store, plan, now_ms));
+  return ExpireDrills(store, retention.cluster, own.archives.back().info.system_id,
+                      now_ms - retention.keep_ms, kNoDeadlineOfItsOwn);
 }
 
 void DeleteFailedBackup(store::ObjectStore* store, const std::string& backup_folder) {

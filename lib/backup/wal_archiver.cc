@@ -14,8 +14,10 @@
 #include "lib/backup/marked_object.h"
 #include "lib/backup/packer.h"
 #include "lib/backup/unarchived_wal.h"
+#include "lib/backup/wal_histories.h"
 #include "lib/backup/wal_padding.h"
 #include "lib/backup/zstd.h"
+#include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/text/wal_records.h"
@@ -81,6 +83,9 @@ void WalArchiver::Publish(const absl::Status& status, int64_t began_ms) {
   status_.archive = info_.id;
   status_.idle = status.ok() && idle_.idle();
   if (status_.active) status_.stored = next_ + tail_;
+  if (status_.lineage == nullptr || status_.lineage->current != lineage_.current ||
+      status_.lineage->ancestors != lineage_.ancestors)
+    status_.lineage = std::make_shared<const engine::postgres::Lineage>(lineage_);
   status_.problem = std::string(status.message());
   if (status_.started_ms == 0) status_.started_ms = began_ms;
 }
@@ -101,7 +106,8 @@ absl::StatusOr<bool> WalArchiver::ArchiveOnce() {
     if (slot_.empty()) status_.stored = RetainedFrom(facts);
   }
   MAINSTAY_RETURN_IF_ERROR(ResumeOrBeginArchive(facts, Until()));
-  if (BootClock().Now() >= next_info_check_) MAINSTAY_RETURN_IF_ERROR(CheckInfo(Until()));
+  if (check_soon_ || BootClock().Now() >= next_info_check_) MAINSTAY_RETURN_IF_ERROR(CheckInfo(Until()));
+  if (check_soon_) MAINSTAY_RETURN_IF_ERROR(ReplaceLost());
   idle_.Scan(facts.flushed, info_.segment, [this](uint64_t start) { return OpenSegment(start); });
   for (int i = 0; next_ + info_.segment <= facts.flushed; ++i) {
     if (i == kSegmentsATurn) return false;  // recheck that this is still the primary
@@ -263,6 +269,46 @@ absl::Status WalArchiver::StoreTail(const PrimaryFacts& facts, MonoTime deadline
   return Confirm(facts.flushed, deadline);
 }
 
+absl::StatusOr<std::string> WalArchiver::FindLostTail() {
+  // Names sort by offset, so one page has them all, unless the storage keeps replaced pieces.
+  std::vector<store::ObjectInfo> page;
+  for (const Tail& tail : tails_) {
+    const auto is_it = [&tail](const store::ObjectInfo& object) { return object.name == tail.object; };
+    if (std::any_of(page.begin(), page.end(), is_it)) continue;
+    const std::string just_before = tail.object.substr(0, tail.object.size() - 1);
+    MAINSTAY_ASSIGN_OR_RETURN(
+        page, store_->List({info_.Folder() + TailFolder(FileOf(next_)), just_before}, Until()));
+    if (std::none_of(page.begin(), page.end(), is_it)) return tail.object;
+  }
+  return "";
+}
+
+// pg_wal still has both, so their loss leaves no gap.
+absl::Status WalArchiver::ReplaceLost() {
+  MAINSTAY_ASSIGN_OR_RETURN(std::string lost, FindLostTail());
+  if (!lost.empty()) {
+    tail_ = 0;
+    tails_.clear();
+    idle_.Reset();
+    old_tails_.push_back(TailFolder(FileOf(next_)));
+  }
+  if (lineage_.current > 1) {
+    const std::string history = info_.Folder() + HistoryObject(lineage_.current);
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> found,
+                              store_->List({history, "", 1}, Until()));
+    if (found.empty()) {
+      lost = history;
+      MAINSTAY_RETURN_IF_ERROR(
+          StoreHistories(store_, info_, options_.wal_dir, lineage_.current, Until()).status());
+    }
+  }
+  if (!lost.empty())
+    Log(LogLevel::kWarn, "backup", "the storage has lost an object; storing its WAL again",
+        {{"object", lost}});
+  check_soon_ = false;
+  return absl::OkStatus();
+}
+
 // Deletes the tails of completed segments, but only once a later tail exists: the newest tail records until
 // when the archive is complete.
 void WalArchiver::CleanTails(MonoTime deadline) {
@@ -273,7 +319,8 @@ void WalArchiver::CleanTails(MonoTime deadline) {
     for (const store::ObjectInfo& object : *objects) {
       const bool current = std::any_of(tails_.begin(), tails_.end(),
                                        [&](const Tail& tail) { return tail.object == object.name; });
-      if (!current) store_->Delete(object.name, deadline).IgnoreError();
+      // A storage that refuses one refuses all. They do no harm, and retention reports it if they stay.
+      if (!current && !store_->Delete(object.name, deadline).ok()) break;
     }
   }
   old_tails_.clear();

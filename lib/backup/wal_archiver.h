@@ -13,10 +13,12 @@
 // new archive begins (layout.h).
 //
 // Errors: those of the database and the storage; the next Step retries.
-// Thread rules: one thread; `status` from any.
+// Thread rules: one thread; `status` and `CheckSoon` from any.
 #ifndef MAINSTAY_LIB_BACKUP_WAL_ARCHIVER_H_
 #define MAINSTAY_LIB_BACKUP_WAL_ARCHIVER_H_
 
+#include <atomic>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -46,6 +48,7 @@ struct ArchiveStatus {
   uint64_t begun = 0;       // archives that began since the agent started
   std::string problem;      // of the last step; "": it went well
   int64_t failing_ms = 0;   // since when no step has gone well (Unix); 0: the last one did
+  std::shared_ptr<const engine::postgres::Lineage> lineage;  // of the server; set while `active`
 };
 
 class WalArchiver {
@@ -76,6 +79,9 @@ class WalArchiver {
   absl::Status Step();
   // The server has streamed from another member: its next timeline begins by a failover, not by a restore.
   void WasStandby();
+  // Makes the next step check archive.json, and store again what the storage has lost of the unfinished segment
+  // and the timeline's history.
+  void CheckSoon() { check_soon_ = true; }
   ArchiveStatus status() const;
 
  private:
@@ -122,6 +128,8 @@ class WalArchiver {
   absl::Status FinishSegment(MonoTime deadline);
   absl::Status SameContent(const std::string& object, int segment_fd, MonoTime deadline);
   absl::Status StoreTail(const PrimaryFacts& facts, MonoTime deadline);
+  absl::Status ReplaceLost();
+  absl::StatusOr<std::string> FindLostTail();  // its object; "": none
   void CleanTails(MonoTime deadline);
   absl::Status Confirm(uint64_t to, MonoTime deadline);
 
@@ -148,6 +156,7 @@ class WalArchiver {
   std::string ended_;                   // the archive that was given up, and why
   std::string ended_because_;
 
+  std::atomic<bool> check_soon_ = false;
   mutable std::mutex mutex_;
   ArchiveStatus status_;
 };

@@ -49,6 +49,7 @@ mainstay_cluster_test(rabbit_faults 2400 clusters)
 # Label clusters: `./dev test clusters`, run by name and before anything is called resolved.
 mainstay_cluster_test(local_backup 1500 clusters)
 mainstay_cluster_test(backup 600 clusters)
+mainstay_cluster_test(backup_care 600 clusters)
 mainstay_cluster_test(backup_trouble 900 clusters)
 mainstay_cluster_test(backup_encrypted 600 clusters)
 mainstay_cluster_test(backup_flipped 400 clusters)

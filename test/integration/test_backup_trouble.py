@@ -202,7 +202,7 @@ class Retention(Trouble):
     OPTIONS = {**Trouble.OPTIONS, "interval": "1h", "overrides": {"backup/keep": "5h"}}
 
     def test_the_agent_deletes_what_is_too_old(self):
-        """After its scheduled backup, unless that fails. The last one before backup.keep stays, with its WAL: the oldest seconds are restored from it."""
+        """While backups fail, backup.keep counts from the newest. The last one before backup.keep stays, with its WAL: the oldest seconds are restored from it."""
         self.c.wait("the first backup", lambda: "a base backup is complete" in self.m.agent_text(), 2 * BOUND, 0.5)
         [expired] = self.m.backup_ids()
         self.c.backdate(expired, 9)
@@ -219,16 +219,16 @@ class Retention(Trouble):
         self.m.start_agent()
         self.c.wait("it fails", lambda: "\nmainstay_backup_failing 1" in self.m.http("/metrics")[1], 2 * BOUND, 0.5)
         time.sleep(2)  # for a deletion that would follow
-        self.assertEqual(self.m.backup_ids(), {expired, needed, young})
+        self.assertEqual(self.m.backup_ids(), {expired, needed, young}, "5 h before the newest one are kept")
         self.assertTrue(first_segment.exists())
         unreadable.unlink()
         self.m.agent.terminate(30)  # the next one does not wait to try again
         self.m.start_agent()
         self.c.wait("the next backup", lambda: self.m.agent_text().count("a base backup is complete") == 2, 2 * BOUND, 0.5)
+        self.c.wait("old WAL is deleted", lambda: not first_segment.exists(), BOUND)
         left = sorted(self.m.backup_ids())
         self.assertEqual(left[:-1], [needed, young])
         self.assertEqual(sorted(os.listdir(archive / "base")), left)
-        self.assertFalse(first_segment.exists())
         target = self.c.folder("kept") + "/data"
         self.m.archive("restore", "--to", target, "--backup", needed)
         self.assertEqual(self.restored(target), 4000)

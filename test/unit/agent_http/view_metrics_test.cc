@@ -96,6 +96,9 @@ TEST_F(BackupMetricsTest, EachProblemRaisesItsOwnMetric) {
   expect("mainstay_archive_gap", archive_.gap, "slot_wal_cap");
   expect("mainstay_archive_storage_overwrites", archive_.overwrites, true);
   expect("mainstay_backup_failing", archive_.backup_problem, "403");
+  expect("mainstay_backup_failing", archive_.not_expired, "403");
+  expect("mainstay_backup_failing", archive_.look_problem, "403");
+  expect("mainstay_backup_failing", archive_.findings, {"a part is missing"});
   expect("mainstay_backup_overdue", archive_.backup_ms, long_ago_ms);
   expect("mainstay_restore_drill_failing", archive_.drill.failed_ms, now_ms_);
   expect("mainstay_restore_drill_overdue", archive_.drill.proven_ms, long_ago_ms);

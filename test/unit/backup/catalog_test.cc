@@ -6,7 +6,6 @@
 
 #include "lib/backup/restore.h"
 #include "lib/backup/restore_plan.h"
-#include "lib/backup/summary.h"
 #include "test/unit/backup/archives.h"
 
 namespace mainstay::backup {
@@ -227,41 +226,6 @@ TEST_F(CatalogTest, ALossThatARestoreOfAnEarlierSecondMisses) {
   EXPECT_EQ(loss("09:00:00"), "");
   Backup(a, "07:00:00", 9 * kTestSegment + 40, 9 * kTestSegment + 300);
   EXPECT_THAT(loss("09:00:00"), HasSubstr("WAL of the newest backup"));
-}
-
-TEST_F(CatalogTest, WhatIsKnownOfAnArchive) {
-  const ArchiveInfo a = Archive("01:00:00", 3);
-  Backup(a, "02:00:00", 3 * kTestSegment + 40, 3 * kTestSegment + 300);
-  Tail(a, File(1, 3), 0, 900, "05:00:00");
-  ArchiveInfo b = a;
-  b.id = NewId(At("06:00:00"));
-  b.former = a.id;
-  b.reason = "because";
-  Put(b.Folder() + "archive.json", ToJson(b));
-  ArchiveSummary known;
-  const auto refresh = [&](const ArchiveInfo& archive, bool again = false) {
-    return RefreshSummary(store_.get(), "pg", archive.id, again, In(10s), &known);
-  };
-  ASSERT_EQ(refresh(a), absl::OkStatus());
-  EXPECT_EQ(known.newest.ended_ms, At("02:00:00"));
-  EXPECT_FALSE(known.former_kept);
-  ASSERT_EQ(refresh(b), absl::OkStatus());
-  EXPECT_EQ(known.newest.id, "");
-  EXPECT_TRUE(known.former_kept);
-  EXPECT_EQ(known.former_complete_ms, At("05:00:00"));
-  const BackupInfo first = Backup(b, "07:00:00", 4 * kTestSegment + 40, 4 * kTestSegment + 300);
-  ASSERT_EQ(refresh(b), absl::OkStatus());
-  const BackupInfo second = Backup(b, "08:00:00", 4 * kTestSegment + 400, 4 * kTestSegment + 500);
-  ASSERT_EQ(refresh(b), absl::OkStatus());
-  EXPECT_EQ(known.oldest.id, first.id);
-  EXPECT_EQ(known.newest.id, second.id);
-  ASSERT_EQ(store_->Delete(first.Folder(b) + "done.json", In(10s)), absl::OkStatus());
-  ASSERT_EQ(store_->Delete(a.Folder() + "archive.json", In(10s)), absl::OkStatus());
-  ASSERT_EQ(refresh(b), absl::OkStatus());
-  EXPECT_EQ(known.oldest.id, first.id) << "nothing newer: nothing is read";
-  ASSERT_EQ(refresh(b, true), absl::OkStatus());
-  EXPECT_EQ(known.oldest.id, second.id);
-  EXPECT_FALSE(known.former_kept);
 }
 
 // In restore_command a single % is the server's.

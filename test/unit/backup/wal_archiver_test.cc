@@ -37,6 +37,28 @@ TEST_F(WalArchiverTest, FollowsTheLog) {
   EXPECT_EQ(Archives().size(), 1u);
 }
 
+TEST_F(WalArchiverTest, StoresAgainWhatTheStorageLosesOfTheUnfinishedSegment) {
+  FakePrimary old, primary;
+  ASSERT_EQ(Agent(&old)->Step(), absl::OkStatus());
+  primary.TakeOver(old, old.log().size(), old.slots);
+  const auto archiver = Agent(&primary);
+  for (int i = 0; i < 7; ++i) {
+    primary.Write(1000);
+    ASSERT_EQ(archiver->Step(), absl::OkStatus());
+  }
+  const ArchiveInfo info = Archives().at(0);
+  store_.puts = 0;
+  archiver->CheckSoon();
+  ASSERT_EQ(archiver->Step(), absl::OkStatus());
+  EXPECT_EQ(store_.puts, 0);
+  const auto objects = *store_.List({info.Folder() + "wal/00000002"}, In(10s));
+  ASSERT_EQ(objects.size(), 4u) << "the history and three pieces";
+  for (const size_t i : {0, 2}) ASSERT_EQ(store_.Delete(objects[i].name, In(10s)), absl::OkStatus());
+  archiver->CheckSoon();
+  ASSERT_EQ(archiver->Step(), absl::OkStatus());
+  EXPECT_EQ(Stored(info), primary.log().substr(info.begin));
+}
+
 // Half an hour of an idle cluster with a lag of 10 s, whose probe writes a little.
 TEST_F(WalArchiverTest, AnUploadCostsOneRequest) {
   constexpr int kUploads = 180;

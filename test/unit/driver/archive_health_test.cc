@@ -73,6 +73,24 @@ TEST(ArchiveHealth, WarnsOfBadSourceRetentionAndOtherCluster) {
                   HasSubstr("Another cluster writes to the same place in s3://backups/all: pg/2026")));
 }
 
+TEST(ArchiveHealth, WhatALookFoundOrCouldNotFind) {
+  rpc::ArchiveView a = Healthy();
+  a.looked_ms = kNowMs - kHourMs;
+  a.look_problem = "403 AccessDenied";
+  EXPECT_THAT(ArchiveWarnings(a, kNowMs),
+              ElementsAre(HasSubstr("could not be checked since 2025-12-31T23:00:00Z: 403 AccessDenied")));
+  a = Healthy();
+  ArchiveWatch watch;
+  watch.Observe(&a, kNowMs);
+  a.findings = {"part 3 is missing"};
+  a.backup = "b0";
+  EXPECT_THAT(ArchiveWarnings(a, kNowMs),
+              ElementsAre(HasSubstr("part 3 is missing. The agent makes a full")));
+  EXPECT_THAT(watch.Observe(&a, kNowMs), ElementsAre(::testing::Field(&ArchiveEvent::ok, false)))
+      << "the earlier backup is not a new one";
+  EXPECT_THAT(watch.Observe(&a, kNowMs), IsEmpty());
+}
+
 TEST(ArchiveHealth, WhatDrillsFound) {
   rpc::ArchiveView a = Healthy();
   a.drill.proven_ms = kNowMs - 30 * kHourMs;
@@ -98,8 +116,7 @@ TEST(ArchiveHealth, AGapIsReportedForADay) {
   EXPECT_THAT(ArchiveRisks(a, kNowMs + 24 * kHourMs), IsEmpty());
   a.backup.clear();
   a.gap_to_ms = 0;
-  EXPECT_THAT(ArchiveWarnings(a, kNowMs),
-              ElementsAre(HasSubstr("until a base backup of the new archive is complete")));
+  EXPECT_THAT(ArchiveWarnings(a, kNowMs), ElementsAre(HasSubstr("until the next base backup is complete")));
   a.gap.clear();
   EXPECT_THAT(ArchiveRisks(a, kNowMs), ElementsAre(HasSubstr("nothing can be restored yet")));
 }

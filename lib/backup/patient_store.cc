@@ -1,0 +1,67 @@
+#include "lib/backup/patient_store.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace mainstay::backup {
+namespace {
+
+class PatientStore : public store::ObjectStore {
+ public:
+  PatientStore(std::unique_ptr<store::ObjectStore> inner, Duration timeout, const Clock* clock)
+      : inner_(std::move(inner)), timeout_(timeout), clock_(clock) {}
+
+  absl::Status PutNew(const std::string& name, const store::Content& content, MonoTime deadline) override {
+    return inner_->PutNew(name, content, Extended(deadline));
+  }
+  absl::Status Get(const std::string& name, const store::Range& range, const store::Sink& sink,
+                   MonoTime deadline) override {
+    return inner_->Get(name, range, sink, Extended(deadline));
+  }
+  absl::StatusOr<std::vector<store::ObjectInfo>> List(const store::ListQuery& query,
+                                                      MonoTime deadline) override {
+    return inner_->List(query, Extended(deadline));
+  }
+  absl::Status ListAll(const std::string& prefix, const std::string& after, const Each& each,
+                       MonoTime deadline) override {
+    for (std::string last = after;;) {
+      const std::string from = last;
+      const Each note = [&](const store::ObjectInfo& object) {
+        last = object.name;
+        each(object);
+      };
+      const MonoTime until = Extended(deadline);
+      absl::Status status = inner_->ListAll(prefix, from, note, until);
+      const bool out_of_time =
+          absl::IsDeadlineExceeded(status) || (absl::IsUnavailable(status) && clock_->Now() >= until);
+      if (!out_of_time || last == from) return status;
+    }
+  }
+  absl::Status Delete(const std::string& name, MonoTime deadline) override {
+    return inner_->Delete(name, Extended(deadline));
+  }
+  absl::StatusOr<bool> RefusesOverwrites(MonoTime deadline) override {
+    return inner_->RefusesOverwrites(Extended(deadline));
+  }
+  bool MayBeUnmounted() const override { return inner_->MayBeUnmounted(); }
+  void Interrupt() override { inner_->Interrupt(); }
+  std::string Describe() const override { return inner_->Describe(); }
+
+ private:
+  MonoTime Extended(MonoTime deadline) const { return std::max(deadline, clock_->Now() + timeout_); }
+
+  const std::unique_ptr<store::ObjectStore> inner_;
+  const Duration timeout_;
+  const Clock* const clock_;
+};
+
+}  // namespace
+
+std::unique_ptr<store::ObjectStore> WithTimeForEachRequest(std::unique_ptr<store::ObjectStore> store,
+                                                           Duration timeout, const Clock* clock) {
+  return std::make_unique<PatientStore>(std::move(store), timeout, clock);
+}
+
+}  // namespace mainstay::backup
