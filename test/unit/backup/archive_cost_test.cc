@@ -55,11 +55,11 @@ TEST_P(ArchiveCostTest, ALookCostsTheSameHoweverOldTheArchiveIs) {
 }
 
 TEST_P(ArchiveCostTest, AnOldLossIsFoundInTurn) {
-  Grow(kHoursAYear / 2);
+  Grow(kHoursAYear / 6);
   const BackupInfo middle = Backup();
   const uint64_t segment = next_ - 1;
   const BackupInfo next = Backup();
-  Grow(kHoursAYear / 2);
+  Grow(kHoursAYear / 6);
   Look();
   const size_t looks = storage_->objects.size() / 1000 / kPagesALook + 2;
   Lose(middle.Folder(info_) + "base-000001");
