@@ -40,9 +40,11 @@ std::string TimeByDrill(const backup::BackupInfo& b, const backup::DrillResult& 
 // Oldest first. Ignores storage errors: the backup itself reports them.
 std::vector<backup::BackupInfo> EarlierBackups(const Archive& archive) {
   const MonoTime until = BootClock().Now() + kForecastPatience;
-  const auto ids = backup::ListArchives(archive.store.get(), archive.cluster, until);
+  const auto store = store::OpenObjectStore(archive.options);  // archive.store would outlast the deadline
+  if (!store.ok()) return {};
+  const auto ids = backup::ListArchives(store->get(), archive.cluster, until);
   if (!ids.ok() || ids->empty()) return {};
-  return backup::ReadBackups(archive.store.get(), absl::StrCat(archive.cluster, "/", ids->back(), "/"), until)
+  return backup::ReadBackups(store->get(), absl::StrCat(archive.cluster, "/", ids->back(), "/"), until)
       .value_or(std::vector<backup::BackupInfo>());
 }
 
@@ -91,9 +93,7 @@ void ForecastRestore(const backup::RestorePlan& plan, const backup::DrillResult&
   const size_t before = plan.backup.Chain().size() - 1;
   const std::string others =
       before == 0 ? "" : absl::StrCat(", and ", before, " before it: this one has only what changed since");
-  const std::string lost = plan.target_ms == 0 && !plan.wal.missing.empty()
-                               ? "\nLOST         what was written later: WAL is missing, " + plan.wal.missing
-                               : "";
+  const std::string lost = plan.lost.empty() ? "" : "\nLOST         what was written later: " + plan.lost;
   *program.out << "state of     "
                << (plan.target_ms == 0 ? "the end of the archive, " + FormatUtcMillis(plan.wal.complete_ms)
                                        : FormatUtcMillis(plan.target_ms))
