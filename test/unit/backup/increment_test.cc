@@ -40,9 +40,9 @@ std::string Increment(uint32_t kept, const std::vector<std::pair<uint32_t, char>
 
 // What becomes of `before`, in pieces of `step` bytes.
 absl::StatusOr<std::string> Apply(const std::string& before, const std::string& increment, size_t step,
-                                  uint32_t file_blocks = kMaxFileBlocks) {
+                                  uint32_t file_blocks = kMaxFileBlocks, const char* name = "/file") {
   const TempDir dir;
-  const std::string path = dir.path() + "/file";
+  const std::string path = dir.path() + name;
   EXPECT_TRUE(AtomicWriteFile(path, before).ok());
   const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CLOEXEC));
   IncrementWriter changes(fd.get(), path, kBlock, increment.size(), file_blocks);
@@ -96,6 +96,16 @@ TEST(Increment, NoFileGrowsBeyondTheServersLimit) {
   EXPECT_EQ(FileBlocksOf(control), 131072U);
   EXPECT_EQ(FileBlocksOf(control.substr(0, control.size() - 1)), std::nullopt);
   EXPECT_EQ(FileBlocksOf(std::string(8192, '\0')), std::nullopt);
+}
+
+TEST(Increment, AVisibilityMapDoesNotGetTheLengthOfItsTable) {
+  const std::string before = Block('a') + Block('b') + Block('c');
+  const auto map = [&](const std::string& increment) {
+    return Apply(before, increment, 100, kMaxFileBlocks, "/16384_vm").value_or("?");
+  };
+  EXPECT_EQ(map(Increment(4001, {{1, 'x'}})), Block('a') + Block('x')) << "a page covers 4000 blocks";
+  EXPECT_EQ(map(Increment(3, {})), before);
+  EXPECT_EQ(map(Increment(4, {{3, 'x'}})), before + Block('x')) << "it has grown";
 }
 
 TEST(Increment, WhatIsDamagedIsNoticed) {
