@@ -59,7 +59,9 @@ Record NextRecord(const Context& c) {
   if (r.cluster_id.empty()) r.cluster_id = c.s.db.system_id;
   const bool open = c.s.lead && c.s.open_epoch == r.epoch;
   if (open) r.base = c.s.memory.lineage;
-  if (open && c.now - c.s.opened_at >= LeaseWait(c.s)) r.failed_openings.clear();
+  // A hung in-memory database may keep the lock (MustNotKill), so lasting for a lease proves nothing by itself.
+  const bool proven = !c.set().volatile_data || c.s.db.verdict == Verdict::kOk;
+  if (open && proven && c.now - c.s.opened_at >= LeaseWait(c.s)) r.failed_openings.clear();
   // The configuration changed after the request, and the later change wins.
   if (r.durability_asked.has_value() && r.durability_asked->configured != c.set().durability)
     r.durability_asked.reset();

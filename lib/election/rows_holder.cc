@@ -111,6 +111,7 @@ bool MayWrite(const Context& c) {
 bool PassedRecentProbe(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || s.phase != Phase::kPrimary || s.view->paused) return true;
+  if (MustNotKill(c)) return true;  // the shim would kill it when the lease ends
   return !Dead(s) && s.db.verdict != Verdict::kHung && c.now - s.db.at < c.set().validity;
 }
 

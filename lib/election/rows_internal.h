@@ -59,6 +59,12 @@ void ActCrashFailover(Context& c);
 void ActReopen(Context& c);
 void ActHung(Context& c);
 bool Hung(const Context& c);
+// Killing the primary's in-memory database would destroy the last copy, or repeat a failover that did not help.
+bool MustNotKill(const Context& c);
+bool HungButNeeded(const Context& c);
+void ActHungButNeeded(Context& c);
+bool Demoted(const Context& c);
+void ActDemoted(Context& c);
 
 // rows_members.cc
 bool MembersChanged(const Context& c);

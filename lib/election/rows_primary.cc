@@ -1,4 +1,7 @@
-// A crashed or hung primary: failover or restart in place (rows primary.*).
+// A crashed, hung or demoted primary: failover or restart in place (rows primary.*).
+#include <algorithm>
+#include <string_view>
+
 #include "lib/election/rows_internal.h"
 
 namespace mainstay::election {
@@ -64,14 +67,67 @@ void ActReopen(Context& c) {
   SetPhase(c, Phase::kOpening);
 }
 
+// Another member could take over with this term's data: it streams, or it has all that the primary was last
+// seen to have (a replica gives up its link to a primary that is silent for long).
+static bool AnotherIsComplete(const Context& c) {
+  const State& s = c.s;
+  return std::any_of(s.peers.begin(), s.peers.end(), [&](const Peer& p) {
+    const PeerReport& r = p.report;
+    if (!PeerFresh(s, p, c.now) || !r.db_running || r.empty || r.self.no_failover) return false;
+    return OnLineage(s, r.position) && (r.can_vote || r.position.offset >= s.db.offset);
+  });
+}
+
+// If the primaries before this one failed too, the cause probably moves with the role, such as a command that
+// a client sends again. Each of them makes the next kill wait longer.
+static MonoTime NextKillAt(const State& s) {
+  constexpr int64_t kLeasesPerFailure = 8;
+  return s.opened_at +
+         LeaseWait(s) * kLeasesPerFailure * static_cast<int64_t>(s.view->failed_openings.size());
+}
+
+bool MustNotKill(const Context& c) {
+  return c.set().volatile_data && c.s.db.state == DbState::kRunning &&
+         (!AnotherIsComplete(c) || c.now < NextKillAt(c.s));
+}
+
+static bool OpenButHung(const Context& c) {
+  return c.set().database && c.s.open_epoch != 0 && c.s.db.verdict == Verdict::kHung && EngineIdle(c.s) &&
+         !c.s.view->paused;
+}
+
+bool Hung(const Context& c) { return OpenButHung(c) && !MustNotKill(c); }
+
 void ActHung(Context& c) {
   RecordEarlyFailure(c, "it hung");
+  if (c.set().volatile_data) c.s.in_vain = true;  // tells the next primary, for NextKillAt
   GiveUp(c, "the database hung");
 }
 
-bool Hung(const Context& c) {
-  return c.set().database && c.s.open_epoch != 0 && c.s.db.verdict == Verdict::kHung && EngineIdle(c.s) &&
-         !c.s.view->paused;
+// Reported once, until another decision was made.
+bool HungButNeeded(const Context& c) {
+  return OpenButHung(c) && MustNotKill(c) && std::string_view(c.s.last_reason) != "primary.spared";
+}
+
+void ActHungButNeeded(Context& c) {
+  c.facts = AnotherIsComplete(c)
+                ? "the last failover did not help; the next one is in " + Seconds(NextKillAt(c.s) - c.now)
+                : "no other member has all data";
+}
+
+// Only an in-memory database can become a replica while it runs.
+bool Demoted(const Context& c) {
+  const State& s = c.s;
+  const bool answers = s.db.verdict == Verdict::kOk || s.db.verdict == Verdict::kSaturated;
+  return c.set().volatile_data && s.open_epoch != 0 && s.db.state == DbState::kRunning && answers &&
+         !s.db.writable && EngineIdle(s) && !s.view->paused;
+}
+
+// The promotion checks that the process still has this term's data; if not, open.failed releases the lock.
+void ActDemoted(Context& c) {
+  c.s.open_epoch = 0;
+  c.s.open_failed = false;
+  SetPhase(c, Phase::kOpening);
 }
 
 }  // namespace mainstay::election

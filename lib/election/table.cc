@@ -107,6 +107,15 @@ const Row kRows[] = {
     {"primary.hung", In(Phase::kPrimary), "the write probe has not succeeded for too long",
      "The database is hung: it runs but cannot write. Kill it, then let a replica take over.", "stepdown",
      false, Hung, ActHung},
+    // In-memory data die with the process.
+    {"primary.spared", In(Phase::kPrimary),
+     "the in-memory database is hung, and no other member has its data, or the last failover did not help",
+     "The database is hung, but killing it could lose its data: keep the lock and wait.", "", false,
+     HungButNeeded, ActHungButNeeded},
+    // Somebody sent REPLICAOF or FAILOVER to it. Nobody else can have been opened: the lock is still ours.
+    {"primary.demoted", In(Phase::kPrimary), "the database runs as a replica",
+     "The database was made a replica behind Mainstay's back: open it again.", "opening", false, Demoted,
+     ActDemoted},
 
     // ---- Administrators ----
     // Before the next row: a request that is met already ends at once.

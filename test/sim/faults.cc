@@ -201,6 +201,13 @@ void World::BeginMember(const Fault& f, int m, int64_t dur) {
     case K::db_crash:
       KillDb(m, true);
       break;
+    case K::db_demote:  // REPLICAOF by hand; the shim knows nothing of it
+      if (plan_.volatile_data != 0 && n.db.writable && !n.db.paused) {
+        const bool armed = n.shim.armed;
+        CloseDb(m);
+        n.shim.armed = armed;
+      }
+      break;
     case K::node_death:
       KillNode(m);
       break;

@@ -41,7 +41,7 @@ inline constexpr int kMaxNodes = 7;
           X(watch_broken) X(delete_lock) X(edit_lock) X(restore_lock) X(net_bad) X(wal_slow) X(engine_bad) \
               X(switchover) X(failover) X(failover_force) X(pause) X(resume) X(durability) X(fence)        \
                   X(forget) X(shutdown) X(add_member) X(tags) X(power_cut) X(disk_full) X(replay_held) \
-                      X(restore_data)
+                      X(restore_data) X(db_demote)
 
 enum class FaultKind : uint8_t {
 #define X(n) n,
