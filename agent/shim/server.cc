@@ -260,8 +260,26 @@ bool Shim::DispatchKill(int index, const wire::Header& header, const char* paylo
 
 bool Shim::DispatchState(int index, uint32_t seq) {
   wire::State state{};
+  SampleCpu(BootNow());
   FillState(&state);
   return Reply(index, seq, wire::Code::kOk, &state, sizeof state);
+}
+
+// Tells a server that computes from one that stands still; the agent cannot see the process from its own
+// container. Reads the process's CPU clock, which cannot block as /proc can.
+void Shim::SampleCpu(int64_t now) {
+  constexpr int64_t kShortest = 100 * kMilli;
+  constexpr int64_t kLeastShare = 50;  // 2 %: more than background threads use, less than a throttled server
+  const bool same = cpu_.starts == db_.starts && db_.pid != 0;
+  if (same && now - cpu_.at < kShortest) return;
+  clockid_t clock = 0;
+  timespec spent{};
+  if (db_.pid == 0 || clock_getcpuclockid(db_.pid, &clock) != 0 || clock_gettime(clock, &spent) != 0) {
+    cpu_ = {};
+    return;
+  }
+  const int64_t used = spent.tv_sec * kSecond + spent.tv_nsec;
+  cpu_ = {db_.starts, now, used, same && used - cpu_.used >= (now - cpu_.at) / kLeastShare};
 }
 
 void Shim::FillState(wire::State* out) const {
@@ -280,7 +298,8 @@ void Shim::FillState(wire::State* out) const {
   out->mode = mode_;
   out->kind = db_.kind;
   out->flags = protection_ | (db_.pending && db_.stop_asked ? static_cast<uint32_t>(wire::kStopAsked) : 0U) |
-               (terminating_ ? static_cast<uint32_t>(wire::kIsTerminating) : 0U);
+               (terminating_ ? static_cast<uint32_t>(wire::kIsTerminating) : 0U) |
+               (cpu_.computing ? static_cast<uint32_t>(wire::kComputing) : 0U);
   out->tool_id = tool_.id;
   out->last_tool_id = last_tool_.id;
   out->last_tool_end = last_tool_.end;

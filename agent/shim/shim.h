@@ -139,6 +139,7 @@ class Shim {
   bool DispatchArm(int index, const wire::Header& header, const char* payload);
   bool DispatchDisarm(int index, const wire::Header& header, const char* payload);
   bool DispatchKill(int index, const wire::Header& header, const char* payload);
+  void SampleCpu(int64_t now);
   void FillState(wire::State* out) const;
   bool Reply(int index, uint32_t seq, wire::Code code, const void* payload = nullptr, size_t size = 0);
   void Push(wire::Verb verb, const void* payload, size_t size, int except = -1);
@@ -157,6 +158,12 @@ class Shim {
   uint64_t nonce_ = 0;
   int epoll_ = -1, timer_ = -1, signals_ = -1, listener_ = -1, log_ = -1, null_ = -1;
   int64_t timer_set_ = kNever;
+  struct CpuSample {
+    uint32_t starts = 0;  // the start that was sampled
+    int64_t at = 0, used = 0;
+    bool computing = false;
+  };
+  CpuSample cpu_;  // of the database's main process
 
   Deadline deadline_{0};
   bool fencing_ = false;

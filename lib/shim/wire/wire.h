@@ -303,6 +303,7 @@ enum StateFlags : uint32_t {
   kOomProtected = 4,  // oom_score_adj was lowered
   kStopAsked = 8,     // a fast or immediate shutdown was asked for
   kIsTerminating = 16,
+  kComputing = 32,  // the main process has used the CPU lately: since the state was asked for before
 };
 struct State {
   uint64_t nonce;
