@@ -16,6 +16,7 @@ using std::chrono::milliseconds;
 
 namespace {
 constexpr Duration kShimPatience = std::chrono::seconds(1);
+constexpr Duration kProbeEndsWithin = milliseconds(60);  // it is cancelled after 30 ms
 }  // namespace
 
 EngineRunner::EngineRunner(Loop* loop, Worker* worker, engine::Engine* engine, FenceControl* fence,
@@ -63,7 +64,15 @@ void EngineRunner::Do(election::EngineRequest op, std::string cluster_id) {
   job.cluster_id = std::move(cluster_id);
   next_op_ = std::move(job);
   if (current_.has_value()) {
-    if (next_op_->op.op == EngineOp::kKill) KillViaShim();
+    // The engine's own kill may be milder: Redis is demoted and keeps its data. So a probe, which ends at once
+    // when it is cancelled, is no reason to go past the engine.
+    const bool brief = current_->kind == Kind::kProbe && !stuck_;
+    if (next_op_->op.op == EngineOp::kKill && !brief) KillViaShim();
+    if (next_op_->op.op == EngineOp::kKill && brief) {
+      loop_->At(loop_->Now() + kProbeEndsWithin, [this, id = next_op_->op.id] {
+        if (next_op_.has_value() && next_op_->op.id == id) KillViaShim();
+      });
+    }
     if (stuck_ && next_op_->op.op != EngineOp::kKill) {
       const election::EngineRequest refused = std::exchange(next_op_, std::nullopt)->op;
       AnswerOp(refused, false, "the engine's thread hangs in an earlier operation");

@@ -17,7 +17,8 @@ class NoFence : public FenceControl {
  public:
   void Arm(MonoTime, election::Epoch) override {}
   void Shutdown() override {}
-  void Kill(Duration, std::function<void(bool)>) override {}
+  void Kill(Duration, std::function<void(bool)>) override { ++kills; }
+  int kills = 0;
 };
 
 class Replaying : public engine::FakeEngine {
@@ -53,6 +54,29 @@ TEST(EngineRunner, WaitsForAPromotionThatMakesProgress) {
   ASSERT_TRUE(done.has_value());
   EXPECT_EQ(done->id, 7U);
   EXPECT_FALSE(done->ok);
+}
+
+// The shim's kill would destroy in-memory data that the engine's own can keep.
+TEST(EngineRunner, KillsPastTheEngineOnlyIfItsProbeDoesNotEnd) {
+  for (const bool hangs : {false, true}) {
+    SimLoop loop;
+    SimWorker worker(&loop);
+    Replaying engine;
+    NoFence fence;
+    EngineRunner runner(&loop, &worker, &engine, &fence, {},
+                        {.report = [](election::DbReport) {},
+                         .done = [](election::EngineDone, Duration) {},
+                         .probed = nullptr});
+    worker.Hang(hangs);
+    runner.Start();
+    runner.ProbeNow();
+    election::EngineRequest op;
+    op.id = 7;
+    op.op = election::EngineOp::kKill;
+    runner.Do(op, "");
+    loop.RunFor(std::chrono::milliseconds(100));
+    EXPECT_EQ(fence.kills, hangs ? 1 : 0);
+  }
 }
 
 }  // namespace
