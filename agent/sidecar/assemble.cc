@@ -11,6 +11,7 @@
 #include "lib/audit/pg_stderr.h"
 #include "lib/backup/postgres/postgres_primary.h"
 #include "lib/backup/unarchived_wal.h"
+#include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/fake/fake_engine.h"
 #include "lib/engine/parts/refused_writes.h"
@@ -135,6 +136,7 @@ engine::redis::Settings RedisSettings(const Config& config) {
   s.parameters = r.parameters;
   s.users_file = r.users_file;
   s.min_replicas = r.min_replicas;
+  s.memory_limit = static_cast<int64_t>(r.memory_limit_bytes);
   s.hung_after = config.hung_after;
   s.start_timeout = r.start_timeout;
   s.stop_timeout = r.stop_timeout;
@@ -180,6 +182,21 @@ engine::redis::Options RedisOptions(const Config& config, audit::Log* log,
   return o;
 }
 
+// A switchover that the engine asks for goes the way of an administrator's, but not while failover is paused.
+void AskForSwitchover(rpc::AgentInterface* agent, const election::Name& successor, const std::string& why) {
+  if (agent == nullptr || agent->Snapshot()->paused) return;
+  const MonoTime now = BootClock().Now();
+  rpc::AdminCommand command;
+  command.id = absl::StrCat("engine-switchover-", now.nanos());
+  command.verb = rpc::AdminVerb::kSwitchover;
+  command.target = successor;
+  command.deadline = now + std::chrono::seconds(30);
+  command.actor = "mainstay";
+  command.reason = why;
+  Log(LogLevel::kWarn, "agent", "switching over", {{"to", successor}, {"why", why}});
+  agent->Submit(std::move(command), [](const rpc::AdminAnswer&) {});  // AdminRequests reports how it ended
+}
+
 // An engine with settings that can be changed while it runs.
 template <typename E, typename MakeSettings>
 BuiltEngine Built(std::unique_ptr<E> engine, MakeSettings settings) {
@@ -208,9 +225,14 @@ absl::StatusOr<BuiltEngine> BuildEngine(const Config& config, audit::Log* log) {
     case EngineKind::kRedis: {
       auto own_kills = std::make_shared<std::atomic<int64_t>>(0);
       auto last_error = std::make_shared<LastError>();
-      MAINSTAY_ASSIGN_OR_RETURN(
-          auto redis, engine::redis::RedisEngine::Create(RedisOptions(config, log, own_kills, last_error)));
+      auto agent = std::make_shared<std::atomic<rpc::AgentInterface*>>(nullptr);
+      engine::redis::Options options = RedisOptions(config, log, own_kills, last_error);
+      options.switch_over = [agent](const election::Name& successor, const std::string& why) {
+        AskForSwitchover(*agent, successor, why);
+      };
+      MAINSTAY_ASSIGN_OR_RETURN(auto redis, engine::redis::RedisEngine::Create(std::move(options)));
       BuiltEngine built = Built(std::move(redis), RedisSettings);
+      built.attach = [agent](rpc::AgentInterface* api) { *agent = api; };
       built.log_line = [last_error](const audit::DatabaseLine& line) {
         if (audit::SeverityOf(line) >= audit::LogSeverity::kWarn) last_error->Set(line.message.head());
       };

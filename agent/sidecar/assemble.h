@@ -16,6 +16,7 @@
 #include "lib/audit/database_log.h"
 #include "lib/engine/redis/metrics_session.h"
 #include "lib/kube/client.h"
+#include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/peer_client.h"
 
 namespace mainstay::agent {
@@ -27,6 +28,8 @@ struct BuiltEngine {
   std::shared_ptr<const std::atomic<int64_t>> own_kills;  // Redis: calls of CLIENT KILL by the engine
   // Receives each line of the database's log, on any thread. May be empty.
   std::function<void(const audit::DatabaseLine&)> log_line;
+  // Lets the engine ask this agent for a switchover. Call it before the first probe. May be empty.
+  std::function<void(rpc::AgentInterface*)> attach;
 };
 // `log` may be null; clones and rewinds are then not audited.
 absl::StatusOr<BuiltEngine> BuildEngine(const Config& config, audit::Log* log);

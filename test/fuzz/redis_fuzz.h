@@ -11,7 +11,9 @@
 
 #include "lib/engine/host_port.h"
 #include "lib/engine/redis/text/data_state.h"
+#include "lib/engine/redis/text/drift.h"
 #include "lib/engine/redis/text/info.h"
+#include "lib/engine/redis/text/memory_budget.h"
 #include "lib/engine/redis/text/metrics_families.h"
 #include "lib/engine/redis/text/names.h"
 #include "lib/engine/redis/text/position_marks.h"
@@ -99,6 +101,18 @@ inline void FuzzRings(const std::string& text) {
     if (e.count < 0 || e.kind == ServerLogEntry::Kind::kKill) FuzzFailed("redis", "what no ring tells", text);
 }
 
+// The replies to ACL LIST and CONFIG GET, and the sizes in them.
+inline void FuzzSettings(const std::string& text) {
+  size_t at = 0;
+  const Reply reply = FuzzReply(text, &at, 0);
+  if (ReadAclReply(reply).size() > reply.items.size()) FuzzFailed("redis", "more users than lines", text);
+  for (const auto& [name, value] : ReadConfigReply(reply)) {
+    const std::optional<int64_t> bytes = ParseBytes(value);
+    if (bytes.has_value() && ParseBytes(FormatBytes(*bytes)) != bytes)
+      FuzzFailed("redis", "a size changes", text);
+  }
+}
+
 inline void FuzzHeld(const std::string& text) {
   const auto data = DecodeDataState(text);
   if (!data.ok()) return;
@@ -155,6 +169,8 @@ inline void FuzzRedis(const uint8_t* data, size_t size) {
       return FuzzRole(text);
     case 's':
       return FuzzRings(text);
+    case 'c':
+      return FuzzSettings(text);
     case 'h':
       return FuzzHeld(text);
     case 'u':

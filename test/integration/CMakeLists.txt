@@ -99,6 +99,8 @@ mainstay_cluster_test(redis_existing_data 600 clusters)
 mainstay_cluster_test(redis_switchover_faults 1500 clusters)
 mainstay_cluster_test(redis_observability 400 clusters)
 mainstay_cluster_test(redis_busy_server 600 clusters)
+mainstay_cluster_test(redis_limits 600 clusters)
+mainstay_cluster_test(redis_by_hand 400 clusters)
 # To another version, or from Redis to Valkey, one member after the other: ./dev test --versions
 mainstay_cluster_test(redis_upgrade 600 clusters)
 mainstay_cluster_test(rabbit_upgrade 1500 clusters)

@@ -50,6 +50,12 @@ class RedisCase(ClusterCase):
         """Refused until the leader's agent has heard that the target streams."""
         self.c.wait("a switchover", lambda: old.ctl("switchover", *args, check=False).returncode == 0, BOUND, 0.2)
 
+    def warns(self, member, text):
+        self.c.wait(f"a warning with '{text}'", lambda: any(text in w for w in (member.status() or {}).get("warnings") or []), BOUND, 0.1)
+
+    def quiet(self):
+        self.c.wait("no warning", lambda: self.c.members[0].ctl("status", "--check=all", check=False).returncode == 0, BOUND, 0.3)
+
     def beside(self, member, **options):
         """Clients that know this member only and wait for its answers as long as it takes: the dangerous ones."""
         self.kept = RedisLoad(self.c, writers=3, members=[member], timeout=60, pause=0.002, **options).start()

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""A disk that is full, memory that is full, a script that does not end: the primary refuses writes, and another one would be no better
-off. It stays, says what is wrong, and goes on by itself once there is room."""
+"""A disk that is full, memory that is full, a script that does not end: the primary refuses writes. Unless another member would
+take them, it stays, says what is wrong, and goes on by itself once there is room."""
 import ctypes
 import os
 import subprocess
@@ -80,14 +80,14 @@ class DiskFull(Full):
                 return "MISCONF" in str(e)
         self.c.wait("writes are refused", misconf, BOUND, 0.05)
         self.c.wait("that is told", lambda: old.status()["database"]["verdict"] == "saturated", BOUND, 0.1)
-        self.steady(6, old)
         page = old.http("/metrics")[1]
         self.assertRegex(page, r"(?m)^redis_aof_last_write_status 0$")
-        os.unlink(ballast)
         since = now_ns()
-        self.assertTrue(load.wait_acked(since, 5, BOUND, old.name), self.c.describe())
+        new = self.c.wait_primary(BOUND, other_than=old)
+        self.assertTrue(load.wait_acked(since, 5, BOUND, new.name), self.c.describe())
+        os.unlink(ballast)
         self.finish(load)
-        self.assertEqual(load.writers_in_turn(), [old.name])
+        self.assertEqual(load.writers_in_turn(), [old.name, new.name])
 
     def test_primary_dies_while_it_is_full(self):
         """Another one leads; it comes back when there is room."""

@@ -69,7 +69,7 @@ absl::Status RedisEngine::CutWriters(MonoTime deadline) {
   const std::vector<ClientSession> sessions = ParseClientList(list.text);
   std::set<std::string> commands;
   for (const ClientSession& session : sessions)
-    if (IsForeign(session)) commands.insert(session.command);
+    if (IsApplication(session)) commands.insert(session.command);
   if (commands.empty()) return absl::OkStatus();
   Command ask = {"COMMAND", "INFO"};
   ask.insert(ask.end(), commands.begin(), commands.end());
@@ -82,26 +82,28 @@ absl::Status RedisEngine::CutWriters(MonoTime deadline) {
   }
   std::vector<int64_t> ids;
   for (const ClientSession& session : sessions)
-    if (IsForeign(session) && writing.count(session.command) > 0) ids.push_back(session.id);
+    if (IsApplication(session) && writing.count(session.command) > 0) ids.push_back(session.id);
   return CutSessions(ids, deadline).status();
 }
 
 // Runs after each probe of a replica. A client with an ordinary connection pool would otherwise stay
 // connected for ever, and all its writes would be refused.
-void RedisEngine::SendClientsAway(const Info& info, MonoTime deadline) {
-  if (!options_.behind_services) return;
-  const auto counted = info.errors.find("READONLY");
-  const int64_t refused = counted == info.errors.end() ? 0 : counted->second;
+void RedisEngine::SendClientsAway(const Info& info, const Reply& written, MonoTime deadline) {
+  const auto count = [&info](const char* code) {
+    const auto it = info.errors.find(code);
+    return it == info.errors.end() ? 0 : it->second;
+  };
+  // Redis 6.2 counts a script's refused write as ERR.
+  const int64_t refused = count("READONLY") + (running_.major < 7 ? count("ERR") : 0);
   const bool more = refused > refused_writes_;
-  refused_writes_ = refused;
+  refused_writes_ = refused + (written.ErrorCode() == "READONLY" ? 1 : 0);  // the probe's own, after its INFO
   absl::Status status;
-  if (former_primary_.active()) {
+  if (options_.behind_services && former_primary_.active()) {
     const absl::StatusOr<int64_t> cut = CutNewcomers(deadline);
     status = cut.status();
     if (cut.ok()) former_primary_.RecordProbe(*cut, info.replication->link_up, BootClock().Now());
-  } else if (more) {
-    status = CutWriters(deadline);
   }
+  if (more) status.Update(CutWriters(deadline));
   static LogLimiter limiter(std::chrono::seconds(30));
   if (uint64_t held = 0; !status.ok() && limiter.Allow(BootClock().Now(), &held))
     Log(LogLevel::kWarn, "redis", "clients of the former primary may still be connected here",

@@ -8,8 +8,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include "absl/strings/cord.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
@@ -30,6 +32,14 @@ std::string RedisCode(const absl::Status& status) {
   return code.has_value() ? std::string(*code) : "";
 }
 
+bool IsOutOfConnections(const absl::Status& status) {
+  return RedisCode(status) == "ERR" && absl::StrContains(status.message(), "max number of clients");
+}
+
+bool IsDenied(const absl::Status& status) {
+  return absl::IsUnauthenticated(status) || RedisCode(status) == "NOPERM";
+}
+
 absl::Status ToStatus(const Reply& reply) {
   if (!reply.is_error()) return absl::OkStatus();
   const std::string code(reply.ErrorCode());
@@ -48,6 +58,23 @@ void Connection::Close() {
   if (context_ != nullptr) redisFree(context_);
   context_ = nullptr;
   owed_ = 0;
+}
+
+void Connection::Swap(Connection* other) {
+  std::swap(context_, other->context_);
+  std::swap(owed_, other->owed_);
+  std::swap(name_, other->name_);
+}
+
+// A server that refuses a connection says why and closes it, perhaps before the first command is sent.
+absl::Status Connection::SendFailed() {
+  char buffer[256];
+  const ssize_t n = recv(context_->fd, buffer, sizeof buffer, MSG_DONTWAIT);
+  if (n < 2 || buffer[0] != '-') return Broken("sending");
+  Close();
+  const absl::string_view line(buffer + 1, static_cast<size_t>(n) - 1);
+  return ToStatus(
+      {.kind = Reply::Kind::kError, .text = std::string(line.substr(0, line.find('\r'))), .items = {}});
 }
 
 absl::Status Connection::Broken(const char* doing) {
@@ -124,7 +151,7 @@ absl::Status Connection::Connect(const Endpoint& e, MonoTime deadline) {
 absl::Status Connection::Flush(MonoTime deadline) {
   int done = 0;
   while (done == 0) {
-    if (redisBufferWrite(context_, &done) != REDIS_OK) return Broken("sending");
+    if (redisBufferWrite(context_, &done) != REDIS_OK) return SendFailed();
     if (done == 0) MAINSTAY_RETURN_IF_ERROR(Wait(true, deadline));
   }
   return absl::OkStatus();

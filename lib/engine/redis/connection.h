@@ -27,6 +27,11 @@ namespace mainstay::engine::redis {
 // The first word of an error that the server answered ("LOADING"); "" when `status` is not one.
 std::string RedisCode(const absl::Status& status);
 
+// Whether the server refused the connection because it has reached maxclients.
+bool IsOutOfConnections(const absl::Status& status);
+// Whether it refused the login, or the user may not run the command.
+bool IsDenied(const absl::Status& status);
+
 struct Endpoint {
   std::string path;  // unix socket; "" : host and port
   std::string host;  // an address or a name
@@ -45,6 +50,7 @@ class Connection {
 
   absl::Status Connect(const Endpoint& endpoint, MonoTime deadline);
   void Close();
+  void Swap(Connection* other);
   bool open() const { return context_ != nullptr; }
 
   // One command and its answer; an error that the server answered becomes a status.
@@ -61,6 +67,7 @@ class Connection {
   absl::Status Open(redisContext* context, MonoTime deadline);
   absl::Status OpenByName(const Endpoint& e, MonoTime deadline);
   absl::Status Broken(const char* doing);
+  absl::Status SendFailed();
   absl::Status Wait(bool to_write, MonoTime deadline);
   absl::Status Flush(MonoTime deadline);
   absl::StatusOr<Reply> Read(MonoTime deadline);

@@ -51,7 +51,8 @@ RedisEngine::RedisEngine(Options options)
       shim_(options_.shim_socket),
       control_(&canceller_),
       probe_(&canceller_),
-      guard_(SettingsPath(options_), options_.settings) {}
+      guard_(SettingsPath(options_), options_.settings),
+      config_drift_(RunningPath(options_)) {}
 
 RedisEngine::~RedisEngine() { NoteClosed(); }
 
@@ -81,6 +82,10 @@ void RedisEngine::Members(const std::vector<election::Member>& members) {
 std::vector<election::Member> RedisEngine::Peers() {
   const std::lock_guard<std::mutex> guard(mutex_);
   return peers_;
+}
+
+bool RedisEngine::IsKnownProcess(const Info& info) const {
+  return info.server.has_value() && info.server->run_id == data_.run_id;
 }
 
 bool RedisEngine::Alone() const {

@@ -30,11 +30,14 @@
 #include "lib/engine/redis/connection.h"
 #include "lib/engine/redis/text/conf.h"
 #include "lib/engine/redis/text/data_state.h"
+#include "lib/engine/redis/text/drift.h"
 #include "lib/engine/redis/text/info.h"
 #include "lib/engine/redis/text/lost_writes.h"
+#include "lib/engine/redis/text/memory_budget.h"
 #include "lib/engine/redis/text/names.h"
 #include "lib/engine/redis/text/options.h"
 #include "lib/engine/redis/text/settings_guard.h"
+#include "lib/engine/redis/text/symptoms.h"
 #include "lib/engine/redis/text/users.h"
 #include "lib/shim/client.h"
 
@@ -88,7 +91,8 @@ class RedisEngine : public Engine {
   std::string ServerCertificate();
   Details Describe(const Info& info, const Reply& written);
   std::vector<election::Member> Peers();
-  bool Alone() const;  // no other member is known
+  bool IsKnownProcess(const Info& info) const;  // the one that holds the data as the election knows them
+  bool Alone() const;                           // no other member is known
   election::Name NameOf(const std::string& host, int64_t port);
 
   // files.cc
@@ -152,13 +156,14 @@ class RedisEngine : public Engine {
   absl::StatusOr<int64_t> CutSessions(const std::vector<int64_t>& ids, MonoTime deadline);
   absl::StatusOr<int64_t> CutNewcomers(MonoTime deadline);
   absl::Status CutWriters(MonoTime deadline);
-  void SendClientsAway(const Info& info, MonoTime deadline);
+  void SendClientsAway(const Info& info, const Reply& written, MonoTime deadline);
 
   // promote.cc
-  absl::StatusOr<LogEnd> Opened(election::Epoch epoch, MonoTime deadline);
+  absl::Status AdmitReplicas(election::Epoch epoch, MonoTime deadline);
+  absl::StatusOr<LogEnd> Opened(election::Epoch epoch, const Info& info);
   absl::StatusOr<uint64_t> Drain(MonoTime deadline);
   absl::Status KeepMinReplicas(MonoTime deadline);
-  absl::Status OpenForWrites(election::Epoch epoch, MonoTime deadline);
+  absl::StatusOr<Info> OpenForWrites(election::Epoch epoch, bool failing_over, MonoTime deadline);
 
   // peer_servers.cc: other members' servers
   absl::Status AwaitPrimary(const Target& target, MonoTime deadline);
@@ -167,6 +172,7 @@ class RedisEngine : public Engine {
   void ReportLoss(Loss loss, const Target& target, const Info& own, const Info& theirs);
   void DialReplicas(const ReplicationFacts& facts, MonoTime deadline);
   absl::Status AwaitReplicas(uint64_t offset, MonoTime deadline);
+  void FindSuccessor(const election::DbReport& report, MonoTime deadline);
 
   // follow.cc
   absl::Status Attach(const Target& target, MonoTime deadline);
@@ -176,14 +182,38 @@ class RedisEngine : public Engine {
   bool IsQueuedForResync(const Target& target, MonoTime deadline);
   absl::Status Commit(const Info& info, const std::function<void(DataState*)>& change);
 
-  // probe.cc
-  void ProbeStopped(const shim::State& state, election::DbReport* report);
+  // silence.cc: a server that gives the probe no INFO
   absl::StatusOr<std::vector<Reply>> AskProbe(MonoTime deadline, bool* late);
   absl::StatusOr<std::vector<Reply>> ProbeReplies(const shim::State& state, MonoTime deadline,
                                                   election::DbReport* report);
+  void ReportNoAnswer(const absl::Status& status, std::string alive, const shim::State& state,
+                      election::DbReport* report);
+  void RepeatLastReport(const shim::State& state, election::DbReport* report);
+  void AdoptSilentPrimary(const shim::State& state);
+  void NoteOpen(uint64_t position);  // for RepeatLastReport, until a probe is answered
+  bool Computes(const shim::State& before);
+  absl::Status CheckAnswers(MonoTime deadline);
+
+  // upkeep.cc: changes that others made in the server
+  void Upkeep(const Info& info, const shim::State& state, MonoTime deadline);
+  absl::Status KeepUsers(bool leads, MonoTime deadline);
+  absl::Status SetOwnUser(const std::string& name, const AclRules& rules, MonoTime deadline);
+  void RestoreAgentUser(MonoTime deadline);
+  NamedValues OwnParameters(bool leads);
+  absl::Status CompareParameters(const NamedValues& own, MonoTime deadline);  // and mends `own`
+  bool IsDiverted(const ReplicationFacts& r) const;
+
+  // memory.cc
+  MemoryBudget Budget();
+  absl::Status SetBuffers(MonoTime deadline);
+  void NoteMaxmemory(const MemoryBudget& budget, const Info& info, MonoTime deadline);
+  absl::Status KeepMaxmemory(Info* info, MonoTime deadline);  // updates the maxmemory in `info`
+
+  // probe.cc
+  void ProbeStopped(const shim::State& state, election::DbReport* report);
   void ProbeRunning(const shim::State& state, MonoTime deadline, election::DbReport* report);
-  void ReportBlockedClients(const char* why, election::DbReport* report);
-  void ReportNoAnswer(const absl::Status& status, const shim::State& state, election::DbReport* report);
+  Details ReadRole(const Info& info, const std::vector<Reply>& replies, MonoTime deadline,
+                   election::DbReport* report);
   void ReadPrimary(const Info& info, const Reply& written, election::DbReport* report, Details* details);
   void ReadReplica(const Info& info, const Reply& user, election::DbReport* report);
   void Keep(const DataState& next);
@@ -246,10 +276,11 @@ class RedisEngine : public Engine {
   bool answered_ = false;          // the process that was started last has answered
   std::optional<AclUsers> users_;  // as last sent to the server
   std::optional<std::map<std::string, std::string>> in_force_;  // parameters, as last sent to the server
-  bool silent_ = false;                                         // the last probe got no answer
-  uint32_t accepted_starts_ = 0;     // the shim's start count when a probe was last answered
-  election::DbReport last_;          // of the last probe that was answered
-  uint64_t floor_seen_ = 0;          // candidate for the next DataState::floor
+  bool silent_ = false;                                         // the last probe timed out
+  MonoTime silent_since_;         // the last sign of life other than CPU time; the distant past: it answers
+  uint32_t accepted_starts_ = 0;  // the shim's start count when a probe was last answered
+  election::DbReport last_;       // of the last probe that was answered
+  uint64_t floor_seen_ = 0;       // candidate for the next DataState::floor
   std::optional<AofMark> aof_seen_;  // the AOF's length at floor_seen_; nullopt: the AOF was not current
   std::optional<LocatedMark> mark_;  // last position mark in the AOF of a stopped server
   int64_t mark_looked_for_ = -1;     // the AOF's mtime when mark_ was searched
@@ -271,7 +302,24 @@ class RedisEngine : public Engine {
   LossHistory losses_;
   FormerPrimary former_primary_;
   MonoTime next_old_look_;
-  int64_t refused_writes_ = 0;  // the server's count of READONLY errors at the last probe
+  int64_t refused_writes_ = 0;  // the server's count of READONLY errors after the last probe
+  Symptoms symptoms_;
+  SaveFailure save_failure_;
+
+  // What this agent gave the running server.
+  std::optional<std::string> upstream_;   // "host:port" to follow; "": primary; nullopt: unknown
+  std::string link_password_;             // masterauth; "": unknown
+  std::optional<NamedValues> own_users_;  // as the server listed them then; nullopt: to be set again
+  ConfigDrift config_drift_;
+  UserDrift user_drift_;
+  std::vector<std::string> drift_problems_;
+  MonoTime next_upkeep_, next_restore_;
+  int upkeep_failures_ = 0;                  // in a row
+  int64_t connected_replicas_ = 0;           // at the last probe
+  std::optional<int64_t> maxmemory_chosen_;  // the derived one, or 0 if the data are too large for it
+  bool maxmemory_asked_ = false;             // the primary has told its own
+  MonoTime next_maxmemory_ask_;
+  std::string buffers_logged_;
 
   mutable std::mutex mutex_;  // guards what follows
   std::vector<std::string> user_problems_;

@@ -145,6 +145,7 @@ absl::Status RedisEngine::WriteUsers(AclUsers users) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string agent, EnsurePassword(AgentPasswordPath(options_)));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string replication, LoadPassword(options_.replication_password_file));
   users.emplace_back(kAgentUser, AgentRules(agent));
+  users.emplace_back(kSpareUser, SpareRules(agent));
   users.emplace_back(kPeerUser, PeerRules(replication));
   return AtomicWriteFile(AclPath(options_), FormatAcl(users), {.mode = 0600});
 }

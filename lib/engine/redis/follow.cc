@@ -82,7 +82,14 @@ absl::Status RedisEngine::Attach(const Target& target, MonoTime deadline) {
                                               {"CONFIG", "SET", "replica-serve-stale-data", "yes"}},
                                              deadline));
   for (const Reply& reply : set) MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
-  return Ask({"REPLICAOF", target.address.host, absl::StrCat(target.address.port)}, deadline).status();
+  link_password_ = password;
+  maxmemory_asked_ = false;
+  next_maxmemory_ask_ = MonoTime();
+  upstream_.reset();
+  MAINSTAY_RETURN_IF_ERROR(
+      Ask({"REPLICAOF", target.address.host, absl::StrCat(target.address.port)}, deadline).status());
+  upstream_ = absl::StrCat(target.address.host, ":", target.address.port);
+  return absl::OkStatus();
 }
 
 // Whether the primary lists this replica before its full resync has begun. The primary is then waiting for

@@ -59,6 +59,7 @@ absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
     return absl::InternalError(options_.program + " says that it is not a replica after REPLICAOF");
   const uint64_t last = ToPosition(info.replication->offset);
   handed_over_ = all.ok();
+  save_failure_.HandedOver(BootClock().Now());
   if (handed_over_) lost_writes_.Clear();
   // Replicas that shut down at the same time cannot be queried, but their last acknowledgement counts.
   closed_ = Closed{last, handed_over_ && (!replicas_.empty() || replicas_had_ >= last)};
@@ -98,8 +99,12 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!state.running()) return LogEnd{data_.floor, 0, false};
+  // A server that computes gets half of the time to end its command: only a handover is sure to lose nothing.
+  const MonoTime began = BootClock().Now();
+  const bool computes = (state.flags & shim::wire::kComputing) != 0;
+  const Duration patience = std::max<Duration>(seconds(4), computes ? (deadline - began) / 2 : Duration());
+  const absl::StatusOr<Info> info = FetchInfoKillingScripts(std::min(deadline, began + patience));
   const MonoTime soon = std::min(deadline, BootClock().Now() + seconds(4));
-  const absl::StatusOr<Info> info = FetchInfoKillingScripts(soon);
   const bool primary = info.ok() && info->replication.has_value() &&
                        info->replication->role == Role::kPrimary &&
                        !info->persistence.value_or(PersistenceFacts{}).loading;
@@ -113,7 +118,7 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
     DataState next = data_;
     next.floor = std::max(next.floor, AssessSaved(*info).position);
     next.floor_ms = UnixMillis();
-    if (info->server.has_value() && info->server->run_id == data_.run_id) NoteFiles(*info, &next);
+    if (IsKnownProcess(*info)) NoteFiles(*info, &next);
     if (absl::Status saved = SaveDataState(next); !saved.ok())
       Log(LogLevel::kWarn, "redis", "the final position could not be saved: check the data volume",
           {{"error", saved}});
@@ -127,7 +132,6 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
 
 absl::Status RedisEngine::Kill(MonoTime deadline) {
   BeginOperation();
-  control_.Close();
   // Demote the server before calling the shim: a hung shim kills nothing, and the server would keep accepting
   // writes while we wait for it.
   absl::Status fenced = LoadDataState();
@@ -145,6 +149,7 @@ absl::Status RedisEngine::Kill(MonoTime deadline) {
 absl::Status RedisEngine::Restart(MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
+  MAINSTAY_RETURN_IF_ERROR(CheckAnswers(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
   if (info.replication.has_value() && info.replication->role == Role::kPrimary)
     return absl::FailedPreconditionError(absl::StrCat(

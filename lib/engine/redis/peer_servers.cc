@@ -25,18 +25,26 @@ absl::Status RedisEngine::AwaitPrimary(const Target& target, MonoTime deadline) 
                     FormatReplicationUser({target.cluster_id, target.epoch}), password};
   const MonoTime until = std::min(deadline, BootClock().Now() + seconds(2));
   Duration pause = milliseconds(5);
+  absl::Status reason;
   for (;;) {
     Connection session(&canceller_);
     const absl::Status status =
         session.Connect(at, std::min(until, BootClock().Now() + options_.connect_timeout));
     if (status.ok()) return status;
     if (absl::IsCancelled(status)) return status;
+    // The last try has hardly any time, so its timeout must not hide what the server said before.
+    if (reason.ok() || !absl::IsDeadlineExceeded(status)) reason = status;
     if (BootClock().Now() >= until) {
-      return absl::UnavailableError(absl::StrCat(
-          target.name, " at ", target.address_text, " is not the primary of epoch ", target.epoch,
-          absl::IsUnauthenticated(status)
-              ? " (yet), or the replication passwords differ: compare redis.replication_password_file"
-              : absl::StrCat(": ", status.message())));
+      const std::string who = absl::StrCat(target.name, " at ", target.address_text);
+      if (IsOutOfConnections(reason))
+        return absl::UnavailableError(absl::StrCat(who, " has reached maxclients: ", kFreeConnections));
+      return absl::UnavailableError(
+          absl::IsUnauthenticated(reason)
+              ? absl::StrCat(
+                    who, " refuses the replicas' login (", RedisCode(reason),
+                    "): it is not the primary of epoch ", target.epoch,
+                    " (yet), or the replication passwords differ: compare redis.replication_password_file")
+              : absl::StrCat(who, " is not the primary of epoch ", target.epoch, ": ", reason.message()));
     }
     const absl::Status slept = canceller_.Sleep(pause, until);
     if (absl::IsCancelled(slept)) return slept;
@@ -116,6 +124,25 @@ void RedisEngine::ReportLoss(Loss loss, const Target& target, const Info& own, c
                              : "this member has diverged from the new primary: its data are replaced",
       {{"bytes", loss.bytes.value_or(0)}, {"primary", target.name}, {"epoch", loss.epoch}});
   losses_.Add(std::move(loss));
+}
+
+// This primary refuses writes because it cannot save. If a replica can, asks for a switchover to it.
+void RedisEngine::FindSuccessor(const election::DbReport& report, MonoTime deadline) {
+  if (!options_.switch_over) return;
+  std::vector<election::Member> members = Peers();
+  std::stable_sort(members.begin(), members.end(),
+                   [](const auto& a, const auto& b) { return a.priority > b.priority; });
+  for (const election::Member& member : members) {
+    const bool streams = std::any_of(report.standbys.begin(), report.standbys.end(),
+                                     [&](const auto& s) { return s.name == member.name && s.streaming; });
+    const std::optional<HostPort> address = ParseHostPort(member.db_address);
+    if (!streams || member.no_failover || !address.has_value()) continue;
+    const absl::StatusOr<Info> theirs =
+        AskMember(*address, std::min(deadline, BootClock().Now() + milliseconds(200)));
+    if (!theirs.ok() || !save_failure_.WouldAccept(*theirs, BootClock().Now())) continue;
+    return options_.switch_over(member.name, "the primary cannot save and refuses writes (MISCONF)");
+  }
+  Log(LogLevel::kWarn, "redis", "the primary cannot save, and no replica is known to do better: it stays");
 }
 
 // Connects to the online replicas in advance, so that the handover does not wait for connections.

@@ -5,9 +5,9 @@
 //
 // Verdicts of one probe (lib/health decides how long a bad one must last):
 // - kOk: the server answered and, if it is the primary, accepted the write.
-// - kSaturated: it answers but refuses writes for now (a running script, a full disk, too few replicas).
-//   No failover: it has the newest data, and another member would most likely fare no better.
-// - kHung: it runs but does not answer.
+// - kSaturated: it is alive but refuses writes or clients for now (a long command, a full disk, too few
+//   replicas, maxclients). No failover: it has the newest data.
+// - kHung: it runs but shows no sign of life (silence.cc).
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
@@ -24,14 +24,11 @@ namespace mainstay::engine::redis {
 
 using election::DbReport;
 using election::DbState;
-using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 namespace {
 
 constexpr size_t kMaxCertificate = 256 * 1024;
-constexpr char kPaused[] = "CLIENT PAUSE is blocking clients: run CLIENT UNPAUSE, or wait for its timeout";
-constexpr char kBusy[] = "long-running commands are blocking clients: see the server's slow log";
 
 }  // namespace
 
@@ -58,12 +55,17 @@ void RedisEngine::ProbeStopped(const shim::State& state, DbReport* report) {
   }
   control_.Close();
   probe_.Close();
+  silent_ = false;
+  if (!std::exchange(silent_since_, MonoTime()).is_past()) {
+    const std::lock_guard<std::mutex> guard(mutex_);
+    details_.problems.clear();  // why it did not answer
+  }
   last_ = *report;
   lost_writes_.Ended(UnixMillis());
 }
 
 DataAssessment RedisEngine::AssessSaved(const Info& info) const {
-  const bool same = info.server.has_value() && info.server->run_id == data_.run_id;
+  const bool same = IsKnownProcess(info);
   return AssessData(data_, info, same ? 0 : GrownSince(data_.aof, options_.data_dir));
 }
 
@@ -75,34 +77,6 @@ DataAssessment RedisEngine::Assess(const Info& info) const {
   if (v.empty && damaged_.has_value())
     v = DataAssessment{.empty = false, .rolled_back = true, .term = 1, .position = 1};
   return v;
-}
-
-void RedisEngine::ReportNoAnswer(const absl::Status& status, const shim::State& state, DbReport* report) {
-  const bool accepted = accepted_starts_ == state.starts;
-  report->state = accepted ? DbState::kRunning : DbState::kStarting;
-  report->verdict =
-      accepted && !absl::IsCancelled(status) ? election::Verdict::kHung : election::Verdict::kUnknown;
-  if (absl::IsUnauthenticated(status)) {
-    // The server is alive, but our ACL user was changed. Log an error, but do not fail over.
-    report->state = DbState::kRunning;
-    report->verdict = election::Verdict::kSaturated;
-    static LogLimiter limiter(seconds(30));
-    if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
-      Log(LogLevel::kError, "redis",
-          "the agent cannot log in to Redis: undo the change to the ACL user mainstay-agent or its password "
-          "file",
-          {{"error", status}});
-  }
-  // The last report on this process stays valid until it answers again.
-  if (!accepted) {
-    report->rolled_back = !report->empty && !data_.unopened;
-    return;
-  }
-  report->writable = last_.writable;
-  report->offset = last_.offset;
-  report->standbys = last_.standbys;
-  report->rolled_back = last_.rolled_back;
-  report->empty = last_.empty;
 }
 
 void RedisEngine::ReadPrimary(const Info& info, const Reply& written, DbReport* report, Details* details) {
@@ -125,8 +99,9 @@ void RedisEngine::ReadPrimary(const Info& info, const Reply& written, DbReport* 
     details->replicas.push_back(std::move(seen));
   }
   // The agent that promoted this server may have died before it saved the new replication id.
-  const bool ours = info.server.has_value() && info.server->run_id == data_.run_id && data_.following == 0;
+  const bool ours = IsKnownProcess(info) && data_.following == 0;
   if (!ours) return;
+  if (!upstream_.has_value()) upstream_ = "";
   handed_over_ = false;
   lost_writes_.Saw(data_.epoch, info.replication->replid, data_.run_id,
                    {UnixMillis(), info.replication->offset,
@@ -154,62 +129,26 @@ void RedisEngine::ReadReplica(const Info& info, const Reply& user, DbReport* rep
         {{"error", kept}});
 }
 
-// No failover: the server has the newest data and will accept writes again by itself.
-void RedisEngine::ReportBlockedClients(const char* why, DbReport* report) {
-  report->verdict = election::Verdict::kSaturated;
-  static LogLimiter limiter(seconds(30));
-  if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
-    Log(LogLevel::kWarn, "redis", "Redis is blocking its clients", {{"remedy", why}});
-  const std::lock_guard<std::mutex> guard(mutex_);
-  details_.problems = {why};
-}
-
-// Keeps the connection after a timeout: a server busy with long commands answers a new connection only after
-// three rounds of them, an open one after at most two. Sets `late` if the replies to an earlier probe arrive
-// now.
-absl::StatusOr<std::vector<Reply>> RedisEngine::AskProbe(MonoTime deadline, bool* late) {
-  const bool fresh = !probe_.open();
-  if (fresh) {
-    MAINSTAY_ASSIGN_OR_RETURN(Endpoint own, Own());
-    const Command login = {"AUTH", std::exchange(own.user, ""), own.password};
-    MAINSTAY_RETURN_IF_ERROR(probe_.Connect(own, deadline));
-    MAINSTAY_RETURN_IF_ERROR(probe_.Send({login}, deadline));
+// Sets the server's role in `report`, and returns the details of a server that has loaded its data.
+Details RedisEngine::ReadRole(const Info& info, const std::vector<Reply>& replies, MonoTime deadline,
+                              DbReport* report) {
+  const Reply& written = replies[2];
+  Details details = Describe(info, written);
+  if (info.replication->role == Role::kPrimary) {
+    ReadPrimary(info, written, report, &details);
+    KeepMarks(info, deadline);
+    former_primary_.OnPrimary();
+  } else {
+    ReadReplica(info, replies[1], report);
+    lost_writes_.Ended(UnixMillis());
+    SendClientsAway(info, written, deadline);
   }
-  if (probe_.owed() > 0) {
-    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> before, probe_.Receive(deadline));
-    for (const Reply& reply : before) {
-      const absl::Status status = ToStatus(reply);
-      if (!absl::IsUnauthenticated(status)) continue;
-      probe_.Close();
-      return status;
-    }
-    *late = !fresh;
-  }
-  MAINSTAY_RETURN_IF_ERROR(
-      probe_.Send({{"INFO"}, {"CONFIG", "GET", "masteruser"}, {"DEL", kProbeKey}}, deadline));
-  return probe_.Receive(deadline);
-}
-
-// Returns the probe's replies. If there are none, fills `report` with what is known anyway.
-absl::StatusOr<std::vector<Reply>> RedisEngine::ProbeReplies(const shim::State& state, MonoTime deadline,
-                                                             DbReport* report) {
-  // Detects CLIENT PAUSE: it blocks every known command, but an unknown one is refused at once.
-  Connection other(&canceller_);
-  if (silent_ && other.Connect({options_.socket, "", 0, "", ""}, deadline).ok())
-    static_cast<void>(other.Send({{"mainstay"}}, deadline));
-  bool late = false;
-  const absl::StatusOr<std::vector<Reply>> replies = AskProbe(deadline, &late);
-  silent_ = !replies.ok();
-  if (silent_) {
-    ReportNoAnswer(replies.status(), state, report);
-    const bool hung = report->verdict == election::Verdict::kHung;
-    if (hung && late) {
-      ReportBlockedClients(kBusy, report);
-    } else if (hung && other.owed() > 0 && other.Receive(BootClock().Now()).ok()) {
-      ReportBlockedClients(kPaused, report);
-    }
-  }
-  return replies;
+  details.former_primary = options_.behind_services && former_primary_.active();
+  if (symptoms_.out_of_connections()) report->verdict = election::Verdict::kSaturated;
+  report->full = CannotSave(info.persistence.value_or(PersistenceFacts{}));
+  if (save_failure_.Observe(report->writable && written.ErrorCode() == "MISCONF", BootClock().Now()))
+    FindSuccessor(*report, deadline);
+  return details;
 }
 
 void RedisEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbReport* report) {
@@ -217,13 +156,10 @@ void RedisEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbRe
   if (!replies.ok()) return;
   accepted_starts_ = state.starts;
   report->state = DbState::kRunning;
-  const Reply& told = (*replies)[0];
-  const absl::StatusOr<Info> info = told.is_error() ? ToStatus(told) : ParseInfo(told.text);
+  absl::StatusOr<Info> info = ParseInfo((*replies)[0].text);
   if (!info.ok() || !info->replication.has_value()) {
-    // The server answers, but refuses INFO: a script or function is running (BUSY).
-    ReportNoAnswer(info.status(), state, report);
-    report->verdict = election::Verdict::kSaturated;
-    return;
+    const absl::string_view why = info.ok() ? "INFO tells no role" : info.status().message();
+    return ReportNoAnswer(info.status(), absl::StrCat("Redis cannot be checked: ", why), state, report);
   }
   // While loading, the server reports itself as a primary at offset 0.
   if (info->persistence.value_or(PersistenceFacts{}).loading) {
@@ -232,20 +168,14 @@ void RedisEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbRe
     // If the known process is loading, this is a full resync, whose data the AOF does not have yet.
     DataState next = data_;
     next.aof_age = AofAge::kOutdated;
-    if (info->server.has_value() && info->server->run_id == data_.run_id) Keep(next);
+    if (IsKnownProcess(*info)) Keep(next);
     return;
   }
-  Details details = Describe(*info, (*replies)[2]);
-  if (info->replication->role == Role::kPrimary) {
-    ReadPrimary(*info, (*replies)[2], report, &details);
-    KeepMarks(*info, deadline);
-    former_primary_.OnPrimary();
-  } else {
-    ReadReplica(*info, (*replies)[1], report);
-    lost_writes_.Ended(UnixMillis());
-    SendClientsAway(*info, deadline);
-  }
-  details.former_primary = options_.behind_services && former_primary_.active();
+  static LogLimiter limiter(seconds(30));
+  const absl::Status limited = KeepMaxmemory(&*info, deadline);
+  if (uint64_t held = 0; !limited.ok() && limiter.Allow(BootClock().Now(), &held))
+    Log(LogLevel::kWarn, "redis", "maxmemory could not be set", {{"error", limited}});
+  Details details = ReadRole(*info, *replies, deadline, report);
   Identify(report);
   const DataAssessment assessment = Assess(*info);
   report->empty = assessment.empty;
@@ -254,15 +184,20 @@ void RedisEngine::ProbeRunning(const shim::State& state, MonoTime deadline, DbRe
   report->offset = assessment.position;
   KeepAof(*info, deadline);
   // A new process's offset does not show how far its loaded data reach, so keep the recorded position.
-  if (!report->empty && info->server.has_value() && info->server->run_id == data_.run_id) KeepFloor(*info);
+  if (!report->empty && IsKnownProcess(*info)) KeepFloor(*info);
   if (report->empty) {  // the data belong to no cluster any more
     report->system_id.clear();
     report->data_nonce.clear();
   }
-  // Disarm a fence left over from a past term of this server.
-  if (!report->writable && state.armed.has_value() && state.armed->epoch <= data_.epoch)
+  // Disarm a fence left over from a past term of this server. One that somebody else demoted is still in its
+  // term, and an aborted FAILOVER opens it again.
+  if (!report->writable && !IsDiverted(*info->replication) && state.armed.has_value() &&
+      state.armed->epoch <= data_.epoch)
     static_cast<void>(shim_.Disarm(state.armed->epoch, deadline));
   last_ = *report;
+  // Also for a server that refuses writes: the remedy may be in the settings.
+  KeepSettings(deadline);
+  Upkeep(*info, state, deadline);
   const int64_t started = UnixMillis() - info->server.value_or(ServerFacts{}).uptime * 1000;
   const std::lock_guard<std::mutex> guard(mutex_);
   // Uptime comes in whole seconds; keep the start time from jittering between probes.
@@ -290,6 +225,19 @@ Details RedisEngine::Describe(const Info& info, const Reply& written) {
   out.replay_offset = ToPosition(info.replication->offset);
   const bool refused = info.replication->role == Role::kPrimary && written.is_error();
   out.problems = DataProblems(info.persistence.value_or(PersistenceFacts{}), refused ? written.text : "");
+  const auto add = [&out](const std::vector<std::string>& problems) {
+    for (const std::string& problem : problems)
+      if (!problem.empty()) out.problems.push_back(problem);
+  };
+  const ReplicationFacts& r = *info.replication;
+  const MemoryFacts memory = info.memory.value_or(MemoryFacts{});
+  add(symptoms_.Observe(info, std::max<size_t>(Peers().size(), 1) - 1, BootClock().Now()));
+  add({LimitProblem(Budget(), memory), BacklogProblem(r.backlog_size, memory.max)});
+  add(drift_problems_);
+  if (IsDiverted(r))
+    add({absl::StrCat("REPLICAOF or FAILOVER has made this server a replica of ", r.primary_host, ":",
+                      r.primary_port,
+                      ". Mainstay undoes that; to change the primary, run `mainstay switchover`")});
   out.server_certificate = ServerCertificate();
   return out;
 }
@@ -313,7 +261,6 @@ DbReport RedisEngine::Probe(MonoTime deadline) {
     ProbeStopped(*state, &report);
   } else {
     ProbeRunning(*state, deadline, &report);
-    if (report.state == DbState::kRunning && report.verdict == election::Verdict::kOk) KeepSettings(deadline);
   }
   return report;
 }

@@ -13,6 +13,8 @@ namespace mainstay::engine::redis {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+constexpr Duration kBusyAfter = milliseconds(400);
+
 absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
@@ -88,16 +90,27 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
   return LogEnd{assessment.position, 0, false, assessment.term};
 }
 
+// Lets the replicas in. A client may keep the open server busy at once. That must not fail the operation, which
+// could get the server killed; Upkeep makes the user when it answers again.
+absl::Status RedisEngine::AdmitReplicas(election::Epoch epoch, MonoTime deadline) {
+  next_upkeep_ = MonoTime();
+  const absl::Status made = KeepReplicationUser(epoch, std::min(deadline, BootClock().Now() + kBusyAfter));
+  return absl::IsDeadlineExceeded(made) ? absl::OkStatus() : made;
+}
+
 // Records the promotion. The server already accepts writes, so only the election waits for this.
-absl::StatusOr<LogEnd> RedisEngine::Opened(election::Epoch epoch, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
+absl::StatusOr<LogEnd> RedisEngine::Opened(election::Epoch epoch, const Info& info) {
   if (!info.replication.has_value() || info.replication->role != Role::kPrimary)
     return absl::InternalError(options_.program + " is not a primary after REPLICAOF NO ONE");
   MAINSTAY_RETURN_IF_ERROR(Commit(info, [&](DataState* data) {
     data->epoch = epoch;
     data->following = 0;
   }));
-  return LogEnd{ToPosition(info.replication->offset), 0, false};
+  upstream_ = "";
+  silent_ = false;
+  link_password_.clear();
+  NoteOpen(ToPosition(info.replication->offset));  // a client may block the server before the first probe
+  return LogEnd{last_.offset, 0, false};
 }
 
 absl::Status RedisEngine::KeepMinReplicas(MonoTime deadline) {
@@ -107,10 +120,12 @@ absl::Status RedisEngine::KeepMinReplicas(MonoTime deadline) {
 }
 
 // Makes the server accept writes. The commands are pipelined so that the position mark precedes the first
-// client write, and every AOF shows that it belongs to this term (position_marks.h).
-absl::Status RedisEngine::OpenForWrites(election::Epoch epoch, MonoTime deadline) {
+// client write, and every AOF shows that it belongs to this term (position_marks.h). Returns
+// the INFO of that moment.
+absl::StatusOr<Info> RedisEngine::OpenForWrites(election::Epoch epoch, bool failing_over, MonoTime deadline) {
   const Settings settings = ActiveSettings();
   std::vector<Command> commands = {{"REPLICAOF", "NO", "ONE"}};
+  if (failing_over) commands.insert(commands.begin(), Command{"FAILOVER", "ABORT"});  // somebody else's
   if (WantsAof(settings)) {
     // No replica is connected yet, so min-replicas-to-write would refuse the mark too.
     const auto least = [](int32_t n) {
@@ -120,10 +135,12 @@ absl::Status RedisEngine::OpenForWrites(election::Epoch epoch, MonoTime deadline
     commands.push_back(MarkPosition(epoch));
     commands.push_back(least(settings.min_replicas));
   }
+  commands.push_back({"INFO"});
   MAINSTAY_RETURN_IF_ERROR(Control(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, control_.CallAll(commands, deadline));
   for (size_t i = 0; i < replies.size(); ++i) {
     const absl::Status status = ToStatus(replies[i]);
+    if (commands[i][0] == "FAILOVER") continue;  // it may have ended by itself
     if (commands[i][0] != "EVAL") MAINSTAY_RETURN_IF_ERROR(status);
     if (!status.ok())
       Log(LogLevel::kWarn, "redis", "the position mark could not be written to the append-only file",
@@ -131,7 +148,7 @@ absl::Status RedisEngine::OpenForWrites(election::Epoch epoch, MonoTime deadline
   }
   changes_at_mark_ = -1;
   replicas_had_ = 0;
-  return absl::OkStatus();
+  return ParseInfo(replies.back().text);
 }
 
 absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, MonoTime deadline) {
@@ -139,13 +156,13 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
   MAINSTAY_RETURN_IF_ERROR(LoadDataState());
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(op.memory));
   Members(op.peers);
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, Ready(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(Info info, Ready(deadline));
   const std::string run = info.server.has_value() ? info.server->run_id : "";
   if (info.replication->role == Role::kPrimary) {
     // Already promoted (a reply was lost): do only the remaining steps.
     MAINSTAY_RETURN_IF_ERROR(KeepMinReplicas(deadline));
-    MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(op.epoch, deadline));
-    return Opened(op.epoch, deadline);
+    MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op.epoch, deadline));
+    return Opened(op.epoch, info);
   }
   const DataAssessment assessment = AssessData(data_, info);
   if (assessment.empty)
@@ -165,12 +182,14 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
   if (data_.unopened || data_.run_id != run) MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
   if (!reviewed_) MAINSTAY_RETURN_IF_ERROR(ApplyUsers(deadline));  // WhileLoading()'s rules end here
   MAINSTAY_RETURN_IF_ERROR(KeepMinReplicas(deadline));
+  MAINSTAY_RETURN_IF_ERROR(KeepMaxmemory(&info, deadline));
   MAINSTAY_RETURN_IF_ERROR(fence_guard_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(5), deadline));
-  MAINSTAY_RETURN_IF_ERROR(OpenForWrites(op.epoch, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info open,
+                            OpenForWrites(op.epoch, info.replication->failing_over(), deadline));
   // Create the user only now: a replica that is refused because this is no primary yet retries only after a
   // second.
-  MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(op.epoch, deadline));
-  return Opened(op.epoch, deadline);
+  MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op.epoch, deadline));
+  return Opened(op.epoch, open);
 }
 
 // A stopped server is reopened only if its cluster was bootstrapped here and never opened. Otherwise its
@@ -198,14 +217,20 @@ absl::StatusOr<LogEnd> RedisEngine::SetSync(const election::EngineRequest& op, M
     return absl::UnimplementedError(
         "Redis has no synchronous replication: set durability async (see docs/REDIS.md for its guarantees)");
   Members(op.peers);
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
-  if (!info.replication.has_value() || info.replication->role != Role::kPrimary)
+  // Do not wait for a busy or full primary, for the reasons of AdmitReplicas and CheckAnswers.
+  absl::StatusOr<Info> info = absl::UnavailableError(options_.program + " does not answer");
+  if (!silent_) info = FetchInfo(std::min(deadline, BootClock().Now() + kBusyAfter));
+  if (!info.ok() && (!last_.writable || absl::IsCancelled(info.status()))) return info.status();
+  if (info.ok() && (!info->replication.has_value() || info->replication->role != Role::kPrimary))
     return absl::FailedPreconditionError("this server is not a primary");
   DataState next = data_;
   next.epoch = op.epoch;
   MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
-  MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(op.epoch, deadline));
-  return LogEnd{ToPosition(info.replication->offset), 0, false};
+  own_users_.reset();
+  next_upkeep_ = MonoTime();
+  if (!info.ok()) return LogEnd{last_.offset, 0, false};
+  MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op.epoch, deadline));
+  return LogEnd{ToPosition(info->replication->offset), 0, false};
 }
 
 }  // namespace mainstay::engine::redis

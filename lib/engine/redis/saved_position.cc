@@ -104,14 +104,11 @@ void RedisEngine::KeepFloor(const Info& info) {
 void RedisEngine::KeepMarks(const Info& info, MonoTime deadline) {
   const PersistenceFacts facts = info.persistence.value_or(PersistenceFacts{});
   const int64_t changes = facts.changes_since_save;
-  const bool ours = info.server.has_value() && info.server->run_id == data_.run_id && data_.following == 0;
+  const bool ours = IsKnownProcess(info) && data_.following == 0;
   if (!ours || !facts.aof || changes == 0 || changes == changes_at_mark_) return;
   const auto reply = probe_.Call(MarkPosition(data_.epoch), deadline);
   constexpr int kOwnChanges = 2;  // SET and DEL
   if (reply.ok()) changes_at_mark_ = changes + kOwnChanges;
-  // The ACL user was created by an older agent that wrote no marks.
-  if (RedisCode(reply.status()) == "NOPERM")
-    static_cast<void>(Ask({"ACL", "SETUSER", kAgentUser, "+eval", "+set"}, deadline));
 }
 
 }  // namespace mainstay::engine::redis

@@ -16,6 +16,7 @@ using std::chrono::seconds;
 namespace {
 
 constexpr int kStarts = 8;
+constexpr char kNoPrimary[] = "127.0.0.1:1";  // what a closed server follows
 
 }  // namespace
 
@@ -27,7 +28,11 @@ absl::StatusOr<Endpoint> RedisEngine::Own() const {
 absl::Status RedisEngine::Control(MonoTime deadline) {
   if (control_.open()) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const Endpoint own, Own());
-  return control_.Connect(own, std::min(deadline, BootClock().Now() + options_.connect_timeout));
+  const absl::Status connected =
+      control_.Connect(own, std::min(deadline, BootClock().Now() + options_.connect_timeout));
+  if (!IsOutOfConnections(connected) || !probe_.open() || probe_.owed() > 0) return connected;
+  control_.Swap(&probe_);  // a server that cannot be demoted would have to be killed
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::vector<Reply>> RedisEngine::AskAll(const std::vector<Command>& commands,
@@ -113,7 +118,15 @@ absl::Status RedisEngine::Start(MonoTime deadline) {
 
 absl::Status RedisEngine::StartOnce(bool with_users, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(PrepareFiles(InspectFiles(), with_users));
-  answered_ = reviewed_ = false;
+  answered_ = reviewed_ = silent_ = false;
+  upstream_ = kNoPrimary;
+  link_password_.clear();
+  own_users_.reset();
+  user_drift_.Reset();
+  drift_problems_.clear();
+  maxmemory_chosen_.reset();
+  symptoms_ = Symptoms();
+  last_.writable = false;
   control_.Close();
   probe_.Close();
   MAINSTAY_RETURN_IF_ERROR(shim_.Start(shim::StartKind::kStandby, 0, deadline).status());
@@ -171,17 +184,27 @@ absl::Status RedisEngine::Detach(MonoTime deadline) {
   // Pipelined, so that no replica can log in between the two commands.
   if (CutsItsReplicas(running_))
     commands.push_back({"ACL", "DELUSER", FormatReplicationUser({data_.cluster_id, data_.epoch})});
+  upstream_.reset();
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, AskAll(commands, deadline));
-  const absl::Status detached = ToStatus(replies[0]);
-  if (detached.ok() || !absl::StrContains(detached.message(), "failing over")) return detached;
-  // A FAILOVER command from another client is in progress.
-  MAINSTAY_RETURN_IF_ERROR(Ask({"FAILOVER", "ABORT"}, deadline).status());
-  return Ask({"REPLICAOF", "127.0.0.1", "1"}, deadline).status();
+  absl::Status detached = ToStatus(replies[0]);
+  if (absl::StrContains(detached.message(), "failing over")) {
+    // A FAILOVER command from another client is in progress. Aborting it opens the server, hence the pipeline.
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> again,
+                              AskAll({{"FAILOVER", "ABORT"}, commands[0]}, deadline));
+    detached = ToStatus(again[1]);
+  }
+  MAINSTAY_RETURN_IF_ERROR(detached);
+  upstream_ = kNoPrimary;
+  own_users_.reset();
+  last_.writable = false;
+  last_.standbys.clear();
+  return absl::OkStatus();
 }
 
 // Keeps only the replication user of `epoch`. Deleting the others disconnects replicas of earlier terms.
 absl::Status RedisEngine::KeepReplicationUser(election::Epoch epoch, MonoTime deadline) {
   const std::string keep = epoch == 0 ? "" : FormatReplicationUser({data_.cluster_id, epoch});
+  own_users_.reset();
   MAINSTAY_ASSIGN_OR_RETURN(const Reply users, Ask({"ACL", "USERS"}, deadline));
   Command gone = {"ACL", "DELUSER"};
   for (const Reply& user : users.items)
@@ -189,11 +212,10 @@ absl::Status RedisEngine::KeepReplicationUser(election::Epoch epoch, MonoTime de
   if (gone.size() > 2) MAINSTAY_RETURN_IF_ERROR(Ask(gone, deadline).status());
   if (keep.empty()) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string password, LoadPassword(options_.replication_password_file));
-  Command set = {"ACL", "SETUSER", keep, "reset"};
-  for (std::string& rule : ReplicationRules(password)) set.push_back(std::move(rule));
+  AclRules rules = ReplicationRules(password);
   MAINSTAY_ASSIGN_OR_RETURN(std::string sync, SyncRule(deadline));
-  set.push_back(std::move(sync));
-  return Ask(set, deadline).status();
+  rules.push_back(std::move(sync));
+  return SetOwnUser(keep, rules, deadline);
 }
 
 // A replica whose PSYNC is answered with BUSY falls back to SYNC (syncWithMaster in replication.c). That link
@@ -207,6 +229,7 @@ absl::StatusOr<std::string> RedisEngine::SyncRule(MonoTime deadline) {
 
 // The setting can change during a term.
 absl::Status RedisEngine::UpdateSyncRule(MonoTime deadline) {
+  own_users_.reset();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string sync, SyncRule(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Reply users, Ask({"ACL", "USERS"}, deadline));
   for (const Reply& user : users.items)

@@ -44,6 +44,14 @@ bool NeedsRestart(const absl::Status& refused) {
   return false;
 }
 
+// A lower maxmemory must not evict keys under the old policy while noeviction is on its way.
+std::vector<std::pair<std::string, std::string>> InSafeOrder(const Parameters& parameters) {
+  std::vector<std::pair<std::string, std::string>> out(parameters.begin(), parameters.end());
+  std::stable_partition(out.begin(), out.end(),
+                        [](const auto& one) { return absl::EqualsIgnoreCase(one.second, "noeviction"); });
+  return out;
+}
+
 }  // namespace
 
 // ---- parameters ----
@@ -90,6 +98,7 @@ absl::Status RedisEngine::TrySettings(MonoTime deadline) {
 
 absl::Status RedisEngine::SetParameter(const std::string& name, const std::string& value, MonoTime deadline) {
   const Command set = {"CONFIG", "SET", name, value};
+  config_drift_.OnSet(name);
   if (name != "appendonly" || value != "yes" || data_.aof_age != AofAge::kOutdated)
     return Ask(set, deadline).status();
   // The new AOF starts with the current data, and has no position until its first mark. So read the offset in
@@ -124,10 +133,13 @@ absl::Status RedisEngine::ApplySettings(MonoTime deadline) {
   };
   for (bool again = true; again;) {  // a refused parameter falls back to its former value
     again = false;
-    for (const auto& [name, value] : guard_.Active().parameters) {
+    // First, or the old backlog would fill a lower maxmemory, and all keys would be evicted.
+    MAINSTAY_RETURN_IF_ERROR(SetBuffers(deadline));
+    for (const auto& [name, value] : InSafeOrder(guard_.Active().parameters)) {
       // Always set TLS file parameters again: that makes the server reload a renewed certificate.
       const bool file = absl::StartsWith(name, "tls-") && absl::EndsWith(name, "-file");
-      if (holds(name, value) && !file) continue;
+      // If somebody changed it by hand, the configuration wins now, as it would at a start.
+      if (holds(name, value) && !file && config_drift_.changed().count(name) == 0) continue;
       const absl::Status set = SetParameter(name, value, deadline);
       if (set.ok()) {
         in_force_->insert_or_assign(name, value);
@@ -219,7 +231,8 @@ absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
   const AclUsers before = users_.value_or(AclUsers{});
   AclUsers next;
   for (const auto& [name, rules] : users.wanted) {
-    if (const AclRules* was = FindUser(before, name); was != nullptr && *was == rules) {
+    if (const AclRules* was = FindUser(before, name);
+        was != nullptr && *was == rules && user_drift_.changed().count(name) == 0) {
       next.emplace_back(name, rules);
       continue;
     }
@@ -227,6 +240,7 @@ absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
     set.insert(set.end(), rules.begin(), rules.end());
     const absl::Status told = Ask(set, deadline).status();
     if (told.ok()) {
+      user_drift_.OnSet(name);
       next.emplace_back(name, rules);
       continue;
     }
@@ -261,9 +275,13 @@ absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
 
 absl::Status RedisEngine::ReviewSettings(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(TrySettings(deadline));
+  // Before and after, to tell the changes of others from these.
+  MAINSTAY_RETURN_IF_ERROR(CompareParameters({}, deadline));
   MAINSTAY_RETURN_IF_ERROR(ApplySettings(deadline));
+  MAINSTAY_RETURN_IF_ERROR(CompareParameters({}, deadline));
   MAINSTAY_RETURN_IF_ERROR(ApplyUsers(deadline));
   MAINSTAY_RETURN_IF_ERROR(UpdateSyncRule(deadline));
+  next_upkeep_ = MonoTime();
   reviewed_ = true;
   for (const std::string& problem : Problems()) Log(LogLevel::kError, "redis", problem);
   return absl::OkStatus();
@@ -303,6 +321,8 @@ absl::Status RedisEngine::Reload(MonoTime deadline) {
   reviewed_ = false;
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!state.running()) return TrySettings(deadline);
+  if (const absl::Status answers = CheckAnswers(deadline); !answers.ok())
+    return absl::UnavailableError(absl::StrCat(answers.message(), ". The settings take effect when it does"));
   MAINSTAY_RETURN_IF_ERROR(ReviewSettings(deadline));
   const std::vector<std::string> problems = Refused();
   if (problems.empty()) return absl::OkStatus();

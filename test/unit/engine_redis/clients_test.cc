@@ -32,6 +32,16 @@ TEST(ClientList, TellsForeignSessionsFromItsOwnAndThePods) {
   EXPECT_TRUE(ParseClientList("").empty());
 }
 
+TEST(ClientList, ThePrimaryIsNoClientOfItsReplica) {
+  const std::vector<ClientSession> sessions = ParseClientList(
+      "id=5 addr=10.88.1.4:6379 laddr=10.88.2.5:35090 fd=8 name= flags=M db=0 cmd=set user=(superuser)\n"
+      "id=6 addr=127.0.0.1:40001 fd=10 name= flags=N cmd=set user=app\n");
+  ASSERT_EQ(sessions.size(), 2U);
+  EXPECT_FALSE(IsApplication(sessions[0]));
+  EXPECT_FALSE(IsForeign(sessions[0]));
+  EXPECT_TRUE(IsApplication(sessions[1])) << "on one machine all clients are local";
+}
+
 TEST(FormerPrimary, IsOneUntilNobodyComesForAWhile) {
   FormerPrimary former;
   MonoTime now = BootClock().Now();

@@ -27,6 +27,7 @@ std::vector<ClientSession> ParseClientList(absl::string_view text) {
           absl::StrSplit(field, absl::MaxSplits('=', 1));
       if (part.first == "id" && !absl::SimpleAtoi(part.second, &session.id)) session.id = 0;
       if (part.first == "addr") session.remote = IsRemote(part.second);
+      if (part.first == "flags") session.link = part.second.find_first_of("MS") != absl::string_view::npos;
       if (part.first == "user") session.user = std::string(part.second);
       if (part.first == "cmd") session.command = std::string(part.second);
     }
@@ -35,8 +36,10 @@ std::vector<ClientSession> ParseClientList(absl::string_view text) {
   return out;
 }
 
-bool IsForeign(const ClientSession& session) {
-  return session.remote && !absl::StartsWith(session.user, kReserved);
+bool IsApplication(const ClientSession& session) {
+  return !session.link && !absl::StartsWith(session.user, kReserved);
 }
+
+bool IsForeign(const ClientSession& session) { return session.remote && IsApplication(session); }
 
 }  // namespace mainstay::engine::redis

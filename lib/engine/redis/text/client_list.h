@@ -13,6 +13,7 @@ namespace mainstay::engine::redis {
 struct ClientSession {
   int64_t id = 0;
   bool remote = false;  // over the network: no unix socket, no loopback
+  bool link = false;    // a replication link: the primary is a client of its replica
   std::string user;
   std::string command;  // the last one, in lower case: "set", "config|get"
 };
@@ -20,7 +21,9 @@ struct ClientSession {
 // Skips lines without an id. Supports Redis 6.2 to 8 and Valkey.
 std::vector<ClientSession> ParseClientList(absl::string_view text);
 
-// Whether the client is remote and not logged in as one of Mainstay's users.
+// Whether it is neither a replication link nor logged in as one of Mainstay's users.
+bool IsApplication(const ClientSession& session);
+// Whether it is an application on another machine.
 bool IsForeign(const ClientSession& session);
 
 }  // namespace mainstay::engine::redis

@@ -13,6 +13,7 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/engine/host_port.h"
+#include "lib/engine/redis/text/memory_budget.h"
 #include "lib/engine/redis/text/names.h"
 
 namespace mainstay::engine::redis {
@@ -98,13 +99,17 @@ bool Fits(absl::string_view pattern, absl::string_view value) {
   return pattern == value;
 }
 
-// Mainstay's defaults, which users may override.
+// Mainstay's defaults, which users may override. memory_budget.h has those that depend on the memory.
 constexpr std::pair<const char*, const char*> kPresets[] = {
-    {"repl-diskless-sync", "yes"}, {"repl-diskless-sync-delay", "0"},
-    {"repl-backlog-size", "64mb"}, {"repl-backlog-ttl", "0"},
-    {"repl-timeout", "30"},        {"tcp-keepalive", "60"},
-    {"shutdown-timeout", "5"},     {"latency-monitor-threshold", "100"},
-    {"slowlog-max-len", "1024"},   {"acllog-max-len", "1024"},
+    {"repl-diskless-sync", "yes"},
+    {"repl-diskless-sync-delay", "0"},
+    {"repl-backlog-ttl", "0"},
+    {"repl-timeout", "30"},
+    {"tcp-keepalive", "60"},
+    {"shutdown-timeout", "5"},
+    {"latency-monitor-threshold", "100"},
+    {"slowlog-max-len", "1024"},
+    {"acllog-max-len", "1024"},
 };
 
 // Redis 6.2 needs a line for each group of arguments: it ignores `save 900 1 300 10`.
@@ -258,6 +263,8 @@ absl::StatusOr<std::string> BuildConf(const ConfInput& input) {
   for (const auto& [name, value] : kPresets)
     if (s.parameters.count(name) == 0 && (input.unknown == nullptr || input.unknown->count(name) == 0))
       line(name, value);
+  const MemoryBudget budget = DeriveBudget(s.memory_limit, s.parameters);
+  for (const auto& [name, value] : budget.buffers) line(name, value);
   const auto replaced = [&](absl::string_view name) {
     return (name == "appendonly" && !input.appendonly.empty()) ||
            (name == "appendfilename" && !input.appendfilename.empty());
@@ -283,6 +290,7 @@ absl::StatusOr<std::string> BuildConf(const ConfInput& input) {
 std::string ConfPath(const Options& o) { return o.data_dir + ".conf"; }
 std::string AclPath(const Options& o) { return o.data_dir + ".acl"; }
 std::string SettingsPath(const Options& o) { return o.data_dir + ".settings.json"; }
+std::string RunningPath(const Options& o) { return o.data_dir + ".running.json"; }
 std::string TrialPath(const Options& o) { return o.data_dir + ".trial.conf"; }
 std::string AgentPasswordPath(const Options& o) { return o.data_dir + ".mainstay.secret"; }
 std::string DataStatePath(const Options& o) { return o.data_dir + ".mainstay.held.json"; }

@@ -61,6 +61,7 @@ std::string AofName(const Settings& settings);
 std::string ConfPath(const Options& o);
 std::string AclPath(const Options& o);
 std::string SettingsPath(const Options& o);
+std::string RunningPath(const Options& o);
 std::string TrialPath(const Options& o);
 std::string AgentPasswordPath(const Options& o);
 std::string DataStatePath(const Options& o);

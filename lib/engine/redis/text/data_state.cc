@@ -73,6 +73,7 @@ absl::StatusOr<DataState> Read(const JsonView& view) {
   MAINSTAY_ASSIGN_OR_RETURN(out.following, view.Int("following", 0, INT64_MAX));
   MAINSTAY_ASSIGN_OR_RETURN(out.term, view.Int("reign", 0, INT64_MAX));
   MAINSTAY_ASSIGN_OR_RETURN(out.term_from, view.Uint("reign_from", UINT64_MAX));
+  MAINSTAY_ASSIGN_OR_RETURN(out.maxmemory, view.IntOr("maxmemory", 0, INT64_MAX, 0));
   MAINSTAY_RETURN_IF_ERROR(ReadOnDisk(view, &out));
   return out;
 }
@@ -118,6 +119,7 @@ std::string EncodeDataState(const DataState& data) {
   j["following"] = data.following;
   j["reign"] = data.term;
   j["reign_from"] = data.term_from;
+  if (data.maxmemory > 0) j["maxmemory"] = data.maxmemory;
   OrderedJson& disk = j["disk"];
   disk["aof_age"] = static_cast<int>(data.aof_age);
   disk["aof_reign"] = data.aof_reach.term;

@@ -70,6 +70,7 @@ struct DataState {
   int64_t following = 0;             // its epoch
   int64_t term = 0;                  // the last epoch as replica or primary
   uint64_t term_from = 0;            // the position at which the data entered that term
+  int64_t maxmemory = 0;             // under which they grew, if the container has a limit; 0: none
   // After a handover: the final position of this member's term, and whether a replica had reached it.
   uint64_t closed_at = 0;
   bool handed_over = false;

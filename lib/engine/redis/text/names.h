@@ -1,6 +1,7 @@
 // Names of Mainstay's own users in a Redis server.
 //
 //   mainstay-agent                    the agent, over the unix socket
+//   mainstay-spare                    the agent too: may only restore mainstay-agent
 //   mainstay-peer                     agents of other members: may only read this server's status
 //   mainstay-repl-<cluster>-<epoch>   replicas: exists only in the primary of that epoch of that cluster
 //
@@ -19,6 +20,7 @@
 namespace mainstay::engine::redis {
 
 inline constexpr char kAgentUser[] = "mainstay-agent";
+inline constexpr char kSpareUser[] = "mainstay-spare";
 inline constexpr char kPeerUser[] = "mainstay-peer";
 inline constexpr char kReplicationPrefix[] = "mainstay-repl-";
 inline constexpr char kReserved[] = "mainstay-";  // prefix of user names

@@ -22,6 +22,7 @@ struct Settings {
   std::map<std::string, std::string> parameters;
   std::string users_file;    // ACL users of the clients; "" : the default user, without administration
   int32_t min_replicas = 0;  // min-replicas-to-write
+  int64_t memory_limit = 0;  // of the server's container, in bytes; 0: none
   Duration hung_after{};     // probe.hung_after; 0: not known
   Duration start_timeout = std::chrono::minutes(5);  // also bounded by the operation's deadline
   Duration stop_timeout = std::chrono::seconds(10);  // a stop with its last save, then kill
@@ -57,6 +58,8 @@ struct Options {
   std::function<void(int64_t normal, int64_t subscribers)> cut;  // reports disconnected clients; like `told`
   std::shared_ptr<std::atomic<int64_t>> own_kills;               // counts calls of CLIENT KILL; may be null
   std::function<std::string()> last_error;  // the last error in the server's log; may be empty
+  // Asks for a switchover to `successor`, as an administrator would; like `told`.
+  std::function<void(const election::Name& successor, const std::string& why)> switch_over;
   Settings settings;
 };
 

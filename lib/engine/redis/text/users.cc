@@ -270,13 +270,17 @@ AclRules AgentRules(const std::string& password) {
       "-@all",
       "+set",  // with eval: position_marks.h
       "+del"};
-  for (const char* command :
-       {"ping",        "info",         "role",          "replicaof",   "failover",    "client",
-        "eval",        "config|get",   "config|set",    "acl|setuser", "acl|deluser", "acl|users",
-        "acl|getuser", "acl|log",      "slowlog",       "latency",     "bgsave",      "bgrewriteaof",
-        "lastsave",    "memory|stats", "memory|doctor", "dbsize",      "command",     "script|kill"})
+  for (const char* command : {"ping",          "info",      "role",         "replicaof",   "failover",
+                              "client",        "eval",      "config|get",   "config|set",  "acl|setuser",
+                              "acl|deluser",   "acl|users", "acl|getuser",  "acl|log",     "slowlog",
+                              "latency",       "bgsave",    "bgrewriteaof", "lastsave",    "memory|stats",
+                              "memory|doctor", "dbsize",    "command",      "script|kill", "acl|list"})
     out.push_back(absl::StrCat("+", command));
   return out;
+}
+
+AclRules SpareRules(const std::string& password) {
+  return {"on", absl::StrCat(">", password), "resetkeys", "resetchannels", "-@all", "+acl|setuser"};
 }
 
 AclRules PeerRules(const std::string& password) {

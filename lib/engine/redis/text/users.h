@@ -78,6 +78,7 @@ AclUsers WhileLoading(AclUsers users);
 
 // Mainstay's own rules.
 AclRules AgentRules(const std::string& password);
+AclRules SpareRules(const std::string& password);
 AclRules PeerRules(const std::string& password);
 AclRules ReplicationRules(const std::string& password);
 

@@ -1,0 +1,172 @@
+// A server that gives the probe no INFO: is it busy, full, locked against the agent, or hung? Only the last is
+// a reason to kill it, and its data die with it. The others are saturated, with a warning.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/log.h"
+#include "lib/base/result.h"
+#include "lib/engine/redis/engine.h"
+
+namespace mainstay::engine::redis {
+
+using election::DbReport;
+using election::DbState;
+using election::Verdict;
+
+namespace {
+
+// A server that computes for this long without a single answer is probably in an endless loop.
+constexpr Duration kLongestCommand = std::chrono::minutes(5);
+
+constexpr char kPaused[] = "CLIENT PAUSE is blocking clients: run CLIENT UNPAUSE, or wait for its timeout";
+constexpr char kBusy[] = "long-running commands are blocking clients: see the server's slow log";
+constexpr char kComputes[] =
+    "Redis computes and answers no client: a long command is running. Wait for its end; the server's slow "
+    "log "
+    "names it then";
+constexpr char kScript[] =
+    "a script is blocking clients (BUSY): wait for its end, or run SCRIPT KILL (for a function FUNCTION "
+    "KILL)";
+constexpr char kStandsStill[] =
+    "Redis does not answer. A primary is killed for that only if a replica has its data, and not again right "
+    "after a failover: see `mainstay why`. Killing its process by hand loses what it alone has";
+
+// The warning for an error that the server answered; "" if it did not answer.
+std::string WhyProbeRefused(const absl::Status& status) {
+  const std::string code = RedisCode(status);
+  if (code.empty()) return "";
+  if (code == "BUSY") return kScript;
+  if (IsOutOfConnections(status))
+    return absl::StrCat("Redis refuses new clients and the agent, because it has reached maxclients: ",
+                        kFreeConnections);
+  if (IsDenied(status))
+    return absl::StrCat("Redis refuses the agent's user mainstay-agent (", status.message(),
+                        "), so it cannot be checked or switched over. Send ACL LOAD to it as an "
+                        "administrator, which restores the user");
+  return absl::StrCat("Redis cannot be checked (", status.message(), "): see its log");
+}
+
+}  // namespace
+
+// A new agent beside a server that does not answer. The shim drops its deadline when the process ends or is
+// demoted, so a deadline of this member's own term shows that this is still the process that was opened.
+// Without this the agent could not resume the term, and the shim would kill the server.
+void RedisEngine::AdoptSilentPrimary(const shim::State& state) {
+  if (accepted_starts_ == state.starts || !state.armed.has_value() || state.armed->epoch != data_.epoch ||
+      data_.following != 0 || data_.unopened || data_.reinit || data_.closed_at != 0)
+    return;
+  accepted_starts_ = state.starts;
+  if (!last_.writable) NoteOpen(data_.floor);
+}
+
+void RedisEngine::NoteOpen(uint64_t position) {
+  last_ = DbReport();
+  last_.writable = true;
+  last_.offset = position;
+}
+
+// The last report on this process stays valid until it answers again.
+void RedisEngine::RepeatLastReport(const shim::State& state, DbReport* report) {
+  AdoptSilentPrimary(state);
+  if (accepted_starts_ != state.starts) {
+    report->rolled_back = !report->empty && !data_.unopened;
+    return;
+  }
+  report->state = DbState::kRunning;
+  report->writable = last_.writable;
+  report->offset = last_.offset;
+  report->standbys = last_.standbys;
+  report->rolled_back = last_.rolled_back;
+  report->empty = last_.empty;
+}
+
+// Asks the shim again: the answer then covers just the time for which the probe has waited.
+bool RedisEngine::Computes(const shim::State& before) {
+  const auto state = shim_.GetState(BootClock().Now() + std::chrono::milliseconds(100));
+  return ((state.ok() ? state->flags : before.flags) & shim::wire::kComputing) != 0;
+}
+
+// `alive`: the warning if there is other proof that the server is alive; "" if not.
+void RedisEngine::ReportNoAnswer(const absl::Status& status, std::string alive, const shim::State& state,
+                                 DbReport* report) {
+  const MonoTime now = BootClock().Now();
+  report->state = DbState::kStarting;
+  RepeatLastReport(state, report);
+  if (absl::IsCancelled(status)) return;
+  if (std::string refused = WhyProbeRefused(status); !refused.empty()) {
+    alive = std::move(refused);
+    report->state = DbState::kRunning;
+  }
+  if (report->state != DbState::kRunning) return;
+  if (silent_since_.is_past() || !alive.empty()) silent_since_ = now;
+  if (alive.empty() && now - silent_since_ < kLongestCommand && Computes(state)) alive = kComputes;
+  report->verdict = alive.empty() ? Verdict::kHung : Verdict::kSaturated;
+  static LogLimiter limiter(std::chrono::seconds(30));
+  if (uint64_t held = 0; !alive.empty() && limiter.Allow(now, &held))
+    Log(LogLevel::kWarn, "redis", "Redis is blocking its clients", {{"remedy", alive}});
+  if (alive.empty() && now - silent_since_ < ActiveSettings().hung_after) return;
+  const std::lock_guard<std::mutex> guard(mutex_);
+  details_.problems = {alive.empty() ? kStandsStill : alive};
+}
+
+// Keeps the connection after a timeout: a server busy with long commands answers a new connection only after
+// three rounds of them, an open one after at most two. Sets `late` if the replies to an earlier probe arrive
+// now.
+absl::StatusOr<std::vector<Reply>> RedisEngine::AskProbe(MonoTime deadline, bool* late) {
+  const bool fresh = !probe_.open();
+  if (fresh) {
+    MAINSTAY_ASSIGN_OR_RETURN(Endpoint own, Own());
+    const Command login = {"AUTH", std::exchange(own.user, ""), own.password};
+    MAINSTAY_RETURN_IF_ERROR(probe_.Connect(own, deadline));
+    MAINSTAY_RETURN_IF_ERROR(probe_.Send({login}, deadline));
+  }
+  if (probe_.owed() > 0) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> before, probe_.Receive(deadline));
+    for (const Reply& reply : before) {
+      const absl::Status status = ToStatus(reply);
+      if (!absl::IsUnauthenticated(status) && !IsOutOfConnections(status)) continue;
+      probe_.Close();
+      return status;
+    }
+    *late = !fresh;
+  }
+  MAINSTAY_RETURN_IF_ERROR(
+      probe_.Send({{"INFO"}, {"CONFIG", "GET", "masteruser"}, {"DEL", kProbeKey}}, deadline));
+  return probe_.Receive(deadline);
+}
+
+// Returns the probe's replies, the first of which is INFO's text. Otherwise fills `report` with what is known
+// anyway.
+absl::StatusOr<std::vector<Reply>> RedisEngine::ProbeReplies(const shim::State& state, MonoTime deadline,
+                                                             DbReport* report) {
+  // Detects CLIENT PAUSE: it blocks every known command, but an unknown one is refused at once. A probe without
+  // a connection goes first, because the server may have only one to give.
+  Connection other(&canceller_);
+  if (silent_ && probe_.open() && other.Connect({options_.socket, "", 0, "", ""}, deadline).ok())
+    static_cast<void>(other.Send({{"mainstay"}}, deadline));
+  bool late = false;
+  absl::StatusOr<std::vector<Reply>> replies = AskProbe(deadline, &late);
+  if (replies.ok() && replies->front().is_error()) replies = ToStatus(replies->front());
+  if (!absl::IsCancelled(replies.status())) silent_ = absl::IsDeadlineExceeded(replies.status());
+  if (replies.ok()) {
+    silent_since_ = MonoTime();
+    return replies;
+  }
+  if (IsDenied(replies.status())) RestoreAgentUser(deadline);
+  const bool paused = silent_ && other.owed() > 0 && other.Receive(BootClock().Now()).ok();
+  ReportNoAnswer(replies.status(), late ? kBusy : paused ? kPaused : "", state, report);
+  return replies;
+}
+
+// Fails soon if the server is a primary that does not answer. While a request waits for it no probe runs, and
+// without probes the lease is not renewed.
+absl::Status RedisEngine::CheckAnswers(MonoTime deadline) {
+  if (!last_.writable) return absl::OkStatus();
+  const MonoTime soon = std::min(deadline, BootClock().Now() + std::chrono::milliseconds(400));
+  if (!silent_ && !absl::IsDeadlineExceeded(Ask({"PING"}, soon).status())) return absl::OkStatus();
+  return absl::UnavailableError(
+      absl::StrCat(options_.program, " does not answer now: see `mainstay status`"));
+}
+
+}  // namespace mainstay::engine::redis
