@@ -189,6 +189,7 @@ absl::Status Sidecar::Build() {
       std::make_unique<Driver>(BuildDriverOptions(config_, incarnation_.id()), parts, *std::move(memory));
   driver_->SetReload([this] { return Reload(); });
   api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
+  if (engine_.attach) engine_.attach(api_.get());
   BuildBackups();
   metrics_ = std::make_unique<DatabaseMetrics>(config_);
   absl::StatusOr<std::unique_ptr<ApiServers>> servers =
