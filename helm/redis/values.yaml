@@ -91,7 +91,8 @@ sentinel:
     loadBalancerSourceRanges: []
     externalTrafficPolicy: ""
 
-# -- CPU and memory of the server. Leave room above maxmemory: buffers of clients and replicas, and copies while it saves.
+# -- CPU and memory of the server. Unless you set maxmemory, it is half of the memory limit: buffers of clients and replicas, and copies
+# while it saves, come on top.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 1Gi}

@@ -162,6 +162,14 @@ class Redis(RedisCase):
             with self.subTest(restarting=restarting):
                 self.assertNotEqual(mark(*sets(restarting)), before)
 
+    def test_the_agent_is_told_the_memory_limit(self):
+        def told(*args):
+            env = by_name(self.pod(*args)["spec"]["initContainers"], "mainstay")["env"]
+            return [e["valueFrom"] for e in env if e["name"] == "MAINSTAY_REDIS_MEMORY_LIMIT"]
+        self.assertEqual(told(), [{"resourceFieldRef": {"containerName": "redis", "resource": "limits.memory", "divisor": "1"}}])
+        for none in ("resources.limits.memory=null", "resources.limits=null"):
+            self.assertEqual(told("--set", none), [])
+
     def test_parameters_keep_their_text(self):
         config = config_of(self.objects(*sets({"redis.parameters.hz": 100000000, "redis.parameters.appendonly": True, "redis.parameters.save": "",
                                                "redis.parameters.rdbcompression": False, "redis.parameters.active-defrag-ignore-bytes": "100mb"})))

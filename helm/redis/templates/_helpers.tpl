@@ -29,6 +29,10 @@
 {{- end -}}
 {{- end -}}
 {{- define "redis.replicationSecret" -}}{{ .Values.redis.existingSecret | default (printf "%s-replication" (include "mainstay.fullname" .)) }}{{- end -}}
+{{/* The memory limit of the server's container, as written; empty when there is none. */}}
+{{- define "redis.memoryLimit" -}}
+{{- with get (get (.Values.resources | default dict) "limits" | default dict) "memory" }}{{ if ne (toString .) "0" }}{{ . }}{{ end }}{{ end -}}
+{{- end -}}
 {{- define "redis.defaultRules" -}}~* &* +@all -@admin{{- end -}}
 
 {{/* Users that are not null or "". JSON. */}}

@@ -52,8 +52,14 @@ initContainers:
   {{- if $sentinelPassword }}
   {{- $mounts = append $mounts (dict "name" "sentinel" "mountPath" "/etc/mainstay/sentinel" "readOnly" true) }}
   {{- end }}
+  {{- $env := list (dict "name" "MAINSTAY_REDIS_DATA_DIR" "value" (include "redis.dataDir" .)) }}
+  {{- /* Not in the file: a running agent of an older version would refuse it. Without a limit Kubernetes would tell the node's memory. */}}
+  {{- if include "redis.memoryLimit" . }}
+  {{- $limit := dict "containerName" "redis" "resource" "limits.memory" "divisor" "1" }}
+  {{- $env = append $env (dict "name" "MAINSTAY_REDIS_MEMORY_LIMIT" "valueFrom" (dict "resourceFieldRef" $limit)) }}
+  {{- end }}
   {{- include "mainstay.agent.container" (dict "root" . "databasePort" 6379 "mounts" $mounts "agentPort" (include "redis.agentPort" . | fromJson)
-    "env" (list (dict "name" "MAINSTAY_REDIS_DATA_DIR" "value" (include "redis.dataDir" .)))) | nindent 2 }}
+    "env" $env) | nindent 2 }}
 containers:
   - name: redis
     image: {{ include "redis.image" . }}
