@@ -7,6 +7,7 @@ import time
 import procs
 from base import BOUND, main
 from redis_case import RedisCase
+from redis_harness import RedisCluster, RedisMember
 from redis_load import Resp, RespError, leave
 
 MB = 1 << 20
@@ -109,12 +110,26 @@ class CannotSave(Limits):
         self.assertEqual((able.ask("GET", "x"), able.ask("SET", "y", "1")), ("1", "OK"))
 
 
+class Limited(RedisMember):
+    memory_limit = "0"
+
+    def config(self):
+        out = super().config()
+        out["redis"]["memory_limit"] = self.memory_limit
+        return out
+
+
+class WithLimits(RedisCluster):
+    MEMBER = Limited
+
+
 class Memory(Limits):
+    CLUSTER = WithLimits
     OPTIONS = {"n": 3, "profile": "default", "parameters": {"save": ""}}
 
     def limit(self, megabytes):
         for m in self.c.members:
-            m.overrides["redis/memory_limit"] = f"{megabytes}MB"
+            m.memory_limit = f"{megabytes}MB"
             m.write_config()
             m.agent.kill()
             m.start_agent()

@@ -232,7 +232,7 @@ TEST(Conf, UsersWinOverPresets) {
   const auto conf = BuildConf({&o, &o.settings});
   ASSERT_TRUE(conf.ok());
   EXPECT_TRUE(absl::StrContains(*conf, "repl-backlog-size \"1gb\"\n"));
-  EXPECT_FALSE(absl::StrContains(*conf, "64mb"));
+  EXPECT_FALSE(absl::StrContains(*conf, "repl-backlog-size \"64mb\""));
 }
 
 TEST(Conf, AnAppendOnlyFileIsSwitchedOnLater) {
