@@ -39,13 +39,14 @@ void RedisEngine::NoteMaxmemory(const MemoryBudget& budget, const Info& info, Mo
     next.maxmemory = 0;
   } else if (r.role == Role::kPrimary || budget.maxmemory == 0) {
     next.maxmemory = info.memory->max;
-  } else if (const bool room = LeavesRoom(budget, *info.memory);
-             r.link_up && !IsDiverted(r) && now >= next_maxmemory_ask_ && !(room && maxmemory_asked_)) {
+  } else if (maxmemory_asked_ && LeavesRoom(budget, *info.memory)) {
+    next_maxmemory_ask_ = MonoTime();  // as soon as the room is gone
+  } else if (r.link_up && !IsDiverted(r) && now >= next_maxmemory_ask_) {
     const absl::StatusOr<Info> theirs = AskMember({r.primary_host, static_cast<uint16_t>(r.primary_port)},
                                                   std::min(deadline, now + std::chrono::milliseconds(200)));
     maxmemory_asked_ = theirs.ok() && theirs->memory.has_value();
     if (maxmemory_asked_) next.maxmemory = theirs->memory->max;
-    next_maxmemory_ask_ = now + seconds(!maxmemory_asked_ ? 5 : room ? 0 : 30);
+    next_maxmemory_ask_ = now + seconds(!maxmemory_asked_ ? 5 : LeavesRoom(budget, *info.memory) ? 0 : 30);
   }
   if (next.maxmemory != data_.maxmemory) Keep(next);
 }
