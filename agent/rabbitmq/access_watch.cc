@@ -50,13 +50,19 @@ struct AccessWatch::Shared : OutputThread {
   uint64_t offset = 0;
   audit::DroppedLines missing;
   LogLimiter limiter{std::chrono::minutes(1)};
+  absl::Status failed;  // in this round
+  FailureStreak failures;
 };
 
 // File names, oldest first. Each contains its hour, except for the file that 4.3 is writing now.
 std::vector<std::string> AccessWatch::Shared::Files() {
   std::vector<std::string> names;
   const std::unique_ptr<DIR, int (*)(DIR*)> d(opendir(options.dir.c_str()), &closedir);
-  if (d == nullptr) return names;  // the management plugin has not started yet
+  if (d == nullptr) {
+    // It is missing until the management plugin has started.
+    if (errno != ENOENT) failed.Update(ErrnoStatus(errno, "cannot open", options.dir));
+    return names;
+  }
   bool for_ever = false;
   while (const dirent* entry = readdir(d.get())) {
     if (absl::StartsWith(entry->d_name, kName)) names.emplace_back(entry->d_name);
@@ -70,9 +76,10 @@ std::vector<std::string> AccessWatch::Shared::Files() {
 void AccessWatch::Shared::Remove(const std::string& name) {
   const std::string path = absl::StrCat(options.dir, "/", name);
   uint64_t held = 0;
-  if (unlink(path.c_str()) != 0 && errno != ENOENT && limiter.Allow(BootClock().Now(), &held))
-    Log(LogLevel::kWarn, "audit", "a processed access log could not be deleted",
-        {{"error", ErrnoStatus(errno, "cannot remove", path)}});
+  if (unlink(path.c_str()) == 0 || errno == ENOENT) return;
+  const absl::Status error = ErrnoStatus(errno, "cannot remove", path);
+  if (limiter.Allow(BootClock().Now(), &held))
+    Log(LogLevel::kWarn, "audit", "a processed access log could not be deleted", {{"error", error}});
 }
 
 // The file that was read last, if it is still there; else the oldest.
@@ -176,6 +183,7 @@ bool AccessWatch::Shared::RunOnce() {
   const absl::StatusOr<std::string> lines = ReadOn();
   uint64_t held = 0;
   if (!lines.ok()) {
+    failed.Update(lines.status());
     if (limiter.Allow(BootClock().Now(), &held))
       Log(LogLevel::kWarn, "audit",
           "the HTTP access log cannot be read, so management requests are not audited",
@@ -203,7 +211,9 @@ bool AccessWatch::Shared::RunOnce() {
 void AccessWatch::Shared::Run() {
   while (!stopping) {
     TakeOptions();
-    if (!RunOnce()) Pause(options.interval);
+    const bool more = RunOnce();
+    failures.Add(std::string(std::exchange(failed, absl::OkStatus()).message()), BootClock().Now());
+    if (!more) Pause(options.interval);
   }
 }
 
@@ -213,6 +223,7 @@ AccessWatch::AccessWatch(AccessWatchOptions options, audit::Log* out)
 AccessWatch::~AccessWatch() { Stop(std::chrono::seconds(1)); }
 
 void AccessWatch::Configure(const LogRelayOptions& options) { shared_->Configure(options); }
+const FailureStreak& AccessWatch::failures() const { return shared_->failures; }
 void AccessWatch::Start() { OutputThread::Start(shared_, "http-access"); }
 bool AccessWatch::Stop(Duration patience) { return shared_->Stop(patience); }
 

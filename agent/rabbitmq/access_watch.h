@@ -5,13 +5,14 @@
 // polls every two seconds, forwards each line and deletes finished files. It saves its read position in the
 // same directory, so a restarted agent neither skips nor repeats lines.
 //
-// Thread rules: Configure from any thread; Start and Stop once, from the loop's.
+// Thread rules: Configure and failures from any thread; Start and Stop once, from the loop's.
 #ifndef MAINSTAY_AGENT_RABBITMQ_ACCESS_WATCH_H_
 #define MAINSTAY_AGENT_RABBITMQ_ACCESS_WATCH_H_
 
 #include <memory>
 #include <string>
 
+#include "agent/rabbitmq/node/failure_streak.h"
 #include "agent/sidecar/output_thread.h"
 
 namespace mainstay::agent {
@@ -34,6 +35,7 @@ class AccessWatch {
   void Start();
   // False: the thread did not end in time and was left behind.
   bool Stop(Duration patience);
+  const FailureStreak& failures() const;
 
  private:
   struct Shared;  // outlives a thread that was left behind

@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "agent/config/accepted.h"
 #include "agent/config/config_warnings.h"
 #include "agent/config/watch.h"
@@ -23,6 +25,7 @@
 #include "agent/rabbitmq/node/node.h"
 #include "agent/rabbitmq/node/standalone_node.h"
 #include "agent/rabbitmq/node/view.h"
+#include "agent/rabbitmq/output_warnings.h"
 #include "agent/rabbitmq/pod_event.h"
 #include "agent/rabbitmq/settings_validator.h"
 #include "agent/sidecar/assemble.h"
@@ -85,6 +88,7 @@ class RabbitAgent {
   void OnSignal(int signal);
   void Changed();
   void Show();
+  std::vector<std::string> OutputProblems() const;
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done);
   std::string Reload();
   int Finish();
@@ -113,10 +117,12 @@ class RabbitAgent {
   std::shared_ptr<rpc::TlsFiles> tls_;       // null: without TLS
   ThreadWorker volume_worker_{"volume", 4};  // also posts Kubernetes Events
   std::vector<std::string> dangers_;
+  std::vector<std::string> not_reloaded_;  // changed settings that need a new agent
   DiskSpace room_;
   std::unique_ptr<RabbitmqApi> api_;
   std::unique_ptr<EventWatch> events_;   // null: none are reported
   std::unique_ptr<AccessWatch> access_;  // null: there is no HTTP access log
+  std::shared_ptr<WatchedRelay> relay_;
   std::unique_ptr<metrics::Scraper> scraper_;
   std::unique_ptr<rabbitmq::DetailPages> pages_;
   std::unique_ptr<ApiServers> api_servers_;
@@ -190,8 +196,8 @@ absl::Status RabbitAgent::Build() {
     access_ = std::make_unique<AccessWatch>(AccessWatchOptions{dir}, outputs_->database_log());
     access_->Configure(RelayOptions(config_));
   }
-  scraper_ = std::make_unique<metrics::Scraper>(std::make_shared<rabbitmq::Relay>(RelayOf(config_)),
-                                                metrics::Scraper::Options());
+  relay_ = std::make_shared<WatchedRelay>(RelayOf(config_));
+  scraper_ = std::make_unique<metrics::Scraper>(relay_, metrics::Scraper::Options());
   pages_ = std::make_unique<rabbitmq::DetailPages>(rabbitmq::DetailPages::Options{.relay = RelayOf(config_)});
   MAINSTAY_ASSIGN_OR_RETURN(
       api_servers_,
@@ -242,12 +248,20 @@ int RabbitAgent::Run() {
 
 // ---- status ----
 
+std::vector<std::string> RabbitAgent::OutputProblems() const {
+  return OutputWarnings({.events = events_ == nullptr ? nullptr : &events_->failures(),
+                         .access_log = access_ == nullptr ? nullptr : &access_->failures(),
+                         .metrics = &relay_->failures()},
+                        *node_->View());
+}
+
 void RabbitAgent::Changed() {
   maintenance_->OnNode(*node_->View());
   definitions_manager_->OnNode();
   loader_->OnNode();
   validator_->OnNode(*node_->View());
-  const std::string key = ViewKey(*node_->View()) + maintenance_->ShownKey();
+  const std::string key =
+      absl::StrCat(ViewKey(*node_->View()), maintenance_->ShownKey(), OutputProblems().size());
   if (key == shown_key_ && loop_.Now() - shown_at_ < kShowEvery) return;
   shown_key_ = key;
   Show();
@@ -261,17 +275,22 @@ void RabbitAgent::Show() {
   rpc::BrokerView broker = ShowBroker(*node, config_.rabbitmq.node);
   definitions_manager_->Fill(&broker);
   view.broker = std::make_shared<const rpc::BrokerView>(std::move(broker));
+  for (std::string& r : definitions_manager_->Risks()) view.risks.push_back(std::move(r));
+  for (std::string& w : OutputProblems()) view.warnings.push_back(std::move(w));
   for (std::string& w : loader_->Warnings()) view.warnings.push_back(std::move(w));
   for (const std::string& problem : settings_->Problems())
     view.warnings.push_back(WithSettingOrigin(problem, origins_) + ".");
   for (const std::string& doubt : ConfigWarnings(config_))
     view.warnings.push_back(WithSettingOrigin(doubt, origins_));
   view.warnings.insert(view.warnings.end(), dangers_.begin(), dangers_.end());
-  view.database.pending_restart = settings_->Pending();
+  view.database.pending_restart = node_->PendingSettings();
   view.disk_total = room_.total;
   view.disk_free = room_.free;
   view.decisions.assign(journal_->decisions().begin(), journal_->decisions().end());
   if (!refused_.empty()) view.warnings.push_back(RefusedWarning(refused_));
+  if (!not_reloaded_.empty())
+    view.risks.push_back(absl::StrCat("the agent must be restarted for the change of ",
+                                      absl::StrJoin(not_reloaded_, ", "), " (the broker keeps running)"));
   view.started_at = started_at_;
   maintenance_->FillStatus(&view);
   shown_at_ = loop_.Now();
@@ -327,6 +346,9 @@ std::string RabbitAgent::Reload() {
     return refused_;
   }
   refused_.clear();
+  not_reloaded_.clear();
+  for (const ConfigChange::Item& item : next->change.items)
+    if (!item.reloadable) not_reloaded_.push_back(item.path);
   outputs_->Configure(config_);
   if (access_ != nullptr) access_->Configure(RelayOptions(config_));
   node_->Configure(config_);

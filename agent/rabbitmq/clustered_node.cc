@@ -144,6 +144,8 @@ void ClusteredNode::Begin(NodeControl* node) {
     Log(LogLevel::kError, "rabbitmq",
         "cluster maintenance could not start; fix the error and restart the agent", {{"error", status}});
     node_->SetActivity(std::string(status.message()));
+    not_started_ = absl::StrCat("cluster maintenance could not start: ", status.message(),
+                                "; fix that and restart the agent");
     maintainer_.reset();
   }
 }
@@ -152,14 +154,23 @@ void ClusteredNode::Begin(NodeControl* node) {
 void ClusteredNode::Configure(const Config& config) {
   parts_.peers->SetAddresses(ConfiguredPeers(config));
   if (maintainer_ == nullptr) return;
-  if (const absl::Status status = maintainer_->SetMembers(MembersOf(config)); !status.ok())
-    Log(LogLevel::kError, "rabbitmq",
-        "cluster maintenance keeps its previous members; fix `members` and reload", {{"error", status}});
+  const absl::Status status = maintainer_->SetMembers(MembersOf(config));
+  members_refused_ = status.ok()
+                         ? ""
+                         : absl::StrCat("cluster maintenance keeps its previous members: ", status.message(),
+                                        "; fix `members` and reload");
+  if (!status.ok()) Log(LogLevel::kError, "rabbitmq", members_refused_);
 }
 
 void ClusteredNode::OnNode(const NodeView& view) {
   if (maintainer_ == nullptr) return;
   const MaintainerStatus s = maintainer_->Status();
+  const MonoTime now = parts_.loop->Now();
+  std::string trouble = s.trouble.empty() ? s.broker_problem : s.trouble;
+  if (trouble.empty() && !maintainer_->Facts().ok())
+    trouble = "its thread does not return; check the volumes of the data and the lock";
+  trouble_.Add(std::move(trouble), now);
+  queue_doubt_.Add(s.queue_doubt, now);
   node_->SetWaitingForCluster(view.blank && absl::StartsWith(s.own_row, "wait."));
   node_->SetActivity(s.own_row == "run" ? "" : s.own_sentence);
   node_->SetOutOfService(s.in_service ? "" : s.own_sentence);
@@ -215,6 +226,10 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
     return done(
         {AdminStatus::kRefused, absl::StrCat(config_.name, " was removed from the cluster: `mainstay reinit ",
                                              config_.name, "` adds it again, without its data")});
+  const std::string obstacle = node_->View()->restart_obstacle;
+  if (!obstacle.empty() &&
+      (command.verb == rpc::AdminVerb::kRestart || command.verb == rpc::AdminVerb::kReinit))
+    return done({AdminStatus::kRefused, obstacle});
   // On a blank member, reinit applies to the whole cluster, so the leader decides.
   const bool reinitialize = command.verb == rpc::AdminVerb::kReinit && s.facts.blank;
   if (const char* accepted = reinitialize ? nullptr : SubmitLocalRequest(command))
@@ -251,7 +266,17 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
             std::move(done));
 }
 
+std::vector<std::string> ClusteredNode::Warnings() const {
+  std::vector<std::string> out = {not_started_, members_refused_};
+  if (const std::string error = trouble_.Lasting(); !error.empty())
+    out.push_back(
+        absl::StrCat("cluster maintenance keeps failing, so restarts and repairs may not go on: ", error));
+  std::erase(out, "");
+  return out;
+}
+
 void ClusteredNode::FillStatus(rpc::StatusView* view) {
+  for (std::string& warning : Warnings()) view->warnings.push_back(std::move(warning));
   if (maintainer_ == nullptr) return;
   const MaintainerStatus s = maintainer_->Status();
   view->leader = s.leading ? config_.name : s.leader;
@@ -265,12 +290,14 @@ void ClusteredNode::FillStatus(rpc::StatusView* view) {
   broker->requested = s.requested;
   view->broker = std::move(broker);
   view->risks.insert(view->risks.end(), s.findings.begin(), s.findings.end());
+  // A risk and no warning: after a restart, replicas may need minutes.
+  if (std::string doubt = queue_doubt_.Lasting(); !doubt.empty()) view->risks.push_back(std::move(doubt));
 }
 
 std::string ClusteredNode::ShownKey() const {
   if (maintainer_ == nullptr) return "";
   const MaintainerStatus s = maintainer_->Status();
-  std::string key = absl::StrCat(s.leading, s.leader, ";");
+  std::string key = absl::StrCat(s.leading, s.leader, Warnings().size(), queue_doubt_.Lasting().empty(), ";");
   for (const std::string& w : WorkSentences(s)) absl::StrAppend(&key, w, ";");
   return key;
 }

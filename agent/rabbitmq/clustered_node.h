@@ -12,6 +12,7 @@
 
 #include "agent/config/config.h"
 #include "agent/driver/loop.h"
+#include "agent/rabbitmq/node/failure_streak.h"
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/rabbitmq/peer_facts.h"
 #include "agent/rabbitmq/shim_broker.h"
@@ -56,6 +57,7 @@ class ClusteredNode : public Maintenance {
 
  private:
   rabbitmq::cluster::MaintainerOptions MakeOptions();
+  std::vector<std::string> Warnings() const;
   // Submits a command for this member's own broker and returns the reply text; null for other commands.
   const char* SubmitLocalRequest(const rpc::AdminCommand& command);
   void AskLeader(rabbitmq::cluster::Request request, std::function<void(rpc::AdminAnswer)> done);
@@ -66,6 +68,8 @@ class ClusteredNode : public Maintenance {
   std::unique_ptr<ShimBroker> broker_;
   std::shared_ptr<rabbitmq::cluster::Maintainer> maintainer_;
   NodeControl* node_ = nullptr;
+  std::string not_started_, members_refused_;  // warnings
+  FailureStreak trouble_, queue_doubt_;
   std::function<void()> may_stop_;  // set while the container terminates and its broker still runs
 };
 

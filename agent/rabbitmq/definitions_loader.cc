@@ -20,12 +20,23 @@ constexpr size_t kMaxFile = size_t{64} << 20;
 constexpr size_t kMaxName = 4096;
 constexpr size_t kMaxWarnings = 20;
 constexpr size_t kInEvent = 3;
-constexpr Duration kAgain = std::chrono::seconds(60);  // retry interval after a problem
+constexpr Duration kAgain = std::chrono::seconds(60);  // between looks at the file, and after a problem
 
 std::string NameIn(const std::string& file) {
   if (file.empty()) return "";
   const auto text = ReadTextFile(file, kMaxName);
   return text.ok() ? std::string(absl::StripAsciiWhitespace(*text)) : "";
+}
+
+// How the next start would differ from the import of `report`; "": not at all.
+std::string Outdated(const std::string& file, const rabbitmq::LoadReport& report) {
+  const auto text = ReadTextFile(file, kMaxFile);
+  if (!text.ok())
+    return absl::StrCat("the next start cannot load rabbitmq.definitions_file: ", text.status().message());
+  if (report.source.empty() || report.source == rabbitmq::SourceOf(*text)) return "";
+  return absl::StrCat(file,
+                      " has changed since this broker loaded it, and its next start loads it again; restart "
+                      "the broker when you want that");
 }
 
 }  // namespace
@@ -38,7 +49,7 @@ void DefinitionsLoader::Begin() {
     parts_.node->SetLoading(absl::StrCat("loading the definitions of ", config_.definitions_file));
 }
 
-// Runs on the worker. If `known` is set, the import is done: only recheck the missing objects.
+// Runs on the worker. If `known` is set, the import is done: only recheck the missing objects and the file.
 DefinitionsLoader::Result DefinitionsLoader::Work(const RabbitmqConfig& config,
                                                   std::optional<rabbitmq::LoadReport> known) {
   Result out;
@@ -54,6 +65,7 @@ DefinitionsLoader::Result DefinitionsLoader::Work(const RabbitmqConfig& config,
     // The definitions are loaded; a failed recheck is retried later.
     if (!known->refused.empty()) rabbitmq::Recheck(&declarer, &*known).IgnoreError();
     out.status = absl::OkStatus();
+    out.outdated = Outdated(config.definitions_file, *known);
     out.report = std::move(known);
     return out;
   }
@@ -65,6 +77,7 @@ DefinitionsLoader::Result DefinitionsLoader::Work(const RabbitmqConfig& config,
   out.status = report.status();
   if (!report.ok()) return out;
   out.report = *std::move(report);
+  out.report->source = rabbitmq::SourceOf(*text);
   out.loaded = true;
   // If this fails, the next agent imports them again, which is harmless.
   rabbitmq::KeepReport(&session, *out.report).IgnoreError();
@@ -78,6 +91,7 @@ void DefinitionsLoader::OnNode() {
     run_ = view->starts;
     report_.reset();
     problem_.clear();
+    outdated_.clear();
     due_ = MonoTime();
     Begin();
   }
@@ -85,7 +99,6 @@ void DefinitionsLoader::OnNode() {
   const bool up = view->running && !view->facts.answered.is_past() &&
                   view->facts.boot == rabbitmq::BootState::kReady && !view->facts.draining.value_or(false);
   if (worker_ != nullptr || !up || now < due_) return;
-  if (report_ && report_->refused.empty() && problem_.empty()) return;
   due_ = now + kAgain;
   worker_ = std::make_unique<ThreadWorker>("definitions", 1);
   worker_->Run(
@@ -108,6 +121,7 @@ void DefinitionsLoader::Ended(const Result& result) {
     Log(LogLevel::kWarn, "rabbitmq", "the definitions could not be loaded",
         {{"file", config_.definitions_file}, {"error", result.status}});
   if (result.report) report_ = result.report;
+  outdated_ = result.outdated;
   if (result.loaded) LogLoaded();
   // Become ready even after a failure: a broker without definitions is better than no broker.
   parts_.node->SetLoading("");
@@ -151,6 +165,12 @@ std::vector<std::string> DefinitionsLoader::Sentences(const RabbitmqConfig& conf
 std::vector<std::string> DefinitionsLoader::Warnings() const {
   std::vector<std::string> out;
   if (report_) out = Sentences(config_, *report_, kMaxWarnings);
+  if (report_ && !report_->unverified.empty())
+    out.push_back(absl::StrCat(
+        "it is not known whether the definitions of ", config_.definitions_file,
+        " were all loaded: ", report_->unverified,
+        "; compare them with `rabbitmqctl export_definitions`, then leave rabbitmq.definitions_file out"));
+  if (!outdated_.empty()) out.push_back(outdated_);
   if (!problem_.empty())
     out.push_back(
         absl::StrCat("the definitions of ", config_.definitions_file, " are not loaded: ", problem_));

@@ -36,7 +36,7 @@ class DefinitionsLoader {
   void Begin();
   // Call after each poll of the node; starts any work that is due.
   void OnNode();
-  // One warning per rejected definition, and one if the import failed altogether.
+  // One warning per rejected definition, and one if the import failed, is unverified, or its file has changed.
   std::vector<std::string> Warnings() const;
   // False: a thread was left behind.
   bool End(Duration patience);
@@ -46,6 +46,7 @@ class DefinitionsLoader {
     absl::Status status;
     std::optional<rabbitmq::LoadReport> report;
     bool loaded = false;  // by this call, not by an earlier agent
+    std::string outdated;
   };
   static Result Work(const RabbitmqConfig& config, std::optional<rabbitmq::LoadReport> known);
   static std::vector<std::string> Sentences(const RabbitmqConfig& config, const rabbitmq::LoadReport& report,
@@ -61,6 +62,7 @@ class DefinitionsLoader {
   MonoTime due_;
   std::optional<rabbitmq::LoadReport> report_;  // empty until imported for this broker run
   std::string problem_;
+  std::string outdated_;  // how the next start will differ
 };
 
 }  // namespace mainstay::agent

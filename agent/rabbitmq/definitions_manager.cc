@@ -28,6 +28,10 @@ namespace {
 
 constexpr size_t kMaxReported = 200;  // sentences that are shown or logged at a time
 constexpr size_t kMaxSecret = 4096;   // bytes of a file with a name or a password
+// How often the newest backup is looked for: one that failed or has vanished is made without a whole
+// interval's delay.
+constexpr Duration kBackupLook = std::chrono::minutes(1);
+constexpr Duration kJobStuck = std::chrono::minutes(5);
 
 absl::StatusOr<std::string> ReadSecret(const std::string& path) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string bytes, ReadSecretFile(path, kMaxSecret));
@@ -70,6 +74,7 @@ struct DefinitionsManager::Result {
   absl::Status status;
   std::optional<rabbitmq::UpkeepReport> report;
   std::optional<rabbitmq::Backup> backup;
+  bool backups_gone = false;
   std::optional<std::vector<std::string>> flags_off;
 };
 
@@ -139,10 +144,11 @@ DefinitionsManager::Result DefinitionsManager::OfBackup(const Job& job) {
   Result out;
   const RabbitmqConfig& c = job.config;
   if (job.by_schedule) {
-    // A new leader resumes the schedule from the newest backup in its directory.
+    // The schedule follows from the newest backup in the directory, also for a new leader.
     const auto there = rabbitmq::ListBackups(c.backup_dir);
     const int64_t now = UnixMillis(),
                   interval = std::chrono::duration_cast<std::chrono::milliseconds>(c.backup_interval).count();
+    out.backups_gone = there.ok() && there->empty();
     if (there.ok() && !there->empty() && there->front().unix_ms <= now &&
         now - there->front().unix_ms < interval) {
       out.backup = there->front();
@@ -206,6 +212,7 @@ DefinitionsManager::Result DefinitionsManager::OfFlags(const Job& job, bool enab
 
 void DefinitionsManager::Begin(BrokerTask task, bool by_schedule, const std::string& definitions, Done done) {
   Job job{task, by_schedule, config_, parts_.node->View()->members, definitions, idle_since_};
+  job_began_ = parts_.loop->Now();
   worker_ = std::make_unique<ThreadWorker>("housekeeping", 1);
   worker_->Run([this, loop = parts_.loop, job = std::move(job), done = std::move(done)] {
     loop->Post([this, result = Work(job), done] { Ended(result, done); });
@@ -222,7 +229,7 @@ void DefinitionsManager::OnNode() {
     check_due_ = now + config_.topology_interval;
     Begin(config_.topology_apply ? BrokerTask::kApplyTopology : BrokerTask::kTopology, true, "", nullptr);
   } else if (!config_.backup_dir.empty() && now >= backup_due_) {
-    backup_due_ = now + config_.backup_interval;
+    backup_due_ = now + std::min(config_.backup_interval / 4, kBackupLook);
     Begin(BrokerTask::kBackup, true, "", nullptr);
   }
 }
@@ -278,6 +285,7 @@ void DefinitionsManager::Ended(const Result& r, const Done& done) {
   }
   if (topology && !r.status.ok()) drift_.reset();
   if (r.flags_off) flags_off_ = r.flags_off;
+  if (r.backups_gone) backup_unix_ms_.reset();
   if (r.backup) backup_unix_ms_ = r.backup->unix_ms;
   if (r.report) {
     drift_ = r.answer.left;
@@ -314,6 +322,26 @@ void DefinitionsManager::Fill(rpc::BrokerView* view) const {
   if (flags_off_ && !flags_off_->empty())
     out.push_back(absl::StrCat("feature flags that are off: ", absl::StrJoin(*flags_off_, ", "),
                                "; after an upgrade of all members: `mainstay broker flags --enable`"));
+}
+
+std::vector<std::string> DefinitionsManager::Risks() const {
+  std::vector<std::string> out;
+  if (!parts_.leads()) return out;
+  if (!topology_problem_.empty())
+    out.push_back(
+        absl::StrCat("rabbitmq.topology_file cannot be compared with the broker: ", topology_problem_));
+  if (drift_ && !drift_->empty())
+    out.push_back(
+        absl::StrCat("the broker differs from rabbitmq.topology_file (", drift_->front(),
+                     "); `mainstay broker topology` lists all differences, and --apply repairs them"));
+  if (!backup_problem_.empty())
+    out.push_back(
+        absl::StrCat("the definitions cannot be backed up to ", config_.backup_dir, ": ", backup_problem_));
+  if (worker_ != nullptr && parts_.loop->Now() - job_began_ > kJobStuck)
+    out.emplace_back(
+        "the definitions are neither compared nor backed up, because a job has not returned for minutes; "
+        "check the volumes of rabbitmq.backup_dir and topology_file");
+  return out;
 }
 
 void DefinitionsManager::WriteMetrics(metrics::Writer& w) const {

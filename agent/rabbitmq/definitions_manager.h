@@ -40,6 +40,8 @@ class DefinitionsManager {
   void OnNode();
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done);
   void Fill(rpc::BrokerView* view) const;
+  // What fails or differs, for `mainstay status --check=all`.
+  std::vector<std::string> Risks() const;
   void WriteMetrics(metrics::Writer& w) const;
   // False: a thread was left behind.
   bool End(Duration patience);
@@ -63,6 +65,7 @@ class DefinitionsManager {
   std::unique_ptr<ThreadWorker> worker_;  // null while idle
   bool ended_ = false;
   MonoTime check_due_, backup_due_;
+  MonoTime job_began_;
 
   // Latest results; cleared when this member stops being the leader.
   std::optional<std::vector<std::string>> drift_;

@@ -37,10 +37,11 @@ struct EventWatch::Shared : OutputThread {
   ProbeError Open();
   ProbeError Serve();
   bool WriteAudit(const Event& event);
-  void SetConnectionState(bool connected, std::string problem);
+  void SetConnected(bool connected);
 
   const EventWatchOptions options;
   amqp::Connection connection;
+  FailureStreak failures;
 
   mutable std::mutex mutex;
   Counts counts;
@@ -61,10 +62,9 @@ void EventWatch::Shared::Close() {
   connection.CloseGracefully(BootClock().Now() + milliseconds(200));
 }
 
-void EventWatch::Shared::SetConnectionState(bool connected, std::string problem) {
+void EventWatch::Shared::SetConnected(bool connected) {
   const std::lock_guard<std::mutex> lock(mutex);
   counts.connected = connected;
-  counts.problem = std::move(problem);
 }
 
 ProbeError EventWatch::Shared::Open() {
@@ -131,17 +131,20 @@ void EventWatch::Shared::Run() {
     ProbeError t = Open();
     if (t.ok()) {
       pause = kFirstPause;
-      SetConnectionState(true, "");
+      SetConnected(true);
+      failures.Add("", BootClock().Now());
       t = Serve();
     }
     Close();
     if (stopping) break;
-    SetConnectionState(false, t.text);
+    SetConnected(false);
+    const std::string why = absl::StrCat(amqp::ToString(t.failure), ": ", t.text);
+    failures.Add(why, BootClock().Now());
     // The health probe already reports a broker that is down.
     uint64_t held = 0;
     if (t.failure != amqp::Failure::kRefused && limiter.Allow(BootClock().Now(), &held))
       Log(LogLevel::kWarn, "audit", "the broker's events cannot be read",
-          {{"why", absl::StrCat(amqp::ToString(t.failure), ": ", t.text)}, {"queue", options.queue.name}});
+          {{"why", why}, {"queue", options.queue.name}});
     Pause(pause);
     pause = std::min(pause * 2, kLastPause);
   }
@@ -154,6 +157,8 @@ EventWatch::~EventWatch() { Stop(seconds(1)); }
 
 void EventWatch::Start() { OutputThread::Start(shared_, "broker-events"); }
 bool EventWatch::Stop(Duration patience) { return shared_->Stop(patience); }
+
+const FailureStreak& EventWatch::failures() const { return shared_->failures; }
 
 EventWatch::Counts EventWatch::counts() const {
   const std::lock_guard<std::mutex> lock(shared_->mutex);

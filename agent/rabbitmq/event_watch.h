@@ -5,7 +5,7 @@
 // Runs on a low-priority thread that sleeps while idle. If standard output blocks, the thread waits and the
 // broker buffers up to SharedQueue::max_length events.
 //
-// Thread rules: counts() from any thread; Start and Stop once, from the loop's.
+// Thread rules: counts() and failures() from any thread; Start and Stop once, from the loop's.
 #ifndef MAINSTAY_AGENT_RABBITMQ_EVENT_WATCH_H_
 #define MAINSTAY_AGENT_RABBITMQ_EVENT_WATCH_H_
 
@@ -15,6 +15,7 @@
 #include <string>
 
 #include "agent/config/config.h"
+#include "agent/rabbitmq/node/failure_streak.h"
 #include "agent/sidecar/output_thread.h"
 #include "lib/metrics/metrics.h"
 #include "lib/rabbitmq/amqp/connection.h"
@@ -44,9 +45,9 @@ class EventWatch {
   struct Counts {
     std::map<std::string, uint64_t> events;  // by audit::RabbitEventName
     bool connected = false;                  // consuming, or standing by as an inactive consumer
-    std::string problem;                     // why it is not connected
   };
   Counts counts() const;
+  const FailureStreak& failures() const;
 
  private:
   struct Shared;  // outlives a thread that was left behind

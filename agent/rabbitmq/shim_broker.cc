@@ -25,7 +25,9 @@ absl::StatusOr<rabbitmq::cluster::BrokerControl::Process> ShimBroker::GetProcess
   pause_.Saw(state.running(), BootClock().Now());
   // The run's id does not change when only the agent restarts.
   if (!state.running()) return Process{};
-  return Process{true, absl::StrCat(absl::Hex(state.nonce), "-", state.starts)};
+  const NodeControl* const node = *node_;
+  return Process{true, absl::StrCat(absl::Hex(state.nonce), "-", state.starts),
+                 node != nullptr && !node->View()->restart_obstacle.empty()};
 }
 
 absl::Status ShimBroker::OnLoop(std::function<void(NodeControl*, NodeControl::Done)> what, Duration timeout) {

@@ -19,7 +19,7 @@ namespace mainstay::agent {
 
 class ShimBroker : public rabbitmq::cluster::BrokerControl {
  public:
-  // `node` is used on the loop alone, until Close.
+  // `node` is used until Close, and but for its View on the loop alone.
   ShimBroker(Loop* loop, NodeControl* node, const std::string& socket, Duration stop_patience);
 
   absl::StatusOr<Process> GetProcess() override;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 
+#include "lib/rabbitmq/control/inspection.h"
 #include "lib/rabbitmq/control/parse.h"
 #include "lib/rabbitmq/control/queues.h"
 #include "lib/rabbitmq/control/traits.h"
@@ -26,6 +27,7 @@ inline void FuzzAnswers(const erlang::Term& t, const std::string& text) {
   (void)ParseMemberChanges(t);
   (void)ParseFeatureFlags(t);
   (void)ParseDone(t);
+  (void)ParseInspection(t);
   (void)ParseVersion(t.Words());
   (void)ParseProgress(t);
   (void)ParseStreamProgress(t);

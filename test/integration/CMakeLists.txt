@@ -44,6 +44,8 @@ set_tests_properties(versions_turn PROPERTIES TIMEOUT 280 LABELS versions RUN_SE
   ENVIRONMENT "MAINSTAY_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 # Settings that it refuses.
 mainstay_cluster_test(rabbit_inputs 1200 clusters)
+# What `status --check=all` finds beside a node that calls itself well; the rotation of the cookie.
+mainstay_cluster_test(rabbit_status 1200 clusters)
 # What machines and networks do to them, each in a network of its own.
 mainstay_cluster_test(rabbit_faults 2400 clusters)
 # Label clusters: `./dev test clusters`, run by name and before anything is called resolved.

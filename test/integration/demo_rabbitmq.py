@@ -225,10 +225,12 @@ def run(o):
             scratch.keep()
         agents = RabbitAgents(scratch, term_wait=60)
         out(f"3 members of RabbitMQ ({sbin()}), in {scratch.path}")
+        for p in agents.pods:
+            p.add_user_at_boot()
         agents.start()
         with Progress("bootstrapping the cluster", lambda: agents.health_problem()[:80]):
             agents.wait_healthy()
-            agents.pods[0].add_user()  # of the agents' probe
+            agents.pods[0].wait_green()
         out(f"ready after {time.monotonic() - began:.0f} s\n")
         out(status_text(agents))
         load = Load([p.node.port for p in agents.pods])

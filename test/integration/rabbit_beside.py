@@ -11,12 +11,13 @@
 import json
 import os
 import pwd
+import subprocess
 import urllib.error
 import urllib.request
 
 import procs
 from rabbit_probe_tool import read_loosely
-from rabbit_servers import LOOPBACK, PATH, Node, free_ports, sbin, wait
+from rabbit_servers import LOOPBACK, PATH, Node, free_ports, sbin, wait, wait_well
 from scrape import get
 
 BUILD = os.environ.get("MAINSTAY_BUILD", os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "release"))
@@ -156,6 +157,11 @@ class Beside:
     def status(self):
         return json.loads(self.get("/status")[1])
 
+    def check(self):
+        """(exit status, output) of `mainstay status --check=all`, the output in one line."""
+        done = subprocess.run([AGENT, "status", "--check=all", "--address", self.admin], capture_output=True, text=True, timeout=30, check=False)
+        return done.returncode, " ".join((done.stdout + done.stderr).split())
+
     def state(self):
         try:
             return self.status()["broker"]["state"]
@@ -189,6 +195,32 @@ class Beside:
         self.node.ctl("add_user", USER, PASSWORD)
         self.node.ctl("set_permissions", "-p", VHOST, USER, *PROBE_RIGHTS)
         self.node.ctl("set_permissions", "-p", "/", USER, *EVENT_RIGHTS)
+
+    def add_user_at_boot(self):
+        """As the chart does: the user exists before the agent's first login. RabbitMQ then creates no guest by itself."""
+        def rights(user, vhost, patterns):
+            return {"user": user, "vhost": vhost, **dict(zip(("configure", "write", "read"), patterns))}
+        definitions = {"vhosts": [{"name": "/"}, {"name": VHOST}],
+                       "users": [{"name": "guest", "password": "guest", "tags": "administrator"}, {"name": USER, "password": PASSWORD, "tags": ""}],
+                       "permissions": [rights("guest", "/", [".*"] * 3), rights(USER, VHOST, PROBE_RIGHTS), rights(USER, "/", EVENT_RIGHTS)]}
+        path = self.write("users.json", json.dumps(definitions), 0o600)
+        self.overrides["rabbitmq/parameters"] = {**self.config()["rabbitmq"]["parameters"], "load_definitions": path}
+
+    def wait_green(self, timeout=90):
+        def trouble():
+            code, text = self.check()
+            return text if code else ""
+        wait_well("status --check=all passes", trouble, timeout, [self])
+
+    def wait_told(self, *words, timeout=90):
+        """Until `status --check=all` fails and has all the words; its output."""
+        said = [""]
+
+        def missing():
+            code, said[0] = self.check()
+            return "" if code and all(w in said[0] for w in words) else said[0]
+        wait_well(f"status tells of {words}", missing, timeout, [self])
+        return said[0]
 
     def tail(self, size=3000):
         out = ""

@@ -33,6 +33,7 @@ class DemoRabbitmq(unittest.TestCase):
             self.assertGreater(s["confirmed"], 20)
             self.assertTrue(s["leader"] and s["why"])
         self.assertNotIn("\x1b", run.stdout)
+        self.assertNotIn("Warning", run.stdout, "the first status is green")
         scratch = re.search(r"/tmp/mainstay-\w+", run.stdout).group()
         self.assertFalse(os.path.exists(scratch))
         self.assertEqual(test_demo.started_by(scratch), [])

@@ -115,6 +115,12 @@ void BrokerProcess::Start(const rabbitmq::StartPlan& plan, Done done) {
       std::move(done));
 }
 
+rabbitmq::ConfInput BrokerProcess::NextConf() const {
+  rabbitmq::ConfInput next = conf_;
+  next.parameters = settings_->Next().parameters;
+  return next;
+}
+
 void BrokerProcess::Stop(Duration patience, Done done) {
   Run(
       "broker.stop", absl::StrCat("stop ", config_.node),

@@ -32,6 +32,8 @@ class BrokerProcess {
 
   void Start(const rabbitmq::StartPlan& plan, Done done);
   void Stop(Duration patience, Done done);
+  // The input of the next start's rabbitmq.conf.
+  rabbitmq::ConfInput NextConf() const;
   bool busy() const { return busy_; }
   // False: something hangs and its thread was left behind.
   bool End(Duration patience);

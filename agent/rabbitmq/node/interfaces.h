@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -27,14 +28,16 @@ struct NodeView {
   rabbitmq::Facts facts;
   rabbitmq::NodeHealth health;
   bool shim_connected = false;
-  bool running = false;              // its process, as the shim says
-  bool blank = false;                // there is no data
-  bool pod_ending = false;           // its container is terminating
-  uint64_t starts = 0;               // counts runs, started or found running; identifies a run
-  std::string version;               // "3.10.8"; "" : not known
-  std::string cluster_id;            // "" : not known
-  rabbitmq::ClusterMembers members;  // as the node last reported them
-  int failed_starts = 0;             // consecutive exits before it was ready
+  bool running = false;                   // its process, as the shim says
+  bool blank = false;                     // there is no data
+  bool pod_ending = false;                // its container is terminating
+  uint64_t starts = 0;                    // counts runs, started or found running; identifies a run
+  std::string version;                    // "3.10.8"; "" : not known
+  std::string cluster_id;                 // "" : not known
+  rabbitmq::ClusterMembers members;       // as the node last reported them
+  int failed_starts = 0;                  // consecutive exits before it was ready
+  std::optional<MonoTime> running_since;  // since when its state has been `running`
+  std::string restart_obstacle;           // why it could not rejoin its cluster after a restart; "": it could
 };
 
 // Controls the local node. View may be called from any thread; all other calls and callbacks run on the loop.

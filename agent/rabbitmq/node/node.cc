@@ -39,6 +39,7 @@ erlang::ClientOptions ClientOf(const RabbitmqConfig& c) {
   o.port = c.dist_port;
   o.epmd_port = c.epmd_port;
   o.cookie_file = c.cookie_file;
+  o.home_cookie_file = rabbitmq::CookiePath(c.data_dir);
   return o;
 }
 
@@ -58,7 +59,8 @@ amqp::LoginSource LoginOf(const RabbitmqConfig& c) {
 // Poll and probe both block, so each has a thread: an unanswered probe message delays no poll.
 struct Node::Threads {
   explicit Threads(const RabbitmqConfig& c)
-      : node_probe(std::make_shared<NodeProbe>(ClientOf(c))), poll_worker("poll", 1) {
+      : node_probe(std::make_shared<NodeProbe>(ClientOf(c), c.probe_vhost, rabbitmq::ConfPath(c.data_dir))),
+        poll_worker("poll", 1) {
     if (c.probe_user_file.empty()) return;
     probe = std::make_shared<amqp::Probe>(ProbeOf(c));
     probe_worker = std::make_unique<ThreadWorker>("probe", 1);
@@ -111,7 +113,7 @@ void Node::PollAt(MonoTime when) {
 void Node::BeginPoll() {
   if (ended_) return;
   PollAt(parts_.loop->Now() + interval_);
-  if (polling_) return;  // the previous poll is still running
+  if (polling_) return Publish();  // the previous poll is still running, and what is known grows old
   const bool all = polls_++ % kAllEvery == 0;
   const bool runs = shim_.running || !shim_.connected;
   polling_ = threads_->poll_worker.Run([this, node_probe = threads_->node_probe, all, runs,
@@ -131,6 +133,7 @@ void Node::EndPoll(const ProbeResult& probed, bool blank) {
   polling_ = false;
   if (ended_) return;
   blank_ = blank;
+  if (probed.conf) conf_ = probed.conf;
   if (!probed.began.is_past()) node_facts_.Add(probed);
   Publish();
   RestartAfterFailedResume(probed.began);
@@ -190,11 +193,31 @@ std::shared_ptr<const NodeView> Node::View() const {
   return view_;
 }
 
+rabbitmq::Facts Node::CurrentFacts() const {
+  rabbitmq::Facts facts = node_facts_.Now(parts_.loop->Now());
+  facts.plugins = rabbitmq::AllPlugins(parts_.settings->Next().plugins);
+  facts.probe_vhost = config_.rabbitmq.probe_vhost;
+  if (!settings_saved_.ok())
+    facts.problems.push_back(absl::StrCat(
+        "a later start cannot fall back to the broker's working settings, because they could not be saved: ",
+        settings_saved_.message(), "; mend that and restart the broker"));
+  if (!shim_.connected && node_facts_.booted() && facts.failed_tries == 0)
+    facts.problems.push_back(absl::StrCat(
+        "the shim at ", config_.shim_socket,
+        " does not answer, so the broker can be neither stopped nor started; check its process"));
+  return facts;
+}
+
+std::vector<std::string> Node::PendingSettings() const {
+  if (!shim_.running || !conf_) return {};
+  return rabbitmq::ChangedSettings(*conf_, broker_.NextConf());
+}
+
 void Node::Publish() {
   // First, so that no view shows a ready broker together with its earlier failed starts.
   if (shim_.running && node_facts_.booted()) KeepSettings();
   auto next = std::make_shared<NodeView>();
-  next->facts = node_facts_.Now(parts_.loop->Now());
+  next->facts = CurrentFacts();
   next->health = rabbitmq::EvaluateHealth(next->facts, limits_);
   next->shim_connected = shim_.connected;
   next->running = shim_.running;
@@ -205,6 +228,13 @@ void Node::Publish() {
   next->cluster_id = node_facts_.cluster_id();
   next->members = node_facts_.members();
   next->failed_starts = failed_starts_;
+  if (next->health.state != NodeState::kRunning)
+    running_since_.reset();
+  else if (!running_since_)
+    running_since_ = next->facts.now;
+  next->running_since = running_since_;
+  // Restarting a broker that serves nobody loses nothing.
+  if (node_facts_.booted() && next->health.live.ok) next->restart_obstacle = node_facts_.cookie_problem();
   LogStateChange(next->health);
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -230,7 +260,7 @@ void Node::LogStateChange(const rabbitmq::NodeHealth& j) {
 }
 
 void Node::WriteMetrics(metrics::Writer& w) const {
-  const rabbitmq::Facts facts = node_facts_.Now(parts_.loop->Now());
+  const rabbitmq::Facts facts = CurrentFacts();
   rabbitmq::WriteNodeMetrics(facts, rabbitmq::EvaluateHealth(facts, limits_), w);
   instruments_.Write(w);
 }
@@ -242,9 +272,10 @@ void Node::KeepSettings() {
   if (std::exchange(served_, true)) return;
   failed_starts_ = 0;
   node_facts_.SetEnded("");
-  const absl::Status kept = parts_.settings->Ran();
-  if (!kept.ok())
-    Log(LogLevel::kWarn, "rabbitmq", "the broker's working settings could not be saved", {{"error", kept}});
+  settings_saved_ = parts_.settings->Ran();
+  if (!settings_saved_.ok())
+    Log(LogLevel::kWarn, "rabbitmq", "the broker's working settings could not be saved",
+        {{"error", settings_saved_}});
 }
 
 void Node::StartFailed() {
@@ -304,6 +335,10 @@ void Node::Start(const rabbitmq::StartPlan& plan, Done done) {
     if (status.ok()) {
       shim_.running = true;
       node_facts_.Shim(true, true, parts_.loop->Now());
+      conf_.reset();
+      if (failed_starts_ == 0) node_facts_.SetEnded("");
+    } else if (!shim_.running && !broker_.busy()) {
+      node_facts_.SetEnded(std::string(status.message()));
     }
     done(status);
     Publish();

@@ -8,7 +8,9 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "agent/config/config.h"
 #include "agent/driver/agent_journal.h"
@@ -64,6 +66,8 @@ class Node : public NodeControl, public FenceSink {
   void OnShim(const ShimFacts& facts, bool other_shim) override;
   void OnShimEnded() override {}
 
+  // The settings in which the next start will differ from the running broker.
+  std::vector<std::string> PendingSettings() const;
   // Writes the current state for /metrics.
   void WriteMetrics(metrics::Writer& w) const;
 
@@ -76,6 +80,7 @@ class Node : public NodeControl, public FenceSink {
   void ProbeAt(MonoTime when);
   void BeginProbe();
   void EndProbe(const amqp::Result& result);
+  rabbitmq::Facts CurrentFacts() const;
   void Publish();
   void LogStateChange(const rabbitmq::NodeHealth& health);
   void KeepSettings();
@@ -100,6 +105,9 @@ class Node : public NodeControl, public FenceSink {
   BrokerProcess broker_;
   bool served_ = false;  // it was ready since its start
   int failed_starts_ = 0;
+  std::optional<MonoTime> running_since_;
+  std::optional<std::string> conf_;  // the rabbitmq.conf of this run
+  absl::Status settings_saved_;
   std::unique_ptr<Threads> threads_;
   mutable std::mutex mutex_;  // of view_
   std::shared_ptr<const NodeView> view_;

@@ -1,6 +1,10 @@
 #include "agent/rabbitmq/node/node_facts.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/strings.h"
 
 namespace mainstay::agent {
 
@@ -12,6 +16,8 @@ using Names = std::vector<std::string>;
 
 // Time that a freshly started node gets to reach its peers.
 constexpr Duration kFindsPeers = std::chrono::seconds(5);
+// Longer than any poll whose calls all time out.
+constexpr Duration kPollStuck = std::chrono::seconds(45);
 
 bool Has(const Names& names, const std::string& name) {
   return std::find(names.begin(), names.end(), name) != names.end();
@@ -33,6 +39,11 @@ void NodeFacts::Forget() {
   facts_.answered = MonoTime();
   facts_.silence = Duration::zero();
   facts_.failed_tries = 0;
+  facts_.cookie_refused = false;
+  facts_.alarm_files = false;
+  facts_.inspection.reset();
+  cookie_problem_.clear();
+  incomplete_.Add("", MonoTime());
   facts_.boot.reset();
   facts_.running.reset();
   facts_.draining.reset();
@@ -64,6 +75,8 @@ void NodeFacts::Silent(const ProbeResult& probed) {
   const MonoTime from = std::max({polled_until_, facts_.answered, probed.began - interval_ * 2});
   facts_.silence += std::max(Duration::zero(), probed.ended - from);
   ++facts_.failed_tries;
+  facts_.call_error = Cut(probed.status.message(), 300);
+  facts_.cookie_refused = absl::IsUnauthenticated(probed.status) && facts_.failed_tries > 1;
 }
 
 void NodeFacts::Add(const ProbeResult& probed) {
@@ -79,16 +92,19 @@ void NodeFacts::Add(const ProbeResult& probed) {
   facts_.answered = probed.ended;
   facts_.silence = Duration::zero();
   facts_.failed_tries = 0;
+  facts_.cookie_refused = false;
   facts_.boot = probed.boot;
   facts_.running = probed.running;
   if (probed.draining || probed.boot != BootState::kReady) facts_.draining = probed.draining;
   if (probed.alarms) {
     facts_.alarms_memory.clear();
     facts_.alarms_disk.clear();
+    facts_.alarm_files = false;
     for (const rabbitmq::Alarm& a : *probed.alarms) {
       const std::string& whose = a.node.empty() ? node_ : a.node;
       if (a.resource == "memory") facts_.alarms_memory.push_back(whose);
       if (a.resource == "disk") facts_.alarms_disk.push_back(whose);
+      if (a.resource == "file_descriptor_limit") facts_.alarm_files = true;
     }
     facts_.shortages.clear();
     for (const rabbitmq::Shortage& s : probed.shortages)
@@ -100,6 +116,26 @@ void NodeFacts::Add(const ProbeResult& probed) {
   if (probed.members) members_ = *probed.members;
   if (probed.khepri) facts_.khepri = *probed.khepri;
   Peers(probed);
+  Inspected(probed);
+}
+
+void NodeFacts::Inspected(const ProbeResult& probed) {
+  cookie_problem_ = probed.cookie_problem;
+  // Only a full poll shows that all queries work again.
+  if (probed.full || !probed.incomplete.ok())
+    incomplete_.Add(Cut(probed.incomplete.message(), 300), probed.ended);
+  if (probed.boot != BootState::kReady || facts_.draining.value_or(false)) {
+    facts_.inspection.reset();
+    return;
+  }
+  if (!probed.inspection) return;
+  const bool first = !facts_.inspection.has_value();
+  facts_.inspection = probed.inspection;
+  const Names before = std::exchange(seen_down_, probed.inspection->vhosts_down);
+  // A virtual host that is being created is listed before it runs, so it must be down twice. After a boot all
+  // have had their chance.
+  if (!first)
+    std::erase_if(facts_.inspection->vhosts_down, [&](const std::string& v) { return !Has(before, v); });
 }
 
 void NodeFacts::Peers(const ProbeResult& probed) {
@@ -126,6 +162,15 @@ bool NodeFacts::RunsAndRefuses() const {
 rabbitmq::Facts NodeFacts::Now(MonoTime now) const {
   rabbitmq::Facts out = facts_;
   out.now = now;
+  if (!cookie_problem_.empty()) out.problems.push_back(cookie_problem_);
+  if (const std::string error = incomplete_.Lasting(); !error.empty())
+    out.problems.push_back(absl::StrCat(
+        "it is not known whether every client is served, because a query of the broker keeps failing: ",
+        error, "; see the broker's log"));
+  if (!facts_.answered.is_past() && now - polled_until_ > kPollStuck + interval_)
+    out.problems.push_back(absl::StrCat(
+        "the broker's state is ", FormatDuration(now - facts_.answered),
+        " old, because the agent's poll does not return; check the volumes of the data and the cookie"));
   return out;
 }
 

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/rabbitmq/node/failure_streak.h"
 #include "agent/rabbitmq/node/node_probe.h"
 #include "lib/rabbitmq/amqp/text/probe_status.h"
 #include "lib/rabbitmq/probe/probe_state.h"
@@ -42,11 +43,13 @@ class NodeFacts {
   const std::string& cluster_id() const { return cluster_id_; }
   const rabbitmq::ClusterMembers& members() const { return members_; }
   uint64_t starts() const { return starts_; }
+  const std::string& cookie_problem() const { return cookie_problem_; }
 
  private:
   void Forget();
   void Silent(const ProbeResult& probed);
   void Peers(const ProbeResult& probed);
+  void Inspected(const ProbeResult& probed);
 
   const std::string node_;
   const Duration interval_;
@@ -56,6 +59,9 @@ class NodeFacts {
   std::string version_, cluster_id_;
   rabbitmq::ClusterMembers members_;
   uint64_t starts_ = 0;
+  std::vector<std::string> seen_down_;  // virtual hosts, at the last inspection
+  std::string cookie_problem_;
+  FailureStreak incomplete_;
 };
 
 }  // namespace mainstay::agent

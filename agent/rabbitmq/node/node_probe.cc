@@ -1,6 +1,9 @@
 #include "agent/rabbitmq/node/node_probe.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "lib/base/file.h"
 
 namespace mainstay::agent {
 
@@ -8,35 +11,58 @@ using rabbitmq::BootState;
 
 namespace {
 
+constexpr size_t kMaxConf = 4 << 20;
+// With thousands of virtual hosts an inspection takes a while: it gets a fiftieth of the broker's time.
+constexpr int kInspectionShare = 50;
+constexpr Duration kLongestInspectionPause = std::chrono::seconds(30);
+
+// While the node boots or is stopped, many queries are expected to fail.
 template <typename T>
-std::optional<T> IfKnown(absl::StatusOr<T> answer) {
-  return answer.ok() ? std::optional<T>(*std::move(answer)) : std::nullopt;
+std::optional<T> IfKnown(absl::StatusOr<T> answer, ProbeResult* out) {
+  if (answer.ok()) return *std::move(answer);
+  if (out->boot == BootState::kReady) out->incomplete.Update(answer.status());
+  return std::nullopt;
 }
 
 }  // namespace
 
-NodeProbe::NodeProbe(erlang::ClientOptions options)
-    : node_(options.node), client_(std::move(options)), control_(&client_, node_) {}
+NodeProbe::NodeProbe(const erlang::ClientOptions& options, std::string probe_vhost, std::string conf_file)
+    : node_(options.node),
+      conf_file_(std::move(conf_file)),
+      client_(options),
+      control_(&client_, node_),
+      inspector_(&client_, std::move(probe_vhost)),
+      cookie_(&client_, node_, options.cookie_file, options.home_cookie_file) {}
 
 absl::Status NodeProbe::Reach() {
   if (client_.connected() && client_.KeepAlive().ok()) return absl::OkStatus();
-  introduced_ = false;
+  introduced_ = conf_read_ = false;
+  inspector_.Reset();
+  cookie_.Reset();
   const MonoTime now = BootClock().Now();
-  if (!backoff_.Due(now)) return absl::UnavailableError("not connected; will retry shortly");
-  absl::Status status = client_.Connect();
-  if (status.ok()) {
+  if (!backoff_.Due(now)) return unreachable_;
+  unreachable_ = client_.Connect();
+  if (unreachable_.ok()) {
     backoff_.Succeeded();
   } else {
     backoff_.Failed(BootClock().Now());
   }
-  return status;
+  return unreachable_;
 }
 
 ProbeResult NodeProbe::Poll(bool all) {
   ProbeResult out;
   out.began = BootClock().Now();
   out.status = Reach();
-  if (out.status.ok()) Ask(&out, all);
+  out.full = all || !introduced_;
+  if (out.status.ok()) Ask(&out, out.full);
+  if (out.status.ok()) {
+    out.incomplete.Update(cookie_.Keep(out.full));
+    Inspect(&out);
+  } else {
+    serving_ = false;
+  }
+  out.cookie_problem = cookie_.problem();
   out.ended = BootClock().Now();
   return out;
 }
@@ -49,23 +75,43 @@ void NodeProbe::Ask(ProbeResult* out, bool all) {
   if (out->boot == BootState::kReady) {
     out->alarms = std::move(check->alarms);
     for (const rabbitmq::Alarm& alarm : *out->alarms)
-      if (auto shortage = IfKnown(control_.ShortageOf(alarm))) out->shortages.push_back(*std::move(shortage));
+      if (auto shortage = control_.ShortageOf(alarm); shortage.ok())
+        out->shortages.push_back(*std::move(shortage));
     out->partitions = std::move(check->partitions);
-    out->running = IfKnown(control_.IsRunning());
+    out->running = IfKnown(control_.IsRunning(), out);
   }
   if (out->boot == BootState::kReady || out->boot == BootState::kStopped)
-    out->draining = IfKnown(control_.Draining());
-  out->connected = IfKnown(control_.ConnectedNodes());
-  if (out->boot == BootState::kBooting) out->at_shutdown = IfKnown(control_.NodesAtShutdown());
-  if (all || !introduced_) {
-    out->members = IfKnown(control_.Members());
-    out->khepri = IfKnown(control_.OnKhepri());
+    out->draining = IfKnown(control_.Draining(), out);
+  out->connected = IfKnown(control_.ConnectedNodes(), out);
+  if (out->boot == BootState::kBooting) out->at_shutdown = IfKnown(control_.NodesAtShutdown(), out);
+  if (all) {
+    out->members = IfKnown(control_.Members(), out);
+    out->khepri = IfKnown(control_.OnKhepri(), out);
   }
   // Repeat these on full polls: NodeFacts discards a poll that began before the shim's first report.
-  if (introduced_ && !all) return;
-  if (auto version = control_.GetVersion(); version.ok()) out->version = version->ToString();
-  if (out->boot == BootState::kReady) out->cluster_id = IfKnown(control_.ClusterId());
+  if (!all) return;
+  if (const auto version = IfKnown(control_.GetVersion(), out)) out->version = version->ToString();
+  if (out->boot == BootState::kReady) out->cluster_id = IfKnown(control_.ClusterId(), out);
   introduced_ = introduced_ || (out->version.has_value() && out->cluster_id.has_value());
+  if (conf_read_) return;
+  out->conf = IfKnown(ReadFile(conf_file_, kMaxConf), out);
+  conf_read_ = out->conf.has_value();
+}
+
+// A node that has just begun to serve is inspected at once, before it counts as ready.
+void NodeProbe::Inspect(ProbeResult* out) {
+  const bool served =
+      std::exchange(serving_, out->boot == BootState::kReady && !out->draining.value_or(false));
+  if (!serving_) return;
+  const MonoTime began = BootClock().Now();
+  if (!served || (out->full && began >= inspect_at_)) {
+    absl::StatusOr<rabbitmq::Inspection> found = inspector_.Inspect();
+    inspected_ = found.status();
+    if (found.ok()) out->inspection = *std::move(found);
+    const Duration pause = (BootClock().Now() - began) * kInspectionShare;
+    inspect_at_ = began + std::min(pause, kLongestInspectionPause);
+  }
+  out->incomplete.Update(inspected_);
 }
 
 }  // namespace mainstay::agent

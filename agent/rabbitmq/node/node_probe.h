@@ -1,7 +1,7 @@
-// Polls a RabbitMQ node's health (boot state, alarms, partitions, members) over a persistent Erlang
+// Polls a RabbitMQ node's health (boot state, alarms, members, virtual hosts) over a persistent Erlang
 // distribution connection. A poll may block for seconds, so it runs on its own thread.
 //
-//   NodeProbe probe(options);
+//   NodeProbe probe(options, probe_vhost, conf_file);
 //   ProbeResult result = probe.Poll(/*all=*/true);
 //   facts.Add(result);                               // node_facts.h
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_NODE_PROBE_H_
@@ -11,7 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "agent/rabbitmq/node/cookie_keeper.h"
 #include "lib/rabbitmq/control/control.h"
+#include "lib/rabbitmq/control/inspection.h"
 #include "lib/rabbitmq/erlang/client.h"
 
 namespace mainstay::agent {
@@ -33,24 +35,37 @@ struct ProbeResult {
   std::optional<bool> khepri;  // its metadata need a majority of the members
   std::optional<std::string> version;
   std::optional<std::string> cluster_id;
+  std::optional<rabbitmq::Inspection> inspection;
+  std::optional<std::string> conf;  // the rabbitmq.conf that it was started with
+  std::string cookie_problem;       // CookieKeeper::problem
+  bool full = false;                // everything was queried
+  absl::Status incomplete;          // the first query that failed although the node is ready
 };
 
 class NodeProbe {
  public:
-  explicit NodeProbe(erlang::ClientOptions options);
+  NodeProbe(const erlang::ClientOptions& options, std::string probe_vhost, std::string conf_file);
 
-  // With `all`, also queries what is expensive and rarely changes (members).
+  // With `all`, also queries what is expensive and rarely changes (members, the inspection).
   ProbeResult Poll(bool all);
 
  private:
   absl::Status Reach();
   void Ask(ProbeResult* out, bool all);
+  void Inspect(ProbeResult* out);
 
-  const std::string node_;
+  const std::string node_, conf_file_;
   erlang::Client client_;
   rabbitmq::Control control_;
+  rabbitmq::Inspector inspector_;
+  CookieKeeper cookie_;
   erlang::ReconnectDelay backoff_;
-  bool introduced_ = false;  // version and cluster id of this connection are known
+  absl::Status unreachable_;  // why the last attempt to connect failed
+  MonoTime inspect_at_;       // not before
+  absl::Status inspected_;    // the last inspection's result
+  bool serving_ = false;      // at the last poll it was ready and not drained
+  bool conf_read_ = false;    // for this connection
+  bool introduced_ = false;   // version and cluster id of this connection are known
 };
 
 }  // namespace mainstay::agent

@@ -4,12 +4,22 @@
 #include "lib/base/log.h"
 
 namespace mainstay::agent {
+namespace {
+
+constexpr char kNoLongerStandalone[] =
+    "this broker is no longer standalone: restart the agent so that it joins cluster maintenance (the "
+    "broker keeps running)";
+
+}  // namespace
 
 void StandaloneNode::Configure(const Config& config) {
-  if (!config.members.empty())
-    Log(LogLevel::kWarn, "rabbitmq",
-        "this broker is no longer standalone: restart the agent so that it joins cluster maintenance (the "
-        "broker keeps running)");
+  has_members_ = !config.members.empty();
+  if (has_members_) Log(LogLevel::kWarn, "rabbitmq", kNoLongerStandalone);
+}
+
+void StandaloneNode::FillStatus(rpc::StatusView* view) {
+  view->leader = view->member;
+  if (has_members_) view->warnings.emplace_back(kNoLongerStandalone);
 }
 
 void StandaloneNode::OnNode(const NodeView& view) {

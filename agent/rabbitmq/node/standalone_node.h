@@ -22,7 +22,7 @@ class StandaloneNode : public Maintenance {
   void OnNode(const NodeView& view) override;
   void OnEnding(std::function<void()> may_stop) override;
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) override;
-  void FillStatus(rpc::StatusView* view) override { view->leader = view->member; }
+  void FillStatus(rpc::StatusView* view) override;
   void WriteMetrics(metrics::Writer&) override {}
   bool End(Duration) override { return true; }
 
@@ -32,6 +32,7 @@ class StandaloneNode : public Maintenance {
   Loop* const loop_;
   NodeControl* node_ = nullptr;
   bool starting_ = false;
+  bool has_members_ = false;  // in the reloaded configuration
   RestartBackoff pause_;
 };
 

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "lib/base/strings.h"
 
 namespace mainstay::agent {
 
@@ -13,6 +14,8 @@ using election::DbState;
 using rabbitmq::NodeState;
 
 namespace {
+
+constexpr Duration kProbeLate = std::chrono::seconds(30);
 
 DbState ToDbState(NodeState state) {
   switch (state) {
@@ -47,6 +50,27 @@ election::Verdict ToVerdict(NodeState state) {
   }
 }
 
+// What the state `running` would imply, but nothing has shown.
+std::vector<std::string> Unproven(const Config& config, const NodeView& node) {
+  std::vector<std::string> out;
+  if (node.health.state != NodeState::kRunning) return out;
+  if (config.rabbitmq.probe_user_file.empty()) {
+    out.emplace_back(
+        "it is not known whether clients can publish, because no test message is sent; set "
+        "rabbitmq.probe_user_file and probe_password_file (docs/RABBITMQ.md)");
+  } else if (node.facts.amqp.state == amqp::State::kUnknown) {
+    out.emplace_back("the first test message has not returned yet");
+  } else if (const Duration age = node.facts.now - node.facts.amqp.last_ok;
+             node.facts.amqp.state == amqp::State::kOk && age > config.rabbitmq.probe_interval + kProbeLate) {
+    out.push_back(absl::StrCat(
+        "the last test message is ", FormatDuration(age),
+        " old, because the probe does not return; check the volume of rabbitmq.probe_password_file"));
+  }
+  if (!node.facts.inspection)
+    out.emplace_back("its virtual hosts, listeners and plugins have not been inspected yet");
+  return out;
+}
+
 }  // namespace
 
 rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime now) {
@@ -58,6 +82,7 @@ rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime 
   view.database = ShowDatabase(node);
   view.shim_connected = node.shim_connected;
   view.warnings = ShowWarnings(node);
+  view.risks = Unproven(config, node);
   if (node.failed_starts > 0) view.failing = "start";
   view.failing_times = node.failed_starts;
   rpc::MemberView self;
@@ -131,7 +156,8 @@ std::string ViewKey(const NodeView& v) {
   std::erase_if(warnings, [](char c) { return absl::ascii_isdigit(c) || c == '.'; });
   return absl::StrCat(ToString(j.state), j.live.ok, j.ready.ok, j.started.ok, v.shim_connected, v.running,
                       v.blank, v.pod_ending, v.version, v.cluster_id, "|", warnings, "|", v.failed_starts,
-                      "|", v.facts.doing, "|", v.facts.taken_out, "|", absl::StrJoin(v.members.running, ","));
+                      "|", ToString(v.facts.amqp.state), v.facts.inspection.has_value(), v.facts.doing, "|",
+                      v.facts.taken_out, "|", absl::StrJoin(v.members.running, ","));
 }
 
 }  // namespace mainstay::agent

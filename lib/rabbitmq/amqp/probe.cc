@@ -121,7 +121,12 @@ void Probe::TestNewConnection(Result* r, MonoTime deadline) {
   if (!login.ok()) {
     t = {.failure = Failure::kLocal, .code = 0, .text = std::string(login.status().message())};
   } else {
-    t = second.Open(options_.endpoint, *login, std::min(deadline, now + options_.open_timeout), &step);
+    const MonoTime until = std::min(deadline, now + options_.open_timeout);
+    t = second.Open(options_.endpoint, *login, until, &step);
+    if (t.ok()) {
+      step = Step::kChannel;  // a node may be at its channel_max_per_node
+      t = second.OpenChannel(until);
+    }
   }
   if (t.ok()) {
     ++connections_;

@@ -21,7 +21,8 @@ class BrokerControl {
  public:
   struct Process {
     bool running = false;
-    std::string start;  // unique id of this run; "": not running
+    std::string start;              // unique id of this run; "": not running
+    bool cookie_unsettled = false;  // MemberFacts::cookie_unsettled
   };
   virtual ~BrokerControl() = default;
   virtual absl::StatusOr<Process> GetProcess() = 0;

@@ -73,13 +73,16 @@ void Maintainer::Tick() {
   if (BootClock().Now() - read_at_ > kReread || !cell_.known) ReadClusterPlan();
   MemberFacts facts;
   const absl::Status own = StepLocal(&facts);
-  if (!own.ok()) {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    status_.trouble = std::string(own.message());
-    if (facts.name.empty()) return;
+  if (!facts.name.empty()) {
+    EnsureElector();
+    Lead(facts);
   }
-  EnsureElector();
-  Lead(facts);
+  // Set once a tick, so that a lasting trouble never seems to have ended.
+  const std::lock_guard<std::mutex> lock(mutex_);
+  status_.trouble = !own.ok()                ? std::string(own.message())
+                    : !lead_trouble_.empty() ? lead_trouble_
+                                             : cell_.problem;
+  status_.broker_problem = observer_.problem();
 }
 
 // ---- the cluster plan ----
@@ -167,21 +170,23 @@ bool Maintainer::TakeBack(const MemberFacts& facts) {
   return true;
 }
 
-void Maintainer::TakeRequests(MemberFacts* facts) {
+absl::Status Maintainer::TakeRequests(MemberFacts* facts) {
   std::optional<RestartKind> asked;
   bool cancelled, accept_loss;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (cancelled_ && !cell_.known) return;  // cannot tell yet whether it is too late
+    if (cancelled_ && !cell_.known) return absl::OkStatus();  // cannot tell yet whether it is too late
     asked = std::exchange(requested_, std::nullopt);
     cancelled = std::exchange(cancelled_, false);
     accept_loss = accept_loss_;
   }
-  if (!asked && !cancelled) return;
-  if (!asked && !TakeBack(*facts)) return;
-  if (asked && *asked != RestartKind::kReinitialize && facts->wants(RestartKind::kReinitialize)) return;
+  if (!asked && !cancelled) return absl::OkStatus();
+  if (!asked && !TakeBack(*facts)) return absl::OkStatus();
+  if (asked && *asked != RestartKind::kReinitialize && facts->wants(RestartKind::kReinitialize))
+    return absl::OkStatus();
   // A broker that is down has nothing to restart, and a blank one nothing to throw away.
-  if (asked && (*asked == RestartKind::kReinitialize ? facts->blank : facts->start.empty())) return;
+  if (asked && (*asked == RestartKind::kReinitialize ? facts->blank : facts->start.empty()))
+    return absl::OkStatus();
   DiskMetadata metadata = disk_.metadata();
   // A new request inherits the previous one's token, so a drained member may restart. A cancelled request
   // passes nothing on.
@@ -190,19 +195,21 @@ void Maintainer::TakeRequests(MemberFacts* facts) {
   metadata.restart_kind = asked.value_or(RestartKind::kRestart);
   metadata.accept_loss = asked && accept_loss;
   metadata.request_run = facts->start;
-  if (!disk_.Write(metadata).ok()) {  // retry next tick, unless a newer request has arrived
+  if (absl::Status saved = disk_.Write(metadata); !saved.ok()) {
+    // Retry next tick, unless a newer request has arrived.
     const std::lock_guard<std::mutex> lock(mutex_);
     if (!requested_ && !cancelled_) requested_ = asked, cancelled_ = cancelled;
-    return;
+    return saved;
   }
   facts->request_id = metadata.request_id;
   facts->restart_kind = metadata.restart_kind;
   facts->accept_loss = metadata.accept_loss;
+  return absl::OkStatus();
 }
 
 absl::Status Maintainer::StepLocal(MemberFacts* facts) {
   MAINSTAY_ASSIGN_OR_RETURN(*facts, observer_.Observe());
-  TakeRequests(facts);
+  absl::Status requests = TakeRequests(facts);
   facts->declined = declined_;
   facts->seen_bootstrap = seen_bootstrap_;
   // The forced boot finished or was cancelled: reset for the next one.
@@ -216,7 +223,7 @@ absl::Status Maintainer::StepLocal(MemberFacts* facts) {
     action = Decide(MakeMemberInput(*facts));
   }
   Publish(*facts, action);
-  if (action.kind == MemberAction::Kind::kNothing) return absl::OkStatus();
+  if (action.kind == MemberAction::Kind::kNothing) return requests;
   // Log a repeated failure only once, and again when it succeeds.
   const std::string what = absl::StrCat(action.row, action.sentence);
   const bool again = failed_action_ == what;
@@ -239,7 +246,6 @@ void Maintainer::Publish(const MemberFacts& facts, const MemberAction& action) {
   status_.own_row = action.row;
   status_.own_sentence = action.sentence;
   status_.in_service = action.in_service;
-  status_.trouble = cell_.problem;
 }
 
 absl::Status Maintainer::ExecuteLocalAction(const MemberAction& action, const MemberFacts& facts) {

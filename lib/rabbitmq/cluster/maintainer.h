@@ -61,7 +61,9 @@ struct MaintainerStatus {
   bool in_service = true;
   MemberFacts facts;
   std::optional<ClusterPlan> cluster_plan;
-  std::string trouble;                // what failed last; "": nothing
+  std::string trouble;                // what failed at the last attempt; "": nothing
+  std::string broker_problem;         // Observer::problem; usual while a broker stops
+  std::string queue_doubt;            // QueueDoubt, of the maintenance leader
   std::vector<std::string> findings;  // warnings of the maintenance leader
   std::string requested;              // kind of the pending RequestRestart; "": none
 };
@@ -119,7 +121,7 @@ class Maintainer {
   void Tick();
   // The member's part.
   absl::Status StepLocal(MemberFacts* facts);
-  void TakeRequests(MemberFacts* facts);
+  absl::Status TakeRequests(MemberFacts* facts);
   bool TakeBack(const MemberFacts& facts);
   MemberInput MakeMemberInput(const MemberFacts& facts) const;
   absl::Status ExecuteLocalAction(const MemberAction& action, const MemberFacts& facts);
@@ -173,7 +175,8 @@ class Maintainer {
   MonoTime only_copies_at_;
   std::string shape_;
   MonoTime shape_since_;
-  std::string failing_;  // the step that failed last
+  std::string failing_;       // the step that failed last
+  std::string lead_trouble_;  // why it failed, or why this member cannot stand for election
   int failures_ = 0;
   MonoTime try_at_;
 

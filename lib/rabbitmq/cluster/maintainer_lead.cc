@@ -26,7 +26,8 @@ void Maintainer::EnsureElector() {
   auto elector = lease::Elector::Create(ports_.lock, std::move(options), std::move(callbacks));
   if (!elector.ok()) {
     stand_at_ = BootClock().Now() + options_.stand_again;
-    LogDecision("lead.trouble", std::string(elector.status().message()));
+    lead_trouble_ = std::string(elector.status().message());
+    LogDecision("lead.trouble", lead_trouble_);
     return;
   }
   elector_ = *std::move(elector);
@@ -201,11 +202,12 @@ void Maintainer::Lead(const MemberFacts& own) {
     status_.leading = leading;
     status_.leader = elector_ == nullptr ? "" : elector_->Status().leader;
     if (!leading) {
-      status_.row = status_.sentence = "";
+      status_.row = status_.sentence = status_.queue_doubt = "";
       status_.findings.clear();
     }
   }
   if (!leading) {
+    if (elector_ != nullptr) lead_trouble_.clear();
     Answer(absl::UnavailableError("this member is no longer the maintenance leader; try again"));
     return;
   }
@@ -216,9 +218,9 @@ void Maintainer::Lead(const MemberFacts& own) {
   const Step step = Plan(view, cell_.cluster_plan, options_.settings);
   LogDecision(step.row, step.sentence);
   const MonoTime now = BootClock().Now();
-  absl::Status done = absl::OkStatus();
   if (!HoldOff(step, now)) {
-    done = ExecuteLeaderStep(step);
+    const absl::Status done = ExecuteLeaderStep(step);
+    lead_trouble_ = done.ok() ? "" : absl::StrCat(step.sentence, ": ", done.message());
     if (done.ok()) {
       failing_.clear();
       failures_ = 0;
@@ -230,11 +232,12 @@ void Maintainer::Lead(const MemberFacts& own) {
     }
   }
   std::vector<std::string> findings = Findings(view, cell_.cluster_plan);
+  std::string doubt = QueueDoubt(view, cell_.cluster_plan);
   const std::lock_guard<std::mutex> lock(mutex_);
   status_.row = step.row;
   status_.sentence = step.sentence;
   status_.findings = std::move(findings);
-  if (!done.ok()) status_.trouble = std::string(done.message());
+  status_.queue_doubt = std::move(doubt);
 }
 
 }  // namespace mainstay::rabbitmq::cluster

@@ -85,6 +85,7 @@ void Observer::OfBroker(MemberFacts* f) {
   if (!boot.ok()) {
     // Its distribution comes up a few seconds after its process.
     f->broker = answered_ ? Broker::kUnknown : Broker::kStarting;
+    if (answered_) problem_ = std::string(boot.status().message());
     return;
   }
   answered_ = true;
@@ -96,7 +97,9 @@ void Observer::OfBroker(MemberFacts* f) {
   f->broker = Broker::kReady;
   was_ready_ = true;
   const MemberFacts before = *f;
-  if (WhenReady(f).ok()) return;
+  const absl::Status asked = WhenReady(f);
+  if (asked.ok()) return;
+  problem_ = std::string(asked.message());
   *f = before;
   f->broker = Broker::kUnknown;
 }
@@ -106,8 +109,10 @@ absl::StatusOr<MemberFacts> Observer::Observe() {
   f.name = name_;
   f.node = node_;
   f.heard = true;
+  problem_.clear();
   MAINSTAY_ASSIGN_OR_RETURN(const BrokerControl::Process process, broker_.GetProcess());
   f.start = process.start;
+  f.cookie_unsettled = process.cookie_unsettled;
   if (process.start != start_ || !process.running) {
     start_ = process.start;
     answered_ = was_ready_ = false;

@@ -24,6 +24,9 @@ class Observer {
   // Not ok: disk or process could not be inspected; nothing may be decided.
   absl::StatusOr<MemberFacts> Observe();
 
+  // Why the last Observe reported the broker as unknown; "": it did not.
+  const std::string& problem() const { return problem_; }
+
  private:
   absl::Status OfDisk(MemberFacts* f);
   void OfBroker(MemberFacts* f);
@@ -37,6 +40,7 @@ class Observer {
   std::string start_;      // the run that the fields below refer to
   bool answered_ = false;  // the broker has answered at least once
   bool was_ready_ = false;
+  std::string problem_;
 };
 
 }  // namespace mainstay::rabbitmq::cluster

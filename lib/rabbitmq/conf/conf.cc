@@ -1,17 +1,21 @@
 #include "lib/rabbitmq/conf/conf.h"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "lib/base/file.h"
 
 namespace mainstay::rabbitmq {
 namespace {
 
 constexpr size_t kLongestValue = 4096;
+constexpr char kOwnDiskLimit[] = "# disk_free_limit is configured, not derived from the volume.\n";
 
 struct ReservedSetting {
   const char* name;  // also reserves "name.*"
@@ -108,6 +112,19 @@ std::string Render(const Lines& lines) {
   return out;
 }
 
+// Reads what Render wrote.
+Lines SettingsIn(absl::string_view conf) {
+  Lines out;
+  for (const absl::string_view line : absl::StrSplit(conf, '\n')) {
+    std::pair<std::string, std::string> setting = absl::StrSplit(line, absl::MaxSplits(" = ", 1));
+    if (line.empty() || line[0] == '#') continue;
+    const bool formation =
+        Under(setting.first, "cluster_formation") && !CheckParameter(setting.first, "").what.empty();
+    if (!formation) out.insert(std::move(setting));
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string BuildConf(const ConfInput& input, const StartPlan& plan) {
@@ -136,7 +153,8 @@ std::string BuildConf(const ConfInput& input, const StartPlan& plan) {
   lines["log.file"] = "false";
   lines["mnesia_table_loading_retry_limit"] = "1000000";
   AddFormation(plan, input.node, &lines);
-  return "# Written by Mainstay before each start: edit the agent's configuration instead.\n" + Render(lines);
+  return "# Written by Mainstay before each start: edit the agent's configuration instead.\n" +
+         std::string(disk ? kOwnDiskLimit : "") + Render(lines);
 }
 
 std::string FormationConf(const StartPlan& plan, const std::string& node) {
@@ -145,12 +163,29 @@ std::string FormationConf(const StartPlan& plan, const std::string& node) {
   return Render(lines);
 }
 
-std::string BuildPlugins(const std::vector<std::string>& plugins) {
+std::vector<std::string> ChangedSettings(absl::string_view started_with, const ConfInput& next) {
+  const Lines before = SettingsIn(started_with), after = SettingsIn(BuildConf(next, {}));
+  std::set<std::string> names;
+  for (const auto& [name, value] : before)
+    if (const auto now = after.find(name); now == after.end() || now->second != value) names.insert(name);
+  for (const auto& [name, value] : after)
+    if (before.count(name) == 0) names.insert(name);
+  // The default follows from the size of the volume, which on some file systems changes all the time.
+  const std::string disk = "disk_free_limit.absolute";
+  if (next.parameters.count(disk) == 0 && !absl::StrContains(started_with, kOwnDiskLimit)) names.erase(disk);
+  return {names.begin(), names.end()};
+}
+
+std::vector<std::string> AllPlugins(const std::vector<std::string>& plugins) {
   std::vector<std::string> all = {"rabbitmq_prometheus"};
   for (const std::string& p : plugins) {
     if (std::find(all.begin(), all.end(), p) == all.end()) all.push_back(p);
   }
-  return absl::StrCat("[", absl::StrJoin(all, ","), "].\n");
+  return all;
+}
+
+std::string BuildPlugins(const std::vector<std::string>& plugins) {
+  return absl::StrCat("[", absl::StrJoin(AllPlugins(plugins), ","), "].\n");
 }
 
 std::string ConfPath(const std::string& data_dir) { return data_dir + ".conf"; }

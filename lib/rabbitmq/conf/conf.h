@@ -43,6 +43,11 @@ struct ConfInput {
 std::string BuildConf(const ConfInput& input, const StartPlan& plan);
 // Only the cluster_formation lines, which make a blank node bootstrap or join.
 std::string FormationConf(const StartPlan& plan, const std::string& node);
+// The settings in which the next start will differ from one with the rabbitmq.conf `started_with`. Left out
+// are those that follow from circumstances: cluster formation, and the default of disk_free_limit.
+std::vector<std::string> ChangedSettings(absl::string_view started_with, const ConfInput& next);
+// The configured plugins and those that Mainstay needs.
+std::vector<std::string> AllPlugins(const std::vector<std::string>& plugins);
 std::string BuildPlugins(const std::vector<std::string>& plugins);
 
 // Files next to the data directory; the shim passes their paths to the server.

@@ -122,6 +122,11 @@ void SettingsGuard::Configure(Settings configured) {
   validated_ = accepted_ == configured_;
 }
 
+Settings SettingsGuard::Next() const {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  return active_;
+}
+
 Settings SettingsGuard::Starting() {
   const std::lock_guard<std::mutex> guard(mutex_);
   begun_ = active_;
@@ -144,19 +149,6 @@ void SettingsGuard::RefuseLocked(const std::string& name, const std::string& wor
   const std::string why = Cut(words, 300);
   problems_.push_back(Replace({"rabbitmq", "RabbitMQ", name, why},
                               accepted_.has_value() ? &accepted_->parameters : nullptr, &active_.parameters));
-}
-
-std::vector<std::string> SettingsGuard::Pending() const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  std::vector<std::string> out;
-  if (!accepted_.has_value()) return out;
-  for (const auto& [name, value] : active_.parameters) {
-    const auto runs = accepted_->parameters.find(name);
-    if (runs == accepted_->parameters.end() || runs->second != value) out.push_back(name);
-  }
-  for (const auto& [name, value] : accepted_->parameters)
-    if (active_.parameters.count(name) == 0) out.push_back(name);
-  return out;
 }
 
 void SettingsGuard::MarkValidated(const std::map<std::string, std::string>& asked, absl::string_view words) {

@@ -45,13 +45,13 @@ class SettingsGuard {
   // Sets the configured settings for the next start.
   // Passing the same ones again retries those that were only suspected.
   void Configure(Settings configured);
+  Settings Next() const;  // what the next start will use
   Settings Starting();
   std::vector<std::string> Problems() const;  // one line each: name, value, error, value in use
   // The active parameters, unless a successful start or the broker's parser has validated them.
   std::optional<std::map<std::string, std::string>> Unvalidated() const;
   // Records the parser's output about `asked`; "": all are valid.
   void MarkValidated(const std::map<std::string, std::string>& asked, absl::string_view words);
-  std::vector<std::string> Pending() const;  // parameters that the running broker does not have yet
 
   // StartFailed returns false if the settings do not seem to be the cause. If the output names no parameter,
   // they are suspected only after kPatience failures in a row, because a port or a peer may be at fault.

@@ -1,2 +1,3 @@
 # Without libei: the table of versions, the reading of answers and the calls, through whoever calls.
-mainstay_library(NAME rabbitmq_control SOURCES control.cc control_queues.cc parse.cc queues.cc settings_validation.cc traits.cc DEPS mainstay::erlang_text mainstay::base)
+mainstay_library(NAME rabbitmq_control SOURCES control.cc control_queues.cc parse.cc queues.cc settings_validation.cc traits.cc evaluate.cc inspection.cc
+  DEPS mainstay::erlang_text mainstay::base)

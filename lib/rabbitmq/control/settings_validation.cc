@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
+#include "lib/rabbitmq/control/evaluate.h"
 
 namespace mainstay::rabbitmq {
 namespace {
@@ -32,15 +33,6 @@ constexpr char kQuestion[] =
     "  end "
     "end)().";
 
-// {ok, Value, ...} or {value, Value, ...}
-absl::StatusOr<Term> Second(const absl::StatusOr<Term>& answer, const char* tag) {
-  MAINSTAY_RETURN_IF_ERROR(answer.status());
-  if (answer->kind() == Term::Kind::kTuple && answer->items().size() >= 2 && answer->items()[0].IsAtom(tag))
-    return answer->items()[1];
-  return absl::DataLossError(
-      absl::StrCat("the broker's configuration parser could not be run: ", answer->ToString()));
-}
-
 }  // namespace
 
 const char* ParserQuestion() { return kQuestion; }
@@ -52,14 +44,9 @@ absl::StatusOr<std::string> ValidateParameters(erlang::Caller* node,
   pairs.reserve(parameters.size());
   for (const auto& [name, value] : parameters)
     pairs.push_back(Term::Tuple({Term::Binary(name), Term::Binary(value)}));
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const Term tokens,
-      Second(node->Call("erl_scan", "string", {Term::String(kQuestion)}, kPatience), "ok"));
-  MAINSTAY_ASSIGN_OR_RETURN(const Term forms,
-                            Second(node->Call("erl_parse", "parse_exprs", {tokens}, kPatience), "ok"));
-  const Term given = Term::List({Term::Tuple({Term::Atom("Parameters"), Term::List(std::move(pairs))})});
+  MAINSTAY_ASSIGN_OR_RETURN(const Term forms, ParseExpression(node, kQuestion, kPatience));
   MAINSTAY_ASSIGN_OR_RETURN(const Term lines,
-                            Second(node->Call("erl_eval", "exprs", {forms, given}, kPatience), "value"));
+                            Evaluate(node, forms, "Parameters", Term::List(std::move(pairs)), kPatience));
   std::string out;
   for (const Term& line : lines.items()) absl::StrAppend(&out, line.Words(), "\n");
   return out;

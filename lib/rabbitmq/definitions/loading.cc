@@ -133,6 +133,8 @@ const Term& Place() {
 
 }  // namespace
 
+std::string SourceOf(absl::string_view text) { return absl::StrCat(absl::Hex(Fnv1a64(text))); }
+
 std::string EncodeReport(const LoadReport& report) {
   Json refused = Json::array();
   for (const LoadReport::Rejection& r : report.refused)
@@ -140,6 +142,7 @@ std::string EncodeReport(const LoadReport& report) {
   return DumpJson(Json{{"objects", report.objects},
                        {"more", report.more},
                        {"unverified", report.unverified},
+                       {"source", report.source},
                        {"refused", std::move(refused)}});
 }
 
@@ -150,6 +153,7 @@ absl::StatusOr<LoadReport> DecodeReport(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(out.objects, in.Int("objects", 0, int64_t{1} << 40));
   MAINSTAY_ASSIGN_OR_RETURN(out.more, in.Int("more", 0, int64_t{1} << 40));
   MAINSTAY_ASSIGN_OR_RETURN(out.unverified, in.StringOr("unverified", kMaxSentence + 3, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.source, in.StringOr("source", kMaxSentence, ""));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> refused, in.Array("refused", kMaxRefused));
   for (const JsonView& r : refused) {
     LoadReport::Rejection& one = out.refused.emplace_back();

@@ -32,8 +32,11 @@ struct LoadReport {
   std::vector<Rejection> refused;  // at most kMaxRefused
   size_t more = 0;                 // refused beyond that
   std::string unverified;          // why the result could not be checked; "": it was
+  std::string source;              // SourceOf the file; "": loaded by an agent that did not record it
 };
 inline constexpr size_t kMaxRefused = 200;
+// Changes when the file's text does.
+std::string SourceOf(absl::string_view text);
 
 // Entries for `own_user` are ignored. `kept_users` get the file's permissions but keep their password and
 // tags. After an error the import may be incomplete.

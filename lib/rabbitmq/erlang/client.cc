@@ -42,7 +42,17 @@ absl::Status Client::Connect(Duration deadline) {
 }
 
 absl::Status Client::TryConnect(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string cookie, ReadCookie(options_.cookie_file));
+  const absl::StatusOr<std::string> cookie = ReadCookie(options_.cookie_file);
+  if (const auto home = ReadCookie(options_.home_cookie_file);
+      home.ok() && !(cookie.ok() && *cookie == *home)) {
+    absl::Status status = ConnectWith(*home, deadline);
+    if (!absl::IsUnauthenticated(status)) return status;
+  }
+  MAINSTAY_RETURN_IF_ERROR(cookie.status());
+  return ConnectWith(*cookie, deadline);
+}
+
+absl::Status Client::ConnectWith(const std::string& cookie, MonoTime deadline) {
   uint16_t port = options_.port;
   if (port == 0) {
     const absl::string_view alive = absl::string_view(options_.node).substr(0, options_.node.find('@'));

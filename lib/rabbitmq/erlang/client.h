@@ -43,6 +43,8 @@ struct ClientOptions {
   uint16_t epmd_port = kEpmdPort;
   std::string cookie_file;              // read at each Connect: cookies are rotated
   size_t max_answer = size_t{8} << 20;  // bytes
+  // The node's own copy, which is tried first: it differs from `cookie_file` during a rotation. "": none.
+  std::string home_cookie_file;
 };
 
 // "mainstay-5f3a21c0@host", with the host of `node`: a new one each time.
@@ -63,6 +65,7 @@ class Client : public Caller {
 
  private:
   absl::Status TryConnect(MonoTime deadline);
+  absl::Status ConnectWith(const std::string& cookie, MonoTime deadline);
   absl::StatusOr<Term> TryCall(absl::string_view module, absl::string_view function,
                                std::vector<Term> arguments, MonoTime deadline);
   absl::StatusOr<Term> Await(const Term& self, MonoTime deadline);

@@ -6,19 +6,10 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/strings.h"
+#include "lib/rabbitmq/probe/inspection_notes.h"
 
 namespace mainstay::rabbitmq {
 namespace {
-
-constexpr size_t kMostNames = 8;
-
-std::string Names(std::vector<std::string> names) {
-  const size_t more = names.size() > kMostNames ? names.size() - kMostNames : 0;
-  names.resize(names.size() - more);
-  std::string out = absl::StrJoin(names, ", ");
-  if (more > 0) absl::StrAppend(&out, " and ", more, " more");
-  return out;
-}
 
 std::string Ago(MonoTime at, MonoTime now) { return FormatDuration(std::max(Duration::zero(), now - at)); }
 
@@ -90,8 +81,10 @@ Diagnosis WhileRunning(const Facts& f, const Limits& limits) {
 Diagnosis WhileBooting(const Facts& f) {
   const std::string doing = f.doing.empty() ? "" : absl::StrCat(": ", f.doing);
   if (!f.awaited.empty()) {
-    return {NodeState::kWaiting,
-            absl::StrCat("waiting for peers", doing, doing.empty() ? ": " : "; for ", Names(f.awaited))};
+    return {
+        NodeState::kWaiting,
+        absl::StrCat("waiting for peers", doing, doing.empty() ? ": " : "; for ", Names(f.awaited),
+                     "; if they run, check the network and that all members have the same Erlang cookie")};
   }
   return {NodeState::kStarting, absl::StrCat("starting", doing.empty() ? ": " : doing + ": ",
                                              f.boot ? ToString(*f.boot) : "no answer yet",
@@ -170,12 +163,27 @@ std::vector<std::string> Notes(const Facts& f, NodeState state) {
     out.push_back(absl::StrCat("does not see ", Names(*f.unreachable)));
   if (f.failed_tries > 0 && state != NodeState::kHung && !f.answered.is_past()) {
     out.push_back(absl::StrCat("calls by Erlang distribution fail (", f.failed_tries,
-                               " in a row); its reported state is ", Ago(f.answered, f.now), " old"));
+                               " in a row); its reported state is ", Ago(f.answered, f.now), " old",
+                               f.call_error.empty() ? "" : ": ", f.call_error));
+  } else if (f.cookie_refused) {
+    out.push_back(absl::StrCat("the agent cannot query the broker: ", f.call_error,
+                               "; put the cookie that the broker runs with into rabbitmq.cookie_file"));
   }
   if (f.amqp.state == amqp::State::kFailed && state != NodeState::kFailing &&
       (state == NodeState::kRunning || state == NodeState::kBlocked)) {
-    out.push_back(absl::StrCat("end-to-end probe: ", Sentence(f.amqp, f.now)));
+    const bool login = f.amqp.trouble.failure == amqp::Failure::kAuth;
+    out.push_back(absl::StrCat(
+        "end-to-end probe: ", Sentence(f.amqp, f.now),
+        login ? "; the user in rabbitmq.probe_user_file must exist with the rights of docs/RABBITMQ.md"
+              : ""));
   }
+  if (f.alarm_files)
+    out.push_back(
+        "the broker is out of file descriptors and accepts no new client; close connections, or raise the "
+        "limit of open files (ulimit -n)");
+  if (f.inspection)
+    for (std::string& note : InspectionNotes(*f.inspection, f.plugins)) out.push_back(std::move(note));
+  out.insert(out.end(), f.problems.begin(), f.problems.end());
   if (!f.taken_out.empty()) out.push_back(absl::StrCat("taken out of service: ", f.taken_out));
   if (!f.ended.empty()) out.push_back(absl::StrCat("the broker does not start: ", f.ended));
   return out;
@@ -187,6 +195,10 @@ void Answers(const Facts& f, NodeHealth* j) {
   j->live = {s != NodeState::kDead && s != NodeState::kHung, j->sentence};
   j->ready = {serves, j->sentence};
   if (serves && !Listening(f)) j->ready = {false, "running, but its AMQP port refuses connections"};
+  if (serves && f.inspection) {
+    if (std::string why = WhyVhostsKeepClientsAway(*f.inspection, f.probe_vhost); !why.empty())
+      j->ready = {false, std::move(why)};
+  }
   if (serves && !f.loading.empty()) j->ready = {false, absl::StrCat("not ready yet: ", f.loading)};
   if (serves && !f.taken_out.empty()) j->ready = {false, absl::StrCat("taken out of service: ", f.taken_out)};
   // A node that waits for peers counts as started: killing it would not bring them back.

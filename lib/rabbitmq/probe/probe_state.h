@@ -21,6 +21,7 @@
 #include "lib/base/time.h"
 #include "lib/rabbitmq/amqp/text/probe_status.h"
 #include "lib/rabbitmq/control/boot_state.h"
+#include "lib/rabbitmq/control/inspection.h"
 
 namespace mainstay::rabbitmq {
 
@@ -41,6 +42,8 @@ struct Facts {
   MonoTime answered;
   Duration silence{};
   int failed_tries = 0;
+  std::string call_error;  // of the last failure
+  bool cookie_refused = false;
 
   // The node's last answers, as of `answered`.
   std::optional<BootState> boot;
@@ -60,6 +63,12 @@ struct Facts {
   std::string loading;    // work that must finish before it is ready, such as importing definitions
 
   std::string ended;  // why its last start failed
+
+  bool alarm_files = false;              // this node lacks file descriptors
+  std::optional<Inspection> inspection;  // absent unless it is ready and not drained
+  std::vector<std::string> plugins;      // that the next start enables
+  std::string probe_vhost;
+  std::vector<std::string> problems;  // more warnings, as they are shown
 
   std::optional<bool> listening;  // the AMQP port is open; absent: use the probe's result
   amqp::ProbeStatus amqp;

@@ -102,5 +102,22 @@ TEST(RabbitConf, PluginsAndPlaces) {
   EXPECT_EQ(CookiePath("/v/mnesia"), "/v/.erlang.cookie");
 }
 
+TEST(ChangedSettings, AreThoseThatTheNextStartBrings) {
+  using List = std::vector<std::string>;
+  ConfInput in{.cluster = "shop", .node = "rabbit@a", .bind = "0.0.0.0", .port = 5672};
+  in.parameters = {{"heartbeat", "60"}, {"channel_max", "a = b"}};
+  in.volume_bytes = 1'000'000'000;
+  const std::string joined = BuildConf(in, {.join = {"rabbit@b", "rabbit@c"}});
+  in.volume_bytes *= 2;
+  EXPECT_EQ(ChangedSettings(joined, in), List{});
+  in.port = 5673;
+  in.parameters = {{"heartbeat", "7"}, {"disk_free_limit.absolute", "1GB"}};
+  EXPECT_EQ(ChangedSettings(joined, in),
+            (List{"channel_max", "disk_free_limit.absolute", "heartbeat", "listeners.tcp.1"}));
+  const std::string with_limit = BuildConf(in, {});
+  in.parameters.erase("disk_free_limit.absolute");
+  EXPECT_EQ(ChangedSettings(with_limit, in), List{"disk_free_limit.absolute"});
+}
+
 }  // namespace
 }  // namespace mainstay::rabbitmq

@@ -176,5 +176,71 @@ TEST_F(NodeFactsTest, DrainedUntilItIsRevivedOrStartedAgain) {
   EXPECT_EQ(State(3), NodeState::kRunning);
 }
 
+ProbeResult WithVhostsDown(int at, std::vector<std::string> down) {
+  ProbeResult l = Answer(at);
+  l.full = true;
+  l.inspection.emplace().vhosts_down = std::move(down);
+  return l;
+}
+
+TEST_F(NodeFactsTest, AVirtualHostThatIsDownAfterTheBootCountsAtOnceAndALaterOneAtSecondSight) {
+  const auto ready = [this](int at) { return EvaluateHealth(node_facts_.Now(At(at))).ready.ok; };
+  node_facts_.Shim(true, true, At(0));
+  node_facts_.Add(WithVhostsDown(1, {"/"}));
+  EXPECT_FALSE(ready(1));
+  node_facts_.Add(Answer(2));
+  EXPECT_FALSE(ready(2)) << "a poll without an inspection changes nothing";
+  node_facts_.Add(WithVhostsDown(6, {"new"}));
+  EXPECT_TRUE(ready(6)) << "it may be starting";
+  node_facts_.Add(WithVhostsDown(11, {"new"}));
+  EXPECT_FALSE(ready(11));
+}
+
+TEST_F(NodeFactsTest, TheListenersOfADrainedNodeAreNoFinding) {
+  node_facts_.Shim(true, true, At(0));
+  ProbeResult l = WithVhostsDown(1, {});
+  l.inspection->listeners.push_back({.port = 5672, .suspended = true});
+  node_facts_.Add(l);
+  EXPECT_EQ(EvaluateHealth(node_facts_.Now(At(1))).notes.size(), 1u);
+  l = Answer(2);
+  l.draining = true;
+  node_facts_.Add(l);
+  EXPECT_THAT(EvaluateHealth(node_facts_.Now(At(2))).notes, IsEmpty());
+}
+
+TEST_F(NodeFactsTest, AQueryThatKeepsFailingIsAWarning) {
+  const auto notes = [this](int at) { return EvaluateHealth(node_facts_.Now(At(at))).notes; };
+  node_facts_.Shim(true, true, At(0));
+  for (int at = 1; at <= 21; ++at) {
+    ProbeResult l = Answer(at);
+    l.full = at % 5 == 1;
+    if (l.full) l.incomplete = absl::InternalError("badarg");
+    node_facts_.Add(l);
+    if (at < 16) {
+      EXPECT_THAT(notes(at), IsEmpty()) << at;
+    }
+  }
+  EXPECT_THAT(notes(21), ElementsAre(testing::HasSubstr("keeps failing: badarg")));
+  node_facts_.Add(WithVhostsDown(26, {}));
+  EXPECT_THAT(notes(26), IsEmpty());
+  EXPECT_THAT(notes(100), ElementsAre(testing::HasSubstr("poll does not return")));
+}
+
+TEST_F(NodeFactsTest, ARefusedCookieAndALackOfFilesAreNamed) {
+  node_facts_.Shim(true, true, At(0));
+  for (int at = 1; at <= 2; ++at) {
+    ProbeResult l = Silence(at, at);
+    l.status = absl::UnauthenticatedError("the Erlang cookie does not match");
+    node_facts_.Add(l);
+  }
+  EXPECT_THAT(EvaluateHealth(node_facts_.Now(At(2))).notes,
+              ElementsAre(testing::HasSubstr("cookie does not match")));
+  ProbeResult l = Answer(3);
+  l.alarms->push_back({"file_descriptor_limit", ""});
+  node_facts_.Add(l);
+  EXPECT_THAT(EvaluateHealth(node_facts_.Now(At(3))).notes,
+              ElementsAre(testing::HasSubstr("file descriptors")));
+}
+
 }  // namespace
 }  // namespace mainstay::agent

@@ -72,5 +72,24 @@ TEST(ViewKey, ChangesWhenOneWarningReplacesAnotherButNotWithItsAge) {
   EXPECT_NE(key("it ended 2 times", 2), key("it ended 3 times", 3));
 }
 
+TEST(RabbitView, WhatNothingHasShownIsARisk) {
+  const MonoTime now = MonoTime::FromNanos(0);
+  Config config;
+  config.rabbitmq.probe_interval = std::chrono::seconds(5);
+  config.rabbitmq.probe_user_file = "/user";
+  NodeView v = In(NodeState::kRunning);
+  v.facts.now = now;
+  EXPECT_EQ(ShowMember(config, v, now).risks.size(), 2u) << "neither probed nor inspected";
+  v.facts.inspection.emplace();
+  v.facts.amqp.state = amqp::State::kOk;
+  v.facts.amqp.last_ok = now - std::chrono::seconds(5);
+  EXPECT_TRUE(ShowMember(config, v, now).risks.empty());
+  v.facts.amqp.last_ok = now - std::chrono::minutes(1);
+  EXPECT_EQ(ShowMember(config, v, now).risks.size(), 1u);
+  v.facts.amqp.last_ok = now;
+  config.rabbitmq.probe_user_file = "";
+  EXPECT_EQ(ShowMember(config, v, now).risks.size(), 1u);
+}
+
 }  // namespace
 }  // namespace mainstay::agent

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "agent/rabbitmq/clustered_node.h"
+#include "agent/rabbitmq/output_warnings.h"
 
 namespace mainstay::agent {
 namespace {
@@ -39,6 +40,24 @@ TEST(Work, NamesTheRestartTokenHolder) {
       rabbitmq::cluster::Token{.name = "b", .phase = rabbitmq::cluster::TokenPhase::kReturned};
   s.findings = {"a does not see b"};
   EXPECT_THAT(WorkSentences(s), ElementsAre("restart of b: returned", "a does not see b"));
+}
+
+TEST(OutputWarnings, OnlyWhatKeepsFailingBesideARunningBrokerIsOne) {
+  const auto at = [](int s) { return MonoTime::FromNanos(0) + std::chrono::seconds(s); };
+  FailureStreak events;
+  NodeView node;
+  const auto warnings = [&] { return OutputWarnings({.events = &events}, node); };
+  events.Add("refused", at(0));
+  events.Add("refused", at(30));
+  EXPECT_THAT(warnings(), IsEmpty()) << "the broker is down";
+  node.running_since = at(31);
+  EXPECT_THAT(warnings(), IsEmpty()) << "it has not tried since";
+  events.Add("no right", at(60));
+  EXPECT_THAT(warnings(), ElementsAre(testing::HasSubstr("do not reach the audit log: no right")));
+  events.Add("", at(90));
+  EXPECT_THAT(warnings(), IsEmpty());
+  events.Add("lost", at(200));
+  EXPECT_THAT(warnings(), IsEmpty()) << "once is no streak";
 }
 
 }  // namespace

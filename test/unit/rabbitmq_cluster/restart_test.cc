@@ -300,5 +300,32 @@ TEST(Rebalance, AfterAReturnWhenAllIsQuiet) {
   EXPECT_EQ(c.Take(), "watch");
 }
 
+TEST(CookieRotation, AMemberThatMightNotRejoinGetsNoTokenButMayBeDrained) {
+  ACluster c;
+  c["n2"].request_id = "w";
+  c["n2"].cookie_unsettled = true;
+  const auto read = DecodeFacts(EncodeFacts(c["n2"]));
+  ASSERT_TRUE(read.ok());
+  EXPECT_TRUE(read->cookie_unsettled);
+  const Step step = Plan(c.view, c.cluster_plan, Settings());
+  EXPECT_STREQ(step.row, "token.wait");
+  EXPECT_NE(step.sentence.find("Erlang cookie"), std::string::npos);
+  c["n2"].restart_kind = RestartKind::kReinitialize;
+  EXPECT_STREQ(Plan(c.view, c.cluster_plan, Settings()).row, "anew.wait");
+  c["n2"].restart_kind = RestartKind::kDrain;
+  EXPECT_STREQ(Plan(c.view, c.cluster_plan, Settings()).row, "token.grant");
+}
+
+TEST(QueueDoubt, IsWhatTheLeaderCannotSeeOrStillWaitsFor) {
+  ACluster c;
+  EXPECT_EQ(QueueDoubt(c.view, c.cluster_plan), "");
+  EXPECT_EQ(Plan(c.view, c.cluster_plan, Settings()).sentence.find("healthy"), std::string::npos)
+      << "the leader does not know the members' warnings";
+  c.queue().behind = {"rabbit@h3"};
+  EXPECT_NE(QueueDoubt(c.view, c.cluster_plan).find("still catches up on n3"), std::string::npos);
+  c.view.queues_problem = "too large";
+  EXPECT_NE(QueueDoubt(c.view, c.cluster_plan).find("too large"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace mainstay::rabbitmq::cluster

@@ -68,7 +68,7 @@ struct Result {
   ProbeError trouble;
   BlockState blocked;
   bool skipped = false;            // too early to connect again: nothing was tried, `trouble` is the last one
-  bool fresh = false;              // `trouble` is from the second connection, which only logs in
+  bool fresh = false;              // `trouble` is from the second connection, which does not publish
   uint32_t stale_nacks = 0;        // nacked messages that succeeded on a new channel
   bool paused = false;             // the round was blocked, so its duration is meaningless
   ProbeError earlier;              // how the last connection ended, when that was before this check

@@ -36,6 +36,7 @@ absl::Status ReadBroker(const JsonView& in, MemberFacts* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->alarm, in.Bool("alarm"));
   MAINSTAY_ASSIGN_OR_RETURN(out->khepri, in.BoolOr("khepri", false));  // older agents omit it
   MAINSTAY_ASSIGN_OR_RETURN(out->minority, in.BoolOr("minority", false));
+  MAINSTAY_ASSIGN_OR_RETURN(out->cookie_unsettled, in.BoolOr("cookie_unsettled", false));
   return absl::OkStatus();
 }
 
@@ -64,6 +65,7 @@ std::string EncodeFacts(const MemberFacts& f) {
                               {"alarm", f.alarm},
                               {"khepri", f.khepri},
                               {"minority", f.minority},
+                              {"cookie_unsettled", f.cookie_unsettled},
                               {"wish", f.request_id},
                               {"wish_kind", EnumName(kRestartKindNames, f.restart_kind)},
                               {"accept_loss", f.accept_loss},

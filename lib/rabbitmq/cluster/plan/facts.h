@@ -73,6 +73,7 @@ struct MemberFacts {
   // `khepri`: the metadata are in Khepri, which needs a majority for writes. `minority`: it sees no majority.
   bool khepri = false;
   bool minority = false;
+  bool cookie_unsettled = false;  // its next start would not have the Erlang cookie of the others
 
   // ---- its request ----
   // The id of its pending request to go down (preStop, restart, node drain, reinit); "": none. A token is

@@ -83,6 +83,21 @@ std::vector<std::string> Findings(const View& view, const std::optional<ClusterP
   return out;
 }
 
+std::string QueueDoubt(const View& view, const std::optional<ClusterPlan>& cluster_plan) {
+  if (!view.queues_problem.empty())
+    return absl::StrCat("it is not known whether quorum queues and streams have leaders and replicas: ",
+                        view.queues_problem);
+  if (!cluster_plan) return "";
+  const Settings settings;
+  const PlanContext c{view, *cluster_plan, settings};
+  for (const QueueFacts& q : view.queues) {
+    if (q.behind.empty() || q.leader.empty()) continue;
+    return absl::StrCat(NameOf(q), " still ", CatchesUp(q, c.MemberOf(q.behind[0])),
+                        "; no other member can restart until then");
+  }
+  return "";
+}
+
 std::string BootPlan(const View& view) {
   for (const MemberFacts& f : view.members)
     if (f.heard && f.khepri && !f.blank && (f.minority || f.broker == Broker::kStarting))

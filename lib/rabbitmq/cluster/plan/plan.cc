@@ -78,13 +78,20 @@ Step Plan(const View& view, const std::optional<ClusterPlan>& cluster_plan, cons
     if (std::optional<Step> step = row(c)) return *std::move(step);
   }
   const std::string trouble = c.HealthProblem();
-  return Wait("watch", trouble.empty() ? "the cluster is healthy" : trouble);
+  // The leader sees only a part of health: the rest is in each member's warnings.
+  return Wait("watch", trouble.empty() ? "nothing to do: all brokers run and see each other" : trouble);
 }
 
 // ---- what rows share ----
 
 bool Contains(const std::vector<std::string>& list, const std::string& item) {
   return std::find(list.begin(), list.end(), item) != list.end();
+}
+
+std::string CookieDanger(const MemberFacts& f) {
+  if (!f.cookie_unsettled) return "";
+  return absl::StrCat(f.name,
+                      " might not rejoin with the Erlang cookie in its file; give all members the same one");
 }
 
 Step Wait(const char* row, std::string sentence) {

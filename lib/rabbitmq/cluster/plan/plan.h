@@ -63,6 +63,8 @@ std::vector<std::string> LeavingNodes(const View& view, const std::optional<Clus
 
 // Warnings about the cluster, for status and alerts. No step depends on them.
 std::vector<std::string> Findings(const View& view, const std::optional<ClusterPlan>& cluster_plan);
+// What is usual for a moment and a warning if it lasts: the queues cannot be listed, a replica is behind.
+std::string QueueDoubt(const View& view, const std::optional<ClusterPlan>& cluster_plan);
 
 // After a full stop, describes which nodes the booting members wait for; "": none.
 std::string BootPlan(const View& view);

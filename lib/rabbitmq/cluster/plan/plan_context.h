@@ -60,6 +60,8 @@ std::string NameOf(const QueueFacts& q);
 std::string Listed(const std::vector<std::string>& names);
 // Describes lagging replicas on `where`: "catches up on n2", or why their progress is unknown.
 std::string CatchesUp(const QueueFacts& q, const std::string& where);
+// Why `f` could not rejoin after a restart; "": it could.
+std::string CookieDanger(const MemberFacts& f);
 bool Contains(const std::vector<std::string>& list, const std::string& item);
 
 Step Wait(const char* row, std::string sentence);

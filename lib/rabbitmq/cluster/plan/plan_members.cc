@@ -119,7 +119,7 @@ Step Rebalance(const PlanContext& c, const MemberFacts& f) {
   next.repair.reset();
   next.rebalance_due = false;
   Step out = Execute(Step::Kind::kRebalance, "repair.rebalance",
-                     absl::StrCat(f.name, " is healthy: queue leaders are rebalanced"));
+                     absl::StrCat(f.name, " has its replicas: queue leaders are rebalanced"));
   out.next = std::move(next);
   return out;
 }

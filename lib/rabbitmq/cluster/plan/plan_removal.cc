@@ -231,6 +231,7 @@ std::optional<Step> BeginReinitialize(const PlanContext& c) {
     // A member that was already removed wipes its own disk; then its repair begins.
     if (!f.heard || !f.wants(RestartKind::kReinitialize) || e == nullptr || e->disk != f.disk) continue;
     std::string danger = RemovalDanger(c, *e);
+    if (danger.empty()) danger = CookieDanger(f);
     if (danger.empty() && !f.accept_loss) danger = Loss(c, *e);
     if (!danger.empty())
       return Wait("anew.wait", absl::StrCat(f.name, " waits for its reinit (`mainstay unfence ", f.name,

@@ -34,6 +34,7 @@ std::string WhyUnsafeToStop(const PlanContext& c, const MemberFacts& f) {
   // Restarting a broker that is already down harms no queue.
   const std::string trouble = c.HealthProblem(c.Ready(*e) ? "" : f.name);
   if (!trouble.empty() || !c.Ready(*e)) return trouble;
+  if (f.cookie_unsettled && f.restart_kind != RestartKind::kDrain) return CookieDanger(f);
   // Problems of its own replicas do not block the restart, which may fix them.
   const std::string queues = c.QueueTrouble(f.node);
   if (!queues.empty()) return queues;
@@ -60,7 +61,7 @@ std::vector<const MemberFacts*> Waiting(const PlanContext& c) {
 std::string DescribeUnavailableQueues(const PlanContext& c, const MemberFacts& f) {
   const std::vector<std::string> down = c.DownWith(f.node);
   if (down.empty() || c.m.members.size() < kFewestForQuorum)
-    return "the cluster is healthy and no queue depends on it";
+    return "all brokers run and no queue depends on it";
   return absl::StrCat(Listed(down), " will be unavailable until it is back (fewer than 3 replicas)");
 }
 
@@ -140,7 +141,7 @@ std::optional<Step> ContinueToken(const PlanContext& c) {
           "token.sync",
           absl::StrCat(t.name, " is back; the token is kept until the cluster is healthy: ", trouble));
     return Phase(c, TokenPhase::kRebalance, "token.whole",
-                 "the cluster is healthy again: queue leaders are rebalanced");
+                 "all brokers and replicas are back: queue leaders are rebalanced");
   }
   ClusterPlan next = c.m;
   next.token.reset();

@@ -1,0 +1,38 @@
+#include "lib/rabbitmq/control/evaluate.h"
+
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/result.h"
+
+namespace mainstay::rabbitmq {
+namespace {
+
+using erlang::Term;
+
+// {ok, Value, ...} or {value, Value, ...}
+absl::StatusOr<Term> Second(const absl::StatusOr<Term>& answer, const char* tag) {
+  MAINSTAY_RETURN_IF_ERROR(answer.status());
+  if (answer->kind() == Term::Kind::kTuple && answer->items().size() >= 2 && answer->items()[0].IsAtom(tag))
+    return answer->items()[1];
+  return absl::DataLossError(absl::StrCat("the broker could not evaluate a query: ", answer->ToString()));
+}
+
+}  // namespace
+
+absl::StatusOr<Term> ParseExpression(erlang::Caller* node, absl::string_view text, Duration timeout) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Term tokens,
+                            Second(node->Call("erl_scan", "string", {Term::String(text)}, timeout), "ok"));
+  return Second(node->Call("erl_parse", "parse_exprs", {tokens}, timeout), "ok");
+}
+
+absl::StatusOr<Term> Evaluate(erlang::Caller* node, const Term& forms, absl::string_view variable, Term value,
+                              Duration timeout) {
+  std::vector<Term> arguments;
+  arguments.push_back(forms);
+  arguments.push_back(Term::List({Term::Tuple({Term::Atom(variable), std::move(value)})}));
+  return Second(node->Call("erl_eval", "exprs", std::move(arguments), timeout), "value");
+}
+
+}  // namespace mainstay::rabbitmq
