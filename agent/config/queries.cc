@@ -35,32 +35,51 @@ class Reader {
     if (!node.IsMap())
       return Problem(node, "", "is not a mapping", "write 'name:' and the query's settings under it");
     std::set<std::string> seen;
+    size_t count = 0;
     for (const auto& entry : node) {
       const std::string key = Text(entry.first);
+      const size_t before = mistakes_;
       if (!seen.insert(key).second)
         Problem(entry.first, key, "is there twice", "give each query its own name");
-      if (out_->queries.size() >= engine::postgres::kMaxQueries) {
+      if (++count > engine::postgres::kMaxQueries) {
         return Problem(entry.first, key, "is one query too many", "use at most 64 in a file");
       }
-      Query(key, entry.first, entry.second);
+      UserQuery query = Query(key, entry.first, entry.second);
+      if (mistakes_ == before) Accept(std::move(query), entry.first);
     }
   }
 
   void Problem(const YAML::Node& where, const std::string& path, const std::string& what,
                const std::string& remedy) {
-    if (out_->problems.size() >= kMaxProblems) return;
-    const int line = where.IsDefined() ? where.Mark().line + 1 : 0;
-    out_->problems.push_back(absl::StrCat(name_, line > 0 ? absl::StrCat(":", line) : "", ": ",
-                                          Cut(path, 120), path.empty() ? "" : " ", what, "; ", remedy));
+    Report(where, absl::StrCat(Cut(path, 120), path.empty() ? "" : " ", what, "; ", remedy));
   }
 
  private:
   static std::string Text(const YAML::Node& node) { return node.IsScalar() ? node.Scalar() : ""; }
 
-  void Query(const std::string& key, const YAML::Node& where, const YAML::Node& node) {
-    if (!node.IsMap())
-      return Problem(where, key, "is not a mapping", "write 'query:' and 'metrics:' under it");
+  void Report(const YAML::Node& where, const std::string& text) {
+    ++mistakes_;
+    if (out_->problems.size() >= kMaxProblems) return;
+    const int line = where.IsDefined() ? where.Mark().line + 1 : 0;
+    out_->problems.push_back(
+        absl::StrCat(name_, line > 0 ? absl::StrCat(":", line) : "", ": ", Cut(text, 900)));
+  }
+
+  // Keeps the query unless its metrics collide with built-in ones or with those of the queries before it.
+  void Accept(UserQuery query, const YAML::Node& where) {
+    out_->queries.push_back(std::move(query));
+    const absl::Status status = engine::postgres::CheckQueries(out_->queries);
+    if (status.ok()) return;
+    out_->queries.pop_back();
+    Report(where, std::string(status.message()));
+  }
+
+  UserQuery Query(const std::string& key, const YAML::Node& where, const YAML::Node& node) {
     UserQuery q;
+    if (!node.IsMap()) {
+      Problem(where, key, "is not a mapping", "write 'query:' and 'metrics:' under it");
+      return q;
+    }
     q.name = key;
     YAML::Node metrics;
     for (const auto& entry : node) {
@@ -82,7 +101,7 @@ class Reader {
     } else {
       Columns(&q, metrics);
     }
-    out_->queries.push_back(std::move(q));
+    return q;
   }
 
   void Field(UserQuery* q, const std::string& field, const YAML::Node& where, const YAML::Node& node) {
@@ -207,6 +226,7 @@ class Reader {
   const std::string name_;
   const std::string prefix_;
   LoadedQueries* const out_;
+  size_t mistakes_ = 0;  // also those beyond kMaxProblems
 };
 
 }  // namespace
@@ -226,11 +246,6 @@ LoadedQueries LoadQueriesText(const std::string& text, const std::string& name, 
     out.problems.push_back(absl::StrCat(name, e.mark.is_null() ? "" : absl::StrCat(":", e.mark.line + 1),
                                         ": is not valid YAML: ", Cut(e.msg, 200), "; correct the line"));
   }
-  if (out.ok()) {
-    const absl::Status status = engine::postgres::CheckQueries(out.queries);
-    if (!status.ok()) out.problems.push_back(absl::StrCat(name, ": ", status.message()));
-  }
-  if (!out.ok()) out.queries.clear();
   return out;
 }
 

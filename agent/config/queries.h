@@ -8,7 +8,7 @@
 //       - status: {usage: LABEL, description: "Status of the order"}
 //       - n: {usage: GAUGE, description: "Orders"}
 //
-// Reports all problems at once, each with its line. A file with a problem is not used at all.
+// Reports all problems at once, each with its line. A query with a problem is left out; the others are used.
 // Blocks on the disk.
 #ifndef MAINSTAY_AGENT_CONFIG_QUERIES_H_
 #define MAINSTAY_AGENT_CONFIG_QUERIES_H_
@@ -21,7 +21,7 @@
 namespace mainstay::agent {
 
 struct LoadedQueries {
-  std::vector<engine::postgres::UserQuery> queries;  // empty when there are problems
+  std::vector<engine::postgres::UserQuery> queries;  // those without a problem
   std::vector<std::string> problems;                 // "queries.yaml:3: pg_orders has no query; ..."
   bool ok() const { return problems.empty(); }
 };

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "agent/config/queries.h"
 #include "agent/sidecar/assemble.h"
 #include "lib/base/log.h"
@@ -23,7 +24,7 @@ engine::postgres::MetricsOptions ToOptions(const Config& config) {
   return o;
 }
 
-engine::postgres::MetricsSettings ToSettings(const Config& config) {
+engine::postgres::MetricsSettings ToSettings(const Config& config, std::vector<std::string>* warnings) {
   const MetricsConfig& m = config.metrics;
   engine::postgres::MetricsSettings s;
   s.collect = m.collect;
@@ -37,8 +38,11 @@ engine::postgres::MetricsSettings ToSettings(const Config& config) {
   LoadedQueries loaded = LoadQueries(m.queries, m.queries_prefix);
   s.queries_refused = !loaded.ok();
   for (const std::string& problem : loaded.problems) {
-    Log(mainstay::LogLevel::kError, "metrics", "the file of custom queries is ignored; correct it and reload",
+    Log(mainstay::LogLevel::kError, "metrics", "custom queries are left out; correct their file",
         {{"problem", problem}});
+    warnings->push_back(
+        absl::StrCat("metrics.queries: ", problem, ". Until then ",
+                     loaded.queries.empty() ? "no query of this file runs." : "only the other queries run."));
   }
   s.queries = std::move(loaded.queries);
   return s;
@@ -62,12 +66,18 @@ DatabaseMetrics::DatabaseMetrics(const Config& config) {
 DatabaseMetrics::~DatabaseMetrics() = default;
 
 void DatabaseMetrics::Configure(const Config& config) {
-  if (postgres_ != nullptr) postgres_->Configure(ToSettings(config));
+  warnings_.clear();
+  if (postgres_ != nullptr) postgres_->Configure(ToSettings(config, &warnings_));
   if (redis_ != nullptr) {
     engine::redis::RedisMetricsSettings settings;
     settings.slow_interval = config.metrics.slow_interval;
     redis_->Configure(settings);
   }
+}
+
+std::vector<std::string> DatabaseMetrics::WithWarnings(std::vector<std::string> others) const {
+  others.insert(others.end(), warnings_.begin(), warnings_.end());
+  return others;
 }
 
 }  // namespace mainstay::agent

@@ -9,6 +9,8 @@
 #define MAINSTAY_AGENT_SIDECAR_METRICS_H_
 
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "agent/config/config.h"
 #include "lib/metrics/scraper.h"
@@ -27,8 +29,9 @@ class DatabaseMetrics {
   explicit DatabaseMetrics(const Config& config);
   ~DatabaseMetrics();
 
-  // An invalid file of custom queries is ignored; the error is logged and shown on /metrics.
+  // Invalid custom queries are left out; each error is logged, and shown on /metrics and in the status.
   void Configure(const Config& config);
+  std::vector<std::string> WithWarnings(std::vector<std::string> others) const;  // appends those errors
   metrics::Scraper* scraper() const { return scraper_.get(); }
   // False: its thread was left behind.
   bool Stop(Duration patience) const { return scraper_ == nullptr || scraper_->Stop(patience); }
@@ -37,6 +40,7 @@ class DatabaseMetrics {
   std::shared_ptr<engine::postgres::PostgresMetrics> postgres_;  // one of them, or none
   std::shared_ptr<engine::redis::RedisMetrics> redis_;
   std::unique_ptr<metrics::Scraper> scraper_;
+  std::vector<std::string> warnings_;
 };
 
 }  // namespace mainstay::agent

@@ -42,7 +42,7 @@ inline void FuzzYaml(const std::string& text) {
 // A file of own queries: no exception, no name that spoils an answer; and the two headers of a scrape.
 inline void FuzzQueries(const std::string& text) {
   const agent::LoadedQueries q = agent::LoadQueriesText(text, "fuzz", "x_");
-  if (q.problems.size() > 21 || (!q.ok() && !q.queries.empty()))
+  if (q.problems.size() > 21 || !engine::postgres::CheckQueries(q.queries).ok())
     InputsFuzzFail("queries with problems are used", text);
   for (const auto& problem : q.problems) {
     if (problem.size() > 1024) InputsFuzzFail("a problem of more than 1 KiB", text);

@@ -242,7 +242,7 @@ class Metrics(unittest.TestCase):
         self.assertNotIn("pg_not_here_n", f)
         self.assertNotIn("pg_other_version_n", f)
         self.assertEqual(f["pg_scrape_collector_success"].value(collector="pg_parts", datname="app"), 1)
-        # A file with a mistake is not used, and a changed one is read again without a word.
+        # A query with a mistake is not used, and a changed file is read again without a word.
         self.write_queries(COUNTS.replace("GAUGE", "GAUGES", 1))
         self.c.wait("the mistake is told", lambda: self.families()["pg_exporter_user_queries_load_error"].value() == 1, 40)
         self.assertNotIn("pg_parts_n", self.families())

@@ -64,10 +64,11 @@ TEST(Queries, ProblemsSayWhereAndWhatToDo) {
   const std::string good = "a:\n  query: SELECT 1\n  metrics: [{v: {usage: GAUGE}}]\n";
   EXPECT_TRUE(LoadIt(good).ok());
   EXPECT_TRUE(LoadIt("---\n" + good + "---\n").ok());
-  EXPECT_THAT(FirstProblem(good + "---\nb: {query: SELECT 2}\n"), HasSubstr("q.yaml:5: would not be read"));
+  EXPECT_THAT(LoadIt(good + "---\nb: {query: SELECT 2}\n").problems,
+              ElementsAre(HasSubstr("q.yaml:5: would not be read")));
   EXPECT_THAT(FirstProblem("a: [1"), HasSubstr("q.yaml:1: is not valid YAML"));
   EXPECT_THAT(FirstProblem("- a"), HasSubstr("q.yaml:1: is not a mapping"));
-  EXPECT_THAT(FirstProblem(good + good), HasSubstr("q.yaml:4: a is there twice"));
+  EXPECT_THAT(LoadIt(good + good).problems, ElementsAre(HasSubstr("q.yaml:4: a is there twice")));
   EXPECT_THAT(FirstProblem(good + "  cache: 3\n"), HasSubstr("q.yaml:4: a.cache is not known; remove it"));
   EXPECT_THAT(FirstProblem("a:\n  metrics: [{v: {usage: GAUGE}}]\n"), HasSubstr("a has no query"));
   EXPECT_THAT(FirstProblem("a:\n  query: SELECT 1\n"), HasSubstr("a has no list of metrics"));
@@ -87,6 +88,21 @@ TEST(Queries, ProblemsSayWhereAndWhatToDo) {
       HasSubstr("pg_stat_archiver_failed_count is made by Mainstay itself"));
   EXPECT_THAT(FirstProblem(std::string(300 * 1024, '#')), HasSubstr("larger than 256 KiB"));
   EXPECT_THAT(LoadQueries("/nowhere/q.yaml", "").problems.front(), HasSubstr("/nowhere/q.yaml"));
+}
+
+TEST(Queries, AProblemLeavesOutOnlyItsQuery) {
+  const LoadedQueries q = LoadIt(R"(
+pg_replication: {query: SELECT 1, metrics: [{lag: {usage: GAUGE}}]}
+orders: {query: SELECT 1, metrics: [{open: {usage: GAUGE}}]}
+typo: {query: SELECT 1, metrics: [{a: {usage: GAUGE}}, {b: {usage: GAGE}}]}
+again: {name: orders, query: SELECT 1, metrics: [{open: {usage: GAUGE}}]}
+stock: {query: SELECT 1, metrics: [{left: {usage: GAUGE}}]}
+)");
+  EXPECT_THAT(q.problems, ElementsAre(HasSubstr("q.yaml:2: query pg_replication, column lag"),
+                                      HasSubstr("q.yaml:4: typo.b"), HasSubstr("orders_open is made twice")));
+  ASSERT_EQ(q.queries.size(), 2u);
+  EXPECT_EQ(q.queries[0].name, "orders");
+  EXPECT_EQ(q.queries[1].name, "stock");
 }
 
 TEST(Queries, NoProblemFloodsTheLog) {
