@@ -223,7 +223,7 @@ int Sidecar::Run() {
                                    ", lock " + store_->Describe());
   outputs_->Start();
   driver_->SetOrigins(options_.origins);
-  driver_->SetConfigWarnings(ConfigWarnings(config_));
+  driver_->SetConfigWarnings(metrics_->WithWarnings(ConfigWarnings(config_)));
   driver_->SetRefused(RefusedWarning(options_.refused));
   driver_->Start();
   if (options_.refused.empty()) KeepConfig();
@@ -321,7 +321,7 @@ std::string Sidecar::Reload() {
   driver_->SetConfigured(ConfiguredPeers(config_));
   driver_->Handle(election::DurabilityConfigured{config_.settings.durability});
   ++reloads_;
-  driver_->SetConfigWarnings(ConfigWarnings(config_));
+  driver_->SetConfigWarnings(metrics_->WithWarnings(ConfigWarnings(config_)));
   LogWarnings(next->loaded);
   driver_->SetRefused("");
   KeepConfig();
