@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/log.h"
@@ -55,9 +56,10 @@ absl::StatusOr<std::string> ReadPassword(const std::string& path) {
 
 }  // namespace
 
-void AccountKeeper::Configure(std::vector<UserSpec> users, std::vector<DatabaseSpec> databases) {
-  users_ = std::move(users);
-  databases_ = std::move(databases);
+void AccountKeeper::Configure(const Settings& settings) {
+  users_ = settings.users;
+  databases_ = settings.databases;
+  accepts_md5_ = AcceptsMd5Hashes(settings.hba);
   Stop();
 }
 
@@ -218,7 +220,18 @@ absl::StatusOr<std::string> AccountKeeper::NewVerifier(const UserSpec& user, con
   if (user.password_file.empty()) return std::string();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string password, ReadPassword(user.password_file));
   const std::string have = facts == nullptr ? "" : facts->verifier;
-  if (IsScramVerifier(password)) return password == have ? std::string() : password;
+  if (IsMd5Hash(password) && !accepts_md5_)
+    return absl::FailedPreconditionError(
+        absl::StrCat(user.password_file,
+                     " holds an md5 hash, with which no line of postgresql.hba lets anybody log in, so it is "
+                     "not used: write "
+                     "the password itself into it, or add `host all all all md5` to postgresql.hba"));
+  if (IsScramVerifier(password) || IsMd5Hash(password)) return password == have ? std::string() : password;
+  if (absl::StartsWith(password, "SCRAM-SHA-256$"))
+    return absl::FailedPreconditionError(
+        absl::StrCat(user.password_file,
+                     " begins like a SCRAM verifier but is none, so it is not used: copy all of "
+                     "pg_authid.rolpassword into it, or the password itself"));
   if (ScramMatches(have, password)) return std::string();
   return MakeVerifier(session_.raw(), user.name, password);
 }
@@ -259,7 +272,7 @@ void AccountKeeper::PlanRest(const Rows& databases) {
 }
 
 void AccountKeeper::Fail(const std::string& about, const absl::Status& status) {
-  failures_.push_back(absl::StrCat(about, ": ", Cut(status.message(), 200)));
+  failures_.push_back(absl::StrCat(about, ": ", Cut(status.message(), 400)));
 }
 
 void AccountKeeper::End() {
@@ -280,7 +293,7 @@ void AccountKeeper::End() {
   // Repeats of this warning become rarer as the retry pause grows.
   Log(LogLevel::kWarn, "postgres", "some users or databases do not match the configuration",
       {{"problem", Cut(all, 1000)}, {"again_in", pause}});
-  problem_ = absl::StrCat("users and databases: ", Cut(all, 300));
+  problem_ = absl::StrCat("users and databases: ", Cut(all, 600));
 }
 
 }  // namespace mainstay::engine::postgres

@@ -2,7 +2,7 @@
 // each opening and each reload, a little with each probe, in a session of its own that it closes at the end.
 //
 //   AccountKeeper accounts(connect);
-//   accounts.Configure(users, databases);      // also reads the password files again
+//   accounts.Configure(settings);      // also reads the password files again
 //   ... each probe of a primary: accounts.Step(BootClock().Now() + 30ms);
 //   ... no longer primary: accounts.Stop();
 //
@@ -36,7 +36,7 @@ class AccountKeeper {
   using ConnectTo = std::function<ConnectOptions(const std::string& database)>;
   explicit AccountKeeper(ConnectTo connect_to) : connect_to_(std::move(connect_to)), session_(nullptr) {}
 
-  void Configure(std::vector<UserSpec> users, std::vector<DatabaseSpec> databases);
+  void Configure(const Settings& settings);
   void Step(MonoTime until);
   void Stop();
 
@@ -70,6 +70,7 @@ class AccountKeeper {
   const ConnectTo connect_to_;
   std::vector<UserSpec> users_;
   std::vector<DatabaseSpec> databases_;
+  bool accepts_md5_ = false;  // postgresql.hba
   Phase phase_ = Phase::kDue;
   MonoTime next_run_;
   int failed_runs_ = 0;

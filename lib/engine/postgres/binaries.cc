@@ -3,7 +3,6 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::engine::postgres {
 
@@ -26,9 +25,13 @@ int Binaries::ConfMajor() const { return binary_major_ != 0 ? binary_major_ : di
 
 absl::Status Binaries::CheckVersions(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const int binaries, BinaryMajor(deadline));
-  if (binaries < kOldestMajor)
-    return absl::FailedPreconditionError(
-        absl::StrCat("PostgreSQL ", binaries, " is too old: ", kOldestMajor, " or newer is needed"));
+  const absl::Status fits = CheckMajors(binaries);
+  if (!fits.ok()) binary_major_ = 0;  // the shim may come back with other binaries
+  return fits;
+}
+
+absl::Status Binaries::CheckMajors(int binaries) const {
+  MAINSTAY_RETURN_IF_ERROR(CheckKnownMajor(binaries, "the server's binaries (Kubernetes: image.tag)"));
   if (dir_.Empty()) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const int data, dir_.Major());
   if (data == binaries) return absl::OkStatus();

@@ -19,7 +19,7 @@ class Binaries {
  public:
   Binaries(const DataDir& dir, shim::Client& shim);
 
-  absl::Status CheckVersions(MonoTime deadline);       // data against binaries
+  absl::Status CheckVersions(MonoTime deadline);       // known, and the same for the data
   int checked_major() const { return binary_major_; }  // 0 before CheckVersions
   int ConfMajor() const;                               // of the binaries if known, else of the data
 
@@ -30,6 +30,7 @@ class Binaries {
 
  private:
   absl::StatusOr<int> BinaryMajor(MonoTime deadline);
+  absl::Status CheckMajors(int binaries) const;
 
   const DataDir& dir_;
   shim::Client& shim_;

@@ -32,6 +32,7 @@ void PostgresEngine::SendClientsAway(bool streams, MonoTime deadline) {
   if (!former && writers.empty()) return;
   const std::string pids = former ? "{}" : absl::StrCat("{", absl::StrJoin(writers, ","), "}");
   const auto rows = control_.Sql(kCut, {options_.agent_role, options_.replication_role, pids}, deadline);
+  board_.Track("Clients that need the primary cannot be disconnected from this standby", rows.status());
   static LogLimiter limiter(std::chrono::seconds(30));
   if (!rows.ok()) {
     if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))

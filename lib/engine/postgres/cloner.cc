@@ -209,6 +209,8 @@ void Cloner::RemoveFormerData(MonoTime deadline) {
   if (old.empty() && !Exists(dir_.Removed())) return;
   const absl::Status status = RemoveFormer(old.empty() ? "" : old.front(),
                                            std::max(now + milliseconds(100), deadline - milliseconds(100)));
+  board_.Track("The data from before the last clone cannot be removed and take up room",
+               absl::IsDeadlineExceeded(status) ? absl::OkStatus() : status);
   if (!status.ok() && !absl::IsDeadlineExceeded(status) && !absl::IsCancelled(status)) {
     static LogLimiter limiter(std::chrono::hours(1));
     if (uint64_t held = 0; limiter.Allow(now, &held))

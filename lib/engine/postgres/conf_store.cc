@@ -8,6 +8,7 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/base/strings.h"
 #include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/own_conf.h"
 #include "lib/engine/postgres/text/slot_plan.h"
@@ -56,6 +57,7 @@ ConfStore::ConfStore(const Instance& instance, const SettingsGuard& guard, Contr
       dir_(instance.dir),
       canceller_(instance.canceller),
       shim_(instance.shim),
+      board_(instance.board),
       binaries_(instance.binaries),
       guard_(guard),
       control_(control) {}
@@ -75,6 +77,7 @@ void ConfStore::LoadRole() {
 Settings ConfStore::ServerSettings(const std::string& dir) {
   Settings out = guard_.Active();
   AddOwnSettings(dir, &out.parameters);
+  if (RaisesWalLevelForSlots(binaries_.ConfMajor())) return out;
   // A server with logical slots does not start below wal_level = logical. It can have them without that being
   // configured: after ALTER SYSTEM on the primary, the standbys get copies of its slots.
   const std::vector<SlotFile> slots = SlotsOnDisk(dir);
@@ -85,18 +88,35 @@ Settings ConfStore::ServerSettings(const std::string& dir) {
   return out;
 }
 
+absl::Status ConfStore::WriteOwnFile(const std::string& dir, const char* name, const std::string& text) {
+  const std::string path = absl::StrCat(dir, "/", name);
+  written_.erase(path);
+  MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(path, text));
+  if (dir == dir_.path()) written_[path] = Fnv1a64(text);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<std::string>> ConfStore::EditedFiles() const {
+  std::vector<std::string> out;
+  for (const auto& [path, hash] : written_) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadOrEmpty(path));
+    if (Fnv1a64(text) != hash) out.push_back(path);
+  }
+  return out;
+}
+
 absl::Status ConfStore::WriteRole(const std::string& dir, const RoleState& role) {
   const Settings settings = ServerSettings(dir);
   MAINSTAY_ASSIGN_OR_RETURN(
       const std::string text,
       BuildConf({&options_, &settings, binaries_.ConfMajor(), &minimums_, summarize_}, role));
-  return WriteIfChanged(absl::StrCat(dir, "/", kConfName), text);
+  return WriteOwnFile(dir, kConfName, text);
 }
 
 absl::Status ConfStore::WriteFiles(const std::string& dir, const RoleState& role) {
   const Settings settings = guard_.Active();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string hba, BuildHba(options_, settings, os_user_));
-  MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/pg_hba.conf", hba));
+  MAINSTAY_RETURN_IF_ERROR(WriteOwnFile(dir, "pg_hba.conf", hba));
   MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/pg_ident.conf", BuildIdent(options_, os_user_)));
   MAINSTAY_RETURN_IF_ERROR(WriteRole(dir, role));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, ReadOrEmpty(dir + "/postgresql.conf"));
@@ -169,6 +189,8 @@ void ConfStore::KeepSummaries(const election::DbReport& report, MonoTime deadlin
   next_summaries_ = now + kSummaryCheckInterval;
   if (summarize_) {
     const absl::StatusOr<uint64_t> behind = Unsummarized(deadline);
+    board_.Track("How much WAL waits to be summarized cannot be checked, so it may fill the volume",
+                 behind.status());
     if (!behind.ok() || *behind <= guard_.Active().slot_wal_cap_bytes) return;
     next_summaries_ = now + kSummarizeAgain;
     Log(LogLevel::kError, "postgres",
@@ -180,6 +202,7 @@ void ConfStore::KeepSummaries(const election::DbReport& report, MonoTime deadlin
   summarize_ = !summarize_;
   absl::Status set = SetRole(role_);
   if (set.ok()) set = Reload(deadline);
+  board_.Track("summarize_wal cannot be changed", set);
   if (set.ok()) return;
   summarize_ = !summarize_;
   next_summaries_ = now + kSummaryCheckInterval;

@@ -6,8 +6,10 @@
 #define MAINSTAY_LIB_ENGINE_POSTGRES_CONF_STORE_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -41,6 +43,7 @@ class ConfStore {
   void AdoptRole(const RoleState& role) {
     role_ = role;
     role_known_ = true;
+    written_.clear();
   }
   void ForgetRole() { role_known_ = false; }
 
@@ -48,6 +51,9 @@ class ConfStore {
   absl::Status WriteFiles(const std::string& dir, const RoleState& role);  // mainstay.conf and related files
   const StandbyMinimums& minimums() const { return minimums_; }
   void SetMinimums(StandbyMinimums minimums) { minimums_ = std::move(minimums); }
+
+  // Those of mainstay.conf and pg_hba.conf that differ from what this agent last wrote there.
+  absl::StatusOr<std::vector<std::string>> EditedFiles() const;
 
   absl::Status Reload(MonoTime deadline);  // pg_reload_conf, or the signal
   absl::Status AwaitSetting(const char* name, const std::string& value, MonoTime deadline);
@@ -58,6 +64,7 @@ class ConfStore {
  private:
   // mainstay.conf only.
   absl::Status WriteRole(const std::string& dir, const RoleState& role);
+  absl::Status WriteOwnFile(const std::string& dir, const char* name, const std::string& text);
   absl::StatusOr<uint64_t> Unsummarized(MonoTime deadline);
 
   const Options& options_;
@@ -65,13 +72,15 @@ class ConfStore {
   const DataDir& dir_;
   const Canceller& canceller_;
   shim::Client& shim_;
+  StatusBoard& board_;
   Binaries& binaries_;
   const SettingsGuard& guard_;
   ControlSession& control_;
 
   RoleState role_;
   bool role_known_ = false;
-  StandbyMinimums minimums_;  // when it was last started as a standby
+  StandbyMinimums minimums_;                 // when it was last started as a standby
+  std::map<std::string, uint64_t> written_;  // path -> hash of the text
   bool summarize_ = true;
   MonoTime next_summaries_;  // when to check summarize_ next
 };

@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
-#include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/passwords.h"
@@ -87,8 +86,9 @@ PostgresEngine::PostgresEngine(Options options)
       probe_(&canceller_),
       login_(&canceller_),
       background_(nullptr),
-      accounts_([this](const std::string& database) { return control_.AccountSession(database); }) {
-  accounts_.Configure(options_.settings.users, options_.settings.databases);
+      accounts_([this](const std::string& database) { return control_.AccountSession(database); }),
+      collations_(instance_, control_) {
+  accounts_.Configure(options_.settings);
 }
 
 PostgresEngine::~PostgresEngine() = default;
@@ -105,6 +105,7 @@ void PostgresEngine::ClearCancel() {
 
 void PostgresEngine::BeginOperation() {
   ClearCancel();
+  collations_.Interrupt();
   identity_until_ = MonoTime();
   board_.SetProblem("");
 }
@@ -118,7 +119,9 @@ void PostgresEngine::DropSessions() {
   accounts_.Stop();
   sync_.ForgetProof();
   wal_.ForgetEndOnDisk();
-  settle_due_ = false;
+  settling_ = {};
+  collations_.Forget();
+  ForgetObstacles();
   review_.ReadPendingSoon();
   next_login_ = MonoTime();
   login_verdict_ = election::Verdict::kOk;
@@ -138,8 +141,8 @@ absl::Status PostgresEngine::Reload(MonoTime deadline) {
   BeginOperation();
   conf_.LoadRole();
   guard_.Take();
-  const Settings next = guard_.Active();
-  accounts_.Configure(next.users, next.databases);  // also reads the password files again
+  accounts_.Configure(guard_.Active());  // also reads the password files again
+  risks_checked_ = MonoTime();
   own_access_.Soon();
   return review_.Apply(deadline);
 }
@@ -150,10 +153,7 @@ absl::StatusOr<LogEnd> PostgresEngine::SetSync(const election::EngineRequest& op
   MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
   if (standby) return absl::FailedPreconditionError("this database is a standby: it has no synchronous set");
   // Before peers_ changes: the slots are compared with it.
-  if (absl::Status slots = slots_.Keep(op.peers, false, deadline); !slots.ok() && !absl::IsCancelled(slots)) {
-    Log(LogLevel::kWarn, "postgres", "could not create a replication slot for every member",
-        {{"error", slots}});
-  }
+  if (!KeepSlots(op.peers, false, deadline).ok()) settling_.slots = true;
   peers_.members = op.peers;
   return sync_.Apply(op, deadline);
 }

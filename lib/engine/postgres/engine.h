@@ -1,4 +1,4 @@
-// The engine for PostgreSQL 13 to 18: bootstrap, health probes, replication, failover and switchover. It uses
+// The engine for PostgreSQL 13 to 19: bootstrap, health probes, replication, failover and switchover. It uses
 // SQL over the unix socket, mainstay-shim for processes, and the data directory's files. docs/POSTGRES.md
 // explains each operation.
 //
@@ -31,6 +31,7 @@
 #include "lib/engine/parts/shim_status.h"
 #include "lib/engine/postgres/accounts.h"
 #include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/collation_check.h"
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/control_session.h"
@@ -45,6 +46,7 @@
 #include "lib/engine/postgres/slots.h"
 #include "lib/engine/postgres/status_board.h"
 #include "lib/engine/postgres/sync_set.h"
+#include "lib/engine/postgres/text/commit_watch.h"
 #include "lib/engine/postgres/text/datadir.h"
 #include "lib/engine/postgres/text/options.h"
 #include "lib/engine/postgres/text/settings_guard.h"
@@ -110,7 +112,8 @@ class PostgresEngine : public Engine {
   absl::StatusOr<LogEnd> FinishOpening(const election::EngineRequest& op, uint32_t old_timeline,
                                        MonoTime deadline);
   absl::Status MarkEpoch(election::Epoch epoch, MonoTime deadline);
-  void CheckpointInBackground();
+  absl::Status CheckpointInBackground();
+  absl::Status KeepSlots(const std::vector<election::Member>& peers, bool drop_unknown, MonoTime deadline);
   void SettleAsPrimary(MonoTime deadline);
 
   // clients.cc
@@ -143,6 +146,18 @@ class PostgresEngine : public Engine {
   absl::StatusOr<std::string> ReadNames(const char* sql, MonoTime deadline);
   void CheckRisks(MonoTime deadline);
 
+  // setting_checks.cc
+  absl::Status CheckOverrides(std::vector<std::string>* problems, MonoTime deadline);
+  absl::Status CheckOwnFiles(std::vector<std::string>* problems, MonoTime deadline);
+  absl::Status CheckDatabasesOpen(std::vector<std::string>* problems, MonoTime deadline);
+
+  // probe_clients.cc
+  election::Verdict ProbeLogin(MonoTime deadline);
+  void NoteLogin(const absl::Status& status);
+  void ReadDefaultReadOnly(MonoTime deadline);
+  void PublishObstacles(bool primary);
+  void ForgetObstacles();
+
   // probe.cc
   void ProbeStopped(const shim::State& state, election::DbReport* report);
   void ProbeRunning(const shim::State& state, MonoTime deadline, election::DbReport* report);
@@ -151,8 +166,8 @@ class PostgresEngine : public Engine {
                        election::DbReport* report);
   void ReadStandby(const Rows& rows, election::DbReport* report, Details* details);
   void ReadPrimary(const Rows& rows, election::DbReport* report, Details* details);
-  election::Verdict ProbeLogin(MonoTime deadline);
-  void ReadReplicas(MonoTime deadline, election::DbReport* report, Details* details);
+  absl::StatusOr<Rows> ReadReplicas(const Rows& self, bool as_superuser, MonoTime deadline, Details* details);
+  void CountStandbys(const absl::StatusOr<Rows>& rows, election::DbReport* report);
   void KeepStandbys(election::DbReport* report) const;
   void ReadTimelines(uint32_t timeline, Details* details);
   void Identify(bool running, election::DbReport* report);
@@ -187,9 +202,16 @@ class PostgresEngine : public Engine {
   Connection login_;                   // agent's role: reopened by probes
   Connection background_;              // runs a CHECKPOINT asynchronously
   AccountKeeper accounts_;
+  CollationCheck collations_;
 
   uint32_t accepted_starts_ = 0;  // the last start that accepted a connection
-  bool settle_due_ = false;       // just opened: slots and a checkpoint are still to be made
+  // What a primary still has to do after it opened. A step that fails is tried again.
+  struct Settling {
+    bool copies = false, slots = false, checkpoint = false;
+    bool drop_unknown = false;  // slots, in the first attempt
+    MonoTime next;
+  };
+  Settling settling_;
   FormerPrimary former_primary_;
   FenceGuard fence_guard_;
   ShimStatus shim_status_;
@@ -200,6 +222,11 @@ class PostgresEngine : public Engine {
   MonoTime identity_until_;  // while the database runs, identity_ is cached until then
   MonoTime next_login_;
   election::Verdict login_verdict_ = election::Verdict::kOk;
+  bool connections_taken_ = false;  // the last login was refused for that
+  bool read_only_ = false;          // default_transaction_read_only of the last login
+  bool remote_apply_ = false;       // synchronous_commit of clients
+  CommitWatch commits_;
+  std::string commits_wait_;  // its last warning
   MonoTime next_disks_;
   bool disk_full_ = false;
   uint32_t history_of_ = 0;  // the timeline whose history file `former_` is

@@ -59,6 +59,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
     if (dir_.Empty()) return absl::FailedPreconditionError("there are no data to open");
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckData());
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckRecovered());
+    MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));  // before the files are changed
     MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
     if (control.in_recovery()) {
       // Opening a standby's data without recovery would diverge without a new timeline.

@@ -1,5 +1,7 @@
 // The final steps of a promotion or reopening: writes the epoch into the WAL and applies the synchronous
 // standbys; replication slots and a checkpoint follow in the background.
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
@@ -19,25 +21,34 @@ absl::Status PostgresEngine::MarkEpoch(election::Epoch epoch, MonoTime deadline)
 
 // pg_rewind on the other members needs the new timeline in our pg_control. The result is not awaited; the
 // session stays open until the next checkpoint is needed.
-void PostgresEngine::CheckpointInBackground() {
+absl::Status PostgresEngine::CheckpointInBackground() {
   background_.Close();
   const MonoTime deadline = BootClock().Now() + milliseconds(300);
-  if (background_.Connect(control_.Local(options_.superuser, options_.socket_dir, 0), deadline).ok()) {
-    const absl::Status sent = background_.Send("CHECKPOINT", {});
-    if (!sent.ok()) Log(LogLevel::kWarn, "postgres", "no checkpoint after the promotion", {{"error", sent}});
-  }
+  absl::Status sent =
+      background_.Connect(control_.Local(options_.superuser, options_.socket_dir, 0), deadline);
+  if (sent.ok()) sent = background_.Send("CHECKPOINT", {});
+  board_.Track("No checkpoint can be started, and former primaries need one to rejoin", sent);
+  if (!sent.ok()) Log(LogLevel::kWarn, "postgres", "no checkpoint after the promotion", {{"error", sent}});
+  return sent;
+}
+
+absl::Status PostgresEngine::KeepSlots(const std::vector<election::Member>& peers, bool drop_unknown,
+                                       MonoTime deadline) {
+  absl::Status kept = slots_.Keep(peers, drop_unknown, deadline);
+  board_.Track("The members' replication slots cannot be kept, so members may have to be cloned", kept);
+  if (!kept.ok() && !absl::IsCancelled(kept))
+    Log(LogLevel::kWarn, "postgres", "could not keep a replication slot for every member", {{"error", kept}});
+  return kept;
 }
 
 void PostgresEngine::SettleAsPrimary(MonoTime deadline) {
-  if (!settle_due_) return;
-  settle_due_ = false;
-  slots_.Open(deadline);  // retries what failed before the promotion
-  if (absl::Status slots = slots_.Keep(peers_.members, true, deadline);
-      !slots.ok() && !absl::IsCancelled(slots)) {
-    Log(LogLevel::kWarn, "postgres", "could not create a replication slot for every member",
-        {{"error", slots}});
-  }
-  CheckpointInBackground();
+  Settling& due = settling_;
+  if ((!due.copies && !due.slots && !due.checkpoint) || BootClock().Now() < due.next) return;
+  due.next = BootClock().Now() + std::chrono::seconds(10);
+  if (due.copies) due.copies = !slots_.Open(deadline).ok();  // retries what failed before the promotion
+  if (due.slots)
+    due.slots = !KeepSlots(peers_.members, std::exchange(due.drop_unknown, false), deadline).ok();
+  if (due.checkpoint) due.checkpoint = !CheckpointInBackground().ok();
 }
 
 // The steps that Promote and Reopen share once the database is writable. The synchronous names are already in
@@ -61,7 +72,8 @@ absl::StatusOr<LogEnd> PostgresEngine::FinishOpening(const election::EngineReque
   wal_.Remember(end.offset, end.timeline);
   // Slots and a checkpoint take tens of milliseconds, so they are left to the next probe. Until then
   // wal_keep_size retains the WAL that the other members need.
-  settle_due_ = true;
+  settling_ = {.copies = true, .slots = true, .checkpoint = true, .drop_unknown = true};
+  ForgetObstacles();
   return end;
 }
 

@@ -81,6 +81,7 @@ absl::Status Postmaster::RaiseWalLevel(MonoTime deadline) {
 
 absl::Status Postmaster::StartDetached(MonoTime deadline) {
   if (dir_.Empty()) return absl::FailedPreconditionError("there are no data to start");
+  MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));  // before the files are changed
   conf_.LoadRole();
   MAINSTAY_RETURN_IF_ERROR(slots_.NoteFormer(deadline));
   RoleState role = StandbyRole(conf_.role().epoch);

@@ -18,7 +18,6 @@ namespace mainstay::engine::postgres {
 using election::DbReport;
 using election::DbState;
 using election::Verdict;
-using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 namespace {
@@ -47,6 +46,8 @@ constexpr char kSelf[] =
     " CASE WHEN r.standby THEN pg_catalog.pg_is_wal_replay_paused() END"
     " FROM (SELECT pg_catalog.pg_is_in_recovery() AS standby OFFSET 0) r"
     " LEFT JOIN pg_catalog.pg_stat_wal_receiver w ON r.standby";
+
+constexpr char kProbeRefused[] = "The database refuses the probe's transaction, and maybe those of clients";
 
 // The SQLSTATE reports a full disk, an I/O error or corruption: the server answers, but cannot write.
 bool IndicatesDamage(const std::string& state) {
@@ -92,6 +93,8 @@ void PostgresEngine::ProbeStopped(const shim::State& state, DbReport* report) {
     report->timeline = wal_.last_timeline();
   }
   if (control_.connection().open() || probe_.open()) DropSessions();
+  collations_.Forget();
+  ForgetObstacles();
 }
 
 // Runs the health query. Sets `*late` if the result answers an earlier probe: the database is slow but alive.
@@ -113,38 +116,6 @@ absl::StatusOr<Rows> PostgresEngine::ProbeQuery(MonoTime deadline, bool* late) {
   auto rows = probe_.Await(deadline);
   health_query_pending_ = probe_.busy();
   return rows;
-}
-
-// Tests a new connection. One probe starts it and later ones poll it, so it has a timeout of its own.
-Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
-  const MonoTime now = BootClock().Now();
-  if (!login_.connecting()) {
-    if (now < next_login_) return login_verdict_;
-    next_login_ = now + options_.login_interval;
-    if (!login_.Begin(control_.Local(options_.agent_role, options_.socket_dir, 1000)).ok())
-      return login_verdict_ = Verdict::kSaturated;
-  }
-  const absl::Status status = login_.AwaitConnected(std::min(deadline, now + milliseconds(100)));
-  const Duration took = BootClock().Now() - login_.busy_since();
-  if (absl::IsCancelled(status)) return login_verdict_;
-  if (absl::IsDeadlineExceeded(status)) {
-    if (took > milliseconds(500))
-      login_verdict_ = took > options_.login_patience ? Verdict::kHung : Verdict::kSaturated;
-    return login_verdict_;
-  }
-  if (status.ok()) {
-    login_verdict_ = took > milliseconds(500) ? Verdict::kSaturated : Verdict::kOk;
-  } else {
-    // Refused with an SQLSTATE (too many connections, out of memory): the server is alive. Refused without
-    // one: the listen queue is full and nothing accepts.
-    if (SqlState(status).empty()) {
-      login_verdict_ = login_verdict_ == Verdict::kHung ? Verdict::kHung : Verdict::kSaturated;
-    } else {
-      login_verdict_ = Verdict::kSaturated;
-    }
-  }
-  login_.Close();
-  return login_verdict_;
 }
 
 // The health query failed: is the server starting, full or hung?
@@ -173,6 +144,11 @@ void PostgresEngine::ClassifyFailure(const absl::Status& status, uint32_t starts
     Log(LogLevel::kError, "postgres",
         "the agent's role is refused by the database: check postgresql.password_file and the server's log",
         {{"error", status}});
+  if (probe_.open()) {
+    board_.Track(kProbeRefused, status);
+  } else {
+    NoteLogin(status);
+  }
   const auto rows = control_.Sql(kSelf, {}, deadline);
   const std::string second = SqlState(rows.status());
   if (rows.ok() || (!second.empty() && !IndicatesDamage(second))) report->verdict = Verdict::kSaturated;
@@ -182,6 +158,7 @@ void PostgresEngine::ClassifyFailure(const absl::Status& status, uint32_t starts
     ReadStandby(*rows, report, &details);
   } else {
     ReadPrimary(*rows, report, &details);
+    if (ReadReplicas(*rows, true, deadline, &details).ok()) board_.SetReplicas(std::move(details.replicas));
   }
 }
 
@@ -194,13 +171,17 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
     report->timeline = wal_.last_timeline();
     report->writable = conf_.role().primary && accepted_starts_ == state.starts;
     KeepStandbys(report);
+    board_.SetReplicas({});  // unknown, unless the superuser can ask
+    collations_.Interrupt();
     ClassifyFailure(rows.status(), state.starts, deadline, report);
+    PublishObstacles(report->writable);
     if (report->verdict == Verdict::kSaturated) {
       KeepAccounts(*report, deadline);             // the agent's role may need repair
       if (report->writable) CheckRisks(deadline);  // explains a transaction ID wraparound
     }
     return;
   }
+  board_.Track(kProbeRefused, absl::OkStatus());
   accepted_starts_ = state.starts;
   report->state = DbState::kRunning;
   report->verdict = late ? Verdict::kSaturated : Verdict::kOk;
@@ -214,7 +195,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
     SendClientsAway(!report->streaming_from.empty(), deadline);
   } else {
     ReadPrimary(*rows, report, &details);
-    ReadReplicas(deadline, report, &details);
+    CountStandbys(ReadReplicas(*rows, false, deadline, &details), report);
     SettleAsPrimary(deadline);
     slots_.Disconnect();
     slots_.WarnOfSlotsWithoutCopies(deadline);
@@ -230,11 +211,13 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   if (login == Verdict::kHung || (login == Verdict::kSaturated && report->verdict == Verdict::kOk))
     report->verdict = login;
   board_.SetDetails(std::move(details));
+  PublishObstacles(report->writable);
   sync_.Guard(rows->text(0, kSyncNames));
   if (!report->streaming_from.empty()) follower_.Streaming(deadline);
   KeepAccounts(*report, deadline);
   conf_.KeepSummaries(*report, deadline);
   CheckRisks(deadline);
+  collations_.Step(report->writable && conf_.role().primary, deadline);
 }
 
 DbReport PostgresEngine::Probe(MonoTime deadline) {

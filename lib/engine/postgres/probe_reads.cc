@@ -53,16 +53,33 @@ void PostgresEngine::ReadStandby(const Rows& rows, DbReport* report, Details* de
   report->streaming_epoch = id->epoch;
 }
 
-void PostgresEngine::ReadReplicas(MonoTime deadline, DbReport* report, Details* details) {
-  const auto rows = probe_.QueryPrepared("mainstay_replicas", kReplicas, {}, deadline);
+// Lists the standbys as the server does, and checks whether they let commits return. `self`: the result of the
+// health query.
+absl::StatusOr<Rows> PostgresEngine::ReadReplicas(const Rows& self, bool as_superuser, MonoTime deadline,
+                                                  Details* details) {
+  absl::StatusOr<Rows> rows = as_superuser
+                                  ? control_.Sql(kReplicas, {}, deadline)
+                                  : probe_.QueryPrepared("mainstay_replicas", kReplicas, {}, deadline);
+  board_.Track("The standbys cannot be listed, so it is unknown whether commits return", rows.status());
+  if (!rows.ok()) return rows;
+  for (int i = 0; i < rows->size(); ++i) {
+    const auto id = ParseStandbyName(rows->text(i, 0));
+    if (!id.has_value()) continue;
+    details->replicas.push_back({id->member, rows->text(i, 1), rows->lsn(i, 2), rows->lsn(i, 3),
+                                 rows->lsn(i, 4),
+                                 rows->text(i, 5) == "quorum" || rows->text(i, 5) == "sync"});
+  }
+  commits_wait_ = commits_.Observe({self.text(0, kSyncNames), self.lsn(0, kFlush), remote_apply_},
+                                   details->replicas, BootClock().Now());
+  return rows;
+}
+
+void PostgresEngine::CountStandbys(const absl::StatusOr<Rows>& rows, DbReport* report) {
   if (!rows.ok()) return KeepStandbys(report);
   for (int i = 0; i < rows->size(); ++i) {
     const auto id = ParseStandbyName(rows->text(i, 0));
     if (!id.has_value()) continue;
     const bool streaming = rows->text(i, 1) == "streaming";
-    details->replicas.push_back({id->member, rows->text(i, 1), rows->lsn(i, 2), rows->lsn(i, 3),
-                                 rows->lsn(i, 4),
-                                 rows->text(i, 5) == "quorum" || rows->text(i, 5) == "sync"});
     // Connections made under an older epoch do not count (rule S6).
     if (id->epoch != conf_.role().epoch) continue;
     const auto peer = std::find_if(peers_.members.begin(), peers_.members.end(),

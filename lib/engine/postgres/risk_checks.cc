@@ -8,7 +8,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/text/names.h"
@@ -185,24 +184,25 @@ void PostgresEngine::CheckRisks(MonoTime deadline) {
   risks_checked_ = now;
   using Self = PostgresEngine;
   constexpr absl::Status (Self::*kChecks[])(std::vector<std::string>*, MonoTime) = {
-      &Self::CheckTransactionAge, &Self::CheckSlots,         &Self::CheckLibraries,   &Self::CheckLeftovers,
-      &Self::CheckWalLevel,       &Self::CheckSubscriptions, &Self::CheckOldPasswords};
+      &Self::CheckTransactionAge, &Self::CheckSlots,         &Self::CheckLibraries,    &Self::CheckLeftovers,
+      &Self::CheckWalLevel,       &Self::CheckSubscriptions, &Self::CheckOldPasswords, &Self::CheckOverrides,
+      &Self::CheckOwnFiles,       &Self::CheckDatabasesOpen};
   risks_by_check_.resize(std::size(kChecks));
   std::vector<std::string> found;
+  absl::Status checked;
   for (size_t i = 0; i < std::size(kChecks); ++i) {
     std::vector<std::string> seen;
     const absl::Status status = (this->*kChecks[i])(&seen, deadline);
     if (absl::IsCancelled(status)) return;
     // A check that fails keeps its previous findings; the other checks still run.
-    if (status.ok()) {
-      risks_by_check_[i] = std::move(seen);
-    } else {
-      Log(LogLevel::kDebug, "postgres", "could not check for problems at the next start",
-          {{"error", status}});
-    }
+    if (status.ok()) risks_by_check_[i] = std::move(seen);
+    checked.Update(status);
     found.insert(found.end(), risks_by_check_[i].begin(), risks_by_check_[i].end());
   }
   const auto certificate = control_.Sql(kCertificate, {}, deadline);
+  checked.Update(certificate.status());
+  board_.Track("The periodic checks of settings, slots and certificates fail, so warnings may be missing",
+               checked);
   const absl::Status passwords = LoadPasswords(options_).status();
   if (!passwords.ok())
     found.push_back(absl::StrCat(passwords.message(),

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -33,9 +34,9 @@ constexpr char kWaiting[] = "SELECT name FROM pg_catalog.pg_settings WHERE pendi
 constexpr char kPending[] =
     "SELECT name FROM pg_catalog.pg_settings WHERE pending_restart"
     " AND name OPERATOR(pg_catalog.<>) 'restore_command' LIMIT 50";
-// The values in force, and whether they come from mainstay.conf.
+// The values in force, whether they come from mainstay.conf, and the defaults.
 constexpr char kMinimums[] =
-    "SELECT name, setting, COALESCE(sourcefile, '') OPERATOR(pg_catalog.~~) '%/mainstay.conf'"
+    "SELECT name, setting, COALESCE(sourcefile, '') OPERATOR(pg_catalog.~~) '%/mainstay.conf', boot_val"
     " FROM pg_catalog.pg_settings WHERE name OPERATOR(pg_catalog.=) ANY ('{max_connections,"
     "max_worker_processes,max_wal_senders,max_prepared_transactions,max_locks_per_transaction}')";
 constexpr char kRefusedHba[] =
@@ -55,25 +56,46 @@ SettingsReview::SettingsReview(const Instance& instance, SettingsGuard& guard, C
       control_(control),
       conf_(conf) {}
 
-// Runs `postgres -C` on the data directory and returns its errors; "" if the files are valid.
-absl::StatusOr<std::string> SettingsReview::ParserErrors(const char* question, MonoTime deadline) {
+absl::StatusOr<shim::ToolResult> SettingsReview::AskServer(const std::string& parameter, MonoTime deadline) {
   shim::ToolRequest request;
   request.tool = shim::Tool::kPostgresC;
-  request.args = {"-D", dir_.path(), "-C", question};
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const shim::ToolResult result,
-      shim_.RunTool(request, nullptr, std::min(deadline, BootClock().Now() + seconds(5))));
+  request.args = {"-D", dir_.path(), "-C", parameter};
+  return shim_.RunTool(request, nullptr, std::min(deadline, BootClock().Now() + seconds(5)));
+}
+
+// The errors of `postgres -C` on the data directory; "" if the files are valid.
+absl::StatusOr<std::string> SettingsReview::ParserErrors(const char* question, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result, AskServer(question, deadline));
   if (result.ok()) return std::string();
   return result.err.empty() ? result.Describe() : result.err;
 }
 
-// Costs a start of `postgres -C`, once for each configuration that no server has run with.
+// Raises those of `least` that the server would not reach by itself. A needless line would cost a restart
+// after the promotion, when it is removed; but without an answer it is the safe choice.
+absl::Status SettingsReview::RaiseDefaults(const StandbyMinimums& least, MonoTime deadline) {
+  StandbyMinimums all = conf_.minimums();
+  for (const auto& [name, bound] : least) {
+    const absl::StatusOr<shim::ToolResult> answer = AskServer(name, deadline);
+    if (absl::IsCancelled(answer.status())) return answer.status();
+    int64_t value = 0;
+    if (!answer.ok() || !answer->ok() || !absl::SimpleAtoi(answer->out, &value) || value < bound)
+      all[name] = bound;
+  }
+  if (all == conf_.minimums()) return absl::OkStatus();
+  conf_.SetMinimums(std::move(all));
+  return conf_.WriteFiles(dir_.path(), conf_.role());
+}
+
+// Costs a start of `postgres -C` for each configuration that no server has run with, and one for a standby.
 absl::Status SettingsReview::TrySettings(shim::StartKind kind, MonoTime deadline) {
   conf_.LoadRole();
   const RoleState role = conf_.role();
   const bool held_up = kind == shim::StartKind::kStandby || role.recover;
+  StandbyMinimums unset;
   if (held_up) {
     MAINSTAY_ASSIGN_OR_RETURN(ControlData control, binaries_.ReadControlData(deadline));
+    unset = LeftToDefaults(conf_.ServerSettings(dir_.path()), control.minimums);
+    for (const auto& [name, bound] : unset) control.minimums.erase(name);
     conf_.SetMinimums(std::move(control.minimums));
     wal_minimal_ = control.wal_minimal;
     MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), role));
@@ -84,6 +106,7 @@ absl::Status SettingsReview::TrySettings(shim::StartKind kind, MonoTime deadline
     asked = AskParser(ParameterToQuery(), deadline);
     ReportProblems();
   }
+  if (asked.ok()) asked = RaiseDefaults(unset, deadline);
   held_ = held_up ? RaisedToMinimums(conf_.ServerSettings(dir_.path()), conf_.minimums()) : StandbyMinimums();
   restart_due_.clear();
   replay_waits_ = false;
@@ -96,12 +119,13 @@ absl::Status SettingsReview::ReadMinimums(Connection* probe, bool standby, bool 
                                           MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
                             probe->QueryPrepared("mainstay_minimums", kMinimums, {}, deadline));
-  const StandbyMinimums configured = ConfiguredMinimums(conf_.ServerSettings(dir_.path()));
-  StandbyMinimums running, ours;
+  StandbyMinimums running, ours, defaults;
   for (int i = 0; i < rows.size(); ++i) {
     running[rows.text(i, 0)] = rows.number(i, 1);
     if (rows.truth(i, 2)) ours[rows.text(i, 0)] = rows.number(i, 1);
+    defaults[rows.text(i, 0)] = rows.number(i, 3);
   }
+  const StandbyMinimums configured = ConfiguredMinimums(conf_.ServerSettings(dir_.path()), defaults);
   if (!standby) {
     restart_due_ = PrimaryRestartDue(ours, configured, held_);
     replay_waits_ = false;
@@ -124,6 +148,7 @@ void SettingsReview::CheckMinimums(Connection* probe, bool standby, Details* det
   if (now - minimums_checked_ >= (details->replay_paused ? seconds(2) : seconds(15))) {
     minimums_checked_ = now;
     const absl::Status read = ReadMinimums(probe, standby, details->replay_paused, deadline);
+    board_.Track("Whether this database needs another restart cannot be checked", read);
     if (!read.ok() && !absl::IsCancelled(read))
       Log(LogLevel::kWarn, "postgres", "could not check whether this database needs another restart",
           {{"error", read}});
@@ -256,6 +281,8 @@ void SettingsReview::ReviewIfDue(const election::DbReport& report, MonoTime dead
       report.verdict == election::Verdict::kOk && BootClock().Now() >= next_review_) {
     next_review_ = BootClock().Now() + std::chrono::seconds(10);
     const absl::Status reviewed = ReviewSettings(deadline);
+    board_.Track("The configuration cannot be checked with the database, so it may not be in effect",
+                 reviewed);
     if (!reviewed.ok())
       Log(LogLevel::kWarn, "postgres", "could not check the configuration with the database",
           {{"error", reviewed}});
@@ -271,6 +298,8 @@ void SettingsReview::ReadPending(Connection* probe, MonoTime deadline, Details* 
   }
   next_pending_ = now + seconds(15);
   const auto rows = probe->QueryPrepared("mainstay_pending", kPending, {}, deadline);
+  board_.Track("The parameters that wait for a restart cannot be read", rows.status());
+  if (!rows.ok()) details->pending_restart = board_.PendingRestart();
   for (int i = 0; rows.ok() && i < rows->size(); ++i) details->pending_restart.push_back(rows->text(i, 0));
 }
 

@@ -16,9 +16,14 @@
 namespace mainstay::engine::postgres {
 namespace {
 
+// From 19 on there can be logical slots without wal_level = logical, and so without their synchronization.
 constexpr char kWithoutCopy[] =
     "SELECT pg_catalog.string_agg(slot_name, ', ') FROM pg_catalog.pg_replication_slots"
-    " WHERE slot_type OPERATOR(pg_catalog.=) 'logical' AND NOT temporary AND NOT failover";
+    " WHERE slot_type OPERATOR(pg_catalog.=) 'logical' AND NOT temporary"
+    " AND NOT (failover AND pg_catalog.current_setting('sync_replication_slots')::bool)";
+
+constexpr char kCopyFails[] =
+    "The primary's replication slots cannot be copied, so after a failover members may have to be cloned";
 
 // The cluster needs its standby more than the archive does.
 constexpr Duration kInheritPatience = std::chrono::seconds(30);
@@ -39,11 +44,10 @@ ReplicationSlots::ReplicationSlots(const Instance& instance, const Peers& peers,
                      [&control](const char* sql, const std::vector<std::string>& parameters,
                                 MonoTime deadline) { return control.Sql(sql, parameters, deadline); }) {}
 
-void ReplicationSlots::DropSlot(const std::string& name, MonoTime deadline) {
+absl::Status ReplicationSlots::DropSlot(const std::string& name, MonoTime deadline) {
   const absl::Status dropped =
       control_.Sql("SELECT pg_catalog.pg_drop_replication_slot($1)", {name}, deadline).status();
-  if (!dropped.ok())
-    Log(LogLevel::kWarn, "postgres", "a slot could not be dropped", {{"slot", name}, {"error", dropped}});
+  return absl::IsNotFound(dropped) ? absl::OkStatus() : dropped;
 }
 
 absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, bool drop_unknown,
@@ -53,12 +57,14 @@ absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, 
       control_.Sql("SELECT slot_name, active, COALESCE(wal_status, '') FROM pg_catalog.pg_replication_slots"
                    " WHERE slot_type OPERATOR(pg_catalog.=) 'physical' AND NOT temporary",
                    {}, deadline));
+  absl::Status dropped;  // a failure does not keep the other slots from being made
   std::vector<std::string> have;
   std::map<std::string, MonoTime> strangers;
   const MonoTime now = BootClock().Now();
   for (int i = 0; i < rows.size(); ++i) {
     const std::string name = rows.text(i, 0);
-    if (!options_.archives && absl::StartsWith(name, kArchiveSlotPrefix)) DropSlot(name, deadline);
+    if (!options_.archives && absl::StartsWith(name, kArchiveSlotPrefix))
+      dropped.Update(DropSlot(name, deadline));
     if (!absl::StartsWith(name, kSlotPrefix)) continue;
     const bool known = std::any_of(peers.begin(), peers.end(),
                                    [&](const election::Member& m) { return SlotName(m.name) == name; });
@@ -75,7 +81,7 @@ absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, 
     // A new member's slot exists before the record names it, so unknown slots get ten minutes. A member that
     // has left the record was removed on purpose, so its slot is dropped at once.
     if (lost || (!known && (drop_unknown || forgotten || now - since > std::chrono::minutes(10)))) {
-      DropSlot(name, deadline);
+      dropped.Update(DropSlot(name, deadline));
       strangers.erase(name);
     } else {
       have.push_back(name);
@@ -90,21 +96,27 @@ absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, 
             .status();
     if (!made.ok() && !absl::IsAlreadyExists(made)) return made;
   }
-  return absl::OkStatus();
+  return dropped;
 }
 
 void ReplicationSlots::Copy(const election::DbReport& report, uint64_t replayed, MonoTime deadline) {
-  if (report.streaming_from.empty()) return Disconnect();
+  if (report.streaming_from.empty()) {
+    board_.Track(kCopyFails, absl::OkStatus());  // the missing stream is the news
+    return Disconnect();
+  }
   if (!standby_slots_.due()) return;
   election::Member leader;
   leader.name = conf_.role().leader;
   leader.db_address = AddressIn(conf_.role().primary_conninfo);
   const auto session = leader_.OptionsFor(leader);
-  if (!session.ok()) return;
-  DropStale(deadline).IgnoreError();  // left by an older agent; retried next time
-  standby_slots_.Step({dir_.path(), report.data_nonce, SlotName(options_.member), SlotName(leader.name),
-                       *session, replayed, binaries_.ConfMajor()},
-                      deadline);
+  if (!session.ok()) return board_.Track(kCopyFails, session.status());
+  // An older agent may have left some.
+  board_.Track("The logical slots from this member's time as primary cannot be dropped", DropStale(deadline));
+  const std::optional<absl::Status> copied =
+      standby_slots_.Step({dir_.path(), report.data_nonce, SlotName(options_.member), SlotName(leader.name),
+                           *session, replayed, binaries_.ConfMajor()},
+                          deadline);
+  if (copied.has_value()) board_.Track(kCopyFails, *copied);
   const std::string names = standby_slots_.WithoutCopy();
   if (names.empty()) return;
   board_.SetSlotNote(absl::StrCat("no copy yet of logical slots: ", names),
@@ -128,11 +140,13 @@ void ReplicationSlots::InheritArchiveSlot(const election::Member& leader, MonoTi
       {{"error", status}});
 }
 
-void ReplicationSlots::Open(MonoTime deadline) {
-  const absl::Status status = standby_slots_.Open(dir_.path(), dir_.Nonce(), deadline);
+absl::Status ReplicationSlots::Open(MonoTime deadline) {
+  absl::Status status = standby_slots_.Open(dir_.path(), dir_.Nonce(), deadline);
+  board_.Track("The copies of logical slots cannot be checked, so their consumers may miss changes", status);
   if (!status.ok())
     Log(LogLevel::kError, "postgres",
         "could not check the copies of logical slots: drop those whose consumers fail", {{"error", status}});
+  return status;
 }
 
 absl::Status ReplicationSlots::NoteFormer(MonoTime deadline) {
@@ -167,7 +181,9 @@ void ReplicationSlots::WarnOfSlotsWithoutCopies(MonoTime deadline) {
   if (!CopiesLogicalSlots(binaries_.ConfMajor()) || now < next_slot_note_) return;
   next_slot_note_ = now + std::chrono::seconds(15);
   const auto rows = control_.Sql(kWithoutCopy, {}, deadline);
-  const std::string names = rows.ok() && rows->size() > 0 ? rows->text(0, 0) : "";
+  board_.Track("Whether a failover would drop logical slots cannot be checked", rows.status());
+  if (!rows.ok()) return;
+  const std::string names = rows->text(0, 0);
   board_.SetFailoverDrops(names, names.empty() ? now : now + std::chrono::seconds(30));
 }
 

@@ -45,12 +45,12 @@ class ReplicationSlots {
   void Starting() { standby_slots_.Starting(); }
   absl::Status NoteFormer(MonoTime deadline);  // before a start as a standby
   absl::Status DropStale(MonoTime deadline);   // before it streams
-  void Open(MonoTime deadline);                // before a promotion
+  absl::Status Open(MonoTime deadline);        // before a promotion
   void CutOffConsumers(MonoTime deadline);     // before a clean shutdown
   void InheritArchiveSlot(const election::Member& leader, MonoTime deadline);
 
  private:
-  void DropSlot(const std::string& name, MonoTime deadline);
+  absl::Status DropSlot(const std::string& name, MonoTime deadline);
 
   const Options& options_;
   const DataDir& dir_;

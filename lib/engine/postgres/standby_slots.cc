@@ -28,6 +28,7 @@ constexpr Duration kInterval = seconds(5);
 constexpr char kOnPrimary[] =
     "SELECT slot_name, restart_lsn, COALESCE(wal_status, ''), false FROM pg_catalog.pg_replication_slots"
     " WHERE slot_type OPERATOR(pg_catalog.=) 'physical' AND NOT temporary"
+    " AND slot_name OPERATOR(pg_catalog.<>) 'pg_conflict_detection'"  // 19's own: nobody may create it
     " UNION ALL SELECT NULL, redo_lsn, '', false FROM pg_catalog.pg_control_checkpoint()";
 // Before 17, logical slots as well, with their files.
 constexpr char kOnPrimaryTo16[] =
@@ -196,12 +197,12 @@ absl::Status StandbySlots::Open(const std::string& data_dir, const std::string& 
   return SaveManagedSlots(data_dir, nonce, notes);
 }
 
-void StandbySlots::Step(const Place& place, MonoTime deadline) {
+std::optional<absl::Status> StandbySlots::Step(const Place& place, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   const auto answer =
       primary_.Poll(place.leader, CopiesLogicalSlots(place.server_major) ? kOnPrimary : kOnPrimaryTo16,
                     kInterval, deadline);
-  if (!answer.has_value()) return;
+  if (!answer.has_value()) return std::nullopt;
   next_ = now + kInterval;
   absl::Status status = answer->status();
   refused_ = absl::StartsWith(SqlState(status), "28") ? std::string(status.message()) : "";
@@ -209,13 +210,14 @@ void StandbySlots::Step(const Place& place, MonoTime deadline) {
   if (unloaded_.empty()) unloaded_since_ = now;
   if (unsafe_.empty()) unsafe_since_ = now;
   failures_ = status.ok() ? 0 : failures_ + 1;
-  if (failures_ < 3 || absl::IsCancelled(status)) return;  // a failover, or a slow disk
+  if (failures_ < 3 || absl::IsCancelled(status)) return status;  // a failover, or a slow disk
   static LogLimiter limiter(std::chrono::minutes(10));
   if (uint64_t held = 0; limiter.Allow(now, &held)) {
     Log(LogLevel::kWarn, "postgres",
         "cannot copy the primary's replication slots: after a failover, members may have to be cloned",
         {{"error", status}});
   }
+  return status;
 }
 
 absl::Status StandbySlots::NoteFormer(const std::string& data_dir, const std::string& nonce) {

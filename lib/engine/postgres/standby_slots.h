@@ -4,6 +4,7 @@
 #define MAINSTAY_LIB_ENGINE_POSTGRES_STANDBY_SLOTS_H_
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,7 +35,8 @@ class StandbySlots {
   StandbySlots(const Canceller* canceller, Sql sql) : primary_(canceller), sql_(std::move(sql)) {}
 
   // Copies the slots, when due(). For each probe of a streaming standby; takes a few milliseconds.
-  void Step(const Place& place, MonoTime deadline);
+  // Returns the outcome, or nothing while the primary's answer is still awaited.
+  std::optional<absl::Status> Step(const Place& place, MonoTime deadline);
   void Disconnect() { primary_.Close(); }
   // The primary's error if it refused this member's last login, else "".
   const std::string& refused() const { return refused_; }

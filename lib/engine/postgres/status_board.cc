@@ -35,6 +35,10 @@ Details StatusBoard::Read(const SettingsGuard& settings) {
   for (const std::string* text :
        {&data_problem_, &full_disks_, &problem_, &account_problem_, &password_problem_})
     if (!text->empty()) out.problems.push_back(*text);
+  for (const auto& [topic, problems] : problems_)
+    out.problems.insert(out.problems.end(), problems.begin(), problems.end());
+  for (std::string& failure : failures_.Warnings(BootClock().Now()))
+    out.problems.push_back(std::move(failure));
   out.server_certificate = server_certificate_;
   out.problems.insert(out.problems.end(), upcoming_problems_.begin(), upcoming_problems_.end());
   if (!failover_drops_.empty() && BootClock().Now() < slot_note_until_)
@@ -82,6 +86,28 @@ void StatusBoard::SetFailoverDrops(const std::string& names, MonoTime until) {
 void StatusBoard::SetDetails(Details details) {
   const std::lock_guard<std::mutex> guard(mutex_);
   details_ = std::move(details);
+}
+
+void StatusBoard::SetReplicas(std::vector<Details::Replica> replicas) {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  details_.replicas = std::move(replicas);
+}
+
+void StatusBoard::SetProblems(Topic topic, std::vector<std::string> problems) {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  problems_[topic] = std::move(problems);
+}
+
+void StatusBoard::Track(absl::string_view what, const absl::Status& outcome) {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  failures_.Track(what, outcome, BootClock().Now());
+}
+
+void StatusBoard::ForgetServer() {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  details_.replicas.clear();
+  problems_.erase(Topic::kClients);
+  failures_.Clear();
 }
 
 std::vector<std::string> StatusBoard::PendingRestart() {

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <mutex>
 #include <string>
 #include <utility>
@@ -14,12 +15,15 @@
 #include "lib/base/time.h"
 #include "lib/engine/engine.h"
 #include "lib/engine/parts/loss_history.h"
+#include "lib/engine/postgres/text/repeated_failures.h"
 #include "lib/engine/postgres/text/settings_guard.h"
 
 namespace mainstay::engine::postgres {
 
 class StatusBoard {
  public:
+  enum class Topic : uint8_t { kClients, kCollations };
+
   void SetActivity(std::string activity);    // "" : nothing runs
   void SetProblem(std::string problem);      // until the next operation
   void SetDataProblem(std::string problem);  // also logged, when it is new
@@ -29,7 +33,13 @@ class StatusBoard {
   void SetRisks(std::vector<std::string> problems, std::string server_certificate);
   void SetSlotNote(std::string note, MonoTime until);
   void SetFailoverDrops(const std::string& names, MonoTime until);
+  void SetProblems(Topic topic, std::vector<std::string> problems);
+  // The outcome of one attempt at some upkeep: see RepeatedFailures.
+  void Track(absl::string_view what, const absl::Status& outcome);
   void SetDetails(Details details);
+  void SetReplicas(std::vector<Details::Replica> replicas);
+  // The server stopped or changed its role: its standbys, its clients and the failures of upkeep are past.
+  void ForgetServer();
   std::vector<std::string> PendingRestart();  // of the last SetDetails
   void AddLoss(Loss loss) { losses_.Add(std::move(loss)); }
   void NoteProgress() { progress_.fetch_add(1, std::memory_order_relaxed); }
@@ -54,6 +64,8 @@ class StatusBoard {
   std::string full_disks_;
   std::string account_problem_;
   std::string password_problem_;
+  std::map<Topic, std::vector<std::string>> problems_;
+  RepeatedFailures failures_;
 };
 
 }  // namespace mainstay::engine::postgres

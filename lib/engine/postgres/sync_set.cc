@@ -20,7 +20,12 @@ constexpr char kSenders[] =
 }  // namespace
 
 SyncSet::SyncSet(const Instance& instance, ControlSession& control, ConfStore& conf, WalPosition& wal)
-    : options_(instance.options), canceller_(instance.canceller), control_(control), conf_(conf), wal_(wal) {}
+    : options_(instance.options),
+      canceller_(instance.canceller),
+      board_(instance.board),
+      control_(control),
+      conf_(conf),
+      wal_(wal) {}
 
 absl::Status SyncSet::AwaitWalsenders(const std::vector<std::string>& names, MonoTime deadline) {
   const MonoTime began = BootClock().Now();
@@ -136,7 +141,11 @@ absl::StatusOr<LogEnd> SyncSet::Apply(const election::EngineRequest& op, MonoTim
 // applies them.
 void SyncSet::Guard(const std::string& sync_in_force) {
   conf_.LoadRole();
-  if (!conf_.role_known() || sync_in_force == conf_.role().sync) return;
+  constexpr char kNotInForce[] =
+      "synchronous_standby_names is not what the election set, so a failover may lose writes";
+  if (!conf_.role_known() || sync_in_force == conf_.role().sync)
+    return board_.Track(kNotInForce, absl::OkStatus());
+  board_.Track(kNotInForce, absl::FailedPreconditionError(absl::StrCat("it is '", sync_in_force, "'")));
   static LogLimiter limiter(seconds(10));
   if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
     Log(LogLevel::kError, "postgres",

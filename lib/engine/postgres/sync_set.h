@@ -51,6 +51,7 @@ class SyncSet {
 
   const Options& options_;
   const Canceller& canceller_;
+  StatusBoard& board_;
   ControlSession& control_;
   ConfStore& conf_;
   WalPosition& wal_;

@@ -55,6 +55,7 @@ void PostgresEngine::KeepAccounts(const election::DbReport& report, MonoTime dea
     if (kept.ok() && !control_.away_from_home()) kept = KeepOwnAccess(deadline);
     const bool interrupted = absl::IsCancelled(kept) || absl::IsDeadlineExceeded(kept);
     if (interrupted) own_access_.Soon();  // completed statements are not repeated
+    board_.Track("Mainstay's own roles cannot be checked or repaired, and the other members need them", kept);
     static LogLimiter limiter(std::chrono::seconds(30));
     if (uint64_t held = 0; !kept.ok() && !interrupted && limiter.Allow(BootClock().Now(), &held))
       Log(LogLevel::kError, "postgres", "Mainstay's own roles could not be checked", {{"error", kept}});

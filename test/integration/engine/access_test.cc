@@ -19,7 +19,7 @@ using std::chrono::seconds;
 
 struct Setting {
   const char* words;
-  int since = 13;
+  int since = 13, until = 99;
 };
 // Each alone keeps a session from some work of the engine, unless the session has a value of its own.
 constexpr Setting kOfApplications[] = {
@@ -43,7 +43,7 @@ constexpr Setting kOfApplications[] = {
     {"extra_float_digits = -15"},
     {"array_nulls = off"},
     {"quote_all_identifiers = on"},
-    {"standard_conforming_strings = off"},
+    {"standard_conforming_strings = off", 13, 18},
     {"row_security = off"},
     {"client_min_messages = 'debug5'"},
     {"log_statement = 'all'"},
@@ -106,7 +106,8 @@ TEST(Access, SettingsOfApplicationsDoNotReachIt) {
   const int major = std::stoi(a.Sql("SHOW server_version_num")) / 10000;
   std::string all = "CREATE ROLE app; GRANT app TO mainstay_agent, mainstay_repl;";
   for (const Setting& s : kOfApplications)
-    if (major >= s.since) absl::StrAppend(&all, "ALTER DATABASE postgres SET ", s.words, ";");
+    if (major >= s.since && major <= s.until)
+      absl::StrAppend(&all, "ALTER DATABASE postgres SET ", s.words, ";");
   if (major >= 17)
     absl::StrAppend(
         &all,

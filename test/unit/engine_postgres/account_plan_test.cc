@@ -84,5 +84,15 @@ TEST(AccountPlan, NamesAsAnArray) {
   EXPECT_EQ(NameArray({"a", "b,c}", "we\"ird\\"}), "{\"a\",\"b,c}\",\"we\\\"ird\\\\\"}");
 }
 
+TEST(Md5Hashes, AreRecognizedAndNeedAMethodThatChecksThem) {
+  EXPECT_TRUE(IsMd5Hash("md5d41d8cd98f00b204e9800998ecf8427e"));
+  for (const char* password :
+       {"md5", "md5d41d8cd98f00b204e9800998ecf8427", "md5D41D8CD98F00B204E9800998ECF8427E"})
+    EXPECT_FALSE(IsMd5Hash(password)) << password;
+  EXPECT_TRUE(AcceptsMd5Hashes({"host all all all reject", "hostssl shop shop 10.0.0.0/8 md5"}));
+  EXPECT_FALSE(AcceptsMd5Hashes({"host md5 md5 all scram-sha-256 # was: md5"}));
+  EXPECT_FALSE(AcceptsMd5Hashes({}));
+}
+
 }  // namespace
 }  // namespace mainstay::engine::postgres

@@ -101,6 +101,20 @@ TEST_F(DataDirTest, OursThatLostFilesIsClonedAgain) {
   EXPECT_TRUE(Dir().Empty());
 }
 
+TEST_F(DataDirTest, AnUnknownMajorIsRefusedByName) {
+  PutCluster();
+  for (const char* known : {"13\n", "19\n"}) {
+    Put("PG_VERSION", known);
+    EXPECT_TRUE(Dir().CheckData().ok()) << known;
+  }
+  for (const std::string major : {"9.6", "12", "20"}) {
+    Put("PG_VERSION", major + "\n");
+    EXPECT_NE(Refusal().find("from PostgreSQL " + major.substr(0, major.find('.')) + ", but"),
+              std::string::npos)
+        << Refusal();
+  }
+}
+
 TEST_F(DataDirTest, ARestoreHasToBeRecoveredFirst) {
   PutCluster();
   Put("recovery.signal");

@@ -13,15 +13,14 @@ Settings With(const char* value) {
 }
 
 TEST(StandbyMinimums, AStandbyIsHeldUpWhereLessIsConfigured) {
-  EXPECT_EQ(ConfiguredMinimums({}).at("max_connections"), 100);
-  EXPECT_EQ(ConfiguredMinimums({}).at("max_locks_per_transaction"), 64);
+  EXPECT_EQ(ConfiguredMinimums({}, {{"max_connections", 1}}).at("max_connections"), 100);
   const StandbyMinimums least = {{"max_connections", 100}, {"max_locks_per_transaction", 128}};
   EXPECT_EQ(RaisedToMinimums(With("50"), least), least);
   EXPECT_EQ(RaisedToMinimums(With("200"), least), (StandbyMinimums{{"max_locks_per_transaction", 128}}));
 }
 
 TEST(StandbyMinimums, ARestartIsDueOnceThePrimaryHasTheValue) {
-  const StandbyMinimums configured = ConfiguredMinimums(With("50"));
+  const StandbyMinimums configured = ConfiguredMinimums(With("50"), {});
   const auto due = [&](int64_t runs, int64_t primary) {
     return StandbyRestartDue({{"max_connections", runs}}, configured, {{"max_connections", primary}});
   };
@@ -35,7 +34,7 @@ TEST(StandbyMinimums, ARestartIsDueOnceThePrimaryHasTheValue) {
 }
 
 TEST(StandbyMinimums, APrimaryRestartsOnlyForWhatItCouldNotHaveBefore) {
-  const StandbyMinimums configured = ConfiguredMinimums(With("50"));
+  const StandbyMinimums configured = ConfiguredMinimums(With("50"), {});
   const StandbyMinimums running = {{"max_connections", 100}};
   EXPECT_EQ(PrimaryRestartDue(running, configured, {}), "") << "lowered after its start: people choose when";
   EXPECT_EQ(PrimaryRestartDue(running, configured, running), "max_connections = 50 instead of 100");
@@ -48,6 +47,17 @@ TEST(StandbyMinimums, AlterSystemGivesAStandbyNoLess) {
   const StandbyMinimums least = {{"max_connections", 100}, {"max_wal_senders", 20}};
   EXPECT_EQ(WithoutLowerValues(text, least), "# Do not edit\nwork_mem = '8MB'\nmax_wal_senders = '40'\n");
   EXPECT_EQ(WithoutLowerValues(text, {}), text);
+}
+
+TEST(StandbyMinimums, TheServerIsAskedForItsDefaults) {
+  const StandbyMinimums locks = {{"max_locks_per_transaction", 128}};
+  const StandbyMinimums least = {
+      {"max_connections", 100}, {"max_locks_per_transaction", 128}, {"max_prepared_transactions", 0}};
+  EXPECT_EQ(LeftToDefaults({}, least), locks);
+  EXPECT_TRUE(LeftToDefaults({.parameters = {{"max_locks_per_transaction", "64"}}}, least).empty());
+  EXPECT_EQ(PrimaryRestartDue(locks, ConfiguredMinimums({}, locks), locks), "") << "as on 19";
+  EXPECT_EQ(PrimaryRestartDue(locks, ConfiguredMinimums({}, {{"max_locks_per_transaction", 64}}), locks),
+            "max_locks_per_transaction = 64 instead of 128");
 }
 
 }  // namespace

@@ -256,6 +256,15 @@ TEST(ControlData, Parses) {
   EXPECT_FALSE(ParseControlData(odd).ok());
 }
 
+TEST(ControlData, TheCheckpointOf19IsLonger) {
+  const auto end = [](const char* version) {
+    return ParseControlData(absl::StrReplaceAll(kControl, {{" 1300\n", version}}))->CleanEnd();
+  };
+  EXPECT_EQ(end(" 1800\n"), 0x30000A0U);
+  EXPECT_EQ(end(" 1905\n"), 0x30000A8U);
+  EXPECT_EQ(ParseLsn("0/030000A8"), 0x30000A8U) << "19 pads positions";
+}
+
 TEST(ControlData, Versions) {
   EXPECT_EQ(*MajorOfVersionText("pg_controldata (PostgreSQL) 15.20 (Debian 15.20-0+deb12u1)\n"), 15);
   EXPECT_EQ(*MajorOfVersionText("postgres (PostgreSQL) 17beta1"), 17);

@@ -53,12 +53,21 @@ class Wal {
     Add(0, 0, 0x40);
     at_ = (at_ + kSegment - 1) / kSegment * kSegment;
   }
+  // As after a crash: the last record keeps its first page, and the next page begins anew with `flag`.
+  void Abandon(uint64_t before, uint16_t flag) {
+    at_ = (previous_ / kPage + 1) * kPage;
+    previous_ = before;
+    page_flags ^= flag;
+    Header(0);
+    page_flags ^= flag;
+  }
   void Fill(uint64_t until) {
     while (at_ + 3000 < until) Add(900 + at_ / 8 % 1000);
   }
   uint64_t at() const { return at_; }
   uint64_t previous() const { return previous_; }
   uint32_t timeline = 1;
+  uint16_t magic = 0xD110, page_flags = 0;
   std::map<uint64_t, std::string> files;  // by number
 
  private:
@@ -71,8 +80,7 @@ class Wal {
   void Header(uint32_t rest) {
     const bool first = at_ % kSegment == 0;
     std::string h(first ? 40 : 24, '\0');
-    const uint16_t magic = 0xD110;
-    const auto flags = static_cast<uint16_t>((rest != 0 ? 1 : 0) | (first ? 2 : 0));
+    const auto flags = static_cast<uint16_t>((rest != 0 ? 1 : 0) | (first ? 2 : 0) | page_flags);
     const uint32_t segment = kSegment, page = kPage;
     std::memcpy(h.data(), &magic, 2);
     std::memcpy(h.data() + 2, &flags, 2);
@@ -154,6 +162,26 @@ TEST_F(WalEndTest, ARecordWithoutItsEndDoesNotCount) {
   last.replace(0, last.size(), last.size(), '\0');
   Save(wal);
   EXPECT_EQ(Find(begin).offset, end);
+}
+
+// Up to 18 the bit that 19 uses for this is set on nearly every page, and means something else.
+TEST_F(WalEndTest, GoesOnBehindAnOverwrittenRecordInEachVersion) {
+  struct Format {
+    uint16_t magic, every_page, overwritten;
+  };
+  for (const Format format : {Format{0xD106, 0x4, 0x8}, {0xD118, 0x4, 0x8}, {0xD122, 0, 0x4}}) {
+    Wal wal;
+    wal.magic = format.magic;
+    wal.page_flags = format.every_page;
+    const uint64_t begin = wal.at();
+    wal.Fill(begin + 50'000);
+    const uint64_t whole = wal.previous();
+    wal.Add(20'000);
+    wal.Abandon(whole, format.overwritten);
+    wal.Fill(begin + 200'000);
+    Save(wal);
+    EXPECT_EQ(Find(begin).offset, wal.at()) << std::hex << format.magic;
+  }
 }
 
 TEST_F(WalEndTest, TornPagesEndIt) {

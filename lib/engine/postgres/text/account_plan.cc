@@ -2,6 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/text/quoting.h"
 
@@ -95,6 +96,21 @@ std::string NameArray(const std::vector<std::string>& names) {
     out += '"';
   }
   return out + "}";
+}
+
+bool IsMd5Hash(const std::string& text) {
+  return text.size() == 35 && absl::StartsWith(text, "md5") &&
+         text.find_first_not_of("0123456789abcdef", 3) == std::string::npos;
+}
+
+bool AcceptsMd5Hashes(const std::vector<std::string>& hba) {
+  for (const absl::string_view line : hba) {
+    const std::vector<absl::string_view> words =
+        absl::StrSplit(line.substr(0, line.find('#')), absl::ByAnyChar(" \t\""), absl::SkipEmpty());
+    for (size_t i = 3; i < words.size(); ++i)  // after the type, the database and the user
+      if (words[i] == "md5" || words[i] == "password") return true;
+  }
+  return false;
 }
 
 }  // namespace mainstay::engine::postgres

@@ -43,6 +43,11 @@ std::vector<AccountStatement> PlanExtensions(const DatabaseSpec& spec, const std
 // {"a","b"}: an array of names as a parameter.
 std::string NameArray(const std::vector<std::string>& names);
 
+// "md5" and 32 hexadecimal digits, which the server takes as a hash and never as a password.
+bool IsMd5Hash(const std::string& text);
+// True if a line of postgresql.hba has a method that can check such a hash.
+bool AcceptsMd5Hashes(const std::vector<std::string>& hba);
+
 }  // namespace mainstay::engine::postgres
 
 #endif  // MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_ACCOUNT_PLAN_H_

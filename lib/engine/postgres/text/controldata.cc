@@ -12,9 +12,14 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/text/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {
+
+// The record's headers (26 bytes) and struct CheckPoint on 64-bit machines. It grew with PostgreSQL 19, whose
+// versions of pg_control begin at 1900: by logicalDecodingEnabled and a MultiXactOffset of 64 bits.
+uint32_t CheckpointLength(int control_version) { return 26 + (control_version >= 1900 ? 96 : 88); }
 
 using Lines = std::map<std::string, std::string>;
 
@@ -24,7 +29,7 @@ absl::Status Missing(absl::string_view key, const Lines& lines) {
       absl::StrCat("pg_controldata: '", key, "' ",
                    it == lines.end() ? std::string("is missing")
                                      : absl::StrCat("has the unexpected value '", Cut(it->second, 60), "'"),
-                   "; is this PostgreSQL 13 to 18?"));
+                   "; is this PostgreSQL ", kOldestMajor, " to ", kNewestMajor, "?"));
 }
 
 absl::Status Lsn(const Lines& lines, absl::string_view key, uint64_t* out) {
@@ -44,9 +49,7 @@ absl::Status Number(const Lines& lines, absl::string_view key, T* out) {
 
 }  // namespace
 
-uint64_t ControlData::CleanEnd() const {
-  return RecordEnd(checkpoint, kShutdownCheckpointLength, wal_segment);
-}
+uint64_t ControlData::CleanEnd() const { return RecordEnd(checkpoint, checkpoint_length, wal_segment); }
 
 absl::StatusOr<ControlData> ParseControlData(absl::string_view text) {
   Lines lines;
@@ -63,6 +66,9 @@ absl::StatusOr<ControlData> ParseControlData(absl::string_view text) {
   out.state = lines["Database cluster state"];
   if (out.state.empty()) return Missing("Database cluster state", lines);
   MAINSTAY_RETURN_IF_ERROR(Lsn(lines, "Latest checkpoint location", &out.checkpoint));
+  int control_version = 0;
+  MAINSTAY_RETURN_IF_ERROR(Number(lines, "pg_control version number", &control_version));
+  out.checkpoint_length = CheckpointLength(control_version);
   MAINSTAY_RETURN_IF_ERROR(Lsn(lines, "Latest checkpoint's REDO location", &out.redo));
   MAINSTAY_RETURN_IF_ERROR(Number(lines, "Latest checkpoint's TimeLineID", &out.timeline));
   MAINSTAY_RETURN_IF_ERROR(Lsn(lines, "Minimum recovery ending location", &out.min_recovery));
@@ -107,6 +113,14 @@ absl::StatusOr<int> MajorOfVersionText(absl::string_view text) {
     if (n > 0 && absl::SimpleAtoi(rest.substr(0, n), &major) && major > 0) return major;
   }
   return absl::InvalidArgumentError(absl::StrCat("not a version of PostgreSQL: '", Cut(text, 80), "'"));
+}
+
+absl::Status CheckKnownMajor(int major, absl::string_view whose) {
+  if (IsKnownMajor(major)) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      whose, " are from PostgreSQL ", major, ", but this Mainstay supports only ", kOldestMajor, " to ",
+      kNewestMajor,
+      major > kNewestMajor ? ": upgrade Mainstay, or use one of those" : ": upgrade PostgreSQL first"));
 }
 
 }  // namespace mainstay::engine::postgres

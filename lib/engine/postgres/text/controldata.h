@@ -16,8 +16,9 @@ using StandbyMinimums = std::map<std::string, int64_t>;
 
 struct ControlData {
   std::string system_id;
-  std::string state;        // "shut down", "in production", "shut down in recovery", ...
-  uint64_t checkpoint = 0;  // where the latest checkpoint's record begins
+  std::string state;               // "shut down", "in production", "shut down in recovery", ...
+  uint64_t checkpoint = 0;         // where the latest checkpoint's record begins
+  uint32_t checkpoint_length = 0;  // of that record
   uint64_t redo = 0;
   uint32_t timeline = 0;      // of the latest checkpoint
   uint64_t min_recovery = 0;  // replay must reach this before the data are consistent
@@ -40,15 +41,17 @@ struct ControlData {
   uint64_t CleanEnd() const;
 };
 
-// Understands the output of pg_controldata 13 to 18 in the C locale. InvalidArgument names the missing or odd
+// Understands the output of pg_controldata 13 to 19 in the C locale. InvalidArgument names the missing or odd
 // line.
 absl::StatusOr<ControlData> ParseControlData(absl::string_view text);
 
-// The system identifier from the first eight bytes of global/pg_control (the same place in 13 to 18).
+// The system identifier from the first eight bytes of global/pg_control (the same place in 13 to 19).
 absl::StatusOr<std::string> SystemIdOfPgControl(absl::string_view bytes);
 
 // "pg_controldata (PostgreSQL) 15.20 (Debian ...)" -> 15.
 absl::StatusOr<int> MajorOfVersionText(absl::string_view text);
+// FailedPrecondition unless Mainstay knows the formats of this major. `whose`: "the data in /pg/data".
+absl::Status CheckKnownMajor(int major, absl::string_view whose);
 
 }  // namespace mainstay::engine::postgres
 

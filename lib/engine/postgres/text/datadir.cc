@@ -142,7 +142,10 @@ absl::Status DataDir::CheckData() const {
     if (access((path_ + file).c_str(), R_OK | W_OK) != 0 && errno == EACCES)
       return refuse("belongs to another user: run `chown -R ", geteuid(), ":", getegid(), " ", path_, "`");
   }
-  if (Complete()) return absl::OkStatus();
+  if (Complete()) {
+    const absl::StatusOr<int> major = Major();  // an unreadable one stops the start, but not a running server
+    return major.ok() ? CheckKnownMajor(*major, absl::StrCat("the data in ", path_)) : absl::OkStatus();
+  }
   if (const std::string below = ClusterBelow(path_, 2); !below.empty())
     return refuse("has no data itself, but ", below, " has: name that one in postgresql.data_dir, or move ",
                   "its content up");
@@ -169,7 +172,7 @@ absl::Status DataDir::CheckRecovered() const {
 absl::StatusOr<int> DataDir::Major() const {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadFile(path_ + "/PG_VERSION", 64));
   int major = 0;
-  if (!absl::SimpleAtoi(absl::StripAsciiWhitespace(text), &major) || major < 1) {
+  if (!absl::SimpleAtoi(text.substr(0, text.find('.')), &major) || major < 1) {  // "9.6", "15"
     return absl::DataLossError(
         absl::StrCat(path_, "/PG_VERSION does not hold a version: the data directory is damaged"));
   }

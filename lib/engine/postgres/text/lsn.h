@@ -16,8 +16,6 @@ std::string FormatLsn(uint64_t lsn);
 // Where a record of `length` bytes that begins at `start` ends (aligned, page headers counted). PostgreSQL's
 // default page of 8 KiB; `segment` is the size of a WAL file.
 uint64_t RecordEnd(uint64_t start, uint64_t length, uint64_t segment);
-// Length of a shutdown checkpoint's record: the same in 13 to 18 on 64-bit machines.
-inline constexpr uint64_t kShutdownCheckpointLength = 114;
 
 // The first eight digits of a WAL file's name: its timeline.
 std::optional<uint32_t> TimelineOfWalFile(absl::string_view name);

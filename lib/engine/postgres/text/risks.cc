@@ -76,4 +76,8 @@ std::string Readable(absl::string_view bytes) {
   return out;
 }
 
+std::string HexOfBytes(absl::string_view expression) {
+  return absl::StrCat("encode(replace((", expression, ")::text, chr(92), repeat(chr(92), 2))::bytea, 'hex')");
+}
+
 }  // namespace mainstay::engine::postgres

@@ -30,6 +30,10 @@ std::string SlotRisk(const SlotFacts& slot, uint64_t cap);
 // Makes a name from the database printable: bytes that are not UTF-8 become \xfc.
 std::string Readable(absl::string_view bytes);
 
+// An SQL expression for the bytes of the text `expression`, in hexadecimal. Shared catalogs and files hold text
+// in whatever encoding it was typed, which the server would refuse to convert.
+std::string HexOfBytes(absl::string_view expression);
+
 }  // namespace mainstay::engine::postgres
 
 #endif  // MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_RISKS_H_

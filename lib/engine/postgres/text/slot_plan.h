@@ -26,7 +26,7 @@ struct SlotFile {
   bool logical = false;
   uint64_t restart = 0;  // restart_lsn as last written to disk; 0: none
 };
-// The beginning of pg_replslot/NAME/state, the same in 13 to 18.
+// The beginning of pg_replslot/NAME/state, the same in 13 to 19.
 absl::StatusOr<SlotFile> ParseSlotFile(absl::string_view bytes);
 // Reads the slots from their files. Invalid files are skipped: the server checks them when it starts.
 std::vector<SlotFile> SlotsOnDisk(const std::string& data_dir);

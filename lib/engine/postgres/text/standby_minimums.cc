@@ -1,6 +1,7 @@
 #include "lib/engine/postgres/text/standby_minimums.h"
 
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -18,30 +19,39 @@ int64_t ValueOf(const StandbyMinimums& of, const std::string& name, int64_t othe
   return it == of.end() ? otherwise : it->second;
 }
 
+std::optional<int64_t> ConfiguredValue(const Settings& settings, absl::string_view name) {
+  std::optional<int64_t> value;
+  int64_t number = 0;
+  if (absl::SimpleAtoi(PresetOf(name), &number)) value = number;
+  for (const auto& [configured, text] : settings.parameters)
+    if (absl::EqualsIgnoreCase(configured, name) && absl::SimpleAtoi(text, &number)) value = number;
+  return value;
+}
+
 void AppendMismatch(std::string* out, const std::string& name, int64_t runs, int64_t wanted) {
   absl::StrAppend(out, out->empty() ? "" : ", ", name, " = ", wanted, " instead of ", runs);
 }
 
 }  // namespace
 
-StandbyMinimums ConfiguredMinimums(const Settings& settings) {
-  StandbyMinimums out = {{"max_connections", 0},
-                         {"max_worker_processes", 0},
-                         {"max_wal_senders", 0},
-                         {"max_prepared_transactions", 0},
-                         {"max_locks_per_transaction", 64}};  // the server's defaults
-  for (auto& [name, value] : out) {
-    int64_t number = 0;
-    if (absl::SimpleAtoi(PresetOf(name), &number)) value = number;
-    for (const auto& [configured, text] : settings.parameters)
-      if (absl::EqualsIgnoreCase(configured, name) && absl::SimpleAtoi(text, &number)) value = number;
-  }
+StandbyMinimums ConfiguredMinimums(const Settings& settings, const StandbyMinimums& defaults) {
+  StandbyMinimums out;
+  for (const char* name : {"max_connections", "max_worker_processes", "max_wal_senders",
+                           "max_prepared_transactions", "max_locks_per_transaction"})
+    out[name] = ConfiguredValue(settings, name).value_or(ValueOf(defaults, name, 0));
+  return out;
+}
+
+StandbyMinimums LeftToDefaults(const Settings& settings, const StandbyMinimums& least) {
+  StandbyMinimums out;
+  for (const auto& [name, bound] : least)
+    if (bound > 0 && !ConfiguredValue(settings, name).has_value()) out[name] = bound;
   return out;
 }
 
 StandbyMinimums RaisedToMinimums(const Settings& settings, const StandbyMinimums& least) {
   StandbyMinimums out;
-  for (const auto& [name, value] : ConfiguredMinimums(settings))
+  for (const auto& [name, value] : ConfiguredMinimums(settings, {}))
     if (const int64_t bound = ValueOf(least, name, 0); value < bound) out[name] = bound;
   return out;
 }

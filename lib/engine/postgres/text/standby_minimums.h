@@ -13,9 +13,11 @@
 
 namespace mainstay::engine::postgres {
 
-// What the configuration asks for, or the preset.
-StandbyMinimums ConfiguredMinimums(const Settings& settings);
-// The settings that are configured below `least`, with the value that a standby gets instead.
+// What the configuration asks for, or the preset, or the server's default, which differs between versions.
+StandbyMinimums ConfiguredMinimums(const Settings& settings, const StandbyMinimums& defaults);
+// The part of `least` for which neither the configuration nor a preset has a value: ask the server.
+StandbyMinimums LeftToDefaults(const Settings& settings, const StandbyMinimums& least);
+// The settings that are not configured as high as `least`, with the value that a standby gets instead.
 StandbyMinimums RaisedToMinimums(const Settings& settings, const StandbyMinimums& least);
 
 // True if replay is paused until this standby restarts with higher values.

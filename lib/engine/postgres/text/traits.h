@@ -5,8 +5,10 @@
 
 namespace mainstay::engine::postgres {
 
-inline constexpr int kOldestMajor = 13;  // that is supported
-inline constexpr int kNewestMajor = 18;  // whose data directory is known
+// All other majors are refused: failover and backups read the WAL and pg_control, whose formats change.
+inline constexpr int kOldestMajor = 13;
+inline constexpr int kNewestMajor = 19;
+constexpr bool IsKnownMajor(int major) { return major >= kOldestMajor && major <= kNewestMajor; }
 
 // pg_get_wal_replay_pause_state(): a pause is known to have taken effect (release notes of 14).
 constexpr bool ReportsReplayPause(int major) { return major >= 14; }
@@ -16,6 +18,8 @@ constexpr bool HasSyncfs(int major) { return major >= 14; }
 constexpr bool AnswersLikeAStart(int major) { return major >= 15; }
 // pg_backup_start() and pg_backup_stop(); before, pg_start_backup() and pg_stop_backup() (15).
 constexpr bool HasBackupStart(int major) { return major >= 15; }
+// pg_database.datcollversion (15).
+constexpr bool RecordsDatabaseCollations(int major) { return major >= 15; }
 // idle_session_timeout (14).
 constexpr bool HasIdleSessionTimeout(int major) { return major >= 14; }
 // Standbys may have logical slots of their own: before, one that is there is a former primary's (16).
@@ -35,6 +39,8 @@ constexpr bool HasTransactionTimeout(int major) { return major >= 17; }
 constexpr bool HasLoginTriggers(int major) { return major >= 17; }
 // allow_alter_system (17).
 constexpr bool CanRefuseAlterSystem(int major) { return major >= 17; }
+// Logical slots work with wal_level = replica: effective_wal_level rises by itself (19).
+constexpr bool RaisesWalLevelForSlots(int major) { return major >= 19; }
 
 }  // namespace mainstay::engine::postgres
 

@@ -27,9 +27,12 @@ namespace mainstay::engine::postgres {
 namespace {
 
 // WalPage flags (xlog_internal.h).
-constexpr uint16_t kContinues = 0x1;    // begins with the rest of a record
-constexpr uint16_t kLongHeader = 0x2;   // first page of a file
-constexpr uint16_t kOverwritten = 0x8;  // the record before was never finished; a new one begins here
+constexpr uint16_t kContinues = 0x1;   // begins with the rest of a record
+constexpr uint16_t kLongHeader = 0x2;  // first page of a file
+// The record before was never finished; a new one begins here. PostgreSQL 19 gave this flag the bit that
+// says "backup blocks are removable" on nearly every older page. Each major has a higher magic number.
+constexpr uint16_t kMagicOf18 = 0xD118;
+uint16_t OverwrittenFlag(uint16_t magic) { return magic > kMagicOf18 ? 0x4 : 0x8; }
 constexpr size_t kShortHeader = 24, kLongHeaderSize = 40;  // sizes of the headers
 constexpr size_t kRecordHeader = 24;
 constexpr uint32_t kLongestRecord = 1020 << 20;
@@ -211,7 +214,7 @@ bool WalFiles::Step(uint64_t* at) {
     const uint32_t timeline = page->timeline;
     page = PageAt(address += block_);
     if (!page.has_value() || page->timeline < timeline) return false;
-    if ((page->flags & kOverwritten) != 0) {
+    if ((page->flags & OverwrittenFlag(magic_)) != 0) {
       *at = address;
       return true;
     }

@@ -7,7 +7,7 @@
 //
 // Validates like the server's xlogreader.c: page headers, and each record's length, back link and CRC. Only
 // the last segments are read, because both a primary and a walreceiver flush a segment before they begin the
-// next. The formats are the same in 13 to 18.
+// next. The formats are those of 13 to 19.
 //
 // The files may grow or be recycled during the call; the result is the end at some moment of it.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_END_H_

@@ -1,6 +1,6 @@
 // Parses just enough of PostgreSQL's WAL records to decide whether two servers have the same WAL.
 //
-// The format is that of PostgreSQL 13 to 18 with the default page size of 8 KiB.
+// The format is that of PostgreSQL 13 to 19 with the default page size of 8 KiB.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_RECORDS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_RECORDS_H_
 

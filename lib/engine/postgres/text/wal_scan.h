@@ -6,7 +6,7 @@
 //   for each piece, in order: scan.Write(position, bytes);
 //   if (scan.passed()) ...                // the rest of the log is not needed
 //
-// The format is that of PostgreSQL 13 to 18 with the default page size of 8 KiB. Invalid data are skipped up
+// The format is that of PostgreSQL 13 to 19 with the default page size of 8 KiB. Invalid data are skipped up
 // to the next page.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_SCAN_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_TEXT_WAL_SCAN_H_

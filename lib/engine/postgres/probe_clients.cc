@@ -1,0 +1,104 @@
+// The part of the probe that stands in for a client: can it log in, may it write, and would its commit
+// return? What keeps it from that is a warning, never a reason to fail over.
+#include <libpq-fe.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_replace.h"
+#include "lib/engine/postgres/engine.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+constexpr char kLoginFails[] = "New connections to the database fail";
+
+// The options of the agent's other sessions, but read-only if that is the default for clients.
+ConnectOptions AsClient(ConnectOptions options) {
+  for (auto& [key, value] : options)
+    if (key == "options") absl::StrReplaceAll({{" -c default_transaction_read_only=off", ""}}, &value);
+  return options;
+}
+
+}  // namespace
+
+// The agent's role has no reserved connection, so it is refused exactly when ordinary clients are.
+void PostgresEngine::NoteLogin(const absl::Status& status) {
+  connections_taken_ =
+      SqlState(status) == kTooManyConnections && !absl::StrContains(status.message(), options_.agent_role);
+  board_.Track(kLoginFails, connections_taken_ ? absl::OkStatus() : status);
+}
+
+// From 14 on the server tells each new session unasked.
+void PostgresEngine::ReadDefaultReadOnly(MonoTime deadline) {
+  if (const char* value = PQparameterStatus(login_.raw(), "default_transaction_read_only")) {
+    read_only_ = absl::string_view(value) == "on";
+    return;
+  }
+  const auto rows = login_.Query("SHOW default_transaction_read_only", {}, deadline);
+  if (rows.ok()) read_only_ = rows->text(0, 0) == "on";
+  board_.Track("Whether new sessions may write cannot be checked", rows.status());
+}
+
+// Tests a new connection. One probe starts it and later ones poll it, so it has a timeout of its own.
+election::Verdict PostgresEngine::ProbeLogin(MonoTime deadline) {
+  using election::Verdict;
+  constexpr Duration kSlice = std::chrono::milliseconds(100), kSlow = std::chrono::milliseconds(500);
+  const MonoTime now = BootClock().Now();
+  if (!login_.connecting()) {
+    if (now < next_login_) return login_verdict_;
+    next_login_ = now + options_.login_interval;
+    const absl::Status begun =
+        login_.Begin(AsClient(control_.Local(options_.agent_role, options_.socket_dir, 1000)));
+    if (!begun.ok()) {
+      NoteLogin(begun);
+      return login_verdict_ = Verdict::kSaturated;
+    }
+  }
+  const absl::Status status = login_.AwaitConnected(std::min(deadline, now + kSlice));
+  const Duration took = BootClock().Now() - login_.busy_since();
+  if (absl::IsCancelled(status)) return login_verdict_;
+  if (absl::IsDeadlineExceeded(status)) {
+    if (took > kSlow) {
+      login_verdict_ = took > options_.login_patience ? Verdict::kHung : Verdict::kSaturated;
+      board_.Track(kLoginFails, status);
+    }
+    return login_verdict_;
+  }
+  NoteLogin(status);
+  if (status.ok()) {
+    login_verdict_ = took > kSlow ? Verdict::kSaturated : Verdict::kOk;
+    ReadDefaultReadOnly(std::min(deadline, BootClock().Now() + kSlice));
+  } else if (!SqlState(status).empty() || login_verdict_ != Verdict::kHung) {
+    // Refused with an SQLSTATE (too many connections, out of memory): the server is alive. Refused without
+    // one: the listen queue is full and nothing accepts, so a hung server stays hung.
+    login_verdict_ = Verdict::kSaturated;
+  }
+  login_.Close();
+  return login_verdict_;
+}
+
+void PostgresEngine::PublishObstacles(bool primary) {
+  std::vector<std::string> found;
+  if (connections_taken_)
+    found.emplace_back(
+        "New clients are refused: all connections that max_connections leaves to ordinary roles are taken. "
+        "End idle sessions (pg_stat_activity), or raise postgresql.parameters.max_connections");
+  if (primary && read_only_)
+    found.emplace_back(
+        "New sessions cannot write, because default_transaction_read_only is on. Remove it where it was set: "
+        "postgresql.parameters, ALTER SYSTEM, ALTER ROLE ALL or ALTER DATABASE postgres");
+  if (primary && !commits_wait_.empty()) found.push_back(commits_wait_);
+  board_.SetProblems(StatusBoard::Topic::kClients, std::move(found));
+}
+
+// What the probes found in one role, or with one run of the server, says nothing about the next.
+void PostgresEngine::ForgetObstacles() {
+  connections_taken_ = read_only_ = false;
+  commits_.Forget();
+  commits_wait_.clear();
+  board_.ForgetServer();
+}
+
+}  // namespace mainstay::engine::postgres

@@ -1,0 +1,111 @@
+// Periodic checks (risk_checks.cc runs them) for what people changed past the configuration: settings that
+// override it, edits of Mainstay's files, and databases that were closed to clients.
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "lib/base/result.h"
+#include "lib/engine/postgres/engine.h"
+#include "lib/engine/postgres/text/overrides.h"
+#include "lib/engine/postgres/text/quoting.h"
+#include "lib/engine/postgres/text/risks.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+constexpr size_t kMaxOfAKind = 10;
+
+// In the order in which they apply: the files, values still in effect whose line is gone, ALTER ROLE ALL. A
+// parameter that only needs a restart is listed with an error as well.
+constexpr char kSettingSources[] =
+    " FROM (WITH f AS (SELECT *, lower(name) AS key FROM pg_file_settings),"
+    " s AS (SELECT lower(name) AS key, context, source, sourcefile FROM pg_settings)"
+    " SELECT 1 AS rank, f.seqno, f.key, f.setting, f.sourcefile, f.sourceline,"
+    " CASE WHEN s.context IS DISTINCT FROM 'postmaster' THEN f.error END AS error"
+    " FROM f LEFT JOIN s ON s.key = f.key"
+    " UNION ALL SELECT 2, 0, key, current_setting(key), sourcefile, 0, NULL FROM s"
+    " WHERE source = 'configuration file' AND context <> 'postmaster'"
+    " AND NOT EXISTS (SELECT FROM f WHERE f.key = s.key AND f.sourcefile = s.sourcefile)"
+    " UNION ALL SELECT 3, 0, lower(split_part(c, '=', 1)), substr(c, strpos(c, '=') + 1), '', 0, NULL"
+    " FROM pg_db_role_setting, unnest(setconfig) c WHERE setdatabase = 0 AND setrole = 0"
+    ") q ORDER BY rank, seqno";
+
+// The databases of applications: whether each is closed, read-only, or at its connection limit.
+constexpr char kClosedDatabases[] =
+    ", NOT datallowconn OR datconnlimit = 0, EXISTS (SELECT FROM pg_db_role_setting s, unnest(s.setconfig) c"
+    " WHERE s.setdatabase = d.oid AND s.setrole = 0 AND CASE WHEN"
+    " starts_with(c, 'default_transaction_read_only=') THEN split_part(c, '=', 2)::bool END),"
+    " CASE WHEN datconnlimit > 0 THEN datconnlimit <= (SELECT count(*) FROM pg_stat_activity a"
+    " WHERE a.datid = d.oid AND a.backend_type = 'client backend') END"
+    " FROM pg_database d WHERE NOT datistemplate AND datname <> 'postgres' AND datconnlimit <> -2"
+    " ORDER BY oid";
+
+}  // namespace
+
+absl::Status PostgresEngine::CheckOverrides(std::vector<std::string>* problems, MonoTime deadline) {
+  const std::string sql =
+      absl::StrCat("SELECT ", HexOfBytes("key"), ", ", HexOfBytes("setting"), ", ", HexOfBytes("sourcefile"),
+                   ", sourceline, ", HexOfBytes("error"), kSettingSources);
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(sql.c_str(), {}, deadline));
+  std::vector<SettingSource> sources;
+  for (int i = 0; i < rows.size(); ++i) {
+    const auto bytes = [&](int column) { return absl::HexStringToBytes(rows.text(i, column)); };
+    const SettingSource source{bytes(0), bytes(1), bytes(2)};
+    if (source.name == "synchronous_commit")
+      remote_apply_ = absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(source.value), "remote_apply");
+    // SettingsReview reports errors in Mainstay's own file.
+    if (rows.null(i, 4) || absl::EndsWith(source.file, kConfName)) {
+      sources.push_back(source);
+    } else if (problems->size() < kMaxOfAKind) {
+      problems->push_back(absl::StrCat("The server refuses line ", rows.number(i, 3), " of ",
+                                       Readable(source.file), " (", Readable(bytes(4)),
+                                       "), so it may not reload or start again. Correct that line"));
+    }
+  }
+  for (std::string& warning : OverrideWarnings(sources, guard_.Active().parameters))
+    problems->push_back(std::move(warning));
+  return absl::OkStatus();
+}
+
+absl::Status PostgresEngine::CheckOwnFiles(std::vector<std::string>* problems, MonoTime /*deadline*/) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> edited, conf_.EditedFiles());
+  for (const std::string& path : edited)
+    problems->push_back(
+        absl::StrCat(path, " was changed by hand, and Mainstay will overwrite it. Put the change into ",
+                     absl::EndsWith(path, kConfName) ? "postgresql.parameters" : "postgresql.hba",
+                     " if it is wanted, and run `mainstay reload`"));
+  return absl::OkStatus();
+}
+
+// People close single databases on purpose, such as an archive. So that is a warning only for a configured
+// database, or if clients have no other left.
+absl::Status PostgresEngine::CheckDatabasesOpen(std::vector<std::string>* problems, MonoTime deadline) {
+  if (!conf_.role().primary) return absl::OkStatus();
+  const std::string sql = absl::StrCat("SELECT ", HexOfBytes("datname"), kClosedDatabases);
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(sql.c_str(), {}, deadline));
+  const std::vector<DatabaseSpec> configured = guard_.Active().databases;
+  bool any_open = false;
+  for (int i = 0; i < rows.size(); ++i) any_open = any_open || (!rows.truth(i, 1) && !rows.truth(i, 2));
+  for (int i = 0; i < rows.size() && problems->size() < kMaxOfAKind; ++i) {
+    const std::string name = absl::HexStringToBytes(rows.text(i, 0));
+    const bool needed = !any_open || std::any_of(configured.begin(), configured.end(),
+                                                 [&](const DatabaseSpec& d) { return d.name == name; });
+    const auto warn = [&](const char* what, const char* change) {
+      problems->push_back(absl::StrCat("The database ", Readable(name), what, " `ALTER DATABASE ",
+                                       QuoteIdentifier(Readable(name)), change, "`"));
+    };
+    if (rows.truth(i, 3))
+      warn(" refuses new clients: it is at its connection limit. End idle sessions, or run",
+           " CONNECTION LIMIT -1");
+    if (needed && rows.truth(i, 1))
+      warn(" takes no connections. Run", " ALLOW_CONNECTIONS true CONNECTION LIMIT -1");
+    if (needed && rows.truth(i, 2))
+      warn(" is read-only for new sessions. In another database, run",
+           " RESET default_transaction_read_only");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace mainstay::engine::postgres

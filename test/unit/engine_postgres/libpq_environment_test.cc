@@ -1,0 +1,19 @@
+#include "lib/engine/postgres/libpq_environment.h"
+
+#include <gtest/gtest.h>
+#include <stdlib.h>
+
+namespace mainstay::engine::postgres {
+namespace {
+
+TEST(LibpqEnvironment, OnlyItsVariablesAreRemoved) {
+  const auto of_libpq = {"PGPASSWORD", "PGHOSTADDR", "PGOPTIONS", "PGSERVICE", "PGSSLMODE", "PGTZ"};
+  for (const char* name : of_libpq) setenv(name, "x", 1);
+  setenv("PG_MAJOR", "18", 1);
+  ClearLibpqEnvironment();
+  for (const char* name : of_libpq) EXPECT_EQ(getenv(name), nullptr) << name;
+  EXPECT_STREQ(getenv("PG_MAJOR"), "18");
+}
+
+}  // namespace
+}  // namespace mainstay::engine::postgres
