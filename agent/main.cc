@@ -15,6 +15,7 @@
 #include "agent/sidecar/process.h"
 #include "agent/sidecar/sidecar.h"
 #include "lib/base/file.h"
+#include "lib/engine/postgres/libpq_environment.h"
 
 namespace {
 
@@ -56,6 +57,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   mainstay::agent::Harden();  // the command line handles keys and tokens, too
+  mainstay::engine::postgres::ClearLibpqEnvironment();
   mainstay::ctl::Program program;
   program.version = MAINSTAY_VERSION;
   program.out = &std::cout;

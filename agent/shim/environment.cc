@@ -5,8 +5,34 @@ namespace {
 
 void MakePlainEnvironment(char** environ_in, Options* o) {
   constexpr const char* kPrefixes[] = {"LANG=", "LANGUAGE=", "LC_", "TZ=", "PATH=", "PG", "ICU_DATA="};
-  // Keep passwords, service files and session options out of the database's environment.
-  constexpr const char* kRefused[] = {"PGPASSWORD=", "PGPASSFILE=", "PGDATA=", "PGSERVICE", "PGOPTIONS="};
+  // What libpq and the tools read would change the standby's stream, clones, rewinds and dumps. Other variables
+  // that begin with PG are for archive commands and extensions, such as PGBACKREST_STANZA.
+  constexpr const char* kRefused[] = {"PGAPPNAME=",
+                                      "PGCHANNELBINDING=",
+                                      "PGCLIENTENCODING=",
+                                      "PGCONNECT_TIMEOUT=",
+                                      "PGDATA=",
+                                      "PGDATABASE=",
+                                      "PGDATESTYLE=",
+                                      "PGGEQO=",
+                                      "PGGSS",
+                                      "PGHOST",
+                                      "PGKRB",
+                                      "PGLOADBALANCEHOSTS=",
+                                      "PGMAXPROTOCOLVERSION=",
+                                      "PGMINPROTOCOLVERSION=",
+                                      "PGOAUTH",
+                                      "PGOPTIONS=",
+                                      "PGPASS",
+                                      "PGPORT=",
+                                      "PGREQUIRE",
+                                      "PGSERVICE",
+                                      "PGSSL",
+                                      "PGSYSCONFDIR=",
+                                      "PGTARGETSESSIONATTRS=",
+                                      "PGTZ=",
+                                      "PGUSER=",
+                                      "PG_COLOR"};
   static char home[600], path[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
   bool have_path = false;
   for (char** e = environ_in; *e != nullptr; ++e) {
