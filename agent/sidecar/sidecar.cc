@@ -205,7 +205,7 @@ int Sidecar::Run() {
                                    ", lock " + store_->Describe());
   outputs_->Start();
   driver_->SetOrigins(options_.origins);
-  driver_->SetConfigWarnings(ConfigWarnings(config_));
+  driver_->SetConfigWarnings(metrics_->WithWarnings(ConfigWarnings(config_)));
   driver_->SetRefused(RefusedWarning(options_.refused));
   if (backups_ != nullptr) backups_->Start();
   driver_->Start();
@@ -302,7 +302,7 @@ std::string Sidecar::Reload() {
   driver_->SetConfigured(ConfiguredPeers(config_));
   driver_->Handle(election::DurabilityConfigured{config_.settings.durability});
   ++reloads_;
-  driver_->SetConfigWarnings(ConfigWarnings(config_));
+  driver_->SetConfigWarnings(metrics_->WithWarnings(ConfigWarnings(config_)));
   LogWarnings(next->loaded);
   driver_->SetRefused("");
   KeepConfig();
