@@ -247,7 +247,10 @@ void Client::RoundTrip(const HttpRequest& request, const std::string& token, con
     bytes.clear();
     io = connection->stream.Read(&bytes, call.deadline);
     if (io.ok()) decoded = x->decoder.Feed(bytes);
-    if (io.io == Io::kClosed && x->decoder.header_done() && x->decoder.End().ok()) io = {};
+    if (io.io != Io::kClosed) continue;
+    const absl::Status ended = x->decoder.End();
+    if (ended.ok()) io = {};
+    if (absl::IsInvalidArgument(ended)) decoded = ended;
   }
   Release(connection.get());
   x->have_answer = io.ok() && decoded.ok();

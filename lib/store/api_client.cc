@@ -23,11 +23,11 @@ bool IsTransient(const absl::Status& status) {
 }  // namespace
 
 bool IsRetryable(int code, const StorageError& error) {
-  static const std::set<int> kCodes = {408, 429, 500, 502, 503, 504};
   static const std::set<std::string> kErrors = {
       "RequestTimeout", "BadDigest",   "ConditionalRequestConflict", "OperationAborted",       "SlowDown",
       "IncompleteBody", "Md5Mismatch", "ThrottlingException",        "KMS.ThrottlingException"};
-  return kCodes.count(code) != 0 || kErrors.count(error.code) != 0;
+  // Gateways have their own 5xx, such as Cloudflare's 520 to 524.
+  return code / 100 == 5 || code == 408 || code == 429 || kErrors.count(error.code) != 0;
 }
 
 struct ApiClient::Tries {

@@ -46,6 +46,20 @@ TEST(HttpClient, TheWaysABodyEnds) {
   }
 }
 
+TEST(HttpClient, InterimAnswersArePassedOver) {
+  const std::string interim = "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n";
+  for (const size_t piece : {size_t{1}, size_t{7}, size_t{1} << 20}) {
+    RawServer server({.answer = interim + Ok("Content-Length: 2\r\n", "ok"), .piece = piece});
+    const auto got = Ask(server);
+    ASSERT_TRUE(got.ok()) << got.status();
+    EXPECT_EQ(got->code, 200);
+    EXPECT_EQ(got->body, "ok");
+    EXPECT_EQ(got->header("Link"), "");
+  }
+  RawServer head({.answer = interim + Ok("Content-Length: 2\r\n", ""), .close = false});
+  EXPECT_EQ(Get(head.port(), {.method = "HEAD", .target = "/"}).status(), absl::OkStatus());
+}
+
 TEST(HttpClient, TheRequest) {
   RawServer server({.answer = Ok("Content-Length: 0\r\n", "")});
   ASSERT_TRUE(Ask(server).ok());
@@ -106,6 +120,8 @@ TEST(HttpClient, WhatIsNoAnswer) {
   } rows[] = {
       {"SSH-2.0-OpenSSH_9.2\r\n", absl::StatusCode::kInvalidArgument},
       {"", absl::StatusCode::kUnavailable},
+      {"HTTP/1.1 100 Continue\r\n\r\n", absl::StatusCode::kUnavailable},
+      {"HTTP/1.1 101 Switching Protocols\r\n\r\n", absl::StatusCode::kInvalidArgument},
       {"HTTP/1.1 200", absl::StatusCode::kUnavailable},
       {Ok("Content-Length: 50\r\n", "half"), absl::StatusCode::kUnavailable},
       {Ok("Transfer-Encoding: chunked\r\n", "5\r\nab"), absl::StatusCode::kUnavailable},

@@ -4,6 +4,7 @@
 
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
+#include "lib/store/api_client.h"
 #include "lib/store/aws_address.h"
 #include "lib/store/cached_credential.h"
 #include "lib/store/s3_sign.h"
@@ -79,10 +80,20 @@ TEST(S3Listing, Reads) {
   EXPECT_FALSE(ParseListing("<ListBucketResult><Contents><Key>a</Key></Contents></ListBucketResult>").ok());
 }
 
-TEST(AwsAddress, ChinaHasItsOwnDomain) {
+TEST(AwsAddress, EachPartitionHasItsOwnDomain) {
+  EXPECT_EQ(AwsEndpoint("s3", "eusc-de-east-1"), "https://s3.eusc-de-east-1.amazonaws.eu");
+  EXPECT_EQ(AwsEndpoint("sts", "eusc-de-east-1"), "https://sts.eusc-de-east-1.amazonaws.eu");
+  EXPECT_EQ(AwsEndpoint("s3", "eu-south-1"), "https://s3.eu-south-1.amazonaws.com");
+  EXPECT_EQ(AwsEndpoint("s3", "us-gov-west-1"), "https://s3.us-gov-west-1.amazonaws.com");
+  EXPECT_EQ(AwsEndpoint("s3", "us-isob-east-1"), "https://s3.us-isob-east-1.sc2s.sgov.gov");
   EXPECT_EQ(AwsEndpoint("s3", "ca-central-1"), "https://s3.ca-central-1.amazonaws.com");
   EXPECT_EQ(AwsEndpoint("s3", "cn-north-1"), "https://s3.cn-north-1.amazonaws.com.cn");
   EXPECT_EQ(AwsEndpoint("sts", "cn-northwest-1"), "https://sts.cn-northwest-1.amazonaws.com.cn");
+}
+
+TEST(Retries, EveryErrorOfTheServerMayPass) {
+  for (int code = 500; code < 600; ++code) EXPECT_TRUE(IsRetryable(code, {})) << code;
+  for (const int code : {301, 400, 403, 404, 412}) EXPECT_FALSE(IsRetryable(code, {})) << code;
 }
 
 TEST(AwsAddress, ABucketThatIsNoLabelStandsInThePath) {
