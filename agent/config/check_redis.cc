@@ -2,6 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
+#include "agent/config/redis_tls_port.h"
 #include "lib/engine/redis/text/conf.h"
 #include "lib/rpc/api/address.h"
 #include "mainstay/v1/config.pb.h"
@@ -10,6 +11,7 @@ namespace mainstay::agent {
 namespace {
 
 constexpr size_t kMostAddresses = 16;  // CONFIG_BINDADDR_MAX of the server
+constexpr uint32_t kFewestSentinelClients = 16, kMostSentinelClients = 1000000;
 
 void Places(const v1::Redis& r, const AddProblem& add) {
   CheckAbsolute("redis.data_dir", r.data_dir(), "the server's data directory", add);
@@ -39,6 +41,12 @@ void Sentinel(const v1::Redis& r, const AddProblem& add) {
       add("redis.sentinel_names", name, "is not a valid cluster name",
           "give 1 to 128 characters without spaces");
   }
+  if (r.sentinel_max_clients() < kFewestSentinelClients || r.sentinel_max_clients() > kMostSentinelClients)
+    add("redis.sentinel_max_clients", absl::StrCat(r.sentinel_max_clients()), "is out of bounds",
+        absl::StrCat("give ", kFewestSentinelClients, " to ", kMostSentinelClients));
+  if (r.sentinel_tls_port() && RedisTlsPort(r.parameters()) == 0)
+    add("redis.sentinel_tls_port", "true", "needs a port for TLS, and the server has none",
+        "set redis.parameters.tls-port, or remove this setting");
   if (r.sentinel_listen().empty()) return;
   const std::string problem = rpc::CheckListenAddress(r.sentinel_listen());
   if (!problem.empty())

@@ -1,12 +1,16 @@
 #include "agent/sidecar/sentinel_listener.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "agent/config/redis_tls_port.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/engine/host_port.h"
@@ -18,6 +22,16 @@ namespace {
 constexpr size_t kMaxPasswordFile = 4096;
 // Leases and reports expire without any status change, so the view is also rebuilt periodically.
 constexpr Duration kRepublishInterval = std::chrono::milliseconds(500);
+constexpr uint64_t kOwnFiles = 1024;  // for the lock, peers, the server and the other ports
+
+// Raises the soft limit of open files towards `wanted`, as far as the hard one allows. Returns the result.
+uint64_t RaiseFileLimit(uint64_t wanted) {
+  rlimit files{};
+  if (getrlimit(RLIMIT_NOFILE, &files) != 0) return kOwnFiles;
+  const rlimit raised{std::min<rlim_t>(wanted, files.rlim_max), files.rlim_max};
+  if (raised.rlim_cur > files.rlim_cur && setrlimit(RLIMIT_NOFILE, &raised) == 0) return raised.rlim_cur;
+  return files.rlim_cur;
+}
 
 std::optional<sentinel::Address> ToAddress(const std::string& host_port) {
   std::optional<engine::HostPort> at = engine::ParseHostPort(host_port);
@@ -67,9 +81,47 @@ sentinel::View ToSentinelView(const rpc::StatusView& status, uint16_t port, Dura
   return view;
 }
 
+void UseTlsPorts(int distance, sentinel::View* view) {
+  const auto has_none = [distance](const sentinel::Address& a) {
+    return a.port + distance < 1 || a.port + distance > UINT16_MAX;
+  };
+  if (view->primary.has_value() && has_none(*view->primary)) view->primary.reset();
+  std::erase_if(view->replicas, [&](const sentinel::ReplicaView& r) { return has_none(r.address); });
+  if (view->primary.has_value()) view->primary->port = static_cast<uint16_t>(view->primary->port + distance);
+  for (sentinel::ReplicaView& r : view->replicas)
+    r.address.port = static_cast<uint16_t>(r.address.port + distance);
+}
+
+size_t ClientsWithin(uint64_t file_limit, size_t wanted) {
+  return static_cast<size_t>(std::min<uint64_t>(wanted, file_limit - std::min(kOwnFiles, file_limit / 2)));
+}
+
+// It has no present count, so that it changes rarely.
+std::string SentinelWarning(const SentinelLoad& load) {
+  const size_t most = sentinel::MaxSubscribers(load.limit);
+  std::string state;
+  if (load.subscribers >= most) {
+    state = absl::StrCat("has its limit of ", most,
+                         " subscribers: more are refused, and would not hear of a new primary");
+  } else if (load.subscribers * 10 >= most * 9) {
+    state = absl::StrCat("is near its limit of ", most, " subscribers");
+  } else if (load.connections * 10 >= load.limit * 9) {
+    state = absl::StrCat("is at or near its limit of ", load.limit,
+                         " connections, at which each new one closes the longest idle");
+  } else {
+    return "";
+  }
+  return absl::StrCat("The Sentinel port ", state, ". Raise ",
+                      load.limit < load.configured
+                          ? "the agent's hard limit of open files (ulimit -Hn), which is too low for "
+                          : "",
+                      "redis.sentinel_max_clients (", load.configured, "), and restart the agent.");
+}
+
 absl::StatusOr<std::unique_ptr<SentinelListener>> SentinelListener::Start(boost::asio::io_context& io,
                                                                           Loop* loop, const Config& config,
-                                                                          rpc::AgentInterface* api) {
+                                                                          rpc::AgentInterface* api,
+                                                                          std::function<void()> on_warning) {
   const RedisConfig& r = config.redis;
   if (config.engine != EngineKind::kRedis || r.sentinel_listen.empty()) return nullptr;
   sentinel::Server::Options options;
@@ -82,8 +134,13 @@ absl::StatusOr<std::unique_ptr<SentinelListener>> SentinelListener::Start(boost:
   const std::optional<sentinel::Address> listens = ToAddress(r.sentinel_listen);
   options.identity.port = listens.has_value() ? listens->port : 0;
   options.identity.passwords = PasswordsOf(r.sentinel_password_file);
+  options.max_connections =
+      ClientsWithin(RaiseFileLimit(r.sentinel_max_clients + kOwnFiles), r.sentinel_max_clients);
   std::unique_ptr<SentinelListener> out(
       new SentinelListener(loop, api, config.settings.suspicion, options.identity.port));
+  out->load_ = {.limit = options.max_connections, .configured = r.sentinel_max_clients};
+  out->on_warning_ = std::move(on_warning);
+  out->Configure(config);
   MAINSTAY_RETURN_IF_ERROR(out->Listen(io, std::move(options)));
   return out;
 }
@@ -95,6 +152,12 @@ SentinelListener::~SentinelListener() {
   api_->Unsubscribe(subscription_);
   loop_->Cancel(timer_);
   *alive_ = false;
+}
+
+void SentinelListener::Configure(const Config& config) {
+  const uint16_t tls_port = config.redis.sentinel_tls_port ? RedisTlsPort(config.redis.parameters) : 0;
+  const std::optional<sentinel::Address> own = ToAddress(config.settings.self.db_address);
+  tls_distance_ = tls_port == 0 ? 0 : tls_port - (own.has_value() ? own->port : config.redis.port);
 }
 
 absl::Status SentinelListener::Listen(boost::asio::io_context& io, sentinel::Server::Options options) {
@@ -112,11 +175,20 @@ absl::Status SentinelListener::Listen(boost::asio::io_context& io, sentinel::Ser
 
 void SentinelListener::Publish() {
   const std::shared_ptr<const rpc::StatusView> status = api_->Snapshot();
-  if (status != nullptr) server_->Publish(ToSentinelView(*status, number_, suspicion_, loop_->Now()));
+  if (status == nullptr) return;
+  sentinel::View view = ToSentinelView(*status, number_, suspicion_, loop_->Now());
+  UseTlsPorts(tls_distance_, &view);
+  server_->Publish(std::move(view));
 }
 
 void SentinelListener::PublishPeriodically() {
   Publish();
+  load_.connections = server_->connections();
+  load_.subscribers = server_->subscribers();
+  if (std::string warning = SentinelWarning(load_); warning != warning_) {
+    warning_ = std::move(warning);
+    on_warning_();
+  }
   timer_ = loop_->At(loop_->Now() + kRepublishInterval, [this] { PublishPeriodically(); });
 }
 

@@ -1,7 +1,7 @@
 // Serves the Redis Sentinel protocol (lib/sentinel) from this agent's status, so that Sentinel clients can
 // discover the primary.
 //
-//   auto sentinel = SentinelListener::Start(io, &loop, config, &api);  // null when none is configured
+//   auto sentinel = SentinelListener::Start(io, &loop, config, &api, on_warning);  // null: none is configured
 //
 // It names a primary only while that is certain: this member's own lease is valid, or the primary reported a
 // valid lease within election.suspicion. Otherwise clients get no address and ask again.
@@ -13,7 +13,9 @@
 #include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
@@ -27,12 +29,31 @@ namespace mainstay::agent {
 // `port` is the Sentinel port number, which is the same on all members.
 sentinel::View ToSentinelView(const rpc::StatusView& status, uint16_t port, Duration suspicion, MonoTime now);
 
+// Replaces the servers' ports by their tls-ports, which the members do not report: each is taken to be as far
+// from its plain port as on this member, `distance`.
+void UseTlsPorts(int distance, sentinel::View* view);
+
+// How many of `wanted` connections fit into a limit of open files, beside the agent's own.
+size_t ClientsWithin(uint64_t file_limit, size_t wanted);
+
+struct SentinelLoad {
+  size_t connections = 0, subscribers = 0;
+  size_t limit = 0;       // of connections, in effect
+  size_t configured = 0;  // redis.sentinel_max_clients
+};
+// "": there is room.
+std::string SentinelWarning(const SentinelLoad& load);
+
 class SentinelListener {
  public:
   static absl::StatusOr<std::unique_ptr<SentinelListener>> Start(boost::asio::io_context& io, Loop* loop,
                                                                  const Config& config,
-                                                                 rpc::AgentInterface* api);
+                                                                 rpc::AgentInterface* api,
+                                                                 std::function<void()> on_warning);
   ~SentinelListener();
+
+  void Configure(const Config& config);                    // a reload may change tls-port
+  const std::string& warning() const { return warning_; }  // `on_warning` is called when it has changed
 
  private:
   SentinelListener(Loop* loop, rpc::AgentInterface* api, Duration suspicion, uint16_t number);
@@ -46,6 +67,10 @@ class SentinelListener {
   const uint16_t number_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // loop's thread
   const std::shared_ptr<std::atomic<bool>> waits_ = std::make_shared<std::atomic<bool>>(false);
+  int tls_distance_ = 0;  // 0: clients are told the plain ports
+  SentinelLoad load_;
+  std::string warning_;
+  std::function<void()> on_warning_;
   std::unique_ptr<sentinel::Server> server_;
   uint64_t subscription_ = 0;
   TimerId timer_ = 0;

@@ -17,6 +17,8 @@ using boost::system::error_code;
 
 // Replies are buffered up to this size and written before more requests are served.
 constexpr size_t kHighWater = 32 * 1024;
+constexpr size_t kOwnBytes = 2048;  // that a connection may hold, whatever the others do
+constexpr size_t kSetNodeBytes = 80;
 
 // A subscriber may be silent for days, so TCP keep-alive must detect one whose machine is gone.
 void KeepAlive(int fd) {
@@ -45,6 +47,7 @@ Shared::Shared(Server::Options o)
 Connection::Connection(http::Generic::socket socket, std::shared_ptr<Shared> shared, uint64_t id)
     : socket_(std::move(socket)),
       shared_(std::move(shared)),
+      place_(shared_->askers.end()),
       last_request_(BootClock().Now()),
       bytes_since_(MonoTime::Never()),
       write_since_(MonoTime::Never()) {
@@ -53,13 +56,8 @@ Connection::Connection(http::Generic::socket socket, std::shared_ptr<Shared> sha
 
 void Connection::Start() {
   KeepAlive(socket_.native_handle());
+  Requeue();
   Read();
-}
-
-void Connection::Refuse(const std::string& line) {
-  session_.closing = true;
-  out_ = line;
-  Write();
 }
 
 void Connection::Close() {
@@ -67,6 +65,8 @@ void Connection::Close() {
   closed_ = true;
   error_code ignored;
   socket_.close(ignored);
+  if (place_ != shared_->askers.end()) shared_->askers.erase(place_);
+  shared_->held_bytes -= held_bytes_;
   shared_->open.erase(session_.id);  // `this` lives on in the handlers that are under way
 }
 
@@ -110,13 +110,18 @@ void Connection::Serve() {
     if (!request->has_value()) break;
     ++shared_->counters.requests;
     const bool was = session_.authenticated;
+    session_.no_room = shared_->subscribers() >= MaxSubscribers(shared_->options.max_connections);
     out_ += shared_->answers.Answer(**request, &session_);
     // Failed logins do not extend the login timeout.
     const bool counts = shared_->options.identity.passwords == nullptr || session_.authenticated || was;
-    if (counts) last_request_ = BootClock().Now();
+    if (counts) {
+      last_request_ = BootClock().Now();
+      Requeue();
+    }
     bytes_since_ = MonoTime::Never();
   }
   if (reader_.buffered() > 0 && bytes_since_.is_never()) bytes_since_ = BootClock().Now();
+  Account();
   if (waiting() > 0) {
     Write();
   } else if (session_.closing) {
@@ -137,6 +142,7 @@ void Connection::Write() {
 
 void Connection::Wrote(bool failed) {
   writing_.clear();
+  writing_.shrink_to_fit();
   write_since_ = MonoTime::Never();
   if (closed_) return;
   if (failed) {
@@ -150,9 +156,9 @@ void Connection::Wrote(bool failed) {
   }
 }
 
-void Connection::Deliver(const Message& message) {
+void Connection::Deliver(const std::vector<Message>& messages) {
   if (closed_ || session_.closing || !subscribed()) return;
-  const std::string text = Answers::Deliver(message, session_);
+  const std::string text = shared_->answers.Notify(messages, &session_);
   if (text.empty()) return;
   if (waiting() + text.size() > shared_->options.max_waiting_bytes) {
     ++shared_->counters.cut;
@@ -161,7 +167,25 @@ void Connection::Deliver(const Message& message) {
   }
   ++shared_->counters.messages;
   out_ += text;
+  Account();
   Write();
+}
+
+void Connection::Requeue() {
+  std::list<Connection*>& askers = shared_->askers;
+  if (place_ != askers.end()) askers.erase(place_);
+  place_ = subscribed() ? askers.end() : askers.insert(askers.end(), this);
+}
+
+void Connection::Account() {
+  size_t bytes = reader_.capacity() + out_.capacity() + writing_.capacity();
+  for (const auto* names : {&session_.channels, &session_.patterns})
+    for (const std::string& name : *names) bytes += kSetNodeBytes + name.size();
+  shared_->held_bytes = shared_->held_bytes - held_bytes_ + bytes;
+  const bool grew = bytes > std::exchange(held_bytes_, bytes);
+  if (!grew || bytes <= kOwnBytes || shared_->held_bytes <= shared_->options.max_held_bytes) return;
+  ++shared_->counters.cut;
+  Close();
 }
 
 }  // namespace mainstay::sentinel

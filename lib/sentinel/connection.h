@@ -9,9 +9,11 @@
 
 #include <array>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "lib/base/time.h"
 #include "lib/http/listen.h"
@@ -30,7 +32,11 @@ struct Shared {
   Answers answers;
   Counters counters;
   std::map<uint64_t, std::shared_ptr<Connection>> open;
+  std::list<Connection*> askers;  // the open ones that have not subscribed, the longest idle first
+  size_t held_bytes = 0;          // in the buffers and subscriptions of all
   bool stopped = false;
+
+  size_t subscribers() const { return open.size() - askers.size(); }
 };
 
 class Connection : public std::enable_shared_from_this<Connection> {
@@ -38,27 +44,30 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Connection(http::Generic::socket socket, std::shared_ptr<Shared> shared, uint64_t id);
 
   void Start();
-  void Deliver(const Message& message);
-  // Sends `line` and closes the connection.
-  void Refuse(const std::string& line);
+  void Deliver(const std::vector<Message>& messages);
   void Close();
   // Whether the request, write, login or idle timeout has expired.
   bool Overdue(MonoTime now) const;
   bool subscribed() const { return session_.subscribed(); }
-  MonoTime last_request() const { return last_request_; }
 
  private:
   void Read();
   void Serve();
   void Write();
   void Wrote(bool failed);
+  // Call after a request: it makes this the last to be evicted, or a subscriber, which never is.
+  void Requeue();
+  // Counts what this connection holds, and closes it if that is too much.
+  void Account();
   size_t waiting() const { return out_.size() + writing_.size(); }
 
   http::Generic::socket socket_;
   const std::shared_ptr<Shared> shared_;
   Session session_;
   RequestReader reader_;
-  std::array<char, 4096> buffer_{};
+  std::array<char, 256> buffer_{};          // requests are short, and thousands of subscribers are idle
+  std::list<Connection*>::iterator place_;  // in Shared::askers; its end: a subscriber
+  size_t held_bytes_ = 0;
   std::string out_, writing_;
   bool reading_ = false;
   bool closed_ = false;

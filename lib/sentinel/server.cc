@@ -3,7 +3,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <deque>
 #include <utility>
 #include <vector>
 
@@ -18,6 +20,9 @@ using boost::system::error_code;
 
 constexpr auto kRetry = std::chrono::milliseconds(100);
 constexpr auto kSweep = std::chrono::seconds(1);
+constexpr size_t kDeliveriesAtOnce = 256;
+constexpr size_t kMaxUpdates = 16;
+constexpr size_t kMostKeptForAskers = 256;
 
 class ServerImpl : public Server {
  public:
@@ -32,6 +37,8 @@ class ServerImpl : public Server {
     uint32_t port = 0;
     if (absl::SimpleAtoi(address_.substr(address_.rfind(':') + 1), &port) && port <= UINT16_MAX)
       shared_->answers.set_port(static_cast<uint16_t>(port));
+    error_code ignored;                                                    // then the shorter queue stays
+    acceptor_.listen(asio::socket_base::max_listen_connections, ignored);  // after a restart all come at once
     Accept();
   }
   ~ServerImpl() override {
@@ -40,27 +47,30 @@ class ServerImpl : public Server {
     acceptor_.close(ignored);
     retry_.cancel();
     sweep_.cancel();
-    for (const auto& c : All()) c->Close();
+    while (!shared_->open.empty()) shared_->open.begin()->second->shared_from_this()->Close();
     if (!unlink_.empty()) ::unlink(unlink_.c_str());
   }
 
   void Publish(View view) override {
-    for (const Message& message : shared_->answers.Update(std::move(view))) {
+    const bool found = view.primary.has_value() && !shared_->answers.view().primary.has_value();
+    std::vector<Message> messages = shared_->answers.Update(std::move(view));
+    if (messages.empty() && !found) return;
+    for (const Message& message : messages)
       if (message.channel == "+switch-master") ++shared_->counters.switches;
-      for (const auto& c : All()) c->Deliver(message);
-    }
+    while (updates_.size() >= kMaxUpdates) DeliverSome();
+    updates_.push_back({std::move(messages)});
+    if (!delivering_) DeliverInTurns();
   }
   std::string address() const override { return address_; }
   Counters counters() const override { return shared_->counters; }
   size_t connections() const override { return shared_->open.size(); }
+  size_t subscribers() const override { return shared_->subscribers(); }
 
  private:
-  // Returns a copy, because closing a connection removes it from the map.
-  std::vector<std::shared_ptr<Connection>> All() const {
-    std::vector<std::shared_ptr<Connection>> all;
-    for (const auto& [id, c] : shared_->open) all.push_back(c);
-    return all;
-  }
+  struct Update {
+    std::vector<Message> messages;
+    uint64_t done_to = 0;  // the id of the last connection that got them
+  };
 
   void Accept() {
     acceptor_.async_accept(loop_, [this, shared = shared_](error_code e, http::Generic::socket socket) {
@@ -78,33 +88,38 @@ class ServerImpl : public Server {
   }
 
   void Welcome(http::Generic::socket socket) {
-    if (shared_->open.size() >= shared_->options.max_connections) Evict();
-    if (shared_->open.size() >= shared_->options.max_connections + 16) {
-      ++shared_->counters.refused;  // closed without a reply
-      return;
+    if (shared_->open.size() >= shared_->options.max_connections) {  // not all of them are subscribers
+      ++shared_->counters.evicted;
+      shared_->askers.front()->shared_from_this()->Close();
     }
-    const bool room = shared_->open.size() < shared_->options.max_connections;
     const uint64_t id = ++next_id_;
     const auto c = std::make_shared<Connection>(std::move(socket), shared_, id);
     shared_->open.emplace(id, c);
-    if (room) {
-      ++shared_->counters.connections;
-      c->Start();
-    } else {
-      ++shared_->counters.refused;
-      c->Refuse("-ERR max number of clients reached\r\n");
-    }
+    ++shared_->counters.connections;
+    c->Start();
     if (!sweeping_) Sweep();
   }
 
-  void Evict() {
-    std::shared_ptr<Connection> oldest;
-    for (const auto& [id, c] : shared_->open) {
-      if (!c->subscribed() && (oldest == nullptr || c->last_request() < oldest->last_request())) oldest = c;
+  // Delivers the oldest update to the next connections.
+  void DeliverSome() {
+    Update& update = updates_.front();
+    auto next = shared_->open.upper_bound(update.done_to);
+    for (size_t n = 0; n < kDeliveriesAtOnce && next != shared_->open.end(); ++n) {
+      update.done_to = next->first;
+      const std::shared_ptr<Connection> c = (next++)->second;  // it may leave the map
+      c->Deliver(update.messages);
     }
-    if (oldest == nullptr) return;
-    ++shared_->counters.evicted;
-    oldest->Close();
+    if (next == shared_->open.end()) updates_.pop_front();
+  }
+
+  // The loop also renews the lease, so it gets a turn between the writes to thousands of subscribers.
+  void DeliverInTurns() {
+    if (!updates_.empty()) DeliverSome();
+    delivering_ = !updates_.empty();
+    if (!delivering_) return;
+    asio::post(loop_, [this, shared = shared_] {
+      if (!shared->stopped) DeliverInTurns();
+    });
   }
 
   // Closes overdue connections. The timer runs only while there are connections.
@@ -114,10 +129,11 @@ class ServerImpl : public Server {
     sweep_.async_wait([this, shared = shared_](error_code cancelled) {
       if (cancelled || shared->stopped) return;
       const MonoTime now = BootClock().Now();
-      for (const auto& c : All()) {
-        if (!c->Overdue(now)) continue;
+      for (auto next = shared->open.begin(); next != shared->open.end();) {
+        Connection& c = *(next++)->second;  // it may leave the map
+        if (!c.Overdue(now)) continue;
         ++shared->counters.cut;
-        c->Close();
+        c.shared_from_this()->Close();
       }
       sweeping_ = false;
       if (!shared->open.empty()) Sweep();
@@ -130,6 +146,8 @@ class ServerImpl : public Server {
   asio::steady_timer retry_;
   asio::steady_timer sweep_;
   bool sweeping_ = false;
+  std::deque<Update> updates_;  // not yet delivered to all
+  bool delivering_ = false;
   uint64_t next_id_ = 0;
   std::string address_;
   std::string unlink_;
@@ -137,7 +155,13 @@ class ServerImpl : public Server {
 
 }  // namespace
 
+size_t MaxSubscribers(size_t max_connections) {
+  return max_connections - std::clamp<size_t>(max_connections / 8, 1, kMostKeptForAskers);
+}
+
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(asio::io_context& loop, Options options) {
+  if (options.max_connections < 2)
+    return absl::InvalidArgumentError("sentinel: expected room for 2 connections");
   if (options.identity.names.empty() || options.identity.id.size() != 40)
     return absl::InvalidArgumentError("sentinel: expected a cluster name and an id of 40 digits");
   absl::StatusOr<http::Listener> listening = http::Listen(loop, options.address);

@@ -6,8 +6,9 @@
 //   (*server)->Publish(view);  // whenever it changes; subscribers hear of a new primary
 //
 // Limits for untrusted clients:
-//   connections   512. A new one evicts the non-subscriber that has been idle longest; if all are
-//                 subscribers, the new one gets an error and is closed.
+//   connections   max_connections. A new one evicts the non-subscriber that has been idle longest.
+//   subscribers   MaxSubscribers, which leaves room for clients that only ask; then SUBSCRIBE is refused.
+//   memory        beyond max_held_bytes in all buffers, a connection that holds more than 2 KiB is closed.
 //   a request     128 words, 16 KiB, complete within 10 s of its first byte.
 //   a reply       read within 10 s; a subscriber with more than 128 KiB pending is disconnected.
 //   idleness      5 minutes without a request, 10 s without a login where one is needed; subscribers may be
@@ -32,11 +33,10 @@ namespace mainstay::sentinel {
 
 struct Counters {
   uint64_t connections = 0;  // accepted
-  uint64_t refused = 0;      // at the limit, and all connections were subscribers
   uint64_t evicted = 0;      // closed for a newcomer
   uint64_t cut = 0;          // closed for a timeout, a protocol error or too much unread output
   uint64_t requests = 0;
-  uint64_t messages = 0;  // delivered
+  uint64_t messages = 0;  // deliveries, each of all that one update has for one subscriber
   uint64_t switches = 0;  // +switch-master messages published
 };
 
@@ -45,7 +45,8 @@ class Server {
   struct Options {
     std::string address;  // "0.0.0.0:26379" (port 0: any), "[::]:26379" or "unix:/path"
     Identity identity;
-    size_t max_connections = 512;
+    size_t max_connections = 10000;  // at least 2
+    size_t max_held_bytes = 8 << 20;
     size_t max_waiting_bytes = 128 * 1024;
     Duration request_deadline = std::chrono::seconds(10);
     Duration write_deadline = std::chrono::seconds(10);
@@ -59,7 +60,10 @@ class Server {
   virtual std::string address() const = 0;  // with the real port
   virtual Counters counters() const = 0;
   virtual size_t connections() const = 0;
+  virtual size_t subscribers() const = 0;
 };
+
+size_t MaxSubscribers(size_t max_connections);
 
 }  // namespace mainstay::sentinel
 

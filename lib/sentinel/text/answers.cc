@@ -197,7 +197,10 @@ std::string Answers::Answer(const Words& request, Session* session) const {
   const std::string command = Lower(request[0]);
   if (IsPubSub(command)) {
     PubSub(command, request, session, &out);
-  } else if (command == "ping") {
+    if (!view_.primary.has_value()) session->awaits_primary = true;
+    return out.Take() + Notify({}, session);
+  }
+  if (command == "ping") {
     Ping(request, *session, &out);
   } else if (session->proto == 2 && session->subscribed()) {
     out.Error(absl::StrCat(

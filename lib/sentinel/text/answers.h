@@ -37,7 +37,9 @@ struct Session {
   int proto = 2;
   bool authenticated = false;
   int refused_logins = 0;
-  bool closing = false;  // close once the pending replies are written
+  bool closing = false;         // close once the pending replies are written
+  bool no_room = false;         // set by the server: no further session may subscribe
+  bool awaits_primary = false;  // it asked or subscribed while no primary was known, and has heard of none
   std::string name;
   std::set<std::string> channels, patterns;
   bool subscribed() const { return !channels.empty() || !patterns.empty(); }
@@ -63,6 +65,10 @@ class Answers {
   // Encodes a message for a session: once if it subscribes to the channel, and once for each matching
   // pattern. Returns "" if nothing matches.
   static std::string Deliver(const Message& message, const Session& session);
+  // Encodes the messages of an update for a session. Clients such as Jedis ask once and then only listen. So a
+  // subscriber that came while no primary was known also gets a +switch-master when one is known again, even
+  // if that is no switch: the former primary is back, or it is the first that this agent sees.
+  std::string Notify(const std::vector<Message>& messages, Session* session) const;
   const View& view() const { return view_; }
   void set_port(uint16_t port) { identity_.port = port; }
 

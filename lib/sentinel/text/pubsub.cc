@@ -50,6 +50,10 @@ void PubSub(const std::string& command, const Words& request, Session* session, 
     out->Error(absl::StrCat("ERR wrong number of arguments for '", command, "' command"));
     return;
   }
+  if (session->no_room && !session->subscribed()) {
+    out->Error("ERR max number of subscribers reached; raise redis.sentinel_max_clients");
+    return;
+  }
   for (size_t i = 1; i < request.size(); ++i) Subscribe(command, request[i], set, session, out);
 }
 

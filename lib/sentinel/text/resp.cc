@@ -95,6 +95,7 @@ absl::StatusOr<std::optional<Words>> RequestReader::Next() {
     }
     if (!words.empty()) return std::optional<Words>(std::move(words));
   }
+  buffer_.shrink_to_fit();  // the client may be idle for days
   return std::optional<Words>();
 }
 

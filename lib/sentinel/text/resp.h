@@ -35,6 +35,7 @@ class RequestReader {
   // the reader is unusable.
   absl::StatusOr<std::optional<Words>> Next();
   size_t buffered() const { return buffer_.size(); }
+  size_t capacity() const { return buffer_.capacity(); }
 
  private:
   enum class Step : uint8_t { kDone, kMore };

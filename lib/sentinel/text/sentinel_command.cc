@@ -39,6 +39,10 @@ void AddLink(bool reachable, Fields* to) {
 
 std::string HostPort(const Address& a) { return absl::StrCat(a.host, ":", a.port); }
 
+Message Switch(const std::string& name, const Address& from, const Address& to) {
+  return {"+switch-master", absl::StrCat(name, " ", from.host, " ", from.port, " ", to.host, " ", to.port)};
+}
+
 }  // namespace
 
 int Answers::Usable() const {
@@ -121,7 +125,10 @@ void Answers::AnswerByMasterName(const std::string& subcommand, const Call& call
   }
   const std::string& name = call.words[2];
   // For an unknown name Sentinel replies nil to this subcommand, and an error to the others.
+  // Without a primary Sentinel names the former one. Here that is a replica by then, or an agent that is cut
+  // off from the others would name it for ever; on nil most clients ask the next agent.
   if (subcommand == "get-master-addr-by-name") {
+    if (KnowsName(name)) call.session->awaits_primary = !view_.primary.has_value();
     if (KnowsName(name) && view_.primary.has_value()) {
       out->Array(2).Bulk(view_.primary->host).Bulk(std::to_string(view_.primary->port));
     } else {
@@ -184,6 +191,20 @@ void Answers::Announce(const ReplicaView& now, std::vector<Message>* out) const 
   if (now.reachable && !fresh && !was->reachable) told("-sdown");
 }
 
+std::string Answers::Notify(const std::vector<Message>& messages, Session* session) const {
+  std::string out;
+  const auto add = [&](const Message& message) {
+    const std::string text = Deliver(message, *session);
+    if (!text.empty() && message.channel == "+switch-master" && view_.primary.has_value())
+      session->awaits_primary = false;
+    out += text;
+  };
+  for (const Message& message : messages) add(message);
+  if (session->awaits_primary && view_.primary.has_value())
+    for (const std::string& name : identity_.names) add(Switch(name, *view_.primary, *view_.primary));
+  return out;
+}
+
 // Publishes in Sentinel's order: the primary is down, then the switch, then the replicas' events.
 std::vector<Message> Answers::Update(View view) {
   std::vector<Message> out;
@@ -202,10 +223,7 @@ std::vector<Message> Answers::Update(View view) {
   }
   if (view.primary.has_value()) {
     if (before.has_value() && !(*before == *view.primary)) {
-      for (const std::string& name : identity_.names) {
-        told("+switch-master", absl::StrCat(name, " ", before->host, " ", before->port, " ",
-                                            view.primary->host, " ", view.primary->port));
-      }
+      for (const std::string& name : identity_.names) out.push_back(Switch(name, *before, *view.primary));
     } else if (reported_down_) {
       primary("-sdown", *view.primary, "");
       primary("-odown", *view.primary, "");

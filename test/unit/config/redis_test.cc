@@ -39,6 +39,17 @@ TEST(RedisConfig, ASmallFileIsEnough) {
   EXPECT_EQ(c.config.redis.bind, "127.0.0.1");
 }
 
+TEST(RedisConfig, TheSentinelPortsLimitAndTlsPortAreChecked) {
+  const std::string good = kGoodRedis;
+  EXPECT_EQ(LoadRedis(good).config.redis.sentinel_max_clients, 10000u);
+  EXPECT_THAT(LoadRedis(good + "  sentinel_max_clients: 1\n").Problems(),
+              HasSubstr("redis.sentinel_max_clients"));
+  const std::string tls = good.substr(0, good.find("  parameters:")) + "  sentinel_tls_port: true\n";
+  for (const char* none : {"", "  parameters: {tls-port: 0}\n"})
+    EXPECT_THAT(LoadRedis(tls + none).Problems(), HasSubstr("set redis.parameters.tls-port"));
+  EXPECT_EQ(LoadRedis(tls + "  parameters: {tls-port: 6380}\n").Problems(), "");
+}
+
 TEST(RedisConfig, TheFastProfileIsItsOwn) {
   const LoadedConfig c = LoadRedis(std::string(kGoodRedis) + "profile: fast\n");
   ASSERT_TRUE(c.ok()) << c.Problems();

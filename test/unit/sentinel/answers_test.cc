@@ -61,6 +61,25 @@ TEST_F(Sentinel, WhereThePrimaryIs) {
   EXPECT_THAT(Ask({"SENTINEL", "get-master-addr-by-name"}), StartsWith("-ERR wrong number of arguments"));
 }
 
+TEST_F(Sentinel, WhoCameWithoutAPrimaryHearsOfItOnce) {
+  const std::string same = "shop 10.0.0.1 6379 10.0.0.1 6379";
+  answers_.Update(Healthy());
+  Session before;
+  answers_.Answer({"SUBSCRIBE", "+switch-master"}, &before);
+  View none = Healthy();
+  none.primary.reset();
+  answers_.Update(none);
+  Session meanwhile;
+  answers_.Answer({"SUBSCRIBE", "+switch-master"}, &meanwhile);
+  EXPECT_EQ(Ask({"SENTINEL", "get-master-addr-by-name", "shop"}), "*-1\r\n");
+  const std::vector<Message> back = answers_.Update(Healthy());
+  EXPECT_EQ(answers_.Notify(back, &before), "");
+  EXPECT_THAT(answers_.Notify(back, &meanwhile), HasSubstr(same));
+  EXPECT_EQ(answers_.Notify({}, &meanwhile), "");
+  EXPECT_THAT(Ask({"SUBSCRIBE", "+switch-master"}), HasSubstr(same))
+      << "it came between question and subscription";
+}
+
 TEST_F(Sentinel, Lists) {
   answers_.Update(Healthy());
   const std::string masters = Ask({"SENTINEL", "MASTERS"});

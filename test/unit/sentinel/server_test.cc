@@ -10,10 +10,12 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
 #include <future>
+#include <list>
 #include <string>
 #include <thread>
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 
 namespace mainstay::sentinel {
 namespace {
@@ -165,13 +167,67 @@ TEST_F(SentinelServer, ANewcomerTakesTheLongestWaitingPlace) {
   idle.Until("PONG\r\n");
   Client second(address_);
   ASSERT_TRUE(second.Send("SUBSCRIBE x\r\n"));
-  EXPECT_THAT(second.Until(":1\r\n"), HasSubstr("subscribe"));
+  EXPECT_THAT(second.Until("\r\n"), StartsWith("-ERR max number of subscribers reached"));
   EXPECT_TRUE(idle.Closed());
-  Client refused(address_);
-  EXPECT_EQ(refused.Until("\r\n"), "-ERR max number of clients reached\r\n");
-  EXPECT_TRUE(refused.Closed());
   EXPECT_EQ(Counted().evicted, 1u);
-  EXPECT_EQ(Counted().refused, 1u);
+  ASSERT_TRUE(subscriber.Send("SUBSCRIBE y\r\nUNSUBSCRIBE\r\n"));
+  EXPECT_THAT(subscriber.Until(":0\r\n"), HasSubstr(":2\r\n"));
+  ASSERT_TRUE(second.Send("SUBSCRIBE x\r\n"));
+  EXPECT_THAT(second.Until(":1\r\n"), HasSubstr("subscribe")) << "a place is free again";
+}
+
+TEST_F(SentinelServer, SubscribersLeaveRoomForQuestionsAndAllHearInOrder) {
+  Server::Options options;
+  options.max_connections = 400;
+  Begin(std::move(options));
+  Publish("10.0.0.1");
+  std::list<Client> all;
+  for (size_t i = 0; i < 400; ++i) {
+    ASSERT_TRUE(all.emplace_back(address_).Send("SUBSCRIBE +switch-master\r\n"));
+    const bool room = i < MaxSubscribers(400);
+    ASSERT_THAT(all.back().Until(room ? ":1\r\n" : "\r\n"), StartsWith(room ? "*3" : "-ERR")) << i;
+  }
+  Client asks(address_);
+  ASSERT_TRUE(asks.Send("SENTINEL get-master-addr-by-name shop\r\n"));
+  EXPECT_THAT(asks.Until("6379\r\n"), HasSubstr("10.0.0.1"));
+  std::string expected;
+  OnLoop([&] {  // more than may wait
+    const Session session{.channels = {"+switch-master"}};
+    for (int n = 1; n <= 20; ++n) {
+      View v;
+      v.primary = Address{absl::StrCat("10.0.0.", n + 1), 6379};
+      server_->Publish(v);
+      expected += Answers::Deliver(
+          {"+switch-master", absl::StrCat("shop 10.0.0.", n, " 6379 10.0.0.", n + 1, " 6379")}, session);
+    }
+    return 0;
+  });
+  while (all.size() > MaxSubscribers(400)) all.pop_back();
+  for (Client& c : all) ASSERT_EQ(c.Until("10.0.0.21 6379\r\n"), expected);
+}
+
+TEST_F(SentinelServer, ASubscriberHearsOfTheFirstPrimary) {
+  Begin({});
+  Client early(address_);
+  ASSERT_TRUE(early.Send("SUBSCRIBE +switch-master\r\n"));
+  early.Until(":1\r\n");
+  Publish("10.0.0.2");
+  EXPECT_THAT(early.Until("10.0.0.2 6379\r\n"), HasSubstr("shop 10.0.0.2 6379 10.0.0.2 6379"));
+}
+
+TEST_F(SentinelServer, AllBuffersTogetherAreBounded) {
+  Server::Options options;
+  options.max_held_bytes = 6000;
+  options.request_deadline = std::chrono::hours(1);
+  Begin(std::move(options));
+  Client large(address_);
+  ASSERT_TRUE(large.Send("PING " + std::string(12000, 'x')));
+  EXPECT_TRUE(large.Closed());
+  Client fits(address_);
+  for (int i = 0; i < 10; ++i) {  // what is answered is no longer held
+    ASSERT_TRUE(fits.Send("PING " + std::string(1200, 'x') + "\r\n"));
+    ASSERT_THAT(fits.Until("x\r\n"), StartsWith("$1200"));
+  }
 }
 
 TEST_F(SentinelServer, ClosesSlowIdleAndUnauthenticatedClients) {

@@ -1,5 +1,6 @@
 #include "agent/sidecar/sentinel_listener.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -92,6 +93,35 @@ TEST(SentinelListener, AMemberWithoutAnAddressIsLeftOut) {
   const sentinel::View view = Seen(v);
   EXPECT_FALSE(view.primary.has_value());
   EXPECT_EQ(view.replicas.size(), 1u);
+}
+
+TEST(SentinelListener, ClientsWithTlsAreToldThoseOfTheServersOnly) {
+  rpc::StatusView v = Cluster();
+  v.members[2].db_address = "10.0.0.1:65000";
+  sentinel::View view = Seen(v);
+  UseTlsPorts(1000, &view);
+  ASSERT_TRUE(view.primary.has_value());
+  EXPECT_EQ(view.primary->port, 1001);
+  ASSERT_EQ(view.replicas.size(), 1u);
+  EXPECT_EQ(view.replicas[0].address.port, 1002);
+  EXPECT_EQ(view.peers[0].address.port, 26379);
+}
+
+TEST(SentinelListener, ClientsLeaveDescriptorsForTheAgent) {
+  EXPECT_EQ(ClientsWithin(UINT64_MAX, 10000), 10000u);
+  EXPECT_EQ(ClientsWithin(11024, 10000), 10000u);
+  EXPECT_EQ(ClientsWithin(4096, 10000), 3072u);
+  EXPECT_EQ(ClientsWithin(1024, 10000), 512u);
+}
+
+TEST(SentinelListener, WarnsNearAndAtTheLimit) {
+  using ::testing::HasSubstr;
+  EXPECT_EQ(SentinelWarning({8000, 8000, 10000, 10000}), "");
+  EXPECT_THAT(SentinelWarning({8900, 8900, 10000, 10000}),
+              HasSubstr("near its limit of 9744 subscribers. Raise redis.sentinel_max_clients (10000)"));
+  EXPECT_THAT(SentinelWarning({9744, 9744, 10000, 10000}), HasSubstr("more are refused"));
+  EXPECT_THAT(SentinelWarning({9500, 0, 10000, 10000}), HasSubstr("limit of 10000 connections"));
+  EXPECT_THAT(SentinelWarning({448, 448, 512, 10000}), HasSubstr("limit of open files"));
 }
 
 }  // namespace
