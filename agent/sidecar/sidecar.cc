@@ -67,6 +67,7 @@ class Sidecar {
   absl::Status BuildLock();
   void BuildBackups();
   void CheckResources();
+  void PublishResourceWarnings();
   void OnSignal(int signal);
   void AwaitHandover(MonoTime until);
   void End(int code);
@@ -103,10 +104,12 @@ class Sidecar {
   std::unique_ptr<ApiServers> api_servers_;
   std::unique_ptr<SentinelListener> sentinel_;  // null: none
   std::unique_ptr<StoreWatcher> watcher_;
-  std::unique_ptr<WalArchive> archive_;      // null: no backups
-  std::unique_ptr<BackupSchedule> backups_;  // null: no backups
-  std::unique_ptr<DumpSchedule> dumps_;      // null: no dumps by schedule
-  std::unique_ptr<BackupJobs> jobs_;         // null: no backups
+  std::unique_ptr<WalArchive> archive_;         // null: no backups
+  std::unique_ptr<BackupSchedule> backups_;     // null: no backups
+  std::unique_ptr<DumpSchedule> dumps_;         // null: no dumps by schedule
+  std::unique_ptr<BackupJobs> jobs_;            // null: no backups
+  std::vector<std::string> resource_warnings_;  // of the last check
+  DiskSpace room_;
   bool ending_ = false;
   bool was_leading_ = false;
   int reloads_ = 0;
@@ -196,7 +199,8 @@ absl::Status Sidecar::Build() {
                         {.source = options_.source, .environment = options_.environment});
   if (!servers.ok()) return servers.status();
   api_servers_ = *std::move(servers);
-  MAINSTAY_ASSIGN_OR_RETURN(sentinel_, SentinelListener::Start(io_, &loop_, config_, api_.get()));
+  MAINSTAY_ASSIGN_OR_RETURN(sentinel_, SentinelListener::Start(io_, &loop_, config_, api_.get(),
+                                                               [this] { PublishResourceWarnings(); }));
   return absl::OkStatus();
 }
 
@@ -249,9 +253,17 @@ void Sidecar::CheckResources() {
   agent::CheckResources(&loop_, volume_worker_.get(),
                         {dir, tls_, [this] { return engine_.engine->LastDetails().server_certificate; }},
                         [this](std::vector<std::string> dangers, const DiskSpace& room) {
-                          driver_->SetResourceWarnings(std::move(dangers), room);
+                          resource_warnings_ = std::move(dangers);
+                          room_ = room;
+                          PublishResourceWarnings();
                         });
   loop_.At(loop_.Now() + kResourceCheckInterval, [this] { CheckResources(); });
+}
+
+void Sidecar::PublishResourceWarnings() {
+  std::vector<std::string> all = resource_warnings_;
+  if (sentinel_ != nullptr && !sentinel_->warning().empty()) all.push_back(sentinel_->warning());
+  driver_->SetResourceWarnings(std::move(all), room_);
 }
 
 // ---- signals ----
@@ -313,6 +325,7 @@ std::string Sidecar::Reload() {
   driver_->SetOrigins(next->loaded.origin);
   metrics_->Configure(config_);
   outputs_->Configure(config_);
+  if (sentinel_ != nullptr) sentinel_->Configure(config_);
   driver_->engine_runner().SetProbe(config_.probe_interval, config_.probe_timeout, config_.hung_after);
   election::TagsChanged tags;
   tags.priority = config_.settings.self.priority;
