@@ -79,6 +79,10 @@ sentinel:
   port: 26379
   # -- Names under which clients ask for the cluster, besides its own.
   names: [mymaster]
+  # -- Connections that each member takes. 0: the agent's default, 10000. For more, also raise mainstay.resources.limits.memory.
+  maxClients: 0
+  # -- Tell clients redis.tls.port instead of 6379. This port itself has no TLS.
+  announceTlsPort: false
   # -- Secret with the accepted passwords, one per line. Empty: no password.
   existingSecret: ""
   # -- Its key.

@@ -133,6 +133,12 @@ class Redis(RedisCase):
         ports = [[p["port"] for p in rule["ports"]] for rule in find(objects, "NetworkPolicy")["spec"]["ingress"]]
         self.assertEqual(ports, [[6379, 7400], [7400], [6379, 26379], [7401]])
 
+    def test_newer_sentinel_settings_only_where_set(self):
+        on = {"sentinel.enabled": True, "redis.tls.existingSecret": "cert"}
+        self.assertFalse({"sentinel_max_clients", "sentinel_tls_port"} & set(config_of(self.objects(*sets(on)))["redis"]))
+        config = config_of(self.objects(*sets({**on, "sentinel.maxClients": 20000, "sentinel.announceTlsPort": True})))["redis"]
+        self.assertEqual((config["sentinel_max_clients"], config["sentinel_tls_port"]), (20000, True))
+
     def test_tls_of_clients(self):
         self.assertNotIn("tls-port", config_of(self.objects())["redis"]["parameters"])
         objects = self.objects(*sets({"redis.tls.existingSecret": "cert", "redis.tls.clientCertificates": True, "networkPolicy.enabled": True}))
@@ -258,6 +264,9 @@ class Refusals(RedisCase):
         self.refused({"redis.users.a.rule": "~*"}, "rule")
         self.refused({"sentinel.prt": 1}, "prt")
         self.refused({"persistence.emptyDir.size": "1Gi"}, "emptyDir")
+
+    def test_a_tls_port_that_is_not_there(self):
+        self.refused({"sentinel.enabled": True, "sentinel.announceTlsPort": True}, "redis.tls.existingSecret")
 
     def test_values_out_of_bounds(self):
         self.refused({"instances": 0}, "instances")

@@ -108,6 +108,12 @@ user {{ $name }} on {{ ternary "nopass" (printf "passwords=/etc/mainstay/users/%
 {{- $_ := set $out "sentinel_listen" (printf "%s:%d" (ternary "[::]" "0.0.0.0" (eq $.Values.ipFamily "IPv6")) (int .port)) -}}
 {{- $_ := set $out "sentinel_names" .names -}}
 {{- if .existingSecret }}{{- $_ := set $out "sentinel_password_file" "/etc/mainstay/sentinel/passwords" -}}{{- end -}}
+{{- /* Only where set: an agent of an earlier version refuses settings that it does not know. */ -}}
+{{- if .maxClients }}{{- $_ := set $out "sentinel_max_clients" (int .maxClients) -}}{{- end -}}
+{{- if .announceTlsPort -}}
+{{- if not (get $parameters "tls-port") }}{{- fail "sentinel.announceTlsPort needs a port for TLS: set redis.tls.existingSecret as well" -}}{{- end -}}
+{{- $_ := set $out "sentinel_tls_port" true -}}
+{{- end -}}
 {{- else if .existingSecret -}}
 {{- fail "sentinel.existingSecret has no effect on its own: set sentinel.enabled as well" -}}
 {{- end -}}
