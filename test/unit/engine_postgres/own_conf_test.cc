@@ -33,6 +33,32 @@ class OwnConf : public testing::Test {
   std::string dir_;
 };
 
+TEST_F(OwnConf, ALinkedFileCounts) {
+  Put("elsewhere", "max_connections = 300\n");
+  std::filesystem::create_symlink("elsewhere", dir_ + "/postgresql.conf");
+  EXPECT_EQ(With({}), (Parameters{{"max_connections", "300"}}));
+}
+
+TEST_F(OwnConf, ARestoreWritesWhatNoServerStartsWithout) {
+  Put("mainstay.conf", "");
+  EXPECT_EQ(RepairRestoredConf(dir_).value().size(), 2u);
+  EXPECT_EQ(ReadFile(dir_ + "/postgresql.conf", 100).value(), "include 'mainstay.conf'\n");
+  EXPECT_EQ(ReadFile(dir_ + "/pg_hba.conf", 100).value(), "local all all peer\n");
+  EXPECT_TRUE(RepairRestoredConf(dir_).value().empty());
+}
+
+TEST_F(OwnConf, ARestoreCommentsOutMissingIncludesOfItsOwnFilesOnly) {
+  const std::string stays = "include '../outside.conf'\ninclude_if_exists 'gone'\ninclude_dir 'conf.d'\n";
+  Put("data/pg_hba.conf", "");
+  Put("data/postgresql.conf", stays + "include_dir 'gone'\n");
+  for (const char* file : {"outside.conf", "data/conf.d/1.conf"}) Put(file, "include 'gone'\n");
+  EXPECT_EQ(RepairRestoredConf(dir_ + "/data").value().size(), 2u);
+  EXPECT_EQ(ReadFile(dir_ + "/data/postgresql.conf", 1000).value(),
+            stays + "# Missing after a restore: include_dir 'gone'\n");
+  EXPECT_EQ(ReadFile(dir_ + "/data/conf.d/1.conf", 100).value().front(), '#');
+  EXPECT_EQ(ReadFile(dir_ + "/outside.conf", 100).value(), "include 'gone'\n");
+}
+
 TEST_F(OwnConf, IsReadAsTheServerReadsIt) {
   Put("postgresql.conf",
       "# port = 1\nMax_Connections = 300\t\t# (change requires restart)\nwal_level=logical\nwork_mem 4MB\n"

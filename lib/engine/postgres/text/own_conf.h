@@ -5,7 +5,9 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 
 namespace mainstay::engine::postgres {
@@ -20,6 +22,11 @@ void AddOwnSettings(const std::string& data_dir, std::map<std::string, std::stri
 
 // Without lines that include a file or a folder that is not there: no server starts with them.
 std::string WithoutMissingIncludes(absl::string_view postgresql_conf, const std::string& data_dir);
+
+// Lets a server start on a restored directory whose configuration was partly outside of the backup: writes a
+// missing postgresql.conf or pg_hba.conf, and comments out includes of what is not there. Returns a sentence
+// for each change.
+absl::StatusOr<std::vector<std::string>> RepairRestoredConf(const std::string& data_dir);
 
 }  // namespace mainstay::engine::postgres
 
