@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
+#include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/text/names.h"
 #include "lib/engine/postgres/text/own_conf.h"
@@ -38,6 +39,15 @@ absl::StatusOr<std::string> ReadOrEmpty(const std::string& path) {
   auto text = ReadFile(path, kMaxConfBytes);
   if (absl::IsNotFound(text.status())) return std::string();
   return text;
+}
+
+absl::Status RewriteServerConf(const std::string& dir) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, ReadOrEmpty(dir + "/postgresql.conf"));
+  const std::string readable = WithoutMissingIncludes(conf, dir);
+  if (readable != conf)
+    Log(LogLevel::kWarn, "postgres", "removed an include of a missing file from postgresql.conf",
+        {{"directory", dir}});
+  return WriteIfChanged(dir + "/postgresql.conf", WithInclude(WithoutLeftovers(readable)));
 }
 
 }  // namespace
@@ -99,12 +109,11 @@ absl::Status ConfStore::WriteFiles(const std::string& dir, const RoleState& role
   MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/pg_hba.conf", hba));
   MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/pg_ident.conf", BuildIdent(options_, os_user_)));
   MAINSTAY_RETURN_IF_ERROR(WriteRole(dir, role));
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, ReadOrEmpty(dir + "/postgresql.conf"));
-  const std::string readable = WithoutMissingIncludes(conf, dir);
-  if (readable != conf)
-    Log(LogLevel::kWarn, "postgres", "removed an include of a missing file from postgresql.conf",
-        {{"directory", dir}});
-  MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/postgresql.conf", WithInclude(WithoutLeftovers(readable))));
+  // A linked postgresql.conf that needs no change stays. One that does is refused: a copy of it could
+  // show the server a file that only the agent may read.
+  const absl::StatusOr<std::string> linked = ReadMountedFile(dir + "/postgresql.conf", kMaxConfBytes);
+  if (!linked.ok() || *linked != WithInclude(WithoutLeftovers(WithoutMissingIncludes(*linked, dir))))
+    MAINSTAY_RETURN_IF_ERROR(RewriteServerConf(dir));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string by_sql, ReadOrEmpty(dir + "/postgresql.auto.conf"));
   const std::string kept = WithoutProtected(by_sql);
   if (!by_sql.empty() && kept != by_sql) {
