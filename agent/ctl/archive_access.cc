@@ -7,6 +7,9 @@
 #include <CLI/CLI.hpp>
 #include <ostream>
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "agent/ctl/backup_user.h"
 #include "agent/ctl/output_format.h"
 #include "agent/ctl/table.h"
 #include "lib/backup/decrypting_store.h"
@@ -45,11 +48,17 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags&
   const bool told = !flags.url.empty() && !flags.cluster.empty();
   if (const std::string file = FindConfigFile(common, program); needs_config || (!told && !file.empty())) {
     agent::LoadedConfig loaded = agent::LoadConfig({.file = file, .flags = {}}, program.environment);
-    if (!loaded.ok()) return absl::InvalidArgumentError(loaded.Problems());
+    if (!loaded.ok()) {
+      const bool denied = absl::StrContains(loaded.Problems(), "Permission denied");
+      return absl::InvalidArgumentError(absl::StrCat(
+          denied ? "run this as the database's user; this one cannot read the configuration: " : "",
+          loaded.Problems()));
+    }
     out.config = std::move(loaded.config);
     out.cluster = out.config->cluster;
     out.options = {out.config->backup.url, out.config->backup.credentials, out.config->backup.ca};
   }
+  if (needs_config && !flags.dry_run) MAINSTAY_RETURN_IF_ERROR(CheckUserOfData(out));
   if (!flags.cluster.empty()) out.cluster = flags.cluster;
   if (!flags.url.empty()) out.options = {flags.url, flags.credentials, flags.ca};
   if (out.cluster.empty() || out.options.url.empty()) {
@@ -64,6 +73,12 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags&
   MAINSTAY_ASSIGN_OR_RETURN(
       out.store,
       backup::ReadEncrypted(std::move(out.store), usual ? out.config->restore.identity : flags.identity));
+  return out;
+}
+
+std::string LeftOutLines(const std::string& id, const std::vector<std::string>& left_out) {
+  std::string out;
+  for (const std::string& what : left_out) absl::StrAppend(&out, id, " leaves out ", Printable(what), ".\n");
   return out;
 }
 

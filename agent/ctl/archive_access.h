@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
@@ -25,6 +26,7 @@ struct Archive {
   std::optional<agent::Config> config;
   std::unique_ptr<store::ObjectStore> store;
 };
+// `needs_config`: the verb works on this member, so only the owner of its data may run it (backup_user.h).
 absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags& common, bool needs_config,
                                     const Program& program);
 
@@ -32,6 +34,9 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags&
 int FailVerb(const std::string& verb, const absl::Status& status, const Program& program);
 // FailVerb for a restore that has begun to read: an error about damage gets a next step.
 int FailRestore(const absl::Status& status, const Program& program);
+
+// A line for each thing that the backup or dump `id` does not contain.
+std::string LeftOutLines(const std::string& id, const std::vector<std::string>& left_out);
 
 // Call in a worker that an agent started: lowers its priority and makes it die with the agent.
 void BecomeWorker();

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/schema.h"
 #include "agent/ctl/archive_access.h"
+#include "agent/ctl/backup_user.h"
 #include "agent/ctl/output_format.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/restore_verb.h"
@@ -121,6 +122,7 @@ void AddDrillVerb(CLI::App* backup, BackupFlags* f, CommonFlags* common, std::st
 int RunDrill(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
   if (!archive.ok()) return FailVerb(kVerb, archive.status(), program);
+  if (const absl::Status user = CheckUserOfDrill(*archive); !user.ok()) return FailVerb(kVerb, user, program);
   absl::StatusOr<backup::Drill::Options> options = DrillOptions(flags, *archive);
   if (!options.ok()) return FailVerb(kVerb, options.status(), program);
   backup::PrivateShim own;
@@ -147,14 +149,14 @@ int RunDrill(const BackupFlags& flags, const CommonFlags& common, const Program&
   }
   const OnInterrupt left("\nmainstay backup drill: interrupted; the next drill deletes its files\n");
   Progress progress(program, kVerb);
+  backup::Drill drill(*options, archive->store.get());
   const backup::DrillResult result =
-      backup::Drill(*options, archive->store.get()).Run([&](const std::string& now) {
-        progress.SetActivity(now);
-      });
+      drill.Run([&](const std::string& now) { progress.SetActivity(Printable(now)); });
   progress.Clear();
   if (IsMachineReadable(common)) *program.out << FormatMachineReadable(backup::ToJson(result), common);
   if (!result.problem.empty()) return FailVerb(kVerb, absl::DataLossError(result.problem), program);
-  if (!IsMachineReadable(common)) *program.out << DescribeDrill(result) << "\n";
+  if (!IsMachineReadable(common))
+    *program.out << DescribeDrill(result) << "\n" << LeftOutLines(result.dump, drill.dump_left_out());
   if (flags.keep == 0 || !flags.with_dump) return kExitOk;
   const absl::Status expired =
       backup::ExpireDumps(archive->store.get(), archive->cluster, result.system_id, flags.keep, UnixMillis());

@@ -44,9 +44,23 @@ size_t Databases(const backup::DumpInfo& dump) {
       std::count_if(dump.files.begin(), dump.files.end(), [](const auto& f) { return !f.database.empty(); }));
 }
 
+std::string DescribeFetched(const backup::DumpInfo& dump, const std::string& dir) {
+  std::string out =
+      absl::StrCat("The dump ", dump.id, " of ", FormatUtcSeconds(dump.started_ms), " is in ", dir, ".\n");
+  std::string commands;
+  for (const backup::DumpInfo::File& file : dump.files) {
+    if (!file.database.empty() && file.database != file.stream.name)
+      absl::StrAppend(&out, backup::DumpFileName(file.stream), " is the database \"",
+                      Printable(file.database), "\".\n");
+    absl::StrAppend(&commands, "  ", backup::LoadCommand(file), "\n");
+  }
+  return absl::StrCat(out, LeftOutLines(dump.id, dump.left_out),
+                      "In that directory, these commands load it into a new server:\n", commands);
+}
+
 void ShowProgress(Progress* progress, const backup::BackupProgress& now) {
   progress->SetActivity(
-      absl::StrCat(now.doing, ": ", Bytes(now.bytes), ", stored as ", Bytes(now.stored_bytes)));
+      absl::StrCat(Printable(now.doing), ": ", Bytes(now.bytes), ", stored as ", Bytes(now.stored_bytes)));
 }
 
 }  // namespace
@@ -88,10 +102,14 @@ int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& 
   if (IsMachineReadable(common)) {
     *program.out << FormatMachineReadable(backup::ToJson(*made), common);
   } else {
-    *program.out << made->id << " is complete: " << Databases(*made) << " databases, " << Bytes(made->bytes())
-                 << ", stored as " << Bytes(made->stored_bytes())
-                 << "; `mainstay backup fetch` downloads it\n";
+    *program.out << made->id
+                 << (made->left_out.empty() ? " is complete: "
+                                            : " is stored, but lacks what is named below: ")
+                 << Databases(*made) << " databases, " << Bytes(made->bytes()) << ", stored as "
+                 << Bytes(made->stored_bytes()) << "; `mainstay backup fetch` downloads it\n"
+                 << LeftOutLines(made->id, made->left_out);
   }
+  if (!make.shortfall().ok()) return FailVerb(verb, make.shortfall(), program);
   if (flags.keep == 0) return kExitOk;
   const absl::Status expired =
       backup::ExpireDumps(archive->store.get(), archive->cluster, made->system_id, flags.keep, UnixMillis());
@@ -130,15 +148,7 @@ int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program&
                         [&](const backup::BackupProgress& now) { ShowProgress(&progress, now); });
   progress.Clear();
   if (!done.ok()) return FailVerb(verb, done, program);
-  *program.out << "The dump " << dump->id << " of " << FormatUtcSeconds(dump->started_ms) << " is in " << to
-               << ":\n";
-  for (const backup::DumpInfo::File& file : dump->files) {
-    const std::string name = backup::DumpFileName(file.stream);
-    *program.out << "  "
-                 << (file.database.empty() ? absl::StrCat("psql -f ", name, " postgres")
-                                           : absl::StrCat("pg_restore --create -d postgres ", name))
-                 << "\n";
-  }
+  *program.out << DescribeFetched(*dump, to);
   return kExitOk;
 }
 
@@ -154,7 +164,8 @@ std::string DumpsTable(const std::vector<backup::DumpInfo>& dumps, const CommonF
     table.Add(
         {dump.id, FormatUtcSeconds(dump.started_ms), Bytes(dump.bytes()), Bytes(dump.stored_bytes()), names});
   }
-  return "\n" + table.ToString(UseColour(program));
+  return absl::StrCat("\n", table.ToString(UseColour(program)),
+                      LeftOutLines(dumps.back().id, dumps.back().left_out));
 }
 
 }  // namespace mainstay::ctl

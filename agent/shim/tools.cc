@@ -102,9 +102,9 @@ constexpr Option kVerifybackup[] = {
     {"-w", "--wal-directory", Value::kPath}, {"-V", "--version", Value::kNone},
 };
 constexpr Option kDump[] = {
-    {"-d", "--dbname", Value::kConninfo}, {"-f", "--file", Value::kDumpPipe},
-    {"-F", "--format", Value::kWord},     {"-Z", "--compress", Value::kWord},
-    {"", "--no-sync", Value::kNone},      {"-w", "--no-password", Value::kNone},
+    {"-d", "--dbname", Value::kDumpConninfo}, {"-f", "--file", Value::kDumpPipe},
+    {"-F", "--format", Value::kWord},         {"-Z", "--compress", Value::kWord},
+    {"", "--no-sync", Value::kNone},          {"-w", "--no-password", Value::kNone},
     {"-V", "--version", Value::kNone},
 };
 constexpr Option kDumpall[] = {
@@ -250,13 +250,18 @@ bool CheckLsn(const char* text) {
   return true;
 }
 
-// One value of a connection string, plain or in single quotes; escapes are refused (nothing we send needs
-// one).
-const char* ReadConnValue(const char* p, char* out, size_t size) {
+// One value of a connection string, plain or in single quotes; without `escapes` a backslash is refused.
+// An escaped character comes out as '_': it has no special meaning.
+const char* ReadConnValue(const char* p, bool escapes, char* out, size_t size) {
   size_t n = 0;
   bool quoted = *p == '\'';
   if (quoted) ++p;
   for (; *p != 0 && (quoted ? *p != '\'' : *p != ' '); ++p) {
+    if (escapes && quoted && *p == '\\' && p[1] != 0 && n + 1 < size) {
+      out[n++] = '_';
+      ++p;
+      continue;
+    }
     if (*p == '\\' || *p == '\'' || static_cast<unsigned char>(*p) < 0x20 || n + 1 >= size) return nullptr;
     out[n++] = *p;
   }
@@ -266,7 +271,8 @@ const char* ReadConnValue(const char* p, char* out, size_t size) {
   return p;
 }
 
-bool CheckConninfo(const PathRules& rules, const char* p) {
+// `any_database`: for pg_dump, which hands the string to libpq once, so a dbname in it is only a name.
+bool CheckConninfo(const PathRules& rules, const char* p, bool any_database) {
   // Reject these even inside a value: they could be read as a second connection string or escape a directory.
   if (strstr(p, "password=") != nullptr || strstr(p, "/../") != nullptr) return false;
   char value[1025];
@@ -278,14 +284,14 @@ bool CheckConninfo(const PathRules& rules, const char* p) {
     while ((*p >= 'a' && *p <= 'z') || *p == '_') ++p;
     const size_t n = static_cast<size_t>(p - key);
     if (*p != '=') return false;
-    p = ReadConnValue(p + 1, value, sizeof value);
+    const bool dbname = n == 6 && memcmp(key, "dbname", 6) == 0;
+    p = ReadConnValue(p + 1, dbname && any_database, value, sizeof value);
     if (p == nullptr) return false;
     if (IsOneOf(key, n, kConnPaths, sizeof kConnPaths / sizeof *kConnPaths)) {
       if (!CheckPath(rules, value)) return false;
     } else if (!IsOneOf(key, n, kConnWords, sizeof kConnWords / sizeof *kConnWords)) {
       return false;
-    } else if (n == 6 && memcmp(key, "dbname", 6) == 0 &&
-               (strchr(value, '=') != nullptr || strstr(value, "://") != nullptr)) {
+    } else if (dbname && (strchr(value, '=') != nullptr || strstr(value, "://") != nullptr)) {
       return false;  // libpq expands a dbname that looks like a connection string: it could bring a password
     }
     ++pairs;
@@ -321,7 +327,8 @@ bool CheckValue(Value type, const PathRules& rules, const char* text) {
     case Value::kNumber:
       return AllOf(text, 1, 18, [](char c) { return c >= '0' && c <= '9'; });
     case Value::kConninfo:
-      return CheckConninfo(rules, text);
+    case Value::kDumpConninfo:
+      return CheckConninfo(rules, text, type == Value::kDumpConninfo);
     case Value::kMapping:
       return CheckMapping(rules, text);
     case Value::kLsn:

@@ -29,12 +29,13 @@ enum class Value : uint8_t {
   kPath,  // below the parent or an extra path
   kWord,  // letters, digits and _.,:+@- (no leading '-')
   kNumber,
-  kConninfo,  // libpq keywords; no password, no URI
-  kMapping,   // OLD=NEW, absolute; NEW is a kPath
-  kLsn,       // X/Y
-  kWalFile,   // 24 hex digits
-  kSibling,   // <data>.<suffix>
-  kDumpPipe,  // <data>.dump-<suffix>
+  kConninfo,      // libpq keywords; no password, no URI
+  kDumpConninfo,  // the same; in a quoted dbname a backslash escapes any character
+  kMapping,       // OLD=NEW, absolute; NEW is a kPath
+  kLsn,           // X/Y
+  kWalFile,       // 24 hex digits
+  kSibling,       // <data>.<suffix>
+  kDumpPipe,      // <data>.dump-<suffix>
 };
 
 struct Option {

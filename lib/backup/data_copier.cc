@@ -11,6 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "lib/backup/cache_restorer.h"
 #include "lib/backup/data_files.h"
+#include "lib/backup/linked_files.h"
+#include "lib/backup/stray_files.h"
 #include "lib/backup/tar_header.h"
 #include "lib/backup/tar_reader.h"
 #include "lib/base/file.h"
@@ -90,12 +92,14 @@ absl::Status DataCopier::CopyFile(const std::string& name) {
   posix_fadvise(fd.get(), 0, 0, POSIX_FADV_SEQUENTIAL);
   MAINSTAY_RETURN_IF_ERROR(BeginEntry(name, file));
   const auto size = static_cast<uint64_t>(file.st_size);  // what is added later is in the WAL
+  const bool checked = relation && options_.checksums &&
+                       !IsBehindLastSegment(path, relation->segment, options_.segment_pages * kPageBytes);
   CacheRestorer cache(fd.get(), size);
   uint32_t crc32c = 0;
   for (uint64_t at = 0; at < size; at += kReadStep) {
     const auto step = static_cast<size_t>(std::min<uint64_t>(kReadStep, size - at));
     MAINSTAY_RETURN_IF_ERROR(ReadPadded(fd.get(), at, buffer_.data(), step, path));
-    for (size_t page = 0; relation && options_.checksums && page + kPageBytes <= step; page += kPageBytes)
+    for (size_t page = 0; checked && page + kPageBytes <= step; page += kPageBytes)
       MAINSTAY_RETURN_IF_ERROR(CheckPage(fd.get(), path, relation->segment, at + page, &buffer_[page]));
     cache.ReadUpTo(at + step);
     const absl::string_view piece(buffer_.data(), step);
@@ -117,11 +121,8 @@ absl::Status DataCopier::CopyEntry(const std::string& name, std::vector<std::str
     directories->push_back(name);
     return BeginEntry(name, file);
   }
-  if (!S_ISLNK(file.st_mode) || !HoldsData(name)) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat(path,
-                   " is a symbolic link, so backups and clones would lack its data; move them back into the "
-                   "data directory, or into a tablespace"));
+  // Other links are stored or named by linked_files.h.
+  return S_ISLNK(file.st_mode) && HoldsData(name) ? LinkedDataError(path) : absl::OkStatus();
 }
 
 absl::Status DataCopier::CopyDirectory(const std::string& name, std::vector<std::string>* directories) {

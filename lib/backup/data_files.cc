@@ -36,12 +36,14 @@ bool ConsumeDatabase(absl::string_view* path) {
 
 // "16384_fsm.2", the end of `path`.
 std::optional<RelationFile> ParseRelationName(absl::string_view path, absl::string_view name) {
-  if (!ConsumeDigits(&name)) return std::nullopt;
+  if (absl::StartsWith(name, "0") || !ConsumeDigits(&name)) return std::nullopt;
   RelationFile out{.main_fork = std::string(path.substr(0, path.size() - name.size()))};
   out.init_fork = absl::ConsumePrefix(&name, "_init");
   if (!out.init_fork && !absl::ConsumePrefix(&name, "_fsm")) absl::ConsumePrefix(&name, "_vm");
   if (name.empty()) return out;
-  if (!absl::ConsumePrefix(&name, ".") || !absl::SimpleAtoi(name, &out.segment)) return std::nullopt;
+  if (!absl::ConsumePrefix(&name, ".") || absl::StartsWith(name, "0") ||
+      !absl::SimpleAtoi(name, &out.segment))
+    return std::nullopt;
   if (ConsumeDigits(&name) && name.empty()) return out;
   return std::nullopt;
 }

@@ -16,6 +16,7 @@
 #include "lib/age/age.h"
 #include "lib/backup/json_time.h"
 #include "lib/backup/layout.h"
+#include "lib/backup/left_out.h"
 #include "lib/backup/retention.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/file.h"
@@ -128,6 +129,7 @@ std::string ToJson(const DumpInfo& info) {
     if (f.stream.encrypted) file["encrypted"] = true;
     json["files"].push_back(std::move(file));
   }
+  WriteLeftOut(info.left_out, &json);
   return DumpJson(json) + "\n";
 }
 
@@ -144,6 +146,7 @@ absl::StatusOr<DumpInfo> ParseDumpInfo(absl::string_view text) {
   out.server_version = static_cast<int>(version);
   MAINSTAY_ASSIGN_OR_RETURN(out.from_standby, view.BoolOr("from_standby", false));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> files, view.Array("files", kMaxDumpFiles));
+  MAINSTAY_ASSIGN_OR_RETURN(out.left_out, ReadLeftOut(view));
   std::set<std::string> names;
   for (const JsonView& file : files) {
     MAINSTAY_ASSIGN_OR_RETURN(DumpInfo::File read, ReadFileInfo(file));
@@ -170,6 +173,24 @@ std::string DumpStreamName(const std::string& database, uint32_t oid) {
   // A database named "db_..." could collide with the numbered name of another.
   const bool numbered = absl::StartsWith(database, "db_");
   return IsPlain(database) && database != kGlobals && !numbered ? database : absl::StrCat("db_", oid);
+}
+
+std::string EscapeDatabaseName(absl::string_view name) {
+  const bool slashes = absl::StrContains(name, "://") || absl::StrContains(name, "/../");
+  std::string out;
+  for (const char c : name) {
+    if (c == '\'' || c == '\\' || c == '=' || (c == '/' && slashes) || static_cast<unsigned char>(c) < 0x20)
+      out += '\\';
+    out += c;
+  }
+  return out;
+}
+
+std::string LoadCommand(const DumpInfo::File& file) {
+  const std::string name = DumpFileName(file.stream);
+  if (file.database.empty()) return absl::StrCat("psql -f ", name, " postgres");
+  const bool exists = file.database == "postgres" || file.database == "template1";
+  return absl::StrCat("pg_restore ", exists ? "-d " + file.database : "--create -d postgres", " ", name);
 }
 
 absl::StatusOr<std::vector<DumpInfo>> ReadDumps(store::ObjectStore* store, const std::string& cluster,

@@ -34,7 +34,8 @@ struct DumpInfo {
   int64_t started_ms = 0, ended_ms = 0;
   int server_version = 0;  // 150020
   bool from_standby = false;
-  std::vector<File> files;  // the globals first
+  std::vector<File> files;            // the globals first
+  std::vector<std::string> left_out;  // see left_out.h
   uint64_t bytes() const;
   uint64_t stored_bytes() const;
 };
@@ -47,6 +48,11 @@ std::string DumpFileName(const BackupStream& stream);
 std::string DumpPartName(const BackupStream& stream, uint32_t part);
 // The name of a database's dump file: the database's name if that is plain, else its OID.
 std::string DumpStreamName(const std::string& database, uint32_t oid);
+// The name for dbname='...' in a connection string. Only what the shim would refuse is escaped, since shims of
+// earlier versions refuse all escapes.
+std::string EscapeDatabaseName(absl::string_view name);
+// The command that loads a fetched file into a new server.
+std::string LoadCommand(const DumpInfo::File& file);
 
 // The complete dumps, oldest first. `damaged` receives id -> problem for each unreadable done.json.
 absl::StatusOr<std::vector<DumpInfo>> ReadDumps(store::ObjectStore* store, const std::string& cluster,

@@ -52,6 +52,8 @@ mainstay_cluster_test(backup 600 clusters)
 mainstay_cluster_test(backup_trouble 900 clusters)
 mainstay_cluster_test(backup_encrypted 600 clusters)
 mainstay_cluster_test(backup_flipped 400 clusters)
+mainstay_cluster_test(backup_contents 600 clusters)
+mainstay_cluster_test(sentinel_port 200 clusters)
 # Where the server is PostgreSQL 17 or later (./dev test --versions).
 mainstay_cluster_test(incremental 600 clusters)
 mainstay_cluster_test(restore_in_place 600 clusters)

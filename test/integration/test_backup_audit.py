@@ -25,7 +25,8 @@ class Events(CoordinatorCase):
 
     def test_every_event(self):
         primary, storage = self.c.primary(), self.c.storage.storage
-        primary.superuser("CREATE DATABASE \"it's\"")  # dumps refuse this name
+        primary.superuser("CREATE DATABASE \"it's\"")
+        primary.superuser("ALTER DATABASE \"it's\" SET local_preload_libraries = missing")  # pg_dump cannot connect
         keys, storage.keys = storage.keys, {}
         self.written("archive.store", "failed")
         storage.keys = keys

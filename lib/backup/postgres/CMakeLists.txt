@@ -1,2 +1,2 @@
-mainstay_library(NAME backup_postgres SOURCES base_backup.cc drill.cc in_place.cc local_backup.cc make_backup.cc make_dump.cc postgres_primary.cc private_shim.cc recover.cc
+mainstay_library(NAME backup_postgres SOURCES base_backup.cc drill.cc in_place.cc local_backup.cc make_backup.cc make_dump.cc postgres_primary.cc private_shim.cc recover.cc sql_files.cc
   DEPS mainstay::backup mainstay::engine_postgres mainstay::engine_parts mainstay::shim PRIVATE_DEPS mainstay_dep_pq)

@@ -11,6 +11,7 @@
 #include "lib/backup/postgres/make_dump.h"
 #include "lib/backup/postgres/postgres_primary.h"
 #include "lib/backup/postgres/recover.h"
+#include "lib/backup/stray_files.h"
 #include "lib/base/file.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
@@ -34,6 +35,8 @@ constexpr Duration kPagesPatience = std::chrono::hours(24 * 7);
 constexpr Duration kTryAgain = std::chrono::milliseconds(200);
 constexpr size_t kMaxServerLog = 16 << 20;
 constexpr int64_t kSecondMs = 1000;
+constexpr char kSegmentBytes[] =
+    "SELECT pg_catalog.pg_size_bytes(pg_catalog.current_setting('segment_size'))";
 constexpr char kHba[] = "mainstay.drill.hba";
 
 // Disables background work: the copy's scheduled jobs and subscriptions would act on the outside world,
@@ -139,9 +142,15 @@ absl::Status Drill::CheckVersion(int wanted) {
                                                     "; give the matching --bin-dir"));
 }
 
-absl::Status Drill::CheckPages() {
+absl::Status Drill::StopAndCheckPages() {
+  MAINSTAY_ASSIGN_OR_RETURN(const postgres::Rows segment,
+                            PostgresPrimary({options_.socket_dir, 5432, options_.superuser, ""})
+                                .Sql(kSegmentBytes, {}, Until(kAnswerPatience)));
+  MAINSTAY_RETURN_IF_ERROR(shim_.Stop(Until(kStartPatience)).status());
   MAINSTAY_ASSIGN_OR_RETURN(const postgres::ControlData data, ControlDataOf(options_.data_dir, &shim_));
   if (!data.checksums) return absl::OkStatus();
+  MAINSTAY_RETURN_IF_ERROR(RemoveStrayFiles(options_.data_dir, result_.server_version / 10000,
+                                            static_cast<uint64_t>(segment.number(0, 0))));
   shim::ToolRequest request;
   request.args = {"-D", options_.data_dir, "--check"};
   request.tool = shim::Tool::kChecksums;
@@ -216,11 +225,13 @@ absl::Status Drill::Dump(const std::function<void(const std::string&)>& tell) {
                  options_.shim_socket,
                  options_.data_dir,
                  options_.cluster,
-                 {.recipients = options_.recipients}},
+                 {.recipients = options_.recipients},
+                 /*restored=*/true},
                 store_);
   MAINSTAY_ASSIGN_OR_RETURN(const DumpInfo made,
                             make.Run([&](const BackupProgress& now) { tell(now.doing); }));
   result_.dump = made.id;
+  dump_left_out_ = made.left_out;
   return absl::OkStatus();
 }
 
@@ -268,9 +279,8 @@ absl::Status Drill::Try(const std::function<void(const std::string&)>& tell) {
     ++result_.checks;
   }
   if (options_.dump) MAINSTAY_RETURN_IF_ERROR(Dump(tell));
-  MAINSTAY_RETURN_IF_ERROR(shim_.Stop(Until(kStartPatience)).status());
   tell("checking all pages");
-  MAINSTAY_RETURN_IF_ERROR(CheckPages());
+  MAINSTAY_RETURN_IF_ERROR(StopAndCheckPages());
   if (options_.target_ms.value_or(0) != 0) return absl::OkStatus();  // only that second was asked for
   tell("checking that no WAL is missing");
   return CheckArchive();

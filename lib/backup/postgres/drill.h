@@ -55,6 +55,7 @@ class Drill {
   // problem.
   DrillResult Run(const std::function<void(const std::string&)>& tell);
   void Cancel();
+  const std::vector<std::string>& dump_left_out() const { return dump_left_out_; }
 
  private:
   absl::StatusOr<Catalog> OwnCatalog(MonoTime deadline);
@@ -63,7 +64,7 @@ class Drill {
   absl::Status Try(const std::function<void(const std::string&)>& tell);
   absl::Status AwaitShim();
   absl::Status CheckVersion(int wanted);  // a major one
-  absl::Status CheckPages();
+  absl::Status StopAndCheckPages();
   absl::Status WriteSettings();
   absl::Status StartServer();
   std::string ServerLogError() const;
@@ -75,6 +76,7 @@ class Drill {
   shim::Client shim_;
   engine::Canceller canceller_;
   DrillResult result_;
+  std::vector<std::string> dump_left_out_;
 };
 
 // A random whole second from `from_ms` to `to_ms`.

@@ -1,6 +1,5 @@
 #include "lib/backup/postgres/make_dump.h"
 
-#include <algorithm>
 #include <atomic>
 #include <thread>
 
@@ -14,6 +13,7 @@
 #include "lib/base/thread.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/text/session_options.h"
 
 namespace mainstay::backup {
 namespace {
@@ -24,26 +24,47 @@ constexpr Duration kQuestion = std::chrono::seconds(30);
 constexpr Duration kLongest = std::chrono::hours(24 * 7);  // of one database
 constexpr Duration kPause = std::chrono::milliseconds(20);
 constexpr size_t kBuffer = 256 << 10;
+constexpr char kOldShim[] =
+    "this member's shim is older than its agent; restart the member with the current shim";
 
 constexpr char kRole[] =
     "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('server_version_num'),"
     " (SELECT pg_catalog.min(application_name) FROM pg_catalog.pg_stat_replication"
     " WHERE state OPERATOR(pg_catalog.=) 'streaming' AND pg_catalog.starts_with(application_name, $1)),"
     " (SELECT system_identifier FROM pg_catalog.pg_control_system())";
-// datconnlimit -2 marks an interrupted DROP DATABASE; such a database accepts no connections.
+// datconnlimit -2 marks an interrupted DROP DATABASE. template0 is the same on every server.
 constexpr char kDatabases[] =
-    "SELECT datname, oid FROM pg_catalog.pg_database WHERE datallowconn AND NOT datistemplate"
-    " AND datconnlimit OPERATOR(pg_catalog.<>) -2 ORDER BY datname";
+    "SELECT datname, oid, datallowconn, datconnlimit OPERATOR(pg_catalog.=) -2 FROM pg_catalog.pg_database"
+    " WHERE datname OPERATOR(pg_catalog.<>) 'template0' ORDER BY datname";
+// Whether anything was added to a database since initdb, whose OIDs are below 16384, or the rights in its
+// schema public were changed.
+constexpr char kChanged[] =
+    "SELECT EXISTS (SELECT FROM (SELECT objid FROM pg_catalog.pg_depend"
+    " UNION ALL SELECT oid FROM pg_catalog.pg_namespace UNION ALL SELECT oid FROM pg_catalog.pg_default_acl"
+    " UNION ALL SELECT oid FROM pg_catalog.pg_largeobject_metadata) o(id) WHERE id OPERATOR(pg_catalog.>=) "
+    "16384)"
+    " OR NOT EXISTS (SELECT FROM pg_catalog.pg_namespace n JOIN pg_catalog.pg_init_privs p"
+    " ON p.objoid OPERATOR(pg_catalog.=) n.oid WHERE n.nspname OPERATOR(pg_catalog.=) 'public'"
+    " AND n.nspacl OPERATOR(pg_catalog.=) p.initprivs)";
+constexpr char kUnlogged[] =
+    "SELECT oid::pg_catalog.regclass, pg_catalog.count(*) OVER () FROM pg_catalog.pg_class"
+    " WHERE relpersistence OPERATOR(pg_catalog.=) 'u' AND relkind OPERATOR(pg_catalog.=) 'r'"
+    " ORDER BY relname LIMIT 3";
+constexpr char kNoSuchDatabase[] = "3D000";
 
-// The shim rejects escapes in a connection string, and names that could be read as a connection string.
-bool FitsConninfo(absl::string_view name) {
-  return name.find_first_of("'\\=") == absl::string_view::npos && !absl::StrContains(name, "://") &&
-         std::none_of(name.begin(), name.end(), [](char c) { return absl::ascii_iscntrl(c) != 0; });
+std::string UnloggedNote(const Rows& tables, const std::string& database, bool standby) {
+  std::string names;
+  for (int i = 0; i < tables.size(); ++i) absl::StrAppend(&names, i == 0 ? "" : ", ", tables.view(i, 0));
+  if (const int64_t more = tables.number(0, 1) - tables.size(); more > 0)
+    absl::StrAppend(&names, " and ", more, " more");
+  return absl::StrCat("the rows of unlogged tables in the database \"", database, "\" (", names,
+                      "): ", standby ? "a standby" : "a restored copy",
+                      " does not have them; if they matter, use ALTER TABLE ... SET LOGGED");
 }
 
 std::string Conninfo(const ServerLogin& server, const std::string& database) {
   return absl::StrCat("host='", server.host, "' port=", server.port, " user='", server.user, "' dbname='",
-                      database, "' application_name='mainstay dump'");
+                      EscapeDatabaseName(database), "' application_name='mainstay dump'");
 }
 
 // Copies from the pipe to `writer` until the program has ended.
@@ -65,10 +86,8 @@ absl::Status Copy(DumpPipe* pipe, const std::atomic<bool>& ended, PartWriter* wr
 }
 
 absl::Status Explain(const absl::StatusOr<shim::ToolResult>& result, const std::string& what) {
-  if (absl::IsInvalidArgument(result.status())) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        what, ": this member's shim is older than its agent; restart the member with the current shim"));
-  }
+  if (absl::IsInvalidArgument(result.status()))
+    return absl::UnimplementedError(absl::StrCat(what, ": ", kOldShim));
   if (!result.ok()) return result.status();
   if (result->ok()) return absl::OkStatus();
   const std::string said = Cut(absl::StripAsciiWhitespace(result->err), 400);
@@ -83,6 +102,7 @@ absl::Status Explain(const absl::StatusOr<shim::ToolResult>& result, const std::
 
 void MakeDump::Cancel() {
   server_.Cancel();
+  canceller_.Cancel();
   shim_.Cancel();
   store_->Interrupt();
 }
@@ -125,17 +145,70 @@ absl::Status MakeDump::Dump(shim::Tool tool, const std::string& database, PartWr
   return Explain(result, globals ? "pg_dumpall" : absl::StrCat("pg_dump of the database ", database));
 }
 
+absl::StatusOr<Rows> MakeDump::Ask(const std::string& database, const char* sql, int major) {
+  engine::postgres::ConnectOptions login = ConnectTo(options_.server, false);
+  for (auto& [key, value] : login) {
+    if (key == "dbname") value = database;
+    // Names of databases are bytes in any encoding, and only those bytes connect to them.
+    if (key == "client_encoding") value = "SQL_ASCII";
+    if (key == "options") value += engine::postgres::SuperuserOptions(major);
+  }
+  engine::postgres::Connection session(&canceller_);
+  MAINSTAY_RETURN_IF_ERROR(session.Connect(login, BootClock().Now() + kQuestion));
+  return session.Query(sql, {}, BootClock().Now() + kQuestion);
+}
+
+absl::StatusOr<std::vector<MakeDump::Database>> MakeDump::ListDatabases(DumpInfo* info) {
+  const int major = info->server_version / 10000;
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, Ask("postgres", kDatabases, major));
+  std::vector<Database> out;
+  for (int i = 0; i < rows.size(); ++i) {
+    const std::string name = rows.text(i, 0);
+    if (rows.truth(i, 3) || !rows.truth(i, 2)) {
+      info->left_out.push_back(absl::StrCat("the database \"", name, "\": ",
+                                            rows.truth(i, 3)
+                                                ? "its DROP DATABASE was interrupted"
+                                                : "it accepts no connections (ALLOW_CONNECTIONS false)"));
+      continue;
+    }
+    if (name == "template1") {  // while it is dumped, CREATE DATABASE fails on this server
+      MAINSTAY_ASSIGN_OR_RETURN(const Rows changed, Ask(name, kChanged, major));
+      if (!changed.truth(0, 0)) continue;
+    }
+    out.push_back({name, static_cast<uint32_t>(rows.number(i, 1))});
+  }
+  return out;
+}
+
+absl::Status MakeDump::AddDatabase(const Database& database, PartWriter* writer, DumpInfo* info) {
+  const std::string what = absl::StrCat("the database \"", database.name, "\"");
+  const absl::StatusOr<Rows> unlogged = Ask(database.name, kUnlogged, info->server_version / 10000);
+  if (engine::postgres::SqlState(unlogged.status()) == kNoSuchDatabase) {
+    info->left_out.push_back(what + ": it was dropped or renamed meanwhile");
+    return absl::OkStatus();
+  }
+  if (!unlogged.ok())
+    return absl::Status(unlogged.status().code(), absl::StrCat(what, ": ", unlogged.status().message()));
+  writer->Begin({DumpStreamName(database.name, database.oid)}, "dumping " + database.name);
+  const absl::Status dumped = Dump(shim::Tool::kDump, database.name, writer);
+  if (absl::IsUnimplemented(dumped)) {
+    info->left_out.push_back(absl::StrCat(what, ": for its name, ", kOldShim));
+    shortfall_ =
+        absl::FailedPreconditionError(absl::StrCat("the dump ", info->id, " lacks ", info->left_out.back()));
+    return absl::OkStatus();
+  }
+  MAINSTAY_RETURN_IF_ERROR(dumped);
+  MAINSTAY_RETURN_IF_ERROR(writer->End());
+  info->files.push_back({database.name, writer->streams().back()});
+  if (unlogged->size() > 0 && (info->from_standby || options_.restored))
+    info->left_out.push_back(UnloggedNote(*unlogged, database.name, info->from_standby));
+  return absl::OkStatus();
+}
+
 absl::StatusOr<DumpInfo> MakeDump::Run(const ProgressCallback& tell) {
   DumpInfo info;
   MAINSTAY_RETURN_IF_ERROR(CheckRole(&info));
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows databases, server_.Sql(kDatabases, {}, BootClock().Now() + kQuestion));
-  for (int i = 0; i < databases.size(); ++i) {
-    if (!FitsConninfo(databases.text(i, 0))) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("the database \"", databases.text(i, 0),
-                       "\" has a name that cannot be dumped; rename it without ' \\ = and ://"));
-    }
-  }
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Database> databases, ListDatabases(&info));
   info.started_ms = UnixMillis();
   info.id = NewId(info.started_ms);
   const std::string folder = DumpFolder(options_.cluster, info.id);
@@ -143,15 +216,8 @@ absl::StatusOr<DumpInfo> MakeDump::Run(const ProgressCallback& tell) {
   writer.Begin({kGlobals}, "dumping roles and tablespaces");
   MAINSTAY_RETURN_IF_ERROR(Dump(shim::Tool::kDumpall, "postgres", &writer));
   MAINSTAY_RETURN_IF_ERROR(writer.End());
-  info.files.emplace_back();
-  for (int i = 0; i < databases.size(); ++i) {
-    const std::string name = databases.text(i, 0);
-    writer.Begin({DumpStreamName(name, static_cast<uint32_t>(databases.number(i, 1)))}, "dumping " + name);
-    MAINSTAY_RETURN_IF_ERROR(Dump(shim::Tool::kDump, name, &writer));
-    MAINSTAY_RETURN_IF_ERROR(writer.End());
-    info.files.push_back({name, {}});
-  }
-  for (size_t i = 0; i < info.files.size(); ++i) info.files[i].stream = writer.streams()[i];
+  info.files.push_back({"", writer.streams().back()});
+  for (const Database& database : databases) MAINSTAY_RETURN_IF_ERROR(AddDatabase(database, &writer, &info));
   info.ended_ms = UnixMillis();
   MAINSTAY_RETURN_IF_ERROR(CheckParts(store_, folder, DumpPartName, writer.streams()));
   const std::string json = ToJson(info);

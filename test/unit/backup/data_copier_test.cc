@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "lib/backup/cache_restorer.h"
 #include "lib/backup/data_files.h"
+#include "lib/backup/stray_files.h"
 #include "lib/backup/tar_header.h"
 #include "lib/backup/tar_reader.h"
 #include "lib/base/result.h"
@@ -120,6 +121,30 @@ TEST_F(CopiedData, ADamagedPageIsNamed) {
     EXPECT_THAT(Copy().ToString(), testing::HasSubstr("DATA_LOSS: page 1 of " + Path("base/5/1_vm.2")));
   }
   EXPECT_TRUE(Copy(false).ok()) << "a server without checksums";
+}
+
+TEST_F(CopiedData, ACopyThatIsNamedLikeASegmentIsNoDamage) {
+  for (const char* name : {"base/5/1", "base/5/1.1", "base/5/1.20261224"}) Put(name, Page(0));
+  Put("base/5/1.0", Page(7));
+  EXPECT_EQ(Copy(), absl::OkStatus());
+  std::filesystem::resize_file(Path("base/5/1"), 100 * kPageBytes);
+  EXPECT_THAT(Copy().ToString(), testing::HasSubstr("page 0 of " + Path("base/5/1.1"))) << "now it is one";
+}
+
+TEST_F(CopiedData, ADrillRemovesOnlyWhatIsNoFileOfTheServer) {
+  const auto own = {
+      "base/5/1",    "base/5/1.1", "base/5/1_vm",       "base/5/PG_VERSION",    "global/pg_filenode.map",
+      "global/1262", "notes.bak",  "space/PG_15_1/5/2", "space/PG_14_1/5/2.bak"};
+  const auto strays = {"base/5/1.bak", "base/5/1.7",   "base/5/1_vm.1",
+                       "base/5.old/1", "global/notes", "space/PG_15_1/5/2.bak"};
+  for (const auto& names : {own, strays})
+    for (const char* name : names) Put(name, Page(0));
+  Put("base/5/1", Page(0) + Page(1));
+  std::filesystem::create_directory(Path("pg_tblspc"));
+  std::filesystem::create_symlink("../space", Path("pg_tblspc/9"));
+  ASSERT_EQ(RemoveStrayFiles(from_.path(), 15, 2 * kPageBytes), absl::OkStatus());
+  for (const char* name : own) EXPECT_TRUE(std::filesystem::exists(Path(name))) << name;
+  for (const char* name : strays) EXPECT_FALSE(std::filesystem::exists(Path(name))) << name;
 }
 
 TEST_F(CopiedData, TheControlFileIsReadLastAndWhole) {

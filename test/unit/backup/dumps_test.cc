@@ -94,6 +94,31 @@ TEST_F(DumpsTest, PartsGrowThenEndAtTheLastNumberAndEachIsMissed) {
   EXPECT_TRUE(absl::IsDataLoss(CheckParts(store_.get(), "pg/", DumpPartName, writer.streams())));
 }
 
+TEST(Dumps, OddNamesAreEscapedAndOthersStayAsEarlierShimsTakeThem) {
+  EXPECT_EQ(EscapeDatabaseName("-Größe & a/b"), "-Größe & a/b");
+  EXPECT_EQ(EscapeDatabaseName("ann's a=b\\\n"), "ann\\'s a\\=b\\\\\\\n");
+  EXPECT_EQ(EscapeDatabaseName("x://y"), "x:\\/\\/y");
+}
+
+TEST(Dumps, DatabasesThatEveryServerHasAreNotCreated) {
+  EXPECT_EQ(LoadCommand({"", {kGlobals}}), "psql -f globals.sql postgres");
+  EXPECT_EQ(LoadCommand({"a-b", {"db_7"}}), "pg_restore --create -d postgres db_7.dump");
+  EXPECT_EQ(LoadCommand({"postgres", {"postgres"}}), "pg_restore -d postgres postgres.dump");
+  EXPECT_EQ(LoadCommand({"template1", {"template1"}}), "pg_restore -d template1 template1.dump");
+}
+
+TEST_F(DumpsTest, WhatIsLeftOutIsKeptHoweverMuchItIs) {
+  DumpInfo dump = Store(kFirstDump, "x");
+  EXPECT_TRUE(ParseDumpInfo(ToJson(dump))->left_out.empty());
+  dump.left_out.assign(5000, std::string(3000, '\xe9'));
+  dump.left_out[0] = "this: why";
+  const absl::StatusOr<DumpInfo> read = ParseDumpInfo(ToJson(dump));
+  ASSERT_TRUE(read.ok()) << read.status();
+  EXPECT_EQ(read->left_out.front(), "this: why");
+  EXPECT_EQ(read->left_out.back(), "4901 more");
+  EXPECT_TRUE(ParseDumpInfo(ToJson(*read)).ok()) << "as in a coordinator's listing";
+}
+
 TEST_F(DumpsTest, ComeBackAsTheyWere) {
   const std::string text = Random(2'000'000);
   const DumpInfo dump = Store(kFirstDump, text);

@@ -112,6 +112,17 @@ TEST(ToolsTest, DumpsGoIntoTheirPipe) {
   EXPECT_EQ(Check(Tool::kDump, {"-f", "/vol/pg/data.dump-7f3a", "-j", "4"}), 2);
 }
 
+TEST(ToolsTest, OnlyTheDatabaseOfADumpMayHaveEscapes) {
+  for (const char* odd :
+       {"dbname='ann\\'s' port=1", "dbname='a\\=b\\\\'", "dbname='two\\\nlines'", "dbname='x:\\/\\/y'"}) {
+    EXPECT_TRUE(Ok(Tool::kDump, {"-d", odd, "-f", "/vol/pg/data.dump-7f3a"})) << odd;
+    EXPECT_FALSE(CheckValue(Value::kConninfo, Rules(), odd)) << odd;
+  }
+  for (const char* bad : {"dbname='a\\'", "dbname='a\\", "dbname=a\\ b", "user='a\\'b'", "dbname='a=b'",
+                          "dbname='a\\\\' service=x"})
+    EXPECT_FALSE(CheckValue(Value::kDumpConninfo, Rules(), bad)) << bad;
+}
+
 TEST(ToolsTest, PathsStayBelowTheParent) {
   for (const char* bad : {"/", "", "data", "/vol/pg", "/vol/pg/", "/vol/pgx/data", "/vol/pg/../x",
                           "/vol/pg/data/..", "/vol/pg/./data", "/vol/pg//data", "/etc/passwd",
