@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/progress.h"
+#include "agent/ctl/table.h"
 #include "lib/backup/data_files.h"
 #include "lib/backup/former_files.h"
 #include "lib/backup/postgres/recover.h"
@@ -84,6 +85,7 @@ absl::Status RestoreTo(const std::string& dir, const backup::RestorePlan& plan, 
     return safe;
   }
   MAINSTAY_RETURN_IF_ERROR(engine::postgres::Remove(mark));
+  for (const std::string& repair : restore.conf_repairs()) *program.out << Printable(repair) << "\n";
   *program.out << "The data are there. Start PostgreSQL " << plan.backup.server_version / 10000 << " on "
                << restore.dir() << ": it recovers to that time and accepts writes. Then " << restore.WalDir()
                << " may be deleted.\n";

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/backup_forecast.h"
+#include "agent/ctl/backup_user.h"
 #include "agent/ctl/restore_in_place.h"
 #include "agent/ctl/restore_to.h"
 #include "lib/backup/postgres/in_place.h"
@@ -45,6 +46,8 @@ int RunRestore(const BackupFlags& flags, const CommonFlags& common, const Progra
   const absl::StatusOr<Archive> archive =
       OpenArchive(flags, common, flags.in_place && !flags.worker, program);
   if (!archive.ok()) return FailVerb("restore", archive.status(), program);
+  if (const absl::Status user = CheckUserOfRestore(flags, *archive); !user.ok())
+    return FailVerb("restore", user, program);
   if (flags.worker) BecomeWorker();
   const std::string data_dir = archive->config ? archive->config->postgresql.data_dir : flags.data_dir;
   const absl::StatusOr<backup::RestorePlan> plan =

@@ -46,6 +46,7 @@ struct BackupInfo {
   int server_version = 0;
   bool from_standby = false;
   std::vector<BackupStream> streams;
+  std::vector<std::string> left_out;         // see left_out.h
   BackupStream file_list;                    // see file_list.h; no parts: no increment can build on it
   std::string builds_on;                     // the backup that an increment needs; "": this is a full one
   uint32_t block_bytes = 0;                  // of an increment: of the server's files

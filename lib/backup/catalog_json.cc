@@ -6,6 +6,7 @@
 #include "lib/age/age.h"
 #include "lib/backup/catalog.h"
 #include "lib/backup/json_time.h"
+#include "lib/backup/left_out.h"
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -130,6 +131,7 @@ std::string ToJson(const BackupInfo& info) {
                       {"from_standby", info.from_standby}};
   json["streams"] = OrderedJson::array();
   for (const BackupStream& s : info.streams) json["streams"].push_back(StreamJson(s));
+  WriteLeftOut(info.left_out, &json);
   if (info.file_list.parts > 0) json["file_list"] = StreamJson(info.file_list);
   if (!info.builds_on.empty()) {
     json["builds_on"] = info.builds_on;
@@ -160,6 +162,7 @@ absl::StatusOr<BackupInfo> ParseBackupInfo(absl::string_view text) {
     MAINSTAY_ASSIGN_OR_RETURN(BackupStream read, ReadStream(stream));
     out.streams.push_back(std::move(read));
   }
+  MAINSTAY_ASSIGN_OR_RETURN(out.left_out, ReadLeftOut(view));
   if (view.Has("file_list")) {
     MAINSTAY_ASSIGN_OR_RETURN(const JsonView list, view.Object("file_list"));
     MAINSTAY_ASSIGN_OR_RETURN(out.file_list, ReadStream(list));

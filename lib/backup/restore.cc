@@ -16,6 +16,7 @@
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/text/own_conf.h"
 #include "lib/engine/postgres/text/standby_minimums.h"
 #include "lib/engine/postgres/text/volumes.h"
 
@@ -255,6 +256,7 @@ absl::Status Restore::Fetch(const std::function<void(const RestoreProgress&)>& t
   for (const BackupInfo* backup : plan_.backup.Chain()) MAINSTAY_RETURN_IF_ERROR(FetchBackup(*backup));
   if (!plan_.backup.builds_on.empty()) MAINSTAY_RETURN_IF_ERROR(StripIncrementalLabel(dir_));
   MAINSTAY_RETURN_IF_ERROR(MoveTablespaces());
+  MAINSTAY_ASSIGN_OR_RETURN(conf_repairs_, engine::postgres::RepairRestoredConf(dir_));
   if (unlink((dir_ + "/standby.signal").c_str()) != 0 && errno != ENOENT)  // of a standby's backup
     return ErrnoStatus(errno, "deleting", dir_ + "/standby.signal");
   progress_.doing = "copying WAL";

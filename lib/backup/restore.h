@@ -17,6 +17,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "lib/backup/restore_plan.h"
@@ -54,6 +55,7 @@ class Restore {
 
   const std::string& dir() const { return dir_; }
   const std::optional<engine::postgres::WalScan>& scan() const { return scan_; }  // after Fetch
+  const std::vector<std::string>& conf_repairs() const { return conf_repairs_; }  // after Fetch
   std::string WalDir() const { return beside_ + ".wal"; }
   std::string TablespaceDir() const { return beside_ + ".tablespaces"; }
 
@@ -78,6 +80,7 @@ class Restore {
   const std::map<std::string, std::string> folders_;
   store::ObjectStore* const store_;
   uint64_t keep_free_ = 0;
+  std::vector<std::string> conf_repairs_;
   std::function<void(const RestoreProgress&)> tell_;
   RestoreProgress progress_;
   std::optional<engine::postgres::WalScan> scan_;  // of the WAL that was copied

@@ -8,6 +8,7 @@
 #include "lib/backup/file_list.h"
 #include "lib/backup/next_backup.h"
 #include "lib/backup/postgres/local_backup.h"
+#include "lib/backup/postgres/sql_files.h"
 #include "lib/backup/retention.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -47,9 +48,12 @@ void WakeArchiver(const ServerLogin& standby) {
 class Receiver : public BaseBackupReceiver {
  public:
   // `list` receives the manifest's file list, for the next incremental backup; null: not needed.
-  Receiver(PartWriter* writer, PartWriter* list) : writer_(writer), list_(list) {}
+  // `linked`: tar entries that go before those of the data directory.
+  Receiver(PartWriter* writer, PartWriter* list, absl::string_view linked = {})
+      : writer_(writer), list_(list), linked_(linked) {}
   absl::Status Begin(const std::string& name, const std::string& location) override {
     writer_->Begin({name, location});
+    if (name == "base" && !linked_.empty()) MAINSTAY_RETURN_IF_ERROR(writer_->Data(linked_));
     if (list_ == nullptr) return absl::OkStatus();
     list_->Begin({kFileList});
     files_.emplace([this](absl::string_view piece) { return list_->Data(piece); });
@@ -71,6 +75,7 @@ class Receiver : public BaseBackupReceiver {
  private:
   PartWriter* const writer_;
   PartWriter* const list_;
+  const absl::string_view linked_;
   std::optional<FileList> files_;
   bool listed_ = false;
 };
@@ -209,7 +214,8 @@ absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, c
   PartWriter manifest_writer(store_, folder, PartName, options_.parts, quiet);
   PartWriter list(store_, folder, PartName, {}, quiet);
   const bool others_follow = engine::postgres::HasIncrementalBackups(info->server_version / 10000);
-  Receiver data(&writer, nullptr), manifest(&manifest_writer, others_follow ? &list : nullptr);
+  MAINSTAY_ASSIGN_OR_RETURN(const LinkedFiles linked, CollectLinkedFiles(options_.server));
+  Receiver data(&writer, nullptr, linked.tar), manifest(&manifest_writer, others_follow ? &list : nullptr);
   BaseBackupRequest request{options_.max_rate, nullptr, 0};
   if (info->former != nullptr) {
     request.timeline = info->former->timeline;
@@ -224,6 +230,8 @@ absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, c
           : BaseBackup(&canceller_).Run(options_.server, request, &data, &manifest);
   *begun = !writer.streams().empty();
   if (!ran.ok()) return ran.status();
+  MAINSTAY_RETURN_IF_ERROR(CheckStillLinked(linked));
+  info->left_out = linked.left_out;
   info->ended_ms = UnixMillis();
   info->start = ran->start;
   info->end = ran->end;
