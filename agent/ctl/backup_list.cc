@@ -82,6 +82,8 @@ int PrintListing(const backup::Listing& listing, const std::string& cluster, con
       table.Add({b.id, FormatUtcSeconds(b.ended_ms), Bytes(b.bytes()), Bytes(b.stored_bytes()), b.builds_on,
                  entry.info.id});
     absl::StrAppend(&ranges, Restorable(entry, catalog->archives.size() > 1));
+    if (!entry.backups.empty())
+      ranges += LeftOutLines(entry.backups.back().id, entry.backups.back().left_out);
   }
   absl::StrAppend(&ranges, OtherClusters(*catalog));
   for (const std::string& object : catalog->damaged)

@@ -110,6 +110,7 @@ int Make(const BackupFlags& flags, const CommonFlags& common, const Program& pro
                  << (made->builds_on.empty() ? "" : ", what changed since " + made->builds_on)
                  << "; every second from " << FormatUtcSeconds(made->ended_ms + 999)
                  << " on can be restored\n";
+    *program.out << LeftOutLines(made->id, made->left_out);
     if (!make.why_full().empty()) *program.out << "It is a full backup: " << make.why_full() << "\n";
   }
   if (flags.expire.empty()) return kExitOk;
@@ -138,7 +139,8 @@ int Verify(const BackupFlags& flags, const CommonFlags& common, const Program& p
   progress.Clear();
   if (!good.ok()) return FailVerb("backup verify", good, program);
   *program.out << plan->backup.id << " and the WAL after it are intact: " << Bytes(plan->stored_bytes())
-               << " read\n";
+               << " read\n"
+               << LeftOutLines(plan->backup.id, plan->backup.left_out);
   return kExitOk;
 }
 
