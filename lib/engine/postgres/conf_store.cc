@@ -1,7 +1,9 @@
 #include "lib/engine/postgres/conf_store.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <iterator>
+#include <system_error>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -36,18 +38,19 @@ absl::Status WriteIfChanged(const std::string& path, const std::string& text) {
 }
 
 absl::StatusOr<std::string> ReadOrEmpty(const std::string& path) {
-  auto text = ReadFile(path, kMaxConfBytes);
+  auto text = ReadMountedFile(path, kMaxConfBytes);
   if (absl::IsNotFound(text.status())) return std::string();
   return text;
 }
 
-absl::Status RewriteServerConf(const std::string& dir) {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, ReadOrEmpty(dir + "/postgresql.conf"));
-  const std::string readable = WithoutMissingIncludes(conf, dir);
-  if (readable != conf)
-    Log(LogLevel::kWarn, "postgres", "removed an include of a missing file from postgresql.conf",
-        {{"directory", dir}});
-  return WriteIfChanged(dir + "/postgresql.conf", WithInclude(WithoutLeftovers(readable)));
+// For a file of the user. A link is not replaced: the copy could show the server what only the agent may read.
+absl::Status EditOwnFile(const std::string& path, const std::string& before, const std::string& after) {
+  if (before == after) return absl::OkStatus();
+  if (std::error_code error; std::filesystem::is_symlink(path, error)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        path, " is a symbolic link, and Mainstay must edit it; replace the link by the file itself"));
+  }
+  return AtomicWriteFile(path, after, {.mode = 0600});
 }
 
 }  // namespace
@@ -109,17 +112,19 @@ absl::Status ConfStore::WriteFiles(const std::string& dir, const RoleState& role
   MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/pg_hba.conf", hba));
   MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/pg_ident.conf", BuildIdent(options_, os_user_)));
   MAINSTAY_RETURN_IF_ERROR(WriteRole(dir, role));
-  // A linked postgresql.conf that needs no change stays. One that does is refused: a copy of it could
-  // show the server a file that only the agent may read.
-  const absl::StatusOr<std::string> linked = ReadMountedFile(dir + "/postgresql.conf", kMaxConfBytes);
-  if (!linked.ok() || *linked != WithInclude(WithoutLeftovers(WithoutMissingIncludes(*linked, dir))))
-    MAINSTAY_RETURN_IF_ERROR(RewriteServerConf(dir));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, ReadOrEmpty(dir + "/postgresql.conf"));
+  const std::string readable = WithoutMissingIncludes(conf, dir);
+  if (readable != conf)
+    Log(LogLevel::kWarn, "postgres", "removed an include of a missing file from postgresql.conf",
+        {{"directory", dir}});
+  MAINSTAY_RETURN_IF_ERROR(
+      EditOwnFile(dir + "/postgresql.conf", conf, WithInclude(WithoutLeftovers(readable))));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string by_sql, ReadOrEmpty(dir + "/postgresql.auto.conf"));
   const std::string kept = WithoutProtected(by_sql);
   if (!by_sql.empty() && kept != by_sql) {
     Log(LogLevel::kWarn, "postgres",
         "ALTER SYSTEM set parameters that Mainstay manages: removed from postgresql.auto.conf");
-    MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/postgresql.auto.conf", kept));
+    MAINSTAY_RETURN_IF_ERROR(EditOwnFile(dir + "/postgresql.auto.conf", by_sql, kept));
   }
   if (role.primary && !role.recover) return absl::OkStatus();
   const std::string enough = WithoutLowerValues(kept, minimums_);
@@ -127,7 +132,7 @@ absl::Status ConfStore::WriteFiles(const std::string& dir, const RoleState& role
     Log(LogLevel::kWarn, "postgres",
         "ALTER SYSTEM gave this standby lower values than its primary, so it could not start: removed from "
         "postgresql.auto.conf");
-    MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(dir + "/postgresql.auto.conf", enough));
+    MAINSTAY_RETURN_IF_ERROR(EditOwnFile(dir + "/postgresql.auto.conf", kept, enough));
   }
   return absl::OkStatus();
 }
