@@ -20,6 +20,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "lib/backup/restore_plan.h"
@@ -60,6 +61,7 @@ class Restore {
 
   const std::string& dir() const { return dir_; }
   const std::optional<engine::postgres::WalScan>& scan() const { return scan_; }  // after Fetch
+  const std::vector<std::string>& conf_repairs() const { return conf_repairs_; }  // after Fetch
   std::string WalDir() const { return beside_ + ".wal"; }
   std::string TablespaceDir() const { return beside_ + ".tablespaces"; }
 
@@ -89,6 +91,7 @@ class Restore {
   uint32_t timeline_;         // on which recovery stops
   uint32_t file_blocks_ = 0;  // see FileBlocksOf
   uint64_t keep_free_ = 0;
+  std::vector<std::string> conf_repairs_;
   std::function<void(const RestoreProgress&)> tell_;
   RestoreProgress progress_;
   std::optional<engine::postgres::WalScan> scan_;  // of the WAL that was copied
