@@ -9,6 +9,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "agent/config/no_backups.h"
 #include "agent/ctl/backup_user.h"
 #include "agent/ctl/output_format.h"
 #include "agent/ctl/table.h"
@@ -60,6 +61,8 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags&
     out.options = {out.config->backup.url, out.config->backup.credentials, out.config->backup.ca};
   }
   if (needs_config && !flags.dry_run) MAINSTAY_RETURN_IF_ERROR(CheckUserOfData(out));
+  if (needs_config && !flags.in_place && flags.url.empty())
+    MAINSTAY_RETURN_IF_ERROR(agent::CheckMayBackUp(*out.config));
   if (!flags.cluster.empty()) out.cluster = flags.cluster;
   if (!flags.url.empty()) out.options = {flags.url, flags.credentials, flags.ca};
   if (out.cluster.empty() || out.options.url.empty()) {

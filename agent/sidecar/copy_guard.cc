@@ -1,11 +1,13 @@
 #include "agent/sidecar/copy_guard.h"
 
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "agent/config/accepted.h"
+#include "agent/config/no_backups.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/result.h"
@@ -29,8 +31,7 @@ absl::StatusOr<lease::Origin> ParseOrigin(const std::string& text) {
   return origin;
 }
 
-}  // namespace
-
+// Names the place of the cluster's backups, whatever options the URL has; "" if there is none.
 std::string BackupsFingerprint(const Config& config) {
   const absl::string_view url = config.backup.url;
   if (url.empty()) return "";
@@ -38,25 +39,49 @@ std::string BackupsFingerprint(const Config& config) {
   return absl::StrCat(absl::Hex(Fnv1a64(absl::StrCat(place, "/", config.cluster)), absl::kZeroPad16));
 }
 
-absl::StatusOr<lease::Origin> LoadOrigin(const Config& config) {
-  if (StateDir(config).empty()) return lease::Origin{};
+}  // namespace
+
+CopyGuard::CopyGuard(std::string home, std::function<void()> changed)
+    : origin_(std::make_shared<lease::LockOrigin>(std::move(home), std::move(changed))) {}
+
+absl::Status CopyGuard::Load(const Config& config) {
+  Configure(config);
+  if (origin_->Current().home.empty() || StateDir(config).empty()) return absl::OkStatus();
   const absl::StatusOr<std::string> text = ReadFile(OriginFile(config), kMaxOriginBytes);
-  if (absl::IsNotFound(text.status())) return lease::Origin{};
-  if (!text.ok()) return text.status();
-  absl::StatusOr<lease::Origin> origin = ParseOrigin(*text);
-  if (origin.ok()) return origin;
-  return absl::DataLossError(absl::StrCat(OriginFile(config), " is damaged: ", origin.status().message()));
+  if (!text.ok()) return absl::IsNotFound(text.status()) ? absl::OkStatus() : text.status();
+  const absl::StatusOr<lease::Origin> origin = ParseOrigin(*text);
+  if (!origin.ok())
+    return absl::DataLossError(absl::StrCat(OriginFile(config), " is damaged: ", origin.status().message()));
+  origin_->Remember(*origin);
+  saved_ = *origin;
+  return absl::OkStatus();
 }
 
-absl::Status SaveOrigin(const Config& config, const lease::Origin& origin) {
-  if (StateDir(config).empty()) return absl::OkStatus();
-  return AtomicWriteFile(OriginFile(config), DumpJson(Json{{"home", origin.home},
-                                                           {"backups", origin.backups},
-                                                           {"copy_of", origin.copy_of},
-                                                           {"copy_of_backups", origin.copy_of_backups}}));
+void CopyGuard::Configure(const Config& config) { origin_->SetBackups(BackupsFingerprint(config)); }
+
+Config CopyGuard::ForBackups(Config config) const {
+  if (!WhyNoBackups(config).empty()) config.backup.url.clear();
+  return config;
 }
 
-std::string WhyNoBackups(const Config& config, const lease::Origin& origin) {
+absl::Status CopyGuard::Save(const Config& config) {
+  if (std::string why = WhyNoBackups(config); why != noted_) {
+    MAINSTAY_RETURN_IF_ERROR(NoteNoBackups(config, why));
+    noted_ = std::move(why);
+  }
+  const lease::Origin origin = origin_->Current();
+  if (!origin_->Recorded() || origin == saved_ || StateDir(config).empty()) return absl::OkStatus();
+  const Json json = {{"home", origin.home},
+                     {"backups", origin.backups},
+                     {"copy_of", origin.copy_of},
+                     {"copy_of_backups", origin.copy_of_backups}};
+  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(OriginFile(config), DumpJson(json)));
+  saved_ = origin;
+  return absl::OkStatus();
+}
+
+std::string CopyGuard::WhyNoBackups(const Config& config) const {
+  const lease::Origin origin = origin_->Current();
   if (origin.copy_of.empty() || config.backup.url.empty() ||
       origin.copy_of_backups != BackupsFingerprint(config))
     return "";

@@ -3,31 +3,48 @@
 // original's archive with other data, and expire the original's backups.
 //
 // The lock says whether the cluster is a copy (lib/lease/kube/lock_origin.h). Each member repeats that in a
-// file beside its data, for a copy without the lock and for the command line.
+// file beside its data, for a copy without the lock.
+//
+// Thread rules: the loop, unless a method says otherwise.
 #ifndef MAINSTAY_AGENT_SIDECAR_COPY_GUARD_H_
 #define MAINSTAY_AGENT_SIDECAR_COPY_GUARD_H_
 
+#include <functional>
+#include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "agent/config/config.h"
 #include "lib/lease/kube/lock_origin.h"
 
 namespace mainstay::agent {
 
-// Names the place of the cluster's backups, whatever options the URL has; "" if there is none.
-std::string BackupsFingerprint(const Config& config);
+class CopyGuard {
+ public:
+  // `home`: HomeOf. `changed` is called on any thread when the lock says something new.
+  CopyGuard(std::string home, std::function<void()> changed);
 
-// Empty if the file does not exist.
-absl::StatusOr<lease::Origin> LoadOrigin(const Config& config);
-absl::Status SaveOrigin(const Config& config, const lease::Origin& origin);
+  const std::shared_ptr<lease::LockOrigin>& origin() const { return origin_; }  // for the lock's store
 
-// Why this cluster must not write to `backup.url`, with the remedies; "" if it may.
-std::string WhyNoBackups(const Config& config, const lease::Origin& origin);
+  // Reads the file, before the lock is used.
+  absl::Status Load(const Config& config);
+  void Configure(const Config& config);
+  // Why this cluster must not write to `backup.url`, with the remedies; "" if it may.
+  std::string WhyNoBackups(const Config& config) const;
+  // `config`, but without `backup.url` if the cluster must not write there.
+  Config ForBackups(Config config) const;
+  // Writes the files if they are out of date. Blocks: for one worker thread.
+  absl::Status Save(const Config& config);
 
-// RabbitMQ's node names contain the namespace, and its data cannot be renamed. A copy's broker would connect to
-// the original's brokers under the name of one of them, so it must not start.
+ private:
+  const std::shared_ptr<lease::LockOrigin> origin_;
+  std::optional<lease::Origin> saved_;
+  std::optional<std::string> noted_;
+};
+
+// RabbitMQ's node names contain the namespace, and its data cannot be renamed. A copy's broker would connect
+// to the original's brokers under the name of one of them, so it must not start.
 absl::Status CheckNodeIsOfPod(const std::string& node, const std::string& pod_namespace);
 
 }  // namespace mainstay::agent

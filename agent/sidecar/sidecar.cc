@@ -62,6 +62,7 @@ class Sidecar {
   absl::StatusOr<election::PersistentState> LoadPersistentState();
   void BeginIncarnation();
   absl::Status BuildLock();
+  void CheckOrigin();
   void CheckResources();
   void PublishResourceWarnings();
   void OnSignal(int signal);
@@ -75,14 +76,15 @@ class Sidecar {
 
   const SidecarOptions options_;
   Config config_;
+  Config backup_config_;  // CopyGuard::ForBackups of it
   ConfigWatch config_watch_;
   boost::asio::io_context io_{1};
   AsioLoop loop_;
   std::optional<Signals> signals_;
   const std::string nonce_;
   metrics::AgentInstruments instruments_;
-  std::unique_ptr<kube::Client> kube_;         // null: another lock
-  std::shared_ptr<lease::LockOrigin> origin_;  // likewise
+  std::unique_ptr<kube::Client> kube_;  // null: another lock
+  std::shared_ptr<CopyGuard> copy_guard_;
   std::unique_ptr<RolePublisher> publisher_;
   LabelPublisher* labels_ = nullptr;  // publisher_ on Kubernetes, else null
   Incarnation incarnation_;
@@ -138,6 +140,11 @@ void Sidecar::BeginIncarnation() {
 }
 
 absl::Status Sidecar::BuildLock() {
+  if (config_.lock != LockKind::kFile) {
+    MAINSTAY_ASSIGN_OR_RETURN(kube_, BuildKubeClient(config_));
+  }
+  copy_guard_ = std::make_shared<CopyGuard>(HomeOf(config_, kube_.get()),
+                                            [this] { loop_.Post([this] { CheckOrigin(); }); });
   if (config_.lock == LockKind::kFile) {
     publisher_ = std::make_unique<NoRolePublisher>();
     absl::StatusOr<std::unique_ptr<lease::FileStore>> store = lease::FileStore::Open(config_.lock_path);
@@ -145,10 +152,7 @@ absl::Status Sidecar::BuildLock() {
     store_ = *std::move(store);
     return absl::OkStatus();
   }
-  MAINSTAY_ASSIGN_OR_RETURN(kube_, BuildKubeClient(config_));
-  origin_ = std::make_shared<lease::LockOrigin>(HomeOf(config_, kube_.get()), nullptr);
-  origin_->SetBackups(BackupsFingerprint(config_));
-  MAINSTAY_ASSIGN_OR_RETURN(store_, BuildKubeStore(config_, kube_.get(), origin_));
+  MAINSTAY_ASSIGN_OR_RETURN(store_, BuildKubeStore(config_, kube_.get(), copy_guard_->origin()));
   auto labels = BuildLabelPublisher(config_, kube_.get());
   labels_ = labels.get();
   publisher_ = std::move(labels);
@@ -159,7 +163,11 @@ absl::Status Sidecar::Build() {
   signals_.emplace(io_, [this](int signal) { OnSignal(signal); });
   outputs_ = std::make_unique<Outputs>(config_, nonce_);
   MAINSTAY_RETURN_IF_ERROR(BuildLock());
-  absl::StatusOr<BuiltEngine> engine = BuildEngine(config_, outputs_->audit());
+  if (const absl::Status read = copy_guard_->Load(config_); !read.ok())
+    Log(mainstay::LogLevel::kWarn, "agent", "only the lock can tell whether this is a copy",
+        {{"error", read}});
+  backup_config_ = copy_guard_->ForBackups(config_);
+  absl::StatusOr<BuiltEngine> engine = BuildEngine(backup_config_, outputs_->audit());
   if (!engine.ok()) return engine.status();
   engine_ = *std::move(engine);
   outputs_->WatchRedisLogs(config_, engine_.own_kills);
@@ -168,7 +176,7 @@ absl::Status Sidecar::Build() {
   if (!memory.ok()) return memory.status();
   store_worker_ = std::make_unique<ThreadWorker>("store", 4);
   engine_worker_ = std::make_unique<ThreadWorker>("engine", 2);
-  volume_worker_ = std::make_unique<ThreadWorker>("volume", 1);
+  volume_worker_ = std::make_unique<ThreadWorker>("volume", 2);
   fence_ = std::make_unique<FenceKeeper>(io_, &loop_, config_.shim_socket);
   MAINSTAY_ASSIGN_OR_RETURN(tls_, OpenTls(config_));
   peers_ = std::make_unique<RpcPeerLink>(&loop_, config_.cluster, HomeOf(config_, kube_.get()), tls_);
@@ -190,7 +198,7 @@ absl::Status Sidecar::Build() {
   api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
   if (engine_.attach) engine_.attach(api_.get());
   if (config_.engine == EngineKind::kPostgresql)
-    backups_ = std::make_unique<BackupParts>(&config_, tls_, driver_.get(), api_.get());
+    backups_ = std::make_unique<BackupParts>(&backup_config_, tls_, driver_.get(), api_.get());
   metrics_ = std::make_unique<DatabaseMetrics>(config_);
   absl::StatusOr<std::unique_ptr<ApiServers>> servers = ApiServers::Start(
       io_, config_, api_.get(), &instruments_, outputs_->audit(), tls_, metrics_->scraper(),
@@ -226,6 +234,21 @@ int Sidecar::Run() {
   return Finish();
 }
 
+// Stops or resumes the backups when the lock says that this cluster is a copy, or no longer does.
+void Sidecar::CheckOrigin() {
+  if (Config next = copy_guard_->ForBackups(config_); next.backup.url != backup_config_.backup.url) {
+    backup_config_ = std::move(next);
+    if (backups_ != nullptr) backups_->Reconfigure();
+    ReloadAs("lock", "the lock");  // the database drops the archive's slot, or keeps one again
+  }
+  PublishResourceWarnings();
+  volume_worker_->Run([guard = copy_guard_, config = config_] {
+    if (const absl::Status saved = guard->Save(config); !saved.ok())
+      Log(mainstay::LogLevel::kWarn, "agent", "cannot note the cluster's origin; retrying",
+          {{"error", saved}});
+  });
+}
+
 void Sidecar::CheckResources() {
   const std::string dir =
       config_.engine == EngineKind::kRedis ? config_.redis.data_dir : config_.postgresql.data_dir;
@@ -236,12 +259,14 @@ void Sidecar::CheckResources() {
                           room_ = room;
                           PublishResourceWarnings();
                         });
+  CheckOrigin();
   loop_.At(loop_.Now() + kResourceCheckInterval, [this] { CheckResources(); });
 }
 
 void Sidecar::PublishResourceWarnings() {
   std::vector<std::string> all = resource_warnings_;
   if (sentinel_ != nullptr && !sentinel_->warning().empty()) all.push_back(sentinel_->warning());
+  if (std::string why = copy_guard_->WhyNoBackups(config_); !why.empty()) all.push_back(std::move(why));
   driver_->SetResourceWarnings(std::move(all), room_);
 }
 
@@ -294,8 +319,9 @@ void Sidecar::End(int code) {
 // ---- reload ----
 
 std::string Sidecar::Reload() {
-  const absl::StatusOr<Reloaded> next =
-      ReloadConfig(options_, &config_, api_servers_.get(), &config_watch_, engine_.configure);
+  const absl::StatusOr<Reloaded> next = ReloadConfig(
+      options_, &config_, api_servers_.get(), &config_watch_,
+      [this](const Config& config) { return engine_.configure(copy_guard_->ForBackups(config)); });
   if (!next.ok()) {
     std::string problem(next.status().message());
     driver_->journal().ConfigReloaded(problem, false);
@@ -305,7 +331,10 @@ std::string Sidecar::Reload() {
   driver_->SetOrigins(next->loaded.origin);
   metrics_->Configure(config_);
   outputs_->Configure(config_);
+  copy_guard_->Configure(config_);
+  backup_config_ = copy_guard_->ForBackups(config_);
   if (backups_ != nullptr) backups_->Reconfigure();
+  CheckOrigin();
   if (sentinel_ != nullptr) sentinel_->Configure(config_);
   driver_->engine_runner().SetProbe(config_.probe_interval, config_.probe_timeout, config_.hung_after);
   election::TagsChanged tags;

@@ -7,31 +7,71 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "agent/config/no_backups.h"
 #include "lib/base/file.h"
 
 namespace mainstay::agent {
 namespace {
 
-Config BackingUpTo(const std::string& url) {
-  Config config;
-  config.cluster = "pg";
-  config.lock = LockKind::kConfigMap;
-  config.kubernetes.lock_name = "pg-mainstay";
-  config.backup.url = url;
-  return config;
+class Volume : public ::testing::Test {
+ protected:
+  void SetUp() override { ASSERT_NE(mkdtemp(dir_.data()), nullptr); }
+  void TearDown() override { std::filesystem::remove_all(dir_); }
+
+  Config BackingUpTo(const std::string& url) const {
+    Config config;
+    config.cluster = "pg";
+    config.state_dir = dir_;
+    config.lock = LockKind::kConfigMap;
+    config.kubernetes.lock_name = "pg-mainstay";
+    config.backup.url = url;
+    return config;
+  }
+  // An agent starts on this volume, writes its lock, and saves.
+  std::unique_ptr<CopyGuard> RunIn(const std::string& ns, const Config& config) {
+    auto guard = std::make_unique<CopyGuard>(ns + "/pg-mainstay", nullptr);
+    EXPECT_TRUE(guard->Load(config).ok());
+    Json lock;
+    guard->origin()->Stamp(&lock);
+    guard->origin()->See(lock);
+    EXPECT_TRUE(guard->Save(config).ok());
+    return guard;
+  }
+
+  std::string dir_ = ::testing::TempDir() + "origin-XXXXXX";
+};
+
+TEST_F(Volume, InAnotherNamespaceItMakesNoBackupsWhereTheOriginalDoes) {
+  const Config config = BackingUpTo("s3://bucket/db?region=a");
+  for (int start = 0; start < 2; ++start) {
+    EXPECT_EQ(RunIn("db", config)->ForBackups(config).backup.url, config.backup.url);
+    EXPECT_TRUE(CheckMayBackUp(config).ok());
+  }
+  for (int start = 0; start < 2; ++start) {
+    const auto copy = RunIn("staging", config);
+    EXPECT_EQ(copy->ForBackups(config).backup.url, "");
+    EXPECT_NE(copy->WhyNoBackups(BackingUpTo("s3://bucket/db/?region=a&sse=AES256")), "");
+    EXPECT_EQ(copy->WhyNoBackups(BackingUpTo("")), "");
+    EXPECT_THAT(
+        std::string(CheckMayBackUp(config).message()),
+        ::testing::HasSubstr("`kubectl annotate -n staging configmap pg-mainstay mainstay.io/copy-of-`"));
+  }
+  const Config own = BackingUpTo("s3://bucket/staging?region=a");
+  EXPECT_EQ(RunIn("staging", own)->ForBackups(own).backup.url, own.backup.url);
+  EXPECT_TRUE(CheckMayBackUp(own).ok());
 }
 
-TEST(CopyGuard, ACopyMakesNoBackupsWhereTheOriginalDoes) {
-  const Config original = BackingUpTo("s3://bucket/db?region=a");
-  lease::Origin origin{"staging/pg-mainstay", "", "db/pg-mainstay", BackupsFingerprint(original)};
-  EXPECT_THAT(
-      WhyNoBackups(original, origin),
-      ::testing::HasSubstr("`kubectl annotate -n staging configmap pg-mainstay mainstay.io/copy-of-`"));
-  EXPECT_NE(WhyNoBackups(BackingUpTo("s3://bucket/db/?region=a&sse=AES256"), origin), "");
-  EXPECT_EQ(WhyNoBackups(BackingUpTo("s3://bucket/staging?region=a"), origin), "");
-  EXPECT_EQ(WhyNoBackups(BackingUpTo(""), origin), "");
-  origin.copy_of.clear();
-  EXPECT_EQ(WhyNoBackups(original, origin), "");
+TEST_F(Volume, ADamagedFileIsNamedAndWrittenAgain) {
+  const Config config = BackingUpTo("");
+  ASSERT_TRUE(AtomicWriteFile(dir_ + "/mainstay-origin.json", "[]").ok());
+  CopyGuard guard("db/pg-mainstay", nullptr);
+  EXPECT_THAT(std::string(guard.Load(config).message()),
+              ::testing::HasSubstr("mainstay-origin.json is damaged"));
+  Json lock;
+  guard.origin()->Stamp(&lock);
+  guard.origin()->See(lock);
+  ASSERT_TRUE(guard.Save(config).ok());
+  EXPECT_TRUE(guard.Load(config).ok());
 }
 
 TEST(CopyGuard, ABrokerWithTheNodeNameOfAnotherNamespaceIsNotStarted) {
@@ -42,19 +82,6 @@ TEST(CopyGuard, ABrokerWithTheNodeNameOfAnotherNamespaceIsNotStarted) {
     EXPECT_THAT(std::string(CheckNodeIsOfPod(node, "staging").message()),
                 ::testing::HasSubstr("in the namespace db, but this pod is in staging"));
   }
-}
-
-TEST(CopyGuard, TheVolumeRemembers) {
-  Config config = BackingUpTo("");
-  config.state_dir = ::testing::TempDir() + "origin-XXXXXX";
-  ASSERT_NE(mkdtemp(config.state_dir.data()), nullptr);
-  EXPECT_EQ(LoadOrigin(config).value(), lease::Origin());
-  const lease::Origin origin{"staging/pg", "1", "db/pg", "2"};
-  ASSERT_TRUE(SaveOrigin(config, origin).ok());
-  EXPECT_EQ(LoadOrigin(config).value(), origin);
-  ASSERT_TRUE(AtomicWriteFile(config.state_dir + "/mainstay-origin.json", "[]").ok());
-  EXPECT_THAT(std::string(LoadOrigin(config).status().message()), ::testing::HasSubstr("is damaged"));
-  std::filesystem::remove_all(config.state_dir);
 }
 
 }  // namespace
