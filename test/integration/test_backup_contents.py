@@ -27,6 +27,7 @@ class Contents(ClusterCase):
     def new_server(self):
         """Variables with which programs reach a server fresh from initdb."""
         folder, port = self.c.folder("new"), str(self.c.ports.take())
+        self.addCleanup(shutil.rmtree, folder, ignore_errors=True)
         self.assertEqual(self.run_as(self.c.user, "initdb", "-N", "-U", "postgres", "-E", "UTF8", "--locale=C", folder + "/data").returncode, 0)
         server = procs.Proc("new", [os.path.join(PG_BIN, "postgres"), "-D", folder + "/data", "-k", folder, "-p", port, "-F", "-h", ""],
                             folder + ".log", user=self.c.user, scratch=self.c.scratch, env=self.c.environment())
@@ -97,6 +98,7 @@ class Contents(ClusterCase):
             self.c.await_archived()
             (outside / "more.conf").rename(outside / "away")
             to = self.c.folder(way)
+            self.addCleanup(shutil.rmtree, to, ignore_errors=True)  # thousands of files: too many for the cluster's own cleanup
             self.assertIn("more.conf, which is neither in the backup nor here", m.archive("restore", "--to", to).stdout)
             self.assertIn("the checksums of all", m.archive("backup", "drill", "--in", self.c.folder(way + "-drill")).stdout)
             (outside / "away").rename(outside / "more.conf")
