@@ -21,9 +21,9 @@ using std::chrono::seconds;
 namespace {
 
 constexpr Duration kFirstPause = seconds(1);  // between attempts to connect; doubles up to
-constexpr Duration kLastPause = seconds(30);
-constexpr Duration kOpen = seconds(10);    // connect, log in, declare, bind
-constexpr Duration kListen = seconds(30);  // Stop interrupts the wait
+constexpr Duration kLastPause = seconds(10);  // and the warning outlasts its cause by as much
+constexpr Duration kOpen = seconds(10);       // connect, log in, declare, bind
+constexpr Duration kListen = seconds(30);     // Stop interrupts the wait
 constexpr Duration kAck = seconds(2);
 
 }  // namespace
