@@ -37,7 +37,8 @@ TEST(Convert, AReportSurvives) {
   ToProto(Report(), "demo", &there);
   for (int i = 0; i < there.GetDescriptor()->field_count(); ++i) {
     const auto* f = there.GetDescriptor()->field(i);
-    EXPECT_TRUE(there.GetReflection()->HasField(there, f)) << f->name() << " is not converted";
+    const bool by_client = f->name() == "home";  // PeerClient adds it to every request (peers_test.cc)
+    EXPECT_EQ(there.GetReflection()->HasField(there, f), !by_client) << f->name() << " is not converted";
   }
   const auto back = FromProto(there);
   ASSERT_TRUE(back.ok()) << back.status();
