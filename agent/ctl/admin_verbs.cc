@@ -14,6 +14,7 @@
 #include "lib/base/random.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
+#include "lib/coordinator/failover_rank.h"
 #include "lib/rpc/admin_client.h"
 
 namespace mainstay::ctl {
@@ -129,13 +130,15 @@ class Run {
       address_ = cluster_.members.begin()->second.address;
       return kExitOk;
     }
-    // A failover needs no primary: send it to the target, or without one to a member that answers, with data
-    // if one has them.
+    // A failover needs no primary: send it to the target, or without one to the best member that answers.
     if (command_.verb == AdminVerb::kFailover) {
+      const v1::Status* best = nullptr;
       for (const auto& [name, known] : cluster_.members) {
         if (known.own == nullptr || (!command_.target.empty() && command_.target != name)) continue;
+        if (best != nullptr && coordinator::FailoverRank(*known.own) <= coordinator::FailoverRank(*best))
+          continue;
         address_ = known.address;
-        if (!known.own->database().empty()) break;
+        best = known.own;
       }
       if (!address_.empty()) return kExitOk;
       return Say(kExitUnreachable,

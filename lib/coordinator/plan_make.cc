@@ -8,6 +8,7 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
+#include "lib/coordinator/failover_rank.h"
 #include "lib/coordinator/plan.h"
 
 namespace mainstay::coordinator {
@@ -74,7 +75,7 @@ absl::Status Switchover(const PlanRequest& ask, const ClusterState& cluster, v1:
   return absl::OkStatus();
 }
 
-// A failover needs no primary: the request goes to the target, else to the primary, else to any reachable
+// A failover needs no primary: the request goes to the target, else to the primary, else to the best reachable
 // member.
 absl::Status Failover(const PlanRequest& ask, const ClusterState& cluster, v1::Plan* plan) {
   if (ask.meta.expected_leader().empty() && ask.meta.expected_epoch() == 0)
@@ -83,8 +84,10 @@ absl::Status Failover(const PlanRequest& ask, const ClusterState& cluster, v1::P
         "have not seen");
   MAINSTAY_RETURN_IF_ERROR(CheckTarget(ask.target, cluster));
   const Member* asked = ask.target.empty() ? cluster.leader : cluster.Find(ask.target);
+  const bool choose = asked == nullptr;
   for (const Member& m : cluster.members) {
-    if (asked == nullptr && m.up()) asked = &m;
+    if (!choose || !m.up() || m.status() == nullptr) continue;
+    if (asked == nullptr || FailoverRank(*m.status()) > FailoverRank(*asked->status())) asked = &m;
   }
   if (asked == nullptr)
     return absl::FailedPreconditionError(

@@ -329,6 +329,17 @@ TEST_F(Plans, AFailoverNeedsNoLeader) {
   EXPECT_EQ(run.plan().message(), "b is primary now, epoch 6");
 }
 
+TEST_F(Plans, AFailoverGoesToTheMemberThatIsFurthest) {
+  fleet_.Failed(AddressOf("pg", "a"), "gone");
+  v1::Status furthest = Healthy("pg", "c", "a", 5);
+  furthest.mutable_database()->set_offset(furthest.database().offset() + 1);
+  ReportStatus(&fleet_, furthest, now_);
+  PlanRequest ask = An(AdminVerb::kFailover);
+  ask.meta.set_expected_epoch(5);
+  PlanRun run(Make(ask));
+  EXPECT_THAT(Drive(&run, obey_), ElementsAre("Failover c"));
+}
+
 TEST_F(Plans, AMemberThatNeverComesBackEndsThePlan) {
   PlanRun run(Make(An(AdminVerb::kRestart)));
   Drive(&run, [this](const AgentRequest& q) {

@@ -257,6 +257,19 @@ TEST_F(Cluster3, WithoutALeaderOnlyAFailoverIsPossible) {
   EXPECT_THAT(r.out, HasSubstr("c is primary now"));
 }
 
+TEST_F(Cluster3, AFailoverWithoutATargetGoesToTheMemberThatIsFurthest) {
+  agents_.erase("a");
+  agents_["b"]->api.Publish([](rpc::StatusView& v) { v.database.offset = 100; });
+  agents_["c"]->api.Publish([](rpc::StatusView& v) { v.database.offset = 200; });
+  agents_["c"]->api.on_submit = [&](const rpc::AdminCommand&, auto done) {
+    done({election::AdminStatus::kAccepted, ""});
+    Lead("c", 8);
+  };
+  const Result r = Invoke({"failover", "--accept-loss", "--yes", "--address", Address("b")});
+  EXPECT_THAT(r.out, HasSubstr("c is primary now")) << r.err;
+  EXPECT_TRUE(agents_["b"]->api.commands().empty());
+}
+
 TEST_F(Cluster3, ATerminalIsAskedFirst) {
   Result r = RunWith({"reinit", "b", "--address", Address("a")}, {}, true, "n");
   EXPECT_EQ(r.code, 3);
