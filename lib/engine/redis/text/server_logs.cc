@@ -11,6 +11,7 @@
 namespace mainstay::engine::redis {
 namespace {
 
+constexpr double kOldest = 1e12;          // s: a greater age would overflow as milliseconds
 constexpr int64_t kSame = 60;             // ms: tolerance between two readings of one entry's age
 constexpr int64_t kMergeWithin = 60'000;  // ms: Redis merges equal entries within this time
 constexpr size_t kMostHistories = 8;
@@ -45,7 +46,8 @@ bool ReadAcl(const Reply& reply, AclEntry* out) {
     if (key == "context") out->event.context = value.text;
     if (key == "object") out->event.object = value.text;
     if (key == "username") out->event.user = value.text;
-    if (key == "age-seconds") aged = absl::SimpleAtod(value.text, &out->age) && out->age >= 0;
+    if (key == "age-seconds")
+      aged = absl::SimpleAtod(value.text, &out->age) && out->age >= 0 && out->age < kOldest;
     if (key == "client-info") {
       out->event.address = ClientField(value.text, "addr");
       out->event.name = ClientField(value.text, "name");
