@@ -164,6 +164,7 @@ class Dumps(ClusterCase):
         primary.superuser("ALTER TABLE locked OWNER TO app", "app")
         holder.run("BEGIN")
         holder.run("LOCK TABLE locked IN ACCESS EXCLUSIVE MODE")
+        primary.superuser("SELECT pg_logical_emit_message(true, 'test', '')")  # its commit flushes the lock's record, too
         self.c.standbys_have(primary)
         dump = standby.begin_archive("backup", "dump")
         running = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'mainstay dump' AND wait_event_type = 'Lock'"
@@ -319,10 +320,11 @@ class Schedule(ClusterCase):
         self.c.wait("another one", lambda: {d["dump"] for d in dumps()} - seen, 3 * BOUND, 2)
         self.assertTrue(all(d["from_standby"] for d in dumps()), dumps())
         self.assertLessEqual(len(dumps()), 2)
-        self.c.primary().superuser("CREATE DATABASE \"it's\"")
+        folder = os.path.join(self.c.backups, self.c.name, "dumps")
+        os.chmod(folder, 0o500)
         self.c.wait("a warning", lambda: "The last logical dump failed" in old.ctl("status").stdout.replace("\n            ", " "), 3 * BOUND, 2)
         self.assertIn("\nmainstay_dump_failing 1", old.http("/metrics")[1])
-        self.c.primary().superuser("DROP DATABASE \"it's\"")
+        os.chmod(folder, 0o700)
         self.c.wait("the end of it", lambda: "mainstay_dump_failing 0" in old.http("/metrics")[1], 4 * BOUND, 2)
 
 
