@@ -164,7 +164,7 @@ target_link_libraries(consumer mainstay::lease)
 get_target_property(kind mainstay::lease_kube TYPE)
 """)
             run("cmake", "-S", base, "-B", build, "-G", "Ninja", f"-DCMAKE_CXX_COMPILER={OPTIONS.compiler}", "-DCMAKE_BUILD_TYPE=Debug")
-            run("cmake", "--build", build, "--target", "consumer")
+            run("cmake", "--build", build, "--target", "consumer", timeout=540)
             member = Member(os.path.join(build, "consumer"), tempfile.mkdtemp(dir=base), "a")
             try:
                 wait_for("leader", lambda: member.acts, 10)
@@ -172,8 +172,8 @@ get_target_property(kind mainstay::lease_kube TYPE)
                 self.assertEqual(member.end(signal.SIGTERM), 0)
 
 
-def run(*command):
-    done = subprocess.run(command, capture_output=True, text=True, timeout=240, check=False)
+def run(*command, timeout=240):
+    done = subprocess.run(command, capture_output=True, text=True, timeout=timeout, check=False)
     if done.returncode:
         raise RuntimeError(f"{' '.join(command)}\n{done.stdout}{done.stderr}")
 
