@@ -72,7 +72,7 @@ class Living:
         self.keys = self.c.folder("age")
         self.all_keys, self.present_key = os.path.join(self.keys, "all"), os.path.join(self.keys, "present")
         self.floor = 0.0  # the backups of earlier times were given false dates
-        self.restores = self.given_up = 0
+        self.restores = 0
         public = self.new_key()
         if life.encrypted:
             self.c.overrides["backup/recipients"] = [public]
@@ -246,7 +246,7 @@ class Living:
                 m.start()
             self.c.wait("a standby leads", lambda: self.c.primary() or others[0].ctl("failover", "--accept-loss", timeout=5, check=False) is None, self.o.heal)
             has = contents(self.c.wait_primary(self.o.heal))
-            self.given_up += self.model.lose(has)
+            self.model.lose(has)
             self.model.replaced(stopped, time.time(), has)
         old.start()
 
