@@ -36,6 +36,15 @@ void AddReplicaRisks(const Cluster& cluster, std::vector<std::string>* out) {
     out->push_back("no member could take over: the next failure of the primary stops writes");
 }
 
+// A Redis primary refuses a restart: its data are in memory.
+std::string HowToRestart(const Cluster& cluster, const std::string& name) {
+  const std::string restart = absl::StrCat("`mainstay restart ", name, "`");
+  const std::string& engine = cluster.best->engine();
+  if (name != cluster.leader || (engine != "redis" && engine != "valkey")) return "run " + restart;
+  if (cluster.members.size() > 1) return "run `mainstay switchover`, then " + restart;
+  return "restart its container, which keeps the data only if `save` or `appendonly` is on";
+}
+
 }  // namespace
 
 std::vector<std::string> Risks(const Cluster& cluster) {
@@ -50,7 +59,7 @@ std::vector<std::string> Risks(const Cluster& cluster) {
     if (known.own == nullptr) continue;
     if (const auto& pending = known.own->database().pending_restart(); !pending.empty()) {
       out.push_back(absl::StrCat(name, " runs with other settings than its next start will bring: ",
-                                 absl::StrJoin(pending, ", "), "; run `mainstay restart ", name, "`"));
+                                 absl::StrJoin(pending, ", "), "; ", HowToRestart(cluster, name)));
     }
     for (const std::string& risk : known.own->risks()) out.push_back(absl::StrCat(name, ": ", risk));
   }

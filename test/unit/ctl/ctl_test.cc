@@ -1,5 +1,7 @@
 // The command line against real servers with made-up agents behind them.
 #include "agent/ctl/ctl.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -107,6 +109,19 @@ TEST_F(Cluster3, CheckNamesWhatWouldHurt) {
   agents_.erase("c");
   EXPECT_EQ(check("--check").code, 0);
   EXPECT_EQ(check("--check=all").code, 1);
+}
+
+TEST_F(Cluster3, ARedisPrimaryIsSwitchedOverBeforeItsRestart) {
+  for (const char* name : {"a", "b", "c"})
+    agents_[name]->api.Publish([](rpc::StatusView& v) {
+      v.engine = "redis";
+      v.database.pending_restart = {"databases"};
+    });
+  const Result r = Invoke({"status", "--check=all", "--address", Address("a")});
+  const std::string text =
+      absl::StrJoin(absl::StrSplit(r.out, absl::ByAnyChar(" \n"), absl::SkipEmpty()), " ");
+  EXPECT_THAT(text, HasSubstr("databases; run `mainstay switchover`, then `mainstay restart a`"));
+  EXPECT_THAT(text, HasSubstr("databases; run `mainstay restart b`"));
 }
 
 TEST_F(Cluster3, CheckFailsForSettingsThatWaitForARestartAndForAPrimaryThatIsFull) {
