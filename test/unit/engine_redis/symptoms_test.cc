@@ -61,6 +61,21 @@ TEST_F(RedisSymptoms, OutOfMemoryUnlessItEvicts) {
   EXPECT_EQ(WarningsAfter(1), "");
 }
 
+TEST_F(RedisSymptoms, LargeWritesAreRefusedBeforeItIsFull) {
+  info_.memory->max = 100 << 20;
+  info_.memory->used = 99 << 20;
+  EXPECT_EQ(WarningsAfter(1), "");
+  info_.errors["OOM"] = 1;
+  EXPECT_TRUE(absl::StrContains(WarningsAfter(1), "(OOM)"));
+  EXPECT_NE(WarningsAfter(3600), "") << "the client gave up, but no room was made";
+  info_.memory->used = 92 << 20;
+  EXPECT_EQ(WarningsAfter(1), "");
+  info_.memory->used = 60 << 20;
+  info_.errors["OOM"] = 2;
+  EXPECT_NE(WarningsAfter(1), "") << "a value of 50 MB";
+  EXPECT_EQ(WarningsAfter(11), "") << "there is room for all but that one";
+}
+
 TEST_F(RedisSymptoms, ResyncsThatRepeat) {
   EXPECT_EQ(WarningsAfter(1), "");
   for (int day = 0; day < 10; ++day) {

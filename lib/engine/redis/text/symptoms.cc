@@ -53,18 +53,30 @@ std::string Symptoms::Connections(const Info& info, MonoTime now) {
 
 std::string Symptoms::Memory(const Info& info, MonoTime now) {
   const auto errors = info.errors.find("OOM");
-  out_of_memory_.Add(errors == info.errors.end() ? 0 : errors->second, now);
-  if (!info.memory.has_value() || !info.replication.has_value() || info.replication->role != Role::kPrimary)
+  const bool refused = out_of_memory_.Add(errors == info.errors.end() ? 0 : errors->second, now) > 0;
+  if (!info.memory.has_value() || !info.replication.has_value() || info.replication->role != Role::kPrimary) {
+    room_at_refusal_.reset();
     return "";
-  const int64_t used = CountedMemory(*info.memory), most = info.memory->max;
-  if (!IsNear(used, most)) return "";
+  }
+  const int64_t used = CountedMemory(*info.memory), most = info.memory->max, room = most - used;
+  const bool stays_full = IsNear(used, most) && !CanEvict(info);
+  if (refused) room_at_refusal_ = room;
   // The next write needs a buffer before it is even looked at.
   constexpr int64_t kNextWrite = 64 * 1024;
-  const bool full = used > most - kNextWrite && !CanEvict(info);
-  if (!full && !out_of_memory_.RoseWithin(kRefusalLasts, now)) return "";
-  return absl::StrCat("the primary refuses writes (OOM): it has reached its maxmemory of ", Megabytes(most),
-                      ", and maxmemory-policy ", info.memory->policy,
-                      " frees nothing. Delete keys, give it more memory, or choose a policy that evicts");
+  if (stays_full && room < kNextWrite) {
+    return absl::StrCat("the primary refuses writes (OOM): it has reached its maxmemory of ", Megabytes(most),
+                        ", and maxmemory-policy ", info.memory->policy,
+                        " frees nothing. Delete keys, give it more memory, or choose a policy that evicts");
+  }
+  // A write is refused if its own buffer does not fit, so large ones fail while small ones pass. A client that
+  // has given up causes no more errors, yet a nearly full server would refuse it again until room is made.
+  if (room_at_refusal_.has_value() && (most == 0 || room > *room_at_refusal_ + most / 20 ||
+                                       (!stays_full && !out_of_memory_.RoseWithin(kRefusalLasts, now))))
+    room_at_refusal_.reset();
+  if (!room_at_refusal_.has_value()) return "";
+  return absl::StrCat("the primary has refused writes (OOM) that did not fit: it uses ", Megabytes(used),
+                      " of its maxmemory of ", Megabytes(most), ", with maxmemory-policy ",
+                      info.memory->policy, ". Delete keys, give it more memory, or write smaller values");
 }
 
 std::string Symptoms::Resyncs(const Info& info, size_t others, MonoTime now) {

@@ -4,6 +4,7 @@
 #define MAINSTAY_LIB_ENGINE_REDIS_TEXT_SYMPTOMS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,7 @@ class Symptoms {
   std::string Resyncs(const Info& info, size_t others, MonoTime now);
 
   Counter rejected_, out_of_memory_, resyncs_;
+  std::optional<int64_t> room_at_refusal_;  // below maxmemory, at the last OOM; nullopt: that is over
   bool out_of_connections_ = false;
   int64_t resyncs_in_a_row_ = 0;
   MonoTime resyncing_at_;
