@@ -201,6 +201,13 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
       (info.replication->link_up || info.replication->syncing || IsQueuedForResync(target, deadline)))
     return AwaitSync(target, had_data, deadline);
   MAINSTAY_RETURN_IF_ERROR(AwaitPrimary(target, deadline));
+  // A replica whose PSYNC is answered with BUSY connects again without a pause, until the script ends.
+  if (RedisCode(AskMember(target.address, deadline).status()) == "BUSY") {
+    MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
+    return absl::UnavailableError(absl::StrCat(
+        target.name,
+        " runs a script and takes no replica (BUSY): wait for its end, or run SCRIPT KILL there"));
+  }
   CountLost(target, info, had_data, deadline);
   MAINSTAY_RETURN_IF_ERROR(Attach(target, deadline));
   DataWork work{

@@ -57,6 +57,23 @@ TEST(RedisTrouble, AScriptIsNotEndedByAPlannedSwitchover) {
   EXPECT_EQ(c[0].Server(), server);
 }
 
+TEST(RedisTrouble, AReplicaIsNotSentToAPrimaryThatRunsAScript) {
+  Cluster c(Parameters{{"lua-time-limit", "50"}});
+  c.Open(0);
+  Send(c[0], {"EVAL", kLoops, "0"});
+  AwaitBusy(c[0]);
+  const absl::Status followed = c[1].engine->Follow(c[0].AsMember(), 1, c.cluster_id, In(seconds(20)));
+  EXPECT_TRUE(absl::StrContains(followed.message(), "(BUSY)")) << followed;
+  EXPECT_EQ(c[1].Fact("replication", "master_port"), "1");
+  const Options& o = c[0].options;
+  Connection agent(nullptr);
+  ASSERT_OK(
+      agent.Connect({o.socket, "", 0, kAgentUser, *LoadPassword(AgentPasswordPath(o))}, In(seconds(2))));
+  ASSERT_OK(agent.Call({"SCRIPT", "KILL"}, In(seconds(2))));
+  c[0].ProbeUntil([](const auto& r) { return r.verdict == election::Verdict::kOk; });
+  c.FollowAndStream(c[1], c[0], 1);
+}
+
 TEST(RedisTrouble, PausedClientsAreNoHang) {
   for (const char* which : {"WRITE", "ALL"}) {
     Cluster c;
