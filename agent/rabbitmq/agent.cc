@@ -16,16 +16,14 @@
 #include "agent/driver/status_warnings.h"
 #include "agent/driver/worker.h"
 #include "agent/http/api_servers.h"
-#include "agent/rabbitmq/access_watch.h"
 #include "agent/rabbitmq/clustered_node.h"
 #include "agent/rabbitmq/definitions_loader.h"
 #include "agent/rabbitmq/definitions_manager.h"
-#include "agent/rabbitmq/event_watch.h"
+#include "agent/rabbitmq/forwarder.h"
 #include "agent/rabbitmq/node/agent_api.h"
 #include "agent/rabbitmq/node/node.h"
 #include "agent/rabbitmq/node/standalone_node.h"
 #include "agent/rabbitmq/node/view.h"
-#include "agent/rabbitmq/output_warnings.h"
 #include "agent/rabbitmq/pod_event.h"
 #include "agent/rabbitmq/settings_validator.h"
 #include "agent/sidecar/assemble.h"
@@ -59,12 +57,6 @@ constexpr Duration kShowEvery = seconds(10);  // refreshes ages in an otherwise 
 constexpr size_t kMaxCertificate = 256 * 1024;
 constexpr size_t kLargestPage = 10 << 20;  // the plugin's per-queue metrics plus ours
 
-rabbitmq::RelayOptions RelayOf(const Config& config) {
-  rabbitmq::RelayOptions o;
-  o.port = config.rabbitmq.prometheus_port;
-  return o;
-}
-
 rabbitmq::Settings SettingsOf(const Config& config) {
   return {config.rabbitmq.parameters, config.rabbitmq.plugins};
 }
@@ -90,7 +82,6 @@ class RabbitAgent {
   void OnSignal(int signal);
   void Changed();
   void Show();
-  std::vector<std::string> OutputProblems() const;
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done);
   std::string Reload();
   int Finish();
@@ -122,11 +113,7 @@ class RabbitAgent {
   std::vector<std::string> not_reloaded_;  // changed settings that need a new agent
   DiskSpace room_;
   std::unique_ptr<RabbitmqApi> api_;
-  std::unique_ptr<EventWatch> events_;   // null: none are reported
-  std::unique_ptr<AccessWatch> access_;  // null: there is no HTTP access log
-  std::shared_ptr<WatchedRelay> relay_;
-  std::unique_ptr<metrics::Scraper> scraper_;
-  std::unique_ptr<rabbitmq::DetailPages> pages_;
+  std::unique_ptr<BrokerForwarder> forwarder_;
   std::unique_ptr<ApiServers> api_servers_;
   std::string shown_key_;
   MonoTime shown_at_, started_at_;
@@ -197,18 +184,10 @@ absl::Status RabbitAgent::Build() {
         Submit(command, std::move(done));
       },
       [this] { return maintenance_->Facts(); });
-  if (config_.rabbitmq.audit_events && outputs_->database_log() != nullptr)
-    events_ = std::make_unique<EventWatch>(EventWatchOptionsOf(config_.rabbitmq), outputs_->database_log());
-  if (const std::string dir = AccessLogOf(config_); !dir.empty() && outputs_->database_log() != nullptr) {
-    access_ = std::make_unique<AccessWatch>(AccessWatchOptions{dir}, outputs_->database_log());
-    access_->Configure(RelayOptions(config_));
-  }
-  relay_ = std::make_shared<WatchedRelay>(RelayOf(config_));
-  scraper_ = std::make_unique<metrics::Scraper>(relay_, metrics::Scraper::Options());
-  pages_ = std::make_unique<rabbitmq::DetailPages>(rabbitmq::DetailPages::Options{.relay = RelayOf(config_)});
-  MAINSTAY_ASSIGN_OR_RETURN(
-      api_servers_,
-      ApiServers::Start(io_, config_, api_.get(), nullptr, outputs_->audit(), tls, scraper_.get(), Extras()));
+  forwarder_ = std::make_unique<BrokerForwarder>(config_, outputs_->database_log());
+  MAINSTAY_ASSIGN_OR_RETURN(api_servers_,
+                            ApiServers::Start(io_, config_, api_.get(), nullptr, outputs_->audit(), tls,
+                                              forwarder_->scraper(), Extras()));
   return absl::OkStatus();
 }
 
@@ -221,13 +200,13 @@ ApiExtras RabbitAgent::Extras() {
   extras.environment = options_.environment;
   extras.families = [this](const rpc::StatusView&, MonoTime, metrics::Writer& w) {
     node_->WriteMetrics(w);
-    WriteEventMetrics(events_ == nullptr ? EventWatch::Counts() : events_->counts(), w);
+    forwarder_->WriteMetrics(w);
     maintenance_->WriteMetrics(w);
     definitions_manager_->WriteMetrics(w);
   };
   extras.pages = [this](const http::Request& request, const http::Reply& reply) {
     if (!rabbitmq::DetailPages::Takes(request.path)) return false;
-    pages_->Answer(request, loop_.Now(), reply);
+    forwarder_->pages()->Answer(request, loop_.Now(), reply);
     return true;
   };
   return extras;
@@ -239,8 +218,7 @@ int RabbitAgent::Run() {
                           api_servers_->grpc_address() + ", HTTP " + api_servers_->http_address() +
                           ", broker " + config_.rabbitmq.node);
   outputs_->Start();
-  if (events_ != nullptr) events_->Start();
-  if (access_ != nullptr) access_->Start();
+  forwarder_->Start();
   maintenance_->Begin(node_.get());
   loader_->Begin();
   node_->Begin();
@@ -256,20 +234,13 @@ int RabbitAgent::Run() {
 
 // ---- status ----
 
-std::vector<std::string> RabbitAgent::OutputProblems() const {
-  return OutputWarnings({.events = events_ == nullptr ? nullptr : &events_->failures(),
-                         .access_log = access_ == nullptr ? nullptr : &access_->failures(),
-                         .metrics = &relay_->failures()},
-                        *node_->View());
-}
-
 void RabbitAgent::Changed() {
   maintenance_->OnNode(*node_->View());
   definitions_manager_->OnNode();
   loader_->OnNode();
   validator_->OnNode(*node_->View());
-  const std::string key =
-      absl::StrCat(ViewKey(*node_->View()), maintenance_->ShownKey(), OutputProblems().size());
+  const std::string key = absl::StrCat(ViewKey(*node_->View()), maintenance_->ShownKey(),
+                                       forwarder_->Warnings(*node_->View()).size());
   if (key == shown_key_ && loop_.Now() - shown_at_ < kShowEvery) return;
   shown_key_ = key;
   Show();
@@ -284,7 +255,7 @@ void RabbitAgent::Show() {
   definitions_manager_->Fill(&broker);
   view.broker = std::make_shared<const rpc::BrokerView>(std::move(broker));
   for (std::string& r : definitions_manager_->Risks()) view.risks.push_back(std::move(r));
-  for (std::string& w : OutputProblems()) view.warnings.push_back(std::move(w));
+  for (std::string& w : forwarder_->Warnings(*node)) view.warnings.push_back(std::move(w));
   for (std::string& w : loader_->Warnings()) view.warnings.push_back(std::move(w));
   for (const std::string& problem : settings_->Problems())
     view.warnings.push_back(WithSettingOrigin(problem, origins_) + ".");
@@ -358,7 +329,7 @@ std::string RabbitAgent::Reload() {
   for (const ConfigChange::Item& item : next->change.items)
     if (!item.reloadable) not_reloaded_.push_back(item.path);
   outputs_->Configure(config_);
-  if (access_ != nullptr) access_->Configure(RelayOptions(config_));
+  forwarder_->Configure(config_);
   node_->Configure(config_);
   settings_->Configure(SettingsOf(config_));
   origins_ = next->loaded.origin;
@@ -395,9 +366,7 @@ int RabbitAgent::Finish() {
   all = maintenance_->End(seconds(1)) && all;
   all = node_->End(seconds(1)) && all;
   all = shim_->Stop(seconds(1)) && all;
-  all = scraper_->Stop(seconds(1)) && all;
-  all = (events_ == nullptr || events_->Stop(seconds(1))) && all;
-  all = (access_ == nullptr || access_->Stop(seconds(1))) && all;
+  all = forwarder_->Stop(seconds(1)) && all;
   return FinishShutdown(journal_.get(), outputs_.get(), code_, all);
 }
 
