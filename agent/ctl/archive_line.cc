@@ -10,6 +10,9 @@ namespace mainstay::ctl {
 namespace {
 
 std::string At(const google::protobuf::Timestamp& t) { return FormatUtcSeconds(t.seconds() * 1000); }
+int64_t NextSecond(const google::protobuf::Timestamp& t) { return t.seconds() + (t.nanos() > 0 ? 1 : 0); }
+// The start of a range: a restore refuses the second in which its base backup was still running.
+std::string From(const google::protobuf::Timestamp& t) { return FormatUtcSeconds(NextSecond(t) * 1000); }
 
 std::string Range(const v1::Archive& a, int64_t now) {
   if (!a.has_restorable_from()) {
@@ -17,21 +20,21 @@ std::string Range(const v1::Archive& a, int64_t now) {
     return a.id().empty() ? "not known yet what can be restored"
                           : "nothing can be restored yet, there is no base backup";
   }
-  std::string out = absl::StrCat("every second since ", At(a.restorable_from()), " can be restored");
-  if (a.has_restorable_to()) {
-    const int64_t age = std::max<int64_t>(0, now - a.restorable_to().seconds());
-    absl::StrAppend(&out, ", up to ",
-                    age < 60 ? absl::StrCat(age, "s") : FormatSeconds(static_cast<double>(age)), " ago",
-                    a.idle() ? " (no writes since)" : "");
-  }
-  return out;
+  const std::string from = From(a.restorable_from());
+  if (a.restorable_to().seconds() < NextSecond(a.restorable_from()))
+    return absl::StrCat("the newest state can be restored, and after the next upload every second since ",
+                        from);
+  const int64_t age = std::max<int64_t>(0, now - a.restorable_to().seconds());
+  return absl::StrCat("every second since ", from, " can be restored, up to ",
+                      age < 60 ? absl::StrCat(age, "s") : FormatSeconds(static_cast<double>(age)), " ago",
+                      a.idle() ? " (no writes since)" : "");
 }
 
 std::string Gap(const v1::ArchiveGap& gap) {
   if (!gap.has_from())
-    return gap.has_to() ? absl::StrCat("; gap until ", At(gap.to())) : "; gap until the next base backup";
+    return gap.has_to() ? "; gap until " + From(gap.to()) : "; gap until the next base backup";
   return absl::StrCat("; gap from ", At(gap.from()), " to ",
-                      gap.has_to() ? At(gap.to()) : "the next base backup",
+                      gap.has_to() ? From(gap.to()) : "the next base backup",
                       " (`mainstay backup list` shows earlier times)");
 }
 

@@ -1,6 +1,7 @@
 #include "agent/sidecar/archive_view.h"
 
 #include "absl/strings/string_view.h"
+#include "lib/backup/catalog.h"
 
 namespace mainstay::agent {
 namespace {
@@ -29,7 +30,7 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   out->stored = archive.stored;
   out->flushed = archive.flushed;
   out->complete_ms = archive.complete_ms;
-  out->uploaded_ms = archive.uploaded_ms;
+  if (archive.uploaded_ms != 0) out->uploaded_ms = archive.uploaded_ms - backup::kAfterTargetMs;
   out->idle = archive.idle;
   out->overwrites = archive.overwrites;
   out->started_ms = archive.started_ms;

@@ -113,14 +113,14 @@ absl::StatusOr<bool> WalArchiver::ArchiveOnce() {
     if (i == kSegmentsATurn) return false;  // recheck that this is still the primary
     MAINSTAY_RETURN_IF_ERROR(StoreSegment(Until()));
   }
-  const bool waits = idle_.UploadCanWait(next_ + tail_);
-  if (!waits && next_ + tail_ < facts.flushed) MAINSTAY_RETURN_IF_ERROR(StoreTail(facts, Until()));
+  const bool uploads = !idle_.UploadCanWait(next_ + tail_) && next_ + tail_ < facts.flushed;
+  if (uploads) MAINSTAY_RETURN_IF_ERROR(StoreTail(facts, Until()));
   CleanTails(Until());
   if (kept_ && !options_.kept_dir.empty()) RemoveUnarchivedWal(options_.kept_dir);
   kept_ = false;
   const std::lock_guard<std::mutex> lock(mutex_);
   status_.complete_ms = facts.unix_ms;
-  if (!waits) status_.uploaded_ms = facts.unix_ms;
+  if (uploads) status_.uploaded_ms = facts.unix_ms;  // only a tail's name tells a restore the time
   return true;
 }
 

@@ -44,6 +44,16 @@ TEST_F(IdleTest, UploadsAreRareOnceNobodyWrites) {
   EXPECT_LT(status.stored, status.flushed);
 }
 
+TEST_F(IdleTest, WithoutNewWalNoLaterTimeCanBeRestored) {
+  Start(5min);
+  ASSERT_EQ(UploadsIn(10s), 1);
+  const int64_t uploaded_ms = primary_.now_ms;
+  primary_.now_ms += 10'000;
+  ASSERT_EQ(archiver_->Step(), absl::OkStatus());
+  EXPECT_EQ(archiver_->status().uploaded_ms, uploaded_ms);
+  EXPECT_EQ(archiver_->status().complete_ms, primary_.now_ms);
+}
+
 TEST_F(IdleTest, AWriteGoesOutWithTheNextStep) {
   Start(5min);
   primary_.records.Add(10, 0, "a row", "", 7);
