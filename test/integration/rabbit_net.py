@@ -68,13 +68,15 @@ class NetBeside(Beside):
 
 
 class NetAgents(RabbitAgents):
+    MEMBER = NetBeside
+
     def __init__(self, scratch, **options):
         self.authority = Authority(os.path.join(scratch.path, "authority"), "authority")
         self.switch, self.dropped = Switch(scratch), []
         # Clients are at the switch itself, and see everybody.
         ip(self.switch.pid, "link", "set", "lo", "up")
         ip(self.switch.pid, "addr", "add", "10.77.0.200/24", "dev", "sw")
-        super().__init__(scratch, make=lambda servers, **o: NetBeside(self, servers, **o), **options)
+        super().__init__(scratch, make=lambda servers, **o: self.MEMBER(self, servers, **o), **options)
 
     def addresses(self):
         return [f"{p.address}:{p.node.port}" for p in self.pods]

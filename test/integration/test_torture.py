@@ -12,7 +12,7 @@ from torture import WORLDS
 from torture_backup_life import Living
 from torture_backup_plan import STEPS, Model, draw_life
 from torture_faults import Faults
-from torture_plan import BEFORE, FAULTS, SCENES, draw
+from torture_plan import BEFORE, FAULTS, NOT_FOR, SCENES, draw
 from torture_redis import holds
 
 DISK = """
@@ -43,7 +43,7 @@ class Plan(unittest.TestCase):
     def test_every_step_comes_and_can_be_done(self):
         for engine, world in WORLDS.items():
             drawn = {step.what for n in range(1, 3000) for step in draw(engine, 1, n).steps}
-            self.assertEqual(drawn, set(FAULTS) | set(BEFORE[engine]) | set(SCENES[engine]) - {"faults"})
+            self.assertEqual(drawn, set(FAULTS) - set(NOT_FOR.get(engine, ())) | set(BEFORE[engine]) | set(SCENES[engine]) - {"faults"})
             self.assertEqual([what for what in drawn if not hasattr(Faults, what) and not hasattr(world, what)], [])
 
     def test_left_out(self):

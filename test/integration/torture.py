@@ -10,6 +10,7 @@ write; it keeps the logs and prints the command that repeats the rounds. Backups
 
 PostgreSQL: every acknowledged row counts; with --durability async a failover may lose some, and they are counted.
 Redis answers before any replica has it: what counts is what WAIT confirmed, and after a power cut of all what was on a disk.
+RabbitMQ: every confirmed message of a quorum queue counts, and the cluster must stay the same one.
 Needs root: members have networks and disks of their own.
 """
 import argparse
@@ -30,10 +31,11 @@ from procs import now_ns
 from torture_faults import Faults
 from torture_plan import ALL, draw
 from torture_postgres import Postgres
+from torture_rabbit import Rabbit
 from torture_redis import Redis
 
 DEFAULTS = {"engine": "postgresql", "durability": "guarded", "takeover": "quorum", "persistence": "aof", "profile": "fast", "members": 3, "every": 4}
-WORLDS = {"postgresql": Postgres, "redis": Redis}
+WORLDS = {"postgresql": Postgres, "redis": Redis, "rabbitmq": Rabbit}
 
 
 def say(text):
@@ -101,7 +103,7 @@ class Run:
             return
         self.green += 1
         status = json.loads(out.stdout)
-        problem = self.world.contradict(self.cluster[status["leader"]], {m["name"] for m in status["members"] if m.get("sync")})
+        problem = self.world.contradict(status)
         if problem:
             raise Failure(f"`status --check=all` passes, but {problem}\n--- status\n{out.stdout}\n{self.cluster.describe()}")
 
@@ -131,6 +133,7 @@ class Run:
     def entry(self):
         rounds, gaps = self.number - self.o.first + 1, sorted(self.gaps) or [0]
         return {"command": self.command(self.o.first, rounds), "rounds": rounds, "acknowledged": self.acknowledged, "lost": self.lost, "given_up": self.given_up,
+                "green": self.green,
                 "median_s": round(gaps[len(gaps) // 2], 2), "worst_s": round(gaps[-1], 2), "round_s": round((time.monotonic() - self.begun) / max(rounds, 1), 1)}
 
     def keep(self, failure):
@@ -165,7 +168,10 @@ def parse(argv):
     p.add_argument("--logs", default="build/torture-logs", metavar="DIR", help="where the logs of a failure go")
     p.add_argument("--write-docs", action="store_true", help="put the counts into docs/RELIABILITY.md when all went well")
     p.add_argument("--build", metavar="DIR", help=argparse.SUPPRESS)
-    return p.parse_args(argv)
+    o = p.parse_args(argv)
+    if o.engine == "rabbitmq" and (o.members, o.profile) != (DEFAULTS["members"], DEFAULTS["profile"]):
+        p.error("--members and --profile are not for RabbitMQ")
+    return o
 
 
 def main(argv):
@@ -180,15 +186,16 @@ def main(argv):
         sys.exit("./dev torture: members have networks and disks of their own, and only root can make them; try sudo")
     procs.unwind_on_signals()
     private_mounts()
-    say(f"{o.engine}, seed {o.seed}, {f'{o.rounds} rounds' if o.rounds else f'{o.minutes:g} minutes'}, {o.members} members, {o.profile}, "
-        + (o.persistence if o.engine == "redis" else f"{o.durability}, {o.takeover}"))
+    mode = {"postgresql": o.durability, "redis": o.persistence, "rabbitmq": "quorum queues"}[o.engine]
+    say(f"{o.engine}, seed {o.seed}, {f'{o.rounds} rounds' if o.rounds else f'{o.minutes:g} minutes'}, {o.members} members, {o.profile}, {mode}"
+        + (f", {o.takeover}" if o.engine == "postgresql" else ""))
     run = Run(o)
     try:
         with inside(run.cluster.switch.pid):
             run.all_rounds()
         say("done")
         if o.write_docs:
-            torture_report.write(" ".join([o.engine, o.persistence if o.engine == "redis" else o.durability]), run.entry())
+            torture_report.write(f"{o.engine} {mode}", run.entry())
         return 0
     except Failure as failure:
         run.keep(failure)

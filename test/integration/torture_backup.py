@@ -4,23 +4,29 @@ A life is drawn from the seed: numbered writes, tables that come and go, full an
 loss, restores in place, changed keys, retention, a storage that is slow, full or away, objects that vanish. Then `status` must have no warning
 and name a range that reaches the present. Seconds of that range are restored with the present key alone, seconds of each range of `backup list`
 and the newest state into a directory, and one of them as a new cluster, which must become healthy, archive and survive a failover.
-The run ends at the first violation; it keeps the logs and prints the command that repeats that life.
+A life ends at its first violation; the run keeps its logs, prints the command that repeats it, and goes on with the others.
 
 MAINSTAY_PG_BIN names another PostgreSQL's programs than Debian's; incremental backups need 17 or later.
 """
 import argparse
+import collections
+import functools
+import multiprocessing
 import os
 import random
 import shlex
+import signal
 import subprocess
 import time
+import traceback
 
-import procs
+import psycopg2
 import torture_report
 from base import save_logs
 from harness import PG_BIN, Failure
 from torture_backup_life import Living
 from torture_backup_plan import draw_life
+from workload import Late
 
 
 def parse(argv):
@@ -28,6 +34,7 @@ def parse(argv):
     p.add_argument("--lives", type=int, default=10)
     p.add_argument("--seed", type=int, default=int(time.time()))
     p.add_argument("--first", type=int, default=1, metavar="N", help="begin with life N of the seed")
+    p.add_argument("--jobs", type=int, default=1, metavar="N", help="so many lives at a time; two for each core keep it busy")
     p.add_argument("--without", default=(), type=lambda text: tuple(text.split(",")), metavar="STEP,...", help="leave these out")
     p.add_argument("--released", metavar="DIR", help="build/release of a released version: every fourth life begins with it and is upgraded")
     p.add_argument("--schedule", action="store_true", help="print the lives and do nothing")
@@ -43,20 +50,21 @@ def command(o, first, lives):
                                 *(["--without", ",".join(o.without)] if o.without else []), *(["--released", "DIR"] if o.released else [])]))
 
 
-def live(life, o, say):
-    """The finished Living; None after a violation."""
-    living = Living(life, o, say)
+def live(o, say, life):
+    """What it counted; None after a violation."""
+    say(f"life {life}")
+    living = Living(life, o, lambda text: say(f"life {life.number}: {text}"))
     try:
         living.begin()
         for step in life.steps:
             living.play(*step)
         living.judge(random.Random(f"judge/{o.seed}/{life.number}"))
-        return living
-    except (Failure, subprocess.TimeoutExpired) as failure:
+        return {"lives": 1, "upgraded": int(living.released), "steps": len(life.steps), "restores": living.restores}
+    except (Failure, subprocess.TimeoutExpired, psycopg2.Error, Late) as failure:
         folder = os.path.abspath(os.path.join(o.logs, f"backup-{o.seed}-{life.number}"))
         save_logs(living.c, folder)
         with open(os.path.join(folder, "failure.txt"), "w", encoding="utf-8") as f:
-            f.write("\n".join([str(life), str(failure), getattr(failure, "cluster", ""), "objects:", *sorted(living.c.storage.storage.objects), ""]))
+            f.write("\n".join([str(life), traceback.format_exc(), getattr(failure, "cluster", ""), "objects:", *sorted(living.c.storage.storage.objects), ""]))
         say(f"FAILED in life {life.number} of seed {o.seed}: " + str(failure).split("\n--- ", maxsplit=1)[0])
         say(f"logs: {folder}\nagain: {command(o, life.number, 1)}")
         return None
@@ -70,22 +78,19 @@ def main(argv, say):
     if o.schedule:
         print(*lives, sep="\n")
         return 0
-    procs.unwind_on_signals()
     version = subprocess.run([os.path.join(PG_BIN, "postgres"), "--version"], capture_output=True, text=True, timeout=30, check=True).stdout.split()[2]
     say(f"backups of PostgreSQL {version}, seed {o.seed}, {o.lives} lives")
-    entry = {"command": command(o, o.first, o.lives), "version": version, "lives": 0, "steps": 0, "restores": 0}
-    try:
-        for life in lives:
-            say(f"life {life}")
-            living = live(life, o, say)
-            if living is None:
-                return 1
-            for key, more in (("lives", 1), ("steps", len(life.steps)), ("restores", living.restores)):
-                entry[key] += more
-            say(f"{entry['lives']} lives, {entry['restores']} restores, no violation")
-    except (KeyboardInterrupt, procs.Interrupted):
-        say("stopped; nothing wrong so far")
-        return 0
-    if o.write_docs:
-        torture_report.write(f"backup {version.split('.')[0]}", entry)
-    return 0
+    counts, violations = collections.Counter(), 0
+    # A process for each life: its storage and its client are threads. However it ends, its janitor removes the cluster.
+    with multiprocessing.Pool(o.jobs, signal.signal, (signal.SIGINT, signal.SIG_IGN), maxtasksperchild=1) as pool:
+        try:
+            for counted in pool.imap_unordered(functools.partial(live, o, say), lives):
+                counts.update(counted)
+                violations += counted is None
+                say(f"{counts['lives']} lives and {counts['restores']} restores were right, {violations} lives were not")
+        except KeyboardInterrupt:
+            say("stopped")
+            return int(violations > 0)
+    if o.write_docs and not violations:
+        torture_report.write(f"backup {version.split('.')[0]}", {"command": command(o, o.first, o.lives), "version": version, **counts})
+    return int(violations > 0)

@@ -34,6 +34,31 @@ def contents(server):
     return {row[0] for row in server.sql(CONTENTS)}
 
 
+class LifeCluster(ArchivingCluster):
+    """Asks the servers only once their agents say yes: a new session for each look would take half of a life's CPU."""
+    def __init__(self, **options):
+        super().__init__(3, profile="fast", interval="24h", **options)
+
+    def primary(self):
+        m = self.announced_primary()
+        return m if m and m.accepts_writes() else None
+
+    def announced_whole(self, timeout):
+        """The primary, once it says that both standbys stream and that one of them may take over."""
+        def whole():
+            for m in self.members:
+                s = (m.status() if m.running() else None) or {}
+                streaming = [r for r in (s.get("database") or {}).get("replicas", []) if r["state"] == "streaming"]
+                if s.get("role") == "primary" and s["database"].get("writable") and len(streaming) == 2 and s["durability"].get("voters"):
+                    return m
+            return None
+        return self.wait("a primary with two standbys", whole, timeout, 0.3)
+
+    def wait_ready(self, timeout=120, members=None, sync=None):
+        self.announced_whole(timeout)
+        return super().wait_ready(timeout, members, sync)
+
+
 class Writer:
     """Numbered rows, at whichever member takes them, until it is told to rest."""
     def __init__(self, cluster, model):
@@ -44,7 +69,7 @@ class Writer:
 
     def run(self):
         session, number = None, 0
-        while not self.ended.wait(0.02):
+        while not self.ended.wait(0.1 if session else 0.2):
             with self.rest:
                 number += 1
                 try:
@@ -66,8 +91,9 @@ class Living:
     """Each name of torture_backup_plan.STEPS is a method, which takes a random.Random."""
     def __init__(self, life, o, say):
         self.life, self.o, self.say = life, o, say
-        released = any(name == "upgrade" for name, _ in life.steps)
-        self.c = ArchivingCluster(3, profile="fast", interval="24h", build=o.released if released else o.build)
+        self.released = any(name == "upgrade" for name, _ in life.steps)
+        self.c = LifeCluster(build=o.released if self.released else o.build)
+        self.c.overrides["postgresql/initdb"] = ["--locale=C.UTF-8", "--encoding=UTF8", f"--wal-segsize={life.segment_mb}"]
         self.model, self.writer, self.tables, self.made = Model(), None, [], 0
         self.keys = self.c.folder("age")
         self.all_keys, self.present_key = os.path.join(self.keys, "all"), os.path.join(self.keys, "present")
@@ -101,7 +127,7 @@ class Living:
 
     # ---- what Mainstay says ----
     def ready(self):
-        return self.c.wait_ready(self.o.heal, self.c.members)
+        return self.c.announced_whole(self.o.heal)
 
     def listed(self, member=None):
         return json.loads((member or self.ready()).archive("backup", "list", "-o", "json").stdout)["archives"]
@@ -113,16 +139,21 @@ class Living:
         """Waits until `status` has no warning and names a range that reaches the present, the same as `backup list`. Returns it."""
         c, now, seen = cluster or self.c, time.time(), {}
 
-        def named():
-            primary = c.wait_ready(self.o.heal, c.members)
-            status = json.loads(primary.ctl("status", "--check=all", "-o", "json", check=False).stdout)
+        def claim_of(status):
             archive = status.get("archive") or {}
             # A gap that is over is told for a day.
-            seen.update(archive=archive, troubles=status["warnings"] + [risk for risk in status["risks"] if "has a gap" not in risk])
-            if seen["troubles"] or archive.get("backing_up") or not archive.get("restorable_from") or to_time(archive["restorable_to"]) < now:
+            seen.update(archive=archive, troubles=status.get("warnings", []) + [risk for risk in status.get("risks", []) if "has a gap" not in risk])
+            if seen["troubles"] or archive.get("backing_up") or not archive.get("restorable_to"):
                 return None
-            claim = to_time(archive["restorable_from"]), to_time(archive["restorable_to"])
-            seen["listed"] = [r for a in self.listed(primary) if a["archive"] == archive["id"] for r in a["ranges"]]
+            first, last = to_time(archive["restorable_from"]), to_time(archive["restorable_to"])
+            return (first, last) if last >= max(first, now) else None
+
+        def named():
+            primary = c.announced_whole(self.o.heal)
+            claim = claim_of(primary.status() or {}) and claim_of(json.loads(primary.ctl("status", "--check=all", "-o", "json", check=False).stdout))
+            if not claim:
+                return None
+            seen["listed"] = [r for a in self.listed(primary) if a["archive"] == seen["archive"]["id"] for r in a["ranges"]]
             return claim if any(to_time(r["from"]) <= claim[0] and now <= to_time(r["to"]) for r in seen["listed"]) else None
         try:
             return c.wait("status is content with the archive", named, self.o.heal, 0.5)
@@ -163,7 +194,7 @@ class Living:
         for m in self.c.members:
             m.kill_all()
         self.writer.ended.set()
-        with ArchivingCluster(3, profile="fast", interval="24h", name="next", build=self.o.build, overrides=source) as fresh:
+        with LifeCluster(name="next", build=self.o.build, overrides=source) as fresh:
             try:
                 first = fresh.start().wait_ready(self.o.heal)
                 has = contents(first)
@@ -194,10 +225,10 @@ class Living:
 
     # ---- steps ----
     def play(self, name, number):
-        self.say(f"  {name}")
+        self.say(name)
         getattr(self, name)(random.Random(number))
-        self.ready()
-        self.writer.writes(40, self.o.heal)
+        self.c.wait_ready(self.o.heal, self.c.members)
+        self.writer.writes(10, self.o.heal)
 
     def ddl(self, rng):
         drops = self.tables and rng.random() < 0.4
@@ -234,7 +265,7 @@ class Living:
         others = [m for m in self.c.members if m is not old]
         for m in others:
             m.kill_all()
-        self.writer.writes(60, self.o.heal)
+        self.writer.writes(12, self.o.heal)
         if rng.random() < 0.5:
             old.archive("backup")
         if rng.random() < 0.7:
@@ -288,9 +319,9 @@ class Living:
         """Some seconds of writes, and sometimes another primary, while the storage treats each request so."""
         self.c.storage.storage.before = before
         try:
-            self.writer.writes(80, self.o.heal)
+            self.writer.writes(16, self.o.heal)
             rng.choice((self.ddl, self.switchover, self.failover))(rng)
-            self.writer.writes(40, self.o.heal)
+            self.writer.writes(8, self.o.heal)
         finally:
             self.c.storage.storage.before = lambda _verb, _path: None
 
@@ -317,7 +348,7 @@ class Living:
             gone = names if kind == "/base/" else [rng.choice(names)]
             for name in gone:
                 del storage.objects[name]
-        self.say(f"    {gone[0]}" + (f" and {len(gone) - 1} more" if len(gone) > 1 else ""))
+        self.say(f"gone: {gone[0]}" + (f" and {len(gone) - 1} more" if len(gone) > 1 else ""))
         self.look_again()
 
     def look_again(self):

@@ -18,10 +18,11 @@ SLACK = 0.003
 class Life:
     number: int
     encrypted: bool
+    segment_mb: int  # small segments end more often within a life
     steps: tuple  # (name, a number from which the step draws its details)
 
     def __str__(self) -> str:
-        return f"{self.number}: {'encrypted' if self.encrypted else 'plain'}; " + ", ".join(name for name, _ in self.steps)
+        return f"{self.number}: {'encrypted' if self.encrypted else 'plain'}, segments of {self.segment_mb} MB; " + ", ".join(name for name, _ in self.steps)
 
 
 def draw_life(seed: int, number: int, without: tuple = (), upgrades: bool = False) -> Life:
@@ -33,7 +34,7 @@ def draw_life(seed: int, number: int, without: tuple = (), upgrades: bool = Fals
     steps = [(name, rng.randrange(1 << 30)) for name in names]
     if upgrades and number % 4 == 0:
         steps = [(name, rng.randrange(1 << 30)) for name in (*rng.sample(BEFORE_UPGRADE, 2), "upgrade")] + steps
-    return Life(number, encrypted, tuple(steps))
+    return Life(number, encrypted, rng.choice((1, 1, 1, 16)), tuple(steps))
 
 
 @dataclass

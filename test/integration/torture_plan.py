@@ -19,9 +19,14 @@ BEFORE = {
     "postgresql": {"still_network": 4, "replay_paused": 4, "report": 3, "far_behind": 1, "parameter": 2, "max_connections": 1,
                    "durability_changed": 2},
     "redis": {"still_network": 4, "parameter": 2, "appendonly": 2},
+    "rabbitmq": {"still_network": 4, "memory_alarm": 3},
 }
 # Rounds that hit everybody.
-SCENES = {"postgresql": {"faults": 64, "power_cut": 24, "accept_loss": 12}, "redis": {"faults": 70, "power_cut": 20, "accept_loss": 10}}
+SCENES = {"postgresql": {"faults": 64, "power_cut": 24, "accept_loss": 12}, "redis": {"faults": 70, "power_cut": 20, "accept_loss": 10},
+          "rabbitmq": {"faults": 85, "power_cut": 15}}
+# RabbitMQ has no primary, and its lock is only for the maintenance. Its nodes notice a silent peer after 5 to 15 s.
+NOT_FOR = {"rabbitmq": ("switchover", "reinit", "cut_lock")}
+SLOWER = {"rabbitmq": 5}
 
 
 @dataclass(frozen=True)
@@ -97,6 +102,7 @@ def split(rng: random.Random, engine: str, members: str, without: tuple) -> list
 
 def draw(engine: str, seed: int, number: int, members: str = "abc", without: tuple = ()) -> Round:
     rng = random.Random(f"{seed}/{number}")
+    without += NOT_FOR.get(engine, ())
     scene = choose(rng, SCENES[engine], without) if len(members) > 1 else "faults"
     if scene == "power_cut":
         primary_last = rng.random() < 0.4
@@ -114,4 +120,4 @@ def draw(engine: str, seed: int, number: int, members: str = "abc", without: tup
         on = "leader" if rng.random() < 0.5 else rng.choice(roles(members))
         if what:
             steps.append(Step(what, on, {}, rng.choice((0, 0.2, 1))))
-    return Round(number, tuple(steps), rng.choice((0.3, 0.3, 1, 1, 2, 5)))
+    return Round(number, tuple(steps), rng.choice((0.3, 0.3, 1, 1, 2, 5)) * SLOWER.get(engine, 1))

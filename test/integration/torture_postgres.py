@@ -154,8 +154,9 @@ class Postgres:
         return (("mainstay_rows", list(load.write_acks)), ("mainstay_probe", list(load.probe_acks) + list(load.fresh_acks)))
 
     # ---- judgement ----
-    def contradict(self, primary, synchronous):
-        """What a new client finds wrong with a green status that names these members; "": nothing."""
+    def contradict(self, status):
+        """What a new client finds wrong with this green status; "": nothing."""
+        primary, synchronous = self.cluster[status["leader"]], {m["name"] for m in status["members"] if m.get("sync")}
         try:
             primary.sql("SELECT txid_current(), pg_logical_emit_message(true, 'torture', '')", timeout=5)
         except (psycopg2.Error, Late) as error:

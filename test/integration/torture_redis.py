@@ -194,8 +194,9 @@ class Redis:
             self.parameter(None, o, ({"appendonly": "yes"}, {"appendonly": "no"}))
 
     # ---- judgement ----
-    def contradict(self, primary, _synchronous):
-        """What a new client finds wrong with a green status that names this primary; "": nothing."""
+    def contradict(self, status):
+        """What a new client finds wrong with this green status; "": nothing."""
+        primary = self.cluster[status["leader"]]
         try:
             primary.ask("SET", "status:green", now_ns(), timeout=5)
             return ""

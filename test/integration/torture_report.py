@@ -12,15 +12,15 @@ BEGIN, END = "<!-- torture: begin (written by ./dev torture --write-docs) -->", 
 
 
 def table(entries):
-    text = [BEGIN, "| command | rounds | acknowledged | lost | given up | outage of a fault, median / worst |",
-            "|---|---|---|---|---|---|"]
+    text = [BEGIN, "| command | rounds | acknowledged | lost | given up | green statuses, all true | outage of a fault, median / worst |",
+            "|---|---|---|---|---|---|---|"]
     ordered = sorted(entries.values(), key=lambda e: e["command"])
     for e in (e for e in ordered if "rounds" in e):
-        text.append(f"| `{e['command']}` | {e['rounds']:,} | {e['acknowledged']:,} | {e['lost']:,} | {e['given_up']:,} | "
+        text.append(f"| `{e['command']}` | {e['rounds']:,} | {e['acknowledged']:,} | {e['lost']:,} | {e['given_up']:,} | {e['green']:,} | "
                     f"{e['median_s']:.2f} / {e['worst_s']:.1f} s |")
     if backups := [e for e in ordered if "lives" in e]:
-        text += ["", "| command | PostgreSQL | lives | steps | restores, all right |", "|---|---|---|---|---|"]
-        text += [f"| `{e['command']}` | {e['version']} | {e['lives']:,} | {e['steps']:,} | {e['restores']:,} |" for e in backups]
+        text += ["", "| command | PostgreSQL | lives | begun by `09a8e5b7` | steps | restores, all right |", "|---|---|---|---|---|---|"]
+        text += [f"| `{e['command']}` | {e['version']} | {e['lives']:,} | {e['upgraded']:,} | {e['steps']:,} | {e['restores']:,} |" for e in backups]
     return "\n".join([*text, END])
 
 
