@@ -33,12 +33,17 @@ void MakePlainEnvironment(char** environ_in, Options* o) {
                                       "PGTZ=",
                                       "PGUSER=",
                                       "PG_COLOR"};
+  // These only tighten TLS, and are the way to make replication check the primary's certificate.
+  constexpr const char* kStricterTls[] = {
+      "PGSSLMODE=require", "PGSSLMODE=verify-",        "PGREQUIRESSL=1",          "PGSSLROOTCERT=",
+      "PGSSLCRL",          "PGSSLMINPROTOCOLVERSION=", "PGCHANNELBINDING=require"};
   static char home[600], path[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
   bool have_path = false;
   for (char** e = environ_in; *e != nullptr; ++e) {
     bool good = false;
     for (const char* p : kPrefixes) good = good || strncmp(*e, p, strlen(p)) == 0;
     for (const char* p : kRefused) good = good && strncmp(*e, p, strlen(p)) != 0;
+    for (const char* p : kStricterTls) good = good || strncmp(*e, p, strlen(p)) == 0;
     if (!good || o->env_count + 4 > kMaxEnv) continue;
     have_path = have_path || strncmp(*e, "PATH=", 5) == 0;
     o->env[o->env_count++] = *e;

@@ -10,13 +10,26 @@
 #include "absl/strings/string_view.h"
 
 namespace mainstay::engine::postgres {
+namespace {
+
+// Unlike the shim's list (agent/shim/environment.cc) without PGCHANNELBINDING, which the agent's sessions on the
+// unix socket could not satisfy.
+bool OnlyTightensTls(absl::string_view entry) {
+  for (const char* prefix : {"PGSSLMODE=require", "PGSSLMODE=verify-", "PGREQUIRESSL=1",
+                             "PGSSLROOTCERT=", "PGSSLCRL", "PGSSLMINPROTOCOLVERSION="}) {
+    if (absl::StartsWith(entry, prefix)) return true;
+  }
+  return false;
+}
+
+}  // namespace
 
 // By prefix, because each release of libpq adds variables. None of them begins with "PG_".
 void ClearLibpqEnvironment() {
   std::vector<std::string> names;
   for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
     const absl::string_view text = *entry;
-    if (absl::StartsWith(text, "PG") && !absl::StartsWith(text, "PG_"))
+    if (absl::StartsWith(text, "PG") && !absl::StartsWith(text, "PG_") && !OnlyTightensTls(text))
       names.emplace_back(text.substr(0, text.find('=')));
   }
   for (const std::string& name : names) unsetenv(name.c_str());

@@ -6,7 +6,8 @@
 
 namespace mainstay::engine::postgres {
 
-// Removes PGPASSWORD, PGHOST and all their like from this process. Call it before the first thread starts.
+// Removes PGPASSWORD, PGHOST and all their like from this process, except those that only tighten TLS,
+// such as PGSSLMODE=verify-full. Call it before the first thread starts.
 void ClearLibpqEnvironment();
 
 }  // namespace mainstay::engine::postgres

@@ -181,7 +181,8 @@ class Database(Case):
         s.process.kill()
         s.process.wait()
         s.spawn(env={"LANG": "C.UTF-8", "LC_ALL": "C", "TZ": "UTC", "PGTZ": "UTC", "PGPASSWORD": "secret", "LD_PRELOAD": "/x.so", "SECRET": "1",
-                     "PGSSLMODE": "require", "PGHOSTADDR": "127.0.0.9", "PGUSER": "app", "PGPORT": "1", "PGBACKREST_STANZA": "main",
+                     "PGSSLMODE": "verify-full", "PGSSLROOTCERT": "/ca.crt", "PGSSLMAXPROTOCOLVERSION": "TLSv1", "PGCHANNELBINDING": "disable",
+                     "PGHOSTADDR": "127.0.0.9", "PGUSER": "app", "PGPORT": "1", "PGBACKREST_STANZA": "main",
                      "PATH": os.environ["PATH"]})
         l = s.link()
         l.arm(now() + 60 * SEC, 1)
@@ -190,7 +191,7 @@ class Database(Case):
         wait_until(lambda: os.path.exists(seen))
         text = open(seen).read()
         env = {line[4:].split("=")[0] for line in text.splitlines() if line.startswith("env ")}
-        self.assertEqual(env, {"LANG", "LC_ALL", "TZ", "PGBACKREST_STANZA", "PATH", "HOME"})
+        self.assertEqual(env, {"LANG", "LC_ALL", "TZ", "PGSSLMODE", "PGSSLROOTCERT", "PGBACKREST_STANZA", "PATH", "HOME"})
         args = [line[4:] for line in text.splitlines() if line.startswith("arg ")]
         # By its whole name: initdb and postgres look for their files beside themselves.
         self.assertEqual(args, [os.path.join(self.bin, "postgres"), "-D", s.data, "-c", "port=7777", "-c", "listen_addresses=", "-c", "unix_socket_directories=" + s.volume])

@@ -15,5 +15,19 @@ TEST(LibpqEnvironment, OnlyItsVariablesAreRemoved) {
   EXPECT_STREQ(getenv("PG_MAJOR"), "18");
 }
 
+TEST(LibpqEnvironment, WhatTightensTlsStays) {
+  setenv("PGSSLROOTCERT", "/tls/ca.crt", 1);
+  for (const char* mode : {"require", "verify-ca", "verify-full"}) {
+    setenv("PGSSLMODE", mode, 1);
+    ClearLibpqEnvironment();
+    EXPECT_STREQ(getenv("PGSSLMODE"), mode);
+    EXPECT_STREQ(getenv("PGSSLROOTCERT"), "/tls/ca.crt");
+  }
+  setenv("PGSSLMODE", "disable", 1);
+  ClearLibpqEnvironment();
+  EXPECT_EQ(getenv("PGSSLMODE"), nullptr);
+  unsetenv("PGSSLROOTCERT");
+}
+
 }  // namespace
 }  // namespace mainstay::engine::postgres
