@@ -198,6 +198,7 @@ class Postgresql(Case):
             with self.subTest(reloaded=reloaded):
                 self.assertEqual(mark(*sets(reloaded)), before)
         for restarting in ({"postgresql.users.b.connectionLimit": 3}, {"postgresql.parameters.shared_buffers": "1GB"}, {"postgresql.parameters.Max_Connections": 10},
+                           {"postgresql.parameters.max_active_replication_origins": 20}, {"postgresql.parameters.max_repack_replication_slots": 2},
                            {"mainstay.election.profile": "fast"}, {"mainstay.syncCount": 2}, {"mainstay.log.format": "text"},
                            {"mainstay.audit.databaseLog": False}, {"mainstay.http.tls": True}):
             with self.subTest(restarting=restarting):
