@@ -54,6 +54,21 @@ bool HandleFenceRequest(Context& c, const AdminAsked& e) {
   return e.kind == AdminKind::kFence || e.kind == AdminKind::kUnfence;
 }
 
+// Accepts a request for which this member must take over, unless it never could.
+void AskForTakeover(Context& c, const AdminAsked& e, bool accept_loss) {
+  State& s = c.s;
+  if (s.memory.fenced || c.set().self.no_failover) {
+    c.out.push_back(AnswerAdmin{
+        e.id, AdminStatus::kRefused,
+        c.set().self.name + " is fenced or tagged no_failover: ask a member that is eligible as primary"});
+    return;
+  }
+  s.forced_until = c.now + LeaseWait(s) * 3;
+  s.forced_loss = accept_loss;
+  s.admin = e;
+  s.admin_deadline = s.forced_until;
+}
+
 }  // namespace
 
 void IngestAdmin(Context& c, const AdminAsked& e) {
@@ -88,25 +103,13 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
                c.set().self.name + " has no data, so it cannot become primary; see `mainstay status`");
         return;
       }
-      s.forced_until = c.now + LeaseWait(s) * 3;
-      s.forced_loss = e.force;
-      s.admin = e;
-      s.admin_deadline = s.forced_until;
+      AskForTakeover(c, e, e.force);
       return;
     }
     case AdminKind::kResume:
       // Paused with no primary: only a takeover can record the resume, once the lease has expired.
       if (!s.lead && Present(s) && s.view->paused && !PrimarySeen(c)) {
-        if (s.memory.fenced || c.set().self.no_failover) {
-          answer(AdminStatus::kRefused,
-                 c.set().self.name +
-                     " is fenced or tagged no_failover: ask a member that is eligible as primary");
-          return;
-        }
-        s.forced_until = c.now + LeaseWait(s) * 3;
-        s.forced_loss = false;
-        s.admin = e;
-        s.admin_deadline = s.forced_until;
+        AskForTakeover(c, e, false);
         return;
       }
       [[fallthrough]];

@@ -2,10 +2,38 @@
 // acquire.*, probation.*), or report that no member has data (replica.nobody).
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "lib/election/rows_internal.h"
 
 namespace mainstay::election {
+namespace {
+
+// --accept-loss gives up what missing members have, never what a running one has. That member knows nothing of
+// the request, so waiting for it would be in vain.
+void RefuseFailoverIfBehind(Context& c) {
+  State& s = c.s;
+  if (!AdminIs(s, AdminKind::kFailover) || !s.admin->force || !s.attempt.self_frozen) return;
+  if (s.attempt.cause != Cause::kForced && s.attempt.cause != Cause::kLost) return;
+  const auto log = [](const Position& p) { return std::pair(p.lineage, p.offset); };
+  Position newest = s.frozen_at;
+  Name ahead;
+  for (const FreezeAnswered& a : s.attempt.answers) {
+    if (!a.frozen || log(a.position) <= log(newest)) continue;
+    newest = a.position;
+    ahead = a.from;
+  }
+  if (ahead.empty()) return;
+  const Name& self = c.set().self.name;
+  s.forced_until = MonoTime();
+  s.forced_loss = false;
+  FinishAdminRequest(c, AdminStatus::kRefused,
+                     ahead + " is running and has newer data than " + self + ". Run `mainstay failover " +
+                         ahead + " --accept-loss`; or, to give up those data too, stop " + ahead +
+                         " and ask again");
+}
+
+}  // namespace
 
 bool LockChanged(const Context& c) {
   const State& s = c.s;
@@ -53,6 +81,7 @@ void ActYield(Context& c) {
   SetPhase(c, Phase::kReplica);
   s.next_attempt = c.now + c.set().freeze_wait;
   s.frozen_since = c.now;
+  RefuseFailoverIfBehind(c);
 }
 
 bool Blocked(const Context& c) { return DecideTakeover(c).choice == TakeoverDecision::kBlocked; }
@@ -75,6 +104,7 @@ void ActBlocked(Context& c) {
                                                   std::lower_bound(s.memory.known.begin(),
                                                                    s.memory.known.end(), c.set().self.name));
   s.must_read = true;
+  if (SyncMode(s)) RefuseFailoverIfBehind(c);  // of a member that is tagged no_failover
 }
 
 bool Won(const Context& c) { return StoreIdle(c.s) && c.s.lead; }

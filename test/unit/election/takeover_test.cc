@@ -101,6 +101,39 @@ TEST(Takeover, AMemberWithAFullVolumeGoesLast) {
   EXPECT_THAT(Decided(s, Frozen(999)), HasSubstr("candidate.take")) << "it has more";
 }
 
+AdminAsked AcceptingLoss() {
+  AdminAsked failover;
+  failover.id = "request-1";
+  failover.kind = AdminKind::kFailover;
+  failover.force = true;
+  return failover;
+}
+
+TEST(Takeover, AcceptingLossIsRefusedAtOnceIfARunningMemberIsAhead) {
+  State s = Candidate(Durability::kGuarded);
+  s.admin = AcceptingLoss();
+  s.admin_deadline = s.forced_until = kNow + seconds(20);
+  s.forced_loss = true;
+  s.attempt.cause = Cause::kForced;
+  EXPECT_THAT(Decided(s, Frozen(999)), HasSubstr("candidate.take"));
+  for (const bool no_failover : {false, true}) {
+    s.peers[0].report.self.no_failover = no_failover;
+    const Result r = Step(s, Frozen(1001), kNow);
+    ASSERT_NE(Answered(r), nullptr) << Decided(r);
+    EXPECT_EQ(Answered(r)->status, AdminStatus::kRefused);
+    EXPECT_THAT(Answered(r)->message, HasSubstr("c is running and has newer data than b"));
+    EXPECT_FALSE(r.state.forced_loss);
+  }
+}
+
+TEST(Takeover, AFencedMemberRefusesAFailoverAtOnce) {
+  State s = Candidate(Durability::kGuarded);
+  s.memory.fenced = true;
+  const Result r = Step(s, AcceptingLoss(), kNow);
+  ASSERT_NE(Answered(r), nullptr);
+  EXPECT_THAT(Answered(r)->message, HasSubstr("b is fenced"));
+}
+
 TEST(Takeover, TheLengthOfTheLogGoesFirst) {
   State s = Candidate(Durability::kGuarded);
   s.db.to_replay = 10'000 * kMB;
