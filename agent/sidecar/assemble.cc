@@ -20,6 +20,7 @@
 #include "lib/engine/redis/passwords.h"
 #include "lib/engine/redis/text/names.h"
 #include "lib/lease/kube/kube_store.h"
+#include "lib/shim/client.h"
 
 #ifndef MAINSTAY_VERSION
 #define MAINSTAY_VERSION "0"
@@ -283,6 +284,15 @@ absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(const Config& confi
   // no chart contains it.
   options.former_labels["app.kubernetes.io/instance"] = config.cluster;
   return lease::OpenKubeStore(client, std::move(options));
+}
+
+void BeginIncarnation(const Config& config, Incarnation* incarnation) {
+  if (config.engine == EngineKind::kFake) return;
+  shim::Client client(config.shim_socket);
+  const absl::StatusOr<shim::State> state = client.GetState(BootClock().Now() + std::chrono::seconds(1));
+  if (state.ok()) return incarnation->Begin(state->nonce);
+  Log(LogLevel::kInfo, "agent", "the shim does not answer yet: starting as a new incarnation",
+      {{"error", state.status()}});
 }
 
 std::string HomeOf(const Config& config, const kube::Client* client) {

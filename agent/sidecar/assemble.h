@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
 #include "agent/driver/driver.h"
+#include "agent/driver/incarnation.h"
 #include "agent/driver/role_publisher.h"
 #include "lib/audit/database_log.h"
 #include "lib/engine/redis/metrics_session.h"
@@ -47,6 +48,9 @@ absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(
 // What tells this cluster from a copy of it: NAMESPACE/NAME of its lock. "" if `client` is null.
 std::string HomeOf(const Config& config, const kube::Client* client);
 std::unique_ptr<LabelPublisher> BuildLabelPublisher(const Config& config, kube::Client* client);
+
+// Continues the incarnation of the shim, if one answers within a second.
+void BeginIncarnation(const Config& config, Incarnation* incarnation);
 
 // Peer addresses of the members that the configuration names.
 std::map<election::Name, std::string> ConfiguredPeers(const Config& config);

@@ -53,7 +53,8 @@ absl::Status CopyGuard::Load(const Config& config) {
   if (!origin.ok())
     return absl::DataLossError(absl::StrCat(OriginFile(config), " is damaged: ", origin.status().message()));
   origin_->Remember(*origin);
-  saved_ = *origin;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  files_.origin = *origin;
   return absl::OkStatus();
 }
 
@@ -64,19 +65,55 @@ Config CopyGuard::ForBackups(Config config) const {
   return config;
 }
 
+bool CopyGuard::Refresh(const Config& config, Config* for_backups) const {
+  const std::string url = WhyNoBackups(config).empty() ? config.backup.url : "";
+  return std::exchange(for_backups->backup.url, url) != url;
+}
+
+CopyGuard::Files CopyGuard::files() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return files_;
+}
+
+void CopyGuard::SaveOn(Worker* worker, const Config& config) {
+  const Files known = files();
+  const bool moved = origin_->Recorded() && origin_->Current() != known.origin;
+  if (known.written.ok() && !moved && WhyNoBackups(config) == known.note) return;
+  worker->Run(
+      [self = shared_from_this(), config] { self->Save(config).IgnoreError(); });  // AddWarnings has it
+}
+
 absl::Status CopyGuard::Save(const Config& config) {
-  if (std::string why = WhyNoBackups(config); why != noted_) {
+  Files known = files();
+  known.written = Write(config, &known);
+  const std::lock_guard<std::mutex> lock(mutex_);
+  files_ = known;
+  return known.written;
+}
+
+void CopyGuard::AddWarnings(const Config& config, std::vector<std::string>* warnings) const {
+  if (std::string why = WhyNoBackups(config); !why.empty()) warnings->push_back(std::move(why));
+  if (const absl::Status written = files().written; !written.ok()) {
+    warnings->push_back(
+        absl::StrCat("This member cannot note on its volume which cluster it belongs to, so a copy could "
+                     "write into the original's backups: ",
+                     written.message(), ". Check the volume; the agent keeps trying."));
+  }
+}
+
+absl::Status CopyGuard::Write(const Config& config, Files* known) const {
+  if (std::string why = WhyNoBackups(config); why != known->note) {
     MAINSTAY_RETURN_IF_ERROR(NoteNoBackups(config, why));
-    noted_ = std::move(why);
+    known->note = std::move(why);
   }
   const lease::Origin origin = origin_->Current();
-  if (!origin_->Recorded() || origin == saved_ || StateDir(config).empty()) return absl::OkStatus();
+  if (!origin_->Recorded() || origin == known->origin || StateDir(config).empty()) return absl::OkStatus();
   const Json json = {{"home", origin.home},
                      {"backups", origin.backups},
                      {"copy_of", origin.copy_of},
                      {"copy_of_backups", origin.copy_of_backups}};
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(OriginFile(config), DumpJson(json)));
-  saved_ = origin;
+  known->origin = origin;
   return absl::OkStatus();
 }
 

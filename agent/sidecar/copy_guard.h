@@ -11,16 +11,19 @@
 
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "agent/config/config.h"
+#include "agent/driver/worker.h"
 #include "lib/lease/kube/lock_origin.h"
 
 namespace mainstay::agent {
 
-class CopyGuard {
+class CopyGuard : public std::enable_shared_from_this<CopyGuard> {
  public:
   // `home`: HomeOf. `changed` is called on any thread when the lock says something new.
   CopyGuard(std::string home, std::function<void()> changed);
@@ -34,13 +37,28 @@ class CopyGuard {
   std::string WhyNoBackups(const Config& config) const;
   // `config`, but without `backup.url` if the cluster must not write there.
   Config ForBackups(Config config) const;
+  // Brings `backup.url` of an earlier ForBackups up to date with the lock. True if it changed.
+  bool Refresh(const Config& config, Config* for_backups) const;
   // Writes the files if they are out of date. Blocks: for one worker thread.
   absl::Status Save(const Config& config);
+  // Has `worker` do that, if there is anything to write. Only for a guard that a shared_ptr owns.
+  void SaveOn(Worker* worker, const Config& config);
+  // Appends WhyNoBackups, and the failure of the last Save.
+  void AddWarnings(const Config& config, std::vector<std::string>* warnings) const;
 
  private:
+  // What the files contain, and how the last attempt to write them ended.
+  struct Files {
+    std::optional<lease::Origin> origin;
+    std::optional<std::string> note;
+    absl::Status written;
+  };
+  Files files() const;
+  absl::Status Write(const Config& config, Files* known) const;
+
   const std::shared_ptr<lease::LockOrigin> origin_;
-  std::optional<lease::Origin> saved_;
-  std::optional<std::string> noted_;
+  mutable std::mutex mutex_;  // guards files_; never held while the volume is used
+  Files files_;
 };
 
 // RabbitMQ's node names contain the namespace, and its data cannot be renamed. A copy's broker would connect

@@ -60,7 +60,6 @@ class Sidecar {
 
  private:
   absl::StatusOr<election::PersistentState> LoadPersistentState();
-  void BeginIncarnation();
   absl::Status BuildLock();
   void CheckOrigin();
   void CheckResources();
@@ -130,15 +129,6 @@ absl::StatusOr<election::PersistentState> Sidecar::LoadPersistentState() {
   }
 }
 
-void Sidecar::BeginIncarnation() {
-  if (config_.engine == EngineKind::kFake) return;
-  shim::Client client(config_.shim_socket);
-  const absl::StatusOr<shim::State> state = client.GetState(loop_.Now() + seconds(1));
-  if (state.ok()) return incarnation_.Begin(state->nonce);
-  Log(mainstay::LogLevel::kInfo, "agent", "the shim does not answer yet: starting as a new incarnation",
-      {{"error", state.status()}});
-}
-
 absl::Status Sidecar::BuildLock() {
   if (config_.lock != LockKind::kFile) {
     MAINSTAY_ASSIGN_OR_RETURN(kube_, BuildKubeClient(config_));
@@ -147,9 +137,7 @@ absl::Status Sidecar::BuildLock() {
                                             [this] { loop_.Post([this] { CheckOrigin(); }); });
   if (config_.lock == LockKind::kFile) {
     publisher_ = std::make_unique<NoRolePublisher>();
-    absl::StatusOr<std::unique_ptr<lease::FileStore>> store = lease::FileStore::Open(config_.lock_path);
-    if (!store.ok()) return store.status();
-    store_ = *std::move(store);
+    MAINSTAY_ASSIGN_OR_RETURN(store_, lease::FileStore::Open(config_.lock_path));
     return absl::OkStatus();
   }
   MAINSTAY_ASSIGN_OR_RETURN(store_, BuildKubeStore(config_, kube_.get(), copy_guard_->origin()));
@@ -167,20 +155,17 @@ absl::Status Sidecar::Build() {
     Log(mainstay::LogLevel::kWarn, "agent", "only the lock can tell whether this is a copy",
         {{"error", read}});
   backup_config_ = copy_guard_->ForBackups(config_);
-  absl::StatusOr<BuiltEngine> engine = BuildEngine(backup_config_, outputs_->audit());
-  if (!engine.ok()) return engine.status();
-  engine_ = *std::move(engine);
+  MAINSTAY_ASSIGN_OR_RETURN(engine_, BuildEngine(backup_config_, outputs_->audit()));
   outputs_->WatchRedisLogs(config_, engine_.own_kills);
   outputs_->WatchLog(engine_.log_line);
-  absl::StatusOr<election::PersistentState> memory = LoadPersistentState();
-  if (!memory.ok()) return memory.status();
+  MAINSTAY_ASSIGN_OR_RETURN(election::PersistentState memory, LoadPersistentState());
   store_worker_ = std::make_unique<ThreadWorker>("store", 4);
   engine_worker_ = std::make_unique<ThreadWorker>("engine", 2);
   volume_worker_ = std::make_unique<ThreadWorker>("volume", 2);
   fence_ = std::make_unique<FenceKeeper>(io_, &loop_, config_.shim_socket);
   MAINSTAY_ASSIGN_OR_RETURN(tls_, OpenTls(config_));
   peers_ = std::make_unique<RpcPeerLink>(&loop_, config_.cluster, HomeOf(config_, kube_.get()), tls_);
-  BeginIncarnation();
+  BeginIncarnation(config_, &incarnation_);
   DriverParts parts;
   parts.loop = &loop_;
   parts.store_worker = store_worker_.get();
@@ -193,7 +178,7 @@ absl::Status Sidecar::Build() {
   parts.instruments = &instruments_;
   parts.audit = outputs_->audit();
   driver_ =
-      std::make_unique<Driver>(BuildDriverOptions(config_, incarnation_.id()), parts, *std::move(memory));
+      std::make_unique<Driver>(BuildDriverOptions(config_, incarnation_.id()), parts, std::move(memory));
   driver_->SetReload([this] { return Reload(); });
   api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
   if (engine_.attach) engine_.attach(api_.get());
@@ -236,17 +221,12 @@ int Sidecar::Run() {
 
 // Stops or resumes the backups when the lock says that this cluster is a copy, or no longer does.
 void Sidecar::CheckOrigin() {
-  if (Config next = copy_guard_->ForBackups(config_); next.backup.url != backup_config_.backup.url) {
-    backup_config_ = std::move(next);
+  if (copy_guard_->Refresh(config_, &backup_config_)) {
     if (backups_ != nullptr) backups_->Reconfigure();
     ReloadAs("lock", "the lock");  // the database drops the archive's slot, or keeps one again
   }
   PublishResourceWarnings();
-  volume_worker_->Run([guard = copy_guard_, config = config_] {
-    if (const absl::Status saved = guard->Save(config); !saved.ok())
-      Log(mainstay::LogLevel::kWarn, "agent", "cannot note the cluster's origin; retrying",
-          {{"error", saved}});
-  });
+  copy_guard_->SaveOn(volume_worker_.get(), config_);
 }
 
 void Sidecar::CheckResources() {
@@ -266,7 +246,7 @@ void Sidecar::CheckResources() {
 void Sidecar::PublishResourceWarnings() {
   std::vector<std::string> all = resource_warnings_;
   if (sentinel_ != nullptr && !sentinel_->warning().empty()) all.push_back(sentinel_->warning());
-  if (std::string why = copy_guard_->WhyNoBackups(config_); !why.empty()) all.push_back(std::move(why));
+  copy_guard_->AddWarnings(config_, &all);
   driver_->SetResourceWarnings(std::move(all), room_);
 }
 

@@ -74,6 +74,34 @@ TEST_F(Volume, ADamagedFileIsNamedAndWrittenAgain) {
   EXPECT_TRUE(guard.Load(config).ok());
 }
 
+TEST_F(Volume, AFailureToSaveIsAWarningUntilItWorksAndThenNothingIsWritten) {
+  struct AtOnce : Worker {
+    bool Run(std::function<void()> job) override {
+      ++jobs;
+      job();
+      return true;
+    }
+    int jobs = 0;
+  } worker;
+  Config config = BackingUpTo("s3://bucket/db");
+  config.state_dir = dir_ + "/later";
+  const auto guard = std::make_shared<CopyGuard>("db/pg-mainstay", nullptr);
+  Json lock;
+  guard->origin()->Stamp(&lock);
+  guard->origin()->See(lock);
+  const auto warnings = [&] {
+    guard->SaveOn(&worker, config);
+    std::vector<std::string> out;
+    guard->AddWarnings(config, &out);
+    return out;
+  };
+  EXPECT_THAT(warnings(), ::testing::ElementsAre(::testing::HasSubstr("cannot note on its volume")));
+  std::filesystem::create_directory(config.state_dir);
+  EXPECT_THAT(warnings(), ::testing::IsEmpty());
+  EXPECT_THAT(warnings(), ::testing::IsEmpty());
+  EXPECT_EQ(worker.jobs, 2);
+}
+
 TEST(CopyGuard, ABrokerWithTheNodeNameOfAnotherNamespaceIsNotStarted) {
   for (const char* node :
        {"rabbit@a", "rabbit@mq.example.org", "rabbit@a.b.example.org", "rabbit@mq-0.mq.db.svc"})
