@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "agent/config/no_backups.h"
 #include "agent/config/schema.h"
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/backup_user.h"
@@ -60,6 +61,17 @@ absl::StatusOr<backup::Drill::Options> DrillOptions(const BackupFlags& flags, co
       out.recipients,
       backup::ParseRecipients(archive.config ? archive.config->backup.recipients : flags.recipients));
   return out;
+}
+
+// A drill writes its result and its dump to the storage, and expires dumps. The chart's CronJob has no access to
+// the lock, but a restored one runs in another namespace than it was rendered for.
+absl::Status CheckJobIsNoCopy(const Program& program) {
+  const std::string release = Getenv(program, "DRILL_RELEASE_NAMESPACE");
+  const std::string pod = Getenv(program, "DRILL_POD_NAMESPACE");
+  if (release.empty() || pod.empty() || release == pod) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this job in the namespace ", pod, " is a copy of the one in ", release,
+      ", and would write into that cluster's backups. Run `helm upgrade` here with a backup.url of its own"));
 }
 
 std::string DescribeDrill(const backup::DrillResult& r) {
@@ -120,8 +132,13 @@ void AddDrillVerb(CLI::App* backup, BackupFlags* f, CommonFlags* common, std::st
 }
 
 int RunDrill(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
+  if (const absl::Status job = CheckJobIsNoCopy(program); !job.ok()) return FailVerb(kVerb, job, program);
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
   if (!archive.ok()) return FailVerb(kVerb, archive.status(), program);
+  if (archive->config && flags.url.empty()) {
+    if (const absl::Status may = agent::CheckMayBackUp(*archive->config); !may.ok())
+      return FailVerb(kVerb, may, program);
+  }
   if (const absl::Status user = CheckUserOfDrill(*archive); !user.ok()) return FailVerb(kVerb, user, program);
   absl::StatusOr<backup::Drill::Options> options = DrillOptions(flags, *archive);
   if (!options.ok()) return FailVerb(kVerb, options.status(), program);

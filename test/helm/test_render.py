@@ -109,6 +109,7 @@ class Postgresql(Case):
         command = by_name(spec["containers"], "drill")["command"]
         self.assertIn("--check=app=SELECT 'a, b' IS NOT NULL", command)
         self.assertIn("--keep=14", command)
+        self.assertEqual([e["name"] for e in by_name(spec["containers"], "drill")["env"]], ["DRILL_RELEASE_NAMESPACE", "DRILL_POD_NAMESPACE"])
         self.assertFalse(spec["automountServiceAccountToken"])
         self.assertIn("checks", self.helm.refusal(*values, "--set", "backup.drill.schedule=0 4 * * 0", "--set", "backup.drill.checks={SELECT 1}"))
         unlimited = find(self.helm.template(*values, "--set", "backup.drill.schedule=0 4 * * 0", "--set", "backup.drill.resources.limits=null"), "CronJob")

@@ -109,6 +109,10 @@ spec:
                 - --recipient={{ . }}
                 {{- end }}
                 {{- end }}
+              # They differ in a restored copy of the namespace, whose drill must not write into the original's backups.
+              env:
+                - {name: DRILL_RELEASE_NAMESPACE, value: {{ .Release.Namespace | quote }}}
+                - {name: DRILL_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
               resources:
                 {{- toYaml .Values.mainstay.resources | nindent 16 }}
               securityContext:

@@ -78,6 +78,14 @@ TEST(Flags, ACoordinatorsAddressIsChecked) {
   EXPECT_THAT(r.err, HasSubstr("the coordinator's address b has no port; write host:port or unix:/path"));
 }
 
+TEST(Flags, TheDrillOfACopiedNamespaceIsRefused) {
+  const auto drill_in = [](const char* pod) {
+    return RunWith({"backup", "drill"}, {"DRILL_RELEASE_NAMESPACE=db", pod}).err;
+  };
+  EXPECT_THAT(drill_in("DRILL_POD_NAMESPACE=staging"), HasSubstr("is a copy of the one in db"));
+  EXPECT_THAT(drill_in("DRILL_POD_NAMESPACE=db"), ::testing::Not(HasSubstr("is a copy")));
+}
+
 TEST(Flags, ADryRunNeverRepairs) {
   EXPECT_EQ(Read({"broker", "topology", "--apply"}).command.task, rpc::BrokerTask::kApplyTopology);
   EXPECT_EQ(Read({"broker", "topology", "--apply", "--dry-run"}).command.task, rpc::BrokerTask::kTopology);
