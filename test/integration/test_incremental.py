@@ -197,6 +197,7 @@ class Stuck(IncrementalCase):
         try:
             primary.sql("CREATE TABLE much AS SELECT id, repeat('m', 200) AS text FROM generate_series(1, 400000) AS id")
             self.c.wait("it is off", lambda: primary.superuser("SHOW summarize_wal") == "off", BOUND)
+            self.c.wait("status says so", lambda: "The WAL summarizer fell behind" in primary.ctl("status", check=False).stdout, BOUND)
             self.c.await_archived()
             primary.superuser("CHECKPOINT")
             self.assertLess(int(primary.superuser("SELECT sum(size) FROM pg_ls_waldir()")), 160 << 20)

@@ -24,12 +24,14 @@ namespace {
 constexpr Duration kSummaryCheckInterval = std::chrono::seconds(15);
 constexpr Duration kSummarizeAgain = std::chrono::hours(6);
 
-// Position 0 means that the WAL summarizer has not started.
-constexpr char kUnsummarized[] =
-    "SELECT CASE WHEN summarized_lsn OPERATOR(pg_catalog.=) '0/0' THEN 0 ELSE pg_catalog.pg_wal_lsn_diff("
-    "CASE WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_last_wal_receive_lsn()"
-    " ELSE pg_catalog.pg_current_wal_flush_lsn() END, summarized_lsn)::int8 END"
-    " FROM pg_catalog.pg_get_wal_summarizer_state()";
+// SummaryFacts. Names of functions and operators resolve in pg_catalog: the sessions pin search_path.
+constexpr char kSummaryFacts[] =
+    "SELECT CASE WHEN current_setting('summarize_wal')::bool THEN pg_wal_lsn_diff(summarized_lsn, "
+    "'0/0')::int8"
+    " ELSE 0 END, pg_wal_lsn_diff(pending_lsn, '0/0')::int8, pg_wal_lsn_diff(redo_lsn, '0/0')::int8,"
+    " pg_wal_lsn_diff(COALESCE(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_receive_lsn()"
+    " ELSE pg_current_wal_flush_lsn() END, '0/0'), '0/0')::int8"
+    " FROM pg_get_wal_summarizer_state(), pg_control_checkpoint()";
 
 // Writes only what differs: a file system without changes needs no fsync.
 absl::Status WriteIfChanged(const std::string& path, const std::string& text) {
@@ -187,40 +189,57 @@ absl::Status ConfStore::AwaitSetting(const char* name, const std::string& value,
   }
 }
 
-absl::StatusOr<uint64_t> ConfStore::Unsummarized(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kUnsummarized, {}, deadline));
-  return static_cast<uint64_t>(std::max<int64_t>(rows.null(0, 0) ? 0 : rows.number(0, 0), 0));
+absl::StatusOr<std::string> ConfStore::FindSummaryProblem(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kSummaryFacts, {}, deadline));
+  const auto at = [&rows](int column) { return static_cast<uint64_t>(rows.number(0, column)); };
+  return summaries_.Observe({at(0), at(1), at(2), at(3)}, guard_.Active().slot_wal_cap_bytes);
 }
 
-// The server retains all WAL that is not summarized, whatever the caps say, so a lagging summarizer would
-// fill the disk. Backups work without summaries.
+bool ConfStore::SetSummarize(bool on, MonoTime deadline) {
+  summarize_ = on;
+  absl::Status set = SetRole(role_);
+  if (set.ok()) set = Reload(deadline);
+  board_.Track("summarize_wal cannot be changed", set);
+  if (set.ok()) {
+    summaries_ = {};
+  } else {
+    summarize_ = !on;
+  }
+  return set.ok();
+}
+
+// Backups work without summaries. While they are off, checkpoints remove the WAL at which the summarizer was
+// stuck, and it then begins anew.
 void ConfStore::KeepSummaries(const election::DbReport& report, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   if (report.state != election::DbState::kRunning || report.verdict != election::Verdict::kOk ||
       now < next_summaries_ || !HasIncrementalBackups(binaries_.ConfMajor()))
     return;
   next_summaries_ = now + kSummaryCheckInterval;
-  if (guard_.Active().incremental_for == Duration::zero()) return;
-  if (summarize_) {
-    const absl::StatusOr<uint64_t> behind = Unsummarized(deadline);
-    board_.Track("How much WAL waits to be summarized cannot be checked, so it may fill the volume",
-                 behind.status());
-    if (!behind.ok() || *behind <= guard_.Active().slot_wal_cap_bytes) return;
-    next_summaries_ = now + kSummarizeAgain;
-    Log(LogLevel::kError, "postgres",
-        "WAL that is not summarized yet exceeds postgresql.slot_wal_cap: "
-        "summarize_wal is "
-        "off for 6 hours, and base backups are full ones",
-        {{"bytes", *behind}});
-  }
-  summarize_ = !summarize_;
-  absl::Status set = SetRole(role_);
-  if (set.ok()) set = Reload(deadline);
-  board_.Track("summarize_wal cannot be changed", set);
-  if (set.ok()) return;
-  summarize_ = !summarize_;
-  next_summaries_ = now + kSummaryCheckInterval;
-  Log(LogLevel::kWarn, "postgres", "summarize_wal could not be set; it is tried again", {{"error", set}});
+  const Settings settings = guard_.Active();
+  const bool wanted = settings.incremental_for != Duration::zero();
+  const bool configured =
+      std::any_of(settings.parameters.begin(), settings.parameters.end(),
+                  [](const auto& p) { return absl::EqualsIgnoreCase(p.first, "summarize_wal"); });
+  if (!summarize_ && ((wanted && !configured && now < summarize_again_) || !SetSummarize(true, deadline)))
+    return;
+  const absl::StatusOr<std::string> problem =
+      wanted ? FindSummaryProblem(deadline) : absl::StatusOr<std::string>(std::string());
+  board_.Track("How much WAL waits to be summarized cannot be checked, so it may fill the volume",
+               problem.status());
+  if (!problem.ok()) return;
+  if (problem->empty()) return board_.SetProblems(StatusBoard::Topic::kSummaries, {});
+  const bool off = !configured && SetSummarize(false, deadline);
+  const std::string warning =
+      absl::StrCat(*problem,
+                   off ? ", so summarize_wal is off for 6 hours, and this member's base backups are full ones"
+                       : ", and the server keeps all WAL for it",
+                   ". The server's log tells why. To do without incremental backups, set "
+                   "postgresql.parameters.summarize_wal to off");
+  board_.SetProblems(StatusBoard::Topic::kSummaries, {warning});
+  if (!off) return;
+  summarize_again_ = now + kSummarizeAgain;
+  Log(LogLevel::kError, "postgres", warning);
 }
 
 }  // namespace mainstay::engine::postgres

@@ -25,6 +25,7 @@
 #include "lib/engine/postgres/text/datadir.h"
 #include "lib/engine/postgres/text/options.h"
 #include "lib/engine/postgres/text/settings_guard.h"
+#include "lib/engine/postgres/text/summary_watch.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::engine::postgres {
@@ -59,14 +60,15 @@ class ConfStore {
   absl::Status Reload(MonoTime deadline);  // pg_reload_conf, or the signal
   absl::Status AwaitSetting(const char* name, const std::string& value, MonoTime deadline);
 
-  // With each probe: turns summarize_wal off for a while if it retains too much WAL.
+  // With each probe: turns summarize_wal off for a while, and warns, if the summarizer lags or is stuck.
   void KeepSummaries(const election::DbReport& report, MonoTime deadline);
 
  private:
   // mainstay.conf only.
   absl::Status WriteRole(const std::string& dir, const RoleState& role);
   absl::Status WriteOwnFile(const std::string& dir, const char* name, const std::string& text);
-  absl::StatusOr<uint64_t> Unsummarized(MonoTime deadline);
+  absl::StatusOr<std::string> FindSummaryProblem(MonoTime deadline);  // "": none
+  bool SetSummarize(bool on, MonoTime deadline);
 
   const Options& options_;
   const std::string& os_user_;
@@ -83,7 +85,9 @@ class ConfStore {
   StandbyMinimums minimums_;                 // when it was last started as a standby
   std::map<std::string, uint64_t> written_;  // path -> hash of the text
   bool summarize_ = true;
-  MonoTime next_summaries_;  // when to check summarize_ next
+  SummaryWatch summaries_;
+  MonoTime summarize_again_;  // while it is off
+  MonoTime next_summaries_;   // when to check summarize_ next
 };
 
 }  // namespace mainstay::engine::postgres

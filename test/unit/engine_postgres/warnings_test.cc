@@ -6,6 +6,7 @@
 #include "lib/engine/postgres/text/commit_watch.h"
 #include "lib/engine/postgres/text/overrides.h"
 #include "lib/engine/postgres/text/repeated_failures.h"
+#include "lib/engine/postgres/text/summary_watch.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -133,6 +134,26 @@ TEST(RepeatedFailures, ShowWhenTheyLastAndEndWithASuccess) {
   failures.Track("No copy", absl::OkStatus(), AtSecond(11));
   failures.Track("No copy", refused, AtSecond(12));
   EXPECT_THAT(failures.Warnings(AtSecond(12)), IsEmpty());
+}
+
+// The finding after twice the time that a summarizer may stand still. `read` gives its position each time.
+template <typename Read>
+std::string SummariesAfterAWhile(uint64_t summarized, Read read) {
+  SummaryWatch watch;
+  std::string found;
+  for (int i = 0; i < 2 * SummaryWatch::kStuckAfter; ++i)
+    found = watch.Observe({summarized, static_cast<uint64_t>(read(i)), 1000, 2000}, 1 << 20);
+  return found;
+}
+
+TEST(SummaryWatch, OnlyASummarizerThatStandsBeforeTheLastCheckpointIsStuck) {
+  EXPECT_THAT(SummariesAfterAWhile(100, [](int) { return 100; }), HasSubstr("no progress"));
+  EXPECT_THAT(SummariesAfterAWhile(100, [](int i) { return 100 + i % 2; }), HasSubstr("no progress"))
+      << "it fails and starts again";
+  EXPECT_EQ(SummariesAfterAWhile(100, [](int i) { return 100 + i; }), "") << "slow";
+  EXPECT_EQ(SummariesAfterAWhile(960, [](int) { return 2000; }), "") << "an idle new clone";
+  EXPECT_EQ(SummariesAfterAWhile(0, [](int) { return 100; }), "") << "off";
+  EXPECT_THAT(SummaryWatch().Observe({100, 100, 100, 3 << 20}, 1 << 20), HasSubstr("slot_wal_cap (1 MB)"));
 }
 
 }  // namespace
