@@ -80,4 +80,8 @@ std::vector<std::string> DatabaseMetrics::WithWarnings(std::vector<std::string> 
   return others;
 }
 
+std::vector<std::string> DatabaseMetrics::FailingQueries() const {
+  return postgres_ == nullptr ? std::vector<std::string>() : postgres_->Warnings();
+}
+
 }  // namespace mainstay::agent

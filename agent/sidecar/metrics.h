@@ -32,6 +32,7 @@ class DatabaseMetrics {
   // Invalid custom queries are left out; each error is logged, and shown on /metrics and in the status.
   void Configure(const Config& config);
   std::vector<std::string> WithWarnings(std::vector<std::string> others) const;  // appends those errors
+  std::vector<std::string> FailingQueries() const;  // valid ones that the server keeps refusing
   metrics::Scraper* scraper() const { return scraper_.get(); }
   // False: its thread was left behind.
   bool Stop(Duration patience) const { return scraper_ == nullptr || scraper_->Stop(patience); }

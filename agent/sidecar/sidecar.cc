@@ -247,6 +247,7 @@ void Sidecar::PublishResourceWarnings() {
   std::vector<std::string> all = resource_warnings_;
   if (sentinel_ != nullptr && !sentinel_->warning().empty()) all.push_back(sentinel_->warning());
   copy_guard_->AddWarnings(config_, &all);
+  for (std::string& query : metrics_->FailingQueries()) all.push_back(std::move(query));
   driver_->SetResourceWarnings(std::move(all), room_);
 }
 

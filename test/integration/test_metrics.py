@@ -266,6 +266,7 @@ class Metrics(unittest.TestCase):
             self.assertEqual(f["pg_scrape_collector_success"].value(collector="pg_evil"), 0)
             time.sleep(0.7)
         self.assertEqual(self.m.superuser("SELECT count(*) FROM evil_was_here", "app"), "0")
+        self.c.wait("status names it", lambda: self.families() and "pg_evil keeps failing" in self.m.ctl("status", check=False).stdout, 60, 1)
         self.c.wait("the server ends the slow one", lambda: self.families()["pg_scrape_collector_success"].value(collector="pg_slow") == 0, 20)
 
     # ---- bounds ----

@@ -23,6 +23,8 @@ constexpr char kMaintenance[] = "postgres";
 constexpr Duration kServerTimeout = seconds(5);
 // Prometheus forgets a series without samples after as long.
 constexpr Duration kForgetAfter = minutes(5);
+constexpr int kQueryFailuresToWarn = 3;
+constexpr size_t kMaxQueryWarnings = 10;
 
 int64_t Millis(Duration d) { return std::chrono::duration_cast<milliseconds>(d).count(); }
 
@@ -66,6 +68,7 @@ PostgresMetrics::~PostgresMetrics() = default;
 void PostgresMetrics::Configure(MetricsSettings settings) {
   const std::lock_guard<std::mutex> lock(mutex_);
   next_ = std::move(settings);
+  warnings_.clear();  // the next scrape shows which queries still fail
 }
 
 ConnectOptions PostgresMetrics::Session(const std::string& database) const {
@@ -175,6 +178,12 @@ void PostgresMetrics::BuildDatabaseJobs(const std::vector<std::string>& database
 
 // ---- one statement ----
 
+void PostgresMetrics::Job::End(const absl::Status& outcome) {
+  ok = outcome.ok();
+  failures = ok ? 0 : std::min(failures + 1, kQueryFailuresToWarn);
+  error = Cut(outcome.message(), 300);
+}
+
 MetricsSession::Statement PostgresMetrics::ToStatement(const JobPtr& job, const MetricsSession& session,
                                                        const std::string& schema) {
   job->running = true;
@@ -194,10 +203,10 @@ MetricsSession::Statement PostgresMetrics::ToStatement(const JobPtr& job, const 
 
 void PostgresMetrics::Answered(const JobPtr& job, const absl::StatusOr<Rows>& rows, Duration took) {
   job->running = false;
-  job->ok = rows.ok();
   job->took = took;
   const std::string name = job->query != nullptr ? job->query->name : job->collector->name;
   if (!rows.ok()) {
+    job->End(rows.status());
     failed_ = true;
     static LogLimiter limiter(minutes(1));
     if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
@@ -208,10 +217,11 @@ void PostgresMetrics::Answered(const JobPtr& job, const absl::StatusOr<Rows>& ro
   }
   job->at = job->tried;
   metrics::FamilyBlock families;
+  bool numbers = true;
   if (job->query != nullptr) {
     // Where a query runs in several databases, they must be told apart.
     const bool several = !job->query->databases.empty();
-    families = metrics::FamilyBlock(ToFamilies(*job->query, *rows, several ? job->database : "", &job->ok));
+    families = metrics::FamilyBlock(ToFamilies(*job->query, *rows, several ? job->database : "", &numbers));
   } else {
     const auto columns = ColumnsFor(*job->collector, server_.server_version() / 10000);
     ServerAnswered(job, columns, *rows);
@@ -220,6 +230,8 @@ void PostgresMetrics::Answered(const JobPtr& job, const absl::StatusOr<Rows>& ro
       families = ToFamilies(*job->collector, columns, *rows, options_.server, before + before / 16);
     }
   }
+  job->End(numbers ? absl::OkStatus()
+                   : absl::InvalidArgumentError("its result does not fit its list of metrics"));
   job->families = std::make_shared<const metrics::FamilyBlock>(std::move(families));
 }
 
@@ -299,6 +311,24 @@ void PostgresMetrics::Forget(MonoTime now) {
   }
 }
 
+void PostgresMetrics::PublishWarnings() {
+  std::vector<std::string> found;
+  for (const JobPtr& job : other_jobs_) {
+    if (job->query == nullptr) continue;
+    if (job->query->primary_only && standby_) job->failures = 0;
+    if (job->failures < kQueryFailuresToWarn || found.size() >= kMaxQueryWarnings) continue;
+    found.push_back(absl::StrCat("metrics.queries: ", job->query->name, " keeps failing in the database ",
+                                 job->database, ": ", job->error, ". Correct or remove that query."));
+  }
+  const std::lock_guard<std::mutex> lock(mutex_);
+  warnings_ = std::move(found);
+}
+
+std::vector<std::string> PostgresMetrics::Warnings() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return warnings_;
+}
+
 metrics::SnapshotPtr PostgresMetrics::Publish(MonoTime began, bool up, std::string problem) {
   auto out = std::make_shared<metrics::Snapshot>();
   out->up = up;
@@ -332,6 +362,7 @@ metrics::SnapshotPtr PostgresMetrics::Collect(MonoTime deadline) {
     failed_ = true;
     Forget(began);
   }
+  PublishWarnings();
   return Publish(began, up, std::move(problem));
 }
 
@@ -342,6 +373,7 @@ void PostgresMetrics::Rest() {
   other_jobs_.clear();
   built_for_.clear();
   changed_at_key_.clear();
+  PublishWarnings();
 }
 
 }  // namespace mainstay::engine::postgres

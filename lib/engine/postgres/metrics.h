@@ -14,7 +14,7 @@
 // Sessions: one for the server, at most kMaxSessions others (databases, slow statements, own queries); opened
 // by the first scrape, closed by Rest. application_name is mainstay_metrics.
 //
-// Thread rules: Collect and Rest on one thread; Configure from any.
+// Thread rules: Collect and Rest on one thread; Configure and Warnings from any.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_METRICS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_METRICS_H_
 
@@ -64,6 +64,8 @@ class PostgresMetrics : public metrics::Collector {
   ~PostgresMetrics() override;
 
   void Configure(MetricsSettings settings);
+  // A sentence for each custom query that failed in three scrapes in a row, for `mainstay status`.
+  std::vector<std::string> Warnings();
 
   metrics::SnapshotPtr Collect(MonoTime deadline) override;
   void Rest() override;
@@ -86,6 +88,10 @@ class PostgresMetrics : public metrics::Collector {
     uint64_t generation = 0;  // of the session that it ran in last
     Duration took{};
     metrics::FamiliesPtr families;
+    int failures = 0;   // in a row
+    std::string error;  // of the last one
+
+    void End(const absl::Status& outcome);
   };
   // A database's session, or the one for slow statements, or for own queries.
   struct Worker {
@@ -120,12 +126,14 @@ class PostgresMetrics : public metrics::Collector {
   void Answered(const JobPtr& job, const absl::StatusOr<Rows>& rows, Duration took);
   bool Enabled(const MetricCollector& collector) const;
   void Forget(MonoTime now);
+  void PublishWarnings();
   metrics::FamiliesPtr OwnFamilies(Duration took) const;
   metrics::SnapshotPtr Publish(MonoTime began, bool up, std::string problem);
 
   const MetricsOptions options_;
   std::mutex mutex_;
   std::optional<MetricsSettings> next_;  // under mutex_
+  std::vector<std::string> warnings_;    // under mutex_
 
   MetricsSettings settings_;
   MetricsSession server_;

@@ -87,10 +87,11 @@ std::vector<PostgresMetrics::JobPtr> PostgresMetrics::AskPredicates(MetricsSessi
     MetricsSession::Statement s;
     s.sql = absl::StrCat("SELECT * FROM (", job->query->predicate, "\n) q LIMIT 1");
     s.answer = [job, yes](const absl::StatusOr<Rows>& rows, Duration) {
-      job->ok = rows.ok();
       if (rows.ok() && rows->size() == 1 && rows->truth(0, 0)) {
+        job->ok = true;
         yes->push_back(job);
       } else {
+        job->End(rows.status());
         job->families.reset();
       }
     };
@@ -118,7 +119,10 @@ void PostgresMetrics::Visit(const Place& place, const std::vector<JobPtr>& jobs,
   if (status.ok() && extensions) status = LearnExtensions(worker, deadline);
   if (!status.ok()) {
     if (!absl::IsDeadlineExceeded(status)) {
-      for (const JobPtr& job : jobs) job->ok = job->running = false;
+      for (const JobPtr& job : jobs) {
+        job->running = false;
+        job->End(status);
+      }
     }
     return;
   }
