@@ -109,6 +109,7 @@ class Postgresql(Case):
         command = by_name(spec["containers"], "drill")["command"]
         self.assertIn("--check=app=SELECT 'a, b' IS NOT NULL", command)
         self.assertIn("--keep=14", command)
+        self.assertEqual([e["name"] for e in by_name(spec["containers"], "drill")["env"]], ["DRILL_RELEASE_NAMESPACE", "DRILL_POD_NAMESPACE"])
         self.assertFalse(spec["automountServiceAccountToken"])
         self.assertIn("checks", self.helm.refusal(*values, "--set", "backup.drill.schedule=0 4 * * 0", "--set", "backup.drill.checks={SELECT 1}"))
         unlimited = find(self.helm.template(*values, "--set", "backup.drill.schedule=0 4 * * 0", "--set", "backup.drill.resources.limits=null"), "CronJob")
@@ -198,6 +199,7 @@ class Postgresql(Case):
             with self.subTest(reloaded=reloaded):
                 self.assertEqual(mark(*sets(reloaded)), before)
         for restarting in ({"postgresql.users.b.connectionLimit": 3}, {"postgresql.parameters.shared_buffers": "1GB"}, {"postgresql.parameters.Max_Connections": 10},
+                           {"postgresql.parameters.max_active_replication_origins": 20}, {"postgresql.parameters.max_repack_replication_slots": 2},
                            {"mainstay.election.profile": "fast"}, {"mainstay.syncCount": 2}, {"mainstay.log.format": "text"},
                            {"mainstay.audit.databaseLog": False}, {"mainstay.http.tls": True}):
             with self.subTest(restarting=restarting):
