@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <iterator>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "agent/sidecar/background_thread.h"
 #include "agent/sidecar/backup_arguments.h"
 #include "agent/sidecar/backup_expiry.h"
+#include "agent/sidecar/backup_source.h"
 #include "agent/sidecar/helper_process.h"
 #include "agent/sidecar/standby_backup.h"
 #include "lib/backup/patient_store.h"
@@ -21,7 +23,6 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/text/conninfo.h"
 #include "lib/net/backoff.h"
 #include "lib/store/object_store.h"
 
@@ -35,30 +36,6 @@ constexpr Duration kStandbyPatience = std::chrono::minutes(2);             // th
 constexpr Duration kAvoid = std::chrono::hours(24);  // how long to avoid a member that failed
 
 }  // namespace
-
-BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::string, MonoTime>& failed) {
-  std::vector<const rpc::ReplicaView*> standbys;
-  for (const rpc::ReplicaView& replica : view.database.replicas)
-    if (replica.state == "streaming") standbys.push_back(&replica);
-  std::stable_sort(standbys.begin(), standbys.end(),
-                   [](const auto* a, const auto* b) { return a->replayed > b->replayed; });
-  std::vector<BackupSource> sources;
-  for (const rpc::ReplicaView* standby : standbys) {
-    for (const rpc::MemberView& member : view.members) {
-      const auto at = engine::postgres::ParseDatabaseAddress(member.db_address);
-      if (member.name == standby->name && at.ok())
-        sources.push_back({member.name, at->host, at->port, member.peer_address});
-    }
-  }
-  sources.push_back({view.member, "", 0});
-  const auto failed_at = [&failed](const BackupSource& source) {
-    const auto it = failed.find(source.member);
-    return it == failed.end() ? MonoTime() : it->second;
-  };
-  return *std::min_element(sources.begin(), sources.end(), [&](const BackupSource& a, const BackupSource& b) {
-    return failed_at(a) < failed_at(b);
-  });
-}
 
 struct BackupSchedule::Shared : BackgroundThread {
   Shared(Config c, std::shared_ptr<rpc::TlsFiles> tls, StatusSource l, Archive a)

@@ -13,7 +13,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 
@@ -80,16 +79,6 @@ class BackupSchedule {
   struct Shared;  // outlives a thread that was left behind
   std::shared_ptr<Shared> shared_;
 };
-
-struct BackupSource {
-  std::string member;
-  std::string host;  // "" : over the own socket
-  uint16_t port = 0;
-  std::string agent_address;
-};
-// Chooses the server to back up: the streaming standby with the least lag, else this member. Members in
-// `failed` (with the time of their failure) come last, the oldest failure first.
-BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::string, MonoTime>& failed = {});
 
 }  // namespace mainstay::agent
 

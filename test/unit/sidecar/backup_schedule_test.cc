@@ -1,5 +1,5 @@
 // Which member a base backup is read from.
-#include "agent/sidecar/backup_schedule.h"
+#include "agent/sidecar/backup_source.h"
 
 #include <gtest/gtest.h>
 
