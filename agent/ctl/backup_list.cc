@@ -12,6 +12,7 @@
 #include "agent/ctl/table.h"
 #include "lib/backup/catalog.h"
 #include "lib/backup/restore_plan.h"
+#include "lib/backup/stored_backups.h"
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -26,6 +27,7 @@ absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Progra
   const auto until = [] { return BootClock().Now() + kListPatience; };
   backup::Listing out;
   MAINSTAY_ASSIGN_OR_RETURN(out.catalog, backup::ReadCatalog(store, archive.cluster, until()));
+  MAINSTAY_RETURN_IF_ERROR(backup::LeaveOutIncomplete(store, &out.catalog));
   MAINSTAY_ASSIGN_OR_RETURN(out.dumps, backup::ReadDumps(store, archive.cluster, until()));
   MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store, archive.cluster, "", until(), &out.drills));
   return out;

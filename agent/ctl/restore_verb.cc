@@ -8,6 +8,7 @@
 #include "agent/ctl/restore_in_place.h"
 #include "agent/ctl/restore_to.h"
 #include "lib/backup/postgres/in_place.h"
+#include "lib/backup/stored_backups.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -53,6 +54,11 @@ int RunRestore(const BackupFlags& flags, const CommonFlags& common, const Progra
   const absl::StatusOr<backup::RestorePlan> plan =
       PlanFromArchive(*archive, target_ms, flags.backup, flags.in_place ? data_dir : "");
   if (!plan.ok()) return FailVerb("restore", plan.status(), program);
+  if (flags.dry_run) {  // a real run finds it out by reading
+    const absl::Status whole = backup::CheckChain(archive->store.get(), plan->archive, plan->backup,
+                                                  BootClock().Now() + kListPatience);
+    if (!whole.ok()) return FailRestore(whole, program);
+  }
   if (flags.worker && !flags.dry_run) return PrepareRestore(flags, *plan, archive->store.get(), program);
   backup::DrillLog drills;  // for the time estimate; without a drill, the backup's duration is used
   backup::RefreshDrills(archive->store.get(), archive->cluster, plan->archive.system_id,

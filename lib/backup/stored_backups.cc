@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <climits>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -43,6 +44,30 @@ void AddToContents(absl::string_view name, const store::ObjectInfo& object, Stor
     out->done_bytes = object.size;
     out->done_written_ms = object.written_ms;
   }
+}
+
+// Removes the backups in `lost`, which cut their window in two.
+void CutWindows(const std::set<std::string>& lost, ArchiveEntry* entry) {
+  std::vector<BackupInfo> kept;
+  std::vector<RecoveryWindow> windows;
+  auto window = entry->windows.begin();
+  bool open = false;  // windows.back() goes on with the next backup
+  for (size_t i = 0; i < entry->backups.size(); ++i) {
+    for (; window != entry->windows.end() && window->last < i; ++window) open = false;
+    BackupInfo& backup = entry->backups[i];
+    if (lost.count(backup.id) > 0) {
+      if (std::exchange(open, false))
+        windows.back().complete_ms = std::min(window->complete_ms, backup.ended_ms - 1 + kAfterTargetMs);
+      continue;
+    }
+    if (window != entry->windows.end() && window->first <= i) {
+      if (!std::exchange(open, true)) windows.emplace_back(*window).first = kept.size();
+      windows.back().last = kept.size();
+    }
+    kept.push_back(std::move(backup));
+  }
+  entry->backups = std::move(kept);
+  entry->windows = std::move(windows);
 }
 
 }  // namespace
@@ -89,6 +114,41 @@ absl::StatusOr<std::string> FindMissingPart(store::ObjectStore* store, const Arc
     }
   }
   return "";
+}
+
+absl::Status CheckChain(store::ObjectStore* store, const ArchiveInfo& archive, const BackupInfo& backup,
+                        MonoTime deadline) {
+  for (const BackupInfo* link : backup.Chain()) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string missing, FindMissingPart(store, archive, *link, deadline));
+    if (!missing.empty())
+      return absl::DataLossError(
+          absl::StrCat("the base backup ", backup.id, " cannot be restored: ", missing));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LeaveOutIncomplete(store::ObjectStore* store, Catalog* catalog) {
+  for (ArchiveEntry& entry : catalog->archives) {
+    if (entry.backups.empty()) continue;
+    StoredBackups stored(store, entry.info);
+    MAINSTAY_RETURN_IF_ERROR(stored.ListNewest());
+    std::set<std::string> lost;
+    for (const BackupInfo& backup : entry.backups) {
+      const auto seen = stored.all().find(backup.id);
+      std::string why;
+      if (lost.count(backup.builds_on) > 0) {
+        why =
+            absl::StrCat(backup.Folder(entry.info), " builds on ", backup.builds_on, ", which is incomplete");
+      } else if (seen == stored.all().end() || !AddsUp(backup, seen->second.contents)) {
+        MAINSTAY_ASSIGN_OR_RETURN(why, FindMissingPart(store, entry.info, backup, kNoDeadlineOfItsOwn));
+      }
+      if (why.empty()) continue;
+      lost.insert(backup.id);
+      catalog->damaged.push_back(std::move(why));
+    }
+    CutWindows(lost, &entry);
+  }
+  return absl::OkStatus();
 }
 
 std::string StoredBackups::DoneObject(const std::string& id) const {

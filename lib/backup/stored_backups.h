@@ -85,6 +85,12 @@ class StoredBackups {
 // Names the first object of this one backup that the storage lacks, done.json included; "": all are there.
 absl::StatusOr<std::string> FindMissingPart(store::ObjectStore* store, const ArchiveInfo& archive,
                                             const BackupInfo& backup, MonoTime deadline);
+// The same for the backup and those that it builds on. DataLoss names the object.
+absl::Status CheckChain(store::ObjectStore* store, const ArchiveInfo& archive, const BackupInfo& backup,
+                        MonoTime deadline);
+// Moves the backups that CheckChain would refuse to `damaged`, and takes the times for which a restore would
+// choose them out of the windows. Takes one listing for each archive.
+absl::Status LeaveOutIncomplete(store::ObjectStore* store, Catalog* catalog);
 
 }  // namespace mainstay::backup
 

@@ -11,6 +11,7 @@
 #include "lib/backup/postgres/sql_files.h"
 #include "lib/backup/restorable_backups.h"
 #include "lib/backup/retention.h"
+#include "lib/backup/stored_backups.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/text/lsn.h"
@@ -198,6 +199,12 @@ absl::StatusOr<BackupInfo> MakeBackup::Begin(const ArchiveInfo& archive) {
       PlanNextBackup(complete, server, info.started_ms, options_.full_interval, info.keys);
   why_full_ = next.why_full;
   if (next.builds_on == nullptr) return info;
+  const absl::Status whole = CheckChain(store_, archive, *next.builds_on, BootClock().Now() + kPartPatience);
+  if (absl::IsDataLoss(whole)) {
+    why_full_ = std::string(whole.message());
+    return info;
+  }
+  MAINSTAY_RETURN_IF_ERROR(whole);
   info.builds_on = next.builds_on->id;
   info.former = std::make_shared<const BackupInfo>(*next.builds_on);
   info.block_bytes = static_cast<uint32_t>(server.block_bytes);

@@ -67,6 +67,22 @@ TEST_F(SurveyTest, APartOfAnIncrementsParentVanishes) {
   }
 }
 
+TEST_F(SurveyTest, TheListNamesNoTimeOfAnIncompleteBackup) {
+  const BackupInfo first = Backup(), full = Backup(), increment = Backup(&full), last = Backup();
+  const std::string part = full.Folder(info_) + "base-000002.tar.zst";
+  Lose(part);
+  Catalog catalog = *ReadCatalog(store_.get(), "pg", kNoDeadlineOfItsOwn);
+  const ArchiveEntry& entry = catalog.archives.at(0);
+  EXPECT_TRUE(absl::IsDataLoss(CheckChain(store_.get(), info_, entry.backups.at(2), kNoDeadlineOfItsOwn)));
+  ASSERT_EQ(LeaveOutIncomplete(store_.get(), &catalog), absl::OkStatus());
+  EXPECT_THAT(catalog.damaged, ElementsAre(HasSubstr(part), HasSubstr(increment.id)));
+  ASSERT_EQ(entry.windows.size(), 2u);
+  EXPECT_EQ(entry.backups.at(entry.windows[0].last).id, first.id);
+  EXPECT_EQ(NewestSecond(entry.windows[0]), full.ended_ms - 1);
+  EXPECT_EQ(entry.backups.at(entry.windows[1].first).id, last.id);
+  EXPECT_EQ(entry.windows[1].complete_ms, now_);
+}
+
 // A restore passes over a backup without done.json, so the range stays.
 TEST_F(SurveyTest, ABackupInTheMiddleVanishes) {
   const BackupInfo first = Backup(), second = Backup(), third = Backup();
