@@ -58,10 +58,12 @@ absl::StatusOr<uint32_t> InferEndTimeline(const BackupInfo& backup, const Lineag
 // Splits the archive at gaps in the WAL: the times before and after a gap can still be restored.
 absl::Status FindRecoveryWindows(WalIndex* wal, ArchiveEntry* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->abandoned, TakeAbandoned(wal, &out->backups));
+  uint32_t followed = 0;  // the newest timeline of the last window; a lost history hides the later ones
   for (size_t i = 0; i < out->backups.size(); ++i) {
     const BackupInfo& backup = out->backups[i];
     RecoveryWindow* const last = out->windows.empty() ? nullptr : &out->windows.back();
-    if (last != nullptr && backup.start >= out->backups[last->first].start && backup.end <= last->end) {
+    if (last != nullptr && backup.timeline <= followed && backup.start >= out->backups[last->first].start &&
+        backup.end <= last->end) {
       last->last = i;
       continue;
     }
@@ -71,7 +73,9 @@ absl::Status FindRecoveryWindows(WalIndex* wal, ArchiveEntry* out) {
       last->complete_ms = std::min(last->complete_ms, backup.ended_ms);
     MAINSTAY_ASSIGN_OR_RETURN(const WalChain chain, wal->From(backup.start, backup.timeline, 0));
     if (out->missing.empty()) out->missing = chain.missing;
-    if (chain.end >= backup.end) out->windows.push_back({i, i, chain.end, chain.complete_ms, chain.missing});
+    if (chain.end < backup.end) continue;
+    out->windows.push_back({i, i, chain.end, chain.complete_ms, chain.missing});
+    followed = chain.timeline;
   }
   return absl::OkStatus();
 }

@@ -17,6 +17,8 @@ using engine::postgres::Lineage;
 
 constexpr size_t kPieces = 64;       // of the last segment, about
 constexpr size_t kTimelinePage = 8;  // enough for a timeline's history and its first WAL
+// In a row. A stray name beyond that must not make a restore reserve millions of numbers.
+constexpr uint32_t kMostLostHistories = 16;
 // A full segment is stored within this time, as long as the storage keeps up.
 constexpr int64_t kStoredWithinMs = 60'000;
 
@@ -139,7 +141,7 @@ uint32_t WalIndex::Newest(uint32_t timeline) const {
 
 uint32_t WalIndex::Highest(uint32_t timeline) const {
   for (const uint32_t next : histories_)
-    if (next == timeline + 1) timeline = next;
+    if (next > timeline && next - timeline <= kMostLostHistories + 1) timeline = next;
   return timeline;
 }
 

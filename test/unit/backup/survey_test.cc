@@ -144,6 +144,20 @@ TEST_F(SurveyTest, TheRangeCanBeRestoredWhateverVanishes) {
   }
 }
 
+TEST_F(SurveyTest, ALostHistoryHidesNoLaterTimeline) {
+  Backup();
+  AnHour();
+  next_ -= 5;  // the failover loses WAL that was archived
+  Failover();
+  AnHour(1);
+  Failover();
+  Backup();
+  Lose(info_.Folder() + HistoryObject(2));
+  const Catalog catalog = *ReadCatalog(store_.get(), "pg", kNoDeadlineOfItsOwn);
+  EXPECT_EQ(catalog.archives.at(0).windows.back().complete_ms, now_);
+  EXPECT_EQ(catalog.archives.at(0).highest_timeline, 3u);
+}
+
 TEST_F(SurveyTest, TheBucketIsEmptied) {
   Backup();
   Look();
