@@ -22,20 +22,23 @@ bool NeedsFormerKey(const BackupInfo& backup, const std::vector<std::string>& ke
   });
 }
 
-// The first backup from which on neither backups nor WAL need a former key; backups.size(): none.
+}  // namespace
+
 size_t FirstForKeys(const std::vector<BackupInfo>& backups, const std::vector<std::string>& keys,
                     uint64_t segment) {
   size_t first = backups.size();
-  while (first > 0 && !NeedsFormerKey(backups[first - 1], keys)) --first;
-  if (first == 0 || first == backups.size()) return first;
+  for (bool recorded = false; first > 0 && !NeedsFormerKey(backups[first - 1], keys); --first) {
+    // Nothing tells for which keys the WAL was encrypted before the first backup that records them.
+    if (recorded && backups[first - 1].keys.empty()) break;
+    recorded = !backups[first - 1].keys.empty();
+  }
+  if (first == 0 || first == backups.size() || !NeedsFormerKey(backups[first - 1], keys)) return first;
   // The keys had changed when the first of these ended, but a standby's backup may begin in older WAL.
   const uint64_t changed = backups[first].end / segment;
   while (first < backups.size() && backups[first].from_standby && backups[first].start / segment <= changed)
     ++first;
   return first;
 }
-
-}  // namespace
 
 std::vector<std::string> KeyFingerprints(const std::vector<AgeRecipient>& recipients) {
   std::vector<std::string> out;

@@ -26,6 +26,10 @@ std::vector<std::string> KeyFingerprints(const std::vector<AgeRecipient>& recipi
 // Why `backup` is not known to be encrypted for exactly `keys`; "" if it is. No keys: no encryption.
 std::string WhyOtherKeys(const BackupInfo& backup, const std::vector<std::string>& keys);
 
+// The first backup from which on neither backups nor WAL need a former key; backups.size(): none.
+size_t FirstForKeys(const std::vector<BackupInfo>& backups, const std::vector<std::string>& keys,
+                    uint64_t segment);
+
 struct BackupNeed {
   enum class Cause : uint8_t {
     kNone,
@@ -33,7 +37,7 @@ struct BackupNeed {
     // The primary must make this backup. A standby's begins at an earlier checkpoint, whose WAL may be
     // encrypted for the former keys.
     kOtherKeys,
-    // An earlier release made the newest backup. It may also make the next, so one attempt is enough.
+    // An earlier release made the newest backup. The keys may have changed since, so the primary makes one.
     kUnknownKeys,
   };
   Cause cause = Cause::kNone;

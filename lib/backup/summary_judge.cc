@@ -191,7 +191,8 @@ absl::Status ArchiveSurvey::Judge() {
   Report(&next);
   seen_all_ = seen_all_ || !next.unfinished;
   next.need = need_;
-  if (need_.cause == BackupNeed::Cause::kOtherKeys) next.needs_primary = true;
+  if (need_.cause == BackupNeed::Cause::kOtherKeys || need_.cause == BackupNeed::Cause::kUnknownKeys)
+    next.needs_primary = true;
   if (newest == nullptr && !need_.why.empty()) next.findings.push_back(need_.why);
   next.needs_backup = newest == nullptr || !next.findings.empty() ||
                       need_.cause == BackupNeed::Cause::kUnusable ||

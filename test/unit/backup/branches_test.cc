@@ -131,8 +131,8 @@ TEST_F(BranchesTest, TheRangeBeginsWhereThePresentKeysDo) {
   const BackupInfo unknown = Encrypted("03:00:00", 4, {}, true);
   EXPECT_THAT(Restorable({"a"}, Cause::kUnknownKeys), ElementsAre(good_.id, unknown.id));
   const BackupInfo old = Encrypted("04:00:00", 5, {"a"}, true);
-  EXPECT_THAT(Restorable({"a"}, Cause::kNone), ElementsAre(good_.id, unknown.id, old.id));
-  EXPECT_THAT(Restorable({"a", "b"}, Cause::kOtherKeys), ElementsAre(good_.id, unknown.id, old.id));
+  EXPECT_THAT(Restorable({"a"}, Cause::kNone), ElementsAre(old.id)) << "the key may have changed before it";
+  EXPECT_THAT(Restorable({"a", "b"}, Cause::kOtherKeys), ElementsAre(old.id));
   EXPECT_THAT(Restorable({}, Cause::kOtherKeys), ElementsAre());
   EXPECT_THAT(Restorable({"b"}, Cause::kOtherKeys), ElementsAre());
   Encrypted("05:00:00", 6, {"b"}, true);
