@@ -11,6 +11,7 @@
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
 #include "lib/backup/catalog.h"
+#include "lib/backup/restorable_backups.h"
 #include "lib/backup/restore_plan.h"
 #include "lib/backup/stored_backups.h"
 #include "lib/base/json.h"
@@ -30,6 +31,12 @@ absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Progra
   MAINSTAY_RETURN_IF_ERROR(backup::LeaveOutIncomplete(store, &out.catalog));
   MAINSTAY_ASSIGN_OR_RETURN(out.dumps, backup::ReadDumps(store, archive.cluster, until()));
   MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store, archive.cluster, "", until(), &out.drills));
+  if (archive.config && archive.config->cluster == archive.cluster &&
+      archive.config->backup.url == archive.options.url) {
+    MAINSTAY_ASSIGN_OR_RETURN(const auto recipients,
+                              backup::ParseRecipients(archive.config->backup.recipients));
+    out.keys = backup::KeyFingerprints(recipients);
+  }
   return out;
 }
 
@@ -59,6 +66,14 @@ std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
   return out;
 }
 
+std::string FormerKeyLine(const backup::Listing& listing, const backup::ArchiveEntry& entry) {
+  const int64_t before_ms = backup::FormerKeyBefore(listing, entry);
+  if (before_ms == 0) return "";
+  return absl::StrCat("A restore from archive ", entry.info.id,
+                      before_ms == INT64_MAX ? "" : " to a time before " + FormatUtcSeconds(before_ms + 999),
+                      " may need a former key.\n");
+}
+
 // If several clusters wrote to this storage, lists the last archive of each.
 std::string OtherClusters(const backup::Catalog& catalog) {
   const std::vector<size_t> last = backup::LastArchives(catalog);
@@ -85,7 +100,7 @@ int PrintListing(const backup::Listing& listing, const std::string& cluster, con
     for (const backup::BackupInfo& b : entry.backups)
       table.Add({b.id, FormatUtcSeconds(b.ended_ms), Bytes(b.bytes()), Bytes(b.stored_bytes()), b.builds_on,
                  entry.info.id});
-    absl::StrAppend(&ranges, Restorable(entry, catalog->archives.size() > 1));
+    absl::StrAppend(&ranges, Restorable(entry, catalog->archives.size() > 1), FormerKeyLine(listing, entry));
     if (!entry.backups.empty())
       ranges += LeftOutLines(entry.backups.back().id, entry.backups.back().left_out);
   }

@@ -1,7 +1,10 @@
 #include "lib/backup/listing.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "lib/backup/json_time.h"
+#include "lib/backup/restorable_backups.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -111,9 +114,25 @@ absl::StatusOr<DrillResult> DrillOf(const JsonView& view, const char* key) {
 
 }  // namespace
 
+int64_t FormerKeyBefore(const Listing& listing, const ArchiveEntry& entry) {
+  const BackupInfo* newest = nullptr;
+  for (const ArchiveEntry& other : listing.catalog.archives)
+    if (other.info.system_id == entry.info.system_id && !other.backups.empty())
+      newest = &other.backups.back();
+  if (newest == nullptr || (!listing.keys && newest->encrypted() && newest->keys.empty())) return 0;
+  const size_t first = FirstForKeys(entry.backups, listing.keys.value_or(newest->keys), entry.info.segment);
+  if (first == 0) return 0;
+  return first == entry.backups.size() ? INT64_MAX : entry.backups[first].ended_ms;
+}
+
 OrderedJson ListingJson(const Listing& listing) {
   OrderedJson out = {{"archives", OrderedJson::array()}, {"dumps", OrderedJson::array()}};
-  for (const ArchiveEntry& entry : listing.catalog.archives) out["archives"].push_back(ArchiveJson(entry));
+  for (const ArchiveEntry& entry : listing.catalog.archives) {
+    OrderedJson archive = ArchiveJson(entry);
+    if (const int64_t before_ms = FormerKeyBefore(listing, entry); before_ms != 0)
+      archive["former_key_before"] = FormatUtcMillis(std::min(before_ms, entry.last_ms));
+    out["archives"].push_back(std::move(archive));
+  }
   out["damaged"] = listing.catalog.damaged;
   for (const DumpInfo& dump : listing.dumps) out["dumps"].push_back(OrderedJson::parse(ToJson(dump)));
   out["last_drill"] = DrillJson(listing.drills.last);

@@ -5,6 +5,8 @@
 #ifndef MAINSTAY_LIB_BACKUP_LISTING_H_
 #define MAINSTAY_LIB_BACKUP_LISTING_H_
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,7 +23,11 @@ struct Listing {
   Catalog catalog;  // of its WAL only what the list shows
   std::vector<DumpInfo> dumps;
   DrillLog drills;
+  std::optional<std::vector<std::string>>
+      keys;  // of backup.recipients; not known: those of the newest backup
 };
+// The time before which a restore from `entry` may need a former key. 0: none does; INT64_MAX: all may.
+int64_t FormerKeyBefore(const Listing& listing, const ArchiveEntry& entry);
 OrderedJson ListingJson(const Listing& listing);
 
 // The JSON compressed with zstd: a thousand backups take some ten kilobytes.

@@ -81,6 +81,19 @@ TEST(Listing, AYearOfHourlyOnesFitsIntoAMessage) {
   EXPECT_TRUE(UnpackListing(*packed).ok());
 }
 
+TEST(Listing, SaysWhichTimesNeedAFormerKey) {
+  Listing listing = AListing(3);
+  ArchiveEntry& entry = listing.catalog.archives[0];
+  EXPECT_EQ(FormerKeyBefore(listing, entry), 0);
+  for (BackupInfo& backup : entry.backups) {
+    backup.streams[0].encrypted = true;
+    backup.keys = {&backup == &entry.backups[0] ? "a" : "b"};
+  }
+  EXPECT_EQ(FormerKeyBefore(listing, entry), entry.backups[1].ended_ms);
+  listing.keys = std::vector<std::string>{"c"};
+  EXPECT_EQ(FormerKeyBefore(listing, entry), INT64_MAX);
+}
+
 TEST(Listing, WhatIsDamagedIsRefused) {
   const std::string packed = *PackListing(AListing(3));
   EXPECT_FALSE(UnpackListing("").ok());
