@@ -105,6 +105,9 @@ int PrintListing(const backup::Listing& listing, const std::string& cluster, con
       ranges += LeftOutLines(entry.backups.back().id, entry.backups.back().left_out);
   }
   absl::StrAppend(&ranges, OtherClusters(*catalog));
+  if (listing.omitted > 0)
+    absl::StrAppend(&ranges, listing.omitted,
+                    " older backups and dumps are not shown; on a member, all are.\n");
   for (const std::string& object : catalog->damaged)
     absl::StrAppend(&ranges, "Damaged, and left out: ", Printable(object), "\n");
   if (catalog->archives.empty() && listing.dumps.empty()) {

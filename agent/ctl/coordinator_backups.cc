@@ -20,14 +20,20 @@ namespace mainstay::ctl {
 namespace {
 
 constexpr Duration kUntilItEnds = std::chrono::hours(24 * 7);
+constexpr Duration kUntilListed = std::chrono::hours(1);  // without --timeout
 
-absl::StatusOr<v1::ListBackupsReply> AskForBackups(const CommonFlags& common, const Program& program) {
-  return AskAny<v1::ListBackupsReply>(common, program, kReadPatience,
-                                      [&](rpc::CoordinatorClient* c, Duration left) {
-                                        v1::ListBackupsRequest request;
-                                        *request.mutable_cluster() = RefOf(common);
-                                        return c->ListBackups(request, left);
-                                      });
+// A call may last only minutes. The agent goes on reading meanwhile, and the next call gets the result.
+absl::StatusOr<v1::ListBackupsReply> AskForBackups(CommonFlags common, const Program& program) {
+  v1::ListBackupsRequest request;
+  *request.mutable_cluster() = RefOf(common);
+  const auto ask = [&](rpc::CoordinatorClient* c, Duration left) { return c->ListBackups(request, left); };
+  for (const MonoTime end = BootClock().Now() + common.timeout;;) {
+    const Duration left = end - BootClock().Now();
+    common.timeout = std::min(left, kListPatience);
+    auto reply = AskAny<v1::ListBackupsReply>(common, program, kReadPatience, ask);
+    const bool used_up = end - BootClock().Now() < left - kListPatience / 2;
+    if (!absl::IsDeadlineExceeded(reply.status()) || left <= kListPatience || !used_up) return reply;
+  }
 }
 
 // Returns an empty listing for JSON or YAML output, which has no forecast, and on errors.
@@ -98,13 +104,13 @@ int RunCoordinatorBackupVerb(const std::string& verb, const BackupFlags& flags, 
   CommonFlags common = given;
   if (const absl::Status wrong = Check(flags); !wrong.ok()) return FailVerb(verb, wrong, program);
   if (!flags.cluster.empty()) common.cluster = flags.cluster;
-  common.timeout = verb == "backup list" ? kListPatience : kUntilItEnds;
+  common.timeout = verb == "backup list" ? kUntilListed : kUntilItEnds;
   if (!flags.timeout.empty()) {
     const auto timeout = agent::schema::ParseDurationText(flags.timeout);
     if (!timeout || *timeout < std::chrono::seconds(1) || *timeout > kUntilItEnds)
       return FailVerb(verb, absl::InvalidArgumentError("--timeout must be a duration from 1s to 168h"),
                       program);
-    common.timeout = verb == "backup list" ? std::min(common.timeout, *timeout) : *timeout;
+    common.timeout = *timeout;
   }
   if (verb == "backup list") return List(common, program);
   if (verb == "restore") {

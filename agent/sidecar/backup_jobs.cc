@@ -4,12 +4,12 @@
 #include <deque>
 #include <iterator>
 #include <mutex>
-#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "agent/sidecar/background_thread.h"
 #include "agent/sidecar/backup_arguments.h"
+#include "agent/sidecar/backup_reading.h"
 #include "agent/sidecar/helper_process.h"
 #include "lib/backup/layout.h"
 #include "lib/base/log.h"
@@ -40,11 +40,7 @@ struct BackupJobs::Shared : BackgroundThread {
     uint64_t rate = 0;                   // with which its process was started
     bool cancel = false;
   };
-  struct Question {
-    rpc::BackupQuery question;
-    MonoTime deadline;
-    std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done;
-  };
+  using Question = BackupReading::Question;
 
   Shared(const Config& c, Parts p) : parts(std::move(p)), current(std::make_shared<const Config>(c)) {}
 
@@ -76,8 +72,8 @@ struct BackupJobs::Shared : BackgroundThread {
   mutable std::mutex config_mutex;  // guards `current`; taken last
   std::shared_ptr<const Config> current;
   // Used only by the background thread.
-  HelperProcess copier, restorer, cleaner, reader;
-  std::optional<Question> reading;
+  HelperProcess copier, restorer, cleaner;
+  BackupReading reader;
 
   mutable std::mutex mutex;  // guards what follows
   std::deque<Job> jobs;      // oldest first
@@ -284,33 +280,14 @@ std::vector<std::string> BackupJobs::Shared::ReadArguments(const rpc::BackupQuer
 }
 
 void BackupJobs::Shared::PollReads() {
-  if (reading) {
-    const bool late = BootClock().Now() >= reading->deadline;
-    if (late) reader.Kill();
-    std::optional<HelperProcess::End> end = reader.Ended();
-    if (!late && !end) return;
-    const Question asked = *std::exchange(reading, std::nullopt);
-    if (late) {
-      asked.done(absl::DeadlineExceededError(
-          "the storage did not answer in time; on a member, the command waits as long as the archive takes"));
-    } else if (!end->ok) {
-      asked.done(absl::FailedPreconditionError(StripCommandPrefix(end->said)));
-    } else {
-      rpc::BackupAnswer answer;
-      const std::string url = config()->backup.url;
-      answer.where = url.substr(0, url.find('?'));
-      (asked.question.restore_ms == 0 ? answer.catalog : answer.plan) = std::move(end->said);
-      asked.done(std::move(answer));
-    }
-  }
-  {
-    const std::lock_guard<std::mutex> lock(mutex);
-    if (reads.empty()) return;
-    reading = std::move(reads.front());
-    reads.pop_front();
-  }
-  const absl::Status started = reader.Start(ReadArguments(reading->question), HelperProcess::Output::kData);
-  if (!started.ok()) std::exchange(reading, std::nullopt)->done(started);
+  reader.Poll();
+  std::unique_lock<std::mutex> lock(mutex);
+  if (reader.caller_waits() || reads.empty()) return;
+  Question next = std::move(reads.front());
+  reads.pop_front();
+  lock.unlock();
+  std::vector<std::string> arguments = ReadArguments(next.question);
+  reader.Begin(std::move(next), std::move(arguments), config()->backup.url);
 }
 
 // ---- the thread ----
@@ -336,7 +313,7 @@ void BackupJobs::Shared::PollJobs() {
 
 bool BackupJobs::Shared::Busy() const {
   const std::lock_guard<std::mutex> lock(mutex);
-  return reading || !reads.empty() || cleaner.running() ||
+  return reader.running() || !reads.empty() || cleaner.running() ||
          std::any_of(jobs.begin(), jobs.end(), [](const Job& job) { return !job.view.ended; });
 }
 
@@ -351,7 +328,7 @@ void BackupJobs::Shared::Run() {
   copier.Kill();
   restorer.Kill();
   cleaner.Kill();
-  reader.Kill();
+  reader.Stop();
 }
 
 BackupJobs::BackupJobs(const Config& config, Parts parts)

@@ -112,6 +112,48 @@ absl::StatusOr<DrillResult> DrillOf(const JsonView& view, const char* key) {
   return ParseDrillResult(DumpJson(drill.json()));
 }
 
+// Omits the older half of the backups, except those on which ranges and FormerKeyBefore rest.
+void OmitOlderBackups(ArchiveEntry* entry) {
+  const std::vector<BackupInfo>& all = entry->backups;
+  std::vector<BackupInfo> kept;
+  std::vector<size_t> index(all.size());  // in `kept`: of the backup, or else of the last one before it
+  for (size_t i = 0; i < all.size(); ++i) {
+    const auto begins = [i](const RecoveryWindow& window) { return window.first == i; };
+    if (i == 0 || i >= all.size() / 2 || all[i].keys != all[i - 1].keys ||
+        std::any_of(entry->windows.begin(), entry->windows.end(), begins))
+      kept.push_back(all[i]);
+    index[i] = kept.size() - 1;
+  }
+  for (RecoveryWindow& window : entry->windows) {
+    window.first = index[window.first];
+    window.last = index[window.last];
+  }
+  entry->backups = std::move(kept);
+}
+
+// Returns how many backups and dumps it has omitted.
+size_t OmitOlder(Listing* listing) {
+  size_t out = listing->dumps.size() / 2;
+  listing->dumps.erase(listing->dumps.begin(), listing->dumps.begin() + static_cast<std::ptrdiff_t>(out));
+  for (ArchiveEntry& entry : listing->catalog.archives) {
+    out += entry.backups.size();
+    OmitOlderBackups(&entry);
+    out -= entry.backups.size();
+  }
+  return out;
+}
+
+absl::StatusOr<std::string> CompressListing(const std::string& text) {
+  std::string out;
+  Compressor compressor([&out](absl::string_view piece) {
+    absl::StrAppend(&out, piece);
+    return absl::OkStatus();
+  });
+  MAINSTAY_RETURN_IF_ERROR(compressor.Write(text));
+  MAINSTAY_RETURN_IF_ERROR(compressor.Finish());
+  return out;
+}
+
 }  // namespace
 
 int64_t FormerKeyBefore(const Listing& listing, const ArchiveEntry& entry) {
@@ -135,21 +177,24 @@ OrderedJson ListingJson(const Listing& listing) {
   }
   out["damaged"] = listing.catalog.damaged;
   for (const DumpInfo& dump : listing.dumps) out["dumps"].push_back(OrderedJson::parse(ToJson(dump)));
+  if (listing.omitted > 0) out["omitted"] = listing.omitted;
   out["last_drill"] = DrillJson(listing.drills.last);
   return out;
 }
 
-absl::StatusOr<std::string> PackListing(const Listing& listing) {
-  std::string out;
-  Compressor compressor([&out](absl::string_view piece) {
-    absl::StrAppend(&out, piece);
-    return absl::OkStatus();
-  });
-  OrderedJson json = ListingJson(listing);
-  json["good_drill"] = DrillJson(listing.drills.good);
-  MAINSTAY_RETURN_IF_ERROR(compressor.Write(DumpJson(json)));
-  MAINSTAY_RETURN_IF_ERROR(compressor.Finish());
-  return out;
+absl::StatusOr<std::string> PackListing(Listing listing) {
+  for (;;) {
+    OrderedJson json = ListingJson(listing);
+    json["good_drill"] = DrillJson(listing.drills.good);
+    const std::string text = DumpJson(json);
+    MAINSTAY_ASSIGN_OR_RETURN(std::string out, CompressListing(text));
+    if (out.size() <= kMaxPackedListing && text.size() <= kMaxListing) return out;
+    const size_t omitted = OmitOlder(&listing);
+    if (omitted == 0)
+      return absl::ResourceExhaustedError(
+          "the list is too long to send; run `mainstay backup list` on a member");
+    listing.omitted += omitted;
+  }
 }
 
 absl::StatusOr<Listing> UnpackListing(absl::string_view packed) {
@@ -177,6 +222,9 @@ absl::StatusOr<Listing> UnpackListing(absl::string_view packed) {
   for (const JsonView& one : dumps) {
     MAINSTAY_ASSIGN_OR_RETURN(DumpInfo dump, ParseDumpInfo(DumpJson(one.json())));
     out.dumps.push_back(std::move(dump));
+  }
+  if (view.Has("omitted")) {
+    MAINSTAY_ASSIGN_OR_RETURN(out.omitted, view.Uint("omitted", UINT32_MAX));
   }
   MAINSTAY_ASSIGN_OR_RETURN(out.drills.last, DrillOf(view, "last_drill"));
   MAINSTAY_ASSIGN_OR_RETURN(out.drills.good, DrillOf(view, "good_drill"));

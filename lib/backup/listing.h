@@ -24,14 +24,16 @@ struct Listing {
   std::vector<DumpInfo> dumps;
   DrillLog drills;
   std::optional<std::vector<std::string>>
-      keys;  // of backup.recipients; not known: those of the newest backup
+      keys;              // of backup.recipients; not known: those of the newest backup
+  uint64_t omitted = 0;  // old backups and dumps that PackListing had no room for
 };
 // The time before which a restore from `entry` may need a former key. 0: none does; INT64_MAX: all may.
 int64_t FormerKeyBefore(const Listing& listing, const ArchiveEntry& entry);
 OrderedJson ListingJson(const Listing& listing);
 
-// The JSON compressed with zstd: a thousand backups take some ten kilobytes.
-absl::StatusOr<std::string> PackListing(const Listing& listing);
+// The JSON compressed with zstd. To fit into a gRPC message, old backups and dumps are omitted; all ranges stay.
+inline constexpr size_t kMaxPackedListing = 160 * 1024;
+absl::StatusOr<std::string> PackListing(Listing listing);
 absl::StatusOr<Listing> UnpackListing(absl::string_view packed);
 
 }  // namespace mainstay::backup

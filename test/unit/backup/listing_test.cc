@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
+
 #include "absl/strings/str_cat.h"
 
 namespace mainstay::backup {
@@ -75,10 +77,22 @@ TEST(Listing, ComesOutAsItWentIn) {
 }
 
 TEST(Listing, AYearOfHourlyOnesFitsIntoAMessage) {
-  const auto packed = PackListing(AListing(24 * 365));
+  Listing year = AListing(24 * 365);
+  std::mt19937_64 random(1);
+  for (BackupInfo& backup : year.catalog.archives[0].backups) {  // real numbers do not compress
+    backup.start = random() >> 24;
+    backup.end = backup.start + (random() >> 40);
+    backup.streams[0].bytes = random() >> 30;
+    backup.streams[0].stored_bytes = random() >> 40;
+  }
+  const auto packed = PackListing(year);
   ASSERT_TRUE(packed.ok()) << packed.status();
-  EXPECT_LT(packed->size(), 192u * 1024);
-  EXPECT_TRUE(UnpackListing(*packed).ok());
+  EXPECT_LE(packed->size(), kMaxPackedListing);
+  const auto after = UnpackListing(*packed);
+  ASSERT_TRUE(after.ok()) << after.status();
+  EXPECT_EQ(after->catalog.archives[0].backups.size() + after->omitted, 24u * 365);
+  EXPECT_EQ(DumpJson(ListingJson(*after)["archives"][0]["ranges"]),
+            DumpJson(ListingJson(year)["archives"][0]["ranges"]));
 }
 
 TEST(Listing, SaysWhichTimesNeedAFormerKey) {
