@@ -203,6 +203,16 @@ Catalog ArchivesToExpire(const Catalog& all, const Retention& retention, int64_t
   return HistoryOf(all, same_data[0]->info.id, now_ms - kQuietMs);
 }
 
+// If it fails, the agent reports the deleted backups as lost, which is no reason to keep them.
+void NoteExpiry(store::ObjectStore* store, const Expiry& plan) {
+  const std::string text = "`mainstay backup --expire` has deleted the backups before this one.\n";
+  for (const Expiry::Archive& archive : plan.archives) {
+    if (archive.whole || archive.backups.empty()) continue;
+    const std::string name = absl::StrCat(archive.info.Folder(), "base/", archive.oldest, "/", kExpiryNote);
+    store->PutNew(name, store::Content::OfText(text), kNoDeadlineOfItsOwn).IgnoreError();
+  }
+}
+
 }  // namespace
 
 Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms, const HasParts& has_parts) {
@@ -275,7 +285,10 @@ absl::Status ApplyRetention(store::ObjectStore* store, const Retention& retentio
                                                    : std::min(now_ms - retention.keep_ms, newest_ms);
   const Expiry plan = PlanExpiry(own, since_ms, has_parts);
   MAINSTAY_RETURN_IF_ERROR(listed);
-  MAINSTAY_RETURN_IF_ERROR(Expire(store, plan, now_ms));
+  if (!retention.before_newest) NoteExpiry(store, plan);
+  const absl::Status expired = Expire(store, plan, now_ms);
+  if (!retention.before_newest) NoteExpiry(store, plan);  // a full storage takes it only now
+  MAINSTAY_RETURN_IF_ERROR(expired);
   return ExpireDrills(store, retention.cluster, own.archives.back().info.system_id,
                       now_ms - retention.keep_ms, kNoDeadlineOfItsOwn);
 }

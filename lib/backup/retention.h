@@ -6,7 +6,7 @@
 // The newest restorable backup always stays, with all later WAL; a backup counts as restorable only after its
 // parts were seen. An increment keeps the backups that it builds on. Backups are deleted newest first, each
 // starting with its done.json, so an interruption never leaves a partial backup that looks complete. Only
-// objects that Mainstay named are touched, and only in this cluster's archives. Nothing is written, so it also
+// objects that Mainstay named are touched, and only in this cluster's archives. It needs no room, so it also
 // works on a full storage.
 // Only one process should delete at a time, normally on the primary.
 #ifndef MAINSTAY_LIB_BACKUP_RETENTION_H_

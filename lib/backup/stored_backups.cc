@@ -35,7 +35,9 @@ bool AddsUp(const BackupInfo& backup, const StoredBackup::Contents& contents) {
 
 // `name` follows "BACKUP/".
 void AddToContents(absl::string_view name, const store::ObjectInfo& object, StoredBackup::Contents* out) {
-  if (name != "done.json" && name != "increment/done.json") {
+  if (name == kExpiryNote) {
+    out->earlier_expired = true;
+  } else if (name != "done.json" && name != "increment/done.json") {
     ++out->parts;
     out->bytes += object.size;
   } else if (!out->done) {

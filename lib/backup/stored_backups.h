@@ -17,6 +17,10 @@
 
 namespace mainstay::backup {
 
+// `mainstay backup --expire` leaves this in the folder of the oldest backup that stays, so that the agent can
+// tell it from a loss. It is named like a part, so every release deletes it with that backup.
+inline constexpr char kExpiryNote[] = "expired-000001.txt";
+
 struct StoredBackup {
   enum class State : uint8_t {
     kUnread,      // new or changed
@@ -31,6 +35,7 @@ struct StoredBackup {
     uint64_t done_bytes = 0;
     int64_t done_written_ms = 0;
     bool done = false, increment = false;
+    bool earlier_expired = false;  // it has kExpiryNote
     friend bool operator==(const Contents&, const Contents&) = default;
   };
 

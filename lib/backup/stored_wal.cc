@@ -95,15 +95,4 @@ bool StoredWal::Seen(uint64_t start, uint32_t timeline) const {
   return start >= seen_from_ && (timeline >= lineage_->current || histories_.count(timeline + 1) > 0);
 }
 
-absl::StatusOr<uint64_t> StoredWal::FirstSegment() {
-  const std::string folder = info_.Folder();
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> page,
-                            store_->List({folder + "wal/", "", kWalNamesAPage}, kNoDeadlineOfItsOwn));
-  for (const store::ObjectInfo& object : page) {
-    const auto wal = ParseWalObject(absl::string_view(object.name).substr(folder.size()), info_.segment);
-    if (wal && wal->kind != WalObject::Kind::kHistory) return wal->start;
-  }
-  return UINT64_MAX;
-}
-
 }  // namespace mainstay::backup

@@ -38,8 +38,6 @@ class StoredWal {
   }
   // Looks up the newest history and `count` more of the timelines after `oldest`.
   absl::Status CheckHistories(uint32_t oldest, int count);
-  // Where the first segment in the storage begins; UINT64_MAX: none was found.
-  absl::StatusOr<uint64_t> FirstSegment();
 
   // Whether all that a restore from there needs has been looked for.
   bool Seen(uint64_t start, uint32_t timeline) const;

@@ -122,28 +122,18 @@ absl::Status ArchiveSurvey::ListArchive(uint64_t stored) {
   return status.ok() ? backups_->ReadChanged(&reads) : status;
 }
 
-// A backup has expired, rather than been lost, if backup.keep does not need it, or if all earlier ones and their
-// WAL go with it, as by `mainstay backup --expire`.
-absl::Status ArchiveSurvey::ForgetExpired(int64_t keep_since_ms) {
-  std::vector<std::string> gone, expired;
-  uint64_t gone_start = UINT64_MAX;
-  bool first = true;
+// A backup has expired, rather than been lost, if backup.keep does not need it, or if
+// `mainstay backup --expire` has said so.
+void ArchiveSurvey::ForgetExpired(int64_t keep_since_ms) {
+  std::vector<std::string> gone;
+  size_t expired = 0;
   for (const Backup& backup : backups_->all()) {
-    if (backup.second.state == StoredBackup::State::kGone) {
-      gone.push_back(backup.first);
-      gone_start = std::min(gone_start, backup.second.start);
-    }
-    if (!IsChosen(backup)) continue;
-    bool unneeded = backup.second.ended_ms <= keep_since_ms;
-    if (std::exchange(first, false) && !unneeded && !gone.empty()) {
-      MAINSTAY_ASSIGN_OR_RETURN(const uint64_t wal, wal_->FirstSegment());
-      unneeded = wal > gone_start || wal + 2 * info_.segment > backup.second.start;
-    }
-    if (unneeded) expired.insert(expired.end(), gone.begin(), gone.end());
-    if (unneeded) gone.clear();
+    const StoredBackup& b = backup.second;
+    if (b.contents.earlier_expired || (IsListed(backup) && b.ended_ms <= keep_since_ms))
+      expired = gone.size();
+    if (b.state == StoredBackup::State::kGone) gone.push_back(backup.first);
   }
-  for (const std::string& id : expired) backups_->Forget(id);
-  return absl::OkStatus();
+  for (size_t i = 0; i < expired; ++i) backups_->Forget(gone[i]);
 }
 
 absl::Status ArchiveSurvey::Look(const ArchiveStatus& archive, const std::vector<std::string>& keys,
@@ -166,7 +156,7 @@ absl::Status ArchiveSurvey::Look(const ArchiveStatus& archive, const std::vector
   status.Update(listed);
   if (!backups_->listed()) return status;
   listed = FindUnusable();
-  if (listed.ok()) listed = ForgetExpired(keep_since_ms);
+  if (listed.ok()) ForgetExpired(keep_since_ms);
   status.Update(listed.ok() ? Judge() : listed);
   return status;
 }

@@ -73,7 +73,7 @@ class ArchiveSurvey {
   absl::Status ListArchive(uint64_t stored);
   absl::Status FindUnusable();
   absl::Status ListWal(uint64_t stored);
-  absl::Status ForgetExpired(int64_t keep_since_ms);
+  void ForgetExpired(int64_t keep_since_ms);
   absl::Status Judge();
 
   // The worst state in the backup's chain, as a restore meets it. `culprit`: the backup that has it.

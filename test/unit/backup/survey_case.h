@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -25,8 +26,11 @@ namespace mainstay::backup {
 // Each request takes 50 ms of its own clock, and a listing one request for each 1000 names, as in S3.
 class CountingStore : public store::ObjectStore, public Clock {
  public:
-  absl::Status PutNew(const std::string&, const store::Content&, MonoTime) override {
-    return absl::ResourceExhaustedError("the storage is full");
+  absl::Status PutNew(const std::string& name, const store::Content&, MonoTime deadline) override {
+    MAINSTAY_RETURN_IF_ERROR(Request(name, deadline));
+    if (!std::exchange(room_, false)) return absl::ResourceExhaustedError("the storage is full");
+    objects[name] = "x";
+    return absl::OkStatus();
   }
   absl::Status Get(const std::string& name, const store::Range&, const store::Sink& sink,
                    MonoTime deadline) override {
@@ -48,7 +52,7 @@ class CountingStore : public store::ObjectStore, public Clock {
   absl::Status Delete(const std::string& name, MonoTime deadline) override {
     MAINSTAY_RETURN_IF_ERROR(Request(name, deadline));
     if (locked && objects.count(name) > 0) return absl::PermissionDeniedError("object lock");
-    objects.erase(name);
+    if (objects.erase(name) > 0) room_ = true;
     return absl::OkStatus();
   }
   absl::StatusOr<bool> RefusesOverwrites(MonoTime) override { return true; }
@@ -69,6 +73,7 @@ class CountingStore : public store::ObjectStore, public Clock {
     return now_ > deadline ? absl::DeadlineExceededError("too late") : absl::OkStatus();
   }
   MonoTime now_ = BootClock().Now();
+  bool room_ = false;  // it is full until something is deleted
 };
 
 class SurveyTest : public ::testing::Test {

@@ -243,12 +243,21 @@ class FullStorageTest : public SurveyTest {
 TEST_F(FullStorageTest, ExpiryNeedsNoNewBackupAndIsNoLoss) {
   Look();
   now_ += 1000 * kHour;
+  keep_since_ms_ = made_[3].ended_ms;
   EXPECT_EQ(Expire({.archive = info_.id, .keep_ms = 2 * kHour, .before_newest = true}), 3u);
   EXPECT_THAT(Look().findings, IsEmpty());
   EXPECT_EQ(Look().since_ms, made_[3].ended_ms);
   EXPECT_EQ(Expire({.archive = info_.id, .keep_ms = 2 * kHour}), 1u);
   EXPECT_THAT(Look().findings, IsEmpty());
   EXPECT_EQ(Look().since_ms, made_[5].ended_ms);
+}
+
+TEST_F(FullStorageTest, TheOldestBackupVanishesWithItsWal) {
+  Look();
+  Lose(made_[0].Folder(info_));
+  for (uint64_t n = made_[0].start / kSegment; n < made_[1].start / kSegment; ++n) Lose(Segment(n));
+  EXPECT_THAT(Look().findings, ElementsAre(HasSubstr(made_[0].id)));
+  EXPECT_EQ(Look().since_ms, made_[1].ended_ms);
 }
 
 TEST_F(FullStorageTest, TheLastBackupWithAllItsPartsStays) {
