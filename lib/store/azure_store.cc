@@ -12,6 +12,7 @@ namespace {
 // Azure gives up to 5000, but an entry has about 670 bytes and its name, and an answer at most 2 MiB.
 constexpr size_t kBlobPage = 2000;
 constexpr size_t kMaxBookmarks = 8;
+constexpr size_t kMaxLandmarks = 2048;
 // A listing resumed at a marker misses objects written before the marker meanwhile, so bookmarks expire.
 constexpr Duration kBookmarkLife = std::chrono::seconds(30);
 
@@ -31,6 +32,16 @@ const AzureStore::Bookmark* AzureStore::FindBookmark(const std::string& prefix,
   return nullptr;
 }
 
+std::string AzureStore::FindLandmark(const std::string& prefix, const std::string& from,
+                                     const std::string& after) const {
+  for (auto it = landmarks_.upper_bound({prefix, after}); it != landmarks_.begin();) {
+    const auto& [folder, first] = (--it)->first;
+    if (folder != prefix || first <= from) break;
+    if (!absl::StartsWith(after, first)) return it->second;  // else the marker may point beyond `after`
+  }
+  return "";
+}
+
 absl::StatusOr<FolderListing> AzureStore::ReadPage(const PageQuery& query, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string text, FetchPage(query, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(FolderListing page, ParseFolderListing(text));
@@ -41,11 +52,17 @@ absl::StatusOr<FolderListing> AzureStore::ReadPage(const PageQuery& query, MonoT
 
 absl::Status AzureStore::WalkFolder(const std::string& prefix, Walk* walk) {
   const Bookmark* const bookmark = FindBookmark(prefix, walk->after);
-  std::string marker = bookmark == nullptr ? "" : bookmark->marker;
-  bool skips = bookmark == nullptr && walk->after > prefix;  // much may have to be passed over
+  std::string marker = FindLandmark(prefix, bookmark == nullptr ? "" : bookmark->last, walk->after);
+  const bool resumes = marker.empty() && bookmark != nullptr;
+  if (resumes) marker = bookmark->marker;
+  bool skips = !resumes && walk->after > prefix;  // much may have to be passed over
   do {
     const size_t size = skips ? kBlobPage : std::min(kBlobPage, walk->limit - walk->out.size());
     MAINSTAY_ASSIGN_OR_RETURN(const FolderListing page, ReadPage({prefix, "", marker, size}, walk->deadline));
+    if (!marker.empty() && !page.entries.empty() && size == kBlobPage) {
+      if (landmarks_.size() >= kMaxLandmarks) landmarks_.clear();
+      landmarks_[{prefix, page.entries.front().name}] = marker;
+    }
     const size_t before = walk->out.size();
     for (const ObjectInfo& entry : page.entries) {
       if (walk->out.size() >= walk->limit) return absl::OkStatus();
@@ -60,6 +77,8 @@ absl::Status AzureStore::WalkFolder(const std::string& prefix, Walk* walk) {
       }
     }
     if (walk->out.size() == before) skips = true;
+    // A thousand names may lie in as many folders, each of which takes a request.
+    if (walk->out.size() > before) walk->deadline = BootClock().Now() + walk->timeout;
     marker = page.next;
     if (marker.empty() || page.entries.empty()) continue;
     bookmarks_.erase(std::remove_if(bookmarks_.begin(), bookmarks_.end(),
@@ -72,8 +91,12 @@ absl::Status AzureStore::WalkFolder(const std::string& prefix, Walk* walk) {
 }
 
 absl::StatusOr<std::vector<ObjectInfo>> AzureStore::List(const ListQuery& query, MonoTime deadline) {
-  Walk walk{query.after.empty() ? "" : Key(query.after), query.limit, deadline, {}};
-  if (query.limit > 0) MAINSTAY_RETURN_IF_ERROR(WalkFolder(Key(query.prefix), &walk));
+  Walk walk{
+      query.after.empty() ? "" : Key(query.after), query.limit, deadline, deadline - BootClock().Now(), {}};
+  const absl::Status status = query.limit == 0 ? absl::OkStatus() : WalkFolder(Key(query.prefix), &walk);
+  if (!status.ok() && !absl::IsDeadlineExceeded(status) && !absl::IsUnavailable(status))
+    landmarks_.clear();  // it may have refused an old marker
+  MAINSTAY_RETURN_IF_ERROR(status);
   return std::move(walk.out);
 }
 

@@ -4,6 +4,7 @@
 #ifndef MAINSTAY_LIB_STORE_AZURE_STORE_H_
 #define MAINSTAY_LIB_STORE_AZURE_STORE_H_
 
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -21,6 +22,10 @@ class AzureStore : public RemoteStore {
   // request.
   absl::Status Delete(const std::string& name, MonoTime deadline) override;
 
+ protected:
+  virtual absl::StatusOr<FolderListing> ReadPage(const PageQuery& query,
+                                                 MonoTime deadline);  // tests count these
+
  private:
   // Where the next page of a listing begins: the next call often asks for just that.
   struct Bookmark {
@@ -30,14 +35,21 @@ class AzureStore : public RemoteStore {
   struct Walk {
     std::string after;
     size_t limit;
-    MonoTime deadline;
+    MonoTime deadline;  // moves on with each page that gives names
+    Duration timeout;
     std::vector<ObjectInfo> out;
   };
-  absl::StatusOr<FolderListing> ReadPage(const PageQuery& query, MonoTime deadline);
   absl::Status WalkFolder(const std::string& prefix, Walk* walk);
   const Bookmark* FindBookmark(const std::string& prefix, const std::string& after) const;
 
+  // The marker of the last landmark between the two names; "": there is none.
+  std::string FindLandmark(const std::string& prefix, const std::string& from,
+                           const std::string& after) const;
+
   std::vector<Bookmark> bookmarks_;
+  // By prefix and the first name of a page: its marker. A listing after that name misses nothing from there, so
+  // these do not expire, and a large folder is paged through only once.
+  std::map<std::pair<std::string, std::string>, std::string> landmarks_;
   bool hierarchical_ = false;  // a listing has shown it
 };
 

@@ -1,6 +1,8 @@
-// The requests that a year of hourly backups takes, on a storage that answers in 50 ms.
+// The requests that a year of hourly backups takes, on a storage that answers in 50 ms. The clients of S3 and
+// Google page alike, a directory gets the same calls, and none deletes in batches. Only Azure's differs.
 #include "lib/backup/restore_plan.h"
 #include "lib/backup/retention.h"
+#include "test/unit/backup/azure_case.h"
 #include "test/unit/backup/survey_case.h"
 
 namespace mainstay::backup {
@@ -90,6 +92,31 @@ TEST_P(ArchiveCostTest, ExpiryOfADay) {
   const int requests =
       Requests([&] { EXPECT_EQ(ApplyRetention(store_.get(), retention, now_).ok(), !GetParam()); });
   EXPECT_LT(requests, kHoursAYear + 1500);
+}
+
+// Each folder takes a request: a backup, and the pieces of a segment if they cannot be deleted.
+TEST_P(ArchiveCostTest, Azure) {
+  for (int i = 0; i < kHoursAYear; ++i) Backup();
+  CountingAzure azure(storage_);
+  const store::ListQuery recent{info_.Folder() + "wal/", Segment(next_ - 2), 1};
+  const auto list_recent = [&] { EXPECT_EQ(azure.List(recent, MonoTime::Never())->size(), 1u); };
+  EXPECT_GT(Requests(list_recent), 10);
+  for (int i = 0; i < 3; ++i) {  // each takes the place of the last one's bookmark
+    EXPECT_TRUE(azure.List({recent.prefix, Segment(4), 1}, MonoTime::Never()).ok());
+    EXPECT_TRUE(azure.List({recent.prefix, "", 1000}, MonoTime::Never()).ok());
+    EXPECT_LE(Requests(list_recent), 3) << "the WAL before it is paged through only once";
+  }
+  survey_ = std::make_unique<ArchiveSurvey>(&azure, "pg");
+  ASSERT_EQ(LookOnce(), absl::OkStatus());
+  EXPECT_LT(CostliestLook(), 1500);
+  EXPECT_EQ(survey_->summary().newest.ended_ms, now_ - kHour);
+  EXPECT_TRUE(survey_->summary().findings.empty());
+  const int folders = GetParam() ? 3 * kHoursAYear : 0;
+  const auto read = [&] { EXPECT_TRUE(ReadCatalog(&azure, "pg", MonoTime::Never()).ok()); };
+  EXPECT_LT(Requests(read), 2 * kHoursAYear + folders + 1000);
+  const Retention retention{"pg", info_.id, "", (kHoursAYear - 24) * kHour};
+  const auto expire = [&] { EXPECT_EQ(ApplyRetention(&azure, retention, now_).ok(), !GetParam()); };
+  EXPECT_LT(Requests(expire), 3 * kHoursAYear + 2 * folders + 5000);
 }
 
 TEST(PatientStore, AListingGoesOnWhileNamesCome) {
