@@ -11,7 +11,9 @@
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
 #include "lib/backup/catalog.h"
+#include "lib/backup/restorable_backups.h"
 #include "lib/backup/restore_plan.h"
+#include "lib/backup/stored_backups.h"
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -26,8 +28,15 @@ absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Progra
   const auto until = [] { return BootClock().Now() + kListPatience; };
   backup::Listing out;
   MAINSTAY_ASSIGN_OR_RETURN(out.catalog, backup::ReadCatalog(store, archive.cluster, until()));
+  MAINSTAY_RETURN_IF_ERROR(backup::LeaveOutIncomplete(store, &out.catalog));
   MAINSTAY_ASSIGN_OR_RETURN(out.dumps, backup::ReadDumps(store, archive.cluster, until()));
   MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store, archive.cluster, "", until(), &out.drills));
+  if (archive.config && archive.config->cluster == archive.cluster &&
+      archive.config->backup.url == archive.options.url) {
+    MAINSTAY_ASSIGN_OR_RETURN(const auto recipients,
+                              backup::ParseRecipients(archive.config->backup.recipients));
+    out.keys = backup::KeyFingerprints(recipients);
+  }
   return out;
 }
 
@@ -57,6 +66,14 @@ std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
   return out;
 }
 
+std::string FormerKeyLine(const backup::Listing& listing, const backup::ArchiveEntry& entry) {
+  const int64_t before_ms = backup::FormerKeyBefore(listing, entry);
+  if (before_ms == 0) return "";
+  return absl::StrCat("A restore from archive ", entry.info.id,
+                      before_ms == INT64_MAX ? "" : " to a time before " + FormatUtcSeconds(before_ms + 999),
+                      " may need a former key.\n");
+}
+
 // If several clusters wrote to this storage, lists the last archive of each.
 std::string OtherClusters(const backup::Catalog& catalog) {
   const std::vector<size_t> last = backup::LastArchives(catalog);
@@ -83,11 +100,14 @@ int PrintListing(const backup::Listing& listing, const std::string& cluster, con
     for (const backup::BackupInfo& b : entry.backups)
       table.Add({b.id, FormatUtcSeconds(b.ended_ms), Bytes(b.bytes()), Bytes(b.stored_bytes()), b.builds_on,
                  entry.info.id});
-    absl::StrAppend(&ranges, Restorable(entry, catalog->archives.size() > 1));
+    absl::StrAppend(&ranges, Restorable(entry, catalog->archives.size() > 1), FormerKeyLine(listing, entry));
     if (!entry.backups.empty())
       ranges += LeftOutLines(entry.backups.back().id, entry.backups.back().left_out);
   }
   absl::StrAppend(&ranges, OtherClusters(*catalog));
+  if (listing.omitted > 0)
+    absl::StrAppend(&ranges, listing.omitted,
+                    " older backups and dumps are not shown; on a member, all are.\n");
   for (const std::string& object : catalog->damaged)
     absl::StrAppend(&ranges, "Damaged, and left out: ", Printable(object), "\n");
   if (catalog->archives.empty() && listing.dumps.empty()) {

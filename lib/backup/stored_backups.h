@@ -17,6 +17,10 @@
 
 namespace mainstay::backup {
 
+// `mainstay backup --expire` leaves this in the folder of the oldest backup that stays, so that the agent can
+// tell it from a loss. It is named like a part, so every release deletes it with that backup.
+inline constexpr char kExpiryNote[] = "expired-000001.txt";
+
 struct StoredBackup {
   enum class State : uint8_t {
     kUnread,      // new or changed
@@ -31,6 +35,7 @@ struct StoredBackup {
     uint64_t done_bytes = 0;
     int64_t done_written_ms = 0;
     bool done = false, increment = false;
+    bool earlier_expired = false;  // it has kExpiryNote
     friend bool operator==(const Contents&, const Contents&) = default;
   };
 
@@ -85,6 +90,12 @@ class StoredBackups {
 // Names the first object of this one backup that the storage lacks, done.json included; "": all are there.
 absl::StatusOr<std::string> FindMissingPart(store::ObjectStore* store, const ArchiveInfo& archive,
                                             const BackupInfo& backup, MonoTime deadline);
+// The same for the backup and those that it builds on. DataLoss names the object.
+absl::Status CheckChain(store::ObjectStore* store, const ArchiveInfo& archive, const BackupInfo& backup,
+                        MonoTime deadline);
+// Moves the backups that CheckChain would refuse to `damaged`, and takes the times for which a restore would
+// choose them out of the windows. Takes one listing for each archive.
+absl::Status LeaveOutIncomplete(store::ObjectStore* store, Catalog* catalog);
 
 }  // namespace mainstay::backup
 

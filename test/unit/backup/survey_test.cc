@@ -67,6 +67,22 @@ TEST_F(SurveyTest, APartOfAnIncrementsParentVanishes) {
   }
 }
 
+TEST_F(SurveyTest, TheListNamesNoTimeOfAnIncompleteBackup) {
+  const BackupInfo first = Backup(), full = Backup(), increment = Backup(&full), last = Backup();
+  const std::string part = full.Folder(info_) + "base-000002.tar.zst";
+  Lose(part);
+  Catalog catalog = *ReadCatalog(store_.get(), "pg", kNoDeadlineOfItsOwn);
+  const ArchiveEntry& entry = catalog.archives.at(0);
+  EXPECT_TRUE(absl::IsDataLoss(CheckChain(store_.get(), info_, entry.backups.at(2), kNoDeadlineOfItsOwn)));
+  ASSERT_EQ(LeaveOutIncomplete(store_.get(), &catalog), absl::OkStatus());
+  EXPECT_THAT(catalog.damaged, ElementsAre(HasSubstr(part), HasSubstr(increment.id)));
+  ASSERT_EQ(entry.windows.size(), 2u);
+  EXPECT_EQ(entry.backups.at(entry.windows[0].last).id, first.id);
+  EXPECT_EQ(NewestSecond(entry.windows[0]), full.ended_ms - 1);
+  EXPECT_EQ(entry.backups.at(entry.windows[1].first).id, last.id);
+  EXPECT_EQ(entry.windows[1].complete_ms, now_);
+}
+
 // A restore passes over a backup without done.json, so the range stays.
 TEST_F(SurveyTest, ABackupInTheMiddleVanishes) {
   const BackupInfo first = Backup(), second = Backup(), third = Backup();
@@ -126,6 +142,20 @@ TEST_F(SurveyTest, TheRangeCanBeRestoredWhateverVanishes) {
         EXPECT_EQ(*FindMissingPart(store_.get(), info_, *needed, kNoDeadlineOfItsOwn), "");
     }
   }
+}
+
+TEST_F(SurveyTest, ALostHistoryHidesNoLaterTimeline) {
+  Backup();
+  AnHour();
+  next_ -= 5;  // the failover loses WAL that was archived
+  Failover();
+  AnHour(1);
+  Failover();
+  Backup();
+  Lose(info_.Folder() + HistoryObject(2));
+  const Catalog catalog = *ReadCatalog(store_.get(), "pg", kNoDeadlineOfItsOwn);
+  EXPECT_EQ(catalog.archives.at(0).windows.back().complete_ms, now_);
+  EXPECT_EQ(catalog.archives.at(0).highest_timeline, 3u);
 }
 
 TEST_F(SurveyTest, TheBucketIsEmptied) {
@@ -213,12 +243,21 @@ class FullStorageTest : public SurveyTest {
 TEST_F(FullStorageTest, ExpiryNeedsNoNewBackupAndIsNoLoss) {
   Look();
   now_ += 1000 * kHour;
+  keep_since_ms_ = made_[3].ended_ms;
   EXPECT_EQ(Expire({.archive = info_.id, .keep_ms = 2 * kHour, .before_newest = true}), 3u);
   EXPECT_THAT(Look().findings, IsEmpty());
   EXPECT_EQ(Look().since_ms, made_[3].ended_ms);
   EXPECT_EQ(Expire({.archive = info_.id, .keep_ms = 2 * kHour}), 1u);
   EXPECT_THAT(Look().findings, IsEmpty());
   EXPECT_EQ(Look().since_ms, made_[5].ended_ms);
+}
+
+TEST_F(FullStorageTest, TheOldestBackupVanishesWithItsWal) {
+  Look();
+  Lose(made_[0].Folder(info_));
+  for (uint64_t n = made_[0].start / kSegment; n < made_[1].start / kSegment; ++n) Lose(Segment(n));
+  EXPECT_THAT(Look().findings, ElementsAre(HasSubstr(made_[0].id)));
+  EXPECT_EQ(Look().since_ms, made_[1].ended_ms);
 }
 
 TEST_F(FullStorageTest, TheLastBackupWithAllItsPartsStays) {
