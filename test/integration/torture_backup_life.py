@@ -44,12 +44,12 @@ class LifeCluster(ArchivingCluster):
         return m if m and m.accepts_writes() else None
 
     def announced_whole(self, timeout):
-        """The primary, once it says that both standbys stream and that one of them may take over."""
+        """The primary, once it says that both standbys are synchronous and may take over."""
         def whole():
             for m in self.members:
                 s = (m.status() if m.running() else None) or {}
-                streaming = [r for r in (s.get("database") or {}).get("replicas", []) if r["state"] == "streaming"]
-                if s.get("role") == "primary" and s["database"].get("writable") and len(streaming) == 2 and s["durability"].get("voters"):
+                standbys = [row for row in s.get("members", []) if row["name"] != m.name and row.get("sync") and row.get("voter")]
+                if s.get("role") == "primary" and s["database"].get("writable") and len(standbys) == 2:
                     return m
             return None
         return self.wait("a primary with two standbys", whole, timeout, 0.3)
