@@ -23,6 +23,7 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/text/tablespaces.h"
 #include "lib/net/backoff.h"
 #include "lib/store/object_store.h"
 
@@ -34,6 +35,19 @@ constexpr Duration kLookInterval = std::chrono::minutes(5);
 constexpr Duration kLookIntervalWhileExpiring = std::chrono::seconds(10);  // the range shrinks meanwhile
 constexpr Duration kStandbyPatience = std::chrono::minutes(2);             // then back up the primary instead
 constexpr Duration kAvoid = std::chrono::hours(24);  // how long to avoid a member that failed
+
+// Replaying CREATE TABLESPACE would write into the live folder, so the members refuse such a restore.
+void AddNewTablespaces(const std::vector<engine::postgres::Tablespace>& present,
+                       backup::ArchiveSummary* out) {
+  for (const engine::postgres::Tablespace& tablespace : present) {
+    const auto has_it = [&](const backup::BackupStream& s) { return s.name == absl::StrCat(tablespace.oid); };
+    if (out->newest.id.empty() || std::any_of(out->newest.streams.begin(), out->newest.streams.end(), has_it))
+      continue;
+    out->findings.push_back(absl::StrCat("on the members, the time since CREATE TABLESPACE in ",
+                                         tablespace.folder, ", which no base backup has"));
+    out->needs_backup = true;
+  }
+}
 
 }  // namespace
 
@@ -71,6 +85,7 @@ struct BackupSchedule::Shared : BackgroundThread {
   bool primary = false;
   std::string known_archive;  // id of the archive being written
   std::optional<backup::ArchiveSurvey> survey;
+  std::vector<engine::postgres::Tablespace> tablespaces;
   MonoTime looked_at, next_look;
   MonoTime last_backup_at, retry_at, heal_at, due_since = MonoTime::Never();
   bool healing = false;                         // the running backup was needed before its time
@@ -108,6 +123,7 @@ absl::Status BackupSchedule::Shared::ReadStorage(const backup::ArchiveStatus& no
   const absl::Status looked =
       survey->Look(now, backup::KeyFingerprints(recipients), UnixMillis() - keep.count());
   next->archive = survey->summary();
+  AddNewTablespaces(tablespaces, &next->archive);
   MAINSTAY_RETURN_IF_ERROR(looked);
   if (next->archive.info.system_id.empty()) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store.get(), config.cluster, next->archive.info.system_id,
@@ -316,6 +332,8 @@ void BackupSchedule::Shared::RunOnce() {
     next_look = last_backup_at = retry_at = heal_at = MonoTime();
     heal_again.Reset();
   }
+  const auto linked = engine::postgres::LinkedTablespaces(config.postgresql.data_dir);  // else as before
+  if (linked.ok() && std::exchange(tablespaces, *linked) != *linked) next_look = heal_at = MonoTime();
   if (BootClock().Now() >= next_look) Look(now);
   if (status.running) return;
   if (requested) return Begin(now.archive);

@@ -1,8 +1,11 @@
 #include "lib/backup/copy_settings.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <iterator>
 #include <map>
+#include <set>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -18,6 +21,8 @@
 
 namespace mainstay::backup {
 namespace {
+
+namespace fs = std::filesystem;
 
 using Parameters = std::map<std::string, std::string>;
 using ServerDefault = std::pair<const char*, const char*>;
@@ -57,9 +62,39 @@ absl::StatusOr<std::string> ReadConfOrNothing(const std::string& path) {
   return text;
 }
 
-}  // namespace
+// Adds the values of ssl_cert_file and its like, whichever configuration file of `dir` has them.
+absl::Status AddTlsFiles(const std::string& dir, std::set<std::string>* files) {
+  std::vector<std::pair<std::string, std::string>> set;
+  for (const auto& own : engine::postgres::ReadOwnConf(dir)) set.emplace_back(own);
+  for (const char* name : {engine::postgres::kConfName, "postgresql.auto.conf"}) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadConfOrNothing(absl::StrCat(dir, "/", name)));
+    for (const absl::string_view line : absl::StrSplit(text, '\n')) set.push_back(AlteredParameter(line));
+  }
+  for (const auto& [name, value] : set)
+    if (absl::StartsWith(name, "ssl_") && absl::EndsWith(name, "_file")) files->insert(value);
+  return absl::OkStatus();
+}
 
-absl::StatusOr<std::vector<std::string>> DropInheritedSettings(const std::string& dir) {
+// Copies the file, or the first link on the way to it, which may lead to a mounted Secret.
+absl::Status CopyTlsFile(const fs::path& from, const fs::path& to, const fs::path& file) {
+  std::error_code error;
+  fs::path way;
+  for (const fs::path& step : file) {
+    way /= step;
+    if (!fs::is_symlink(fs::symlink_status(from / way, error))) continue;
+    MAINSTAY_RETURN_IF_ERROR(MakeDirs((to / way).parent_path(), 0700));
+    fs::remove_all(to / way, error);
+    if (!error) fs::copy_symlink(from / way, to / way, error);
+    return error ? ErrnoStatus(error.value(), "linking", (to / way).string()) : absl::OkStatus();
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadFile(from / file, engine::postgres::kMaxConfBytes));
+  MAINSTAY_RETURN_IF_ERROR(MakeDirs((to / file).parent_path(), 0700));
+  return AtomicWriteFile(to / file, text, {.mode = 0600});
+}
+
+// Sets `defaults` where the data directory's own files differ, and TLS's if its files are missing.
+absl::StatusOr<std::vector<std::string>> ResetInherited(const std::string& dir,
+                                                        std::vector<ServerDefault> defaults) {
   const std::string conf_path = dir + "/postgresql.conf", altered_path = dir + "/postgresql.auto.conf";
   MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, ReadConfOrNothing(conf_path));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string altered, ReadConfOrNothing(altered_path));
@@ -69,7 +104,6 @@ absl::StatusOr<std::vector<std::string>> DropInheritedSettings(const std::string
     auto [name, value] = AlteredParameter(line);
     inherited[name] = std::move(value);
   }
-  std::vector<ServerDefault> defaults(std::begin(kArchiving), std::end(kArchiving));
   if (LacksTlsFile(dir, inherited)) defaults.insert(defaults.end(), std::begin(kTls), std::end(kTls));
   std::vector<std::string> out;
   std::string overrides, kept;
@@ -90,6 +124,26 @@ absl::StatusOr<std::vector<std::string>> DropInheritedSettings(const std::string
       conf_path, absl::StrCat(conf, "\n# These were set for the cluster that was backed up.\n", overrides),
       {.mode = 0600}));
   return out;
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> DropInheritedSettings(const std::string& dir) {
+  return ResetInherited(dir, {std::begin(kArchiving), std::end(kArchiving)});
+}
+
+absl::StatusOr<std::vector<std::string>> KeepTlsFiles(const std::string& present,
+                                                      const std::string& restored) {
+  std::set<std::string> files = {"server.crt", "server.key"};
+  MAINSTAY_RETURN_IF_ERROR(AddTlsFiles(present, &files));
+  MAINSTAY_RETURN_IF_ERROR(AddTlsFiles(restored, &files));
+  for (const std::string& name : files) {
+    const fs::path file = (present / fs::path(name)).lexically_normal().lexically_relative(present);
+    std::error_code error;
+    if (file.empty() || *file.begin() == ".." || !fs::is_regular_file(present / file, error)) continue;
+    MAINSTAY_RETURN_IF_ERROR(CopyTlsFile(present, restored, file));
+  }
+  return ResetInherited(restored, {});
 }
 
 }  // namespace mainstay::backup

@@ -22,6 +22,12 @@ inline constexpr char kCopySettings[] =
 // cluster's postgresql.parameters still count. Returns the parameters that it changed. Errors: those of files.
 absl::StatusOr<std::vector<std::string>> DropInheritedSettings(const std::string& dir);
 
+// For a restore in place, after which the member's present configuration applies: copies the certificates and
+// keys that lie in the data directory `present` to `restored`, where they may be missing or outdated. Turns off
+// TLS that only the restored configuration sets up, with files that are gone. Returns those parameters.
+absl::StatusOr<std::vector<std::string>> KeepTlsFiles(const std::string& present,
+                                                      const std::string& restored);
+
 }  // namespace mainstay::backup
 
 #endif  // MAINSTAY_LIB_BACKUP_COPY_SETTINGS_H_

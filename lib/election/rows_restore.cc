@@ -74,7 +74,7 @@ void EndRestore(Context& c, const std::string& problem) {
   FinishAdminRequest(
       c, problem.empty() ? AdminStatus::kDone : AdminStatus::kFailed,
       problem.empty() ? c.set().self.name + " is primary with the restored data; the replicas will copy them"
-                      : "the restored data are not in place: " + problem);
+                      : "the restore failed: " + problem + "; `mainstay status` shows who is primary");
 }
 
 }  // namespace mainstay::election

@@ -19,6 +19,8 @@ add_test(NAME integration_checkers COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOUR
 set_tests_properties(integration_checkers PROPERTIES TIMEOUT 60 LABELS integration ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1")
 add_test(NAME integration_torture COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_torture.py)
 set_tests_properties(integration_torture PROPERTIES TIMEOUT 60 LABELS integration ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1")
+# What `status --check=all` finds in a PostgreSQL cluster, and a restore in place.
+mainstay_cluster_test(green 600 integration)
 # Parts beside a real Redis, without an agent: metrics and Debian's redis_exporter; the Sentinel port and real clients.
 mainstay_cluster_test(redis_metrics 240 integration)
 mainstay_cluster_test(sentinel 290 integration)

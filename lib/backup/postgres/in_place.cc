@@ -11,7 +11,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "lib/backup/copy_settings.h"
 #include "lib/backup/postgres/recover.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
@@ -213,6 +215,11 @@ absl::Status InPlace::Run(const std::function<void(const RestoreProgress&)>& tel
   if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(postgres::LinkWal(dir, wal_folder_));
   MAINSTAY_RETURN_IF_ERROR(Recover(plan_, restore, dir, &shim_, tell));
   MAINSTAY_RETURN_IF_ERROR(CopyHistories(restore.WalDir(), dir + "/pg_wal"));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> reset, KeepTlsFiles(data_.path(), dir));
+  if (!reset.empty())
+    absl::StrAppend(&warning_, warning_.empty() ? "" : ". ",
+                    "The TLS files of that time are gone, so the restored configuration no longer sets ",
+                    absl::StrJoin(reset, ", "));
   MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(restore.WalDir(), In(kSoon * 10)));
   MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(dir));
   if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(wal_folder_));

@@ -50,6 +50,7 @@
 #include "lib/engine/postgres/text/datadir.h"
 #include "lib/engine/postgres/text/options.h"
 #include "lib/engine/postgres/text/settings_guard.h"
+#include "lib/engine/postgres/tls_check.h"
 #include "lib/engine/postgres/wal_position.h"
 #include "lib/shim/client.h"
 
@@ -138,6 +139,9 @@ class PostgresEngine : public Engine {
   // risk_checks.cc
   absl::Status CheckSlots(std::vector<std::string>* problems, MonoTime deadline);
   absl::Status CheckLibraries(std::vector<std::string>* problems, MonoTime deadline);
+  absl::Status CheckSessionLibraries(std::vector<std::string>* problems, MonoTime deadline);
+  absl::StatusOr<bool> HasLibrary(const std::string& library, MonoTime deadline);
+  absl::Status CheckTls(std::vector<std::string>* problems, MonoTime deadline);
   absl::Status CheckLeftovers(std::vector<std::string>* problems, MonoTime deadline);
   absl::Status CheckOldPasswords(std::vector<std::string>* problems, MonoTime deadline);
   absl::Status CheckWalLevel(std::vector<std::string>* problems, MonoTime deadline);
@@ -150,6 +154,7 @@ class PostgresEngine : public Engine {
   absl::Status CheckOverrides(std::vector<std::string>* problems, MonoTime deadline);
   absl::Status CheckOwnFiles(std::vector<std::string>* problems, MonoTime deadline);
   absl::Status CheckDatabasesOpen(std::vector<std::string>* problems, MonoTime deadline);
+  absl::Status CheckServesClients(std::vector<std::string>* problems, MonoTime deadline);
 
   // probe_clients.cc
   election::Verdict ProbeLogin(MonoTime deadline);
@@ -203,6 +208,7 @@ class PostgresEngine : public Engine {
   Connection background_;              // runs a CHECKPOINT asynchronously
   AccountKeeper accounts_;
   CollationCheck collations_;
+  TlsCheck tls_check_;
 
   uint32_t accepted_starts_ = 0;  // the last start that accepted a connection
   // What a primary still has to do after it opened. A step that fails is tried again.

@@ -26,6 +26,15 @@ constexpr char kLibraries[] =
     "SELECT pg_catalog.current_setting('shared_preload_libraries'),"
     " pg_catalog.current_setting('dynamic_library_path'),"
     " (SELECT setting FROM pg_catalog.pg_config() WHERE name OPERATOR(pg_catalog.=) 'PKGLIBDIR')";
+// What each new session loads: the parameter, its value, and for whom it is set.
+constexpr char kSessionLibraries[] =
+    " FROM ((SELECT DISTINCT ON (lower(name)) lower(name) AS key, setting AS value, 'all' AS whom"
+    " FROM pg_file_settings ORDER BY lower(name), seqno DESC) UNION ALL"
+    " SELECT lower(split_part(c, '=', 1)), substr(c, strpos(c, '=') + 1), COALESCE(NULLIF(concat_ws(' in ',"
+    " 'the role ' || r.rolname, 'the database ' || d.datname), ''), 'all') FROM pg_db_role_setting s"
+    " LEFT JOIN pg_roles r ON r.oid = s.setrole LEFT JOIN pg_database d ON d.oid = s.setdatabase,"
+    " unnest(s.setconfig) c) q WHERE key IN ('session_preload_libraries', 'local_preload_libraries') LIMIT "
+    "20";
 constexpr char kAnyFile[] =
     "SELECT pg_catalog.count(*) FROM pg_catalog.unnest(pg_catalog.string_to_array($1, '|')) AS f(path)"
     " WHERE (pg_catalog.pg_stat_file(f.path, true)).size IS NOT NULL";
@@ -66,7 +75,7 @@ constexpr char kBytes[] =
 // Read through the server, because the agent may not have access to the file.
 constexpr char kCertificate[] =
     "SELECT CASE WHEN pg_catalog.current_setting('ssl') OPERATOR(pg_catalog.=) 'on'"
-    " THEN pg_catalog.pg_read_file(pg_catalog.current_setting('ssl_cert_file')) END";
+    " THEN pg_catalog.pg_read_file(pg_catalog.current_setting('ssl_cert_file'), 0, 1000000, true) END";
 
 }  // namespace
 
@@ -86,6 +95,13 @@ absl::Status PostgresEngine::CheckSlots(std::vector<std::string>* problems, Mono
   return absl::OkStatus();
 }
 
+absl::StatusOr<bool> PostgresEngine::HasLibrary(const std::string& library, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kLibraries, {}, deadline));
+  const std::string files = absl::StrJoin(LibraryFiles(library, rows.text(0, 1), rows.text(0, 2)), "|");
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows there, control_.Sql(kAnyFile, {files}, deadline));
+  return there.number(0, 0) > 0;
+}
+
 // Finds missing preload libraries, including those removed since the server loaded them.
 absl::Status PostgresEngine::CheckLibraries(std::vector<std::string>* problems, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kLibraries, {}, deadline));
@@ -93,13 +109,39 @@ absl::Status PostgresEngine::CheckLibraries(std::vector<std::string>* problems, 
   for (const auto& [name, configured] : guard_.Active().parameters)
     if (absl::EqualsIgnoreCase(name, "shared_preload_libraries")) value = configured;
   for (const std::string& library : LibraryNames(value)) {
-    const std::string files = absl::StrJoin(LibraryFiles(library, rows.text(0, 1), rows.text(0, 2)), "|");
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows there, control_.Sql(kAnyFile, {files}, deadline));
-    if (there.number(0, 0) == 0)
+    MAINSTAY_ASSIGN_OR_RETURN(const bool there, HasLibrary(library, deadline));
+    if (!there)
       problems->push_back(absl::StrCat(
           "postgresql.parameters.shared_preload_libraries: there is no ", library, " in ", rows.text(0, 2),
           ": the next start will omit this setting. Install the library, or remove it from the setting"));
   }
+  return absl::OkStatus();
+}
+
+// The agent's own sessions load none of these, so its probe does not notice that logins fail.
+absl::Status PostgresEngine::CheckSessionLibraries(std::vector<std::string>* problems, MonoTime deadline) {
+  const std::string sql =
+      absl::StrCat("SELECT key, ", HexOfBytes("value"), ", ", HexOfBytes("whom"), kSessionLibraries);
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(sql.c_str(), {}, deadline));
+  for (int i = 0; i < rows.size(); ++i) {
+    for (std::string library : LibraryNames(Readable(absl::HexStringToBytes(rows.text(i, 1))))) {
+      if (rows.text(i, 0) == "local_preload_libraries" && !absl::StrContains(library, '/'))
+        library.insert(0, "$libdir/plugins/");
+      MAINSTAY_ASSIGN_OR_RETURN(const bool there, HasLibrary(library, deadline));
+      if (there) continue;
+      problems->push_back(absl::StrCat("New sessions fail: ", rows.text(i, 0), " for ",
+                                       Readable(absl::HexStringToBytes(rows.text(i, 2))), " names ", library,
+                                       ", which does not exist. Install it, or remove it from that setting"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PostgresEngine::CheckTls(std::vector<std::string>* problems, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string problem,
+                            tls_check_.FindProblem(control_, dir_.path(), deadline));
+  if (!problem.empty())
+    problems->push_back("The server will not start again, or load a new certificate: " + Readable(problem));
   return absl::OkStatus();
 }
 
@@ -184,9 +226,13 @@ void PostgresEngine::CheckRisks(MonoTime deadline) {
   risks_checked_ = now;
   using Self = PostgresEngine;
   constexpr absl::Status (Self::*kChecks[])(std::vector<std::string>*, MonoTime) = {
-      &Self::CheckTransactionAge, &Self::CheckSlots,         &Self::CheckLibraries,    &Self::CheckLeftovers,
-      &Self::CheckWalLevel,       &Self::CheckSubscriptions, &Self::CheckOldPasswords, &Self::CheckOverrides,
-      &Self::CheckOwnFiles,       &Self::CheckDatabasesOpen};
+      &Self::CheckTransactionAge,   &Self::CheckSlots,
+      &Self::CheckLibraries,        &Self::CheckLeftovers,
+      &Self::CheckWalLevel,         &Self::CheckSubscriptions,
+      &Self::CheckOldPasswords,     &Self::CheckOverrides,
+      &Self::CheckOwnFiles,         &Self::CheckDatabasesOpen,
+      &Self::CheckSessionLibraries, &Self::CheckTls,
+      &Self::CheckServesClients};
   risks_by_check_.resize(std::size(kChecks));
   std::vector<std::string> found;
   absl::Status checked;

@@ -1,5 +1,5 @@
 // Periodic checks (risk_checks.cc runs them) for what people changed past the configuration: settings that
-// override it, edits of Mainstay's files, and databases that were closed to clients.
+// override it, edits of Mainstay's files, and what closes databases to clients.
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
@@ -105,6 +105,24 @@ absl::Status PostgresEngine::CheckDatabasesOpen(std::vector<std::string>* proble
       warn(" is read-only for new sessions. In another database, run",
            " RESET default_transaction_read_only");
   }
+  return absl::OkStatus();
+}
+
+absl::Status PostgresEngine::CheckServesClients(std::vector<std::string>* problems, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                            control_.Sql("SELECT current_setting('ssl')::bool, CASE WHEN pg_is_in_recovery()"
+                                         " THEN pg_is_wal_replay_paused() ELSE false END",
+                                         {}, deadline));
+  if (const std::string line = HbaLineThatRejectsAll(guard_.Active().hba, rows.truth(0, 0)); !line.empty())
+    problems->push_back(absl::StrCat("No client can connect over the network: postgresql.hba has '", line,
+                                     "'", rows.truth(0, 0) ? "" : ", and ssl is off",
+                                     ". Admit them in a line before it",
+                                     rows.truth(0, 0) ? "" : ", or turn ssl on"));
+  // The server also pauses by itself when it needs a restart, which the agent then does.
+  if (rows.truth(0, 1) && !LastDetails().replay_waits)
+    problems->push_back(
+        "WAL replay is paused, so readers here get old data and a takeover would take longer. Run "
+        "`SELECT pg_wal_replay_resume()`");
   return absl::OkStatus();
 }
 

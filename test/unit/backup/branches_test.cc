@@ -263,5 +263,28 @@ TEST(InheritedSettings, ANewClusterKeepsNeitherArchivingNorTlsWithoutItsFiles) {
   EXPECT_EQ(*ReadFile(dir.path() + "/postgresql.auto.conf", 999), "work_mem = '8MB'\n");
 }
 
+TEST(InheritedSettings, ARestoreInPlaceKeepsThePresentTlsFiles) {
+  const store::TempDir dir;
+  const std::string present = dir.path() + "/data", restored = dir.path() + "/earlier";
+  const auto write = [&](const std::string& path, const std::string& text) {
+    ASSERT_EQ(MakeDirs(DirName(path), 0700), absl::OkStatus());
+    ASSERT_EQ(AtomicWriteFile(path, text), absl::OkStatus());
+  };
+  write(present + "/mainstay.conf",
+        "ssl = 'on'\nssl_key_file = '" + present + "/keys/k'\nssl_ca_file = 'tls/ca'\n");
+  write(present + "/server.crt", "renewed");
+  write(present + "/keys/k", "key");
+  write(dir.path() + "/secret/ca", "authority");
+  ASSERT_EQ(symlink((dir.path() + "/secret").c_str(), (present + "/tls").c_str()), 0);
+  write(restored + "/server.crt", "expired");
+  write(restored + "/postgresql.auto.conf", "ssl_crl_file = '/gone'\narchive_mode = 'on'\n");
+  EXPECT_THAT(*KeepTlsFiles(present, restored), ElementsAre("ssl_crl_file"));
+  EXPECT_EQ(*ReadFile(restored + "/server.crt", 99), "renewed");
+  EXPECT_EQ(*ReadFile(restored + "/keys/k", 99), "key");
+  write(dir.path() + "/secret/ca", "rotated");
+  EXPECT_EQ(*ReadFile(restored + "/tls/ca", 99), "rotated");
+  EXPECT_EQ(*ReadFile(restored + "/postgresql.auto.conf", 99), "archive_mode = 'on'\n");
+}
+
 }  // namespace
 }  // namespace mainstay::backup

@@ -20,6 +20,17 @@ TEST(Risks, LibrariesAreFoundAsTheServerFindsThem) {
   EXPECT_THAT(LibraryFiles("$libdir/x", "/opt", "/lib/pg"), ElementsAre("/lib/pg/x", "/lib/pg/x.so"));
 }
 
+TEST(Risks, AnHbaThatAdmitsNobody) {
+  const std::string plain = "hostnossl all all all reject", all = "host  all all all reject # closed";
+  EXPECT_EQ(HbaLineThatRejectsAll({plain}, false), plain);
+  EXPECT_EQ(HbaLineThatRejectsAll({plain}, true), "");
+  EXPECT_EQ(HbaLineThatRejectsAll({"hostssl all all all scram-sha-256", all}, false), all);
+  EXPECT_EQ(HbaLineThatRejectsAll({"hostssl all all all scram-sha-256", all}, true), "");
+  EXPECT_EQ(HbaLineThatRejectsAll({"", "host all guest all reject", all}, true), all);
+  EXPECT_EQ(HbaLineThatRejectsAll({"host app app 10.0.0.0/8 md5", all}, false), "");
+  EXPECT_EQ(HbaLineThatRejectsAll({"host all all 10.1.0.0/16 reject"}, false), "");
+}
+
 TEST(Risks, NamesOfAnyEncodingCanBeRead) {
   EXPECT_EQ(Readable("m\xc3\xbcller"), "m\xc3\xbcller");
   EXPECT_EQ(Readable("m\xfc"

@@ -43,6 +43,19 @@ std::vector<std::string> LibraryFiles(absl::string_view name, absl::string_view 
   return out;
 }
 
+std::string HbaLineThatRejectsAll(const std::vector<std::string>& hba, bool ssl) {
+  for (const std::string& line : hba) {
+    const std::vector<std::string> words =
+        absl::StrSplit(line.substr(0, line.find('#')), absl::ByAnyChar(" \t"), absl::SkipEmpty());
+    if (words.empty() || (words[0] == "hostssl" && !ssl)) continue;
+    if (words.back() != "reject") return "";  // also a `local` line: the clients may be in the pod
+    const bool any_link = words[0] == "host" || (words[0] == "hostnossl" && !ssl);
+    if (any_link && words.size() == 5 && words[1] == "all" && words[2] == "all" && words[3] == "all")
+      return line;
+  }
+  return "";
+}
+
 std::string SlotRisk(const SlotFacts& slot, uint64_t cap) {
   const std::string limit = absl::StrCat("postgresql.slot_wal_cap (", cap >> 20, " MB)");
   if (slot.wal_status == "lost") {

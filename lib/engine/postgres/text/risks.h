@@ -18,6 +18,9 @@ std::vector<std::string> LibraryNames(absl::string_view value);
 std::vector<std::string> LibraryFiles(absl::string_view name, absl::string_view search,
                                       absl::string_view libdir);
 
+// The line of postgresql.hba that rejects every client on the network before another admits any; "": none.
+std::string HbaLineThatRejectsAll(const std::vector<std::string>& hba, bool ssl);
+
 struct SlotFacts {
   std::string name;
   std::string wal_status;            // "reserved", "extended", "unreserved", "lost"

@@ -1,0 +1,112 @@
+#!/usr/bin/python3
+"""`mainstay status --check=all` fails while clients, the next start or a restore would, and passes again afterwards: docs/POSTGRES.md."""
+import os
+import shutil
+import subprocess
+
+from archive_case import ArchivingCluster
+from base import BOUND, ClusterCase, main
+
+
+class Green(ClusterCase):
+    CLUSTER = ArchivingCluster
+    OPTIONS = {"n": 2, "profile": "fast", "storage": "directory", "interval": "24h"}
+
+    def reload(self, **settings):
+        """The periodic checks also run after each reload."""
+        self.c.overrides.update({name.replace("__", "/"): value for name, value in settings.items()})
+        for m in self.c.members:
+            m.write_config()
+            m.ctl("reload", m.name, check=False)
+
+    def told(self, words):
+        """Until the check fails with these words; None: until it passes."""
+        said = [""]
+
+        def so():
+            out = self.c.members[0].ctl("status", "--check=all", check=False)
+            said[0] = " ".join((out.stdout + out.stderr).split())
+            return out.returncode == 0 if words is None else out.returncode != 0 and words in said[0]
+        try:
+            self.c.wait(words or "the check passes", so, BOUND, 0.5)
+        except AssertionError as failure:
+            raise AssertionError(f"status says: {said[0]}\n{failure}") from None
+
+    def give_certificate(self, members, files=("server.crt", "server.key")):
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=db", "-out", "server.crt", "-keyout", "server.key"],
+                       cwd=self.c.scratch.path, check=True, capture_output=True, timeout=30)
+        for m in members:
+            for name in files:
+                self.c.own(shutil.copy(os.path.join(self.c.scratch.path, name), m.data_dir))
+
+    def test_an_ordinary_week(self):
+        self.primary = self.c.primary()
+        [self.standby] = [m for m in self.c.members if m is not self.primary]
+        self.told(None)
+        self.clients_are_kept_out()
+        self.replay_is_paused()
+        self.tls_files_go_wrong()
+        self.a_restore_keeps_tls()
+
+    def clients_are_kept_out(self):
+        self.primary.superuser("ALTER DATABASE app SET session_preload_libraries = auto_explain, auto_explian")
+        self.reload(postgresql__parameters__local_preload_libraries="auto_explain", postgresql__hba=["hostnossl all all all reject"])
+        self.told("session_preload_libraries for the database app names auto_explian, which does not exist")
+        self.told("local_preload_libraries for all names $libdir/plugins/auto_explain")
+        self.told("No client can connect over the network")
+        self.reload(postgresql__parameters__local_preload_libraries=None, postgresql__hba=None)
+        self.primary.superuser("ALTER DATABASE app SET session_preload_libraries = auto_explain")
+        self.c.standbys_have(self.primary)
+        self.reload()
+        self.told(None)
+        self.primary.sql("CREATE TABLE orders AS SELECT 1 AS id")
+
+    def replay_is_paused(self):
+        self.standby.superuser("SELECT pg_wal_replay_pause()")
+        self.reload()
+        self.told("WAL replay is paused")
+        self.standby.superuser("SELECT pg_wal_replay_resume()")
+
+    def tls_files_go_wrong(self):
+        self.reload(postgresql__parameters__ssl="on")
+        self.told("server.crt, which does not exist")
+        self.give_certificate(self.c.members)
+        os.chmod(os.path.join(self.standby.data_dir, "server.key"), 0o660)
+        self.reload()
+        self.told("others may access")
+        self.give_certificate([self.standby], ["server.key"])
+        self.reload()
+        self.told("is not the key of the certificate")
+        self.give_certificate(self.c.members)
+        self.reload()
+        self.told(None)
+
+    def a_restore_keeps_tls(self):
+        """The base backup is older than the certificate."""
+        before = self.c.restorable_now()
+        self.primary.sql("DELETE FROM orders")
+        self.primary.archive("restore", "--in-place", "--time", before, "--yes", timeout=300)
+        primary = self.c.wait_ready(BOUND, self.c.members)
+        self.assertEqual(primary.sql("SELECT count(*), current_setting('ssl') FROM orders"), [(1, "on")])
+
+
+class Tablespace(ClusterCase):
+    CLUSTER = ArchivingCluster
+    OPTIONS = {"n": 1, "profile": "fast", "storage": "directory", "interval": "24h"}
+
+    def test_a_new_one_is_backed_up_at_once(self):
+        m = self.c.primary()
+        self.c.wait("the first backup", m.backup_ids, BOUND, 0.5)
+        folder = os.path.join(m.home, "pg", "fast")
+        os.mkdir(folder, 0o700)
+        self.c.own(folder)
+        m.superuser(f"CREATE TABLESPACE fast LOCATION '{folder}'")
+        m.superuser("CREATE TABLE orders TABLESPACE fast AS SELECT 1 AS id")
+        self.c.wait("the agent tells", lambda: "the time since CREATE TABLESPACE" in m.agent_text(), BOUND)
+        self.c.wait("a backup ends the warning", lambda: len(m.backup_ids()) == 2 and "TABLESPACE" not in str(m.status().get("warnings")), BOUND, 0.5)
+        m.archive("restore", "--in-place", "--time", self.c.restorable_now(), "--yes", timeout=300)
+        self.assertEqual(self.c.wait_primary().superuser("SELECT count(*) FROM orders"), "1")
+
+
+if __name__ == "__main__":
+    main()
