@@ -33,7 +33,7 @@ class Green(ClusterCase):
             raise AssertionError(f"status says: {said[0]}\n{failure}") from None
 
     def give_certificate(self, members, files=("server.crt", "server.key")):
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=db", "-out", "server.crt", "-keyout", "server.key"],
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=db", "-out", "server.crt", "-keyout", "server.key"],
                        cwd=self.c.scratch.path, check=True, capture_output=True, timeout=30)
         for m in members:
             for name in files:

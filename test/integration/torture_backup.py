@@ -34,7 +34,7 @@ def parse(argv):
     p.add_argument("--lives", type=int, default=10)
     p.add_argument("--seed", type=int, default=int(time.time()))
     p.add_argument("--first", type=int, default=1, metavar="N", help="begin with life N of the seed")
-    p.add_argument("--jobs", type=int, default=1, metavar="N", help="so many lives at a time; two for each core keep it busy")
+    p.add_argument("--jobs", type=int, default=1, metavar="N", help="so many lives at a time; at most two for each core")
     p.add_argument("--without", default=(), type=lambda text: tuple(text.split(",")), metavar="STEP,...", help="leave these out")
     p.add_argument("--released", metavar="DIR", help="build/release of a released version: every fourth life begins with it and is upgraded")
     p.add_argument("--schedule", action="store_true", help="print the lives and do nothing")
@@ -59,6 +59,7 @@ def live(o, say, life):
         for step in life.steps:
             living.play(*step)
         living.judge(random.Random(f"judge/{o.seed}/{life.number}"))
+        say(f"life {life.number}: right, with {living.restores} restores")
         return {"lives": 1, "upgraded": int(living.released), "steps": len(life.steps), "restores": living.restores}
     except (Failure, subprocess.TimeoutExpired, psycopg2.Error, Late) as failure:
         folder = os.path.abspath(os.path.join(o.logs, f"backup-{o.seed}-{life.number}"))
@@ -92,5 +93,5 @@ def main(argv, say):
             say("stopped")
             return int(violations > 0)
     if o.write_docs and not violations:
-        torture_report.write(f"backup {version.split('.')[0]}", {"command": command(o, o.first, o.lives), "version": version, **counts})
+        torture_report.write(f"backup {version.split('.')[0]} seed {o.seed}", {"command": command(o, o.first, o.lives), "version": version, **counts})
     return int(violations > 0)

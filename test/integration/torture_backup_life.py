@@ -39,6 +39,9 @@ class LifeCluster(ArchivingCluster):
     def __init__(self, **options):
         super().__init__(3, profile="fast", interval="24h", **options)
 
+    def wait(self, what, condition, timeout, step=0.1):
+        return super().wait(what, condition, timeout, max(step, 0.4))
+
     def primary(self):
         m = self.announced_primary()
         return m if m and m.accepts_writes() else None
@@ -52,7 +55,7 @@ class LifeCluster(ArchivingCluster):
                 if s.get("role") == "primary" and s["database"].get("writable") and len(standbys) == 2:
                     return m
             return None
-        return self.wait("a primary with two standbys", whole, timeout, 0.3)
+        return self.wait("a primary with two standbys", whole, timeout)
 
     def wait_ready(self, timeout=120, members=None, sync=None):
         self.announced_whole(timeout)
@@ -249,7 +252,9 @@ class Living:
 
     def switchover(self, _rng):
         old = self.ready()
-        old.ctl("switchover")
+        out = old.ctl("switchover", check=False)
+        if out.returncode and "did not take over" not in out.stderr:  # the other standby steps in for one that is slow
+            raise Failure(f"mainstay switchover: exit {out.returncode}: {out.stderr}")
         self.c.wait_primary(self.o.heal, other_than=old)
 
     def failover(self, _rng):

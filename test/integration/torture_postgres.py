@@ -104,7 +104,8 @@ class Postgres:
 
     def report(self, m, _o):
         """A long reading transaction; a table that it looked at is emptied meanwhile, and replay waits for it."""
-        session = Session(m.dsn(), 5.0)
+        with m.inside():  # it may be cut off already
+            session = Session(m.dsn(), 5.0)
         try:
             session.run("BEGIN ISOLATION LEVEL REPEATABLE READ")
             session.run("SELECT count(*) FROM torture_report")

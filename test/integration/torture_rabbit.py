@@ -29,9 +29,14 @@ class Broker(NetBeside, Member):
         return self.beam()
 
     def ctl(self, verb, *args, timeout=60, check=True):
-        argv = [AGENT, verb, "--address", self.admin, "--timeout", f"{timeout}s", *(["--yes"] if verb != "status" else []), *args]
+        argv = [AGENT, verb, "--config", self.config_file, "--timeout", f"{timeout}s", *(["--yes"] if verb != "status" else []), *args]
         with inside(self.holder):
             return subprocess.run(argv, capture_output=True, text=True, timeout=timeout + 10, stdin=subprocess.DEVNULL, check=check)
+
+    def check(self):
+        """With the certificate, so that the others are asked, too."""
+        done = self.ctl("status", "--check=all", timeout=5, check=False)
+        return done.returncode, done.stdout + done.stderr
 
 
 class Brokers(NetAgents):
@@ -111,6 +116,8 @@ class Rabbit:
         leader = self.cluster.wait_ready(300)
         self.identity = self.identities()
         self.declare(leader)
+        for m in self.cluster.members:  # RabbitMQ never syncs a new virtual host's .config, and cannot do without: docs/RELIABILITY.md
+            subprocess.run(["sync", "--file-system", m.volume], check=True, timeout=60)
         return leader
 
     def start_load(self):
