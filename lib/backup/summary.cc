@@ -173,6 +173,10 @@ absl::StatusOr<std::string> FindOtherCluster(store::ObjectStore* store, const st
   const absl::StatusOr<ArchiveInfo> info = ReadArchiveInfo(store, cluster, id, deadline);
   if (absl::IsNotFound(info.status()) || IsDamage(info.status())) return "";
   if (!info.ok()) return info.status();
+  // Without WAL, it is one that a primary began just before it failed.
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> wal,
+                            store->List({info->Folder() + "wal/", "", 1}, deadline));
+  if (wal.empty()) return FindOtherCluster(store, cluster, id, deadline);
   return absl::StrCat(folder, id, " (system identifier ", info->system_id, ", begun ",
                       FormatUtcSeconds(info->created_ms), ")");
 }

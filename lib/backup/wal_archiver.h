@@ -98,8 +98,10 @@ class WalArchiver {
   absl::Status ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTime deadline);
   absl::Status Begin(const PrimaryFacts& facts, const std::string& reason, MonoTime deadline);
   absl::Status Open(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);
-  // The former primary's archive, if this member can continue it without a slot; "": there is none.
-  absl::StatusOr<std::string> FindContinuable(const PrimaryFacts& facts, MonoTime deadline);
+  // The former primary's archive, if it is newer than `own`, that of this member's slot, and this member can
+  // continue it; "": there is none.
+  absl::StatusOr<std::string> FindContinuable(const PrimaryFacts& facts, const std::string& own,
+                                              MonoTime deadline);
   // Writes archive.json of a new archive.
   absl::StatusOr<ArchiveInfo> MakeInfo(const PrimaryFacts& facts, MonoTime deadline);
   absl::Status ReadInfo(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);

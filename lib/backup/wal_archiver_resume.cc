@@ -26,20 +26,19 @@ absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTi
   for (size_t i = 0; i < slots.size(); ++i) {
     if (i > 0 || slots[i].lost) MAINSTAY_RETURN_IF_ERROR(primary_->DropSlot(slots[i].name, deadline));
   }
-  if (slots.empty()) {
-    const bool restored = BeganByRestore(options_.wal_dir, facts.timeline);
-    if (was_standby_ && !restored) {
-      MAINSTAY_ASSIGN_OR_RETURN(const std::string id, FindContinuable(facts, deadline));
-      if (!id.empty()) {
-        MAINSTAY_ASSIGN_OR_RETURN(const Slot slot, primary_->CreateSlot(kArchiveSlotPrefix + id, deadline));
-        was_standby_ = false;
-        return Open(facts, slot, deadline);
-      }
+  const bool restored = (was_standby_ || slots.empty()) && BeganByRestore(options_.wal_dir, facts.timeline);
+  if (was_standby_ && !restored) {
+    const std::string own = slots.empty() ? "" : slots[0].name.substr(strlen(kArchiveSlotPrefix));
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string id, FindContinuable(facts, own, deadline));
+    if (!id.empty()) {
+      MAINSTAY_ASSIGN_OR_RETURN(const Slot slot, primary_->CreateSlot(kArchiveSlotPrefix + id, deadline));
+      was_standby_ = false;
+      return Open(facts, slot, deadline);
     }
-    was_standby_ = false;
-    return Begin(facts, restored ? kBeganByRestore : "no member has an archive slot", deadline);
   }
   was_standby_ = false;
+  if (slots.empty())
+    return Begin(facts, restored ? kBeganByRestore : "no member has an archive slot", deadline);
   if (slots[0].lost) {
     ended_ = slots[0].name.substr(strlen(kArchiveSlotPrefix));
     return Begin(facts, "the storage was out of reach for so long that the server gave up WAL (slot_wal_cap)",
@@ -49,11 +48,19 @@ absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTi
   return Open(facts, slots[0], deadline);
 }
 
-// Standbys copy the slot of a new archive within seconds, and a failover may come sooner.
-absl::StatusOr<std::string> WalArchiver::FindContinuable(const PrimaryFacts& facts, MonoTime deadline) {
+// Standbys copy the slot of a new archive within seconds, and a failover may come sooner. The new primary then has
+// no slot, or that of an earlier archive.
+absl::StatusOr<std::string> WalArchiver::FindContinuable(const PrimaryFacts& facts, const std::string& own,
+                                                         MonoTime deadline) {
   slot_.clear();
+  if (!own.empty()) {
+    const std::string folder = options_.cluster + "/";
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> later,
+                              store_->List({folder, absl::StrCat(folder, own, "0"), 1}, deadline));
+    if (later.empty() || !IsId(later[0].name.substr(folder.size(), own.size()))) return "";
+  }
   MAINSTAY_ASSIGN_OR_RETURN(std::string id, FindFormer("", deadline));
-  if (id.empty()) return id;
+  if (id <= own) return "";
   MAINSTAY_ASSIGN_OR_RETURN(info_, ReadArchiveInfo(store_, options_.cluster, id, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(lineage_, ReadLineage(options_.wal_dir, facts.timeline));
   MAINSTAY_ASSIGN_OR_RETURN(const bool ours, EndsOnParentTimeline(store_, info_, lineage_, deadline));

@@ -20,6 +20,7 @@ import subprocess
 import time
 import traceback
 
+import procs
 import psycopg2
 import torture_report
 from base import save_logs
@@ -73,6 +74,11 @@ def live(o, say, life):
         living.close()
 
 
+def end_with_the_pool():
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+
 def main(argv, say):
     o = parse(argv)
     lives = [draw_life(o.seed, number, o.without, bool(o.released)) for number in range(o.first, o.first + o.lives)]
@@ -83,7 +89,8 @@ def main(argv, say):
     say(f"backups of PostgreSQL {version}, seed {o.seed}, {o.lives} lives")
     counts, violations = collections.Counter(), 0
     # A process for each life: its storage and its client are threads. However it ends, its janitor removes the cluster.
-    with multiprocessing.Pool(o.jobs, signal.signal, (signal.SIGINT, signal.SIG_IGN), maxtasksperchild=1) as pool:
+    procs.unwind_on_signals()
+    with multiprocessing.Pool(o.jobs, end_with_the_pool, maxtasksperchild=1) as pool:
         try:
             for counted in pool.imap_unordered(functools.partial(live, o, say), lives):
                 counts.update(counted)

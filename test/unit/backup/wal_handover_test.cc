@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "lib/backup/retention.h"
+#include "lib/backup/summary.h"
 #include "lib/backup/unarchived_wal.h"
+#include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/text/slot_plan.h"
 #include "test/unit/backup/archiver_fixture.h"
 
@@ -176,6 +178,33 @@ TEST_F(HandoverTest, AStandbyWithoutTheSlot) {
   third_.TakeOver(next_, next_.log().size(), {});
   Lead(&third_, true);
   ExpectOneArchiveOf(third_);
+}
+
+// Two failovers in quick succession: the second primary began an archive whose slot nobody had copied yet.
+TEST_F(HandoverTest, AStandbyWithTheSlotOfAnEarlierArchive) {
+  Lead(&old_);
+  const auto second = [] { return UnixMillis() / 1000; };  // ids are in order by the second
+  for (const int64_t began = second(); second() == began;) usleep(10'000);
+  next_.TakeOver(old_, old_.log().size(), {});
+  Lead(&next_);
+  const ArchiveInfo first = Archives().at(0), later = Archives().at(1);
+  EXPECT_NE(*FindOtherCluster(&store_, "pg", first.id, In(10s)), "");
+  third_.TakeOver(next_, next_.log().size(), old_.slots);
+  Lead(&third_, true);
+  Lead(&third_);
+  ASSERT_EQ(third_.slots.size(), 1u);
+  EXPECT_EQ(third_.slots[0].name, next_.slots.at(0).name);
+  EXPECT_EQ(ReadWal(&store_, later, later.begin, 2, In(10s))->end, third_.log().size());
+}
+
+TEST_F(HandoverTest, AnArchiveWithoutWalIsNotAnotherClusters) {
+  Lead(&old_);
+  ArchiveInfo begun = Archives().at(0);
+  const std::string own = std::exchange(begun.id, NewId(begun.created_ms + 5000));
+  const std::string json = ToJson(begun);
+  ASSERT_EQ(store_.PutNew(begun.Folder() + "archive.json", store::Content::OfText(json), In(10s)),
+            absl::OkStatus());
+  EXPECT_EQ(*FindOtherCluster(&store_, "pg", own, In(10s)), "");
 }
 
 TEST_F(HandoverTest, WithoutSlotAndWalAnotherArchiveBegins) {
