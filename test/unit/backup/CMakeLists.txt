@@ -5,6 +5,8 @@ mainstay_test(NAME unit_wal_archive SOURCES encrypted_wal_test.cc idle_test.cc m
 mainstay_test(NAME unit_archive_survey SOURCES survey_test.cc DEPS mainstay::backup LABELS unit)
 if(NOT MAINSTAY_SANITIZE)  # a year's archive; the sanitizers see the same code in the test above
   mainstay_test(NAME unit_archive_cost SOURCES archive_cost_test.cc DEPS mainstay::backup LABELS unit TIMEOUT 300)
+endif()
+if(TARGET unit_archive_cost)
   mainstay_fast(unit_archive_cost)
   set_target_properties(unit_archive_cost PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 endif()
