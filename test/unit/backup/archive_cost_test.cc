@@ -1,8 +1,11 @@
 // The requests that a year of hourly backups takes, on a storage that answers in 50 ms. The clients of S3 and
 // Google page alike, a directory gets the same calls, and none deletes in batches. Only Azure's differs.
+#include <random>
+
 #include "lib/backup/restore_plan.h"
 #include "lib/backup/retention.h"
 #include "test/unit/backup/azure_case.h"
+#include "test/unit/backup/listing_case.h"
 #include "test/unit/backup/survey_case.h"
 
 namespace mainstay::backup {
@@ -117,6 +120,25 @@ TEST_P(ArchiveCostTest, Azure) {
   const Retention retention{"pg", info_.id, "", (kHoursAYear - 24) * kHour};
   const auto expire = [&] { EXPECT_EQ(ApplyRetention(&azure, retention, now_).ok(), !GetParam()); };
   EXPECT_LT(Requests(expire), 3 * kHoursAYear + 2 * folders + 5000);
+}
+
+TEST(Listing, AYearOfHourlyOnesFitsIntoAMessage) {
+  Listing year = AListing(24 * 365);
+  std::mt19937_64 random(1);
+  for (BackupInfo& backup : year.catalog.archives[0].backups) {  // real numbers do not compress
+    backup.start = random() >> 24;
+    backup.end = backup.start + (random() >> 40);
+    backup.streams[0].bytes = random() >> 30;
+    backup.streams[0].stored_bytes = random() >> 40;
+  }
+  const auto packed = PackListing(year);
+  ASSERT_TRUE(packed.ok()) << packed.status();
+  EXPECT_LE(packed->size(), kMaxPackedListing);
+  const auto after = UnpackListing(*packed);
+  ASSERT_TRUE(after.ok()) << after.status();
+  EXPECT_EQ(after->catalog.archives[0].backups.size() + after->omitted, 24u * 365);
+  EXPECT_EQ(DumpJson(ListingJson(*after)["archives"][0]["ranges"]),
+            DumpJson(ListingJson(year)["archives"][0]["ranges"]));
 }
 
 TEST(PatientStore, AListingGoesOnWhileNamesCome) {
