@@ -55,7 +55,13 @@ class Disk:
         self._mount()
 
     def _mount(self) -> None:
-        run("mount", "-o", "loop,noatime,discard", self.image, self.folder)
+        """On a loop device of its own: `mount -o loop` would take the last one again, and with it the file system that was shut down, as
+        long as anything still holds that."""
+        device = subprocess.run(["losetup", "--find", "--show", self.image], check=True, capture_output=True, text=True, timeout=30).stdout.strip()
+        try:
+            run("mount", "-o", "noatime,discard", device, self.folder)
+        finally:
+            run("losetup", "--detach", device)  # once it is unmounted
 
     def power_cut(self) -> None:
         """Whoever had files open there must be dead."""

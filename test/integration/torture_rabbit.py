@@ -61,7 +61,7 @@ class Brokers(NetAgents):
         return None
 
     def wait_ready(self, timeout, _members=None):
-        """Here `status` must pass as well: no other sign tells that the queues have a leader."""
+        """`status` must pass as well, so a warning that never ends is a violation."""
         def trouble():
             code, text = self.pods[0].check()
             return text if code else self.health_problem()

@@ -16,7 +16,7 @@ def table(entries):
             "|---|---|---|---|---|---|---|"]
     ordered = sorted(entries.values(), key=lambda e: e["command"])
     for e in (e for e in ordered if "rounds" in e):
-        text.append(f"| `{e['command']}` | {e['rounds']:,} | {e['acknowledged']:,} | {e['lost']:,} | {e['given_up']:,} | {e.get('green', 0):,} | "
+        text.append(f"| `{e['command']}` | {e['rounds']:,} | {e['acknowledged']:,} | {e['lost']:,} | {e['given_up']:,} | {e['green']:,} | "
                     f"{e['median_s']:.2f} / {e['worst_s']:.1f} s |")
     if backups := [e for e in ordered if "lives" in e]:
         text += ["", "| command | PostgreSQL | lives | begun by `09a8e5b7` | steps | restores, all right |", "|---|---|---|---|---|---|"]
