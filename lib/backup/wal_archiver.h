@@ -41,7 +41,7 @@ struct ArchiveStatus {
   uint64_t stored = 0;      // all WAL up to here is stored
   uint64_t flushed = 0;     // the server's flush position at the last probe
   int64_t complete_ms = 0;  // writes acknowledged until then (Unix) are stored; 0: none yet
-  int64_t uploaded_ms = 0;  // the latest restorable time: earlier than complete_ms while `idle`
+  int64_t uploaded_ms = 0;  // of the last uploaded tail: earlier than complete_ms while `idle`
   bool idle = false;        // no client writes, so uploads are rare
   bool overwrites = false;  // the storage ignores conditional writes, so two writers can collide
   int64_t started_ms = 0;   // when this member began to archive (Unix)
