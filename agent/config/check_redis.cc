@@ -3,7 +3,7 @@
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
 #include "agent/config/redis_tls_port.h"
-#include "lib/engine/redis/text/conf.h"
+#include "lib/engine/redis/conf/conf.h"
 #include "lib/rpc/api/address.h"
 #include "mainstay/v1/config.pb.h"
 

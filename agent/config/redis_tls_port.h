@@ -6,7 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
-#include "lib/engine/redis/text/conf.h"
+#include "lib/engine/redis/conf/conf.h"
 
 namespace mainstay::agent {
 

@@ -6,7 +6,7 @@
 
 #include "agent/config/shared.h"
 #include "lib/base/mounted_file.h"
-#include "lib/engine/redis/text/users.h"
+#include "lib/engine/redis/conf/users.h"
 
 namespace mainstay::agent {
 namespace {

@@ -17,8 +17,8 @@
 #include "lib/engine/parts/refused_writes.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/redis/engine.h"
+#include "lib/engine/redis/info/names.h"
 #include "lib/engine/redis/passwords.h"
-#include "lib/engine/redis/text/names.h"
 #include "lib/lease/kube/kube_store.h"
 #include "lib/shim/client.h"
 

@@ -8,8 +8,8 @@
 #include "lib/audit/redis_redact.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/redis/text/info.h"
-#include "lib/engine/redis/text/server_logs.h"
+#include "lib/engine/redis/info/info.h"
+#include "lib/engine/redis/info/server_logs.h"
 
 namespace mainstay::agent {
 

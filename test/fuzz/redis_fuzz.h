@@ -10,15 +10,15 @@
 #include <utility>
 
 #include "lib/engine/host_port.h"
-#include "lib/engine/redis/text/data_state.h"
-#include "lib/engine/redis/text/drift.h"
-#include "lib/engine/redis/text/info.h"
-#include "lib/engine/redis/text/memory_budget.h"
-#include "lib/engine/redis/text/metrics_families.h"
-#include "lib/engine/redis/text/names.h"
-#include "lib/engine/redis/text/position_marks.h"
-#include "lib/engine/redis/text/server_logs.h"
-#include "lib/engine/redis/text/users.h"
+#include "lib/engine/redis/conf/drift.h"
+#include "lib/engine/redis/conf/users.h"
+#include "lib/engine/redis/data/data_state.h"
+#include "lib/engine/redis/data/position_marks.h"
+#include "lib/engine/redis/info/info.h"
+#include "lib/engine/redis/info/memory_budget.h"
+#include "lib/engine/redis/info/metrics_families.h"
+#include "lib/engine/redis/info/names.h"
+#include "lib/engine/redis/info/server_logs.h"
 #include "test/fuzz/fail.h"
 
 namespace mainstay::engine::redis {

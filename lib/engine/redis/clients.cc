@@ -8,7 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/redis/engine.h"
-#include "lib/engine/redis/text/client_list.h"
+#include "lib/engine/redis/info/client_list.h"
 
 namespace mainstay::engine::redis {
 namespace {

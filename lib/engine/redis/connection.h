@@ -18,7 +18,7 @@
 #include "lib/base/file.h"
 #include "lib/base/time.h"
 #include "lib/engine/parts/canceller.h"
-#include "lib/engine/redis/text/reply.h"
+#include "lib/engine/redis/info/reply.h"
 
 struct redisContext;
 

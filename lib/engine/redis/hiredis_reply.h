@@ -2,7 +2,7 @@
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_HIREDIS_REPLY_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_HIREDIS_REPLY_H_
 
-#include "lib/engine/redis/text/reply.h"
+#include "lib/engine/redis/info/reply.h"
 
 struct redisReply;
 

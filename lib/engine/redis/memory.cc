@@ -1,4 +1,4 @@
-// Puts the memory defaults (text/memory_budget.h) in force. The derived maxmemory is never in redis.conf: only
+// Puts the memory defaults (info/memory_budget.h) in force. The derived maxmemory is never in redis.conf: only
 // a server that has loaded its data can tell whether they fit.
 #include <algorithm>
 

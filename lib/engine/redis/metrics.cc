@@ -10,7 +10,7 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/redis/text/info.h"
+#include "lib/engine/redis/info/info.h"
 
 namespace mainstay::engine::redis {
 namespace {

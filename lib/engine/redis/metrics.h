@@ -27,8 +27,8 @@
 #include <string>
 #include <vector>
 
+#include "lib/engine/redis/info/metrics_families.h"
 #include "lib/engine/redis/metrics_session.h"
-#include "lib/engine/redis/text/metrics_families.h"
 #include "lib/metrics/collector.h"
 
 namespace mainstay::engine::redis {

@@ -23,7 +23,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "lib/base/time.h"
-#include "lib/engine/redis/text/reply.h"
+#include "lib/engine/redis/info/reply.h"
 
 struct redisContext;
 

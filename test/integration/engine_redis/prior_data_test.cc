@@ -6,7 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
-#include "lib/engine/redis/text/data_state.h"
+#include "lib/engine/redis/data/data_state.h"
 #include "test/integration/engine_redis/cluster.h"
 
 namespace mainstay::engine::redis {

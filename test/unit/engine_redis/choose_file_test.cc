@@ -1,7 +1,7 @@
 // Which file a server is started from: always the one with the newest data, whatever appendonly says.
 #include <gtest/gtest.h>
 
-#include "lib/engine/redis/text/data_state.h"
+#include "lib/engine/redis/data/data_state.h"
 
 namespace mainstay::engine::redis {
 namespace {

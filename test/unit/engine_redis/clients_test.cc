@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/engine/parts/former_primary.h"
-#include "lib/engine/redis/text/client_list.h"
+#include "lib/engine/redis/info/client_list.h"
 
 namespace mainstay::engine::redis {
 namespace {

@@ -1,4 +1,4 @@
-#include "lib/engine/redis/text/drift.h"
+#include "lib/engine/redis/conf/drift.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

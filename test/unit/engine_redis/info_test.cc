@@ -1,5 +1,5 @@
 // INFO and ROLE as redis-server 7.0.15 of Debian 12 told them (texts/), and what must be refused.
-#include "lib/engine/redis/text/info.h"
+#include "lib/engine/redis/info/info.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

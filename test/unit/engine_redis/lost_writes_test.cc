@@ -1,5 +1,5 @@
 // What a term that ended without a handover lost, as far as its own member can tell.
-#include "lib/engine/redis/text/lost_writes.h"
+#include "lib/engine/redis/data/lost_writes.h"
 
 #include <gtest/gtest.h>
 

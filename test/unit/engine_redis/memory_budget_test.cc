@@ -1,9 +1,9 @@
-#include "lib/engine/redis/text/memory_budget.h"
+#include "lib/engine/redis/info/memory_budget.h"
 
 #include <gtest/gtest.h>
 
 #include "absl/strings/match.h"
-#include "lib/engine/redis/text/data_state.h"
+#include "lib/engine/redis/data/data_state.h"
 
 namespace mainstay::engine::redis {
 namespace {

@@ -1,5 +1,5 @@
 // From INFO and other answers to families.
-#include "lib/engine/redis/text/metrics_families.h"
+#include "lib/engine/redis/info/metrics_families.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

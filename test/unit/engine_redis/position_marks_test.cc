@@ -1,13 +1,13 @@
 // How far append-only files reach, by the marks in them.
-#include "lib/engine/redis/text/position_marks.h"
+#include "lib/engine/redis/data/position_marks.h"
 
 #include <gtest/gtest.h>
 
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
-#include "lib/engine/redis/text/data_state.h"
-#include "lib/engine/redis/text/names.h"
+#include "lib/engine/redis/data/data_state.h"
+#include "lib/engine/redis/info/names.h"
 
 namespace mainstay::engine::redis {
 namespace {

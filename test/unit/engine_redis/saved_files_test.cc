@@ -1,4 +1,4 @@
-#include "lib/engine/redis/text/saved_files.h"
+#include "lib/engine/redis/data/saved_files.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>

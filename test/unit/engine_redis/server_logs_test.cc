@@ -1,5 +1,5 @@
 // Each entry of the server's rings once, and what was missed counted.
-#include "lib/engine/redis/text/server_logs.h"
+#include "lib/engine/redis/info/server_logs.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What redis-server refuses, and what is in force instead.
-#include "lib/engine/redis/text/settings_guard.h"
+#include "lib/engine/redis/conf/settings_guard.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "lib/engine/redis/text/symptoms.h"
+#include "lib/engine/redis/info/symptoms.h"
 
 #include <gtest/gtest.h>
 

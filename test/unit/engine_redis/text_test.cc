@@ -4,10 +4,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/engine/host_port.h"
-#include "lib/engine/redis/text/conf.h"
-#include "lib/engine/redis/text/data_state.h"
-#include "lib/engine/redis/text/names.h"
-#include "lib/engine/redis/text/users.h"
+#include "lib/engine/redis/conf/conf.h"
+#include "lib/engine/redis/conf/users.h"
+#include "lib/engine/redis/data/data_state.h"
+#include "lib/engine/redis/info/names.h"
 
 namespace mainstay::engine::redis {
 namespace {

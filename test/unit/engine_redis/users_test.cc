@@ -1,5 +1,5 @@
 // Users of a file that people write: one mistake costs one user, and no message holds a password.
-#include "lib/engine/redis/text/users.h"
+#include "lib/engine/redis/conf/users.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Which server reads what another has saved.
-#include "lib/engine/redis/text/versions.h"
+#include "lib/engine/redis/info/versions.h"
 
 #include <gtest/gtest.h>
 

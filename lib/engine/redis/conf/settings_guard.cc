@@ -1,0 +1,267 @@
+#include "lib/engine/redis/conf/settings_guard.h"
+
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/base/refused_setting.h"
+#include "lib/base/secrets.h"
+#include "lib/base/strings.h"
+#include "lib/engine/redis/conf/conf.h"
+
+namespace mainstay::engine::redis {
+namespace {
+
+constexpr size_t kMaxSettingsBytes = 4 << 20;
+
+// The number behind `mark`; 0 when there is none.
+int NumberAfter(absl::string_view text, absl::string_view mark) {
+  const size_t at = text.find(mark);
+  if (at == absl::string_view::npos) return 0;
+  text.remove_prefix(at + mark.size());
+  size_t digits = 0;
+  while (digits < text.size() && absl::ascii_isdigit(static_cast<unsigned char>(text[digits]))) ++digits;
+  int number = 0;
+  return absl::SimpleAtoi(text.substr(0, digits), &number) ? number : 0;
+}
+
+// YAML has more words for yes and no than redis.conf, and Helm writes `yes` as `true`.
+std::string AsYesOrNo(const std::string& value, absl::string_view words) {
+  if (!absl::StrContains(words, "must be 'yes' or 'no'")) return "";
+  if (absl::EqualsIgnoreCase(value, "on")) return "yes";
+  if (absl::EqualsIgnoreCase(value, "off")) return "no";
+  bool truth = false;
+  if (!absl::SimpleAtob(value, &truth)) return "";
+  return truth ? "yes" : "no";
+}
+
+// Whether the error names a path in `value`, as errors about a missing module or certificate do.
+bool IsAbout(absl::string_view words, const std::string& value) {
+  for (const absl::string_view word : absl::StrSplit(value, ' ', absl::SkipEmpty()))
+    if (absl::StartsWith(word, "/") && word.size() > 1 && absl::StrContains(words, word)) return true;
+  return false;
+}
+
+}  // namespace
+
+std::optional<ConfParseError> ReadConfParseError(absl::string_view output) {
+  const size_t from = output.find("FATAL CONFIG FILE ERROR");
+  if (from == absl::string_view::npos) return std::nullopt;
+  output.remove_prefix(from);
+  ConfParseError out;
+  const std::vector<absl::string_view> lines = absl::StrSplit(output, '\n', absl::SkipEmpty());
+  // "(Redis 7.0.15)"; Valkey says "(Version 9.1.0)".
+  const size_t open = lines[0].find('('), space = lines[0].find(' ', open), close = lines[0].find(')', open);
+  if (close != absl::string_view::npos && space < close)
+    out.server = ParseVersion(absl::StartsWith(lines[0].substr(open), "(Version "),
+                              lines[0].substr(space + 1, close - space - 1));
+  for (size_t i = 1; i < lines.size(); ++i) {
+    if (out.line == 0) {
+      out.line = NumberAfter(lines[i], "at line ");
+    } else if (!absl::StartsWith(lines[i], ">>>")) {  // ">>>" echoes the refused line
+      absl::StrAppend(&out.words, out.words.empty() ? "" : "; ", absl::StripAsciiWhitespace(lines[i]));
+    }
+  }
+  if (out.line == 0) return std::nullopt;
+  out.words = Cut(out.words, 300);
+  return out;
+}
+
+std::optional<Parameters> SettingsGuard::Load(const std::string& path) {
+  const auto text = ReadFile(path, kMaxSettingsBytes);
+  const auto json = text.ok() ? ParseJson(*text, kMaxSettingsBytes) : absl::StatusOr<Json>(text.status());
+  Parameters out;
+  if (!json.ok() || !json->is_object()) return std::nullopt;
+  const auto parameters = json->find("parameters");
+  if (parameters == json->end() || !parameters->is_object()) return std::nullopt;
+  for (const auto& [name, value] : parameters->items())
+    if (value.is_string()) out[name] = value.get<std::string>();
+  return out;
+}
+
+Settings SettingsGuard::Plain(Settings settings, std::vector<std::string>* told) {
+  told->clear();
+  for (auto it = settings.parameters.begin(); it != settings.parameters.end();) {
+    it->second = PlainValue(it->second);
+    const std::optional<Substitute> instead = SubstituteFor(it->first, it->second);
+    if (!instead.has_value()) {
+      ++it;
+      continue;
+    }
+    told->push_back(absl::StrCat("redis.parameters.", it->first, " = '", Cut(it->second, 100),
+                                 "' is not in force: ", instead->why, ". Remove it"));
+    it->second = instead->value;
+    it = instead->value.empty() ? settings.parameters.erase(it) : std::next(it);
+  }
+  CapBusyThreshold(settings.hung_after, &settings.parameters);
+  return settings;
+}
+
+SettingsGuard::SettingsGuard(std::string path, Settings configured)
+    : path_(std::move(path)), accepted_(Load(path_)) {
+  configured_ = active_ = Plain(std::move(configured), &harmful_);
+}
+
+void SettingsGuard::Configure(Settings configured) {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  configured_ = Plain(std::move(configured), &harmful_);
+}
+
+void SettingsGuard::Take() {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  active_ = configured_;
+  problems_.clear();
+  before_failure_.reset();
+  validated_ = false;
+}
+
+Settings SettingsGuard::Active() const {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  return active_;
+}
+
+std::set<std::string> SettingsGuard::Unknown() const {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  return unknown_;
+}
+
+std::optional<Parameters> SettingsGuard::Accepted() const {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  return accepted_;
+}
+
+std::vector<std::string> SettingsGuard::Problems() const {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  return problems_;
+}
+
+std::vector<std::string> SettingsGuard::Harmful() const {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  return harmful_;
+}
+
+bool SettingsGuard::validated() const {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  return validated_;
+}
+
+void SettingsGuard::MarkUnvalidated() {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  validated_ = false;
+  unknown_.clear();
+  KeepDatabases();
+}
+
+// Refuses to lower `databases`. A server with fewer databases than its data use fails to start, or replays
+// keys of a missing database into another one.
+void SettingsGuard::KeepDatabases() {
+  if (!accepted_.has_value()) return;
+  constexpr char kName[] = "databases";
+  constexpr int kDefault = 16;
+  const std::string* former = Former(kName);
+  int before = kDefault, now = kDefault;
+  if (former != nullptr && !absl::SimpleAtoi(*former, &before)) return;
+  const auto it = active_.parameters.find(kName);
+  if (it != active_.parameters.end() && !absl::SimpleAtoi(it->second, &now)) return;
+  if (now >= before) return;
+  if (it == active_.parameters.end()) {
+    active_.parameters[kName] = *former;
+    return;
+  }
+  problems_.push_back(
+      Replace({"redis", "Mainstay", kName,
+               "with fewer databases keys would end up in the wrong one; it can only be raised"},
+              &*accepted_, &active_.parameters));
+}
+
+void SettingsGuard::MarkValidated() {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  validated_ = true;
+}
+
+const std::string* SettingsGuard::Former(const std::string& name) const {
+  if (!accepted_.has_value()) return nullptr;
+  const auto it = accepted_->find(name);
+  return it == accepted_->end() ? nullptr : &it->second;
+}
+
+bool SettingsGuard::RefuseLocked(const std::string& name, absl::string_view words) {
+  const auto it = active_.parameters.find(name);
+  if (it == active_.parameters.end()) return IsPreset(name) && unknown_.insert(name).second;
+  if (const std::string meant = AsYesOrNo(it->second, words); !meant.empty() && meant != it->second) {
+    it->second = meant;
+    return true;
+  }
+  problems_.push_back(Replace({"redis", "Redis", name, words}, accepted_.has_value() ? &*accepted_ : nullptr,
+                              &active_.parameters));
+  return true;
+}
+
+bool SettingsGuard::Refuse(const std::string& name, absl::string_view words) {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  return RefuseLocked(name, words);
+}
+
+std::string SettingsGuard::Redact(absl::string_view words) const {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  return RedactLocked(words);
+}
+
+std::string SettingsGuard::RedactLocked(absl::string_view words) const {
+  const std::string told = WithoutSecrets(words, configured_.parameters);
+  return accepted_.has_value() ? WithoutSecrets(told, *accepted_) : told;
+}
+
+bool SettingsGuard::StartFailed(absl::string_view words) {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  if (before_failure_.has_value()) {  // the start failed without the suspects too
+    active_.parameters = std::move(before_failure_->parameters);
+    problems_ = std::move(before_failure_->problems);
+    before_failure_.reset();
+    return false;
+  }
+  const Parameters before = accepted_.value_or(Parameters{});
+  std::vector<std::string> unproven, blamed;
+  for (const auto& [name, value] : active_.parameters) {
+    const std::string* former = Former(name);
+    if (former != nullptr && *former == value) continue;
+    unproven.push_back(name);
+    if (IsAbout(words, value)) blamed.push_back(name);
+  }
+  for (const std::string& name : blamed) RefuseLocked(name, words);
+  if (!blamed.empty()) return true;
+  if (unproven.empty()) return false;
+  before_failure_ = Suspects{active_.parameters, problems_};
+  if (unproven.size() == 1) return RefuseLocked(unproven[0], words);
+  Settings former = configured_;
+  former.parameters = before;
+  std::vector<std::string> of_former;
+  active_ = Plain(std::move(former), &of_former);
+  problems_.push_back(
+      absl::StrCat("Redis does not start (", RedactLocked(words),
+                   ") with one of these redis.parameters: ", Cut(absl::StrJoin(unproven, ", "), 400), ". ",
+                   before.empty() ? "Defaults are" : "The last working settings are",
+                   " in force until they are corrected"));
+  return true;
+}
+
+absl::Status SettingsGuard::Ran(const Parameters& in_force) {
+  {
+    const std::lock_guard<std::mutex> guard(mutex_);
+    before_failure_.reset();
+    if (accepted_ == in_force) return absl::OkStatus();
+    accepted_ = in_force;
+  }
+  OrderedJson json;
+  json["schema"] = 1;
+  json["parameters"] = in_force;
+  return AtomicWriteFile(path_, DumpJson(json) + "\n", {.mode = 0600});
+}
+
+}  // namespace mainstay::engine::redis

@@ -1,0 +1,45 @@
+#include "lib/engine/redis/info/client_list.h"
+
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+#include "lib/engine/redis/info/names.h"
+
+namespace mainstay::engine::redis {
+namespace {
+
+// "10.0.0.1:40000", "[fd00::1]:40000"; a unix socket has its path, with port 0.
+bool IsRemote(absl::string_view address) {
+  return !address.empty() && !absl::StartsWith(address, "/") && !absl::StartsWith(address, "127.") &&
+         !absl::StartsWith(address, "[::1]") && !absl::EndsWith(address, ":0");
+}
+
+}  // namespace
+
+std::vector<ClientSession> ParseClientList(absl::string_view text) {
+  std::vector<ClientSession> out;
+  for (const absl::string_view line : absl::StrSplit(text, '\n', absl::SkipEmpty())) {
+    ClientSession session;
+    for (const absl::string_view field : absl::StrSplit(absl::StripSuffix(line, "\r"), ' ')) {
+      const std::pair<absl::string_view, absl::string_view> part =
+          absl::StrSplit(field, absl::MaxSplits('=', 1));
+      if (part.first == "id" && !absl::SimpleAtoi(part.second, &session.id)) session.id = 0;
+      if (part.first == "addr") session.remote = IsRemote(part.second);
+      if (part.first == "flags") session.link = part.second.find_first_of("MS") != absl::string_view::npos;
+      if (part.first == "user") session.user = std::string(part.second);
+      if (part.first == "cmd") session.command = std::string(part.second);
+    }
+    if (session.id > 0) out.push_back(std::move(session));
+  }
+  return out;
+}
+
+bool IsApplication(const ClientSession& session) {
+  return !session.link && !absl::StartsWith(session.user, kReserved);
+}
+
+bool IsForeign(const ClientSession& session) { return session.remote && IsApplication(session); }
+
+}  // namespace mainstay::engine::redis

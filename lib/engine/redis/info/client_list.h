@@ -1,0 +1,31 @@
+// Parses CLIENT LIST, as far as needed to decide which clients to disconnect from a former primary.
+#ifndef MAINSTAY_LIB_ENGINE_REDIS_INFO_CLIENT_LIST_H_
+#define MAINSTAY_LIB_ENGINE_REDIS_INFO_CLIENT_LIST_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+
+namespace mainstay::engine::redis {
+
+struct ClientSession {
+  int64_t id = 0;
+  bool remote = false;  // over the network: no unix socket, no loopback
+  bool link = false;    // a replication link: the primary is a client of its replica
+  std::string user;
+  std::string command;  // the last one, in lower case: "set", "config|get"
+};
+
+// Skips lines without an id. Supports Redis 6.2 to 8 and Valkey.
+std::vector<ClientSession> ParseClientList(absl::string_view text);
+
+// Whether it is neither a replication link nor logged in as one of Mainstay's users.
+bool IsApplication(const ClientSession& session);
+// Whether it is an application on another machine.
+bool IsForeign(const ClientSession& session);
+
+}  // namespace mainstay::engine::redis
+
+#endif  // MAINSTAY_LIB_ENGINE_REDIS_INFO_CLIENT_LIST_H_

@@ -1,0 +1,40 @@
+// Names of Mainstay's own users in a Redis server.
+//
+//   mainstay-agent                    the agent, over the unix socket
+//   mainstay-spare                    the agent too: may only restore mainstay-agent
+//   mainstay-peer                     agents of other members: may only read this server's status
+//   mainstay-repl-<cluster>-<epoch>   replicas: exists only in the primary of that epoch of that cluster
+//
+// The replication user fences terms from each other. A replica logs in with the cluster and epoch that it
+// follows, so it can never stream from, or be wiped by, the wrong server: a primary that restarted empty, a
+// server of another cluster at a reused address, or a deposed primary. Redis itself has no such check.
+#ifndef MAINSTAY_LIB_ENGINE_REDIS_INFO_NAMES_H_
+#define MAINSTAY_LIB_ENGINE_REDIS_INFO_NAMES_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/strings/string_view.h"
+
+namespace mainstay::engine::redis {
+
+inline constexpr char kAgentUser[] = "mainstay-agent";
+inline constexpr char kSpareUser[] = "mainstay-spare";
+inline constexpr char kPeerUser[] = "mainstay-peer";
+inline constexpr char kReplicationPrefix[] = "mainstay-repl-";
+inline constexpr char kReserved[] = "mainstay-";  // prefix of user names
+// This key never exists; deleting it proves that the server accepts writes.
+inline constexpr char kProbeKey[] = "mainstay:probe";
+
+struct ReplicationUser {
+  std::string cluster_id;  // [0-9a-f]{1,32}
+  int64_t epoch = 0;
+  friend bool operator==(const ReplicationUser&, const ReplicationUser&) = default;
+};
+std::string FormatReplicationUser(const ReplicationUser& user);
+std::optional<ReplicationUser> ParseReplicationUser(absl::string_view text);
+
+}  // namespace mainstay::engine::redis
+
+#endif  // MAINSTAY_LIB_ENGINE_REDIS_INFO_NAMES_H_
