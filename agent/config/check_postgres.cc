@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
-#include "lib/engine/postgres/text/conf.h"
+#include "lib/engine/postgres/conf/conf.h"
 #include "mainstay/v1/config.pb.h"
 
 namespace mainstay::agent {

@@ -22,7 +22,7 @@
 #include "lib/base/log.h"
 #include "lib/base/time.h"
 #include "lib/election/settings.h"
-#include "lib/engine/postgres/text/options.h"
+#include "lib/engine/postgres/conf/options.h"
 
 namespace mainstay::v1 {
 class AgentConfig;

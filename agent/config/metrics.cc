@@ -4,7 +4,7 @@
 #include "absl/strings/str_join.h"
 #include "agent/config/check.h"
 #include "agent/config/schema.h"
-#include "lib/engine/postgres/text/metrics_table.h"
+#include "lib/engine/postgres/metrics/metrics_table.h"
 #include "mainstay/v1/config.pb.h"
 
 namespace mainstay::agent {

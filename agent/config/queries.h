@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/engine/postgres/text/metrics_queries.h"
+#include "lib/engine/postgres/metrics/metrics_queries.h"
 
 namespace mainstay::agent {
 

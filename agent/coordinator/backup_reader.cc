@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "agent/coordinator/planner.h"
 #include "google/protobuf/util/time_util.h"
-#include "lib/backup/catalog.h"
-#include "lib/backup/listing.h"
+#include "lib/backup/postgres/catalog.h"
+#include "lib/backup/postgres/listing.h"
 #include "lib/base/result.h"
 
 namespace mainstay::agent {

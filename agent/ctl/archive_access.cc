@@ -15,7 +15,7 @@
 #include "agent/ctl/table.h"
 #include "lib/backup/decrypting_store.h"
 #include "lib/backup/patient_store.h"
-#include "lib/backup/restore_plan.h"
+#include "lib/backup/postgres/restore_plan.h"
 #include "lib/base/result.h"
 
 namespace mainstay::ctl {

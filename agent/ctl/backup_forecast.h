@@ -7,9 +7,9 @@
 
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/ctl.h"
-#include "lib/backup/drill_log.h"
-#include "lib/backup/listing.h"
-#include "lib/backup/restore_plan.h"
+#include "lib/backup/postgres/drill_log.h"
+#include "lib/backup/postgres/listing.h"
+#include "lib/backup/postgres/restore_plan.h"
 
 namespace mainstay::ctl {
 

@@ -6,7 +6,7 @@
 
 #include "agent/ctl/backup_verbs.h"
 #include "agent/ctl/ctl.h"
-#include "lib/backup/listing.h"
+#include "lib/backup/postgres/listing.h"
 
 namespace mainstay::ctl {
 

@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "agent/ctl/ctl.h"
-#include "lib/backup/listing.h"
+#include "lib/backup/postgres/listing.h"
 
 namespace CLI {
 class App;

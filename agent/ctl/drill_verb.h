@@ -6,7 +6,7 @@
 
 #include "agent/ctl/backup_verbs.h"
 #include "agent/ctl/ctl.h"
-#include "lib/backup/drill_log.h"
+#include "lib/backup/postgres/drill_log.h"
 
 namespace mainstay::ctl {
 

@@ -11,12 +11,12 @@
 #include "agent/ctl/confirm.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
-#include "lib/backup/postgres/in_place.h"
+#include "lib/backup/postgres/server/in_place.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/text/datadir.h"
-#include "lib/engine/postgres/text/former_data.h"
+#include "lib/engine/postgres/datadir/datadir.h"
+#include "lib/engine/postgres/datadir/former_data.h"
 
 namespace mainstay::ctl {
 namespace {

@@ -9,7 +9,7 @@
 #include "agent/config/config.h"
 #include "agent/ctl/backup_verbs.h"
 #include "agent/ctl/ctl.h"
-#include "lib/backup/restore_plan.h"
+#include "lib/backup/postgres/restore_plan.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::ctl {

@@ -7,12 +7,12 @@
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
-#include "lib/backup/data_files.h"
-#include "lib/backup/former_files.h"
-#include "lib/backup/postgres/recover.h"
+#include "lib/backup/postgres/data_files.h"
+#include "lib/backup/postgres/former_files.h"
+#include "lib/backup/postgres/server/recover.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 
 namespace mainstay::ctl {
 namespace {

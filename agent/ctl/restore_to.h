@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "agent/ctl/ctl.h"
-#include "lib/backup/restore_plan.h"
+#include "lib/backup/postgres/restore_plan.h"
 
 namespace mainstay::ctl {
 

@@ -10,7 +10,7 @@
 #include "agent/ctl/archive_access.h"
 #include "agent/ctl/backup_verbs.h"
 #include "agent/ctl/ctl.h"
-#include "lib/backup/restore_plan.h"
+#include "lib/backup/postgres/restore_plan.h"
 
 namespace mainstay::ctl {
 

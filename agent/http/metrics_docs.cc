@@ -10,7 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "agent/http/metrics_page.h"
 #include "lib/base/time.h"
-#include "lib/engine/postgres/text/metrics_table.h"
+#include "lib/engine/postgres/metrics/metrics_table.h"
 
 namespace mainstay::agent {
 namespace {

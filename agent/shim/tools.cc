@@ -216,7 +216,7 @@ bool CheckWord(const char* text) {
 }
 
 // Length of the tablespace path that all members share, without the per-copy folder below it
-// (lib/engine/postgres/text/tablespaces.h).
+// (lib/engine/postgres/datadir/tablespaces.h).
 size_t CommonLength(const char* path) {
   const char* last = strrchr(path, '/');
   return last != path && strncmp(last, "/mainstay-", 10) == 0 ? static_cast<size_t>(last - path)

@@ -1,7 +1,7 @@
 #include "agent/sidecar/archive_view.h"
 
 #include "absl/strings/string_view.h"
-#include "lib/backup/catalog.h"
+#include "lib/backup/postgres/catalog.h"
 
 namespace mainstay::agent {
 namespace {

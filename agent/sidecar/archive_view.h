@@ -6,7 +6,7 @@
 
 #include "agent/config/config.h"
 #include "agent/sidecar/backup_schedule.h"
-#include "lib/backup/wal_archiver.h"
+#include "lib/backup/postgres/wal_archiver.h"
 #include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {

@@ -1,4 +1,4 @@
-// Runs retention (lib/backup/retention.h) in a helper process on the primary, independently of base backups: a
+// Runs retention (lib/backup/postgres/retention.h) in a helper process on the primary, independently of base backups: a
 // full storage takes none until something is deleted.
 //
 // Thread rules: BackupSchedule's thread.
@@ -9,7 +9,7 @@
 
 #include "agent/config/config.h"
 #include "agent/sidecar/helper_process.h"
-#include "lib/backup/wal_archiver.h"
+#include "lib/backup/postgres/wal_archiver.h"
 #include "lib/net/backoff.h"
 
 namespace mainstay::agent {

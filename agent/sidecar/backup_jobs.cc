@@ -11,7 +11,7 @@
 #include "agent/sidecar/backup_arguments.h"
 #include "agent/sidecar/backup_reading.h"
 #include "agent/sidecar/helper_process.h"
-#include "lib/backup/layout.h"
+#include "lib/backup/postgres/layout.h"
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"
 

@@ -22,7 +22,7 @@
 #include "agent/config/config.h"
 #include "agent/driver/interfaces.h"
 #include "agent/sidecar/backup_schedule.h"
-#include "lib/backup/wal_archiver.h"
+#include "lib/backup/postgres/wal_archiver.h"
 
 namespace mainstay::agent {
 

@@ -23,7 +23,7 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/text/tablespaces.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/net/backoff.h"
 #include "lib/store/object_store.h"
 

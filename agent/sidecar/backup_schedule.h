@@ -1,7 +1,7 @@
 // Scheduled base backups, the first backup of each archive, and one after each loss. The primary's agent has
 // a standby make each backup (standby_backup.h), or else runs `mainstay backup` itself. It also deletes what
 // backup.keep no longer needs (backup_expiry.h), and looks at the storage every few minutes
-// (lib/backup/summary.h). All this stops when the agent exits or the member is no longer primary.
+// (lib/backup/postgres/summary.h). All this stops when the agent exits or the member is no longer primary.
 //
 //   BackupSchedule schedule(config, tls, [api] { return api->Snapshot(); }, archiver);
 //   schedule.Start();
@@ -17,9 +17,9 @@
 #include <string>
 
 #include "agent/config/config.h"
-#include "lib/backup/drill_log.h"
-#include "lib/backup/summary.h"
-#include "lib/backup/wal_archiver.h"
+#include "lib/backup/postgres/drill_log.h"
+#include "lib/backup/postgres/summary.h"
+#include "lib/backup/postgres/wal_archiver.h"
 #include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/tls_files.h"
 

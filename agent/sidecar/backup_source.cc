@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "lib/engine/postgres/text/conninfo.h"
+#include "lib/engine/postgres/sql/conninfo.h"
 
 namespace mainstay::agent {
 

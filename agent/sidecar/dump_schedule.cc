@@ -16,7 +16,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/net/backoff.h"
 #include "lib/store/object_store.h"
 

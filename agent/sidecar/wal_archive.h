@@ -1,5 +1,5 @@
-// Runs WAL archiving (lib/backup/wal_archiver.h) on a PostgreSQL primary when backup.url is set. On a
-// standby, it keeps the unarchived WAL that it would need after a failover (lib/backup/unarchived_wal.h).
+// Runs WAL archiving (lib/backup/postgres/wal_archiver.h) on a PostgreSQL primary when backup.url is set. On a
+// standby, it keeps the unarchived WAL that it would need after a failover (lib/backup/postgres/unarchived_wal.h).
 //
 //   WalArchive archive(config, [api] { return api->Snapshot(); });
 //   archive.Start();
@@ -16,7 +16,7 @@
 
 #include "absl/status/status.h"
 #include "agent/config/config.h"
-#include "lib/backup/wal_archiver.h"
+#include "lib/backup/postgres/wal_archiver.h"
 #include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {

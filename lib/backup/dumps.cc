@@ -9,15 +9,13 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
 #include "lib/age/age.h"
 #include "lib/backup/json_time.h"
-#include "lib/backup/layout.h"
 #include "lib/backup/left_out.h"
-#include "lib/backup/retention.h"
+#include "lib/backup/objects.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
@@ -33,19 +31,13 @@ constexpr uint64_t kMaxDumpBytes = uint64_t{1} << 60;
 
 MonoTime PartUntil() { return BootClock().Now() + kPartPatience; }
 
-bool IsPlain(absl::string_view name) {
-  return !name.empty() && name.size() <= kMaxPlainName && std::all_of(name.begin(), name.end(), [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_';
-  });
-}
-
 // "app-000001.dump.zst", "done.json"
 bool IsOfDump(absl::string_view name) {
   if (name == "done.json") return true;
   absl::ConsumeSuffix(&name, kAgeSuffix);
   if (!absl::ConsumeSuffix(&name, ".dump.zst") && !absl::ConsumeSuffix(&name, ".sql.zst")) return false;
   const size_t dash = name.rfind('-');
-  return dash != absl::string_view::npos && IsPlain(name.substr(0, dash)) && name.size() - dash == 7 &&
+  return dash != absl::string_view::npos && IsPlainName(name.substr(0, dash)) && name.size() - dash == 7 &&
          std::all_of(name.begin() + static_cast<ptrdiff_t>(dash) + 1, name.end(), absl::ascii_isdigit);
 }
 
@@ -53,7 +45,7 @@ absl::StatusOr<DumpInfo::File> ReadFileInfo(const JsonView& view) {
   DumpInfo::File out;
   MAINSTAY_ASSIGN_OR_RETURN(out.database, view.StringOr("database", 256, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.stream.name, view.String("name", 64));
-  if (!IsPlain(out.stream.name)) return view.Wrong("name", "letters, digits and _");
+  if (!IsPlainName(out.stream.name)) return view.Wrong("name", "letters, digits and _");
   MAINSTAY_ASSIGN_OR_RETURN(const uint64_t parts, view.Uint("parts", kMaxParts));
   out.stream.parts = static_cast<uint32_t>(parts);
   MAINSTAY_ASSIGN_OR_RETURN(out.stream.bytes, view.Uint("bytes", kMaxDumpBytes));
@@ -156,6 +148,12 @@ absl::StatusOr<DumpInfo> ParseDumpInfo(absl::string_view text) {
   return out;
 }
 
+bool IsPlainName(absl::string_view name) {
+  return !name.empty() && name.size() <= kMaxPlainName && std::all_of(name.begin(), name.end(), [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_';
+  });
+}
+
 std::string DumpFolder(const std::string& cluster, const std::string& id) {
   return absl::StrCat(cluster, "/dumps/", id, "/");
 }
@@ -167,30 +165,6 @@ std::string DumpFileName(const BackupStream& stream) {
 std::string DumpPartName(const BackupStream& stream, uint32_t part) {
   return absl::StrFormat("%s-%06d%s.zst%s", stream.name, part, stream.name == kGlobals ? ".sql" : ".dump",
                          stream.encrypted ? kAgeSuffix : "");
-}
-
-std::string DumpStreamName(const std::string& database, uint32_t oid) {
-  // A database named "db_..." could collide with the numbered name of another.
-  const bool numbered = absl::StartsWith(database, "db_");
-  return IsPlain(database) && database != kGlobals && !numbered ? database : absl::StrCat("db_", oid);
-}
-
-std::string EscapeDatabaseName(absl::string_view name) {
-  const bool slashes = absl::StrContains(name, "://") || absl::StrContains(name, "/../");
-  std::string out;
-  for (const char c : name) {
-    if (c == '\'' || c == '\\' || c == '=' || (c == '/' && slashes) || static_cast<unsigned char>(c) < 0x20)
-      out += '\\';
-    out += c;
-  }
-  return out;
-}
-
-std::string LoadCommand(const DumpInfo::File& file) {
-  const std::string name = DumpFileName(file.stream);
-  if (file.database.empty()) return absl::StrCat("psql -f ", name, " postgres");
-  const bool exists = file.database == "postgres" || file.database == "template1";
-  return absl::StrCat("pg_restore ", exists ? "-d " + file.database : "--create -d postgres", " ", name);
 }
 
 absl::StatusOr<std::vector<DumpInfo>> ReadDumps(store::ObjectStore* store, const std::string& cluster,

@@ -1,4 +1,4 @@
-// Lists, downloads and expires logical dumps (pg_dump), which are stored beside a cluster's archives:
+// Lists, downloads and expires dumps: snapshots that need no log to be restored. For example, pg_dump's:
 //
 //   CLUSTER/dumps/DUMP/globals-000001.sql.zst ...   roles and tablespaces, for psql
 //   CLUSTER/dumps/DUMP/app-000001.dump.zst ...      a database, for pg_restore
@@ -43,16 +43,11 @@ std::string ToJson(const DumpInfo& info);
 absl::StatusOr<DumpInfo> ParseDumpInfo(absl::string_view text);
 
 std::string DumpFolder(const std::string& cluster, const std::string& id);
+// Whether `name` can name a stream: at most 63 letters, digits and _.
+bool IsPlainName(absl::string_view name);
 // "app.dump", and "app-000001.dump.zst" of its parts.
 std::string DumpFileName(const BackupStream& stream);
 std::string DumpPartName(const BackupStream& stream, uint32_t part);
-// The name of a database's dump file: the database's name if that is plain, else its OID.
-std::string DumpStreamName(const std::string& database, uint32_t oid);
-// The name for dbname='...' in a connection string. Only what the shim would refuse is escaped, since shims of
-// earlier versions refuse all escapes.
-std::string EscapeDatabaseName(absl::string_view name);
-// The command that loads a fetched file into a new server.
-std::string LoadCommand(const DumpInfo::File& file);
 
 // The complete dumps, oldest first. `damaged` receives id -> problem for each unreadable done.json.
 absl::StatusOr<std::vector<DumpInfo>> ReadDumps(store::ObjectStore* store, const std::string& cluster,

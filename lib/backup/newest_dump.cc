@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "lib/backup/catalog.h"
 #include "lib/backup/dumps.h"
+#include "lib/backup/objects.h"
 #include "lib/backup/patient_store.h"
 #include "lib/base/result.h"
 

@@ -18,7 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "lib/age/age.h"
-#include "lib/backup/catalog.h"
+#include "lib/backup/objects.h"
 #include "lib/backup/zstd.h"
 #include "lib/store/object_store.h"
 

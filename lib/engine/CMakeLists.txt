@@ -1,5 +1,5 @@
 mainstay_library(NAME engine HEADER_ONLY DEPS mainstay::election mainstay::base)
-add_subdirectory(parts)
+add_subdirectory(common)
 add_subdirectory(postgres)
 add_subdirectory(redis)
 add_subdirectory(fake)

@@ -8,17 +8,17 @@
 #include <cstdlib>
 #include <string>
 
-#include "lib/engine/postgres/text/conf.h"
-#include "lib/engine/postgres/text/conninfo.h"
-#include "lib/engine/postgres/text/controldata.h"
-#include "lib/engine/postgres/text/datadir.h"
-#include "lib/engine/postgres/text/history.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/names.h"
-#include "lib/engine/postgres/text/passwords.h"
-#include "lib/engine/postgres/text/progress.h"
-#include "lib/engine/postgres/text/wal_records.h"
-#include "lib/engine/postgres/text/wal_scan.h"
+#include "lib/engine/postgres/conf/conf.h"
+#include "lib/engine/postgres/conf/passwords.h"
+#include "lib/engine/postgres/datadir/datadir.h"
+#include "lib/engine/postgres/datadir/progress.h"
+#include "lib/engine/postgres/sql/conninfo.h"
+#include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/wal/controldata.h"
+#include "lib/engine/postgres/wal/history.h"
+#include "lib/engine/postgres/wal/lsn.h"
+#include "lib/engine/postgres/wal/wal_records.h"
+#include "lib/engine/postgres/wal/wal_scan.h"
 
 namespace mainstay::engine::postgres {
 

@@ -507,6 +507,6 @@ class Cluster:
 
 
 def names_member(application_name, member):
-    """A standby's name in the database is ms_<member>_<nonce of its data>_<epoch> (lib/engine/postgres/text/names.h)."""
+    """A standby's name in the database is ms_<member>_<nonce of its data>_<epoch> (lib/engine/postgres/sql/names.h)."""
     parts = application_name.split("_")
     return len(parts) == 4 and parts[0] == "ms" and parts[1] == member

@@ -1,4 +1,9 @@
-add_subdirectory(text)
+# These need no libpq, which the sanitized builds and the fuzzers lack.
+add_subdirectory(sql)
+add_subdirectory(wal)
+add_subdirectory(conf)
+add_subdirectory(datadir)
+add_subdirectory(metrics)
 if(NOT MAINSTAY_RPC)
   return()
 endif()
@@ -9,5 +14,5 @@ mainstay_library(NAME engine_postgres UNITY 9
           own_access.cc postmaster.cc primary_poller.cc probe.cc probe_reads.cc promote.cc rejoin.cc restored.cc rewinder.cc scram.cc
           settings_review.cc slots.cc standby_slots.cc status_board.cc sync_set.cc upkeep.cc wal_comparer.cc
           wal_position.cc collation_check.cc libpq_environment.cc probe_clients.cc setting_checks.cc tls_check.cc
-  DEPS mainstay::engine mainstay::engine_parts mainstay::engine_postgres_text mainstay::metrics mainstay::shim mainstay::base
+  DEPS mainstay::engine mainstay::engine_common mainstay::engine_postgres_datadir mainstay::engine_postgres_metrics mainstay::metrics mainstay::shim mainstay::base
   PRIVATE_DEPS mainstay_dep_pq mainstay_dep_openssl)

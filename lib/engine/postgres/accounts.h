@@ -24,9 +24,9 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
+#include "lib/engine/postgres/conf/account_plan.h"
+#include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/connection.h"
-#include "lib/engine/postgres/text/account_plan.h"
-#include "lib/engine/postgres/text/options.h"
 
 namespace mainstay::engine::postgres {
 

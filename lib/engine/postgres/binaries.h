@@ -9,8 +9,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
-#include "lib/engine/postgres/text/controldata.h"
-#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/datadir/datadir.h"
+#include "lib/engine/postgres/wal/controldata.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::engine::postgres {

@@ -8,11 +8,11 @@
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/engine/postgres/conf/passwords.h"
+#include "lib/engine/postgres/conf/standby_minimums.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/scram.h"
-#include "lib/engine/postgres/text/passwords.h"
-#include "lib/engine/postgres/text/quoting.h"
-#include "lib/engine/postgres/text/standby_minimums.h"
+#include "lib/engine/postgres/sql/quoting.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/log.h"
-#include "lib/engine/parts/refused_writes.h"
+#include "lib/engine/common/refused_writes.h"
 #include "lib/engine/postgres/engine.h"
 
 namespace mainstay::engine::postgres {

@@ -12,11 +12,11 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/text/names.h"
-#include "lib/engine/postgres/text/progress.h"
-#include "lib/engine/postgres/text/tablespaces.h"
-#include "lib/engine/postgres/text/volumes.h"
-#include "lib/engine/postgres/text/wal_volume.h"
+#include "lib/engine/postgres/datadir/progress.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
+#include "lib/engine/postgres/datadir/volumes.h"
+#include "lib/engine/postgres/datadir/wal_volume.h"
+#include "lib/engine/postgres/sql/names.h"
 
 namespace mainstay::engine::postgres {
 

@@ -8,9 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/text/quoting.h"
-#include "lib/engine/postgres/text/risks.h"
-#include "lib/engine/postgres/text/traits.h"
+#include "lib/engine/postgres/sql/quoting.h"
+#include "lib/engine/postgres/sql/risks.h"
+#include "lib/engine/postgres/sql/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {

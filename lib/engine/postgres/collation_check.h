@@ -26,7 +26,7 @@
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/text/collations.h"
+#include "lib/engine/postgres/sql/collations.h"
 
 namespace mainstay::engine::postgres {
 

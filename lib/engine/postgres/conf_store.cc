@@ -12,11 +12,11 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/text/names.h"
-#include "lib/engine/postgres/text/own_conf.h"
-#include "lib/engine/postgres/text/slot_plan.h"
-#include "lib/engine/postgres/text/standby_minimums.h"
-#include "lib/engine/postgres/text/traits.h"
+#include "lib/engine/postgres/conf/standby_minimums.h"
+#include "lib/engine/postgres/datadir/own_conf.h"
+#include "lib/engine/postgres/datadir/slot_plan.h"
+#include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -14,8 +14,8 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/quoting.h"
+#include "lib/engine/postgres/sql/quoting.h"
+#include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -22,7 +22,7 @@
 #include "absl/strings/string_view.h"
 #include "lib/base/file.h"
 #include "lib/base/time.h"
-#include "lib/engine/parts/canceller.h"
+#include "lib/engine/common/canceller.h"
 
 struct pg_conn;
 struct pg_result;

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/text/session_options.h"
+#include "lib/engine/postgres/sql/session_options.h"
 
 namespace mainstay::engine::postgres {
 

@@ -12,10 +12,10 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/own_access.h"
-#include "lib/engine/postgres/text/options.h"
 
 namespace mainstay::engine::postgres {
 

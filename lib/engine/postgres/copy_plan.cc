@@ -11,7 +11,7 @@
 #include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 
 namespace mainstay::engine::postgres {
 namespace {

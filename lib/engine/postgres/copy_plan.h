@@ -9,8 +9,8 @@
 
 #include "absl/status/statusor.h"
 #include "lib/engine/postgres/connection.h"
-#include "lib/engine/postgres/text/tablespaces.h"
-#include "lib/engine/postgres/text/volumes.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
+#include "lib/engine/postgres/datadir/volumes.h"
 
 namespace mainstay::engine::postgres {
 

@@ -10,11 +10,11 @@
 
 #include "absl/status/status.h"
 #include "lib/base/time.h"
-#include "lib/engine/parts/canceller.h"
+#include "lib/engine/common/canceller.h"
+#include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/text/options.h"
 
 namespace mainstay::engine::postgres {
 

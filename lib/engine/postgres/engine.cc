@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/text/names.h"
-#include "lib/engine/postgres/text/passwords.h"
+#include "lib/engine/postgres/conf/passwords.h"
+#include "lib/engine/postgres/sql/names.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -5,11 +5,11 @@
 
 #include <string>
 
-#include "lib/engine/parts/canceller.h"
+#include "lib/engine/common/canceller.h"
 #include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/conf/options.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/status_board.h"
-#include "lib/engine/postgres/text/datadir.h"
-#include "lib/engine/postgres/text/options.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::engine::postgres {

@@ -6,7 +6,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/sql/names.h"
 
 namespace mainstay::engine::postgres {
 

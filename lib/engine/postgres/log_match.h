@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/engine/postgres/connection.h"
-#include "lib/engine/postgres/text/history.h"
+#include "lib/engine/postgres/wal/history.h"
 
 namespace mainstay::engine::postgres {
 

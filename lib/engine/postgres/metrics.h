@@ -26,9 +26,9 @@
 #include <string>
 #include <vector>
 
+#include "lib/engine/postgres/metrics/metrics_queries.h"
+#include "lib/engine/postgres/metrics/metrics_table.h"
 #include "lib/engine/postgres/metrics_session.h"
-#include "lib/engine/postgres/text/metrics_queries.h"
-#include "lib/engine/postgres/text/metrics_table.h"
 #include "lib/metrics/collector.h"
 
 namespace mainstay::engine::postgres {

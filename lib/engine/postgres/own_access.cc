@@ -7,10 +7,10 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/engine/postgres/conf/account_plan.h"
+#include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/scram.h"
-#include "lib/engine/postgres/text/account_plan.h"
-#include "lib/engine/postgres/text/passwords.h"
-#include "lib/engine/postgres/text/quoting.h"
+#include "lib/engine/postgres/sql/quoting.h"
 
 namespace mainstay::engine::postgres {
 namespace {

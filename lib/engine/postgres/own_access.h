@@ -18,8 +18,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
+#include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/connection.h"
-#include "lib/engine/postgres/text/options.h"
 
 namespace mainstay::engine::postgres {
 

@@ -10,8 +10,8 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/text/tablespaces.h"
-#include "lib/engine/postgres/text/volumes.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
+#include "lib/engine/postgres/datadir/volumes.h"
 
 namespace mainstay::engine::postgres {
 

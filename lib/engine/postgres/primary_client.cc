@@ -9,11 +9,11 @@
 #include "absl/strings/str_format.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/conf_store.h"
-#include "lib/engine/postgres/text/conninfo.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/names.h"
-#include "lib/engine/postgres/text/session_options.h"
-#include "lib/engine/postgres/text/traits.h"
+#include "lib/engine/postgres/sql/conninfo.h"
+#include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/session_options.h"
+#include "lib/engine/postgres/sql/traits.h"
+#include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
 namespace {

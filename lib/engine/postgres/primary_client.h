@@ -13,13 +13,13 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/election/record.h"
-#include "lib/engine/parts/canceller.h"
+#include "lib/engine/common/canceller.h"
+#include "lib/engine/postgres/conf/conf.h"
+#include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/status_board.h"
-#include "lib/engine/postgres/text/conf.h"
-#include "lib/engine/postgres/text/history.h"
-#include "lib/engine/postgres/text/options.h"
+#include "lib/engine/postgres/wal/history.h"
 
 namespace mainstay::engine::postgres {
 

@@ -8,9 +8,9 @@
 #include "lib/base/file.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/probe_columns.h"
-#include "lib/engine/postgres/text/conninfo.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/sql/conninfo.h"
+#include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
 

@@ -6,8 +6,8 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
 

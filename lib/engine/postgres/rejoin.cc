@@ -9,7 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/follower.h"
-#include "lib/engine/postgres/text/conninfo.h"
+#include "lib/engine/postgres/sql/conninfo.h"
 
 namespace mainstay::engine::postgres {
 

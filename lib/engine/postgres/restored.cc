@@ -9,9 +9,9 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/cloner.h"
+#include "lib/engine/postgres/datadir/former_data.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/text/former_data.h"
-#include "lib/engine/postgres/text/tablespaces.h"
 
 namespace mainstay::engine::postgres {
 

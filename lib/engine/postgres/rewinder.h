@@ -9,16 +9,16 @@
 
 #include "absl/status/status.h"
 #include "lib/base/time.h"
-#include "lib/engine/parts/canceller.h"
+#include "lib/engine/common/canceller.h"
 #include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/control_session.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/primary_client.h"
 #include "lib/engine/postgres/status_board.h"
-#include "lib/engine/postgres/text/datadir.h"
-#include "lib/engine/postgres/text/options.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::engine::postgres {

@@ -9,10 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/text/names.h"
-#include "lib/engine/postgres/text/passwords.h"
-#include "lib/engine/postgres/text/risks.h"
+#include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/risks.h"
 
 namespace mainstay::engine::postgres {
 namespace {

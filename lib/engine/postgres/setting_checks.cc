@@ -7,10 +7,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/conf/overrides.h"
 #include "lib/engine/postgres/engine.h"
-#include "lib/engine/postgres/text/overrides.h"
-#include "lib/engine/postgres/text/quoting.h"
-#include "lib/engine/postgres/text/risks.h"
+#include "lib/engine/postgres/sql/quoting.h"
+#include "lib/engine/postgres/sql/risks.h"
 
 namespace mainstay::engine::postgres {
 namespace {

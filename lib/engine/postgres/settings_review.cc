@@ -11,8 +11,8 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/text/standby_minimums.h"
-#include "lib/engine/postgres/text/traits.h"
+#include "lib/engine/postgres/conf/standby_minimums.h"
+#include "lib/engine/postgres/sql/traits.h"
 
 namespace mainstay::engine::postgres {
 

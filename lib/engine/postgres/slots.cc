@@ -8,10 +8,10 @@
 #include "absl/strings/str_join.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/text/conninfo.h"
-#include "lib/engine/postgres/text/names.h"
-#include "lib/engine/postgres/text/slot_plan.h"
-#include "lib/engine/postgres/text/traits.h"
+#include "lib/engine/postgres/datadir/slot_plan.h"
+#include "lib/engine/postgres/sql/conninfo.h"
+#include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/traits.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -15,15 +15,15 @@
 #include "lib/election/event.h"
 #include "lib/election/record.h"
 #include "lib/engine/postgres/binaries.h"
+#include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/control_session.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/peers.h"
 #include "lib/engine/postgres/primary_client.h"
 #include "lib/engine/postgres/standby_slots.h"
 #include "lib/engine/postgres/status_board.h"
-#include "lib/engine/postgres/text/datadir.h"
-#include "lib/engine/postgres/text/options.h"
 
 namespace mainstay::engine::postgres {
 

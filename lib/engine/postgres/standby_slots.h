@@ -12,8 +12,8 @@
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
 #include "lib/engine/postgres/connection.h"
+#include "lib/engine/postgres/datadir/slot_plan.h"
 #include "lib/engine/postgres/primary_poller.h"
-#include "lib/engine/postgres/text/slot_plan.h"
 
 namespace mainstay::engine::postgres {
 

@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "lib/base/time.h"
+#include "lib/engine/common/loss_history.h"
+#include "lib/engine/common/repeated_failures.h"
 #include "lib/engine/engine.h"
-#include "lib/engine/parts/loss_history.h"
-#include "lib/engine/postgres/text/repeated_failures.h"
-#include "lib/engine/postgres/text/settings_guard.h"
+#include "lib/engine/postgres/conf/settings_guard.h"
 
 namespace mainstay::engine::postgres {
 

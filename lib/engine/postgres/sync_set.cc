@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/text/names.h"
+#include "lib/engine/postgres/sql/names.h"
 
 namespace mainstay::engine::postgres {
 

@@ -20,14 +20,14 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
+#include "lib/engine/common/canceller.h"
 #include "lib/engine/engine.h"
-#include "lib/engine/parts/canceller.h"
+#include "lib/engine/postgres/conf/conf.h"
+#include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/text/conf.h"
-#include "lib/engine/postgres/text/options.h"
 #include "lib/engine/postgres/wal_position.h"
 
 namespace mainstay::engine::postgres {

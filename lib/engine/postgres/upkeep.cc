@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
+#include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/scram.h"
-#include "lib/engine/postgres/text/passwords.h"
 
 namespace mainstay::engine::postgres {
 

@@ -9,13 +9,13 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
-#include "lib/engine/parts/canceller.h"
+#include "lib/engine/common/canceller.h"
 #include "lib/engine/postgres/binaries.h"
 #include "lib/engine/postgres/connection.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/primary_client.h"
-#include "lib/engine/postgres/text/datadir.h"
-#include "lib/engine/postgres/text/history.h"
+#include "lib/engine/postgres/wal/history.h"
 #include "lib/engine/postgres/wal_position.h"
 
 namespace mainstay::engine::postgres {

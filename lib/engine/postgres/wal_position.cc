@@ -5,9 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/log_match.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/wal_end.h"
-#include "lib/engine/postgres/text/wal_records.h"
+#include "lib/engine/postgres/wal/lsn.h"
+#include "lib/engine/postgres/wal/wal_end.h"
+#include "lib/engine/postgres/wal/wal_records.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -10,14 +10,14 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
+#include "lib/engine/common/canceller.h"
 #include "lib/engine/engine.h"
-#include "lib/engine/parts/canceller.h"
 #include "lib/engine/postgres/binaries.h"
 #include "lib/engine/postgres/control_session.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/text/controldata.h"
-#include "lib/engine/postgres/text/datadir.h"
-#include "lib/engine/postgres/text/wal_end.h"
+#include "lib/engine/postgres/wal/controldata.h"
+#include "lib/engine/postgres/wal/wal_end.h"
 
 namespace mainstay::engine::postgres {
 

@@ -17,7 +17,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/file.h"
 #include "lib/base/time.h"
-#include "lib/engine/parts/canceller.h"
+#include "lib/engine/common/canceller.h"
 #include "lib/engine/redis/info/reply.h"
 
 struct redisContext;

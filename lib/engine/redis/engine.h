@@ -20,13 +20,13 @@
 #include <vector>
 
 #include "lib/base/file.h"
+#include "lib/engine/common/canceller.h"
+#include "lib/engine/common/fence_guard.h"
+#include "lib/engine/common/former_primary.h"
+#include "lib/engine/common/loss_history.h"
+#include "lib/engine/common/shim_status.h"
 #include "lib/engine/engine.h"
 #include "lib/engine/host_port.h"
-#include "lib/engine/parts/canceller.h"
-#include "lib/engine/parts/fence_guard.h"
-#include "lib/engine/parts/former_primary.h"
-#include "lib/engine/parts/loss_history.h"
-#include "lib/engine/parts/shim_status.h"
 #include "lib/engine/redis/conf/conf.h"
 #include "lib/engine/redis/conf/drift.h"
 #include "lib/engine/redis/conf/options.h"

@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "lib/engine/postgres/text/tablespaces.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/slot_plan.h"
+#include "lib/engine/postgres/datadir/slot_plan.h"
+#include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -2,8 +2,8 @@
 // Google page alike, a directory gets the same calls, and none deletes in batches. Only Azure's differs.
 #include <random>
 
-#include "lib/backup/restore_plan.h"
-#include "lib/backup/retention.h"
+#include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/retention.h"
 #include "test/unit/backup/azure_case.h"
 #include "test/unit/backup/listing_case.h"
 #include "test/unit/backup/survey_case.h"

@@ -6,9 +6,9 @@
 
 #include <functional>
 
-#include "lib/backup/catalog.h"
-#include "lib/backup/unarchived_wal.h"
-#include "lib/backup/wal_archiver.h"
+#include "lib/backup/postgres/catalog.h"
+#include "lib/backup/postgres/unarchived_wal.h"
+#include "lib/backup/postgres/wal_archiver.h"
 #include "lib/backup/zstd.h"
 #include "lib/store/directory_store.h"
 #include "test/unit/backup/fake_primary.h"

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "absl/strings/str_format.h"
-#include "lib/backup/restore_plan.h"
+#include "lib/backup/postgres/restore_plan.h"
 #include "lib/base/wall_clock.h"
 #include "lib/store/directory_store.h"
 #include "test/unit/backup/fake_primary.h"

@@ -4,15 +4,15 @@
 #include <unistd.h>
 
 #include "absl/strings/str_cat.h"
-#include "lib/backup/copy_settings.h"
-#include "lib/backup/manifest_writer.h"
-#include "lib/backup/restorable_backups.h"
-#include "lib/backup/restore.h"
-#include "lib/backup/retention.h"
-#include "lib/backup/wal_histories.h"
+#include "lib/backup/postgres/copy_settings.h"
+#include "lib/backup/postgres/manifest_writer.h"
+#include "lib/backup/postgres/restorable_backups.h"
+#include "lib/backup/postgres/restore.h"
+#include "lib/backup/postgres/retention.h"
+#include "lib/backup/postgres/wal_histories.h"
 #include "lib/backup/zstd.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/own_conf.h"
+#include "lib/engine/postgres/datadir/own_conf.h"
+#include "lib/engine/postgres/wal/lsn.h"
 #include "test/unit/backup/archives.h"
 #include "test/unit/engine_postgres/log_writer.h"
 

@@ -1,11 +1,11 @@
 // Which backup, and which WAL, for which second.
-#include "lib/backup/catalog.h"
+#include "lib/backup/postgres/catalog.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/backup/restore.h"
-#include "lib/backup/restore_plan.h"
+#include "lib/backup/postgres/restore.h"
+#include "lib/backup/postgres/restore_plan.h"
 #include "test/unit/backup/archives.h"
 
 namespace mainstay::backup {

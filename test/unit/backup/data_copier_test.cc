@@ -1,5 +1,5 @@
 // A data directory that changes while it is copied. test_local_backup.py compares with real servers.
-#include "lib/backup/data_copier.h"
+#include "lib/backup/postgres/data_copier.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -12,12 +12,12 @@
 
 #include "absl/strings/match.h"
 #include "lib/backup/cache_restorer.h"
-#include "lib/backup/data_files.h"
-#include "lib/backup/stray_files.h"
-#include "lib/backup/tar_header.h"
-#include "lib/backup/tar_reader.h"
+#include "lib/backup/postgres/data_files.h"
+#include "lib/backup/postgres/stray_files.h"
+#include "lib/backup/postgres/tar_header.h"
+#include "lib/backup/postgres/tar_reader.h"
 #include "lib/base/result.h"
-#include "lib/engine/postgres/text/crc32c.h"
+#include "lib/engine/postgres/wal/crc32c.h"
 #include "test/store/storage_process.h"
 
 namespace mainstay::backup {

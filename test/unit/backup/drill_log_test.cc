@@ -1,10 +1,10 @@
 // What restore drills found: written once, read by the primary's agent every few minutes, deleted when it is old.
-#include "lib/backup/drill_log.h"
+#include "lib/backup/postgres/drill_log.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/backup/layout.h"
+#include "lib/backup/postgres/layout.h"
 #include "lib/store/directory_store.h"
 #include "test/store/storage_process.h"
 

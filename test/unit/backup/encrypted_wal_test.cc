@@ -6,12 +6,12 @@
 #include <algorithm>
 
 #include "absl/strings/match.h"
-#include "lib/backup/catalog.h"
 #include "lib/backup/decrypting_store.h"
 #include "lib/backup/marked_object.h"
 #include "lib/backup/packer.h"
-#include "lib/backup/verify.h"
-#include "lib/backup/wal_archiver.h"
+#include "lib/backup/postgres/catalog.h"
+#include "lib/backup/postgres/verify.h"
+#include "lib/backup/postgres/wal_archiver.h"
 #include "lib/store/directory_store.h"
 #include "test/unit/backup/fake_primary.h"
 #include "test/unit/backup/test_keys.h"

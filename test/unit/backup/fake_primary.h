@@ -11,10 +11,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "lib/backup/primary.h"
-#include "lib/backup/unarchived_wal.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/wal_records.h"
+#include "lib/backup/postgres/primary.h"
+#include "lib/backup/postgres/unarchived_wal.h"
+#include "lib/engine/postgres/wal/lsn.h"
+#include "lib/engine/postgres/wal/wal_records.h"
 #include "test/store/storage_process.h"
 
 namespace mainstay::backup {

@@ -1,5 +1,5 @@
 // Files of incremental backups, made here as PostgreSQL makes them, and written over those of the backup before.
-#include "lib/backup/increment.h"
+#include "lib/backup/postgres/increment.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -8,10 +8,10 @@
 #include <filesystem>
 
 #include "absl/strings/escaping.h"
-#include "lib/backup/file_list.h"
-#include "lib/backup/former_files.h"
-#include "lib/backup/next_backup.h"
-#include "lib/backup/tar_reader.h"
+#include "lib/backup/postgres/file_list.h"
+#include "lib/backup/postgres/former_files.h"
+#include "lib/backup/postgres/next_backup.h"
+#include "lib/backup/postgres/tar_reader.h"
 #include "lib/base/wall_clock.h"
 #include "test/store/storage_process.h"
 #include "test/unit/backup/tars.h"

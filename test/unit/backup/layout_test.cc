@@ -1,5 +1,5 @@
 // Names on the storage.
-#include "lib/backup/layout.h"
+#include "lib/backup/postgres/layout.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

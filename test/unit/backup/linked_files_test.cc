@@ -1,12 +1,12 @@
 // Symbolic links in a data directory: what is stored, what is named, and what fails a backup.
-#include "lib/backup/linked_files.h"
+#include "lib/backup/postgres/linked_files.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <filesystem>
 
-#include "lib/backup/tar_reader.h"
+#include "lib/backup/postgres/tar_reader.h"
 #include "lib/base/mounted_file.h"
 #include "test/store/storage_process.h"
 

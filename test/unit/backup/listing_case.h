@@ -2,7 +2,7 @@
 #ifndef MAINSTAY_TEST_UNIT_BACKUP_LISTING_CASE_H_
 #define MAINSTAY_TEST_UNIT_BACKUP_LISTING_CASE_H_
 
-#include "lib/backup/listing.h"
+#include "lib/backup/postgres/listing.h"
 
 namespace mainstay::backup {
 

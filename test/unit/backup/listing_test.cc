@@ -1,4 +1,4 @@
-#include "lib/backup/listing.h"
+#include "lib/backup/postgres/listing.h"
 
 #include <gtest/gtest.h>
 

@@ -7,9 +7,9 @@
 #include <fstream>
 
 #include "absl/strings/match.h"
-#include "lib/backup/restore_plan.h"
+#include "lib/backup/postgres/restore_plan.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/text/wal_records.h"
+#include "lib/engine/postgres/wal/wal_records.h"
 #include "lib/store/directory_store.h"
 #include "test/store/storage_process.h"
 

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "absl/strings/match.h"
-#include "lib/backup/wal_archiver.h"
+#include "lib/backup/postgres/wal_archiver.h"
 #include "test/unit/backup/probed_primary.h"
 
 namespace mainstay::backup {

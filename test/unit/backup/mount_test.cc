@@ -7,8 +7,8 @@
 #include <filesystem>
 #include <functional>
 
-#include "lib/backup/catalog.h"
-#include "lib/backup/wal_archiver.h"
+#include "lib/backup/postgres/catalog.h"
+#include "lib/backup/postgres/wal_archiver.h"
 #include "lib/store/directory_store.h"
 #include "test/unit/backup/fake_primary.h"
 

@@ -1,10 +1,10 @@
 // Several clusters that have written below one name: none restores, or deletes, what is another one's.
-#include "lib/backup/restore_plan.h"
+#include "lib/backup/postgres/restore_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/backup/retention.h"
+#include "lib/backup/postgres/retention.h"
 #include "test/unit/backup/archives.h"
 
 namespace mainstay::backup {

@@ -4,8 +4,8 @@
 
 #include <gtest/gtest.h>
 
-#include "lib/backup/restore_plan.h"
-#include "lib/backup/retention.h"
+#include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/retention.h"
 #include "lib/base/wall_clock.h"
 #include "lib/store/directory_store.h"
 #include "test/unit/backup/fake_primary.h"

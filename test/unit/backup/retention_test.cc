@@ -1,12 +1,12 @@
 // A year of backups, failures and new archives: every second that is promised stays restorable, and old ones
 // go.
-#include "lib/backup/retention.h"
+#include "lib/backup/postgres/retention.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/match.h"
-#include "lib/backup/restore_plan.h"
+#include "lib/backup/postgres/restore_plan.h"
 #include "lib/base/result.h"
 #include "test/unit/backup/retention_case.h"
 

@@ -15,11 +15,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/backup/patient_store.h"
-#include "lib/backup/summary.h"
+#include "lib/backup/postgres/summary.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/wal_records.h"
+#include "lib/engine/postgres/wal/lsn.h"
+#include "lib/engine/postgres/wal/wal_records.h"
 
 namespace mainstay::backup {
 

@@ -1,8 +1,8 @@
 // Any object of an archive may vanish: a look says which, and names only the time that can still be restored.
 #include "lib/backup/dumps.h"
 #include "lib/backup/newest_dump.h"
-#include "lib/backup/restore_plan.h"
-#include "lib/backup/retention.h"
+#include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/retention.h"
 #include "test/unit/backup/survey_case.h"
 
 namespace mainstay::backup {

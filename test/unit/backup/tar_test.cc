@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/backup/tar_reader.h"
+#include "lib/backup/postgres/tar_reader.h"
 #include "test/store/storage_process.h"
 #include "test/unit/backup/tars.h"
 

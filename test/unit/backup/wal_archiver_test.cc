@@ -1,13 +1,13 @@
 // The archiver beside a server that only writes WAL, and a storage that fails now and then: whatever happens,
 // the archive has the log without a gap, or another archive begins.
-#include "lib/backup/wal_archiver.h"
+#include "lib/backup/postgres/wal_archiver.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/backup/catalog.h"
-#include "lib/backup/restore.h"
-#include "lib/backup/verify.h"
+#include "lib/backup/postgres/catalog.h"
+#include "lib/backup/postgres/restore.h"
+#include "lib/backup/postgres/verify.h"
 #include "lib/backup/zstd.h"
 #include "test/unit/backup/archiver_fixture.h"
 

@@ -2,11 +2,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/backup/retention.h"
-#include "lib/backup/summary.h"
-#include "lib/backup/unarchived_wal.h"
+#include "lib/backup/postgres/retention.h"
+#include "lib/backup/postgres/summary.h"
+#include "lib/backup/postgres/unarchived_wal.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/text/slot_plan.h"
+#include "lib/engine/postgres/datadir/slot_plan.h"
 #include "test/unit/backup/archiver_fixture.h"
 
 namespace mainstay::backup {

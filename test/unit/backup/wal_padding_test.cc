@@ -1,5 +1,5 @@
 // A file of the log that was ended early is the same for all members that have its records.
-#include "lib/backup/wal_padding.h"
+#include "lib/backup/postgres/wal_padding.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

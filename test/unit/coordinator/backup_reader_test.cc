@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/coordinator/planner.h"
-#include "lib/backup/listing.h"
+#include "lib/backup/postgres/listing.h"
 
 namespace mainstay::agent {
 namespace {

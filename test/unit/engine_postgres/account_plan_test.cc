@@ -1,5 +1,5 @@
 // Which statements lead from what a database has to what the configuration specifies.
-#include "lib/engine/postgres/text/account_plan.h"
+#include "lib/engine/postgres/conf/account_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

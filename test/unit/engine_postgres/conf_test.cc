@@ -1,7 +1,7 @@
 // The files that Mainstay writes into a data directory: hostile values, protected parameters, reading back.
-#include "lib/engine/postgres/text/conf.h"
+#include "lib/engine/postgres/conf/conf.h"
 #include "gtest/gtest.h"
-#include "lib/engine/postgres/text/quoting.h"
+#include "lib/engine/postgres/sql/quoting.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -8,8 +8,8 @@
 #include <fstream>
 #include <string>
 
-#include "lib/engine/postgres/text/tablespaces.h"
-#include "lib/engine/postgres/text/volumes.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
+#include "lib/engine/postgres/datadir/volumes.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -1,5 +1,5 @@
 // Whose files are in the data directory, and may something be made over them?
-#include "lib/engine/postgres/text/datadir.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 
 #include <stdlib.h>
 #include <unistd.h>

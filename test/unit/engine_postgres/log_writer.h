@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <string>
 
-#include "lib/engine/postgres/text/wal_records.h"
+#include "lib/engine/postgres/wal/wal_records.h"
 
 namespace mainstay::engine::postgres {
 

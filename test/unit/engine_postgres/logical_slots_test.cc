@@ -1,5 +1,5 @@
 // Copies of logical slots on standbys of PostgreSQL 13 to 16: when they move on, and when they may be used.
-#include "lib/engine/postgres/text/logical_slots.h"
+#include "lib/engine/postgres/datadir/logical_slots.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>

@@ -6,8 +6,8 @@
 #include <set>
 
 #include "absl/strings/match.h"
-#include "lib/engine/postgres/text/metrics_queries.h"
-#include "lib/engine/postgres/text/metrics_table.h"
+#include "lib/engine/postgres/metrics/metrics_queries.h"
+#include "lib/engine/postgres/metrics/metrics_table.h"
 
 namespace mainstay::engine::postgres {
 namespace {

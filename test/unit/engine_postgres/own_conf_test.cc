@@ -1,5 +1,5 @@
 // The postgresql.conf of a server that was taken over goes on counting.
-#include "lib/engine/postgres/text/own_conf.h"
+#include "lib/engine/postgres/datadir/own_conf.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 // What will hurt at the next restart or failover.
-#include "lib/engine/postgres/text/risks.h"
+#include "lib/engine/postgres/sql/risks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,13 +1,13 @@
 // What the server refuses never reaches its files twice: the words of the server, the settings of before, the
 // file on disk.
-#include "lib/engine/postgres/text/settings_guard.h"
+#include "lib/engine/postgres/conf/settings_guard.h"
 
 #include <stdlib.h>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "lib/base/file.h"
-#include "lib/engine/postgres/text/conf.h"
+#include "lib/engine/postgres/conf/conf.h"
 
 namespace mainstay::engine::postgres {
 namespace {

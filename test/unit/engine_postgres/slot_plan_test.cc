@@ -1,5 +1,5 @@
 // Which slots a standby copies, moves on and drops.
-#include "lib/engine/postgres/text/slot_plan.h"
+#include "lib/engine/postgres/datadir/slot_plan.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 // Settings of which a standby may not have less than its primary.
-#include "lib/engine/postgres/text/standby_minimums.h"
+#include "lib/engine/postgres/conf/standby_minimums.h"
 
 #include <gtest/gtest.h>
 

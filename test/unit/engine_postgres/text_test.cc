@@ -7,14 +7,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "gtest/gtest.h"
-#include "lib/engine/postgres/text/conninfo.h"
-#include "lib/engine/postgres/text/controldata.h"
-#include "lib/engine/postgres/text/history.h"
-#include "lib/engine/postgres/text/lsn.h"
-#include "lib/engine/postgres/text/names.h"
-#include "lib/engine/postgres/text/passwords.h"
-#include "lib/engine/postgres/text/progress.h"
-#include "lib/engine/postgres/text/quoting.h"
+#include "lib/engine/postgres/conf/passwords.h"
+#include "lib/engine/postgres/datadir/progress.h"
+#include "lib/engine/postgres/sql/conninfo.h"
+#include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/quoting.h"
+#include "lib/engine/postgres/wal/controldata.h"
+#include "lib/engine/postgres/wal/history.h"
+#include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
 namespace {

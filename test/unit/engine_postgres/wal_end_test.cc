@@ -1,5 +1,5 @@
 // Where the log ends, in files that are made here as PostgreSQL makes them.
-#include "lib/engine/postgres/text/wal_end.h"
+#include "lib/engine/postgres/wal/wal_end.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@
 #include "absl/strings/str_format.h"
 #include "gtest/gtest.h"
 #include "lib/base/file.h"
-#include "lib/engine/postgres/text/crc32c.h"
+#include "lib/engine/postgres/wal/crc32c.h"
 
 namespace mainstay::engine::postgres {
 namespace {

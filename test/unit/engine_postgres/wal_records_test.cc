@@ -1,13 +1,13 @@
 // Reading records of the write-ahead log from its bytes, and where two lines of timelines part.
-#include "lib/engine/postgres/text/wal_records.h"
+#include "lib/engine/postgres/wal/wal_records.h"
 
 #include <string.h>
 
 #include <string>
 
 #include "gtest/gtest.h"
-#include "lib/engine/postgres/text/history.h"
-#include "lib/engine/postgres/text/lsn.h"
+#include "lib/engine/postgres/wal/history.h"
+#include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
 namespace {

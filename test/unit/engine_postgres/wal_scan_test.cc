@@ -1,5 +1,5 @@
 // Where a recovery to a time stops, and what settings it needs, from the bytes of the log.
-#include "lib/engine/postgres/text/wal_scan.h"
+#include "lib/engine/postgres/wal/wal_scan.h"
 
 #include <functional>
 #include <string>

@@ -1,5 +1,5 @@
 // pg_wal is a link to another volume: where the log of the next copy goes, and what goes with the former one.
-#include "lib/engine/postgres/text/wal_volume.h"
+#include "lib/engine/postgres/datadir/wal_volume.h"
 
 #include <stdlib.h>
 

@@ -2,11 +2,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/engine/postgres/text/collations.h"
-#include "lib/engine/postgres/text/commit_watch.h"
-#include "lib/engine/postgres/text/overrides.h"
-#include "lib/engine/postgres/text/repeated_failures.h"
-#include "lib/engine/postgres/text/summary_watch.h"
+#include "lib/engine/common/repeated_failures.h"
+#include "lib/engine/postgres/conf/overrides.h"
+#include "lib/engine/postgres/sql/collations.h"
+#include "lib/engine/postgres/sql/commit_watch.h"
+#include "lib/engine/postgres/sql/summary_watch.h"
 
 namespace mainstay::engine::postgres {
 namespace {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "lib/engine/parts/former_primary.h"
+#include "lib/engine/common/former_primary.h"
 #include "lib/engine/redis/info/client_list.h"
 
 namespace mainstay::engine::redis {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "lib/backup/catalog.h"
+#include "lib/backup/postgres/catalog.h"
 
 namespace mainstay::agent {
 namespace {

@@ -1,0 +1,232 @@
+#include "lib/backup/postgres/server/in_place.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <system_error>
+#include <thread>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "lib/backup/postgres/copy_settings.h"
+#include "lib/backup/postgres/server/recover.h"
+#include "lib/base/file.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/datadir/slot_plan.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
+#include "lib/engine/postgres/datadir/volumes.h"
+#include "lib/engine/postgres/datadir/wal_volume.h"
+#include "lib/engine/postgres/wal/controldata.h"
+
+namespace mainstay::backup {
+namespace {
+
+namespace postgres = engine::postgres;
+
+constexpr Duration kSoon = std::chrono::minutes(1);
+
+MonoTime In(Duration wait) { return BootClock().Now() + wait; }
+
+// The shim runs one program at a time, and the replay of a restore that was killed takes a moment to end.
+absl::Status RemoveWhenFree(shim::Client* shim, const std::string& dir) {
+  for (const MonoTime until = In(std::chrono::seconds(10));;) {
+    absl::Status removed = shim->RemoveStale(dir, In(kSoon * 10));
+    if (shim::RefusalCode(removed) != shim::wire::Code::kBusy || BootClock().Now() >= until) return removed;
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+}
+
+// The paths of the history files in `wal`, by timeline.
+absl::StatusOr<std::map<uint32_t, std::filesystem::path>> HistoryFiles(const std::string& wal) {
+  std::map<uint32_t, std::filesystem::path> out;
+  std::error_code error;
+  for (std::filesystem::directory_iterator it(wal, error), end; !error && it != end; it.increment(error)) {
+    uint32_t timeline = 0;
+    if (it->path().extension() == ".history" && absl::SimpleHexAtoi(it->path().stem().string(), &timeline))
+      out[timeline] = it->path();
+  }
+  if (error) return ErrnoStatus(error.value(), "reading", wal);
+  return out;
+}
+
+// A standby that follows asks for the history of each number after its own timeline, also of discarded ones.
+absl::Status CopyHistories(const std::string& from, const std::string& wal) {
+  MAINSTAY_ASSIGN_OR_RETURN(const auto files, HistoryFiles(from));
+  for (const auto& [timeline, file] : files) {
+    const std::string to = absl::StrCat(wal, "/", file.filename().string());
+    if (postgres::Exists(to)) continue;
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadFile(file.string(), postgres::kMaxHistoryBytes));
+    MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(to, text, {.mode = 0600}));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<Catalog> OwnArchives(const Catalog& all, const std::string& data_dir) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string here, postgres::DataDir(data_dir, "").SystemId());
+  std::string slot;  // of the current archive: names begin with their time
+  for (const postgres::SlotFile& found : postgres::SlotsOnDisk(data_dir))
+    if (absl::StartsWith(found.name, kArchiveSlotPrefix)) slot = std::max(slot, found.name);
+  Catalog out = HistoryOf(all, std::string(absl::StripPrefix(slot, kArchiveSlotPrefix)));
+  if (out.archives.empty()) out = all;
+  out.archives.erase(std::remove_if(out.archives.begin(), out.archives.end(),
+                                    [&](const ArchiveEntry& a) { return a.info.system_id != here; }),
+                     out.archives.end());
+  if (!out.archives.empty() || all.archives.empty()) return out;
+  return absl::FailedPreconditionError(absl::StrCat("the archive ", DescribeArchive(all.archives.back()),
+                                                    " is of another cluster than this (", here,
+                                                    "): restore it into a new cluster with restore.cluster"));
+}
+
+InPlace::InPlace(Options options, RestorePlan plan, store::ObjectStore* store)
+    : options_(std::move(options)),
+      plan_(std::move(plan)),
+      store_(store),
+      data_(options_.data_dir, options_.member),
+      shim_(options_.shim_socket) {}
+
+// A second restore would take the files of the first for leftovers.
+absl::Status InPlace::Lock() {
+  if (lock_) return absl::OkStatus();
+  absl::StatusOr<FileLock> lock = FileLock::AcquireDir(data_.path(), In(std::chrono::seconds(2)));
+  if (absl::IsDeadlineExceeded(lock.status()))
+    return absl::FailedPreconditionError(
+        "another restore is under way here: wait until it ends, or interrupt it");
+  MAINSTAY_ASSIGN_OR_RETURN(lock_, std::move(lock));
+  return absl::OkStatus();
+}
+
+// After a power cut in the middle of the swap, the former data have the name of the restored ones.
+absl::Status InPlace::KeepSwapped() const {
+  const postgres::DataDir earlier(data_.Earlier(), options_.member);
+  if (earlier.Nonce().empty() || !earlier.SystemId().ok() || postgres::Exists(earlier.In("backup_label")))
+    return absl::OkStatus();
+  std::string old;
+  for (int64_t second = UnixMillis() / 1000; old.empty() || postgres::Exists(old); --second)
+    old = absl::StrCat(data_.path(), ".old-", second);
+  if (rename(earlier.path().c_str(), old.c_str()) != 0) return ErrnoStatus(errno, "renaming", earlier.path());
+  return SyncDir(DirName(old));
+}
+
+// The tablespaces of the present data and of old data directories that still exist.
+absl::StatusOr<std::vector<postgres::Tablespace>> InPlace::TablespacesInUse() const {
+  MAINSTAY_ASSIGN_OR_RETURN(std::vector<postgres::Tablespace> out, postgres::LinkedTablespaces(data_.path()));
+  for (const std::string& old : data_.OldDirectories()) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> more, postgres::LinkedTablespaces(old));
+    out.insert(out.end(), more.begin(), more.end());
+  }
+  return out;
+}
+
+absl::Status InPlace::RemoveLeftovers() {
+  MAINSTAY_RETURN_IF_ERROR(Lock());
+  shim_.ClearCancel();
+  // Remove the marker first: half-deleted data must not count as complete.
+  MAINSTAY_RETURN_IF_ERROR(postgres::Remove(data_.Earlier() + postgres::kRestoredFile));
+  MAINSTAY_RETURN_IF_ERROR(KeepSwapped());
+  for (const std::string& left :
+       {data_.Earlier(), data_.Earlier() + ".wal", data_.Earlier() + ".tablespaces"})
+    MAINSTAY_RETURN_IF_ERROR(RemoveWhenFree(&shim_, left));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string system_id, data_.SystemId());
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> used, TablespacesInUse());
+  const postgres::CopyFolders folders(options_.member, system_id);
+  for (const postgres::Tablespace& t : used)
+    MAINSTAY_RETURN_IF_ERROR(folders.RemoveLeftovers(t.folder, used, In(kSoon * 10)));
+  const auto wal = postgres::WalFolderForCopy(data_.path(), In(kSoon * 10), data_.OldDirectories());
+  wal_folder_ = wal.value_or("");
+  if (!absl::IsFailedPrecondition(wal.status())) return wal.status();
+  why_wal_moves_ = std::string(wal.status().message());
+  return absl::OkStatus();
+}
+
+absl::Status InPlace::Check() {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string here, data_.SystemId());
+  if (here != plan_.archive.system_id) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the archive ", plan_.archive.id, " is of another cluster (system identifier ",
+        plan_.archive.system_id, ", here ", here, "): restore it into a new cluster with restore.cluster"));
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const int major, data_.Major());
+  if (major != plan_.backup.server_version / 10000) {
+    return absl::FailedPreconditionError(absl::StrCat("the backup ", plan_.backup.id, " is of PostgreSQL ",
+                                                      plan_.backup.server_version / 10000, ", and ", major,
+                                                      " runs here"));
+  }
+  MAINSTAY_RETURN_IF_ERROR(RemoveLeftovers());
+  MAINSTAY_RETURN_IF_ERROR(PlaceTablespaces());
+  return CheckRoom();
+}
+
+// Places each restored tablespace on its present volume, beside the present copy.
+absl::Status InPlace::PlaceTablespaces() {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> present, TablespacesInUse());
+  const postgres::CopyFolders folders(options_.member, plan_.archive.system_id);
+  for (const BackupStream& stream : plan_.backup.streams) {
+    if (!absl::StartsWith(stream.location, "/"))
+      continue;  // the data directory, or a tablespace inside of it
+    MAINSTAY_RETURN_IF_ERROR(folders.RemoveLeftovers(stream.location, present, In(kSoon)));
+    MAINSTAY_ASSIGN_OR_RETURN(folders_[stream.name], folders.Choose(stream.location, present));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status InPlace::CheckRoom() const {
+  std::vector<postgres::RoomNeeded> room;
+  uint64_t inside = kRoomForServer;
+  for (const auto& [stream, bytes] : plan_.backup.RoomNeeded()) {
+    const auto own = folders_.find(stream);
+    if (own == folders_.end()) {
+      inside += bytes;
+    } else {
+      room.push_back({own->second, bytes});
+    }
+  }
+  room.push_back({DirName(options_.data_dir), inside + LeastWalBytes(plan_)});
+  if (!wal_folder_.empty()) room.push_back({wal_folder_, kRoomForServer});
+  const absl::Status status = postgres::CheckRoom(room);
+  if (!absl::IsResourceExhausted(status)) return status;
+  return absl::ResourceExhaustedError(
+      absl::StrCat(status.message(),
+                   ". The restored data are prepared beside the present ones: enlarge the volume, or restore "
+                   "into a new cluster with restore.cluster"));
+}
+
+void InPlace::Cancel() {
+  shim_.Cancel();
+  store_->Interrupt();
+}
+
+absl::Status InPlace::Run(const std::function<void(const RestoreProgress&)>& tell) {
+  const std::string dir = data_.Earlier();
+  RestorePlan plan = plan_;  // the members' timeline may not be archived yet
+  MAINSTAY_ASSIGN_OR_RETURN(const auto histories, HistoryFiles(data_.In("pg_wal")));
+  if (!histories.empty()) plan.highest_timeline = std::max(plan.highest_timeline, histories.rbegin()->first);
+  Restore restore(std::move(plan), dir, store_, dir, folders_);
+  restore.KeepFree(kRoomForServer);
+  MAINSTAY_RETURN_IF_ERROR(restore.Fetch(tell));
+  warning_ = restore.Warning();
+  if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(postgres::LinkWal(dir, wal_folder_));
+  MAINSTAY_RETURN_IF_ERROR(Recover(plan_, restore, dir, &shim_, tell));
+  MAINSTAY_RETURN_IF_ERROR(CopyHistories(restore.WalDir(), dir + "/pg_wal"));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> reset, KeepTlsFiles(data_.path(), dir));
+  if (!reset.empty())
+    absl::StrAppend(&warning_, warning_.empty() ? "" : ". ",
+                    "The TLS files of that time are gone, so the restored configuration no longer sets ",
+                    absl::StrJoin(reset, ", "));
+  MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(restore.WalDir(), In(kSoon * 10)));
+  MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(dir));
+  if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(wal_folder_));
+  for (const auto& [name, folder] : folders_) MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(folder));
+  // Last: without this file the agent does not take the directory for complete.
+  const std::string what = absl::StrCat(plan_.backup.id, " ", FormatUtcMillis(plan_.target_ms), "\n");
+  return AtomicWriteFile(dir + postgres::kRestoredFile, what, {.mode = 0600});
+}
+
+}  // namespace mainstay::backup

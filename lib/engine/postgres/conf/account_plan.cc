@@ -1,0 +1,116 @@
+#include "lib/engine/postgres/conf/account_plan.h"
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "lib/base/result.h"
+#include "lib/engine/postgres/sql/quoting.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+struct Flag {
+  const char* word;  // with NO before it: the opposite
+  bool UserSpec::*wanted;
+  bool RoleFacts::*fact;
+};
+constexpr Flag kFlags[] = {
+    {"LOGIN", &UserSpec::login, &RoleFacts::login},
+    {"SUPERUSER", &UserSpec::superuser, &RoleFacts::superuser},
+    {"CREATEDB", &UserSpec::createdb, &RoleFacts::createdb},
+    {"CREATEROLE", &UserSpec::createrole, &RoleFacts::createrole},
+    {"REPLICATION", &UserSpec::replication, &RoleFacts::replication},
+    {"INHERIT", &UserSpec::inherit, &RoleFacts::inherit},
+};
+
+}  // namespace
+
+absl::StatusOr<std::optional<AccountStatement>> PlanRole(const UserSpec& wanted, const RoleFacts* facts,
+                                                         const std::string& new_verifier) {
+  std::string options;
+  for (const Flag& flag : kFlags) {
+    if (facts == nullptr || facts->*flag.fact != wanted.*flag.wanted)
+      absl::StrAppend(&options, wanted.*flag.wanted ? " " : " NO", flag.word);
+  }
+  if (facts == nullptr || facts->connection_limit != wanted.connection_limit)
+    absl::StrAppend(&options, " CONNECTION LIMIT ", wanted.connection_limit);
+  if (!new_verifier.empty()) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string literal, QuoteLiteral(new_verifier));
+    absl::StrAppend(&options, " PASSWORD ", literal);
+  }
+  if (options.empty()) return std::optional<AccountStatement>();
+  const char* verb = facts == nullptr ? "CREATE ROLE " : "ALTER ROLE ";
+  return std::optional<AccountStatement>({absl::StrCat("role ", wanted.name),
+                                          facts == nullptr ? "was created" : "was changed",
+                                          absl::StrCat(verb, QuoteIdentifier(wanted.name), options)});
+}
+
+std::vector<AccountStatement> PlanGrants(const UserSpec& wanted, const RoleFacts* facts) {
+  std::vector<AccountStatement> out;
+  for (const std::string& group : wanted.member_of) {
+    if (facts != nullptr && facts->member_of.count(group) > 0) continue;
+    out.push_back({absl::StrCat("role ", wanted.name), absl::StrCat("became a member of ", group),
+                   absl::StrCat("GRANT ", QuoteIdentifier(group), " TO ", QuoteIdentifier(wanted.name))});
+  }
+  return out;
+}
+
+std::optional<AccountStatement> PlanDatabase(const DatabaseSpec& wanted, const std::string* owner) {
+  const std::string about = absl::StrCat("database ", wanted.name);
+  const std::string name = QuoteIdentifier(wanted.name);
+  if (owner != nullptr) {
+    if (wanted.owner.empty() || *owner == wanted.owner) return std::nullopt;
+    return AccountStatement{
+        about, absl::StrCat("belongs to ", wanted.owner, " now"),
+        absl::StrCat("ALTER DATABASE ", name, " OWNER TO ", QuoteIdentifier(wanted.owner))};
+  }
+  std::string sql = absl::StrCat("CREATE DATABASE ", name);
+  if (!wanted.owner.empty()) absl::StrAppend(&sql, " OWNER ", QuoteIdentifier(wanted.owner));
+  // Checked by the configuration: letters, digits and _-.@ only. As identifiers they need no literal.
+  if (!wanted.encoding.empty()) absl::StrAppend(&sql, " ENCODING ", QuoteIdentifier(wanted.encoding));
+  if (!wanted.locale.empty()) absl::StrAppend(&sql, " LOCALE ", QuoteIdentifier(wanted.locale));
+  // Only template0 can be copied under another encoding or locale.
+  if (!wanted.encoding.empty() || !wanted.locale.empty()) absl::StrAppend(&sql, " TEMPLATE template0");
+  return AccountStatement{about, "was created", sql};
+}
+
+std::vector<AccountStatement> PlanExtensions(const DatabaseSpec& wanted, const std::set<std::string>& have) {
+  std::vector<AccountStatement> out;
+  for (const std::string& extension : wanted.extensions) {
+    if (have.count(extension) > 0) continue;
+    out.push_back({absl::StrCat("extension ", extension, " of database ", wanted.name), "was created",
+                   absl::StrCat("CREATE EXTENSION IF NOT EXISTS ", QuoteIdentifier(extension))});
+  }
+  return out;
+}
+
+std::string NameArray(const std::vector<std::string>& names) {
+  std::string out = "{";
+  for (const std::string& name : names) {
+    if (out.size() > 1) out += ',';
+    out += '"';
+    for (const char c : name) {
+      if (c == '"' || c == '\\') out += '\\';
+      out += c;
+    }
+    out += '"';
+  }
+  return out + "}";
+}
+
+bool IsMd5Hash(const std::string& text) {
+  return text.size() == 35 && absl::StartsWith(text, "md5") &&
+         text.find_first_not_of("0123456789abcdef", 3) == std::string::npos;
+}
+
+bool AcceptsMd5Hashes(const std::vector<std::string>& hba) {
+  for (const absl::string_view line : hba) {
+    const std::vector<absl::string_view> words =
+        absl::StrSplit(line.substr(0, line.find('#')), absl::ByAnyChar(" \t\""), absl::SkipEmpty());
+    for (size_t i = 3; i < words.size(); ++i)  // after the type, the database and the user
+      if (words[i] == "md5" || words[i] == "password") return true;
+  }
+  return false;
+}
+
+}  // namespace mainstay::engine::postgres

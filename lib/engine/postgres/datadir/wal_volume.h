@@ -1,0 +1,32 @@
+// Handles a pg_wal that is a symlink to a separate WAL volume: a clone or restore puts its WAL beside the
+// current one.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_WAL_VOLUME_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_WAL_VOLUME_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/base/time.h"
+
+namespace mainstay::engine::postgres {
+
+// The folder that pg_wal links to; "" : it is no link, or leads nowhere.
+std::string LinkedWal(const std::string& data_dir);
+
+// A free folder for the log of another copy, on the same volume; "" : pg_wal is no link. FailedPrecondition:
+// there is no place beside the present one. Removes what an interrupted copy left, but not the log of the
+// data directories in `kept`.
+absl::StatusOr<std::string> WalFolderForCopy(const std::string& data_dir, MonoTime deadline,
+                                             const std::vector<std::string>& kept = {});
+
+// Makes `folder` the pg_wal of a base backup that was just unpacked, which has no log of its own.
+absl::Status LinkWal(const std::string& data_dir, const std::string& folder);
+
+// The log in `folder`, and the folder itself if nothing else is in it. DeadlineExceeded: not all of it yet.
+absl::Status RemoveWal(const std::string& folder, MonoTime deadline);
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_WAL_VOLUME_H_

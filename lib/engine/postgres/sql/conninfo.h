@@ -1,0 +1,27 @@
+// Writes and reads libpq's connection strings.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_SQL_CONNINFO_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_SQL_CONNINFO_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "lib/engine/host_port.h"
+
+namespace mainstay::engine::postgres {
+
+// ParseHostPort, but only with a host that is safe in a connection string: a comma would make it a list.
+absl::StatusOr<HostPort> ParseDatabaseAddress(absl::string_view text);
+
+// 'value' for a connection string.
+std::string QuoteConninfo(absl::string_view value);
+
+// The value of `key` in a connection string as PostgreSQL shows it (pg_stat_wal_receiver.conninfo); "" when
+// absent.
+std::string ConninfoValue(absl::string_view conninfo, absl::string_view key);
+// "host:port" of a connection string of ours.
+std::string AddressIn(absl::string_view conninfo);
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_SQL_CONNINFO_H_
