@@ -78,6 +78,10 @@ void Opened(Context& c, const EngineDone& e, const EngineRequest& op) {
   State& s = c.s;
   // If the lock was deleted and recreated meanwhile, the opening belongs to the new epoch.
   s.open_epoch = s.lead && ViewMine(s) ? s.view->epoch : op.epoch;
+  // A probe that arrived during the opening may have seen the server still stopped, and undone what ActOpen
+  // had noted. A restarted agent could then not resume this term, and would kill the primary.
+  s.memory.held = std::max(s.memory.held, op.epoch);
+  s.memory.rolled_back = false;
   s.open_failed = false;
   s.opened_at = c.now;
   s.applied = op.sync;
@@ -155,7 +159,6 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       break;
     case EngineOp::kPromote:
       s.memory.lineage = op.epoch;
-      s.memory.rolled_back = false;
       Opened(c, e, op);
       break;
     case EngineOp::kReopen:

@@ -142,6 +142,29 @@ TEST(Openings, ADatabaseThatEndsSoonAfterIsAsGoodAsNotOpened) {
   EXPECT_THAT(FailedAfter(s, dead), IsEmpty());
 }
 
+TEST(Openings, AProbeFromBeforeTheStartDoesNotCostTheTerm) {
+  State s = MakePrimary(kAsync, std::nullopt);
+  auto set = std::make_shared<Settings>(*s.set);
+  set->volatile_data = true;
+  s.set = set;
+  s.phase = Phase::kOpening;
+  s.open_epoch = 0;
+  s.db.state = DbState::kStopped;
+  s.db.writable = false;
+  s.db.unopened = true;
+  s.engine.id = 9;
+  s.engine.op = EngineOp::kReopen;
+  s.engine.epoch = 4;
+  s.engine.memory = s.memory;
+  EngineDone opened;
+  opened.id = 9;
+  opened.op = EngineOp::kReopen;
+  opened.ok = true;
+  const State after = Step(Step(s, s.db, kNow).state, opened, kNow).state;
+  EXPECT_EQ(after.memory.held, 4);
+  EXPECT_FALSE(after.memory.rolled_back);
+}
+
 TEST(Openings, APrimaryThatLastsClearsThem) {
   State s = MakePrimary(kGuarded, std::nullopt);
   Record record = *s.view;
