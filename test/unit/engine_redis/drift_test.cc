@@ -56,6 +56,19 @@ TEST_F(RedisDrift, TheAgentsOwnChangesHideNoOther) {
   EXPECT_EQ(drift.changed(), (NamedValues{{"hz", "50"}}));
 }
 
+TEST_F(RedisDrift, ANewAdvertisedAddressIsNoChangeByHand) {
+  const auto announce = [this](const char* host, const char* port) {
+    values_["replica-announce-ip"] = values_["slave-announce-ip"] = host;
+    values_["replica-announce-port"] = values_["slave-announce-port"] = port;
+  };
+  announce("127.0.0.1", "6379");
+  ConfigDrift drift(path_);
+  Look(&drift);
+  announce("127.0.0.2", "6380");
+  ConfigDrift next_agent(path_);
+  EXPECT_EQ(Look(&next_agent), "");
+}
+
 TEST_F(RedisDrift, ShowsNoPassword) {
   ConfigDrift drift(path_);
   Look(&drift);

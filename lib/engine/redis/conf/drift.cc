@@ -29,6 +29,14 @@ constexpr const char* kNotCompared[] = {"replicaof",
                                         "slave-serve-stale-data",
                                         "min-replicas-to-write",
                                         "min-slaves-to-write",
+                                        "replica-announce-ip",
+                                        "slave-announce-ip",
+                                        "replica-announce-port",
+                                        "slave-announce-port",
+                                        "replica-read-only",
+                                        "slave-read-only",
+                                        "replica-ignore-maxmemory",
+                                        "slave-ignore-maxmemory",
                                         "appendonly"};
 
 std::string ValueIn(const NamedValues& values, const std::string& name) {
