@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/backup/verbs/backup_verbs.h"
 #include "agent/coordinator/coordinator.h"
 #include "agent/ctl/ctl.h"
 #include "agent/http/metrics_docs.h"
@@ -72,6 +73,7 @@ int main(int argc, char** argv) {
   program.environment = environ;
   program.run_agent = RunAgent;
   program.run_coordinator = RunCoordinator;
+  program.run_backup = mainstay::ctl::RunBackupVerb;
   const int code = mainstay::ctl::Main({argv + 1, argv + argc}, program);
   std::cout.flush();
   return code;

@@ -15,7 +15,6 @@
 #include "agent/config/schema.h"
 #include "agent/ctl/admin_verbs.h"
 #include "agent/ctl/agent_verb.h"
-#include "agent/ctl/archive_access.h"
 #include "agent/ctl/broker_restore.h"
 #include "agent/ctl/certs_verbs.h"
 #include "agent/ctl/cluster.h"
@@ -24,7 +23,6 @@
 #include "agent/ctl/config_edit_verbs.h"
 #include "agent/ctl/config_verbs.h"
 #include "agent/ctl/contexts.h"
-#include "agent/ctl/coordinator_backups.h"
 #include "agent/ctl/coordinator_verbs.h"
 #include "agent/ctl/ctl.h"
 #include "agent/ctl/flags.h"
@@ -127,11 +125,7 @@ int Dispatch(CommandLine p, const Program& program) {
   p.common.timeout = *timeout;
   if (absl::StartsWith(p.verb, "context "))
     return RunContextVerb(p.verb.substr(8), p.context, p.common, program);
-  if (IsBackupVerb(p.verb)) {
-    const absl::StatusOr<bool> other = ByCoordinator(p.verb, p.backup, &p.common, program);
-    if (!other.ok()) return FailVerb(p.verb, other.status(), program);
-    return (*other ? RunCoordinatorBackupVerb : RunBackupVerb)(p.verb, p.backup, p.common, program);
-  }
+  if (IsBackupVerb(p.verb)) return program.run_backup(p.verb, p.backup, p.common, program);
   if (const std::optional<int> code = RunLocalVerb(p, program)) return *code;
   if (const absl::Status status = ApplyContext(&p.common, program); !status.ok()) {
     *program.err << "mainstay: " << std::string(status.message()) << "\n";

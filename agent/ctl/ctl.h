@@ -24,6 +24,9 @@ inline constexpr int kExitUnreachable = 4;    // no agent answers
 inline constexpr int kExitUnknown = 5;        // no answer in time: it may or may not have happened
 inline constexpr int kExitInterrupted = 130;  // ^C; a request that was sent continues
 
+struct BackupFlags;
+struct CommonFlags;
+
 struct Program {
   std::string version;
   std::ostream* out = nullptr;
@@ -36,6 +39,8 @@ struct Program {
   std::function<int(const agent::LoadedConfig&, const agent::ConfigSource&)> run_agent;
   // Likewise for the role `coordinator`.
   std::function<int(const agent::CoordinatorSettings&, const agent::ConfigSource&)> run_coordinator;
+  // Runs `backup ...` and `restore` (agent/backup/verbs). Must be set for these verbs.
+  int (*run_backup)(const std::string& verb, const BackupFlags&, CommonFlags, const Program&) = nullptr;
 };
 
 // `arguments` without the program's name.

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "agent/ctl/agent_flags.h"
-#include "agent/ctl/backup_verbs.h"
+#include "agent/ctl/backup_flags.h"
 #include "agent/ctl/certs_verbs.h"
 #include "agent/ctl/config_edit_verbs.h"
 #include "agent/ctl/config_verbs.h"

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "agent/backup/restore_source.h"
 #include "agent/driver/incarnation.h"
 #include "agent/sidecar/pod_api.h"
-#include "agent/sidecar/restore_source.h"
 #include "lib/audit/pg_stderr.h"
 #include "lib/backup/postgres/server/postgres_primary.h"
 #include "lib/backup/postgres/unarchived_wal.h"

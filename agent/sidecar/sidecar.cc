@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "agent/backup/backup_parts.h"
 #include "agent/config/accepted.h"
 #include "agent/config/config_warnings.h"
 #include "agent/config/watch.h"
@@ -21,7 +22,6 @@
 #include "agent/driver/worker.h"
 #include "agent/http/api_servers.h"
 #include "agent/sidecar/assemble.h"
-#include "agent/sidecar/backup_parts.h"
 #include "agent/sidecar/copy_guard.h"
 #include "agent/sidecar/fence_keeper.h"
 #include "agent/sidecar/metrics.h"

@@ -48,7 +48,7 @@ bool IsOfAnyBackup(absl::string_view name) {
 }
 
 // If the storage refuses a deletion (object lock, missing permission), the others still happen. Backups
-// continue, and the agent retries (agent/sidecar/backup_expiry.h).
+// continue, and the agent retries (agent/backup/backup_expiry.h).
 class Deleter {
  public:
   explicit Deleter(store::ObjectStore* store) : store_(store) {}

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/backup/verbs/backup_verbs.h"
 #include "agent/ctl/ctl.h"
 #include "lib/rpc/server.h"
 #include "test/unit/rpc/fake_agent_api.h"
@@ -34,6 +35,7 @@ inline Result RunWith(const std::vector<std::string>& arguments, std::vector<con
   p.out_is_terminal = p.in_is_terminal = terminal;
   p.read_line = [&] { return answer; };
   p.environment = environment.data();
+  p.run_backup = RunBackupVerb;
   Result r;
   r.code = Main(arguments, p);
   r.out = out.str();

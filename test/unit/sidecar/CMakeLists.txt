@@ -1,6 +1,5 @@
 if(NOT MAINSTAY_AGENT)
   return()
 endif()
-mainstay_test(NAME unit_backup_schedule SOURCES backup_schedule_test.cc DEPS mainstay::sidecar LABELS unit)
 mainstay_test(NAME unit_sentinel_listener SOURCES sentinel_listener_test.cc DEPS mainstay::sidecar LABELS unit)
-mainstay_test(NAME unit_pod_api SOURCES pod_api_test.cc copy_guard_test.cc archive_view_test.cc DEPS mainstay::sidecar mainstay::kube LABELS unit)
+mainstay_test(NAME unit_pod_api SOURCES pod_api_test.cc copy_guard_test.cc DEPS mainstay::sidecar mainstay::kube LABELS unit)

@@ -1,0 +1,71 @@
+#include "agent/backup/archive_view.h"
+
+#include "absl/strings/string_view.h"
+#include "lib/backup/postgres/catalog.h"
+
+namespace mainstay::agent {
+namespace {
+
+rpc::DrillView MakeDrillView(const backup::DrillLog& log) {
+  rpc::DrillView out;
+  out.proven_ms = log.good.ended_ms;
+  out.target_ms = log.good.target_ms;
+  out.took_ms = log.good.restored_ms;
+  out.again_ms = log.last.again_ms;
+  if (log.last.problem.empty()) return out;
+  out.failed_ms = log.last.ended_ms;
+  out.problem = log.last.problem;
+  return out;
+}
+
+}  // namespace
+
+std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
+                                                        const backup::ArchiveStatus& archive,
+                                                        const BackupStatus& backups) {
+  if (config.backup.url.empty() || (!archive.active && archive.problem.empty())) return nullptr;
+  auto out = std::make_shared<rpc::ArchiveView>();
+  const std::string& url = config.backup.url;
+  out->where = url.substr(0, url.find('?'));
+  out->stored = archive.stored;
+  out->flushed = archive.flushed;
+  out->complete_ms = archive.complete_ms;
+  if (archive.uploaded_ms != 0) out->uploaded_ms = archive.uploaded_ms - backup::kAfterTargetMs;
+  out->idle = archive.idle;
+  out->overwrites = archive.overwrites;
+  out->started_ms = archive.started_ms;
+  out->problem = archive.problem;
+  out->failing_ms = archive.failing_ms;
+  out->cap = config.postgresql.slot_wal_cap_bytes;
+  out->backup_interval = config.backup.interval;
+  out->backing_up = backups.running;
+  out->backup_problem = backups.problem;
+  out->not_expired = backups.not_expired;
+  out->bad_source = backups.bad_source;
+  out->other_cluster = backups.other_cluster;
+  out->looked_ms = backups.looked_ms;
+  out->look_problem = backups.look_problem;
+  if (out->look_problem.empty() && BootClock().Now() >= backups.look_overdue_at)
+    out->look_problem = "it answers too slowly";
+  const backup::ArchiveSummary& known = backups.archive;
+  if (known.info.id != archive.archive) return out;  // the summary is of another archive, or unread
+  out->id = archive.archive;
+  out->created_ms = known.info.created_ms;
+  out->drill = MakeDrillView(backups.drills);
+  out->findings = known.findings;
+  if (!known.gap.empty()) {
+    out->gap = known.gap;
+    out->gap_from_ms = known.gap_from_ms;
+    out->gap_to_ms = known.since_ms;
+  }
+  if (known.newest.id.empty()) return out;
+  out->since_ms = known.since_ms;
+  out->backup = known.newest.id;
+  out->backup_ms = known.newest.ended_ms;
+  out->backup_took_ms = known.newest.ended_ms - known.newest.started_ms;
+  out->backup_bytes = known.newest.bytes();
+  out->backup_stored_bytes = known.newest.stored_bytes();
+  return out;
+}
+
+}  // namespace mainstay::agent

@@ -1,0 +1,39 @@
+// Runs retention (lib/backup/postgres/retention.h) in a helper process on the primary, independently of base backups: a
+// full storage takes none until something is deleted.
+//
+// Thread rules: BackupSchedule's thread.
+#ifndef MAINSTAY_AGENT_BACKUP_BACKUP_EXPIRY_H_
+#define MAINSTAY_AGENT_BACKUP_BACKUP_EXPIRY_H_
+
+#include <string>
+
+#include "agent/backup/worker_process.h"
+#include "agent/config/config.h"
+#include "lib/backup/postgres/wal_archiver.h"
+#include "lib/net/backoff.h"
+
+namespace mainstay::agent {
+
+class BackupExpiry {
+ public:
+  void Soon() { due_ = MonoTime(); }
+  // Starts the process when it is due; a failure makes it due again. True: it has just ended.
+  bool Poll(const Config& config, const backup::ArchiveStatus& archive);
+  void Stop();  // and forgets what was due or wrong
+
+  bool running() const { return process_.running(); }
+  const std::string& problem() const { return problem_; }  // of the last run; "": it succeeded
+
+ private:
+  void Ended(const std::string& problem);
+
+  HelperProcess process_;
+  MonoTime due_ = MonoTime::Never();
+  net::Backoff again_{std::chrono::minutes(1), std::chrono::hours(1)};
+  std::string problem_;
+  bool storage_failing_ = false;
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_BACKUP_BACKUP_EXPIRY_H_

@@ -1,0 +1,34 @@
+#include "agent/backup/backup_source.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "lib/engine/postgres/sql/conninfo.h"
+
+namespace mainstay::agent {
+
+BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::string, MonoTime>& failed) {
+  std::vector<const rpc::ReplicaView*> standbys;
+  for (const rpc::ReplicaView& replica : view.database.replicas)
+    if (replica.state == "streaming") standbys.push_back(&replica);
+  std::stable_sort(standbys.begin(), standbys.end(),
+                   [](const auto* a, const auto* b) { return a->replayed > b->replayed; });
+  std::vector<BackupSource> sources;
+  for (const rpc::ReplicaView* standby : standbys) {
+    for (const rpc::MemberView& member : view.members) {
+      const auto at = engine::postgres::ParseDatabaseAddress(member.db_address);
+      if (member.name == standby->name && at.ok())
+        sources.push_back({member.name, at->host, at->port, member.peer_address});
+    }
+  }
+  sources.push_back({view.member, "", 0});
+  const auto failed_at = [&failed](const BackupSource& source) {
+    const auto it = failed.find(source.member);
+    return it == failed.end() ? MonoTime() : it->second;
+  };
+  return *std::min_element(sources.begin(), sources.end(), [&](const BackupSource& a, const BackupSource& b) {
+    return failed_at(a) < failed_at(b);
+  });
+}
+
+}  // namespace mainstay::agent

@@ -1,0 +1,26 @@
+// Which member a scheduled base backup is read from.
+#ifndef MAINSTAY_AGENT_BACKUP_BACKUP_SOURCE_H_
+#define MAINSTAY_AGENT_BACKUP_BACKUP_SOURCE_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "lib/base/time.h"
+#include "lib/rpc/api/agent_interface.h"
+
+namespace mainstay::agent {
+
+struct BackupSource {
+  std::string member;
+  std::string host;  // "" : over the own socket
+  uint16_t port = 0;
+  std::string agent_address;
+};
+// Chooses the server to back up: the streaming standby with the least lag, else this member. Members in
+// `failed` (with the time of their failure) come last, the oldest failure first.
+BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::string, MonoTime>& failed = {});
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_BACKUP_BACKUP_SOURCE_H_

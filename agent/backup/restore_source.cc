@@ -1,0 +1,121 @@
+#include "agent/backup/restore_source.h"
+
+#include <filesystem>
+#include <system_error>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "lib/backup/decrypting_store.h"
+#include "lib/backup/patient_store.h"
+#include "lib/backup/postgres/copy_settings.h"
+#include "lib/backup/postgres/restore.h"
+#include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/server/recover.h"
+#include "lib/base/log.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/datadir/datadir.h"
+#include "lib/engine/postgres/datadir/wal_volume.h"
+#include "lib/store/object_store.h"
+
+namespace mainstay::agent {
+namespace {
+
+constexpr Duration kPlanPatience = std::chrono::minutes(5);
+
+// A path beside the data directory for restored tablespaces and for the WAL that recovery reads.
+std::string RestoreWorkDir(const Config& config) { return config.postgresql.data_dir + ".restored"; }
+
+void RemoveAll(const std::string& path) {
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  if (error) Log(mainstay::LogLevel::kWarn, "backup", "a folder could not be deleted", {{"path", path}});
+}
+
+// Where initdb would put pg_wal; "" : into the data directory. As for initdb, it must be empty.
+absl::StatusOr<std::string> FreeWalFolder(const Config& config) {
+  std::string folder;
+  for (absl::string_view option : config.postgresql.initdb) {
+    if (absl::ConsumePrefix(&option, "--waldir=")) folder = AbsolutePath(std::string(option));
+  }
+  if (folder.empty()) return folder;
+  const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
+  if (data.Bootstrapping() && engine::postgres::LinkedWal(data.path()) == folder)  // interrupted bootstrap
+    MAINSTAY_RETURN_IF_ERROR(engine::postgres::RemoveWal(folder, BootClock().Now() + kPlanPatience));
+  if (!engine::postgres::DataDir(folder, config.name).HasFiles()) return folder;
+  return absl::FailedPreconditionError(
+      absl::StrCat(folder,
+                   " (--waldir in postgresql.initdb) is not empty: move its files away; "
+                   "they may have WAL that the archive lacks"));
+}
+
+std::string TimeLeft(const backup::RestoreProgress& now, Duration spent) {
+  if (now.stored_bytes == 0 || now.stored_bytes >= now.of) return "";
+  const double times = static_cast<double>(now.of - now.stored_bytes) / static_cast<double>(now.stored_bytes);
+  return absl::StrCat(", about ", std::chrono::ceil<std::chrono::minutes>(spent * times).count(),
+                      " min left");
+}
+
+absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string& dir, int major,
+                                        const std::function<void(std::string)>& say) {
+  const RestoreConfig& r = config.restore;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string wal_folder, FreeWalFolder(config));
+  MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<store::ObjectStore> store,
+                            store::OpenObjectStore({r.url, r.credentials, r.ca}));
+  store = backup::WithTimeForEachRequest(std::move(store));
+  MAINSTAY_ASSIGN_OR_RETURN(store, backup::ReadEncrypted(std::move(store), r.identity));
+  const MonoTime until = BootClock().Now() + kPlanPatience;
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::ArchiveName name, backup::ParseArchiveName(r.cluster));
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::Catalog catalog, backup::ReadCatalogOf(store.get(), name, until));
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::RestorePlan plan,
+                            backup::PlanRestore(store.get(), catalog, r.time_ms, until));
+  if (const int wanted = plan.backup.server_version / 10000; wanted != major) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the backup ", plan.backup.id, " is of PostgreSQL ", wanted, ", and ", major,
+                     " runs here: start with that version (Helm: --set image.tag=", wanted, ")"));
+  }
+  Log(mainstay::LogLevel::kInfo, "backup", "bootstrapping from another cluster's backup",
+      {{"cluster", r.cluster},
+       {"backup", plan.backup.id},
+       {"time", FormatUtcMillis(r.time_ms == 0 ? plan.wal.complete_ms : r.time_ms)}});
+  if (!plan.lost.empty())
+    Log(mainstay::LogLevel::kError, "backup", "later writes cannot be restored", {{"why", plan.lost}});
+  backup::Restore restore(plan, dir, store.get(), RestoreWorkDir(config));
+  RemoveAll(restore.WalDir());  // left by an interrupted bootstrap
+  RemoveAll(restore.TablespaceDir());
+  const MonoTime begun = BootClock().Now();
+  MAINSTAY_RETURN_IF_ERROR(restore.Fetch([&](const backup::RestoreProgress& now) {
+    say(absl::StrCat(now.doing, " of ", r.cluster, ", ", now.stored_bytes >> 20, " of ", now.of >> 20, " MB",
+                     TimeLeft(now, BootClock().Now() - begun)));
+  }));
+  MAINSTAY_RETURN_IF_ERROR(backup::CheckNewTablespaces(plan, restore));
+  if (const std::string warning = restore.Warning(); !warning.empty())
+    Log(mainstay::LogLevel::kError, "backup", "the restored data are not all usable", {{"why", warning}});
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> dropped, backup::DropInheritedSettings(dir));
+  if (!dropped.empty()) {
+    Log(mainstay::LogLevel::kWarn, "backup",
+        "settings of the cluster that was backed up are turned off; set this cluster's own in "
+        "postgresql.parameters",
+        {{"parameters", absl::StrJoin(dropped, " ")}});
+  }
+  // The replay of CREATE TABLESPACE stops the server if the folder is missing, as on a new volume.
+  for (const auto& [folder, position] : restore.scan()->tablespaces())
+    if (position >= plan.backup.start && !folder.empty()) MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));
+  if (!wal_folder.empty()) MAINSTAY_RETURN_IF_ERROR(engine::postgres::LinkWal(dir, wal_folder));
+  return restore.Settings();
+}
+
+}  // namespace
+
+void BootstrapFromArchive(const Config& config, engine::postgres::Options* options) {
+  if (config.restore.cluster.empty()) return;
+  options->restore = [config](const std::string& dir, int major,
+                              const std::function<void(std::string)>& say) {
+    return RestoreInto(config, dir, major, say);
+  };
+  options->restored = [config] { RemoveAll(RestoreWorkDir(config) + ".wal"); };
+}
+
+}  // namespace mainstay::agent

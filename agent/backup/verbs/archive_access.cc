@@ -1,0 +1,96 @@
+#include "agent/backup/verbs/archive_access.h"
+
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+
+#include <ostream>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "agent/backup/verbs/backup_user.h"
+#include "agent/config/no_backups.h"
+#include "agent/ctl/output_format.h"
+#include "agent/ctl/table.h"
+#include "lib/backup/decrypting_store.h"
+#include "lib/backup/patient_store.h"
+#include "lib/backup/postgres/restore_plan.h"
+#include "lib/base/result.h"
+
+namespace mainstay::ctl {
+
+int FailVerb(const std::string& verb, const absl::Status& status, const Program& program) {
+  *program.err << "mainstay " << verb << ": " << Printable(std::string(status.message())) << "\n";
+  switch (status.code()) {
+    case absl::StatusCode::kInvalidArgument:
+      return kExitUsage;
+    case absl::StatusCode::kOutOfRange:
+    case absl::StatusCode::kNotFound:
+      return kExitRefused;
+    case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kDeadlineExceeded:
+      return kExitUnreachable;
+    default:
+      return kExitFailed;
+  }
+}
+
+int FailRestore(const absl::Status& status, const Program& program) {
+  if (!absl::IsDataLoss(status)) return FailVerb("restore", status, program);
+  const std::string advised = std::string(status.message()) +
+                              ". An earlier --time may use an older backup; if the cluster still runs, "
+                              "`mainstay backup --full` makes a new one";
+  return FailVerb("restore", absl::DataLossError(advised), program);
+}
+
+absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags& common, bool needs_config,
+                                    const Program& program) {
+  Archive out;
+  const bool told = !flags.url.empty() && !flags.cluster.empty();
+  if (const std::string file = FindConfigFile(common, program); needs_config || (!told && !file.empty())) {
+    agent::LoadedConfig loaded = agent::LoadConfig({.file = file, .flags = {}}, program.environment);
+    if (!loaded.ok()) {
+      const bool denied = absl::StrContains(loaded.Problems(), "Permission denied");
+      return absl::InvalidArgumentError(absl::StrCat(
+          denied ? "run this as the database's user; this one cannot read the configuration: " : "",
+          loaded.Problems()));
+    }
+    out.config = std::move(loaded.config);
+    out.cluster = out.config->cluster;
+    out.options = {out.config->backup.url, out.config->backup.credentials, out.config->backup.ca};
+  }
+  if (needs_config && !flags.dry_run) MAINSTAY_RETURN_IF_ERROR(CheckUserOfData(out));
+  if (needs_config && !flags.in_place && flags.url.empty())
+    MAINSTAY_RETURN_IF_ERROR(agent::CheckMayBackUp(*out.config));
+  if (!flags.cluster.empty()) out.cluster = flags.cluster;
+  if (!flags.url.empty()) out.options = {flags.url, flags.credentials, flags.ca};
+  if (out.cluster.empty() || out.options.url.empty()) {
+    return absl::InvalidArgumentError(
+        "no archive is known; set backup.url in the configuration, or give --url and --cluster");
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::ArchiveName name, backup::ParseArchiveName(out.cluster));
+  out.cluster = name.cluster;
+  out.id = name.archive;
+  MAINSTAY_ASSIGN_OR_RETURN(out.store, store::OpenObjectStore(out.options));
+  out.store = backup::WithTimeForEachRequest(std::move(out.store));
+  const bool usual = flags.identity.empty() && out.config;
+  MAINSTAY_ASSIGN_OR_RETURN(
+      out.store,
+      backup::ReadEncrypted(std::move(out.store), usual ? out.config->restore.identity : flags.identity));
+  return out;
+}
+
+std::string LeftOutLines(const std::string& id, const std::vector<std::string>& left_out) {
+  std::string out;
+  for (const std::string& what : left_out) absl::StrAppend(&out, id, " leaves out ", Printable(what), ".\n");
+  return out;
+}
+
+void YieldToDatabase() { setpriority(PRIO_PROCESS, 0, 10); }
+
+void BecomeWorker() {
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  YieldToDatabase();
+}
+
+}  // namespace mainstay::ctl

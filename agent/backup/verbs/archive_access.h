@@ -1,0 +1,47 @@
+// Shared by the backup and restore verbs: opens the archive's storage, and maps errors to exit codes.
+#ifndef MAINSTAY_AGENT_BACKUP_VERBS_ARCHIVE_ACCESS_H_
+#define MAINSTAY_AGENT_BACKUP_VERBS_ARCHIVE_ACCESS_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "agent/config/config.h"
+#include "agent/ctl/backup_flags.h"
+#include "agent/ctl/ctl.h"
+#include "lib/store/object_store.h"
+
+namespace mainstay::ctl {
+
+inline constexpr Duration kListPatience = std::chrono::minutes(5);
+
+// Where the archive is, and the configuration when there is one.
+struct Archive {
+  std::string cluster;
+  std::string id;  // the archive's id if --cluster names one, else ""
+  store::StoreOptions options;
+  std::optional<agent::Config> config;
+  std::unique_ptr<store::ObjectStore> store;
+};
+// `needs_config`: the verb works on this member, so only the owner of its data may run it (backup_user.h).
+absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags& common, bool needs_config,
+                                    const Program& program);
+
+// Prints the error and returns the exit code for it.
+int FailVerb(const std::string& verb, const absl::Status& status, const Program& program);
+// FailVerb for a restore that has begun to read: an error about damage gets a next step.
+int FailRestore(const absl::Status& status, const Program& program);
+
+// A line for each thing that the backup or dump `id` does not contain.
+std::string LeftOutLines(const std::string& id, const std::vector<std::string>& left_out);
+
+// Call in a worker that an agent started: lowers its priority and makes it die with the agent.
+void BecomeWorker();
+// Lowers the priority of this process.
+void YieldToDatabase();
+
+}  // namespace mainstay::ctl
+
+#endif  // MAINSTAY_AGENT_BACKUP_VERBS_ARCHIVE_ACCESS_H_

@@ -1,0 +1,136 @@
+#include "agent/backup/verbs/backup_list.h"
+
+#include <ostream>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "agent/backup/verbs/archive_access.h"
+#include "agent/backup/verbs/drill_verb.h"
+#include "agent/backup/verbs/dump_verbs.h"
+#include "agent/ctl/output_format.h"
+#include "agent/ctl/progress.h"
+#include "agent/ctl/table.h"
+#include "lib/backup/postgres/catalog.h"
+#include "lib/backup/postgres/restorable_backups.h"
+#include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/stored_backups.h"
+#include "lib/base/json.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+
+namespace mainstay::ctl {
+namespace {
+
+absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Program& program) {
+  Progress progress(program, "backup list");
+  progress.SetActivity("listing the storage");
+  store::ObjectStore* const store = archive.store.get();
+  const auto until = [] { return BootClock().Now() + kListPatience; };
+  backup::Listing out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.catalog, backup::ReadCatalog(store, archive.cluster, until()));
+  MAINSTAY_RETURN_IF_ERROR(backup::LeaveOutIncomplete(store, &out.catalog));
+  MAINSTAY_ASSIGN_OR_RETURN(out.dumps, backup::ReadDumps(store, archive.cluster, until()));
+  MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store, archive.cluster, "", until(), &out.drills));
+  if (archive.config && archive.config->cluster == archive.cluster &&
+      archive.config->backup.url == archive.options.url) {
+    MAINSTAY_ASSIGN_OR_RETURN(const auto recipients,
+                              backup::ParseRecipients(archive.config->backup.recipients));
+    out.keys = backup::KeyFingerprints(recipients);
+  }
+  return out;
+}
+
+// `name`: also print the archive's id, for a listing with several archives.
+std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
+  std::string out;
+  for (const backup::RecoveryWindow& window : entry.windows) {
+    const int64_t from = entry.backups[window.first].ended_ms + 999, to = backup::NewestSecond(window);
+    if (to < from) {
+      absl::StrAppend(&out, "The state of ", FormatUtcSeconds(from), " can be restored");
+    } else {
+      absl::StrAppend(&out, "Every second from ", FormatUtcSeconds(from), " to ", FormatUtcSeconds(to),
+                      " can be restored");
+    }
+    absl::StrAppend(&out, &window == &entry.windows.back()
+                              ? absl::StrCat(" (", Bytes(entry.wal_stored_bytes), " of WAL",
+                                             name ? " in " + entry.info.id : "", ").\n")
+                              : ".\n");
+  }
+  for (const backup::BackupInfo& b : entry.abandoned)
+    absl::StrAppend(&out, "Left out: ", backup::DescribeAbandoned(b.id), ".\n");
+  if (entry.backups.empty())
+    absl::StrAppend(&out, "Archive ", entry.info.id,
+                    " has no base backup: nothing of it can be restored yet.\n");
+  if (!entry.missing.empty())
+    absl::StrAppend(&out, "WAL is missing in archive ", entry.info.id, ": ", entry.missing, ".\n");
+  return out;
+}
+
+std::string FormerKeyLine(const backup::Listing& listing, const backup::ArchiveEntry& entry) {
+  const int64_t before_ms = backup::FormerKeyBefore(listing, entry);
+  if (before_ms == 0) return "";
+  return absl::StrCat("A restore from archive ", entry.info.id,
+                      before_ms == INT64_MAX ? "" : " to a time before " + FormatUtcSeconds(before_ms + 999),
+                      " may need a former key.\n");
+}
+
+// If several clusters wrote to this storage, lists the last archive of each.
+std::string OtherClusters(const backup::Catalog& catalog) {
+  const std::vector<size_t> last = backup::LastArchives(catalog);
+  if (last.size() < 2 || catalog.archives[last[0]].info.system_id.empty()) return "";
+  std::string out =
+      absl::StrCat(last.size(), " clusters have written here; name one with its last archive:\n");
+  for (const size_t i : last)
+    absl::StrAppend(&out, "  ", Printable(backup::DescribeArchive(catalog.archives[i])), "\n");
+  return out;
+}
+
+}  // namespace
+
+int PrintListing(const backup::Listing& listing, const std::string& cluster, const std::string& where,
+                 const CommonFlags& common, const Program& program) {
+  const backup::Catalog* const catalog = &listing.catalog;
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(DumpJson(backup::ListingJson(listing)), common);
+    return kExitOk;
+  }
+  Table table({"BACKUP", "TAKEN", "SIZE", "STORED", "BUILDS ON", "ARCHIVE"}, 5, WidthOf(common));
+  std::string ranges;
+  for (const backup::ArchiveEntry& entry : catalog->archives) {
+    for (const backup::BackupInfo& b : entry.backups)
+      table.Add({b.id, FormatUtcSeconds(b.ended_ms), Bytes(b.bytes()), Bytes(b.stored_bytes()), b.builds_on,
+                 entry.info.id});
+    absl::StrAppend(&ranges, Restorable(entry, catalog->archives.size() > 1), FormerKeyLine(listing, entry));
+    if (!entry.backups.empty())
+      ranges += LeftOutLines(entry.backups.back().id, entry.backups.back().left_out);
+  }
+  absl::StrAppend(&ranges, OtherClusters(*catalog));
+  if (listing.omitted > 0)
+    absl::StrAppend(&ranges, listing.omitted,
+                    " older backups and dumps are not shown; on a member, all are.\n");
+  for (const std::string& object : catalog->damaged)
+    absl::StrAppend(&ranges, "Damaged, and left out: ", Printable(object), "\n");
+  if (catalog->archives.empty() && listing.dumps.empty()) {
+    *program.out << "Nothing of " << cluster << " is in " << where << ".\n";
+    return kExitOk;
+  }
+  *program.out << table.ToString(UseColour(program)) << ranges << DrillLine(listing.drills)
+               << DumpsTable(listing.dumps, common, program);
+  return kExitOk;
+}
+
+int RunBackupList(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
+  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
+  if (!archive.ok()) return FailVerb("backup list", archive.status(), program);
+  if (flags.worker) BecomeWorker();
+  const absl::StatusOr<backup::Listing> listing = ReadListing(*archive, program);
+  if (!listing.ok()) return FailVerb("backup list", listing.status(), program);
+  if (!flags.worker)
+    return PrintListing(*listing, archive->cluster, archive->store->Describe(), common, program);
+  const absl::StatusOr<std::string> packed = backup::PackListing(*listing);
+  if (!packed.ok()) return FailVerb("backup list", packed.status(), program);
+  *program.out << *packed;
+  return kExitOk;
+}
+
+}  // namespace mainstay::ctl

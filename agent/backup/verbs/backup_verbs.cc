@@ -1,0 +1,183 @@
+#include "agent/backup/verbs/backup_verbs.h"
+
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <memory>
+#include <ostream>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "agent/backup/verbs/archive_access.h"
+#include "agent/backup/verbs/backup_forecast.h"
+#include "agent/backup/verbs/backup_list.h"
+#include "agent/backup/verbs/coordinator_backups.h"
+#include "agent/backup/verbs/drill_verb.h"
+#include "agent/backup/verbs/dump_verbs.h"
+#include "agent/backup/verbs/restore_in_place.h"
+#include "agent/backup/verbs/restore_verb.h"
+#include "agent/config/schema.h"
+#include "agent/ctl/output_format.h"
+#include "agent/ctl/progress.h"
+#include "agent/ctl/table.h"
+#include "lib/backup/patient_store.h"
+#include "lib/backup/postgres/restore.h"
+#include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/retention.h"
+#include "lib/backup/postgres/server/make_backup.h"
+#include "lib/backup/postgres/server/postgres_primary.h"
+#include "lib/backup/postgres/server/recover.h"
+#include "lib/backup/postgres/verify.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/datadir/datadir.h"
+
+namespace mainstay::ctl {
+namespace {
+
+// ---- backup ----
+
+absl::StatusOr<backup::MakeBackup::Options> MakeOptions(const BackupFlags& flags, const Archive& archive) {
+  backup::MakeBackup::Options out;
+  MAINSTAY_ASSIGN_OR_RETURN(
+      out.parts.recipients,
+      backup::ParseRecipients(archive.config ? archive.config->backup.recipients : flags.recipients));
+  out.cluster = archive.cluster;
+  out.archive = flags.archive;
+  if (!flags.full && archive.config) out.full_interval = archive.config->backup.full_interval;
+  if (!flags.full && !flags.full_interval.empty())
+    out.full_interval = agent::schema::ParseDurationText(flags.full_interval).value_or(Duration::zero());
+  if (!flags.host.empty()) {
+    out.server = {flags.host, flags.port, flags.user, flags.password_file};
+    out.max_rate = flags.rate;
+  } else {
+    const agent::PostgresqlConfig& p = archive.config->postgresql;
+    out.server = {p.socket_dir, p.port, p.superuser, p.password_file};
+    out.max_rate = p.clone_rate_bytes;
+  }
+  return out;
+}
+
+// `id`: the archive that this cluster writes to; "": not known.
+absl::Status Expire(const Archive& archive, const BackupFlags& flags, const std::string& id, Duration keep) {
+  const std::string data_dir =
+      flags.worker || !archive.config ? flags.data_dir : archive.config->postgresql.data_dir;
+  const absl::StatusOr<std::string> system_id = engine::postgres::DataDir(data_dir, "").SystemId();
+  if (id.empty() && !system_id.ok()) return system_id.status();
+  return backup::ApplyRetention(
+      archive.store.get(),
+      {.cluster = archive.cluster,
+       .archive = id,
+       .system_id = system_id.value_or(""),
+       .keep_ms = std::chrono::duration_cast<std::chrono::milliseconds>(keep).count(),
+       .before_newest = flags.worker},
+      UnixMillis());
+}
+
+// A full storage takes no backup until something is deleted.
+void ExpireFirst(const Archive& archive, const BackupFlags& flags, const backup::ServerLogin& server,
+                 Duration keep, const Program& program) {
+  Progress progress(program, "backup");
+  progress.SetActivity("deleting what has expired");
+  const auto slots = backup::PostgresPrimary(server).Slots(BootClock().Now() + backup::kRequestTimeout);
+  std::string id;
+  for (size_t i = 0; slots.ok() && i < slots->size(); ++i)
+    id = std::max(id, (*slots)[i].name.substr(sizeof backup::kArchiveSlotPrefix - 1));
+  const absl::Status expired = slots.ok() ? Expire(archive, flags, id, keep) : slots.status();
+  progress.Clear();
+  if (!expired.ok())
+    *program.err << "mainstay backup: not all old backups could be deleted beforehand: "
+                 << Printable(std::string(expired.message())) << "\n";
+}
+
+int Make(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
+  const auto keep = agent::schema::ParseDurationText(flags.expire);
+  if (!flags.expire.empty() && (!keep || *keep < std::chrono::hours(1))) {
+    return FailVerb("backup",
+                    absl::InvalidArgumentError("--expire must be a duration of at least 1h, such as 720h"),
+                    program);
+  }
+  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, !flags.worker, program);
+  if (!archive.ok()) return FailVerb("backup", archive.status(), program);
+  flags.worker ? BecomeWorker() : YieldToDatabase();
+  if (flags.worker && flags.host.empty()) {  // retention only, for the primary's agent
+    const absl::Status expired = keep ? Expire(*archive, flags, flags.archive, *keep) : absl::OkStatus();
+    return expired.ok() ? kExitOk : FailVerb("backup", expired, program);
+  }
+  const absl::StatusOr<backup::MakeBackup::Options> options = MakeOptions(flags, *archive);
+  if (!options.ok()) return FailVerb("backup", options.status(), program);
+  if (!flags.expire.empty()) ExpireFirst(*archive, flags, options->server, *keep, program);
+  backup::MakeBackup make(*options, archive->store.get());
+  const OnInterrupt interrupted(
+      "\nmainstay backup: interrupted; an unfinished backup is not listed, and its parts expire\n");
+  if (!flags.worker && !IsMachineReadable(common))
+    ForecastBackup(*archive, make.DataBytes(), options->max_rate, program);
+  Progress progress(program, "backup", flags.worker);
+  progress.SetActivity("waiting for the server's checkpoint");
+  const absl::StatusOr<backup::BackupInfo> made = make.Run(
+      [&](const backup::BackupProgress& now) { progress.SetByteProgress(now.doing, now.bytes, now.of); });
+  progress.Clear();
+  if (!made.ok()) return FailVerb("backup", made.status(), program);
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(backup::ToJson(*made), common);
+  } else {
+    *program.out << made->id << " is complete: " << Bytes(made->bytes()) << ", stored as "
+                 << Bytes(made->stored_bytes())
+                 << (made->builds_on.empty() ? "" : ", what changed since " + made->builds_on)
+                 << "; every second from " << FormatUtcSeconds(made->ended_ms + 999)
+                 << " on can be restored\n";
+    *program.out << LeftOutLines(made->id, made->left_out);
+    if (!make.why_full().empty()) *program.out << "It is a full backup: " << make.why_full() << "\n";
+  }
+  if (flags.expire.empty()) return kExitOk;
+  const absl::Status expired = Expire(*archive, flags, made->archive, *keep);
+  if (expired.ok()) return kExitOk;
+  const absl::Status told(
+      expired.code(),
+      absl::StrCat("the backup is complete, but not all old ones could be deleted: ", expired.message()));
+  return FailVerb("backup", told, program);
+}
+
+// ---- backup verify ----
+
+int Verify(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
+  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
+  if (!archive.ok()) return FailVerb("backup verify", archive.status(), program);
+  const absl::StatusOr<backup::RestorePlan> plan = PlanFromArchive(*archive, 0, flags.backup);
+  if (!plan.ok()) return FailVerb("backup verify", plan.status(), program);
+  const OnInterrupt interrupted("\nmainstay backup verify: interrupted, nothing was changed\n");
+  ForecastVerify(*plan, program);
+  Progress progress(program, "backup verify");
+  const absl::Status good =
+      backup::VerifyBackup(*plan, archive->store.get(), [&](const backup::RestoreProgress& now) {
+        progress.SetByteProgress(now.doing, now.stored_bytes, now.of);
+      });
+  progress.Clear();
+  if (!good.ok()) return FailVerb("backup verify", good, program);
+  *program.out << plan->backup.id << " and the WAL after it are intact: " << Bytes(plan->stored_bytes())
+               << " read\n"
+               << LeftOutLines(plan->backup.id, plan->backup.left_out);
+  return kExitOk;
+}
+
+}  // namespace
+
+int RunBackupVerb(const std::string& verb, const BackupFlags& flags, CommonFlags common,
+                  const Program& program) {
+  const absl::StatusOr<bool> remote = ByCoordinator(verb, flags, &common, program);
+  if (!remote.ok()) return FailVerb(verb, remote.status(), program);
+  if (*remote) return RunCoordinatorBackupVerb(verb, flags, common, program);
+  if (verb == "backup") return Make(flags, common, program);
+  if (verb == "backup drill") return RunDrill(flags, common, program);
+  if (verb == "backup dump") return RunDump(flags, common, program);
+  if (verb == "backup fetch") return RunFetch(flags, common, program);
+  if (verb == "backup list") return RunBackupList(flags, common, program);
+  if (verb == "backup verify") return Verify(flags, common, program);
+  return RunRestore(flags, common, program);
+}
+
+}  // namespace mainstay::ctl

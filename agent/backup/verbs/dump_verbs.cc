@@ -1,0 +1,150 @@
+#include "agent/backup/verbs/dump_verbs.h"
+
+#include <algorithm>
+#include <ostream>
+
+#include "absl/strings/str_cat.h"
+#include "agent/backup/verbs/archive_access.h"
+#include "agent/ctl/output_format.h"
+#include "agent/ctl/progress.h"
+#include "agent/ctl/table.h"
+#include "lib/backup/postgres/dump_names.h"
+#include "lib/backup/postgres/server/make_dump.h"
+#include "lib/base/file.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+
+namespace mainstay::ctl {
+namespace {
+
+absl::StatusOr<backup::MakeDump::Options> DumpOptions(const BackupFlags& flags, const Archive& archive) {
+  backup::MakeDump::Options out;
+  out.cluster = archive.cluster;
+  std::vector<std::string> recipients = flags.recipients;
+  if (flags.worker) {
+    out.server = {flags.host, flags.port, flags.user, flags.password_file};
+    out.shim_socket = flags.shim;
+    out.data_dir = flags.data_dir;
+  } else {
+    const agent::Config& config = *archive.config;
+    if (config.engine != agent::EngineKind::kPostgresql)
+      return absl::InvalidArgumentError("dumps are for PostgreSQL only");
+    const agent::PostgresqlConfig& p = config.postgresql;
+    out.server = {p.socket_dir, p.port, p.superuser, p.password_file};
+    out.shim_socket = config.shim_socket;
+    out.data_dir = p.data_dir;
+    recipients = config.backup.recipients;
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(out.parts.recipients, backup::ParseRecipients(recipients));
+  return out;
+}
+
+size_t Databases(const backup::DumpInfo& dump) {
+  return static_cast<size_t>(
+      std::count_if(dump.files.begin(), dump.files.end(), [](const auto& f) { return !f.database.empty(); }));
+}
+
+std::string DescribeFetched(const backup::DumpInfo& dump, const std::string& dir) {
+  std::string out =
+      absl::StrCat("The dump ", dump.id, " of ", FormatUtcSeconds(dump.started_ms), " is in ", dir, ".\n");
+  std::string commands;
+  for (const backup::DumpInfo::File& file : dump.files) {
+    if (!file.database.empty() && file.database != file.stream.name)
+      absl::StrAppend(&out, backup::DumpFileName(file.stream), " is the database \"",
+                      Printable(file.database), "\".\n");
+    absl::StrAppend(&commands, "  ", backup::LoadCommand(file), "\n");
+  }
+  return absl::StrCat(out, LeftOutLines(dump.id, dump.left_out),
+                      "In that directory, these commands load it into a new server:\n", commands);
+}
+
+void ShowProgress(Progress* progress, const backup::BackupProgress& now) {
+  progress->SetActivity(
+      absl::StrCat(Printable(now.doing), ": ", Bytes(now.bytes), ", stored as ", Bytes(now.stored_bytes)));
+}
+
+}  // namespace
+
+int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
+  const std::string verb = "backup dump";
+  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, !flags.worker, program);
+  if (!archive.ok()) return FailVerb(verb, archive.status(), program);
+  if (flags.worker) BecomeWorker();
+  const absl::StatusOr<backup::MakeDump::Options> options = DumpOptions(flags, *archive);
+  if (!options.ok()) return FailVerb(verb, options.status(), program);
+  backup::MakeDump make(*options, archive->store.get());
+  Progress progress(program, verb);
+  const absl::StatusOr<backup::DumpInfo> made =
+      make.Run([&](const backup::BackupProgress& now) { ShowProgress(&progress, now); });
+  progress.Clear();
+  if (!made.ok()) return FailVerb(verb, made.status(), program);
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(backup::ToJson(*made), common);
+  } else {
+    *program.out << made->id
+                 << (made->left_out.empty() ? " is complete: "
+                                            : " is stored, but lacks what is named below: ")
+                 << Databases(*made) << " databases, " << Bytes(made->bytes()) << ", stored as "
+                 << Bytes(made->stored_bytes()) << "; `mainstay backup fetch` downloads it\n"
+                 << LeftOutLines(made->id, made->left_out);
+  }
+  if (!make.shortfall().ok()) return FailVerb(verb, make.shortfall(), program);
+  if (flags.keep == 0) return kExitOk;
+  const absl::Status expired =
+      backup::ExpireDumps(archive->store.get(), archive->cluster, made->system_id, flags.keep, UnixMillis());
+  return expired.ok() ? kExitOk : FailVerb(verb, expired, program);
+}
+
+int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
+  const std::string verb = "backup fetch";
+  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
+  if (!archive.ok()) return FailVerb(verb, archive.status(), program);
+  const absl::StatusOr<std::vector<backup::DumpInfo>> dumps =
+      backup::ReadDumps(archive->store.get(), archive->cluster, BootClock().Now() + kListPatience);
+  if (!dumps.ok()) return FailVerb(verb, dumps.status(), program);
+  const auto dump = std::find_if(dumps->rbegin(), dumps->rend(),
+                                 [&](const auto& d) { return flags.backup.empty() || d.id == flags.backup; });
+  if (dump == dumps->rend()) {
+    const std::string which = flags.backup.empty() ? "" : " " + flags.backup;
+    return FailVerb(
+        verb,
+        absl::NotFoundError(absl::StrCat(
+            "there is no dump", which, " of ", archive->cluster, " in ", archive->store->Describe(),
+            "; see `mainstay backup list`, or make one: `mainstay backup dump`")),
+        program);
+  }
+  if (flags.backup.empty() && backup::OwnDumps(*dumps, dump->system_id).size() < dumps->size()) {
+    return FailVerb(verb,
+                    absl::FailedPreconditionError(absl::StrCat(
+                        "several clusters dump to ", archive->cluster, " in ", archive->store->Describe(),
+                        "; name the dump that you want: `mainstay backup list` shows them")),
+                    program);
+  }
+  const std::string to = AbsolutePath(flags.to);
+  Progress progress(program, verb);
+  const absl::Status done =
+      backup::FetchDump(archive->store.get(), archive->cluster, *dump, to,
+                        [&](const backup::BackupProgress& now) { ShowProgress(&progress, now); });
+  progress.Clear();
+  if (!done.ok()) return FailVerb(verb, done, program);
+  *program.out << DescribeFetched(*dump, to);
+  return kExitOk;
+}
+
+std::string DumpsTable(const std::vector<backup::DumpInfo>& dumps, const CommonFlags& common,
+                       const Program& program) {
+  if (dumps.empty()) return "";
+  Table table({"DUMP", "TAKEN", "SIZE", "STORED", "DATABASES"}, 4, WidthOf(common));
+  for (const backup::DumpInfo& dump : dumps) {
+    std::string names;
+    for (const backup::DumpInfo::File& file : dump.files)
+      if (!file.database.empty())
+        absl::StrAppend(&names, names.empty() ? "" : ", ", Printable(file.database));
+    table.Add(
+        {dump.id, FormatUtcSeconds(dump.started_ms), Bytes(dump.bytes()), Bytes(dump.stored_bytes()), names});
+  }
+  return absl::StrCat("\n", table.ToString(UseColour(program)),
+                      LeftOutLines(dumps.back().id, dumps.back().left_out));
+}
+
+}  // namespace mainstay::ctl

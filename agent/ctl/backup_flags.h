@@ -1,0 +1,50 @@
+// The grammar of `mainstay backup` and `mainstay restore`. Their work is in agent/backup/verbs.
+#ifndef MAINSTAY_AGENT_CTL_BACKUP_FLAGS_H_
+#define MAINSTAY_AGENT_CTL_BACKUP_FLAGS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "agent/ctl/ctl.h"
+
+namespace CLI {
+class App;
+}  // namespace CLI
+
+namespace mainstay::ctl {
+
+struct BackupFlags {
+  std::string url, credentials, ca;  // override the configuration
+  std::string cluster;               // overrides the configuration
+  std::string identity;              // restore, verify: the private key's file
+  std::string backup;                // verify, fetch: the id; "" : the newest
+  std::string time;                  // restore; "" : the newest state
+  std::string to;                    // restore, fetch, drill: the target directory
+  uint32_t keep = 0;                 // dump: how many dumps to keep; 0: all
+  bool in_place = false;             // restore: into this cluster
+  std::string shim, data_dir;        // dump and restore workers
+  std::string member, prepared_by;   // restore worker
+  bool forget = false;               // worker: only remove what a killed worker left
+  bool dry_run = false;
+  std::string bin_dir, every;       // drill
+  std::vector<std::string> checks;  // drill: DATABASE=SQL
+  bool with_dump = false;
+  std::string timeout;  // with a coordinator; "" : until it ends
+  std::string expire;   // backup: the retention period; "" : nothing is deleted
+  bool full = false;    // backup: full instead of incremental
+  // Hidden options that an agent passes to its worker process.
+  bool worker = false;
+  std::string archive, host, user, password_file, full_interval;
+  uint16_t port = 0;
+  uint64_t rate = 0;
+  std::vector<std::string> recipients;
+};
+
+// Adds the verbs to the grammar; parsing stores the chosen one in `verb`.
+void AddBackupVerbs(CLI::App* root, BackupFlags* flags, CommonFlags* common, std::string* verb);
+bool IsBackupVerb(const std::string& verb);
+
+}  // namespace mainstay::ctl
+
+#endif  // MAINSTAY_AGENT_CTL_BACKUP_FLAGS_H_
