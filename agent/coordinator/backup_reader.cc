@@ -23,9 +23,8 @@ constexpr Duration kPlanPatience = std::chrono::minutes(5);          // for a st
 
 // Prefers the primary's agent, but any reachable agent can read the storage.
 absl::StatusOr<coordinator::Member> ChooseReader(const coordinator::ClusterState& cluster) {
-  if (cluster.engine == "rabbitmq")
-    return absl::FailedPreconditionError(
-        "this is for PostgreSQL; `mainstay broker backup` keeps RabbitMQ's definitions");
+  if (const absl::string_view hint = cluster.description().backup_hint; !hint.empty())
+    return absl::FailedPreconditionError(absl::StrCat("this is for PostgreSQL; ", hint));
   if (cluster.leader != nullptr) return *cluster.leader;
   for (const coordinator::Member& m : cluster.members) {
     if (m.up()) return m;

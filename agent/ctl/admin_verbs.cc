@@ -15,6 +15,7 @@
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/coordinator/failover_rank.h"
+#include "lib/engine/description.h"
 #include "lib/rpc/admin_client.h"
 
 namespace mainstay::ctl {
@@ -144,7 +145,7 @@ class Run {
       return Say(kExitUnreachable,
                  absl::StrCat(command_.target, " does not answer; choose another target or start its agent"));
     }
-    const char* const role = cluster_.best->engine() == "rabbitmq" ? "leader" : "primary";
+    const absl::string_view role = engine::Describe(cluster_.best->engine()).leader;
     return Say(kExitUnreachable,
                absl::StrCat(cluster_.leader.empty()
                                 ? absl::StrCat("there is no ", role)

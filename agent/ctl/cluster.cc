@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "agent/ctl/table.h"
+#include "lib/engine/description.h"
 #include "lib/rpc/admin_client.h"
 #include "lib/rpc/api/address.h"
 #include "lib/rpc/wire/json.h"
@@ -169,17 +170,17 @@ void Warn(Cluster* cluster) {
                                     ? absl::StrCat(name, " has no known address, so it cannot be queried")
                                     : absl::StrCat(name, " does not answer: ", known.error));
   }
-  const bool rabbitmq = cluster->best->engine() == "rabbitmq";  // every broker accepts writes
-  if (primaries.size() > 1 && !rabbitmq) {
+  const bool has_primary = engine::Describe(cluster->best->engine()).has_primary;
+  if (primaries.size() > 1 && has_primary) {
     cluster->warnings.push_back(
         absl::StrCat("more than one member says that it accepts writes: ", absl::StrJoin(primaries, ", "),
                      "; run it again: members answered at different times"));
   }
   if (cluster->leader.empty()) {
     cluster->warnings.push_back(
-        rabbitmq
-            ? "no maintenance leader: bootstrap, repairs and restarts are on hold; the brokers keep running"
-            : "no primary: no writes are accepted; run `mainstay why` for the reason");
+        has_primary
+            ? "no primary: no writes are accepted; run `mainstay why` for the reason"
+            : "no maintenance leader: bootstrap, repairs and restarts are on hold; the brokers keep running");
   }
 }
 

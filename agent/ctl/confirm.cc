@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/table.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/description.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -44,7 +45,8 @@ std::string RestoreQuestion(int64_t time_ms) {
 
 std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::string& old_leader,
                                const std::string& engine) {
-  if (engine == "rabbitmq" && command.verb != AdminVerb::kBroker) return BrokerQuestion(command);
+  if (!engine::Describe(engine).has_primary && command.verb != AdminVerb::kBroker)
+    return BrokerQuestion(command);
   const std::string to = command.target.empty() ? "the best replica" : command.target;
   const std::string leader = old_leader.empty() ? "nobody" : old_leader;
   switch (command.verb) {

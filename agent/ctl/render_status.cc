@@ -7,6 +7,7 @@
 #include "agent/ctl/table.h"
 #include "lib/base/json.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/description.h"
 #include "lib/rpc/wire/json.h"
 
 namespace mainstay::ctl {
@@ -114,7 +115,7 @@ std::string When(const google::protobuf::Timestamp& t) {
 }
 
 // Describes the writes lost in a failover, as far as they are known.
-std::string LossText(const v1::Loss& l, const char* log) {
+std::string LossText(const v1::Loss& l, absl::string_view log) {
   const std::string from = Printable(l.from()), leader = Printable(l.leader());
   std::string out = l.has_bytes() ? absl::StrCat(from, " had ", l.at_least() ? "at least " : "",
                                                  Bytes(l.bytes()), " of ", log, " that the new primary ")
@@ -135,7 +136,7 @@ std::string LossLines(const Cluster& cluster, bool colours) {
   for (const auto& [name, known] : cluster.members) {
     if (known.own == nullptr || known.own->losses_size() == 0) continue;
     const v1::Loss& l = known.own->losses(known.own->losses_size() - 1);
-    const char* const log = known.own->engine() == "postgresql" ? "WAL" : "replication log";
+    const absl::string_view log = engine::Describe(known.own->engine()).log;
     absl::StrAppend(&out, Paint("Lost        ", Colour::kYellow, colours), Wrap(LossText(l, log), 12), "\n");
   }
   return out;

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "lib/engine/description.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -39,8 +40,8 @@ void AddReplicaRisks(const Cluster& cluster, std::vector<std::string>* out) {
 // A Redis primary refuses a restart: its data are in memory.
 std::string HowToRestart(const Cluster& cluster, const std::string& name) {
   const std::string restart = absl::StrCat("`mainstay restart ", name, "`");
-  const std::string& engine = cluster.best->engine();
-  if (name != cluster.leader || (engine != "redis" && engine != "valkey")) return "run " + restart;
+  if (name != cluster.leader || !engine::Describe(cluster.best->engine()).volatile_data)
+    return "run " + restart;
   if (cluster.members.size() > 1) return "run `mainstay switchover`, then " + restart;
   return "restart its container, which keeps the data only if `save` or `appendonly` is on";
 }

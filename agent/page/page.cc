@@ -130,6 +130,8 @@ void Page::Answer(const http::Request& request, http::Reply reply) const {
   for (const EmbeddedFile& file : Files()) {
     if (request.path == file.path) return reply(File(file));
   }
+  if (request.path == "/engines.js")
+    return reply(File({"/engines.js", "text/javascript; charset=utf-8", EnginesScript().c_str()}));
   reply({.status = 404, .body = "not found; the page is /, its data /api/clusters\n"});
 }
 

@@ -6,6 +6,7 @@
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/engine/description.h"
 #include "lib/rpc/wire/json.h"
 
 namespace mainstay::page {
@@ -167,6 +168,18 @@ std::string Overview(const std::vector<v1::ClusterEvent>& events) {
   }
   return absl::StrCat("{\"clusters\":[", clusters, "],\"gone\":[", gone, "]",
                       synced ? ",\"synced\":true}" : "}");
+}
+
+std::string EnginesScript() {
+  const auto object = [](const engine::Description& e) {
+    return absl::StrCat("{hasPrimary: ", e.has_primary ? "true" : "false",
+                        ", hasTimelines: ", e.has_timelines ? "true" : "false", "}");
+  };
+  std::string out = "const ENGINES = new Map([\n";
+  for (const engine::Description* e : engine::kEngines)
+    absl::StrAppend(&out, "  ['", e->name, "', ", object(*e), "],\n");
+  return absl::StrCat(out, "]);\nexport const describe = (name) => ENGINES.get(name) || ",
+                      object(engine::kUnknown), ";\n");
 }
 
 http::Response ErrorAnswer(const absl::Status& status) {

@@ -32,6 +32,9 @@ std::string Event(const std::string& name, const std::string& json);
 // The data for the list of clusters: {clusters: [...], gone: ["ns/pg"], synced?: true}
 std::string Overview(const std::vector<v1::ClusterEvent>& events);
 
+// The script /engines.js. Its describe(name) gives the page what engine::Describe says.
+std::string EnginesScript();
+
 // {"error": text} with the matching HTTP status.
 http::Response ErrorAnswer(const absl::Status& status);
 

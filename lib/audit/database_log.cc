@@ -11,6 +11,7 @@
 #include "lib/audit/audit.h"
 #include "lib/audit/line.h"
 #include "lib/audit/redact.h"
+#include "lib/engine/description.h"
 
 namespace mainstay::audit {
 namespace {
@@ -133,7 +134,8 @@ void AppendHead(JsonObject& out, int64_t unix_us, absl::string_view level, const
                 absl::string_view clazz) {
   out.Fixed("ts", Timestamp(unix_us));
   out.Fixed("level", level);
-  out.Fixed("logger", who.engine == "postgresql" ? absl::string_view("postgres") : who.engine);
+  const absl::string_view logger = engine::Describe(who.engine).logger;
+  out.Fixed("logger", logger.empty() ? who.engine : logger);
   out.Fixed("schema", "mainstay.log/v1");
   out.Number("seq", static_cast<int64_t>(seq));
   out.Fixed("boot", who.boot);

@@ -21,6 +21,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
+#include "lib/engine/description.h"
 #include "mainstay/v1/coordinator.pb.h"
 
 namespace mainstay::coordinator {
@@ -66,6 +67,7 @@ struct ClusterState {
   bool paused = false;
   std::string problem;  // set if another cluster has the same name
   const Member* Find(const std::string& name) const;
+  const engine::Description& description() const { return engine::Describe(engine); }
   std::string leader_name() const { return leader == nullptr ? "" : leader->name; }
 };
 

@@ -15,8 +15,6 @@ Duration ToDuration(const google::protobuf::Duration& d) {
   return Duration(TimeUtil::DurationToNanoseconds(d));
 }
 
-bool IsRabbit(const ClusterState& cluster) { return cluster.engine == "rabbitmq"; }
-
 // A member's lag as the primary reports it, or else as the member does.
 bool LagOf(const ClusterState& cluster, const Member& member, uint64_t* lag) {
   if (cluster.leader == &member) return false;
@@ -38,7 +36,7 @@ std::string Trouble(const ClusterState& cluster, const Member& m) {
   const v1::Status& s = *m.status();
   if (s.fenced())
     return absl::StrCat(m.name, " is fenced; `mainstay unfence ", m.name, "` lets it start again");
-  if (IsRabbit(cluster)) {
+  if (!cluster.description().has_primary) {
     if (s.broker().ready()) return "";
     return absl::StrCat(m.name, " is ", s.broker().state().empty() ? "not ready" : s.broker().state());
   }
@@ -51,7 +49,7 @@ std::string Trouble(const ClusterState& cluster, const Member& m) {
 }
 
 std::string SyncTrouble(const ClusterState& cluster) {
-  if (cluster.leader == nullptr || IsRabbit(cluster)) return "";
+  if (cluster.leader == nullptr || !cluster.description().has_primary) return "";
   const v1::DurabilityStatus& d = cluster.leader->status()->durability();
   const int goal = SyncGoal(cluster);
   if (d.wished() != d.in_force() && (goal > 0 || d.wished() == v1::DURABILITY_ASYNC))
@@ -68,7 +66,7 @@ void AssessHealth(const ClusterState& cluster, v1::ClusterSummary* out) {
     out->set_problem("none of its agents is reachable");
     return;
   }
-  if (cluster.leader == nullptr && !IsRabbit(cluster)) {
+  if (cluster.leader == nullptr && cluster.description().has_primary) {
     out->set_health(v1::CLUSTER_HEALTH_NO_LEADER);
     out->set_problem("no reachable member is the primary; run `mainstay why` for the reason");
     return;
@@ -98,7 +96,7 @@ void FindLeader(ClusterState* out, MonoTime now) {
     if (m.status() == nullptr) continue;
     out->engine = m.status()->engine();
     out->paused = out->paused || (m.up() && m.status()->epoch() == out->epoch && m.status()->paused());
-    if (IsRabbit(*out)) {
+    if (!out->description().has_primary) {
       if (m.up() && out->leader == nullptr) out->leader = out->Find(m.status()->leader());
     } else if (m.status()->epoch() == out->epoch && Leads(*m.agent, now)) {
       out->leader = &m;
@@ -117,7 +115,7 @@ bool Leads(const Agent& agent, MonoTime now) {
 }
 
 int SyncGoal(const ClusterState& cluster) {
-  if (cluster.leader == nullptr || IsRabbit(cluster)) return 0;
+  if (cluster.leader == nullptr || !cluster.description().has_primary) return 0;
   const v1::Status& s = *cluster.leader->status();
   if (s.durability().wished() == v1::DURABILITY_ASYNC ||
       s.durability().wished() == v1::DURABILITY_UNSPECIFIED)

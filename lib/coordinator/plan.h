@@ -71,8 +71,6 @@ absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterState& cl
 absl::Status CheckMeta(const v1::ChangeMeta& meta);
 absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterState& cluster);
 
-// "primary", or "leader" for RabbitMQ, which has no primary.
-const char* LeaderWord(const ClusterState& cluster);
 // "primary a, epoch 5" or "no primary, epoch 5".
 std::string LeaderAndEpoch(const ClusterState& cluster);
 

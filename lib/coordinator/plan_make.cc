@@ -46,7 +46,7 @@ absl::Status NotHeard(const Member& m) {
 absl::StatusOr<const Member*> LeaderOf(const ClusterState& cluster) {
   if (cluster.leader == nullptr)
     return absl::FailedPreconditionError(
-        absl::StrCat(cluster.key.ToString(), " has no reachable ", LeaderWord(cluster),
+        absl::StrCat(cluster.key.ToString(), " has no reachable ", cluster.description().leader,
                      "; wait for a new one (`mainstay status --watch`), or try `mainstay failover`"));
   return cluster.leader;
 }
@@ -63,7 +63,7 @@ absl::Status CheckTarget(const std::string& target, const ClusterState& cluster)
 // ---- one verb each ----
 
 absl::Status Switchover(const PlanRequest& ask, const ClusterState& cluster, v1::Plan* plan) {
-  if (cluster.engine == "rabbitmq")
+  if (!cluster.description().has_primary)
     return absl::FailedPreconditionError("RabbitMQ has no primary: a switchover does not apply");
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
   MAINSTAY_RETURN_IF_ERROR(CheckTarget(ask.target, cluster));
@@ -95,7 +95,7 @@ absl::Status Failover(const PlanRequest& ask, const ClusterState& cluster, v1::P
   const std::string to = ask.target.empty() ? "the best replica" : ask.target;
   AddAsk(plan, AdminVerb::kFailover, asked->name,
          absl::StrCat("failover to ", to, ask.accept_loss ? ", acknowledged writes may be lost" : ""));
-  if (cluster.engine != "rabbitmq")
+  if (cluster.description().has_primary)
     Add(plan, v1::STEP_KIND_WAIT_LEADER, ask.target, absl::StrCat(to, " is primary and accepts writes"));
   return absl::OkStatus();
 }
@@ -146,7 +146,7 @@ absl::Status OfMembers(const PlanRequest& ask, const ClusterState& cluster, v1::
 
 void RestartOne(const ClusterState& cluster, const std::string& name, bool leads, v1::Plan* plan) {
   AddAsk(plan, AdminVerb::kRestart, name, absl::StrCat(name, " restarts its database"));
-  if (cluster.engine == "rabbitmq") {  // the node restarts once no other is down and no queue needs it
+  if (!cluster.description().has_primary) {  // the node restarts once no other is down and no queue needs it
     Add(plan, v1::STEP_KIND_WAIT_MEMBER, name, absl::StrCat(name, " has restarted and is back in service"));
     return;
   }
@@ -165,16 +165,17 @@ absl::Status Restart(const PlanRequest& ask, const ClusterState& cluster, v1::Pl
         chosen.end());
   }
   const Member* leader = cluster.leader;
-  if (cluster.engine != "rabbitmq") MAINSTAY_RETURN_IF_ERROR(LeaderOf(cluster).status());
+  const bool has_primary = cluster.description().has_primary;
+  if (has_primary) MAINSTAY_RETURN_IF_ERROR(LeaderOf(cluster).status());
   bool primary = false;
   for (const Member* m : chosen) {
     if (m->status()->fenced())
       return absl::FailedPreconditionError(
           absl::StrCat(m->name, " is fenced; unfence it first, or name the others"));
     primary = primary || m == leader;
-    if (m != leader || cluster.engine == "rabbitmq") RestartOne(cluster, m->name, false, plan);
+    if (m != leader || !has_primary) RestartOne(cluster, m->name, false, plan);
   }
-  if (!primary || cluster.engine == "rabbitmq") return absl::OkStatus();
+  if (!primary || !has_primary) return absl::OkStatus();
   const bool alone = std::none_of(cluster.members.begin(), cluster.members.end(),
                                   [&](const Member& m) { return &m != leader && m.up(); });
   if (ask.in_place || alone) {
@@ -192,10 +193,9 @@ absl::Status Restart(const PlanRequest& ask, const ClusterState& cluster, v1::Pl
 
 // The primary's agent, which archives and starts the processes that make and read backups.
 absl::StatusOr<const Member*> ArchiverOf(const ClusterState& cluster) {
-  if (cluster.engine == "rabbitmq")
-    return absl::FailedPreconditionError(
-        "this is for PostgreSQL; `mainstay broker backup` keeps RabbitMQ's definitions");
-  if (cluster.engine != "postgresql" && !cluster.engine.empty())
+  if (const absl::string_view hint = cluster.description().backup_hint; !hint.empty())
+    return absl::FailedPreconditionError(absl::StrCat("this is for PostgreSQL; ", hint));
+  if (!cluster.description().has_backups && !cluster.engine.empty())
     return absl::FailedPreconditionError(
         absl::StrCat("this is for PostgreSQL, and ", cluster.key.ToString(), " is ", cluster.engine));
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));

@@ -212,8 +212,8 @@ Next PlanRun::Asking(v1::Step* step, const ClusterState& cluster, MonoTime now) 
   if (asking_) return {};
   // A primary is restarted only where the plan intends it. This member became primary after the plan was
   // made.
-  const bool leads =
-      cluster.engine != "rabbitmq" && cluster.leader != nullptr && cluster.leader->name == step->member();
+  const bool leads = cluster.description().has_primary && cluster.leader != nullptr &&
+                     cluster.leader->name == step->member();
   if (plan_.verb() == MethodOf(AdminVerb::kRestart) && verb == AdminVerb::kRestart && leads &&
       step->member() != plan_.leader()) {
     Fail(absl::StrCat(

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/util/time_util.h"
 #include "lib/base/strings.h"
+#include "lib/engine/description.h"
 #include "lib/rpc/agent_service.h"
 #include "lib/rpc/api/rights.h"
 #include "lib/rpc/call_parts.h"
@@ -22,10 +23,9 @@ std::string Content(const AdminCommand& c) {
 // Compares the leader and epoch that the caller expects with the actual ones. Returns the mismatch, or "".
 std::string CheckExpected(const v1::RequestMeta& meta, const StatusView& now) {
   if (!meta.expected_leader().empty() && meta.expected_leader() != now.leader) {
-    return absl::StrCat("you expected ", meta.expected_leader(), " to be the ",
-                        now.engine == "rabbitmq" ? "leader" : "primary", ", but ",
-                        now.leader.empty() ? "no member" : now.leader,
-                        " is; check `mainstay status` and try again");
+    return absl::StrCat(
+        "you expected ", meta.expected_leader(), " to be the ", engine::Describe(now.engine).leader, ", but ",
+        now.leader.empty() ? "no member" : now.leader, " is; check `mainstay status` and try again");
   }
   if (meta.expected_epoch() != 0 && meta.expected_epoch() != now.epoch) {
     return absl::StrCat("you expected epoch ", meta.expected_epoch(), ", but it is ", now.epoch,

@@ -1,5 +1,6 @@
 // Operator actions (switchover, failover, restart, ...). Each is previewed by a dry run and then confirmed.
 import {h, nameOf} from './dom.js';
+import {describe} from './engines.js';
 import {post, newId} from './net.js';
 
 const RIGHTS = ['viewer', 'operator', 'admin'];
@@ -18,17 +19,18 @@ export function allow(role) {
 export function clusterVerbs(reply, context) {
   if (right < 1) return [];
   const {engine, leader, paused, members_up: up, members} = reply.summary;
+  const {hasPrimary} = describe(engine);
   const out = [];
   const add = (label, spec) => out.push({label, run: () => confirm({...spec, ...context, epoch: reply.summary.epoch})});
-  if (engine !== 'rabbitmq' && leader && members > 1) {
+  if (hasPrimary && leader && members > 1) {
     add('Switch over', {verb: 'switchover', title: 'Switch over to the best replica', button: 'Switch over',
       text: `No acknowledged write is lost. Connections to ${leader} will be closed.`});
   }
-  if (engine !== 'rabbitmq' && !leader && up > 0 && right > 1) add('Fail over', failover(''));
+  if (hasPrimary && !leader && up > 0 && right > 1) add('Fail over', failover(''));
   add('Restart all', {verb: 'restart', title: 'Restart all databases, one after the other', button: 'Restart',
     text: 'Replicas first, the primary last, after a switchover.', options: [['pending_only', 'Only those with settings that wait for a restart']]});
   add('Reload', {verb: 'reload', title: 'Reload the configuration', button: 'Reload', text: 'Every member reads its files again. Nothing is restarted.'});
-  if (engine === 'rabbitmq') return out;
+  if (!hasPrimary) return out;
   if (paused) add('Resume', {verb: 'resume', title: 'Resume automatic failover', button: 'Resume', text: 'A failed primary is replaced automatically again.'});
   else add('Pause', {verb: 'pause', title: 'No automatic failover until you resume', button: 'Pause', text: 'A primary that dies is not replaced meanwhile.'});
   return out;
@@ -44,11 +46,11 @@ export function memberVerbs(m, context) {
   const out = [];
   const epoch = Math.max(...context.members.map((o) => o.view.epoch));
   const add = (label, spec) => out.push({label, run: () => confirm({...spec, key: context.key, epoch})});
-  if (!m.leads && context.leader && !context.rabbit) {
+  if (!m.leads && context.leader && context.hasPrimary) {
     add('Make it the primary', {verb: 'switchover', target: name, title: `Switch over to ${name}`, button: 'Switch over',
       text: `No acknowledged write is lost. Connections to ${context.leader} will be closed.`});
   }
-  if (!context.leader && !context.rabbit && right > 1) add('Fail over to it', failover(name));
+  if (!context.leader && context.hasPrimary && right > 1) add('Fail over to it', failover(name));
   if (m.view.fenced) {
     add('Unfence', {verb: 'unfence', members: [name], title: `Start ${name} again`, button: 'Unfence', text: 'Its database is started and joins the cluster.'});
     return out;

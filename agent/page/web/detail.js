@@ -1,5 +1,6 @@
 // The detail view of one cluster, refreshed every second, and the overview shown when none is selected.
 import {h, say, mark, keyed, span, plain, HEALTH, nameOf} from './dom.js';
+import {describe} from './engines.js';
 import {get, stream} from './net.js';
 import {clusters, worstFirst} from './list.js';
 import {clusterVerbs, cancelPlan, mayCancel} from './actions.js';
@@ -65,7 +66,7 @@ function draw(reply) {
   say(badge.lastChild, HEALTH[s.health]);
   paused.hidden = !s.paused;
   const own = reply.statuses.find((o) => o.member === s.leader);
-  const told = [s.engine, `epoch ${s.epoch}`, `${s.members_up} of ${s.members} members reachable`, own && s.engine !== 'rabbitmq' ? durability(own.durability) : ''];
+  const told = [s.engine, `epoch ${s.epoch}`, `${s.members_up} of ${s.members} members reachable`, own && describe(s.engine).hasPrimary ? durability(own.durability) : ''];
   keyed(facts, told.filter(Boolean), (t) => t.replace(/\d+/g, '#'), () => h('span'), say);
   problem.hidden = !s.problem;
   mark(problem, `problem ${s.health}`);

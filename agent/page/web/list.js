@@ -1,5 +1,6 @@
 // The list of clusters: counts, filter and search. Only the visible rows are in the document.
 import {h, say, mark, keyed, plain, HEALTH, keyFor, nameOf} from './dom.js';
+import {describe} from './engines.js';
 
 const ROW = 54;
 const SPARE = 6;  // rows above and below what can be seen
@@ -112,7 +113,7 @@ function drawCounts() {
 function lineOf(c) {
   if (c.plan) return 'A plan is under way';
   if (c.problem) return plain(c.problem);
-  const role = c.engine === 'rabbitmq' ? 'maintenance leader' : 'primary';
+  const role = describe(c.engine).hasPrimary ? 'primary' : 'maintenance leader';
   return `${c.leader ? `${c.leader} is ${role}` : 'in service'}${c.paused ? ', paused' : ''}`;
 }
 

@@ -1,5 +1,6 @@
 // The replication topology: a card for the primary and each replica, with state, lag and remaining lease.
 import {h, say, mark, keyed, bytes, span} from './dom.js';
+import {describe} from './engines.js';
 import {memberVerbs} from './actions.js';
 
 const leaderSide = h('div', {class: 'leader-side'});
@@ -34,7 +35,7 @@ function detailsOf(m, engine) {
   const out = [];
   if (view.database_version) out.push(`${engine} ${view.database_version.split(' ')[0]}`);
   if (view.position && view.position.offset) {
-    out.push(engine === 'postgresql' ? `${lsn(view.position.offset)} on timeline ${view.position.timeline}` : `offset ${view.position.offset}`);
+    out.push(describe(engine).hasTimelines ? `${lsn(view.position.offset)} on timeline ${view.position.timeline}` : `offset ${view.position.offset}`);
   }
   const disk = status && status.disk;
   if (disk && disk.total_bytes) out.push(`disk ${Math.round(100 - (100 * disk.free_bytes) / disk.total_bytes)} % full`);
@@ -69,11 +70,11 @@ function update(node, m, context) {
   const {view, leads} = m;
   const [top, state, link, more, lease, warn] = node.children;
   say(top.children[0], view.member);
-  say(top.children[1], leads ? (context.rabbit ? 'maintenance leader' : 'primary') : view.fenced ? 'fenced' : context.rabbit ? 'node' : 'replica');
+  say(top.children[1], leads ? (context.hasPrimary ? 'primary' : 'maintenance leader') : view.fenced ? 'fenced' : context.hasPrimary ? 'replica' : 'node');
   const [text, good] = stateOf(m);
   say(state, text);
   mark(state, good ? 'state' : 'state wrong');
-  say(link, leads || context.rabbit ? '' : edgeOf(m, context).slice(0, 2).filter(Boolean).join(', '));
+  say(link, leads || !context.hasPrimary ? '' : edgeOf(m, context).slice(0, 2).filter(Boolean).join(', '));
   say(more, view.link === 'up' ? detailsOf(m, context.engine) : view.problem);
   drawLease(lease, leads && view.link === 'up' ? view.lease_margin : undefined, `${context.key} ${view.member}`);
   const pending = view.pending_restart.length;
@@ -116,11 +117,11 @@ export function draw(reply, context) {
   const {leader, engine} = reply.summary;
   const members = reply.members.map((view) => ({view, status: statuses.get(view.member) || {}, leads: view.member === leader}));
   const own = (statuses.get(leader) || {}).durability;
-  const all = {...context, engine, rabbit: engine === 'rabbitmq', sync: own ? own.sync_names : [], leader, members};
-  tree.hidden = all.rabbit;
-  peers.hidden = !all.rabbit;
+  const all = {...context, engine, hasPrimary: describe(engine).hasPrimary, sync: own ? own.sync_names : [], leader, members};
+  tree.hidden = !all.hasPrimary;
+  peers.hidden = all.hasPrimary;
   const keyOf = (m) => m.view.member;
-  if (all.rabbit) return keyed(peers, members, keyOf, card, (node, m) => update(node, m, all));
+  if (!all.hasPrimary) return keyed(peers, members, keyOf, card, (node, m) => update(node, m, all));
   const leads = members.filter((m) => m.leads);
   const rest = members.filter((m) => !m.leads);
   keyed(leaderSide, leads.length ? leads : [null], (m) => (m ? keyOf(m) : ' vacant'), (m) => (m ? card() : vacant()), (node, m) => m && update(node, m, all));

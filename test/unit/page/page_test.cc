@@ -130,6 +130,7 @@ TEST_F(PageTest, ServesThePageWithItsPolicy) {
     EXPECT_THAT(text, Not(HasSubstr(" style=\""))) << file.path;
     EXPECT_EQ(Get(file.path).status, 200);
   }
+  EXPECT_THAT(Get("/engines.js").body, HasSubstr("['rabbitmq', {hasPrimary: false, hasTimelines: false}]"));
   EXPECT_EQ(Get("/nonesuch.js").status, 404);
   EXPECT_EQ(Post("/", "").status, 405);
 }
