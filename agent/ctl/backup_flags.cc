@@ -1,149 +1,143 @@
 #include "agent/ctl/backup_flags.h"
 
-#include <CLI/CLI.hpp>
+#include "agent/ctl/flags.h"
 
 namespace mainstay::ctl {
 namespace {
 
 // Hidden options that an agent passes to its worker process.
-void AddWorker(CLI::App* app, BackupFlags* f) {
-  app->add_flag("--worker", f->worker)->group("");
-  app->add_option("--host", f->host)->group("");
-  app->add_option("--port", f->port)->group("");
-  app->add_option("--user", f->user)->group("");
-  app->add_option("--password-file", f->password_file)->group("");
-  app->add_option("--recipient", f->recipients)->group("");
+void AddWorker(Grammar* app, CommandLine* p) {
+  app->AddHidden("--worker", &p->backup.worker);
+  app->AddHidden("--host", &p->backup.host);
+  app->AddHidden("--port", &p->backup.port);
+  app->AddHidden("--user", &p->backup.user);
+  app->AddHidden("--password-file", &p->backup.password_file);
+  app->AddHidden("--recipient", &p->backup.recipients);
 }
 
-void AddStorage(CLI::App* app, BackupFlags* f, CommonFlags* common) {
-  app->add_option("--config", common->config_file,
-                  "the agent's configuration file; its backup settings are used");
-  app->add_option("--url", f->url,
-                  "another storage, such as file:///DIRECTORY or s3://BUCKET/PREFIX (docs/BACKUP.md)");
-  app->add_option("--credentials", f->credentials, "with --url: the directory of the credentials");
-  app->add_option("--ca", f->ca, "with --url: the storage's CA file");
-  app->add_option("--cluster", f->cluster,
-                  "CLUSTER or CLUSTER/ARCHIVE to read (default: the configuration's cluster)");
+void AddStorage(Grammar* app, CommandLine* p) {
+  app->Add("--config", &p->common.config_file,
+           "the agent's configuration file; its backup settings are used");
+  app->Add("--url", &p->backup.url,
+           "another storage, such as file:///DIRECTORY or s3://BUCKET/PREFIX (docs/BACKUP.md)");
+  app->Add("--credentials", &p->backup.credentials, "with --url: the directory of the credentials");
+  app->Add("--ca", &p->backup.ca, "with --url: the storage's CA file");
+  app->Add("--cluster", &p->backup.cluster,
+           "CLUSTER or CLUSTER/ARCHIVE to read (default: the configuration's cluster)");
 }
 
-void AddIdentity(CLI::App* app, BackupFlags* f) {
-  app->add_option("--identity", f->identity,
-                  "file with the private key of an encrypted archive; restore.identity by default");
+void AddIdentity(Grammar* app, CommandLine* p) {
+  app->Add("--identity", &p->backup.identity,
+           "file with the private key of an encrypted archive; restore.identity by default");
 }
 
-void AddFormat(CLI::App* app, CommonFlags* common) {
-  app->add_option("-o,--output", common->output, "text, wide, json or yaml")
-      ->check(CLI::IsMember({"text", "wide", "json", "yaml"}))
-      ->capture_default_str();
+void AddRestoreWorker(Grammar* app, CommandLine* p) {
+  AddWorker(app, p);
+  app->AddHidden("--shim", &p->backup.shim);
+  app->AddHidden("--data-dir", &p->backup.data_dir);
+  app->AddHidden("--member", &p->backup.member);
+  app->AddHidden("--prepared-by", &p->backup.prepared_by);
+  app->AddHidden("--forget", &p->backup.forget);
+  app->AddHidden("--backup", &p->backup.backup);
 }
 
-void AddRestoreWorker(CLI::App* app, BackupFlags* f) {
-  AddWorker(app, f);
-  app->add_option("--shim", f->shim)->group("");
-  app->add_option("--data-dir", f->data_dir)->group("");
-  app->add_option("--member", f->member)->group("");
-  app->add_option("--prepared-by", f->prepared_by)->group("");
-  app->add_flag("--forget", f->forget)->group("");
-  app->add_option("--backup", f->backup)->group("");
+// `backup`, `backup list` and `restore` run next to a member, or from anywhere through a coordinator.
+void AddCoordinatorToBackup(Grammar* app, CommandLine* p, bool is_plan) {
+  app->Add("--coordinator", &p->common.coordinators,
+           "run it on the agents of --cluster, through this coordinator; repeatable");
+  app->Add("--token-file", &p->common.token_file, "with a coordinator: file with a Kubernetes token");
+  app->Add("--context", &p->common.context, "use a context saved by `mainstay context add`");
+  AddTls(app, p);
+  app->Add("--timeout", &p->backup.timeout,
+           "with a coordinator: how long to wait, such as 1h (default: until it ends)");
+  if (!is_plan) return;
+  app->Add("--no-wait", &p->common.no_wait, "with a coordinator: return as soon as it has started");
+  app->Add("--reason", &p->common.reason, "with a coordinator: reason to record in the audit log");
 }
 
-void AddDumpVerbs(CLI::App* backup, BackupFlags* f, CommonFlags* common, std::string* verb) {
-  CLI::App* dump = backup->add_subcommand(
+void AddDumpVerbs(Grammar* backup, CommandLine* p) {
+  Grammar* dump = backup->AddVerb(
       "dump",
       "make a logical dump now, from this standby: globals, and a file for pg_restore of each database");
-  AddStorage(dump, f, common);
-  AddFormat(dump, common);
-  dump->add_option("--keep", f->keep, "then keep only this many of the newest dumps")
-      ->check(CLI::Range(1, 100000))
-      ->option_text("N");
-  AddWorker(dump, f);
-  dump->add_option("--shim", f->shim)->group("");
-  dump->add_option("--data-dir", f->data_dir)->group("");
-  dump->callback([verb] { *verb = "backup dump"; });
-  CLI::App* fetch = backup->add_subcommand("fetch", "write the files of a logical dump into a directory");
-  AddStorage(fetch, f, common);
-  AddIdentity(fetch, f);
-  fetch->add_option("dump", f->backup, "its id (default: the newest)");
-  fetch->add_option("--to", f->to, "the directory; existing files are never overwritten")->required();
-  fetch->callback([verb] { *verb = "backup fetch"; });
+  AddStorage(dump, p);
+  AddOutput(dump, p);
+  dump->Add("--keep", &p->backup.keep, "then keep only this many of the newest dumps").UpTo(100000);
+  AddWorker(dump, p);
+  dump->AddHidden("--shim", &p->backup.shim);
+  dump->AddHidden("--data-dir", &p->backup.data_dir);
+  Grammar* fetch = backup->AddVerb("fetch", "write the files of a logical dump into a directory");
+  AddStorage(fetch, p);
+  AddIdentity(fetch, p);
+  fetch->Add("dump", &p->backup.backup, "its id (default: the newest)");
+  fetch->Add("--to", &p->backup.to, "the directory; existing files are never overwritten").Required();
 }
 
-void AddDrillVerb(CLI::App* backup, BackupFlags* f, CommonFlags* common, std::string* verb) {
-  CLI::App* drill = backup->add_subcommand(
+void AddDrillVerb(Grammar* backup, CommandLine* p) {
+  Grammar* drill = backup->AddVerb(
       "drill", "restore the newest backup to a random second in another place, and check the data");
-  AddStorage(drill, f, common);
-  AddIdentity(drill, f);
-  AddFormat(drill, common);
-  drill->add_option("--in", f->to,
-                    "a directory with room for the data; what is made there is deleted afterwards");
-  drill->add_option("--bin-dir", f->bin_dir,
-                    "PostgreSQL's programs, of the backup's major version; postgresql.bin_dir by default");
-  drill->add_option("--superuser", f->user, "postgresql.superuser by default, or postgres");
-  drill->add_option("--time", f->time, "this second instead of a random one");
-  drill
-      ->add_option(
-          "--check", f->checks,
-          "DATABASE=SQL, such as 'app=SELECT count(*) > 0 FROM orders': has to answer true; repeatable")
-      ->allow_extra_args(false);
-  drill->add_flag("--dump", f->with_dump, "also make the logical dump of the copy");
-  drill->add_option("--keep", f->keep, "with --dump: then keep only this many of the newest dumps")
-      ->check(CLI::Range(1, 100000))
-      ->option_text("N");
-  drill->add_option(
-      "--every", f->every,
-      "how often this runs, such as 168h: `mainstay status` warns when the next one is missing");
-  drill->add_option("--recipient", f->recipients, "with --url: a public key to encrypt the dump for");
-  drill->add_option("--shim", f->shim)->group("");
-  drill->add_option("--data-dir", f->data_dir)->group("");
-  drill->callback([verb] { *verb = "backup drill"; });
+  AddStorage(drill, p);
+  AddIdentity(drill, p);
+  AddOutput(drill, p);
+  drill->Add("--in", &p->backup.to,
+             "a directory with room for the data; what is made there is deleted afterwards");
+  drill->Add("--bin-dir", &p->backup.bin_dir,
+             "PostgreSQL's programs, of the backup's major version; postgresql.bin_dir by default");
+  drill->Add("--superuser", &p->backup.user, "postgresql.superuser by default, or postgres");
+  drill->Add("--time", &p->backup.time, "this second instead of a random one");
+  drill->Add("--check", &p->backup.checks,
+             "DATABASE=SQL, such as 'app=SELECT count(*) > 0 FROM orders': has to answer true; repeatable");
+  drill->Add("--dump", &p->backup.with_dump, "also make the logical dump of the copy");
+  drill->Add("--keep", &p->backup.keep, "with --dump: then keep only this many of the newest dumps")
+      .UpTo(100000);
+  drill->Add("--every", &p->backup.every,
+             "how often this runs, such as 168h: `mainstay status` warns when the next one is missing");
+  drill->Add("--recipient", &p->backup.recipients, "with --url: a public key to encrypt the dump for");
+  drill->AddHidden("--shim", &p->backup.shim);
+  drill->AddHidden("--data-dir", &p->backup.data_dir);
 }
 
 }  // namespace
 
-void AddBackupVerbs(CLI::App* root, BackupFlags* f, CommonFlags* common, std::string* verb) {
-  CLI::App* backup = root->add_subcommand("backup", "PostgreSQL: make a base backup now, from this member");
-  AddStorage(backup, f, common);
-  AddFormat(backup, common);
-  backup->add_option(
-      "--expire", f->expire,
+void AddBackupVerbs(Grammar* root, CommandLine* p) {
+  Grammar* backup = root->AddVerb("backup", "PostgreSQL: make a base backup now, from this member");
+  AddStorage(backup, p);
+  AddOutput(backup, p);
+  backup->Add(
+      "--expire", &p->backup.expire,
       "before and after it, delete backups and WAL not needed to restore this far back, such as 720h");
-  AddWorker(backup, f);
-  backup->add_flag("--full", f->full,
-                   "copy everything, not only what changed since the last one (PostgreSQL 17 and later)");
-  backup->add_option("--archive", f->archive)->group("");
-  backup->add_option("--data-dir", f->data_dir)->group("");
-  backup->add_option("--full-interval", f->full_interval)->group("");
-  backup->add_option("--rate", f->rate)->group("");
-  backup->require_subcommand(0, 1);
-  backup->callback([backup, verb] {
-    if (backup->get_subcommands().empty()) *verb = "backup";
-  });
-  AddDumpVerbs(backup, f, common, verb);
-  AddDrillVerb(backup, f, common, verb);
-  CLI::App* list =
-      backup->add_subcommand("list", "list base backups, dumps and the time ranges that can be restored");
-  AddStorage(list, f, common);
-  AddFormat(list, common);
-  AddWorker(list, f);
-  list->callback([verb] { *verb = "backup list"; });
-  CLI::App* verify =
-      backup->add_subcommand("verify", "read a base backup and all WAL after it, and compare checksums");
-  AddStorage(verify, f, common);
-  AddIdentity(verify, f);
-  verify->add_option("backup", f->backup, "its id (default: the newest)");
-  verify->callback([verb] { *verb = "backup verify"; });
-  CLI::App* restore = root->add_subcommand("restore", "PostgreSQL: restore the data to a point in time");
-  AddStorage(restore, f, common);
-  AddIdentity(restore, f);
-  restore->add_option("--time", f->time, "such as '2026-12-23 14:03:00Z'; the newest state by default");
-  restore->add_option("--to", f->to, "the directory to make; existing files are never overwritten");
-  restore->add_flag("--in-place", f->in_place,
-                    "put this cluster back to --time; the cluster stays online until the data are swapped. "
-                    "Run it beside the primary, or with --coordinator");
-  restore->add_flag("-y,--yes", common->yes, "do not ask for confirmation");
-  restore->add_flag("--dry-run", f->dry_run, "show what would be done, do nothing");
-  AddRestoreWorker(restore, f);
-  restore->callback([verb] { *verb = "restore"; });
+  AddWorker(backup, p);
+  backup->Add("--full", &p->backup.full,
+              "copy everything, not only what changed since the last one (PostgreSQL 17 and later)");
+  backup->AddHidden("--archive", &p->backup.archive);
+  backup->AddHidden("--data-dir", &p->backup.data_dir);
+  backup->AddHidden("--full-interval", &p->backup.full_interval);
+  backup->AddHidden("--rate", &p->backup.rate);
+  AddCoordinatorToBackup(backup, p, true);
+  AddDumpVerbs(backup, p);
+  AddDrillVerb(backup, p);
+  Grammar* list =
+      backup->AddVerb("list", "list base backups, dumps and the time ranges that can be restored");
+  AddStorage(list, p);
+  AddOutput(list, p);
+  AddWorker(list, p);
+  AddCoordinatorToBackup(list, p, false);
+  Grammar* verify =
+      backup->AddVerb("verify", "read a base backup and all WAL after it, and compare checksums");
+  AddStorage(verify, p);
+  AddIdentity(verify, p);
+  verify->Add("backup", &p->backup.backup, "its id (default: the newest)");
+  Grammar* restore = root->AddVerb("restore", "PostgreSQL: restore the data to a point in time");
+  AddStorage(restore, p);
+  AddIdentity(restore, p);
+  restore->Add("--time", &p->backup.time, "such as '2026-12-23 14:03:00Z'; the newest state by default");
+  restore->Add("--to", &p->backup.to, "the directory to make; existing files are never overwritten");
+  restore->Add("--in-place", &p->backup.in_place,
+               "put this cluster back to --time; the cluster stays online until the data are swapped. "
+               "Run it beside the primary, or with --coordinator");
+  restore->Add("-y,--yes", &p->common.yes, "do not ask for confirmation");
+  restore->Add("--dry-run", &p->backup.dry_run, "show what would be done, do nothing");
+  AddRestoreWorker(restore, p);
+  AddCoordinatorToBackup(restore, p, true);
 }
 
 bool IsBackupVerb(const std::string& verb) {

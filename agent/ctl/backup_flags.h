@@ -8,10 +8,6 @@
 
 #include "agent/ctl/ctl.h"
 
-namespace CLI {
-class App;
-}  // namespace CLI
-
 namespace mainstay::ctl {
 
 struct BackupFlags {
@@ -41,8 +37,6 @@ struct BackupFlags {
   std::vector<std::string> recipients;
 };
 
-// Adds the verbs to the grammar; parsing stores the chosen one in `verb`.
-void AddBackupVerbs(CLI::App* root, BackupFlags* flags, CommonFlags* common, std::string* verb);
 bool IsBackupVerb(const std::string& verb);
 
 }  // namespace mainstay::ctl

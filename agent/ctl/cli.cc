@@ -1,9 +1,5 @@
 // Parses the command line and dispatches to the verb. The grammar is in flags.cc.
-// CLI11's exceptions are caught in Main.
-#include <CLI/CLI.hpp>
-#include <algorithm>
 #include <chrono>
-#include <memory>
 #include <optional>
 #include <ostream>
 #include <string>
@@ -26,9 +22,8 @@
 #include "agent/ctl/coordinator_verbs.h"
 #include "agent/ctl/ctl.h"
 #include "agent/ctl/flags.h"
-#include "agent/ctl/grammar.h"
-#include "agent/ctl/list_options.h"
 #include "agent/ctl/logs_verb.h"
+#include "agent/ctl/parser.h"
 #include "agent/ctl/plan_verbs.h"
 #include "agent/ctl/status_verbs.h"
 #include "lib/base/wall_clock.h"
@@ -37,12 +32,12 @@ namespace mainstay::ctl {
 namespace {
 
 // `words`: `--` and the command line so far.
-int CompleteWords(std::vector<std::string> words, const CLI::App& root, const Program& program) {
+int CompleteWords(std::vector<std::string> words, const Grammar& root, const Program& program) {
   if (!words.empty() && words[0] == "--") words.erase(words.begin());
   const Names names = [&program](const std::string& kind, const std::vector<std::string>& before) {
     return FindNames(kind, before, program);
   };
-  for (const std::string& line : Complete(GrammarOf(root), words, names)) *program.out << line << "\n";
+  for (const std::string& line : Complete(root, words, names)) *program.out << line << "\n";
   return kExitOk;
 }
 
@@ -165,27 +160,12 @@ int Main(const std::vector<std::string>& arguments, const Program& program) {
     *program.out << "mainstay " << program.version << "\n";
     return kExitOk;
   }
-  auto grammar = std::make_unique<CLI::App>(
-      "Mainstay keeps a database highly available: one agent beside each member.", "mainstay");
-  CLI::App& root = *grammar;
-  root.require_subcommand(1);
-  root.footer(
-      "Exit codes: 0 done, 1 failed, 2 usage, 3 refused, 4 unreachable, 5 unknown (no answer in time). "
-      "docs/CLI.md");
   CommandLine parsed;
-  BuildGrammar(&root, &parsed);
   if (!arguments.empty() && arguments[0] == "__complete")
-    return CompleteWords({arguments.begin() + 1, arguments.end()}, root, program);
-  try {
-    std::vector<std::string> words = RepeatListOptions(root, arguments);
-    std::reverse(words.begin(), words.end());  // CLI11 expects reverse order
-    root.parse(std::move(words));
-  } catch (const CLI::ParseError& e) {
-    const int code = root.exit(e, *program.out, *program.err);
-    return code == 0 ? kExitOk : kExitUsage;
-  }
-  grammar.reset();  // half a megabyte, which an agent would keep for as long as it runs
-  return Dispatch(std::move(parsed), program);
+    return CompleteWords({arguments.begin() + 1, arguments.end()}, BuildGrammar(&parsed), program);
+  // The grammar is freed before the verb runs: an agent would keep its memory for ever.
+  const std::optional<int> code = ParseArguments(BuildGrammar(&parsed), arguments, program, &parsed.verb);
+  return code ? *code : Dispatch(std::move(parsed), program);
 }
 
 }  // namespace mainstay::ctl

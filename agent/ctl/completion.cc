@@ -1,6 +1,6 @@
 #include "agent/ctl/completion.h"
 
-#include <algorithm>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -56,13 +56,6 @@ complete -c mainstay -f -a '(__mainstay_complete)'
 )script";
 // clang-format on
 
-const Grammar::Option* FindOption(const Grammar& verb, const std::string& word) {
-  for (const Grammar::Option& o : verb.options) {
-    if (std::find(o.names.begin(), o.names.end(), word) != o.names.end()) return &o;
-  }
-  return nullptr;
-}
-
 // Collects the candidates that start with the word typed so far.
 class Candidates {
  public:
@@ -81,10 +74,10 @@ class Candidates {
   std::vector<std::string> out_;
 };
 
-void AddValues(const Grammar::Option& option, const std::vector<std::string>& words, const Names& names,
+void AddValues(const Option& option, const std::vector<std::string>& words, const Names& names,
                Candidates* found) {
   if (!option.values.empty()) return found->AddAll(option.values);
-  const std::string& name = option.names.front();
+  const std::string name = option.LongName();
   if (name == "--cluster" || name == "--context") return found->AddAll(names(name.substr(2), words));
 }
 
@@ -103,7 +96,7 @@ std::vector<std::string> Complete(const Grammar& root, const std::vector<std::st
                                   const Names& names) {
   const std::string begun = words.empty() ? "" : words.back();
   const Grammar* at = &root;
-  const Grammar::Option* wants = nullptr;  // the option whose value comes next
+  const Option* wants = nullptr;  // the option whose value comes next
   size_t operands = 0;
   for (size_t i = 0; i + 1 < words.size(); ++i) {
     if (wants != nullptr) {
@@ -111,30 +104,33 @@ std::vector<std::string> Complete(const Grammar& root, const std::vector<std::st
       continue;
     }
     if (absl::StartsWith(words[i], "-")) {
-      const Grammar::Option* option = FindOption(*at, words[i]);
-      wants = option != nullptr && option->takes_value ? option : nullptr;
+      const Option* option = at->FindOption(words[i]);
+      wants = option != nullptr && !option->hidden && option->TakesValue() ? option : nullptr;
       continue;
     }
-    const auto verb = std::find_if(at->verbs.begin(), at->verbs.end(),
-                                   [&](const Grammar& v) { return v.name == words[i]; });
-    if (verb == at->verbs.end()) {
-      ++operands;
+    if (const Grammar* verb = at->FindVerb(words[i]); verb != nullptr) {
+      at = verb;
     } else {
-      at = &*verb;
+      ++operands;
     }
+  }
+  const Option* operand = nullptr;
+  for (const Option& o : at->options) {
+    if (o.IsOperand()) operand = &o;
   }
   Candidates found(begun);
   if (wants != nullptr) {
-    if (TakesFile(wants->names.front())) return {kFiles};
+    if (TakesFile(wants->LongName())) return {kFiles};
     AddValues(*wants, words, names, &found);
   } else if (absl::StartsWith(begun, "-")) {
-    for (const Grammar::Option& o : at->options) found.Add(o.names.front(), o.help);
+    found.Add("--help", "Print this help message and exit");  // the parser adds it to every verb
+    for (const Option& o : at->options) {
+      if (!o.hidden && !o.IsOperand()) found.Add(o.LongName(), o.help);
+    }
   } else if (!at->verbs.empty()) {
     for (const Grammar& v : at->verbs) found.Add(v.name, v.help);
-  } else if (operands == 0 && !at->operands.empty()) {
-    found.AddAll(at->operands);
-  } else if (operands == 0 && !at->operand.empty()) {
-    found.AddAll(names(at->operand, words));
+  } else if (operands == 0 && operand != nullptr) {
+    found.AddAll(operand->values.empty() ? names(operand->names, words) : operand->values);
   }
   return found.Take();
 }

@@ -9,25 +9,12 @@
 #include <string>
 #include <vector>
 
+#include "agent/ctl/grammar.h"
+
 namespace mainstay::ctl {
 
 // Returns "" for an unknown shell.
 std::string CompletionScript(const std::string& shell);
-
-// The command line's grammar, as far as completion needs it.
-struct Grammar {
-  struct Option {
-    std::vector<std::string> names;  // "--output", "-o"
-    std::string help;
-    bool takes_value = false;
-    std::vector<std::string> values;  // allowed values; empty: any
-  };
-  std::string name, help;
-  std::vector<Option> options;
-  std::string operand;                // "member"; "" : none
-  std::vector<std::string> operands;  // allowed operands; empty: any
-  std::vector<Grammar> verbs;
-};
 
 // Looks up the names of one kind ("member", "cluster", "context", "plan"). `words` is the command line so
 // far, which may select the cluster.

@@ -12,13 +12,10 @@
 #include "agent/ctl/config_edit_verbs.h"
 #include "agent/ctl/config_verbs.h"
 #include "agent/ctl/ctl.h"
+#include "agent/ctl/grammar.h"
 #include "agent/ctl/logs_verb.h"
 #include "agent/ctl/plan_verbs.h"
 #include "lib/rpc/api/agent_interface.h"
-
-namespace CLI {
-class App;
-}  // namespace CLI
 
 namespace mainstay::ctl {
 
@@ -56,8 +53,13 @@ struct CommandLine {
   std::string verb;
 };
 
-// Adds all verbs and their options to `root`; parsing then fills in `p`, which must outlive it.
-void BuildGrammar(CLI::App* root, CommandLine* p);
+// All verbs and their options. Parsing fills in `p`, which must outlive the grammar.
+Grammar BuildGrammar(CommandLine* p);
+
+// Parts of it.
+void AddBackupVerbs(Grammar* root, CommandLine* p);  // backup_flags.cc
+void AddOutput(Grammar* app, CommandLine* p);
+void AddTls(Grammar* app, CommandLine* p);
 
 }  // namespace mainstay::ctl
 

@@ -184,17 +184,18 @@ TEST(Data, AsYaml) {
 }
 
 Grammar AGrammar() {
-  Grammar status{.name = "status", .help = "the cluster"};
-  status.options = {
-      {.names = {"--output", "-o"}, .help = "format", .takes_value = true, .values = {"text", "json"}},
-      {.names = {"--cluster"}, .help = "which", .takes_value = true},
-      {.names = {"--tls-key"}, .help = "key", .takes_value = true},
-      {.names = {"--watch", "-w"}, .help = "again"}};
-  Grammar restart = status;
-  restart.name = "restart";
-  restart.operand = "member";
-  Grammar root;
-  root.verbs = {status, restart};
+  static std::string text;
+  static bool flag = false;
+  Grammar root{"mainstay", ""};
+  for (const char* name : {"status", "restart"}) {
+    Grammar* verb = root.AddVerb(name, "the cluster");
+    verb->Add("-o,--output", &text, "format").OneOf({"text", "json"});
+    verb->Add("--cluster", &text, "which");
+    verb->Add("--tls-key", &text, "key");
+    verb->Add("-w,--watch", &flag, "again");
+    verb->AddHidden("--worker", &flag);
+  }
+  root.verbs.back().Add("member", &text, "which");
   return root;
 }
 

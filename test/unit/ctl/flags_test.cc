@@ -4,10 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <CLI/CLI.hpp>
-#include <algorithm>
+#include <sstream>
 
-#include "agent/ctl/list_options.h"
+#include "agent/ctl/parser.h"
 #include "test/unit/ctl/cluster3.h"
 
 namespace mainstay::ctl {
@@ -18,16 +17,11 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 CommandLine Read(const std::vector<std::string>& words) {
-  CLI::App root;
   CommandLine parsed;
-  BuildGrammar(&root, &parsed);
-  std::vector<std::string> all = RepeatListOptions(root, words);
-  std::reverse(all.begin(), all.end());
-  try {
-    root.parse(std::move(all));
-  } catch (const CLI::ParseError& e) {
-    ADD_FAILURE() << e.what();
-  }
+  std::ostringstream output;
+  const auto code =
+      ParseArguments(BuildGrammar(&parsed), words, {.out = &output, .err = &output}, &parsed.verb);
+  EXPECT_FALSE(code.has_value()) << output.str();
   return parsed;
 }
 
