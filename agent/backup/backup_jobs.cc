@@ -10,7 +10,7 @@
 #include "agent/backup/backup_reading.h"
 #include "agent/backup/worker_job.h"
 #include "agent/backup/worker_process.h"
-#include "agent/sidecar/background_thread.h"
+#include "agent/runtime/base/background_thread.h"
 #include "lib/backup/postgres/layout.h"
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"

@@ -17,7 +17,7 @@
 #include "agent/backup/standby_backup.h"
 #include "agent/backup/worker_job.h"
 #include "agent/backup/worker_process.h"
-#include "agent/sidecar/background_thread.h"
+#include "agent/runtime/base/background_thread.h"
 #include "lib/backup/patient_store.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"

@@ -10,7 +10,7 @@
 #include "agent/backup/worker_job.h"
 #include "agent/backup/worker_process.h"
 #include "agent/driver/dump_health.h"
-#include "agent/sidecar/background_thread.h"
+#include "agent/runtime/base/background_thread.h"
 #include "lib/backup/newest_dump.h"
 #include "lib/backup/patient_store.h"
 #include "lib/base/log.h"

@@ -13,7 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/backup/worker_job.h"
-#include "agent/sidecar/background_thread.h"
+#include "agent/runtime/base/background_thread.h"
 #include "lib/backup/postgres/server/postgres_primary.h"
 #include "lib/backup/postgres/stopped_primary.h"
 #include "lib/backup/postgres/unarchived_wal.h"

@@ -308,6 +308,16 @@ Config ApplyReload(const Config& before, const Config& after) {
   return out;
 }
 
+std::map<election::Name, std::string> ConfiguredPeers(const Config& config) {
+  std::map<election::Name, std::string> out;
+  for (const ExpectedMember& m : config.members) out[m.name] = m.peer;
+  return out;
+}
+
+std::string MemberIdentity(const Config& config, const std::string& incarnation) {
+  return config.name + "_" + (config.uid.empty() ? "local" : config.uid) + "_" + incarnation;
+}
+
 std::string PrintConfig(const Config& config, const std::map<std::string, std::string>* origin) {
   return config.message ? schema::FormatYaml(*config.message, origin) : "";
 }

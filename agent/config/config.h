@@ -243,6 +243,11 @@ struct Config {
   std::shared_ptr<const v1::AgentConfig> message;
 };
 
+// Peer addresses of the members that the configuration names.
+std::map<election::Name, std::string> ConfiguredPeers(const Config& config);
+// How one incarnation of this member is called in the lock and in the status.
+std::string MemberIdentity(const Config& config, const std::string& incarnation);
+
 struct ConfigProblem {
   int line = 0;        // in the file; 0: not from the file
   std::string origin;  // "mainstay.yaml", "environment MAINSTAY_LISTEN_HTTP", "flag --set listen.http"

@@ -9,7 +9,7 @@
 #include <functional>
 
 #include "absl/status/statusor.h"
-#include "agent/driver/loop.h"
+#include "agent/runtime/base/loop.h"
 #include "lib/coordinator/fleet.h"
 #include "lib/coordinator/plan.h"
 #include "lib/rpc/admin_forward.h"

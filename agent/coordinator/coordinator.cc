@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <boost/asio/io_context.hpp>
 #include <csignal>
 #include <memory>
 #include <optional>
@@ -17,12 +16,11 @@
 #include "agent/coordinator/kube_tokens.h"
 #include "agent/coordinator/planner.h"
 #include "agent/coordinator/pod_finder.h"
-#include "agent/driver/loop.h"
-#include "agent/driver/worker.h"
 #include "agent/page/page.h"
+#include "agent/runtime/base/asio_loop.h"
+#include "agent/runtime/base/worker.h"
 #include "agent/sidecar/process.h"
 #include "agent/sidecar/sidecar.h"
-#include "agent/sidecar/signals.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/http/server.h"
@@ -67,7 +65,7 @@ lease::ElectorOptions ElectorOf(const CoordinatorSettings& s) {
 class Coordinator {
  public:
   Coordinator(CoordinatorSettings settings, ConfigSource source)
-      : settings_(std::move(settings)), source_(std::move(source)), loop_(io_) {}
+      : settings_(std::move(settings)), source_(std::move(source)) {}
 
   absl::Status Build();
   int Run();
@@ -87,9 +85,7 @@ class Coordinator {
 
   CoordinatorSettings settings_;
   const ConfigSource source_;
-  boost::asio::io_context io_{1};
   AsioLoop loop_;
-  std::optional<Signals> signals_;
   coordinator::Fleet fleet_;
   ThreadWorker records_{"plans", kRecords};
   ThreadWorker configurations_{"settings", kConfigurations};
@@ -184,7 +180,7 @@ absl::Status Coordinator::MayChange() const {
 }
 
 absl::Status Coordinator::Build() {
-  signals_.emplace(io_, [this](int signal) { signal == SIGHUP ? Reload() : io_.stop(); });
+  loop_.HandleSignals([this](int signal) { signal == SIGHUP ? Reload() : loop_.Stop(); });
   MAINSTAY_RETURN_IF_ERROR(BuildLock());
   MAINSTAY_RETURN_IF_ERROR(BuildTls());
   const rpc::TlsFor tls = [this](const std::string& address) { return agent_tls_->For(address); };
@@ -270,10 +266,10 @@ absl::Status Coordinator::BuildPage() {
       return http::TlsPems{now->ca, now->cert, now->key, now->generation};
     };
   }
-  MAINSTAY_ASSIGN_OR_RETURN(
-      http_, http::Server::Start(io_, std::move(options), [this](const http::Request& r, http::Reply reply) {
-        page_->Answer(r, std::move(reply));
-      }));
+  MAINSTAY_ASSIGN_OR_RETURN(http_, http::Server::Start(loop_.io(), std::move(options),
+                                                       [this](const http::Request& r, http::Reply reply) {
+                                                         page_->Answer(r, std::move(reply));
+                                                       }));
   return absl::OkStatus();
 }
 
@@ -289,7 +285,7 @@ int Coordinator::Run() {
   PollLock();
   KeepLoopAwake();
   server_->SetServing(true);
-  io_.run();
+  loop_.Run();
   return Finish();
 }
 

@@ -13,7 +13,7 @@
 #include "agent/coordinator/backup_reader.h"
 #include "agent/coordinator/planner.h"
 #include "agent/coordinator/shared_settings.h"
-#include "agent/driver/loop.h"
+#include "agent/runtime/base/loop.h"
 #include "lib/coordinator/coordinator_interface.h"
 #include "lib/coordinator/fleet.h"
 #include "lib/rpc/admin_forward.h"

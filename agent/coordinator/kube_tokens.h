@@ -21,7 +21,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/base/json.h"
 #include "lib/base/time.h"
 #include "lib/kube/object.h"

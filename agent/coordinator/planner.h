@@ -22,8 +22,8 @@
 
 #include "absl/status/statusor.h"
 #include "agent/coordinator/plan_record.h"
-#include "agent/driver/loop.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/coordinator/fleet.h"
 #include "lib/coordinator/plan.h"
 #include "lib/rpc/admin_forward.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/coordinator/finder.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/base/log.h"
 #include "lib/kube/client.h"
 

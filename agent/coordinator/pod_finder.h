@@ -20,7 +20,7 @@
 #include <string>
 #include <vector>
 
-#include "agent/driver/loop.h"
+#include "agent/runtime/base/loop.h"
 #include "lib/base/json.h"
 #include "lib/base/time.h"
 

@@ -13,8 +13,8 @@
 
 #include "absl/status/statusor.h"
 #include "agent/coordinator/planner.h"
-#include "agent/driver/loop.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/coordinator/fleet.h"
 #include "lib/rpc/admin_forward.h"
 #include "mainstay/v1/coordinator.pb.h"

@@ -14,7 +14,7 @@
 #include <string>
 #include <utility>
 
-#include "agent/driver/loop.h"
+#include "agent/runtime/base/loop.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"
 #include "lib/rpc/api/agent_interface.h"

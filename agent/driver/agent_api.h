@@ -10,7 +10,7 @@
 #include <memory>
 
 #include "agent/driver/driver.h"
-#include "agent/driver/loop.h"
+#include "agent/runtime/base/loop.h"
 #include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {

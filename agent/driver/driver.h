@@ -27,7 +27,6 @@
 #include "agent/driver/engine_runner.h"
 #include "agent/driver/interfaces.h"
 #include "agent/driver/journal.h"
-#include "agent/driver/loop.h"
 #include "agent/driver/losses.h"
 #include "agent/driver/peer_hub.h"
 #include "agent/driver/pending_replies.h"
@@ -35,8 +34,9 @@
 #include "agent/driver/store_runner.h"
 #include "agent/driver/timelines.h"
 #include "agent/driver/view.h"
-#include "agent/driver/view_board.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/view_board.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/election/core.h"
 
 namespace mainstay::agent {

@@ -5,20 +5,6 @@ namespace mainstay::agent {
 using election::StoreOp;
 using election::StoreOutcome;
 
-const char* ToString(election::Role role) {
-  switch (role) {
-    case election::Role::kUnknown:
-      return "unknown";
-    case election::Role::kReplica:
-      return "replica";
-    case election::Role::kPrimary:
-      return "primary";
-    case election::Role::kFenced:
-      return "fenced";
-  }
-  return "?";
-}
-
 const char* ToString(StoreOp op) {
   switch (op) {
     case StoreOp::kRead:

@@ -7,7 +7,6 @@
 
 namespace mainstay::agent {
 
-const char* ToString(election::Role role);        // "primary"
 const char* ToString(election::StoreOp op);       // "update"
 const char* ToString(election::StoreOutcome o);   // "unknown"
 const char* ToString(election::DbState state);    // "running"

@@ -21,8 +21,8 @@
 
 #include "absl/status/status.h"
 #include "agent/driver/interfaces.h"
-#include "agent/driver/loop.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"
 #include "lib/engine/engine.h"

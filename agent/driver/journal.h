@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "agent/driver/agent_journal.h"
 #include "agent/driver/archive_health.h"
 #include "agent/driver/election_names.h"
 #include "agent/driver/interfaces.h"
 #include "agent/instruments/agent_instruments.h"
+#include "agent/runtime/base/agent_journal.h"
 #include "lib/audit/audit.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"

@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "agent/driver/interfaces.h"
-#include "agent/driver/loop.h"
 #include "agent/instruments/agent_instruments.h"
+#include "agent/runtime/base/loop.h"
 #include "lib/election/action.h"
 #include "lib/election/event.h"
 #include "lib/election/state.h"

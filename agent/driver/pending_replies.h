@@ -10,7 +10,7 @@
 #include <map>
 #include <utility>
 
-#include "agent/driver/loop.h"
+#include "agent/runtime/base/loop.h"
 #include "lib/election/record.h"
 
 namespace mainstay::agent {

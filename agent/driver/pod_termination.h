@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "agent/driver/interfaces.h"
-#include "agent/driver/loop.h"
+#include "agent/runtime/base/loop.h"
 
 namespace mainstay::agent {
 

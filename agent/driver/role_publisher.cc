@@ -298,8 +298,8 @@ void LabelPublisher::RefreshMountedFiles() {
   shared_->wake.notify_all();
 }
 
-void LabelPublisher::Stop(Duration patience) {
-  if (!thread_.joinable()) return;
+bool LabelPublisher::Stop(Duration patience) {
+  if (!thread_.joinable()) return true;
   {
     std::unique_lock<std::mutex> lock(shared_->mutex);
     shared_->stopping = true;
@@ -310,6 +310,7 @@ void LabelPublisher::Stop(Duration patience) {
   }
   shared_->api->Interrupt();
   thread_.join();
+  return true;
 }
 
 }  // namespace mainstay::agent

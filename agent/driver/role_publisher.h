@@ -25,38 +25,13 @@
 #include <thread>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "agent/driver/interfaces.h"
+#include "agent/runtime/base/part.h"
+#include "agent/runtime/base/pod_api.h"
 
 namespace mainstay::agent {
 
-// One Event of the own pod.
-struct RoleEvent {
-  std::string reason;  // "BecamePrimary"
-  std::string note;    // at most 1,000 bytes
-  bool warning = false;
-};
-
-// The pod operations that the publisher needs. They block; call them from one thread.
-class PodApi {
- public:
-  virtual ~PodApi() = default;
-  // Sets the role label; an empty `role` removes it. Returns OK if the pod is gone.
-  virtual absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) = 0;
-  // Removes the label if its value is `role`. Returns OK if it has another value or the pod is gone.
-  virtual absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role,
-                                       MonoTime deadline) = 0;
-  virtual absl::Status PostEvent(const RoleEvent& event, MonoTime deadline) = 0;
-  // Whether the pod is gone or terminating.
-  virtual absl::StatusOr<bool> IsLeaving(const std::string& pod, MonoTime deadline) = 0;
-  // Makes a harmless change to the pod, so that its kubelet syncs it now.
-  virtual absl::Status Touch(const std::string& pod, MonoTime deadline) = 0;
-  // Makes a running call return soon.
-  virtual void Interrupt() = 0;
-};
-
-class LabelPublisher : public RolePublisher {
+class LabelPublisher : public RolePublisher, public Part {
  public:
   struct Options {
     std::string self;  // own pod
@@ -84,7 +59,7 @@ class LabelPublisher : public RolePublisher {
   void RefreshMountedFiles();
 
   // Waits up to `patience` for pending updates, then stops the thread.
-  void Stop(Duration patience);
+  bool Stop(Duration patience) final;
 
  private:
   struct Shared;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "agent/driver/archive_health.h"
 #include "agent/driver/dump_health.h"
+#include "agent/runtime/base/setting_origin.h"
 #include "lib/election/core.h"
 
 namespace mainstay::agent {
@@ -76,11 +77,6 @@ std::string NoPrimaryWarning(const State& s, const ViewExtras& extras, MonoTime 
 }
 
 }  // namespace
-
-std::string WithSettingOrigin(const std::string& problem, const std::map<std::string, std::string>& origins) {
-  const auto at = origins.find(problem.substr(0, problem.find_first_of(" :")));
-  return at == origins.end() ? problem : at->second + ": " + problem;
-}
 
 void FillWarnings(const State& s, const engine::Details& details, const ViewExtras& extras, MonoTime now,
                   rpc::StatusView* v) {

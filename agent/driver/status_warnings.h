@@ -3,9 +3,6 @@
 #ifndef MAINSTAY_AGENT_DRIVER_STATUS_WARNINGS_H_
 #define MAINSTAY_AGENT_DRIVER_STATUS_WARNINGS_H_
 
-#include <map>
-#include <string>
-
 #include "agent/driver/view.h"
 
 namespace mainstay::agent {
@@ -13,9 +10,6 @@ namespace mainstay::agent {
 // Appends to the warnings and risks of `v`, whose other fields must be filled in already.
 void FillWarnings(const election::State& s, const engine::Details& details, const ViewExtras& extras,
                   MonoTime now, rpc::StatusView* v);
-
-// Prefixes `problem` with the file and line of the setting whose name it begins with.
-std::string WithSettingOrigin(const std::string& problem, const std::map<std::string, std::string>& origins);
 
 }  // namespace mainstay::agent
 

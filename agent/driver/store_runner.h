@@ -17,8 +17,8 @@
 #include <memory>
 #include <string>
 
-#include "agent/driver/loop.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/base/thread.h"
 #include "lib/election/event.h"
 #include "lib/election/history_dates.h"

@@ -9,7 +9,7 @@
 
 #include "agent/driver/interfaces.h"
 #include "agent/driver/journal.h"
-#include "agent/driver/resource_warnings.h"
+#include "agent/runtime/base/resource_warnings.h"
 #include "lib/election/state.h"
 #include "lib/engine/engine.h"
 #include "lib/rpc/api/agent_interface.h"

@@ -13,7 +13,7 @@
 #include <string>
 
 #include "agent/rabbitmq/node/failure_streak.h"
-#include "agent/sidecar/output_thread.h"
+#include "agent/runtime/output_thread.h"
 
 namespace mainstay::agent {
 

@@ -1,6 +1,5 @@
 #include "agent/rabbitmq/agent.h"
 
-#include <boost/asio/io_context.hpp>
 #include <csignal>
 #include <memory>
 #include <optional>
@@ -12,9 +11,6 @@
 #include "agent/config/accepted.h"
 #include "agent/config/config_warnings.h"
 #include "agent/config/watch.h"
-#include "agent/driver/memory_trim.h"
-#include "agent/driver/status_warnings.h"
-#include "agent/driver/worker.h"
 #include "agent/http/api_servers.h"
 #include "agent/rabbitmq/clustered_node.h"
 #include "agent/rabbitmq/definitions_loader.h"
@@ -24,17 +20,20 @@
 #include "agent/rabbitmq/node/node.h"
 #include "agent/rabbitmq/node/standalone_node.h"
 #include "agent/rabbitmq/node/view.h"
-#include "agent/rabbitmq/pod_event.h"
+#include "agent/rabbitmq/pod.h"
 #include "agent/rabbitmq/settings_validator.h"
-#include "agent/sidecar/assemble.h"
-#include "agent/sidecar/copy_guard.h"
-#include "agent/sidecar/fence_keeper.h"
-#include "agent/sidecar/outputs.h"
+#include "agent/runtime/base/asio_loop.h"
+#include "agent/runtime/base/memory_trim.h"
+#include "agent/runtime/base/setting_origin.h"
+#include "agent/runtime/base/worker.h"
+#include "agent/runtime/fence_keeper.h"
+#include "agent/runtime/kube.h"
+#include "agent/runtime/outputs.h"
 #include "agent/sidecar/process.h"
 #include "agent/sidecar/reload.h"
 #include "agent/sidecar/resource_watch.h"
 #include "agent/sidecar/shutdown.h"
-#include "agent/sidecar/signals.h"
+#include "lib/audit/rabbit_log.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/random.h"
@@ -68,7 +67,6 @@ class RabbitAgent {
       : options_(options),
         config_(options.config),
         config_watch_(WatchedFiles(options.source, options.config)),
-        loop_(io_),
         nonce_(RandomHex(4)),
         refused_(options.refused),
         origins_(options.origins) {}
@@ -92,9 +90,7 @@ class RabbitAgent {
   const SidecarOptions options_;
   Config config_;
   ConfigWatch config_watch_;
-  boost::asio::io_context io_{1};
   AsioLoop loop_;
-  std::optional<Signals> signals_;
   const std::string nonce_;
   std::string refused_;                         // why the configuration file was rejected; "": it is active
   std::map<std::string, std::string> origins_;  // where each setting was read
@@ -145,11 +141,12 @@ absl::Status RabbitAgent::BuildMaintenance(const std::shared_ptr<rpc::TlsFiles>&
 absl::Status RabbitAgent::Build() {
   if (const auto pod = kube::LoadConfig(""); pod.ok())
     MAINSTAY_RETURN_IF_ERROR(CheckNodeIsOfPod(config_.rabbitmq.node, pod->ns));
-  signals_.emplace(io_, [this](int signal) { OnSignal(signal); });
+  loop_.HandleSignals([this](int signal) { OnSignal(signal); });
   started_at_ = loop_.Now();
-  outputs_ = std::make_unique<Outputs>(config_, nonce_);
+  outputs_ =
+      std::make_unique<Outputs>(config_, nonce_, [] { return std::make_unique<audit::RabbitLogParser>(); });
   journal_ = std::make_unique<AgentJournal>(outputs_->audit());
-  shim_ = std::make_unique<FenceKeeper>(io_, &loop_, config_.shim_socket);
+  shim_ = std::make_unique<FenceKeeper>(&loop_, config_.shim_socket);
   settings_ = std::make_shared<rabbitmq::SettingsGuard>(config_.rabbitmq.data_dir + ".settings.json",
                                                         SettingsOf(config_));
   Node::Parts parts;
@@ -185,9 +182,9 @@ absl::Status RabbitAgent::Build() {
       },
       [this] { return maintenance_->Facts(); });
   forwarder_ = std::make_unique<BrokerForwarder>(config_, outputs_->database_log());
-  MAINSTAY_ASSIGN_OR_RETURN(api_servers_,
-                            ApiServers::Start(io_, config_, api_.get(), nullptr, outputs_->audit(), tls,
-                                              forwarder_->scraper(), Extras()));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      api_servers_, ApiServers::Start(loop_.io(), config_, api_.get(), nullptr, outputs_->audit(), tls,
+                                      forwarder_->scraper(), Extras()));
   return absl::OkStatus();
 }
 
@@ -222,13 +219,13 @@ int RabbitAgent::Run() {
   maintenance_->Begin(node_.get());
   loader_->Begin();
   node_->Begin();
-  shim_->Start(node_.get(), [](uint64_t) {});
+  shim_->Connect(node_.get(), [](uint64_t) {});
   api_servers_->SetServing(true);
   KeepMemorySmall(&loop_);
   if (refused_.empty()) SaveAcceptedConfig(options_.source, config_, options_.environment);
   WatchConfigFiles(&loop_, &config_watch_, [this] { Reload(); });
   CheckResources();
-  io_.run();
+  loop_.Run();
   return Finish();
 }
 
@@ -249,7 +246,7 @@ void RabbitAgent::Changed() {
 void RabbitAgent::Show() {
   const std::shared_ptr<const NodeView> node = node_->View();
   rpc::StatusView view = ShowMember(config_, *node, loop_.Now());
-  view.identity = config_.name + "_" + (config_.uid.empty() ? "local" : config_.uid) + "_" + nonce_;
+  view.identity = MemberIdentity(config_, nonce_);
   view.agent_version = MAINSTAY_VERSION;
   rpc::BrokerView broker = ShowBroker(*node, config_.rabbitmq.node);
   definitions_manager_->Fill(&broker);
@@ -354,7 +351,7 @@ void RabbitAgent::OnSignal(int signal) {
     if (api_servers_ != nullptr) api_servers_->SetServing(false);
   }
   ending_ = true;
-  io_.stop();
+  loop_.Stop();
 }
 
 int RabbitAgent::Finish() {

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "agent/rabbitmq/maintenance_line.h"
 #include "agent/rabbitmq/node/node.h"
-#include "agent/sidecar/assemble.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 

@@ -11,11 +11,11 @@
 #include <string>
 
 #include "agent/config/config.h"
-#include "agent/driver/loop.h"
 #include "agent/rabbitmq/node/failure_streak.h"
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/rabbitmq/peer_facts.h"
 #include "agent/rabbitmq/shim_broker.h"
+#include "agent/runtime/base/loop.h"
 #include "lib/audit/audit.h"
 #include "lib/kube/client.h"
 #include "lib/lease/store.h"

@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "agent/config/config.h"
-#include "agent/driver/loop.h"
-#include "agent/driver/worker.h"
 #include "agent/rabbitmq/node/interfaces.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/audit/audit.h"
 #include "lib/metrics/metrics.h"
 #include "lib/rpc/api/agent_interface.h"

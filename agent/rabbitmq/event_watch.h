@@ -16,7 +16,7 @@
 
 #include "agent/config/config.h"
 #include "agent/rabbitmq/node/failure_streak.h"
-#include "agent/sidecar/output_thread.h"
+#include "agent/runtime/output_thread.h"
 #include "lib/metrics/metrics.h"
 #include "lib/rabbitmq/amqp/connection.h"
 

@@ -1,7 +1,6 @@
 #include "agent/rabbitmq/forwarder.h"
 
 #include "agent/rabbitmq/node/broker_process.h"
-#include "agent/sidecar/outputs.h"
 
 namespace mainstay::agent {
 namespace {

@@ -9,9 +9,9 @@
 #include <memory>
 
 #include "agent/config/config.h"
-#include "agent/driver/loop.h"
-#include "agent/driver/worker.h"
 #include "agent/rabbitmq/node/interfaces.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/rabbitmq/conf/settings_guard.h"
 
 namespace mainstay::agent {

@@ -9,9 +9,9 @@
 #include <memory>
 #include <string>
 
-#include "agent/driver/loop.h"
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/rabbitmq/node/restart_backoff.h"
+#include "agent/runtime/base/loop.h"
 #include "lib/rabbitmq/cluster/interfaces.h"
 #include "lib/shim/client.h"
 

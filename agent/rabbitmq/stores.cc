@@ -2,8 +2,9 @@
 // location configured for the lock.
 #include "absl/strings/str_cat.h"
 #include "agent/rabbitmq/clustered_node.h"
-#include "agent/sidecar/assemble.h"
+#include "agent/runtime/kube.h"
 #include "lib/base/result.h"
+#include "lib/kube/client.h"
 #include "lib/lease/file_store.h"
 
 namespace mainstay::agent {

@@ -7,8 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "agent/backup/restore_source.h"
 #include "agent/driver/incarnation.h"
-#include "agent/sidecar/pod_api.h"
+#include "agent/runtime/kube_pod_api.h"
+#include "agent/sidecar/redis_watch.h"
 #include "lib/audit/pg_stderr.h"
+#include "lib/audit/redis_log.h"
 #include "lib/backup/postgres/server/postgres_primary.h"
 #include "lib/backup/postgres/unarchived_wal.h"
 #include "lib/base/log.h"
@@ -19,7 +21,6 @@
 #include "lib/engine/redis/engine.h"
 #include "lib/engine/redis/info/names.h"
 #include "lib/engine/redis/passwords.h"
-#include "lib/lease/kube/kube_store.h"
 #include "lib/shim/client.h"
 
 #ifndef MAINSTAY_VERSION
@@ -219,6 +220,20 @@ engine::redis::MetricsLogin RedisLogin(const Config& config) {
           }};
 }
 
+LogRelay::NewParser LogParserOf(EngineKind engine) {
+  if (engine == EngineKind::kFake) return nullptr;
+  if (engine == EngineKind::kRedis) return [] { return std::make_unique<audit::RedisLogParser>(); };
+  return [] { return std::make_unique<audit::PgStderrParser>(); };
+}
+
+std::unique_ptr<Part> BuildRedisWatch(const Config& config, const BuiltEngine& engine, audit::Log* log) {
+  if (log == nullptr || config.engine != EngineKind::kRedis) return nullptr;
+  auto watch = std::make_unique<RedisWatch>(
+      RedisWatchOptions{.login = RedisLogin(config), .own_kills = engine.own_kills}, log);
+  watch->Configure(config);
+  return watch;
+}
+
 absl::StatusOr<BuiltEngine> BuildEngine(const Config& config, audit::Log* log) {
   switch (config.engine) {
     case EngineKind::kRedis: {
@@ -263,29 +278,6 @@ absl::StatusOr<BuiltEngine> BuildEngine(const Config& config, audit::Log* log) {
   return built;
 }
 
-absl::StatusOr<std::unique_ptr<kube::Client>> BuildKubeClient(const Config& config) {
-  MAINSTAY_ASSIGN_OR_RETURN(kube::ClusterConfig cluster, kube::LoadConfig(config.kubernetes.kubeconfig));
-  if (!config.kubernetes.ns.empty()) cluster.ns = config.kubernetes.ns;
-  kube::Client::Options options;
-  options.user_agent = "mainstay-agent/" MAINSTAY_VERSION;
-  return kube::Client::Create(std::move(cluster), std::move(options));
-}
-
-absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(const Config& config, kube::Client* client,
-                                                             std::shared_ptr<lease::LockOrigin> origin) {
-  lease::KubeStoreOptions options;
-  options.origin = std::move(origin);
-  options.kind = config.lock == LockKind::kLease ? lease::KubeStoreOptions::Kind::kLease
-                                                 : lease::KubeStoreOptions::Kind::kConfigMap;
-  options.ns = client->config().ns;
-  options.name = config.kubernetes.lock_name;
-  options.labels["mainstay.io/cluster"] = config.cluster;
-  // The lock must not have this label: Argo CD would count it as part of the application and prune it, since
-  // no chart contains it.
-  options.former_labels["app.kubernetes.io/instance"] = config.cluster;
-  return lease::OpenKubeStore(client, std::move(options));
-}
-
 void BeginIncarnation(const Config& config, Incarnation* incarnation) {
   if (config.engine == EngineKind::kFake) return;
   shim::Client client(config.shim_socket);
@@ -293,10 +285,6 @@ void BeginIncarnation(const Config& config, Incarnation* incarnation) {
   if (state.ok()) return incarnation->Begin(state->nonce);
   Log(LogLevel::kInfo, "agent", "the shim does not answer yet: starting as a new incarnation",
       {{"error", state.status()}});
-}
-
-std::string HomeOf(const Config& config, const kube::Client* client) {
-  return client == nullptr ? "" : absl::StrCat(client->config().ns, "/", config.kubernetes.lock_name);
 }
 
 std::unique_ptr<LabelPublisher> BuildLabelPublisher(const Config& config, kube::Client* client) {
@@ -338,15 +326,9 @@ EngineDeadlines BuildDeadlines(const Config& config) {
   return d;
 }
 
-std::map<election::Name, std::string> ConfiguredPeers(const Config& config) {
-  std::map<election::Name, std::string> out;
-  for (const ExpectedMember& m : config.members) out[m.name] = m.peer;
-  return out;
-}
-
 DriverOptions BuildDriverOptions(const Config& config, const std::string& incarnation) {
   auto settings = std::make_shared<election::Settings>(config.settings);
-  settings->identity = config.name + "_" + (config.uid.empty() ? "local" : config.uid) + "_" + incarnation;
+  settings->identity = MemberIdentity(config, incarnation);
   DriverOptions o;
   o.settings = std::move(settings);
   o.heartbeat = config.heartbeat;

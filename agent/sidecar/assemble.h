@@ -1,5 +1,5 @@
 // Builds the agent's parts from the configuration: the PostgreSQL or Redis engine and its timeouts, the
-// Kubernetes client, lock and label publisher, and the driver's options.
+// label publisher, and the driver's options.
 #ifndef MAINSTAY_AGENT_SIDECAR_ASSEMBLE_H_
 #define MAINSTAY_AGENT_SIDECAR_ASSEMBLE_H_
 
@@ -14,15 +14,12 @@
 #include "agent/driver/driver.h"
 #include "agent/driver/incarnation.h"
 #include "agent/driver/role_publisher.h"
+#include "agent/runtime/log_relay.h"
 #include "lib/audit/database_log.h"
 #include "lib/engine/redis/metrics_session.h"
 #include "lib/kube/client.h"
 #include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/peer_client.h"
-
-namespace mainstay::lease {
-class LockOrigin;
-}
 
 namespace mainstay::agent {
 
@@ -38,22 +35,18 @@ struct BuiltEngine {
 };
 // `log` may be null; clones and rewinds are then not audited.
 absl::StatusOr<BuiltEngine> BuildEngine(const Config& config, audit::Log* log);
+// Empty: the engine has no log.
+LogRelay::NewParser LogParserOf(EngineKind engine);
+// Null: another engine, or `log` is null.
+std::unique_ptr<Part> BuildRedisWatch(const Config& config, const BuiltEngine& engine, audit::Log* log);
 // The login of the agent's Redis user over the unix socket.
 engine::redis::MetricsLogin RedisLogin(const Config& config);
 
-// The Kubernetes API client, and the lock and role publisher that use it.
-absl::StatusOr<std::unique_ptr<kube::Client>> BuildKubeClient(const Config& config);
-absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(
-    const Config& config, kube::Client* client, std::shared_ptr<lease::LockOrigin> origin = nullptr);
-// What tells this cluster from a copy of it: NAMESPACE/NAME of its lock. "" if `client` is null.
-std::string HomeOf(const Config& config, const kube::Client* client);
 std::unique_ptr<LabelPublisher> BuildLabelPublisher(const Config& config, kube::Client* client);
 
 // Continues the incarnation of the shim, if one answers within a second.
 void BeginIncarnation(const Config& config, Incarnation* incarnation);
 
-// Peer addresses of the members that the configuration names.
-std::map<election::Name, std::string> ConfiguredPeers(const Config& config);
 DriverOptions BuildDriverOptions(const Config& config, const std::string& incarnation);
 EngineDeadlines BuildDeadlines(const Config& config);
 

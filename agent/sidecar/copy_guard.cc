@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "agent/config/accepted.h"
 #include "agent/config/no_backups.h"
@@ -129,16 +128,6 @@ std::string CopyGuard::WhyNoBackups(const Config& config) const {
       "good, run `kubectl annotate -n ",
       ns, config.lock == LockKind::kLease ? " lease " : " configmap ", config.kubernetes.lock_name, " ",
       lease::kCopyOfAnnotation, "-`.");
-}
-
-absl::Status CheckNodeIsOfPod(const std::string& node, const std::string& pod_namespace) {
-  const std::vector<std::string> labels = absl::StrSplit(node, '.');  // rabbit@POD.SERVICE.NAMESPACE.svc
-  if (labels.size() < 4 || labels[3] != "svc" || labels[2] == pod_namespace) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "rabbitmq.node is ", node, ", a pod in the namespace ", labels[2], ", but this pod is in ",
-      pod_namespace,
-      ". A copy of a RabbitMQ cluster would join the original, so the broker is not started. Install a new "
-      "release here and give it the original's definitions (docs/RABBITMQ_DEFINITIONS.md)"));
 }
 
 }  // namespace mainstay::agent

@@ -18,7 +18,7 @@
 
 #include "absl/status/status.h"
 #include "agent/config/config.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/lease/kube/lock_origin.h"
 
 namespace mainstay::agent {
@@ -60,10 +60,6 @@ class CopyGuard : public std::enable_shared_from_this<CopyGuard> {
   mutable std::mutex mutex_;  // guards files_; never held while the volume is used
   Files files_;
 };
-
-// RabbitMQ's node names contain the namespace, and its data cannot be renamed. A copy's broker would connect
-// to the original's brokers under the name of one of them, so it must not start.
-absl::Status CheckNodeIsOfPod(const std::string& node, const std::string& pod_namespace);
 
 }  // namespace mainstay::agent
 

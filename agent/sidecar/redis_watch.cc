@@ -270,7 +270,7 @@ RedisWatch::RedisWatch(RedisWatchOptions options, audit::Log* out)
 
 RedisWatch::~RedisWatch() { Stop(seconds(1)); }
 
-void RedisWatch::Configure(const LogRelayOptions& options) { shared_->Configure(options); }
+void RedisWatch::Configure(const Config& config) { shared_->Configure(RelayOptions(config)); }
 void RedisWatch::Start() { OutputThread::Start(shared_, "redis-rings"); }
 bool RedisWatch::Stop(Duration patience) { return shared_->Stop(patience); }
 

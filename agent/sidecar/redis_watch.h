@@ -14,7 +14,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "agent/sidecar/output_thread.h"
+#include "agent/runtime/base/part.h"
+#include "agent/runtime/output_thread.h"
 #include "lib/audit/audit.h"
 #include "lib/engine/redis/metrics_session.h"
 
@@ -27,17 +28,16 @@ struct RedisWatchOptions {
   std::shared_ptr<const std::atomic<int64_t>> own_kills;  // calls of CLIENT KILL by the engine; may be null
 };
 
-class RedisWatch {
+class RedisWatch final : public Part {
  public:
   RedisWatch(RedisWatchOptions options, audit::Log* out);
-  ~RedisWatch();  // Stop
+  ~RedisWatch() override;  // Stop
   RedisWatch(const RedisWatch&) = delete;
   RedisWatch& operator=(const RedisWatch&) = delete;
 
-  void Configure(const LogRelayOptions& options);  // minimum level and rate; denials have no rate limit
-  void Start();
-  // False: the thread did not end in time and was left behind.
-  bool Stop(Duration patience);
+  void Configure(const Config& config) override;  // minimum level and rate; denials have no rate limit
+  void Start() override;
+  bool Stop(Duration patience) override;
 
  private:
   struct Shared;  // outlives a thread that was left behind

@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
 #include "agent/config/watch.h"
-#include "agent/driver/loop.h"
+#include "agent/runtime/base/loop.h"
 #include "agent/sidecar/sidecar.h"
 
 namespace mainstay::agent {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "agent/driver/loop.h"
-#include "agent/driver/resource_warnings.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/resource_warnings.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {

@@ -19,7 +19,7 @@
 
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
-#include "agent/driver/loop.h"
+#include "agent/runtime/base/loop.h"
 #include "lib/rpc/api/agent_interface.h"
 #include "lib/sentinel/server.h"
 #include "lib/sentinel/text/view.h"

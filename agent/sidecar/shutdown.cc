@@ -2,8 +2,6 @@
 
 #include <unistd.h>
 
-#include <chrono>
-
 #include "agent/sidecar/sidecar.h"
 
 namespace mainstay::agent {
@@ -12,7 +10,7 @@ int FinishShutdown(AgentJournal* journal, Outputs* outputs, int code, bool threa
   journal->Lifecycle("agent.stop", code == kExitStopped ? audit::Stage::kCompleted : audit::Stage::kFailed,
                      "the agent ends");
   journal->Close("the agent ended first");
-  const bool outputs_stopped = outputs->Stop(std::chrono::seconds(1));
+  const bool outputs_stopped = outputs->Stop();
   // A thread that hangs still uses what the destructors would free.
   if (!threads_stopped || !outputs_stopped) _exit(code);
   return code;

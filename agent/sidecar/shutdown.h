@@ -2,8 +2,8 @@
 #ifndef MAINSTAY_AGENT_SIDECAR_SHUTDOWN_H_
 #define MAINSTAY_AGENT_SIDECAR_SHUTDOWN_H_
 
-#include "agent/driver/agent_journal.h"
-#include "agent/sidecar/outputs.h"
+#include "agent/runtime/base/agent_journal.h"
+#include "agent/runtime/outputs.h"
 
 namespace mainstay::agent {
 

@@ -1,6 +1,5 @@
 #include "agent/sidecar/sidecar.h"
 
-#include <boost/asio/io_context.hpp>
 #include <csignal>
 #include <cstdio>
 #include <memory>
@@ -15,23 +14,23 @@
 #include "agent/driver/agent_api.h"
 #include "agent/driver/driver.h"
 #include "agent/driver/incarnation.h"
-#include "agent/driver/loop.h"
-#include "agent/driver/memory_trim.h"
 #include "agent/driver/role_publisher.h"
 #include "agent/driver/store_runner.h"
-#include "agent/driver/worker.h"
 #include "agent/http/api_servers.h"
+#include "agent/runtime/base/asio_loop.h"
+#include "agent/runtime/base/memory_trim.h"
+#include "agent/runtime/base/worker.h"
+#include "agent/runtime/fence_keeper.h"
+#include "agent/runtime/kube.h"
+#include "agent/runtime/outputs.h"
 #include "agent/sidecar/assemble.h"
 #include "agent/sidecar/copy_guard.h"
-#include "agent/sidecar/fence_keeper.h"
 #include "agent/sidecar/metrics.h"
-#include "agent/sidecar/outputs.h"
 #include "agent/sidecar/process.h"
 #include "agent/sidecar/reload.h"
 #include "agent/sidecar/resource_watch.h"
 #include "agent/sidecar/sentinel_listener.h"
 #include "agent/sidecar/shutdown.h"
-#include "agent/sidecar/signals.h"
 #include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
@@ -51,7 +50,6 @@ class Sidecar {
       : options_(options),
         config_(options.config),
         config_watch_(WatchedFiles(options.source, options.config)),
-        loop_(io_),
         nonce_(RandomHex(4)),
         incarnation_(options.config.shim_socket, nonce_) {}
 
@@ -77,9 +75,7 @@ class Sidecar {
   Config config_;
   Config backup_config_;  // CopyGuard::ForBackups of it
   ConfigWatch config_watch_;
-  boost::asio::io_context io_{1};
   AsioLoop loop_;
-  std::optional<Signals> signals_;
   const std::string nonce_;
   metrics::AgentInstruments instruments_;
   std::unique_ptr<kube::Client> kube_;  // null: another lock
@@ -88,6 +84,7 @@ class Sidecar {
   LabelPublisher* labels_ = nullptr;  // publisher_ on Kubernetes, else null
   Incarnation incarnation_;
   std::unique_ptr<Outputs> outputs_;
+  std::unique_ptr<Part> redis_logs_;  // null: another engine, or not passed on
   std::unique_ptr<lease::Store> store_;
   BuiltEngine engine_;
   std::unique_ptr<ThreadWorker> store_worker_;
@@ -123,8 +120,7 @@ absl::StatusOr<election::PersistentState> Sidecar::LoadPersistentState() {
       Log(mainstay::LogLevel::kWarn, "agent", "waiting for the database's volume",
           {{"error", memory.status()}});
     }
-    io_.run_for(milliseconds(250));
-    io_.restart();
+    loop_.RunFor(milliseconds(250));
     if (ending_) return absl::CancelledError("told to end");
   }
 }
@@ -148,21 +144,22 @@ absl::Status Sidecar::BuildLock() {
 }
 
 absl::Status Sidecar::Build() {
-  signals_.emplace(io_, [this](int signal) { OnSignal(signal); });
-  outputs_ = std::make_unique<Outputs>(config_, nonce_);
+  loop_.HandleSignals([this](int signal) { OnSignal(signal); });
+  outputs_ = std::make_unique<Outputs>(config_, nonce_, LogParserOf(config_.engine));
   MAINSTAY_RETURN_IF_ERROR(BuildLock());
   if (const absl::Status read = copy_guard_->Load(config_); !read.ok())
     Log(mainstay::LogLevel::kWarn, "agent", "only the lock can tell whether this is a copy",
         {{"error", read}});
   backup_config_ = copy_guard_->ForBackups(config_);
   MAINSTAY_ASSIGN_OR_RETURN(engine_, BuildEngine(backup_config_, outputs_->audit()));
-  outputs_->WatchRedisLogs(config_, engine_.own_kills);
+  redis_logs_ = BuildRedisWatch(config_, engine_, outputs_->database_log());
+  outputs_->Add(redis_logs_.get());
   outputs_->WatchLog(engine_.log_line);
   MAINSTAY_ASSIGN_OR_RETURN(election::PersistentState memory, LoadPersistentState());
   store_worker_ = std::make_unique<ThreadWorker>("store", 4);
   engine_worker_ = std::make_unique<ThreadWorker>("engine", 2);
   volume_worker_ = std::make_unique<ThreadWorker>("volume", 2);
-  fence_ = std::make_unique<FenceKeeper>(io_, &loop_, config_.shim_socket);
+  fence_ = std::make_unique<FenceKeeper>(&loop_, config_.shim_socket);
   MAINSTAY_ASSIGN_OR_RETURN(tls_, OpenTls(config_));
   peers_ = std::make_unique<RpcPeerLink>(&loop_, config_.cluster, HomeOf(config_, kube_.get()), tls_);
   BeginIncarnation(config_, &incarnation_);
@@ -186,11 +183,11 @@ absl::Status Sidecar::Build() {
     backups_ = std::make_unique<BackupParts>(&backup_config_, tls_, driver_.get(), api_.get());
   metrics_ = std::make_unique<DatabaseMetrics>(config_);
   absl::StatusOr<std::unique_ptr<ApiServers>> servers = ApiServers::Start(
-      io_, config_, api_.get(), &instruments_, outputs_->audit(), tls_, metrics_->scraper(),
+      loop_.io(), config_, api_.get(), &instruments_, outputs_->audit(), tls_, metrics_->scraper(),
       {.source = options_.source, .environment = options_.environment, .home = HomeOf(config_, kube_.get())});
   if (!servers.ok()) return servers.status();
   api_servers_ = *std::move(servers);
-  MAINSTAY_ASSIGN_OR_RETURN(sentinel_, SentinelListener::Start(io_, &loop_, config_, api_.get(),
+  MAINSTAY_ASSIGN_OR_RETURN(sentinel_, SentinelListener::Start(loop_.io(), &loop_, config_, api_.get(),
                                                                [this] { PublishResourceWarnings(); }));
   return absl::OkStatus();
 }
@@ -207,7 +204,7 @@ int Sidecar::Run() {
   if (backups_ != nullptr) backups_->Start();
   driver_->Start();
   if (options_.refused.empty()) KeepConfig();
-  fence_->Start(driver_.get(), [this](uint64_t nonce) { incarnation_.Connected(nonce); });
+  fence_->Connect(driver_.get(), [this](uint64_t nonce) { incarnation_.Connected(nonce); });
   const Duration timeout = std::max<Duration>(milliseconds(500), config_.settings.renew);
   watcher_ = std::make_unique<StoreWatcher>(
       &loop_, store_.get(), timeout, [this](election::RecordSeen seen) { driver_->Handle(std::move(seen)); });
@@ -215,7 +212,7 @@ int Sidecar::Run() {
   KeepMemorySmall(&loop_);
   WatchConfigFiles(&loop_, &config_watch_, [this] { ReloadAs("file", "the file"); });
   CheckResources();
-  io_.run();
+  loop_.Run();
   return Finish();
 }
 
@@ -294,7 +291,7 @@ void Sidecar::AwaitHandover(MonoTime until) {
 
 void Sidecar::End(int code) {
   code_ = code;
-  io_.stop();
+  loop_.Stop();
 }
 
 // ---- reload ----

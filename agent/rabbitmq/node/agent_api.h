@@ -8,8 +8,8 @@
 #include <memory>
 #include <utility>
 
-#include "agent/driver/loop.h"
-#include "agent/driver/view_board.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/view_board.h"
 #include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {

@@ -10,8 +10,8 @@
 #include <string>
 
 #include "agent/config/config.h"
-#include "agent/driver/loop.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/audit/audit.h"
 #include "lib/rabbitmq/conf/conf.h"
 #include "lib/rabbitmq/conf/settings_guard.h"

@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "agent/config/config.h"
-#include "agent/driver/agent_journal.h"
-#include "agent/driver/interfaces.h"
 #include "agent/rabbitmq/node/boot_output.h"
 #include "agent/rabbitmq/node/broker_process.h"
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/rabbitmq/node/node_facts.h"
+#include "agent/runtime/base/agent_journal.h"
+#include "agent/runtime/base/fence.h"
 #include "lib/rabbitmq/amqp/probe.h"
 #include "lib/rabbitmq/probe/probe_metrics.h"
 

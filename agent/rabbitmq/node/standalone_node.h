@@ -7,9 +7,9 @@
 
 #include <string>
 
-#include "agent/driver/loop.h"
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/rabbitmq/node/restart_backoff.h"
+#include "agent/runtime/base/loop.h"
 
 namespace mainstay::agent {
 

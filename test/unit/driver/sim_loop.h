@@ -10,8 +10,8 @@
 #include <map>
 #include <utility>
 
-#include "agent/driver/loop.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/worker.h"
 
 namespace mainstay::agent {
 

@@ -4,16 +4,14 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
-#include <boost/asio/executor_work_guard.hpp>
-#include <boost/asio/io_context.hpp>
 #include <chrono>
 #include <future>
 #include <thread>
 
 #include "agent/driver/agent_api.h"
 #include "agent/driver/driver.h"
-#include "agent/driver/loop.h"
-#include "agent/driver/worker.h"
+#include "agent/runtime/base/asio_loop.h"
+#include "agent/runtime/base/worker.h"
 #include "lib/base/log.h"
 #include "lib/engine/fake/fake_engine.h"
 #include "lib/lease/memory_store.h"
@@ -85,7 +83,7 @@ std::shared_ptr<const election::Settings> Quick() {
 // and ended on its loop's thread, as the sidecar does it.
 class Agent {
  public:
-  Agent() : loop_(io_), fence_(&loop_, world_.get()), store_worker_("store", 4), engine_worker_("engine", 4) {
+  Agent() : fence_(&loop_, world_.get()), store_worker_("store", 4), engine_worker_("engine", 4) {
     DriverOptions options;
     options.settings = Quick();
     options.heartbeat = milliseconds(50);
@@ -103,7 +101,7 @@ class Agent {
     driver_ = std::make_unique<Driver>(options, parts, election::PersistentState());
     fence_.Attach(driver_.get());
     api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
-    thread_ = std::thread([this] { io_.run(); });
+    thread_ = std::thread([this] { loop_.Run(); });
     OnLoop([this] {
       driver_->OnShim({.connected = true, .running = false, .ending = false, .armed_until = MonoTime()},
                       false);
@@ -114,8 +112,7 @@ class Agent {
     OnLoop([this] { driver_->Stop(); });
     EXPECT_TRUE(engine_worker_.Stop(seconds(10)));
     EXPECT_TRUE(store_worker_.Stop(seconds(10)));
-    work_.reset();
-    io_.stop();
+    loop_.Stop();
     thread_.join();
   }
   AgentApi& api() { return *api_; }
@@ -138,8 +135,6 @@ class Agent {
     });
     done.get_future().wait();
   }
-  boost::asio::io_context io_;
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{io_.get_executor()};
   AsioLoop loop_;
   std::shared_ptr<engine::FakeWorld> world_ = std::make_shared<engine::FakeWorld>();
   Agreeable fence_;
@@ -201,60 +196,6 @@ TEST(Threads, APrimaryServesConcurrentCalls) {
   EXPECT_TRUE(agent.WaitRole(election::Role::kPrimary, seconds(30)));
   std::this_thread::sleep_for(milliseconds(50));
   EXPECT_EQ(told, last) << "told after Unsubscribe returned";
-}
-
-TEST(Worker, IsBoundedAndLeavesAHangingJobBehind) {
-  SetLogOptions({.level = LogLevel::kError, .format = LogFormat::kText, .fd = 2});
-  auto release = std::make_shared<std::promise<void>>();
-  std::shared_future<void> gate = release->get_future().share();
-  std::promise<void> begun;
-  ThreadWorker worker("w", 2);
-  ASSERT_TRUE(worker.Run([gate, &begun] {
-    begun.set_value();
-    gate.wait();
-  }));
-  begun.get_future().wait();
-  EXPECT_TRUE(worker.Run([] {}));
-  EXPECT_TRUE(worker.Run([] {}));
-  EXPECT_FALSE(worker.Run([] {})) << "two wait already";
-  EXPECT_FALSE(worker.Stop(milliseconds(50))) << "the first job hangs";
-  EXPECT_FALSE(worker.Run([] {})) << "stopped";
-  release->set_value();
-  std::this_thread::sleep_for(milliseconds(100));  // the thread that was left behind ends by itself
-}
-
-TEST(Loop, TimersRunInOrderAndCancelledOnesNever) {
-  boost::asio::io_context io;
-  AsioLoop loop(io);
-  std::string ran;
-  const MonoTime now = loop.Now();
-  loop.At(now + milliseconds(20), [&] { ran += 'c'; });
-  loop.At(now + milliseconds(10), [&] { ran += 'b'; });
-  loop.At(now - seconds(1), [&] { ran += 'a'; });
-  const TimerId never = loop.At(now + milliseconds(5), [&] { ran += 'x'; });
-  loop.At(MonoTime::Never(), [&] { ran += 'y'; });
-  loop.Cancel(never);
-  std::thread other([&] { loop.Post([&] { ran += 'p'; }); });
-  other.join();
-  io.run_for(milliseconds(200));
-  EXPECT_EQ(ran, "pabc");
-}
-
-// A time-out that was not needed wakes nobody.
-TEST(Loop, ACancelledTimerDoesNotRing) {
-  boost::asio::io_context io;
-  AsioLoop loop(io);
-  const MonoTime now = loop.Now();
-  const TimerId first = loop.At(now + milliseconds(10), [] {});
-  const TimerId second = loop.At(now + milliseconds(20), [] {});
-  loop.Cancel(first);
-  loop.Cancel(second);
-  EXPECT_EQ(io.run_for(milliseconds(100)), 0U);
-  bool ran = false;
-  loop.At(loop.Now() + milliseconds(5), [&] { ran = true; });
-  io.restart();
-  io.run_for(milliseconds(200));
-  EXPECT_TRUE(ran);
 }
 
 }  // namespace

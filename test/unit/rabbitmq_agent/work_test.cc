@@ -4,6 +4,7 @@
 
 #include "agent/rabbitmq/clustered_node.h"
 #include "agent/rabbitmq/output_warnings.h"
+#include "agent/rabbitmq/pod.h"
 
 namespace mainstay::agent {
 namespace {
@@ -58,6 +59,16 @@ TEST(OutputWarnings, OnlyWhatKeepsFailingBesideARunningBrokerIsOne) {
   EXPECT_THAT(warnings(), IsEmpty());
   events.Add("lost", at(200));
   EXPECT_THAT(warnings(), IsEmpty()) << "once is no streak";
+}
+
+TEST(Pod, ABrokerWithTheNodeNameOfAnotherNamespaceIsNotStarted) {
+  for (const char* node :
+       {"rabbit@a", "rabbit@mq.example.org", "rabbit@a.b.example.org", "rabbit@mq-0.mq.db.svc"})
+    EXPECT_TRUE(CheckNodeIsOfPod(node, "db").ok()) << node;
+  for (const char* node : {"rabbit@mq-0.mq.db.svc", "rabbit@mq-0.mq.db.svc.cluster.local"}) {
+    EXPECT_THAT(std::string(CheckNodeIsOfPod(node, "staging").message()),
+                ::testing::HasSubstr("in the namespace db, but this pod is in staging"));
+  }
 }
 
 }  // namespace

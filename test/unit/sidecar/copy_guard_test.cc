@@ -102,15 +102,5 @@ TEST_F(Volume, AFailureToSaveIsAWarningUntilItWorksAndThenNothingIsWritten) {
   EXPECT_EQ(worker.jobs, 2);
 }
 
-TEST(CopyGuard, ABrokerWithTheNodeNameOfAnotherNamespaceIsNotStarted) {
-  for (const char* node :
-       {"rabbit@a", "rabbit@mq.example.org", "rabbit@a.b.example.org", "rabbit@mq-0.mq.db.svc"})
-    EXPECT_TRUE(CheckNodeIsOfPod(node, "db").ok()) << node;
-  for (const char* node : {"rabbit@mq-0.mq.db.svc", "rabbit@mq-0.mq.db.svc.cluster.local"}) {
-    EXPECT_THAT(std::string(CheckNodeIsOfPod(node, "staging").message()),
-                ::testing::HasSubstr("in the namespace db, but this pod is in staging"));
-  }
-}
-
 }  // namespace
 }  // namespace mainstay::agent

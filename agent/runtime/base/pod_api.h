@@ -1,0 +1,41 @@
+// What an agent does to pods in Kubernetes: role labels, Events, and asking whether one is terminating.
+// KubePodApi implements it; tests substitute fakes.
+#ifndef MAINSTAY_AGENT_RUNTIME_BASE_POD_API_H_
+#define MAINSTAY_AGENT_RUNTIME_BASE_POD_API_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/base/time.h"
+
+namespace mainstay::agent {
+
+// One Event of the own pod.
+struct RoleEvent {
+  std::string reason;  // "BecamePrimary"
+  std::string note;    // at most 1,000 bytes
+  bool warning = false;
+};
+
+// The calls block; make them from one thread.
+class PodApi {
+ public:
+  virtual ~PodApi() = default;
+  // Sets the role label; an empty `role` removes it. Returns OK if the pod is gone.
+  virtual absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) = 0;
+  // Removes the label if its value is `role`. Returns OK if it has another value or the pod is gone.
+  virtual absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role,
+                                       MonoTime deadline) = 0;
+  virtual absl::Status PostEvent(const RoleEvent& event, MonoTime deadline) = 0;
+  // Whether the pod is gone or terminating.
+  virtual absl::StatusOr<bool> IsLeaving(const std::string& pod, MonoTime deadline) = 0;
+  // Makes a harmless change to the pod, so that its kubelet syncs it now.
+  virtual absl::Status Touch(const std::string& pod, MonoTime deadline) = 0;
+  // Makes a running call return soon.
+  virtual void Interrupt() = 0;
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_RUNTIME_BASE_POD_API_H_

@@ -1,0 +1,47 @@
+// Implements PodApi with the Kubernetes API: patches the pod's role label and one annotation,
+// and creates Events (events.k8s.io/v1).
+//
+// RBAC: get and patch on the members' pods (by resourceNames); create on events (events.k8s.io).
+// Thread rules: as PodApi. The client must outlive this object.
+#ifndef MAINSTAY_AGENT_RUNTIME_KUBE_POD_API_H_
+#define MAINSTAY_AGENT_RUNTIME_KUBE_POD_API_H_
+
+#include <string>
+#include <utility>
+
+#include "agent/runtime/base/pod_api.h"
+#include "lib/kube/object.h"
+
+namespace mainstay::kube {
+class Client;
+}
+
+namespace mainstay::agent {
+
+class KubePodApi : public PodApi {
+ public:
+  struct Options {
+    std::string ns;
+    std::string pod;         // own
+    std::string uid;         // own; Events name it
+    std::string role_label;  // "mainstay.io/role"
+  };
+  KubePodApi(kube::Client* client, Options options) : client_(client), options_(std::move(options)) {}
+
+  absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) override;
+  absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime deadline) override;
+  absl::Status PostEvent(const RoleEvent& event, MonoTime deadline) override;
+  absl::StatusOr<bool> IsLeaving(const std::string& pod, MonoTime deadline) override;
+  absl::Status Touch(const std::string& pod, MonoTime deadline) override;
+  void Interrupt() override;
+
+ private:
+  kube::Resource Pod(const std::string& pod) const;
+
+  kube::Client* const client_;
+  const Options options_;
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_RUNTIME_KUBE_POD_API_H_

@@ -1,0 +1,5 @@
+if(NOT MAINSTAY_AGENT)
+  return()
+endif()
+mainstay_test(NAME unit_runtime SOURCES loop_test.cc memory_trim_test.cc resource_warnings_test.cc DEPS mainstay::runtime_base mainstay_dep_boost LABELS unit threads)
+mainstay_test(NAME unit_kube_pod_api SOURCES kube_pod_api_test.cc DEPS mainstay::runtime LABELS unit)
