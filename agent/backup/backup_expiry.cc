@@ -11,7 +11,7 @@ namespace mainstay::agent {
 void BackupExpiry::Ended(const std::string& problem) {
   problem_ = problem;
   if (problem.empty()) return again_.Reset();
-  due_ = std::min(due_, BootClock().Now() + again_.Next());
+  due_ = std::min(due_, BootClock().Now() + again_.NextJitteredDelay());
   Log(mainstay::LogLevel::kWarn, "backup", "old backups could not be deleted", {{"error", problem}});
 }
 

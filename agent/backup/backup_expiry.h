@@ -10,7 +10,7 @@
 #include "agent/backup/worker_process.h"
 #include "agent/config/config.h"
 #include "lib/backup/postgres/wal_archiver.h"
-#include "lib/net/backoff.h"
+#include "lib/base/backoff.h"
 
 namespace mainstay::agent {
 
@@ -29,7 +29,7 @@ class BackupExpiry {
 
   HelperProcess process_;
   MonoTime due_ = MonoTime::Never();
-  net::Backoff again_{std::chrono::minutes(1), std::chrono::hours(1)};
+  Backoff again_{std::chrono::minutes(1), std::chrono::hours(1)};
   std::string problem_;
   bool storage_failing_ = false;
 };

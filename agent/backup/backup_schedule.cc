@@ -19,12 +19,12 @@
 #include "agent/backup/worker_process.h"
 #include "agent/runtime/base/background_thread.h"
 #include "lib/backup/patient_store.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/datadir/tablespaces.h"
-#include "lib/net/backoff.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::agent {
@@ -96,9 +96,9 @@ struct BackupSchedule::Shared : BackgroundThread {
   StandbyBackup standby;
   HelperProcess worker;
   BackupExpiry expiry;
-  net::Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
-  net::Backoff heal_again{std::chrono::minutes(1), std::chrono::hours(6)};  // a storage may keep losing them
-  net::Backoff look_again{std::chrono::seconds(2), std::chrono::seconds(30)};
+  Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
+  Backoff heal_again{std::chrono::minutes(1), std::chrono::hours(6)};  // a storage may keep losing them
+  Backoff look_again{std::chrono::seconds(2), std::chrono::seconds(30)};
 
   mutable std::mutex mutex;  // guards what follows; `status` is read by the thread without it
   std::unique_ptr<store::ObjectStore> store;
@@ -150,7 +150,7 @@ void BackupSchedule::Shared::Look(const backup::ArchiveStatus& now) {
     next.looked_ms = UnixMillis();
     next.look_overdue_at = looked_at + 3 * kLookInterval;
   } else {
-    next_look = looked_at + look_again.Next();
+    next_look = looked_at + look_again.NextJitteredDelay();
     if (next.look_problem.empty())
       Log(mainstay::LogLevel::kWarn, "backup", "the backups cannot be checked; the agent will retry",
           {{"error", read}});
@@ -226,12 +226,12 @@ void BackupSchedule::Shared::End(const HelperProcess::End& end) {
     made_one = true;
     if (!healing) heal_again.Reset();
     last_backup_at = BootClock().Now();
-    heal_at = healing ? last_backup_at + heal_again.Next() : MonoTime();
+    heal_at = healing ? last_backup_at + heal_again.NextJitteredDelay() : MonoTime();
     next_look = retry_at = MonoTime();
     next.problem.clear();
     Log(mainstay::LogLevel::kInfo, "backup", "a base backup is complete", {{"said", end.said}});
   } else {
-    retry_at = BootClock().Now() + again.Next();
+    retry_at = BootClock().Now() + again.NextJitteredDelay();
     next.problem = end.said;
     Log(mainstay::LogLevel::kError, "backup", "a base backup failed; the agent will retry",
         {{"error", next.problem}});
@@ -289,7 +289,7 @@ void BackupSchedule::Shared::PollCopy() {
   if (const auto end = standby.running() ? standby.Ended() : worker.Ended()) End(*end);
   if (cancelled.exchange(false) && status.running) {
     Kill("it was cancelled");
-    retry_at = BootClock().Now() + again.Next();
+    retry_at = BootClock().Now() + again.NextJitteredDelay();
   }
   if (!status.running) return;
   const std::lock_guard<std::mutex> lock(mutex);

@@ -13,11 +13,11 @@
 #include "agent/runtime/base/background_thread.h"
 #include "lib/backup/newest_dump.h"
 #include "lib/backup/patient_store.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/datadir/datadir.h"
-#include "lib/net/backoff.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::agent {
@@ -60,7 +60,7 @@ struct DumpSchedule::Shared : BackgroundThread {
   std::string lost;    // what that dump or a later one lacks; "": nothing
   std::string look_problem;
   HelperProcess worker;
-  net::Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
+  Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
 
   mutable std::mutex mutex;  // guards what follows
   std::unique_ptr<store::ObjectStore> store;
@@ -116,12 +116,13 @@ void DumpSchedule::Shared::End(const HelperProcess::End& end) {
   next_check = MonoTime();
   if (end.ok) {
     if (lost.empty()) again.Reset();
-    if (!lost.empty()) not_before = BootClock().Now() + again.Next();  // the storage may keep losing them
+    if (!lost.empty())
+      not_before = BootClock().Now() + again.NextJitteredDelay();  // the storage may keep losing them
     known.problem.clear();
     Log(mainstay::LogLevel::kInfo, "backup", "a logical dump is complete", {{"said", end.said}});
     return;
   }
-  not_before = BootClock().Now() + again.Next();
+  not_before = BootClock().Now() + again.NextJitteredDelay();
   known.problem = end.said;
   Log(mainstay::LogLevel::kError, "backup", "a logical dump failed; the agent will retry",
       {{"error", end.said}});

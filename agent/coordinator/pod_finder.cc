@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/coordinator/finder.h"
 #include "agent/runtime/base/worker.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/kube/client.h"
 
@@ -109,12 +110,12 @@ class PodFinder::Watcher {
   }
 
   void Run() {
-    Duration pause = kFirstPause;
+    Backoff backoff(kFirstPause, kMaxPause);
     while (!Stopping()) {
       std::string version;
       kube::Error error;
       if (List(&version, &error)) {
-        pause = kFirstPause;
+        backoff.Reset();
         while (Follow(&version, &error)) {
         }
       }
@@ -122,8 +123,7 @@ class PodFinder::Watcher {
       if (!error.message.empty())
         Log(LogLevel::kWarn, "coordinator", "pod discovery failed",
             {{"namespace", ns_}, {"error", error.message}});
-      Rest(std::max(pause, std::min(kMaxPause, error.retry_after.value_or(Duration()))));
-      pause = std::min(pause * 2, kMaxPause);
+      Rest(std::max(backoff.NextDelay(), std::min(kMaxPause, error.retry_after.value_or(Duration()))));
     }
   }
 

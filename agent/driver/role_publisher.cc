@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/base/strings.h"
 #include "lib/base/thread.h"
@@ -186,7 +187,7 @@ struct LabelPublisher::Shared {
 
   void Run() {
     LogLimiter limiter(std::chrono::seconds(10));
-    Duration pause = options.retry_least;
+    Backoff backoff(options.retry_least, options.retry_most);
     std::unique_lock<std::mutex> lock(mutex);
     while (!stopping || !Idle()) {
       const MonoTime now = BootClock().Now();
@@ -198,7 +199,7 @@ struct LabelPublisher::Shared {
       }
       const absl::Status status = Round(lock);
       if (status.ok()) {
-        pause = options.retry_least;
+        backoff.Reset();
         continue;
       }
       if (done) break;  // Stop timed out
@@ -207,8 +208,7 @@ struct LabelPublisher::Shared {
         Log(LogLevel::kWarn, "kubernetes", "the pod's role label could not be updated; trying again",
             {{"error", status}, {"held_back", held}});
       }
-      wake.wait_for(lock, pause, [this] { return done; });
-      pause = std::min<Duration>(pause * 2, options.retry_most);
+      wake.wait_for(lock, backoff.NextDelay(), [this] { return done; });
     }
     done = true;
     wake.notify_all();

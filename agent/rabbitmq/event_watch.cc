@@ -2,13 +2,13 @@
 
 #include <sys/socket.h>
 
-#include <algorithm>
 #include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "agent/rabbitmq/node/node.h"
 #include "lib/audit/rabbit_event.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 
 namespace mainstay::agent {
@@ -126,11 +126,11 @@ ProbeError EventWatch::Shared::Serve() {
 
 void EventWatch::Shared::Run() {
   LogLimiter limiter(std::chrono::minutes(1));
-  Duration pause = kFirstPause;
+  Backoff backoff(kFirstPause, kLastPause);
   while (!stopping) {
     ProbeError t = Open();
     if (t.ok()) {
-      pause = kFirstPause;
+      backoff.Reset();
       SetConnected(true);
       failures.Add("", BootClock().Now());
       t = Serve();
@@ -145,8 +145,7 @@ void EventWatch::Shared::Run() {
     if (t.failure != amqp::Failure::kRefused && limiter.Allow(BootClock().Now(), &held))
       Log(LogLevel::kWarn, "audit", "the broker's events cannot be read",
           {{"why", why}, {"queue", options.queue.name}});
-    Pause(pause);
-    pause = std::min(pause * 2, kLastPause);
+    Pause(backoff.NextDelay());
   }
 }
 

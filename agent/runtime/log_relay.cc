@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/shim/client.h"
 #include "lib/shim/log_link.h"
@@ -46,19 +47,18 @@ struct LogRelay::Shared : OutputThread {
 
 void LogRelay::Shared::Run() {
   sink = [this](const audit::DatabaseLine& line) { Line(line); };
-  Duration pause = kFirstPause;
+  Backoff backoff(kFirstPause, kLastPause);
   while (!stopping) {
     const absl::Status status = link.Open(BootClock().Now() + seconds(5));
     if (status.ok()) {
-      if (Serve()) pause = kFirstPause;
+      if (Serve()) backoff.Reset();
     } else if (shim::RefusalCode(status) == shim::wire::Code::kNoLog) {
       Log(LogLevel::kInfo, "log", "the database's log is not relayed: the shim writes it to a file (--log)");
       link.Next(MonoTime::Never()).IgnoreError();  // until that shim ends
     }
     link.Close();
     parser->Gap(sink);
-    Pause(pause);
-    pause = std::min(pause * 2, kLastPause);
+    Pause(backoff.NextDelay());
   }
 }
 

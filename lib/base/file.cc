@@ -18,6 +18,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "lib/base/backoff.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
 
@@ -260,7 +261,8 @@ absl::StatusOr<FileLock> FileLock::AcquireDir(const std::string& dir, MonoTime d
 
 absl::StatusOr<FileLock> FileLock::AcquireWith(const std::string& path, MonoTime deadline, int flags,
                                                mode_t mode) {
-  Duration pause = std::chrono::microseconds(200);
+  Backoff backoff(std::chrono::microseconds(200), std::chrono::milliseconds(5));
+  Duration pause = backoff.NextDelay();
   for (;;) {
     UniqueFd fd(open(path.c_str(), flags, mode));
     if (!fd.valid()) return ErrnoStatus(errno, "opening the lock", path);
@@ -280,7 +282,7 @@ absl::StatusOr<FileLock> FileLock::AcquireWith(const std::string& path, MonoTime
       if (BootClock().Now() + pause >= deadline) break;
       timespec ts{0, static_cast<long>(pause.count())};
       nanosleep(&ts, nullptr);
-      pause = std::min<Duration>(pause * 2, std::chrono::milliseconds(5));
+      pause = backoff.NextDelay();
     }
     if (BootClock().Now() + pause >= deadline) {
       return absl::DeadlineExceededError(absl::StrCat(

@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/util/time_util.h"
+#include "lib/base/backoff.h"
 #include "lib/base/random.h"
 #include "lib/rpc/channel.h"
 #include "lib/rpc/credentials.h"
@@ -39,11 +40,11 @@ class AgentWatch::Impl : public std::enable_shared_from_this<AgentWatch::Impl> {
   class Stream;
   // One agent that is watched. `run` tells its streams apart.
   struct Agent {
+    Backoff backoff;
     uint64_t run = 0;
     std::shared_ptr<Stream> stream;
     bool opening = false;
     bool heard = false;  // by this stream
-    Duration pause{};
     uint64_t timer = 0;
   };
 
@@ -150,9 +151,8 @@ void AgentWatch::Impl::SetTimer(Agent* agent, Duration wait, std::function<void(
 }
 
 void AgentWatch::Impl::Watch(const std::string& address) {
-  const auto [it, fresh] = agents_.try_emplace(address);
-  if (!fresh) return;
-  it->second.pause = options_.first_pause;
+  const Backoff backoff(options_.first_pause, options_.max_pause);
+  if (!agents_.try_emplace(address, Agent{.backoff = backoff}).second) return;
   waiting_.push_back(address);
   OpenWaiting();
 }
@@ -211,7 +211,7 @@ void AgentWatch::Impl::HandleStatus(const std::string& address, uint64_t run,
   Agent& agent = it->second;
   if (!std::exchange(agent.heard, true)) {
     if (agent.timer != 0) options_.cancel(std::exchange(agent.timer, 0));
-    agent.pause = options_.first_pause;
+    agent.backoff.Reset();
     EndOpening(&agent);
     OpenWaiting();
   }
@@ -264,10 +264,8 @@ void AgentWatch::Impl::Ended(const std::string& address, uint64_t run, const abs
   agent.stream.reset();
   EndOpening(&agent);
   const bool of_age = agent.heard && absl::IsDeadlineExceeded(why);
-  const Duration most = std::exchange(agent.pause, std::min(agent.pause * 2, options_.max_pause));
-  const Duration wait =
-      of_age ? Duration() : most / 2 + most * static_cast<int64_t>(RandomUint64() % 1000) / 2000;
-  SetTimer(&agent, wait, [this, address] {
+  const Duration delay = agent.backoff.NextJitteredDelay();
+  SetTimer(&agent, of_age ? Duration() : delay, [this, address] {
     const auto again = agents_.find(address);
     if (again == agents_.end()) return;
     again->second.timer = 0;

@@ -31,7 +31,7 @@ bool IsRetryable(int code, const StorageError& error) {
 }
 
 struct ApiClient::Tries {
-  net::Backoff backoff{std::chrono::milliseconds(200), std::chrono::seconds(20)};
+  Backoff backoff{std::chrono::milliseconds(200), std::chrono::seconds(20)};
   int clock = 0, credentials = 0;       // corrections
   std::string used;                     // the credentials of the last try
   std::optional<absl::Status> refused;  // why they were refused; the same ones are not sent again
@@ -112,7 +112,7 @@ absl::StatusOr<net::HttpAnswer> ApiClient::Run(const Make& make, const Expected&
     const absl::StatusOr<net::HttpAnswer> answer =
         signed_by.ok() ? http_.Send(request.http, deadline, sink) : signed_by.status();
     absl::Status problem;
-    Duration pause = tries.backoff.Next();
+    Duration pause = tries.backoff.NextJitteredDelay();
     if (answer.ok()) {
       if (answer->code / 100 == 2 || (expected && expected(*answer))) return answer;
       const StorageError error = ParseError(answer->body);

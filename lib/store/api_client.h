@@ -10,7 +10,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "lib/net/backoff.h"
+#include "lib/base/backoff.h"
 #include "lib/net/http_client.h"
 #include "lib/store/storage_api.h"
 

@@ -43,7 +43,7 @@ absl::Status NodeProbe::Reach() {
   if (!backoff_.Due(now)) return unreachable_;
   unreachable_ = client_.Connect();
   if (unreachable_.ok()) {
-    backoff_.Succeeded();
+    backoff_.Reset();
   } else {
     backoff_.Failed(BootClock().Now());
   }

@@ -59,7 +59,7 @@ class NodeProbe {
   rabbitmq::Control control_;
   rabbitmq::Inspector inspector_;
   CookieKeeper cookie_;
-  erlang::ReconnectDelay backoff_;
+  Backoff backoff_ = erlang::kReconnectBackoff;
   absl::Status unreachable_;  // why the last attempt to connect failed
   MonoTime inspect_at_;       // not before
   absl::Status inspected_;    // the last inspection's result

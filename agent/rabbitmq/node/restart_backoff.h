@@ -3,8 +3,7 @@
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_RESTART_BACKOFF_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_RESTART_BACKOFF_H_
 
-#include <algorithm>
-
+#include "lib/base/backoff.h"
 #include "lib/base/time.h"
 
 namespace mainstay::agent {
@@ -14,26 +13,21 @@ class RestartBackoff {
   void Saw(bool running, MonoTime now) {
     if (running && !ran_) started_ = now;
     if (ran_ && !running) {
-      if (now - started_ >= kSettled) pause_ = Duration::zero();
+      if (now - started_ >= kSettled) backoff_.Reset();
       Failed(now);
     }
     ran_ = running;
   }
   // It could not be started.
-  void Failed(MonoTime now) {
-    pause_ = pause_ == Duration::zero() ? kFirst : std::min(pause_ * 2, kLongest);
-    next_ = now + pause_;
-  }
-  bool Due(MonoTime now) const { return now >= next_; }
+  void Failed(MonoTime now) { backoff_.Failed(now); }
+  bool Due(MonoTime now) const { return backoff_.Due(now); }
 
  private:
-  static constexpr Duration kFirst = std::chrono::seconds(1);
-  static constexpr Duration kLongest = std::chrono::seconds(60);
   static constexpr Duration kSettled = std::chrono::minutes(5);
 
   bool ran_ = false;
-  MonoTime started_, next_;
-  Duration pause_{};
+  MonoTime started_;
+  Backoff backoff_{std::chrono::seconds(1), std::chrono::seconds(60)};
 };
 
 }  // namespace mainstay::agent

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/strings.h"
 
-namespace mainstay::engine::postgres {
+namespace mainstay::engine {
 namespace {
 
 constexpr int kLeastAttempts = 3;
@@ -38,4 +38,4 @@ std::vector<std::string> RepeatedFailures::Warnings(MonoTime now) const {
   return out;
 }
 
-}  // namespace mainstay::engine::postgres
+}  // namespace mainstay::engine

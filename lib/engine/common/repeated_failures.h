@@ -11,7 +11,7 @@
 #include "absl/strings/string_view.h"
 #include "lib/base/time.h"
 
-namespace mainstay::engine::postgres {
+namespace mainstay::engine {
 
 class RepeatedFailures {
  public:
@@ -32,6 +32,6 @@ class RepeatedFailures {
   std::map<std::string, Streak> failing_;
 };
 
-}  // namespace mainstay::engine::postgres
+}  // namespace mainstay::engine
 
 #endif  // MAINSTAY_LIB_ENGINE_COMMON_REPEATED_FAILURES_H_

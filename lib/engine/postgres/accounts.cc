@@ -19,8 +19,6 @@ namespace {
 using std::chrono::seconds;
 
 constexpr size_t kMaxPassword = 1024;
-constexpr Duration kFirstPause = seconds(5);
-constexpr Duration kLongestPause = std::chrono::minutes(5);
 constexpr Duration kConnectPatience = seconds(5);
 constexpr Duration kAnswerPatience = seconds(35);  // statement_timeout plus a margin
 
@@ -71,15 +69,14 @@ void AccountKeeper::Stop() {
   failures_.clear();
   problem_.clear();
   phase_ = Phase::kDue;
-  failed_runs_ = 0;
-  next_run_ = MonoTime();
+  backoff_.Reset();
 }
 
 void AccountKeeper::Step(MonoTime until) {
   if (phase_ == Phase::kSettled) return;
   if (phase_ == Phase::kDue) {
     if (users_.empty() && databases_.empty()) return;
-    if (BootClock().Now() < next_run_) return;
+    if (!backoff_.Due(BootClock().Now())) return;
     Begin();
   }
   while (phase_ == Phase::kRunning && BootClock().Now() < until) {
@@ -279,20 +276,20 @@ void AccountKeeper::End() {
   session_.Close();
   roles_.clear();
   if (failures_.empty()) {
-    if (failed_runs_ > 0) Log(LogLevel::kInfo, "postgres", "users and databases match the configuration");
+    if (backoff_.failures() > 0)
+      Log(LogLevel::kInfo, "postgres", "users and databases match the configuration");
     phase_ = Phase::kSettled;
     problem_.clear();
-    failed_runs_ = 0;
+    backoff_.Reset();
     return;
   }
-  const Duration pause = std::min<Duration>(kFirstPause * (1 << std::min(failed_runs_, 6)), kLongestPause);
-  ++failed_runs_;
-  next_run_ = BootClock().Now() + pause;
+  const MonoTime now = BootClock().Now();
+  backoff_.Failed(now);
   phase_ = Phase::kDue;
   const std::string all = absl::StrJoin(failures_, "; ");
   // Repeats of this warning become rarer as the retry pause grows.
   Log(LogLevel::kWarn, "postgres", "some users or databases do not match the configuration",
-      {{"problem", Cut(all, 1000)}, {"again_in", pause}});
+      {{"problem", Cut(all, 1000)}, {"again_in", backoff_.due_at() - now}});
   problem_ = absl::StrCat("users and databases: ", Cut(all, 600));
 }
 

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "lib/base/backoff.h"
 #include "lib/base/time.h"
 #include "lib/engine/postgres/conf/account_plan.h"
 #include "lib/engine/postgres/conf/options.h"
@@ -72,8 +73,7 @@ class AccountKeeper {
   std::vector<DatabaseSpec> databases_;
   bool accepts_md5_ = false;  // postgresql.hba
   Phase phase_ = Phase::kDue;
-  MonoTime next_run_;
-  int failed_runs_ = 0;
+  Backoff backoff_{std::chrono::seconds(5), std::chrono::minutes(5)};
   std::deque<Job> jobs_;
   std::string connected_to_;
   Connection session_;

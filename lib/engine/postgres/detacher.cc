@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/sql/traits.h"
@@ -51,13 +52,12 @@ absl::Status Detacher::ConfirmReread(MonoTime deadline) {
     return canceller_.Sleep(milliseconds(350), deadline);
   }
   absl::Status status = control_.Sql("SELECT pg_catalog.pg_wal_replay_pause()", {}, deadline).status();
-  Duration pause = std::chrono::microseconds(200);
+  Backoff backoff(std::chrono::microseconds(200), milliseconds(5));
   while (status.ok()) {
     const auto rows = control_.Sql("SELECT pg_catalog.pg_get_wal_replay_pause_state()", {}, deadline);
     status = rows.status();
     if (status.ok() && rows->text(0, 0) == "paused") break;
-    if (status.ok()) status = canceller_.Sleep(pause, deadline);
-    pause = std::min<Duration>(pause * 2, milliseconds(5));
+    if (status.ok()) status = canceller_.Sleep(backoff.NextDelay(), deadline);
   }
   // Never leave it paused: a frozen standby must be able to replay to its end.
   const absl::Status resumed = control_
@@ -88,7 +88,7 @@ absl::Status Detacher::Detach(MonoTime deadline) {
     reread = ConfirmReread(deadline);
   }
   MAINSTAY_RETURN_IF_ERROR(reread);
-  Duration pause = std::chrono::microseconds(300);
+  Backoff backoff(std::chrono::microseconds(300), milliseconds(3));
   int seen_quiet = 0;
   for (;;) {
     // Order matters: read the startup process's wait event first, then count the walreceivers.
@@ -101,14 +101,13 @@ absl::Status Detacher::Detach(MonoTime deadline) {
     if (quiet && (wait == "RecoveryRetrieveRetryInterval" || ++seen_quiet >= 2)) return absl::OkStatus();
     if (!quiet) seen_quiet = 0;
     MAINSTAY_RETURN_IF_ERROR(UnblockReplay(began, &stage, deadline));
-    absl::Status slept = canceller_.Sleep(pause, deadline);
+    absl::Status slept = canceller_.Sleep(backoff.NextDelay(), deadline);
     if (absl::IsDeadlineExceeded(slept)) {
       return absl::DeadlineExceededError(
           absl::StrCat("the stream did not end in time: ", receivers.number(0, 0),
                        " walreceiver, startup process in '", waits.text(0, 0), "'"));
     }
     MAINSTAY_RETURN_IF_ERROR(slept);
-    pause = std::min<Duration>(pause * 2, milliseconds(3));
   }
 }
 

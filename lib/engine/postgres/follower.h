@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "lib/base/backoff.h"
 #include "lib/base/time.h"
 #include "lib/election/record.h"
 #include "lib/engine/common/canceller.h"
@@ -99,8 +100,8 @@ class Follower {
   Target last_target_;                           // of the last Follow
   std::pair<uint32_t, uint64_t> lost_at_{0, 0};  // timeline and end of the last discarded WAL
   int fresh_failures_ = 0;                       // a clone that did not become consistent
-  int clones_ = 0;  // consecutive replacement clones, none of which has streamed yet
-  MonoTime next_clone_;
+  // Between replacement clones, as long as none of them has streamed.
+  Backoff clone_backoff_{std::chrono::minutes(1), std::chrono::minutes(64)};
 };
 
 }  // namespace mainstay::engine::postgres

@@ -66,7 +66,8 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Pr
     return absl::UnavailableError(absl::StrCat("these data cannot follow ", target.member.name, ": ", why,
                                                "; will clone again ", until));
   };
-  const auto left = std::chrono::duration_cast<std::chrono::seconds>(next_clone_ - BootClock().Now());
+  const auto left =
+      std::chrono::duration_cast<std::chrono::seconds>(clone_backoff_.due_at() - BootClock().Now());
   if (left.count() > 0)
     return later(absl::StrCat("in ", left.count(), " s, because the last clone never started streaming"));
   // Clone one member at a time: the first is back sooner, and the others serve reads meanwhile. The lock is
@@ -80,8 +81,7 @@ absl::Status Follower::CloneInstead(Connection* session, Target target, const Pr
   target.why = why;
   absl::Status status = Clone(session, target, facts, deadline);
   // Back off only after a clone that ran; one that was impossible or cancelled cost nothing.
-  if (status.ok() || absl::IsInternal(status))
-    next_clone_ = BootClock().Now() + std::chrono::minutes(1) * (1 << std::min(clones_++, 6));
+  if (status.ok() || absl::IsInternal(status)) clone_backoff_.Failed(BootClock().Now());
   return status;
 }
 
@@ -154,8 +154,7 @@ absl::Status Follower::CanClone(MonoTime deadline) {
 }
 
 void Follower::Streaming(MonoTime deadline) {
-  clones_ = 0;  // the last clone succeeded
-  next_clone_ = MonoTime();
+  clone_backoff_.Reset();  // the last clone succeeded
   cloner_.RemoveFormerData(deadline);
 }
 

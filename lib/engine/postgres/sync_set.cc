@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/sql/names.h"
@@ -30,7 +31,7 @@ SyncSet::SyncSet(const Instance& instance, ControlSession& control, ConfStore& c
 absl::Status SyncSet::AwaitWalsenders(const std::vector<std::string>& names, MonoTime deadline) {
   const MonoTime began = BootClock().Now();
   const MonoTime patience = began + (deadline - began) / 2;
-  Duration pause = std::chrono::microseconds(300);
+  Backoff backoff(std::chrono::microseconds(300), milliseconds(4));
   for (;;) {
     MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kSenders, {}, deadline));
     std::string waiting;
@@ -52,19 +53,18 @@ absl::Status SyncSet::AwaitWalsenders(const std::vector<std::string>& names, Mon
       }
     }
     if (waiting.empty()) return absl::OkStatus();
-    absl::Status slept = canceller_.Sleep(pause, deadline);
+    absl::Status slept = canceller_.Sleep(backoff.NextDelay(), deadline);
     if (absl::IsDeadlineExceeded(slept)) {
       return absl::DeadlineExceededError(
           absl::StrCat("walsenders have not loaded the new synchronous_standby_names: ", waiting));
     }
     MAINSTAY_RETURN_IF_ERROR(slept);
-    pause = std::min<Duration>(pause * 2, milliseconds(4));
   }
 }
 
 // A commit under the barrier that waits is the proof that all commits wait.
 absl::Status SyncSet::AwaitSentinel(Connection* sentinel, MonoTime deadline) {
-  Duration pause = std::chrono::microseconds(300);
+  Backoff backoff(std::chrono::microseconds(300), milliseconds(4));
   const std::string pid = std::to_string(sentinel->backend_pid());
   for (;;) {
     if (!sentinel->busy()) {
@@ -79,7 +79,7 @@ absl::Status SyncSet::AwaitSentinel(Connection* sentinel, MonoTime deadline) {
     if (rows.text(0, 0) == "SyncRep") return absl::OkStatus();
     // If it commits without waiting, the checkpointer has not reloaded yet (it does not during a fast
     // checkpoint): try again.
-    if (const auto done = sentinel->Await(BootClock().Now() + pause);
+    if (const auto done = sentinel->Await(BootClock().Now() + backoff.NextDelay());
         !done.ok() && !absl::IsDeadlineExceeded(done.status())) {
       return done.status();
     }
@@ -87,7 +87,6 @@ absl::Status SyncSet::AwaitSentinel(Connection* sentinel, MonoTime deadline) {
       return absl::DeadlineExceededError(
           "commits do not wait for standbys yet: the checkpointer is busy with a checkpoint");
     }
-    pause = std::min<Duration>(pause * 2, milliseconds(4));
   }
 }
 

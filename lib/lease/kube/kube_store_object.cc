@@ -13,8 +13,6 @@ namespace mainstay::lease {
 namespace {
 
 constexpr Duration kOpenPatience = std::chrono::milliseconds(2500);
-constexpr Duration kFirstRest = std::chrono::milliseconds(250);
-constexpr Duration kLongestRest = std::chrono::seconds(4);
 // A watch that ends sooner than this ended for no good reason.
 constexpr Duration kShortLife = std::chrono::seconds(5);
 
@@ -174,16 +172,14 @@ void LockObject::DropWatch(const std::string& why) {
     watch_.reset();
   }
   if (why.empty()) {  // a normal end: reopen at once
-    failures_ = 0;
+    backoff_.Reset();
     next_open_ = BootClock().Now() + std::chrono::milliseconds(20);
     return;
   }
-  const Duration rest = std::min<Duration>(kFirstRest * (1 << std::min(failures_, 6)), kLongestRest);
-  failures_++;
-  next_open_ = BootClock().Now() + Jittered(rest);
-  if (failures_ == 1 || failures_ % 16 == 0) {
+  next_open_ = BootClock().Now() + Jittered(backoff_.NextDelay());
+  if (backoff_.failures() == 1 || backoff_.failures() % 16 == 0) {
     Log(LogLevel::kWarn, "store", "the watch of the lock failed; reopening it",
-        {{"problem", why}, {"failures", failures_}});
+        {{"problem", why}, {"failures", backoff_.failures()}});
   }
 }
 
@@ -215,7 +211,7 @@ void LockObject::OpenWatch(MonoTime deadline) {
 void LockObject::TakeEvent(const kube::WatchEvent& event) {
   using Type = kube::WatchEvent::Type;
   if (event.type == Type::kBookmark || kube::MetaText(event.object, "name") != resource_.name) return;
-  failures_ = 0;
+  backoff_.Reset();
   const std::lock_guard<std::mutex> lock(mutex_);
   presence_ = event.type == Type::kDeleted ? Presence::kAbsent : Presence::kPresent;
   watched_ = event.type == Type::kDeleted ? VersionedObject{} : ToVersioned(event.object);

@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "lib/base/backoff.h"
 #include "lib/kube/client.h"
 #include "lib/lease/kube/lock_origin.h"
 #include "lib/lease/store.h"
@@ -80,7 +81,7 @@ class LockObject {
   enum class Presence : uint8_t { kNothing, kPresent, kAbsent } presence_ = Presence::kNothing;
   MonoTime opened_at_;
   MonoTime next_open_;
-  int failures_ = 0;
+  Backoff backoff_{std::chrono::milliseconds(250), std::chrono::seconds(4)};
 };
 
 // A failed call as an answer: 409 and 404 where they are certain, kUnknown for the rest.

@@ -21,7 +21,9 @@ bool WorthAnotherChannel(const ProbeError& t) {
 }  // namespace
 
 Probe::Probe(ProbeOptions options)
-    : options_(std::move(options)), nonce_(RandomHex(8)), pause_(options_.first_pause) {}
+    : options_(std::move(options)),
+      nonce_(RandomHex(8)),
+      backoff_(options_.first_pause, options_.longest_pause) {}
 
 Result Probe::Check(MonoTime deadline) {
   Result r;
@@ -29,7 +31,7 @@ Result Probe::Check(MonoTime deadline) {
   Run(&r, deadline);
   r.ended = BootClock().Now();
   r.blocked = blocked_;
-  if (r.delivered) pause_ = options_.first_pause;
+  if (r.delivered) backoff_.Reset();
   return r;
 }
 
@@ -60,8 +62,7 @@ void Probe::Close(MonoTime deadline) {
 void Probe::ScheduleReconnect(const Result& r) {
   last_ = r.trouble;
   last_step_ = r.step;
-  next_try_ = BootClock().Now() + pause_;
-  pause_ = std::min(pause_ * 2, options_.longest_pause);
+  next_try_ = BootClock().Now() + backoff_.NextDelay();
 }
 
 // ---- connecting ----

@@ -25,6 +25,7 @@
 #include <optional>
 #include <string>
 
+#include "lib/base/backoff.h"
 #include "lib/base/time.h"
 #include "lib/rabbitmq/amqp/connection.h"
 #include "lib/rabbitmq/amqp/login.h"
@@ -82,7 +83,7 @@ class Probe {
   uint64_t messages_ = 0;
   uint64_t connections_ = 0;
   std::string server_version_;
-  Duration pause_;
+  Backoff backoff_;
   MonoTime next_try_;
   MonoTime entrance_at_;  // of the last connection that was made
   ProbeError last_;       // of the last try to connect

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "lib/base/backoff.h"
 #include "lib/lease/elector.h"
 #include "lib/lease/store.h"
 #include "lib/rabbitmq/cluster/disk.h"
@@ -177,8 +178,7 @@ class Maintainer {
   MonoTime shape_since_;
   std::string failing_;       // the step that failed last
   std::string lead_trouble_;  // why it failed, or why this member cannot stand for election
-  int failures_ = 0;
-  MonoTime try_at_;
+  Backoff backoff_{std::chrono::seconds(1), std::chrono::seconds(30)};
 
   mutable std::mutex mutex_;
   std::condition_variable wake_;

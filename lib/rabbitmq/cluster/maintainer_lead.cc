@@ -13,7 +13,6 @@ namespace {
 
 constexpr size_t kAskedQueues = 32;  // in one tick
 constexpr Duration kOnlyCopiesFresh = std::chrono::seconds(10);
-constexpr Duration kFirstPause = std::chrono::seconds(1), kLongestPause = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -148,7 +147,7 @@ void Maintainer::AddQueues(View* view) {
 
 // Failed steps are retried with backoff, so that a struggling broker is not called every second.
 bool Maintainer::HoldOff(const Step& step, MonoTime now) const {
-  return failing_ == absl::StrCat(step.row, step.node, step.vhost, step.queue) && now < try_at_;
+  return failing_ == absl::StrCat(step.row, step.node, step.vhost, step.queue) && !backoff_.Due(now);
 }
 
 absl::Status Maintainer::Call(const Step& step) {
@@ -223,11 +222,10 @@ void Maintainer::Lead(const MemberFacts& own) {
     lead_trouble_ = done.ok() ? "" : absl::StrCat(step.sentence, ": ", done.message());
     if (done.ok()) {
       failing_.clear();
-      failures_ = 0;
+      backoff_.Reset();
     } else {
       failing_ = absl::StrCat(step.row, step.node, step.vhost, step.queue);
-      failures_ = std::min(failures_ + 1, 6);
-      try_at_ = now + std::min<Duration>(kFirstPause * (1 << (failures_ - 1)), kLongestPause);
+      backoff_.Failed(now);
       LogDecision(step.row, absl::StrCat("failed, will retry: ", done.message()));
     }
   }

@@ -25,11 +25,6 @@ std::string MakeSelf(absl::string_view node) {
                       at == absl::string_view::npos ? absl::string_view("localhost") : node.substr(at + 1));
 }
 
-void ReconnectDelay::Failed(MonoTime now) {
-  next_ = now + pause_;
-  pause_ = std::min<Duration>(2 * pause_, std::chrono::seconds(5));
-}
-
 Client::Client(ClientOptions options) : options_(std::move(options)) {}
 
 absl::Status Client::Connect(Duration deadline) {

@@ -5,8 +5,8 @@
 //   MAINSTAY_RETURN_IF_ERROR(client.Connect(3s));
 //   MAINSTAY_ASSIGN_OR_RETURN(Term alarms, client.Call("rabbit_alarm", "get_alarms", {}, 3s));
 //
-// A connection error closes the client; the caller reconnects with ReconnectDelay. KeepAlive must run at least every
-// 15 s between calls, because a node drops a peer that ignores its ticks for 60 s.
+// A connection error closes the client; the caller reconnects with kReconnectBackoff. KeepAlive must run at
+// least every 15 s between calls, because a node drops a peer that ignores its ticks for 60 s.
 //
 // A call blocks up to its deadline and 10 ms, never longer, whatever the node does. Errors name the node, the
 // call and what to do. What they say about the call:
@@ -27,6 +27,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "lib/base/backoff.h"
 #include "lib/base/time.h"
 #include "lib/rabbitmq/erlang/epmd.h"
 #include "lib/rabbitmq/erlang/link.h"
@@ -77,18 +78,8 @@ class Client : public Caller {
   std::unique_ptr<Link> link_;
 };
 
-// How long to wait before the next attempt to connect: 0.1 s at first, doubling up to 5 s.
-class ReconnectDelay {
- public:
-  void Failed(MonoTime now);
-  void Succeeded() { *this = ReconnectDelay(); }
-  bool Due(MonoTime now) const { return now >= next_; }
-  MonoTime next() const { return next_; }
-
- private:
-  Duration pause_ = std::chrono::milliseconds(100);
-  MonoTime next_;
-};
+// Between attempts to connect.
+inline constexpr Backoff kReconnectBackoff(std::chrono::milliseconds(100), std::chrono::seconds(5));
 
 }  // namespace mainstay::erlang
 

@@ -12,7 +12,7 @@ absl::Status Session::EnsureConnected(Duration deadline) {
   if (!backoff_.Due(BootClock().Now())) return last_;
   last_ = client_.Connect(deadline);
   if (last_.ok()) {
-    backoff_.Succeeded();
+    backoff_.Reset();
   } else {
     backoff_.Failed(BootClock().Now());
   }

@@ -26,7 +26,7 @@ class Session : public Caller {
   absl::Status EnsureConnected(Duration deadline);
 
   Client client_;
-  ReconnectDelay backoff_;
+  Backoff backoff_ = kReconnectBackoff;
   absl::Status last_;  // why the last attempt to connect failed
 };
 

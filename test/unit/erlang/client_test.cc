@@ -338,19 +338,5 @@ TEST(ErlangSession, PausesAfterWhatFailed) {
   EXPECT_EQ(second, first);  // at once: nothing was tried
 }
 
-TEST(ReconnectDelay, GrowsToFiveSeconds) {
-  ReconnectDelay b;
-  MonoTime now = MonoTime::FromNanos(0);
-  EXPECT_TRUE(b.Due(now));
-  b.Failed(now);
-  EXPECT_FALSE(b.Due(now + 99ms));
-  EXPECT_TRUE(b.Due(now + 100ms));
-  for (int i = 0; i < 10; ++i) b.Failed(now);
-  EXPECT_FALSE(b.Due(now + 4999ms));
-  EXPECT_TRUE(b.Due(now + 5s));
-  b.Succeeded();
-  EXPECT_TRUE(b.Due(now));
-}
-
 }  // namespace
 }  // namespace mainstay::erlang

@@ -4,12 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/net/backoff.h"
-
 namespace mainstay::net {
 namespace {
-
-using namespace std::chrono_literals;
 
 TEST(ParseUrl, TakesThemApart) {
   const auto url = ParseUrl("S3://bucket/a%20b/c?endpoint=https%3A%2F%2F[::1]:9000&region=eu");
@@ -35,17 +31,6 @@ TEST(ParseUrl, RefusesWhatIsNone) {
     EXPECT_TRUE(absl::IsInvalidArgument(ParseUrl(text).status())) << text;
   }
   EXPECT_FALSE(ParseUrl("http://h/" + std::string(3000, 'x')).ok());
-}
-
-TEST(Backoff, DoublesUpToItsMost) {
-  Backoff backoff(100ms, 1s);
-  for (const Duration due : {100ms, 200ms, 400ms, 800ms, 1000ms, 1000ms}) {
-    const Duration pause = backoff.Next();
-    EXPECT_GE(pause, due / 2);
-    EXPECT_LE(pause, due);
-  }
-  backoff.Reset();
-  EXPECT_LE(backoff.Next(), 100ms);
 }
 
 }  // namespace
