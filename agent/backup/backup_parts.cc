@@ -51,13 +51,12 @@ void BackupParts::Reconfigure() {
   Start();
 }
 
-bool BackupParts::Stop(bool last_upload) {
-  constexpr Duration kTimeout = std::chrono::seconds(1);
-  bool all = jobs_.Stop(kTimeout);
-  all = dumps_.Stop(kTimeout) && all;
-  all = schedule_.Stop(kTimeout) && all;
-  if (last_upload && started_) archive_.StoreRest(kLastUploadTimeout);
-  return archive_.Stop(kTimeout) && all;
+bool BackupParts::Stop(Duration timeout) {
+  bool all = jobs_.Stop(timeout);
+  all = dumps_.Stop(timeout) && all;
+  all = schedule_.Stop(timeout) && all;
+  if (last_upload_ && started_) archive_.StoreRest(kLastUploadTimeout);
+  return archive_.Stop(timeout) && all;
 }
 
 }  // namespace mainstay::agent

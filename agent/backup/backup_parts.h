@@ -4,7 +4,7 @@
 //   BackupParts backups(&config, tls, driver, api);
 //   backups.Start();
 //   backups.Reconfigure();
-//   backups.Stop(true);
+//   backups.Stop(seconds(1));
 //
 // Thread rules: the loop.
 #ifndef MAINSTAY_AGENT_BACKUP_BACKUP_PARTS_H_
@@ -19,20 +19,21 @@
 #include "agent/config/config.h"
 #include "agent/driver/agent_api.h"
 #include "agent/driver/driver.h"
+#include "agent/runtime/base/part.h"
 
 namespace mainstay::agent {
 
-class BackupParts {
+class BackupParts : public Part {
  public:
   // `config` is the one in force, and outlives this.
   BackupParts(const Config* config, std::shared_ptr<rpc::TlsFiles> tls, Driver* driver, AgentApi* api);
 
-  void Start();        // what the configuration needs and does not run yet
-  void Reconfigure();  // after a reload
-  void Leave() { archive_.Hurry(); }
-  // `last_upload`: first store the rest of the WAL; nothing may be changing the data directory.
-  // False: a thread did not end in time and was left behind.
-  bool Stop(bool last_upload);
+  void Start() override;  // what the configuration needs and does not run yet
+  void Reconfigure();     // after a reload
+  void Leave() override { archive_.Hurry(); }
+  // Stop then first stores the rest of the WAL; nothing may be changing the data directory.
+  void AllowLastUpload() { last_upload_ = true; }
+  bool Stop(Duration timeout) override;
 
  private:
   const Config* const config_;
@@ -41,7 +42,7 @@ class BackupParts {
   BackupSchedule schedule_;
   DumpSchedule dumps_;
   BackupJobs jobs_;
-  bool started_ = false, dumps_started_ = false;
+  bool started_ = false, dumps_started_ = false, last_upload_ = false;
 };
 
 }  // namespace mainstay::agent

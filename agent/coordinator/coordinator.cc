@@ -18,9 +18,8 @@
 #include "agent/coordinator/pod_finder.h"
 #include "agent/page/page.h"
 #include "agent/runtime/base/asio_loop.h"
+#include "agent/runtime/base/process.h"
 #include "agent/runtime/base/worker.h"
-#include "agent/sidecar/process.h"
-#include "agent/sidecar/sidecar.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/http/server.h"
@@ -361,9 +360,8 @@ void RaiseFileLimit() {
 }  // namespace
 
 int RunCoordinator(const CoordinatorSettings& settings, const ConfigSource& source) {
-  Harden();
+  SetUpDaemon(settings.log);
   RaiseFileLimit();
-  SetLogOptions(settings.log);
   Coordinator coordinator(settings, source);
   if (const absl::Status built = coordinator.Build(); !built.ok()) {
     Log(LogLevel::kError, "coordinator", "cannot start", {{"error", built}});

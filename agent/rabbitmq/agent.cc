@@ -1,8 +1,7 @@
 #include "agent/rabbitmq/agent.h"
 
-#include <csignal>
+#include <initializer_list>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -10,7 +9,6 @@
 #include "absl/strings/str_join.h"
 #include "agent/config/accepted.h"
 #include "agent/config/config_warnings.h"
-#include "agent/config/watch.h"
 #include "agent/http/api_servers.h"
 #include "agent/rabbitmq/clustered_node.h"
 #include "agent/rabbitmq/definitions_loader.h"
@@ -22,21 +20,12 @@
 #include "agent/rabbitmq/node/view.h"
 #include "agent/rabbitmq/pod.h"
 #include "agent/rabbitmq/settings_validator.h"
-#include "agent/runtime/base/asio_loop.h"
-#include "agent/runtime/base/memory_trim.h"
+#include "agent/runtime/agent.h"
 #include "agent/runtime/base/setting_origin.h"
-#include "agent/runtime/base/worker.h"
 #include "agent/runtime/fence_keeper.h"
 #include "agent/runtime/kube.h"
-#include "agent/runtime/outputs.h"
-#include "agent/sidecar/process.h"
-#include "agent/sidecar/reload.h"
-#include "agent/sidecar/resource_watch.h"
-#include "agent/sidecar/shutdown.h"
 #include "lib/audit/rabbit_log.h"
 #include "lib/base/file.h"
-#include "lib/base/log.h"
-#include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/kube/config.h"
 #include "lib/rabbitmq/metrics/detail_pages.h"
@@ -49,7 +38,6 @@
 namespace mainstay::agent {
 namespace {
 
-using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Duration kShowEvery = seconds(10);  // refreshes ages in an otherwise unchanged status
@@ -60,41 +48,33 @@ rabbitmq::Settings SettingsOf(const Config& config) {
   return {config.rabbitmq.parameters, config.rabbitmq.plugins};
 }
 
-// Owns all parts of the agent. Members are destroyed in reverse order, so callers are declared after callees.
-class RabbitAgent {
+// It is a part itself: the broker's node. Members are destroyed in reverse order, so callers are declared last.
+class RabbitAgent final : public Agent, private Part {
  public:
-  explicit RabbitAgent(const SidecarOptions& options)
-      : options_(options),
-        config_(options.config),
-        config_watch_(WatchedFiles(options.source, options.config)),
-        nonce_(RandomHex(4)),
-        refused_(options.refused),
-        origins_(options.origins) {}
-
-  absl::Status Build();
-  absl::Status BuildMaintenance(const std::shared_ptr<rpc::TlsFiles>& tls);
-  int Run();
+  RabbitAgent(const LoadedConfig& loaded, const ConfigSource& source)
+      : Agent(loaded, source, [] { return std::make_unique<audit::RabbitLogParser>(); }) {}
 
  private:
+  absl::Status Build() override;
+  AgentJournal& journal() override { return *journal_; }
+  std::string Subject() const override { return "broker " + config_.rabbitmq.node; }
+  void RequestReload(const std::string& /*cause*/, const std::string& /*actor*/) override { Reload(); }
+  void OnReload(const ConfigChange* change) override;
+  void CheckResources() override;
+  void Shutdown() override;
+
+  void Start() override;
+  void Configure(const Config& config) override;
+  bool Stop(Duration timeout) override { return node_->End(timeout); }
+
+  void BuildNode();
+  absl::Status BuildMaintenance();
   ApiExtras Extras();
-  void OnSignal(int signal);
   void Changed();
   void Show();
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done);
-  std::string Reload();
-  int Finish();
-
   void StartFailed(int times, const std::string& why);
-  void CheckResources();
 
-  const SidecarOptions options_;
-  Config config_;
-  ConfigWatch config_watch_;
-  AsioLoop loop_;
-  const std::string nonce_;
-  std::string refused_;                         // why the configuration file was rejected; "": it is active
-  std::map<std::string, std::string> origins_;  // where each setting was read
-  std::unique_ptr<Outputs> outputs_;
   std::unique_ptr<AgentJournal> journal_;
   std::unique_ptr<FenceKeeper> shim_;
   std::unique_ptr<Node> node_;
@@ -103,23 +83,16 @@ class RabbitAgent {
   std::unique_ptr<DefinitionsLoader> loader_;
   std::shared_ptr<rabbitmq::SettingsGuard> settings_;
   std::unique_ptr<SettingsValidator> validator_;
-  std::shared_ptr<rpc::TlsFiles> tls_;       // null: without TLS
-  ThreadWorker volume_worker_{"volume", 4};  // also posts Kubernetes Events
-  std::vector<std::string> dangers_;
   std::vector<std::string> not_reloaded_;  // changed settings that need a new agent
-  DiskSpace room_;
   std::unique_ptr<RabbitmqApi> api_;
   std::unique_ptr<BrokerForwarder> forwarder_;
-  std::unique_ptr<ApiServers> api_servers_;
   std::string shown_key_;
   MonoTime shown_at_, started_at_;
   std::string home_;  // HomeOf
-  bool ending_ = false;
-  int code_ = kExitStopped;
 };
 
 // Without other members there is nothing to agree on, and no lock is needed.
-absl::Status RabbitAgent::BuildMaintenance(const std::shared_ptr<rpc::TlsFiles>& tls) {
+absl::Status RabbitAgent::BuildMaintenance() {
   if (config_.members.empty()) {
     maintenance_ = std::make_unique<StandaloneNode>(&loop_);
     return absl::OkStatus();
@@ -130,7 +103,7 @@ absl::Status RabbitAgent::BuildMaintenance(const std::shared_ptr<rpc::TlsFiles>&
   MAINSTAY_ASSIGN_OR_RETURN(parts.stores, BuildMaintenanceStores(config_));
   home_ = HomeOf(config_, parts.stores.kube.get());
   parts.peers =
-      std::make_unique<PeerFacts>(config_.cluster, home_, config_.name, ConfiguredPeers(config_), tls);
+      std::make_unique<PeerFacts>(config_.cluster, home_, config_.name, ConfiguredPeers(config_), tls_);
   parts.decided = [this](const std::string& row, const std::string& sentence) {
     journal_->Note(row, sentence, 0);
   };
@@ -138,15 +111,7 @@ absl::Status RabbitAgent::BuildMaintenance(const std::shared_ptr<rpc::TlsFiles>&
   return absl::OkStatus();
 }
 
-absl::Status RabbitAgent::Build() {
-  if (const auto pod = kube::LoadConfig(""); pod.ok())
-    MAINSTAY_RETURN_IF_ERROR(CheckNodeIsOfPod(config_.rabbitmq.node, pod->ns));
-  loop_.HandleSignals([this](int signal) { OnSignal(signal); });
-  started_at_ = loop_.Now();
-  outputs_ =
-      std::make_unique<Outputs>(config_, nonce_, [] { return std::make_unique<audit::RabbitLogParser>(); });
-  journal_ = std::make_unique<AgentJournal>(outputs_->audit());
-  shim_ = std::make_unique<FenceKeeper>(&loop_, config_.shim_socket);
+void RabbitAgent::BuildNode() {
   settings_ = std::make_shared<rabbitmq::SettingsGuard>(config_.rabbitmq.data_dir + ".settings.json",
                                                         SettingsOf(config_));
   Node::Parts parts;
@@ -162,10 +127,18 @@ absl::Status RabbitAgent::Build() {
   parts.changed = [this] { Changed(); };
   parts.ending = [this] { maintenance_->OnEnding([this] { shim_->Shutdown(); }); };
   node_ = std::make_unique<Node>(config_, parts);
+}
+
+absl::Status RabbitAgent::Build() {
+  if (const auto pod = kube::LoadConfig(""); pod.ok())
+    MAINSTAY_RETURN_IF_ERROR(CheckNodeIsOfPod(config_.rabbitmq.node, pod->ns));
+  started_at_ = loop_.Now();
+  journal_ = std::make_unique<AgentJournal>(outputs_->audit());
+  shim_ = std::make_unique<FenceKeeper>(&loop_, config_.shim_socket);
+  BuildNode();
   validator_ = std::make_unique<SettingsValidator>(config_, &loop_, settings_, [this] { Show(); });
-  MAINSTAY_ASSIGN_OR_RETURN(const std::shared_ptr<rpc::TlsFiles> tls, OpenTls(config_));
-  tls_ = tls;
-  MAINSTAY_RETURN_IF_ERROR(BuildMaintenance(tls));
+  MAINSTAY_ASSIGN_OR_RETURN(tls_, OpenTls(config_));
+  MAINSTAY_RETURN_IF_ERROR(BuildMaintenance());
   definitions_manager_ = std::make_unique<DefinitionsManager>(
       config_, DefinitionsManager::Parts{&loop_, outputs_->audit(), node_.get(),
                                          [this] { return maintenance_->Leads(); }, [this] { Show(); }});
@@ -182,10 +155,12 @@ absl::Status RabbitAgent::Build() {
       },
       [this] { return maintenance_->Facts(); });
   forwarder_ = std::make_unique<BrokerForwarder>(config_, outputs_->database_log());
-  MAINSTAY_ASSIGN_OR_RETURN(
-      api_servers_, ApiServers::Start(loop_.io(), config_, api_.get(), nullptr, outputs_->audit(), tls,
-                                      forwarder_->scraper(), Extras()));
-  return absl::OkStatus();
+
+  for (Part* part : std::initializer_list<Part*>{forwarder_.get(), shim_.get(), this, maintenance_.get(),
+                                                 volume_worker_.get(), validator_.get(), loader_.get(),
+                                                 definitions_manager_.get()})
+    parts_.Add(part);
+  return OpenServers(api_.get(), nullptr, forwarder_->scraper(), Extras());
 }
 
 ApiExtras RabbitAgent::Extras() {
@@ -193,8 +168,6 @@ ApiExtras RabbitAgent::Extras() {
   extras.scrape_patience = rabbitmq::Relay::kPatience;
   extras.largest_answer = kLargestPage;
   extras.home = home_;
-  extras.source = options_.source;
-  extras.environment = options_.environment;
   extras.families = [this](const rpc::StatusView&, MonoTime, metrics::Writer& w) {
     node_->WriteMetrics(w);
     forwarder_->WriteMetrics(w);
@@ -209,24 +182,16 @@ ApiExtras RabbitAgent::Extras() {
   return extras;
 }
 
-int RabbitAgent::Run() {
-  journal_->Lifecycle("agent.start", audit::Stage::kCompleted,
-                      "agent of " + config_.name + " in cluster " + config_.cluster + ": gRPC " +
-                          api_servers_->grpc_address() + ", HTTP " + api_servers_->http_address() +
-                          ", broker " + config_.rabbitmq.node);
-  outputs_->Start();
-  forwarder_->Start();
+void RabbitAgent::Start() {
   maintenance_->Begin(node_.get());
   loader_->Begin();
   node_->Begin();
   shim_->Connect(node_.get(), [](uint64_t) {});
-  api_servers_->SetServing(true);
-  KeepMemorySmall(&loop_);
-  if (refused_.empty()) SaveAcceptedConfig(options_.source, config_, options_.environment);
-  WatchConfigFiles(&loop_, &config_watch_, [this] { Reload(); });
-  CheckResources();
-  loop_.Run();
-  return Finish();
+}
+
+void RabbitAgent::Shutdown() {
+  BeginShutdown("agent shutting down; the broker keeps running");
+  Exit(kExitStopped);
 }
 
 // ---- status ----
@@ -258,10 +223,10 @@ void RabbitAgent::Show() {
     view.warnings.push_back(WithSettingOrigin(problem, origins_) + ".");
   for (const std::string& doubt : ConfigWarnings(config_))
     view.warnings.push_back(WithSettingOrigin(doubt, origins_));
-  view.warnings.insert(view.warnings.end(), dangers_.begin(), dangers_.end());
+  view.warnings.insert(view.warnings.end(), resource_warnings_.begin(), resource_warnings_.end());
   view.database.pending_restart = node_->PendingSettings();
-  view.disk_total = room_.total;
-  view.disk_free = room_.free;
+  view.disk_total = disk_.total;
+  view.disk_free = disk_.free;
   view.decisions.assign(journal_->decisions().begin(), journal_->decisions().end());
   if (!refused_.empty()) view.warnings.push_back(RefusedWarning(refused_));
   if (!not_reloaded_.empty())
@@ -281,21 +246,16 @@ void RabbitAgent::StartFailed(int times, const std::string& why) {
   journal_->Note("start_failed", sentence, 0);
   // Post an Event for failure 1, 2, 4, 8, ...
   if ((times & (times - 1)) == 0)
-    volume_worker_.Run([config = config_, sentence] { PostPodEvent(config, "OperationFailed", sentence); });
+    volume_worker_->Run([config = config_, sentence] { PostPodEvent(config, "OperationFailed", sentence); });
 }
 
 void RabbitAgent::CheckResources() {
   const auto file = config_.rabbitmq.parameters.find("ssl_options.certfile");
   const std::string certificate = file == config_.rabbitmq.parameters.end() ? "" : file->second;
-  agent::CheckResources(&loop_, &volume_worker_,
-                        {config_.rabbitmq.data_dir, tls_,
-                         // Only if the agent can read the broker's file.
-                         [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }},
-                        [this](std::vector<std::string> dangers, const DiskSpace& room) {
-                          room_ = room;
-                          dangers_ = std::move(dangers);
-                        });
-  loop_.At(loop_.Now() + kResourceCheckInterval, [this] { CheckResources(); });
+  // Only if the agent can read the broker's file.
+  MeasureResources(
+      config_.rabbitmq.data_dir,
+      [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }, nullptr);
 }
 
 // ---- admin requests ----
@@ -314,71 +274,22 @@ void RabbitAgent::Submit(const rpc::AdminCommand& command, std::function<void(rp
         problem.empty() ? "the configuration is in force" : problem});
 }
 
-std::string RabbitAgent::Reload() {
-  const absl::StatusOr<Reloaded> next = ReloadConfig(options_, &config_, api_servers_.get(), &config_watch_);
-  if (!next.ok()) {
-    refused_ = std::string(next.status().message());
-    journal_->ConfigReloaded(refused_, false);
-    return refused_;
-  }
-  refused_.clear();
+void RabbitAgent::Configure(const Config& config) {
+  node_->Configure(config);
+  settings_->Configure(SettingsOf(config));
+}
+
+void RabbitAgent::OnReload(const ConfigChange* change) {
+  if (change == nullptr) return;
   not_reloaded_.clear();
-  for (const ConfigChange::Item& item : next->change.items)
+  for (const ConfigChange::Item& item : change->items)
     if (!item.reloadable) not_reloaded_.push_back(item.path);
-  outputs_->Configure(config_);
-  forwarder_->Configure(config_);
-  node_->Configure(config_);
-  settings_->Configure(SettingsOf(config_));
-  origins_ = next->loaded.origin;
-  LogWarnings(next->loaded);
-  maintenance_->Configure(config_);
-  journal_->ConfigReloaded(next->change.ToString(), true);
-  SaveAcceptedConfig(options_.source, config_, options_.environment);
-  return "";
-}
-
-// ---- signals and the end ----
-
-void RabbitAgent::OnSignal(int signal) {
-  if (signal == SIGHUP) {
-    Reload();
-    return;
-  }
-  if (ending_) code_ = kExitForced;
-  if (!ending_) {
-    journal_->Lifecycle("agent.stop", audit::Stage::kStarted,
-                        "agent shutting down; the broker keeps running");
-    if (api_servers_ != nullptr) api_servers_->SetServing(false);
-  }
-  ending_ = true;
-  loop_.Stop();
-}
-
-int RabbitAgent::Finish() {
-  api_servers_.reset();  // no more calls from outside
-  bool all = definitions_manager_->End(seconds(1));
-  all = loader_->End(seconds(1)) && all;
-  all = validator_->End(seconds(1)) && all;
-  all = volume_worker_.Stop(seconds(1)) && all;
-  all = maintenance_->End(seconds(1)) && all;
-  all = node_->End(seconds(1)) && all;
-  all = shim_->Stop(seconds(1)) && all;
-  all = forwarder_->Stop(seconds(1)) && all;
-  return FinishShutdown(journal_.get(), outputs_.get(), code_, all);
 }
 
 }  // namespace
 
-int RunRabbitAgent(const SidecarOptions& options) {
-  Harden();
-  SetLog(options.config);
-  RabbitAgent agent(options);
-  const absl::Status built = agent.Build();
-  if (!built.ok()) {
-    Log(mainstay::LogLevel::kError, "agent", "cannot start", {{"error", built}});
-    return kExitCannotStart;
-  }
-  return agent.Run();
+int RunRabbitAgent(const LoadedConfig& loaded, const ConfigSource& source) {
+  return RabbitAgent(loaded, source).Run();
 }
 
 }  // namespace mainstay::agent

@@ -1,19 +1,15 @@
-// The main function of the RabbitMQ agent, which starts and monitors one broker, reports its state and
-// reloads the configuration. There is no primary and no fencing: a broker keeps running when its agent loses
-// the lock or dies.
-//
-//   return RunRabbitAgent({.config = loaded.config, .source = source, .environment = environ});
-//
-// Signals, exit codes and thread rules: as RunSidecar (agent/sidecar/sidecar.h). The broker keeps running
-// when the agent exits.
+// The agent of RabbitMQ, on the runtime of agent/runtime/agent.h. It starts and monitors one broker and reports
+// its state. There is no primary and no fencing: a broker keeps running when its agent loses the lock, exits
+// or dies.
 #ifndef MAINSTAY_AGENT_RABBITMQ_AGENT_H_
 #define MAINSTAY_AGENT_RABBITMQ_AGENT_H_
 
-#include "agent/sidecar/sidecar.h"
+#include "agent/config/config.h"
 
 namespace mainstay::agent {
 
-int RunRabbitAgent(const SidecarOptions& options);
+// Arguments, thread rules and result: as for Agent and its Run.
+int RunRabbitAgent(const LoadedConfig& loaded, const ConfigSource& source);
 
 }  // namespace mainstay::agent
 

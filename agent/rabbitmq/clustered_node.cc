@@ -325,7 +325,7 @@ void ClusteredNode::WriteMetrics(metrics::Writer& w) {
   w.Sample(maintainer_ == nullptr || !s.trouble.empty() ? 1 : 0);
 }
 
-bool ClusteredNode::End(Duration patience) {
+bool ClusteredNode::Stop(Duration patience) {
   if (broker_ != nullptr) broker_->Close();
   const std::shared_ptr<rabbitmq::cluster::Maintainer> ends = std::exchange(maintainer_, nullptr);
   if (ends == nullptr) return true;

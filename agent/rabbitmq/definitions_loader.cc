@@ -177,7 +177,7 @@ std::vector<std::string> DefinitionsLoader::Warnings() const {
   return out;
 }
 
-bool DefinitionsLoader::End(Duration patience) {
+bool DefinitionsLoader::Stop(Duration patience) {
   ended_ = true;
   return worker_ == nullptr || worker_->Stop(patience);
 }

@@ -15,13 +15,14 @@
 #include "agent/config/config.h"
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/part.h"
 #include "agent/runtime/base/worker.h"
 #include "lib/audit/audit.h"
 #include "lib/rabbitmq/definitions/loading.h"
 
 namespace mainstay::agent {
 
-class DefinitionsLoader {
+class DefinitionsLoader : public Part {
  public:
   struct Parts {
     Loop* loop = nullptr;
@@ -38,8 +39,7 @@ class DefinitionsLoader {
   void OnNode();
   // One warning per rejected definition, and one if the import failed, is unverified, or its file has changed.
   std::vector<std::string> Warnings() const;
-  // False: a thread was left behind.
-  bool End(Duration patience);
+  bool Stop(Duration patience) override;
 
  private:
   struct Result {

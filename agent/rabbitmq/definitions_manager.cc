@@ -360,7 +360,7 @@ void DefinitionsManager::WriteMetrics(metrics::Writer& w) const {
   if (leads && flags_off_) w.Sample(static_cast<double>(flags_off_->size()));
 }
 
-bool DefinitionsManager::End(Duration patience) {
+bool DefinitionsManager::Stop(Duration patience) {
   ended_ = true;
   return worker_ == nullptr || worker_->Stop(patience);
 }

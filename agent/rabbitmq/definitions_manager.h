@@ -17,6 +17,7 @@
 #include "agent/config/config.h"
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/part.h"
 #include "agent/runtime/base/worker.h"
 #include "lib/audit/audit.h"
 #include "lib/metrics/metrics.h"
@@ -24,7 +25,7 @@
 
 namespace mainstay::agent {
 
-class DefinitionsManager {
+class DefinitionsManager : public Part {
  public:
   struct Parts {
     Loop* loop = nullptr;
@@ -34,7 +35,7 @@ class DefinitionsManager {
     std::function<void()> changed;  // the status has changed
   };
   DefinitionsManager(const Config& config, Parts parts);
-  ~DefinitionsManager();
+  ~DefinitionsManager() override;
 
   // Call after each poll of the node; starts any work that is due.
   void OnNode();
@@ -43,8 +44,7 @@ class DefinitionsManager {
   // What fails or differs, for `mainstay status --check=all`.
   std::vector<std::string> Risks() const;
   void WriteMetrics(metrics::Writer& w) const;
-  // False: a thread was left behind.
-  bool End(Duration patience);
+  bool Stop(Duration patience) override;
 
  private:
   using Done = std::function<void(rpc::AdminAnswer)>;

@@ -12,19 +12,19 @@
 #include "agent/rabbitmq/access_watch.h"
 #include "agent/rabbitmq/event_watch.h"
 #include "agent/rabbitmq/output_warnings.h"
+#include "agent/runtime/base/part.h"
 #include "lib/rabbitmq/metrics/detail_pages.h"
 
 namespace mainstay::agent {
 
-class BrokerForwarder {
+class BrokerForwarder final : public Part {
  public:
   // `log`: where events and requests go; null: nowhere.
   BrokerForwarder(const Config& config, audit::Log* log);
 
-  void Start();
-  void Configure(const Config& config);
-  // False: a thread did not end in time and was left behind.
-  bool Stop(Duration timeout);
+  void Start() override;
+  void Configure(const Config& config) override;
+  bool Stop(Duration timeout) override;
 
   std::vector<std::string> Warnings(const NodeView& node) const;
   void WriteMetrics(metrics::Writer& w) const;

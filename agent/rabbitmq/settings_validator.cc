@@ -48,7 +48,7 @@ void SettingsValidator::OnNode(const NodeView& view) {
   });
 }
 
-bool SettingsValidator::End(Duration patience) {
+bool SettingsValidator::Stop(Duration patience) {
   ended_ = true;
   return worker_ == nullptr || worker_->Stop(patience);
 }

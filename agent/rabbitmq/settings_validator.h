@@ -11,20 +11,20 @@
 #include "agent/config/config.h"
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/part.h"
 #include "agent/runtime/base/worker.h"
 #include "lib/rabbitmq/conf/settings_guard.h"
 
 namespace mainstay::agent {
 
-class SettingsValidator {
+class SettingsValidator : public Part {
  public:
   // `changed` is called when the status has changed.
   SettingsValidator(const Config& config, Loop* loop, std::shared_ptr<rabbitmq::SettingsGuard> guard,
                     std::function<void()> changed);
 
   void OnNode(const NodeView& view);
-  // False: a thread was left behind.
-  bool End(Duration patience);
+  bool Stop(Duration patience) override;
 
  private:
   const RabbitmqConfig config_;

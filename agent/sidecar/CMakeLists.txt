@@ -1,6 +1,6 @@
 # The agent as a program: the driver with real engines, locks, API servers and backups.
 if(MAINSTAY_RPC)
-  mainstay_library(NAME sidecar SOURCES assemble.cc resource_watch.cc metrics.cc process.cc redis_watch.cc reload.cc sentinel_listener.cc shutdown.cc sidecar.cc copy_guard.cc
+  mainstay_library(NAME sidecar SOURCES assemble.cc metrics.cc redis_watch.cc sentinel_listener.cc sidecar.cc copy_guard.cc
     DEPS mainstay::runtime mainstay::driver mainstay::agent_config mainstay::lease_kube
     PRIVATE_DEPS mainstay::agent_backup mainstay::kube mainstay::agent_http mainstay::engine_postgres mainstay::engine_redis mainstay::engine_fake mainstay::sentinel mainstay::shim mainstay::rpc)
   target_compile_definitions(mainstay_sidecar PRIVATE MAINSTAY_VERSION="${PROJECT_VERSION}")

@@ -80,8 +80,9 @@ std::vector<std::string> DatabaseMetrics::WithWarnings(std::vector<std::string> 
   return others;
 }
 
-std::vector<std::string> DatabaseMetrics::FailingQueries() const {
-  return postgres_ == nullptr ? std::vector<std::string>() : postgres_->Warnings();
+void DatabaseMetrics::AddWarnings(std::vector<std::string>* warnings) const {
+  if (postgres_ == nullptr) return;
+  for (const std::string& query : postgres_->Warnings()) warnings->push_back(query);
 }
 
 }  // namespace mainstay::agent

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "agent/config/config.h"
+#include "agent/runtime/base/part.h"
 #include "lib/metrics/scraper.h"
 
 namespace mainstay::engine::postgres {
@@ -24,18 +25,18 @@ class RedisMetrics;
 
 namespace mainstay::agent {
 
-class DatabaseMetrics {
+class DatabaseMetrics final : public Part {
  public:
   explicit DatabaseMetrics(const Config& config);
-  ~DatabaseMetrics();
+  ~DatabaseMetrics() override;
 
   // Invalid custom queries are left out; each error is logged, and shown on /metrics and in the status.
-  void Configure(const Config& config);
+  void Configure(const Config& config) override;
   std::vector<std::string> WithWarnings(std::vector<std::string> others) const;  // appends those errors
-  std::vector<std::string> FailingQueries() const;  // valid ones that the server keeps refusing
+  void AddWarnings(
+      std::vector<std::string>* warnings) const override;  // valid queries that the server keeps refusing
   metrics::Scraper* scraper() const { return scraper_.get(); }
-  // False: its thread was left behind.
-  bool Stop(Duration patience) const { return scraper_ == nullptr || scraper_->Stop(patience); }
+  bool Stop(Duration patience) override { return scraper_ == nullptr || scraper_->Stop(patience); }
 
  private:
   std::shared_ptr<engine::postgres::PostgresMetrics> postgres_;  // one of them, or none

@@ -118,10 +118,10 @@ std::string SentinelWarning(const SentinelLoad& load) {
                       "redis.sentinel_max_clients (", load.configured, "), and restart the agent.");
 }
 
-absl::StatusOr<std::unique_ptr<SentinelListener>> SentinelListener::Start(boost::asio::io_context& io,
-                                                                          Loop* loop, const Config& config,
-                                                                          rpc::AgentInterface* api,
-                                                                          std::function<void()> on_warning) {
+absl::StatusOr<std::unique_ptr<SentinelListener>> SentinelListener::Open(boost::asio::io_context& io,
+                                                                         Loop* loop, const Config& config,
+                                                                         rpc::AgentInterface* api,
+                                                                         std::function<void()> on_warning) {
   const RedisConfig& r = config.redis;
   if (config.engine != EngineKind::kRedis || r.sentinel_listen.empty()) return nullptr;
   sentinel::Server::Options options;
@@ -148,10 +148,18 @@ absl::StatusOr<std::unique_ptr<SentinelListener>> SentinelListener::Start(boost:
 SentinelListener::SentinelListener(Loop* loop, rpc::AgentInterface* api, Duration suspicion, uint16_t number)
     : loop_(loop), api_(api), suspicion_(suspicion), number_(number) {}
 
-SentinelListener::~SentinelListener() {
+SentinelListener::~SentinelListener() { Stop(Duration::zero()); }
+
+bool SentinelListener::Stop(Duration /*timeout*/) {
+  if (!std::exchange(*alive_, false)) return true;
   api_->Unsubscribe(subscription_);
   loop_->Cancel(timer_);
-  *alive_ = false;
+  server_.reset();
+  return true;
+}
+
+void SentinelListener::AddWarnings(std::vector<std::string>* warnings) const {
+  if (!warning_.empty()) warnings->push_back(warning_);
 }
 
 void SentinelListener::Configure(const Config& config) {

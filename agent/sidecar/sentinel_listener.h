@@ -1,7 +1,7 @@
 // Serves the Redis Sentinel protocol (lib/sentinel) from this agent's status, so that Sentinel clients can
 // discover the primary.
 //
-//   auto sentinel = SentinelListener::Start(io, &loop, config, &api, on_warning);  // null: none is configured
+//   auto sentinel = SentinelListener::Open(io, &loop, config, &api, on_warning);  // null: none is configured
 //
 // It names a primary only while that is certain: this member's own lease is valid, or the primary reported a
 // valid lease within election.suspicion. Otherwise clients get no address and ask again.
@@ -16,10 +16,12 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
 #include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/part.h"
 #include "lib/rpc/api/agent_interface.h"
 #include "lib/sentinel/server.h"
 #include "lib/sentinel/text/view.h"
@@ -44,16 +46,18 @@ struct SentinelLoad {
 // "": there is room.
 std::string SentinelWarning(const SentinelLoad& load);
 
-class SentinelListener {
+class SentinelListener final : public Part {
  public:
-  static absl::StatusOr<std::unique_ptr<SentinelListener>> Start(boost::asio::io_context& io, Loop* loop,
-                                                                 const Config& config,
-                                                                 rpc::AgentInterface* api,
-                                                                 std::function<void()> on_warning);
-  ~SentinelListener();
+  static absl::StatusOr<std::unique_ptr<SentinelListener>> Open(boost::asio::io_context& io, Loop* loop,
+                                                                const Config& config,
+                                                                rpc::AgentInterface* api,
+                                                                std::function<void()> on_warning);
+  ~SentinelListener() override;
 
-  void Configure(const Config& config);                    // a reload may change tls-port
-  const std::string& warning() const { return warning_; }  // `on_warning` is called when it has changed
+  void Configure(const Config& config) override;  // a reload may change tls-port
+  // `on_warning` is called when it has changed.
+  void AddWarnings(std::vector<std::string>* warnings) const override;
+  bool Stop(Duration timeout) override;  // closes the port
 
  private:
   SentinelListener(Loop* loop, rpc::AgentInterface* api, Duration suspicion, uint16_t number);

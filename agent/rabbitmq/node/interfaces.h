@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
+#include "agent/runtime/base/part.h"
 #include "lib/base/time.h"
 #include "lib/metrics/metrics.h"
 #include "lib/rabbitmq/conf/conf.h"
@@ -62,12 +63,9 @@ class NodeControl {
 };
 
 // Cluster maintenance as the agent sees it. All calls run on the loop.
-class Maintenance {
+class Maintenance : public Part {
  public:
-  virtual ~Maintenance() = default;
   virtual void Begin(NodeControl* node) = 0;
-  // Applies the reloadable settings after a configuration reload.
-  virtual void Configure(const Config& config) = 0;
   // After each poll of the node, and at once after a start or an end of its process.
   virtual void OnNode(const NodeView& view) = 0;
   // The container is terminating: calls `may_stop` once, when the broker may stop.
@@ -83,8 +81,6 @@ class Maintenance {
     return absl::UnavailableError("this node is standalone");
   }
   virtual void WriteMetrics(metrics::Writer& w) = 0;
-  // False: something did not end in time.
-  virtual bool End(Duration patience) = 0;
 };
 
 }  // namespace mainstay::agent

@@ -24,7 +24,7 @@ class StandaloneNode : public Maintenance {
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) override;
   void FillStatus(rpc::StatusView* view) override;
   void WriteMetrics(metrics::Writer&) override {}
-  bool End(Duration) override { return true; }
+  bool Stop(Duration) override { return true; }
 
  private:
   void StartNode();

@@ -1,0 +1,226 @@
+#include "agent/runtime/agent.h"
+
+#include <malloc.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <csignal>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "agent/config/accepted.h"
+#include "agent/http/api_servers.h"
+#include "agent/runtime/base/memory_trim.h"
+#include "lib/base/file.h"
+#include "lib/base/log.h"
+#include "lib/base/random.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+
+namespace mainstay::agent {
+
+namespace {
+
+constexpr Duration kResourceCheckInterval = std::chrono::seconds(30);
+
+LogOptions LogOptionsOf(const Config& config) {
+  LogOptions log;
+  log.level = config.log_level;
+  log.format = config.log_format;
+  return log;
+}
+
+// Without a fixed mmap threshold, glibc raises it after a large buffer is freed, so the next one comes from an
+// arena and stays resident. WAL archiving allocates 1.4 MB briefly every few seconds.
+void KeepAllocatorSmall() {
+  mallopt(M_MMAP_THRESHOLD, 512 * 1024);
+  mallopt(M_TRIM_THRESHOLD, 512 * 1024);
+}
+
+}  // namespace
+
+struct Agent::Servers final : Part {
+  void Start() override { api->SetServing(true); }
+  void Leave() override { api->SetServing(false); }
+  bool Stop(Duration /*timeout*/) override {
+    api.reset();  // no more calls from outside
+    return true;
+  }
+
+  std::unique_ptr<ApiServers> api;
+};
+
+Agent::Agent(const LoadedConfig& loaded, ConfigSource source, LogRelay::NewParser log_parser)
+    : config_(loaded.config),
+      origins_(loaded.origin),
+      refused_(loaded.refused),
+      nonce_(RandomHex(4)),
+      source_(std::move(source)),
+      environment_(environ),
+      log_parser_(std::move(log_parser)),
+      config_watch_(WatchedFiles(source_, config_)),
+      servers_(std::make_unique<Servers>()) {}
+
+Agent::~Agent() = default;
+
+// ---- start ----
+
+int Agent::Run() {
+  SetUpDaemon(LogOptionsOf(config_));
+  KeepAllocatorSmall();
+  loop_.HandleSignals([this](int signal) { OnSignal(signal); });
+  outputs_ = std::make_unique<Outputs>(config_, nonce_, log_parser_);
+  volume_worker_ = std::make_unique<ThreadWorker>("volume", 4);
+  if (const absl::Status built = Build(); !built.ok()) {
+    const bool cancelled = absl::IsCancelled(built);
+    if (!cancelled) Log(LogLevel::kError, "agent", "cannot start", {{"error", built}});
+    servers_.reset();  // they call into the derived agent
+    return cancelled ? kExitStopped : kExitCannotStart;
+  }
+  Serve();
+  return Finish();
+}
+
+absl::Status Agent::OpenServers(rpc::AgentInterface* api, const metrics::AgentInstruments* instruments,
+                                metrics::Scraper* scraper, ApiExtras extras) {
+  extras.source = source_;
+  extras.environment = environment_;
+  MAINSTAY_ASSIGN_OR_RETURN(servers_->api,
+                            ApiServers::Start(loop_.io(), config_, api, instruments, outputs_->audit(), tls_,
+                                              scraper, std::move(extras)));
+  parts_.Add(servers_.get());
+  return absl::OkStatus();
+}
+
+bool Agent::WaitInBuild(Duration duration) {
+  loop_.RunFor(duration);
+  return !stopping_;
+}
+
+void Agent::Serve() {
+  running_ = true;
+  journal().Lifecycle(
+      "agent.start", audit::Stage::kCompleted,
+      absl::StrCat("agent of ", config_.name, " in cluster ", config_.cluster, ": gRPC ",
+                   servers_->api->grpc_address(), ", HTTP ", servers_->api->http_address(), ", ", Subject()));
+  outputs_->Start();
+  parts_.Start();
+  if (refused_.empty()) SaveConfig();
+  KeepMemorySmall(&loop_);
+  // Kubernetes swaps the files of a ConfigMap or Secret without a signal.
+  Every(kConfigPollInterval, [this] { PollConfigFiles(); });
+  CheckResources();
+  Every(kResourceCheckInterval, [this] { CheckResources(); });
+  loop_.Run();
+}
+
+void Agent::Every(Duration interval, std::function<void()> task) {
+  loop_.At(loop_.Now() + interval, [this, interval, task = std::move(task)] {
+    task();
+    Every(interval, task);
+  });
+}
+
+void Agent::MeasureResources(std::string data_dir, std::function<std::string()> server_certificate,
+                             std::function<void()> done) {
+  CertificateDates dates;
+  if (tls_ != nullptr) {
+    const auto material = tls_->Current();
+    dates = {material->issued, material->expires, material->ca_issued, material->ca_expires};
+  }
+  volume_worker_->Run([this, dates, dir = std::move(data_dir), pem = std::move(server_certificate),
+                       done = std::move(done)]() mutable {
+    const DiskSpace disk = VolumeSpace(DirName(dir));
+    const rpc::TlsDates server = rpc::DatesOf(pem());
+    dates.server_issued = server.issued;
+    dates.server_expires = server.expires;
+    loop_.Post([this, dir, dates, disk, done] {
+      resource_warnings_ = ResourceWarnings(dir, disk, dates, UnixMillis() / 1000);
+      disk_ = disk;
+      if (done) done();
+    });
+  });
+}
+
+// ---- reload ----
+
+void Agent::PollConfigFiles() {
+  if (config_watch_.Poll()) RequestReload("file", "the file");
+}
+
+std::string Agent::Reload() {
+  const LoadedConfig loaded = LoadConfig(source_, environment_);
+  const ConfigChange change = loaded.ok() ? Compare(config_, loaded.config) : ConfigChange();
+  const absl::Status applied = Apply(loaded);
+  refused_ = std::string(applied.message());
+  journal().ConfigReloaded(applied.ok() ? change.ToString() : refused_, applied.ok());
+  OnReload(applied.ok() ? &change : nullptr);
+  return std::string(applied.message());
+}
+
+absl::Status Agent::Apply(const LoadedConfig& loaded) {
+  if (!loaded.ok()) return absl::InvalidArgumentError(loaded.Problems());
+  Config next = ApplyReload(config_, loaded.config);
+  MAINSTAY_RETURN_IF_ERROR(Accept(next));
+  config_ = std::move(next);
+  origins_ = loaded.origin;
+  SetLogOptions(LogOptionsOf(config_));
+  if (const absl::Status status = servers_->api->Configure(config_); !status.ok())
+    Log(LogLevel::kError, "agent", "the HTTP port keeps its previous access settings", {{"error", status}});
+  config_watch_.Watch(WatchedFiles(source_, config_));
+  outputs_->Configure(config_);
+  parts_.Configure(config_);
+  // At the start, the command line has printed them.
+  for (const std::string& warning : loaded.warnings) Log(LogLevel::kWarn, "config", warning);
+  SaveConfig();
+  return absl::OkStatus();
+}
+
+// The copy is the fallback if the file is invalid at the next start.
+void Agent::SaveConfig() {
+  config_worker()->Run([source = source_, config = config_, environment = environment_] {
+    const absl::Status kept = KeepAccepted(source, config, environment);
+    if (kept.ok()) return;
+    Log(LogLevel::kWarn, "config",
+        "cannot save a fallback copy of the configuration: an error in the file would keep the next agent "
+        "from starting",
+        {{"error", kept}});
+  });
+}
+
+// ---- signals and shutdown ----
+
+void Agent::OnSignal(int signal) {
+  if (signal == SIGHUP) {
+    if (running_) RequestReload("sighup", "SIGHUP");
+    return;
+  }
+  const bool again = std::exchange(stopping_, true);
+  if (!running_) return;  // WaitInBuild reports it
+  if (again) return Exit(kExitForced);
+  Shutdown();
+}
+
+void Agent::BeginShutdown(const std::string& message) {
+  journal().Lifecycle("agent.stop", audit::Stage::kStarted, message);
+  parts_.Leave();
+}
+
+void Agent::Exit(int code) {
+  exit_code_ = code;
+  loop_.Stop();
+}
+
+int Agent::Finish() {
+  const bool parts_stopped = parts_.Stop();
+  journal().Lifecycle("agent.stop",
+                      exit_code_ == kExitStopped ? audit::Stage::kCompleted : audit::Stage::kFailed,
+                      "the agent ends");
+  journal().Close("the agent ended first");
+  const bool outputs_stopped = outputs_->Stop();
+  // A thread that hangs still uses what the destructors would free.
+  if (!parts_stopped || !outputs_stopped) _exit(exit_code_);
+  return exit_code_;
+}
+
+}  // namespace mainstay::agent
