@@ -16,6 +16,7 @@
 #include "lib/base/file.h"
 #include "lib/lease/file_store.h"
 #include "test/conformance/store_env.h"
+#include "test/waits.h"
 
 namespace mainstay::lease {
 namespace {
@@ -87,13 +88,13 @@ TEST_F(FileStoreDamage, ADeletionInTheMiddleOfAnUpdateIsNotUndone) {
 
 std::atomic<int> g_fail_at{0};  // which fsync of a write fails: 1 the file's, 2 the directory's
 std::atomic<int> g_calls{0};
-std::atomic<int> g_hang_ms{0};
+std::atomic<bool> g_hangs{false};
 int BadFsync(int fd) {
   if (++g_calls == g_fail_at) {
     errno = EIO;
     return -1;
   }
-  if (g_hang_ms > 0) std::this_thread::sleep_for(std::chrono::milliseconds(g_hang_ms));
+  EXPECT_TRUE(Eventually([] { return !g_hangs; })) << "the caller waited for the disk";
   return fsync(fd);
 }
 
@@ -127,16 +128,19 @@ TEST_F(FileStoreDamage, AHangingDiskCostsOnlyTheDeadline) {
   options.fsync_for_test = &BadFsync;
   auto store = *FileStore::Open(dir_.path(), options);
   g_fail_at = 0;
-  g_hang_ms = 700;
-  MonoTime begin = BootClock().Now();
-  const StoreAnswer a = store->Update(kNew, version_, In(100ms));
-  EXPECT_EQ(a.outcome, StoreOutcome::kUnknown);
-  EXPECT_THAT(a.detail, HasSubstr("no answer from the disk"));
-  EXPECT_LT(BootClock().Now() - begin, 300ms);
-  begin = BootClock().Now();
+  g_hangs = true;
+  // Tried again if the deadline passed before the store's thread got a CPU.
+  EXPECT_TRUE(Eventually([&] {
+    const Stopwatch update;
+    const StoreAnswer a = store->Update(kNew, version_, In(100ms));
+    EXPECT_LT(update.Elapsed(), 300ms);
+    EXPECT_EQ(a.outcome, StoreOutcome::kUnknown);
+    return a.detail.find("no answer from the disk") != std::string::npos;
+  }));
+  const Stopwatch read;
   EXPECT_EQ(store->Read(In(100ms)).outcome, StoreOutcome::kUnknown) << "behind the one that hangs";
-  EXPECT_LT(BootClock().Now() - begin, 300ms);
-  g_hang_ms = 0;
+  EXPECT_LT(read.Elapsed(), 300ms);
+  g_hangs = false;
   const StoreAnswer after = store->Read(In(5s));
   EXPECT_EQ(after.outcome, StoreOutcome::kOk);
   EXPECT_EQ(after.version, version_) << "what passed its deadline before the rename was given up";
@@ -254,14 +258,16 @@ TEST_F(FileStoreDamage, WithoutInotifyItPolls) {
   FileStoreOptions options;
   options.poll_only = true;
   auto store = *FileStore::Open(dir_.path(), options);
+  MonoTime written;
   std::thread writer([&] {
     std::this_thread::sleep_for(150ms);
     store_->Update(kNew, version_, In(5s));
+    written = BootClock().Now();
   });
-  const MonoTime begin = BootClock().Now();
   EXPECT_TRUE(store->WaitChange(version_, In(5s)));
-  EXPECT_LT(BootClock().Now() - begin, 1s);
+  const MonoTime woken = BootClock().Now();
   writer.join();
+  EXPECT_LT(woken - written, 850ms) << "woken by a poll, not by the deadline";
 }
 
 }  // namespace

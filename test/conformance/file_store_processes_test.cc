@@ -16,6 +16,7 @@
 #include "lib/base/random.h"
 #include "lib/lease/file_store.h"
 #include "test/conformance/store_env.h"
+#include "test/waits.h"
 
 namespace mainstay::lease {
 namespace {
@@ -131,14 +132,14 @@ TEST(FileStoreProcesses, AStoppedLockHolderCostsOnlyTheDeadline) {
   ASSERT_EQ(c, 'y');
   kill(child, SIGSTOP);
   for (const bool create : {false, true}) {
+    const Stopwatch stopwatch;
     const MonoTime begin = BootClock().Now();
     const StoreAnswer a = create ? store->Create({"l", "2", "s"}, begin + 300ms)
                                  : store->Update({"l", "2", "s"}, first.version, begin + 300ms);
-    const Duration took = BootClock().Now() - begin;
+    EXPECT_GE(BootClock().Now() - begin, 250ms);
+    EXPECT_LE(stopwatch.Elapsed(), 600ms);
     EXPECT_EQ(a.outcome, StoreOutcome::kUnknown);
     EXPECT_NE(a.detail.find(dir.path()), std::string::npos) << a.detail;
-    EXPECT_GE(took, 250ms);
-    EXPECT_LE(took, 600ms);
   }
   EXPECT_EQ(store->Read(In(1s)).version, first.version) << "reading waits for nobody";
   kill(child, SIGKILL);

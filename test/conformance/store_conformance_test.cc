@@ -165,14 +165,17 @@ TEST_P(StoreConformance, WaitChange) {
   const MonoTime begin = BootClock().Now();
   EXPECT_FALSE(store_->WaitChange(v1, In(100ms)));
   EXPECT_GE(BootClock().Now() - begin, 100ms);
+  MonoTime written;
   std::thread writer([&] {
     std::this_thread::sleep_for(50ms);
-    env_->Open()->Update(Doc("two"), v1, In(5s));
+    const std::unique_ptr<Store> other = env_->Open();
+    other->Update(Doc("two"), v1, In(5s));
+    written = BootClock().Now();
   });
-  const MonoTime wait = BootClock().Now();
   EXPECT_TRUE(store_->WaitChange(v1, In(5s)));
-  EXPECT_LT(BootClock().Now() - wait, 1s);
+  const MonoTime woken = BootClock().Now();
   writer.join();
+  EXPECT_LT(woken - written, 950ms) << "woken by the write, not by the deadline";
   const std::string v2 = store_->Read(In(5s)).version;
   std::thread deleter([&] {
     std::this_thread::sleep_for(50ms);

@@ -4,8 +4,8 @@ POST /_control takes JSON, unsigned:
   keys               of the API                 the credentials that are good from now on
   ignore_conditions  true                       overwrites and says that all is well, as Garage does
   clock_offset       seconds                    its clock less the real one
-  faults             ["503", "lost", ...]       one for each of the next requests: an HTTP code; "lost": done, never answered; "hang": 2 s of silence
-                                                first; "cut": half of the body; "flip": a wrong byte in it; "refuse": closed at once; "": none;
+  faults             ["503", "lost", ...]       one for each of the next requests: an HTTP code; "lost": done, never answered; "hang": silence until the
+                                                client leaves; "cut": half of the body; "flip": a wrong byte in it; "refuse": closed at once; "": none;
                                                 "400 Throttling": with that error; "drop": closed in the middle of the request's body
   reject_conditions  501                        its answer to every PUT with a condition
   tls                "PEM"                      a certificate and its key: the same port also speaks TLS
@@ -25,6 +25,7 @@ import email.utils
 import http.server
 import itertools
 import json
+import select
 import socket
 import ssl
 import struct
@@ -118,6 +119,7 @@ class Refused(Exception):
 class Handler(http.server.BaseHTTPRequestHandler):
     """act() of each API sets `result`: status, body, headers."""
     protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True  # or each body waits 40 ms for the delayed ACK of its header
     storage: Storage
     KEYS: dict[str, str] = {}
     result: tuple[int, bytes, dict[str, str]]
@@ -233,7 +235,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             if self.storage.reject_conditions and ("If-None-Match" in self.headers or "x-goog-if-generation-match" in self.headers):
                 raise Refused(self.storage.reject_conditions, "NotImplemented")
             if fault == "hang":
-                time.sleep(2)
+                select.select([self.request], [], [], 60)
             self.storage.before(self.command, self.path)
             self.act(body)
         except Refused as why:

@@ -4,6 +4,7 @@
 
 #include "lib/store/object_store.h"
 #include "test/store/fake_storages.h"
+#include "test/waits.h"
 
 namespace mainstay::store {
 namespace {
@@ -150,9 +151,9 @@ TEST_P(StorageFaultsTest, AMissingBucketIsNamed) {
 TEST_P(StorageFaultsTest, ASilentServerIsLeftAtTheDeadline) {
   ASSERT_TRUE(store_->RefusesOverwrites(In(10s)).value());
   Faults({"hang"});
-  const MonoTime start = BootClock().Now();
+  const Stopwatch stopwatch;
   EXPECT_TRUE(absl::IsDeadlineExceeded(Put("a", "1", 300ms)));
-  EXPECT_LT(BootClock().Now() - start, 1500ms);
+  EXPECT_LT(stopwatch.Elapsed(), 1500ms);
 }
 
 INSTANTIATE_TEST_SUITE_P(Every, StorageFaultsTest, ::testing::Values("s3", "azure", "azure_sas", "gcs"),

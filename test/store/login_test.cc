@@ -10,6 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "lib/store/object_store.h"
 #include "test/store/fake_storages.h"
+#include "test/waits.h"
 
 namespace mainstay::store {
 namespace {
@@ -105,11 +106,15 @@ TEST_P(LoginTest, AsksOnceForAWhile) {
 
 TEST_P(LoginTest, RenewsWhatEnds) {
   Identity({{"life", 2}});
-  for (int i = 0; i < 8; ++i) {
-    EXPECT_EQ(Put(absl::StrCat("a", i)), absl::OkStatus()) << i;
-    std::this_thread::sleep_for(500ms);
-  }
-  EXPECT_GE(Asked(), 2);
+  ASSERT_EQ(Put("first"), absl::OkStatus());
+  ASSERT_GE(Asked(), 1);
+  int number = 0;
+  const auto renewed = [&] {
+    std::this_thread::sleep_for(100ms);
+    EXPECT_EQ(Put(absl::StrCat("a", number++)), absl::OkStatus());
+    return Asked() > 0;
+  };
+  EXPECT_TRUE(Eventually(renewed, 4s));
 }
 
 // What is refused before its time, for whatever reason, is replaced at once.
@@ -167,14 +172,16 @@ TEST_P(LoginTest, OnlyPublicServicesAreAskedThroughTheProxy) {
 
 TEST_P(LoginTest, EndsWhenInterrupted) {
   storage_->Control({{"faults", {"hang"}}});
+  MonoTime interrupted;
   std::thread other([&] {
-    std::this_thread::sleep_for(100ms);
+    EXPECT_TRUE(Eventually([&] { return Asked() > 0; }));
+    interrupted = BootClock().Now();
     store_->Interrupt();
   });
-  const MonoTime start = BootClock().Now();
   EXPECT_TRUE(absl::IsCancelled(Put("a")));
-  EXPECT_LT(BootClock().Now() - start, 1500ms);
+  const MonoTime ended = BootClock().Now();
   other.join();
+  EXPECT_LT(ended - interrupted, 1400ms);
 }
 
 INSTANTIATE_TEST_SUITE_P(Every, LoginTest, ::testing::ValuesIn(Logins()),

@@ -6,6 +6,8 @@
 
 #include <fstream>
 
+#include "test/waits.h"
+
 namespace mainstay::engine::postgres {
 namespace {
 
@@ -27,20 +29,20 @@ TEST(Faults, AStoppedDatabaseCostsAProbeItsDeadlineOnly) {
   const election::EngineRequest set_sync = c.Op(EngineOp::kSetSync, 1);
   SignalAll(a, SIGSTOP);
   for (int i = 0; i < 3; ++i) {
-    const MonoTime t = BootClock().Now();
+    const Stopwatch stopwatch;
     const election::DbReport r = a.Probe(milliseconds(300));
-    EXPECT_LT(BootClock().Now() - t, milliseconds(450));
+    EXPECT_LT(stopwatch.Elapsed(), milliseconds(450));
     EXPECT_EQ(r.state, DbState::kRunning);
     EXPECT_EQ(r.verdict, Verdict::kHung);
     EXPECT_TRUE(r.writable);
   }
   for (const auto op : {0, 1, 2}) {
-    const MonoTime t = BootClock().Now();
+    const Stopwatch stopwatch;
     const absl::Status status = op == 0   ? a.engine->SetSync(set_sync, In(milliseconds(300))).status()
                                 : op == 1 ? a.engine->Checkpoint(In(milliseconds(300)))
                                           : a.engine->Reload(In(milliseconds(300)));
     EXPECT_FALSE(status.ok()) << op;
-    EXPECT_LT(BootClock().Now() - t, milliseconds(450)) << op;
+    EXPECT_LT(stopwatch.Elapsed(), milliseconds(450)) << op;
   }
   SignalAll(a, SIGCONT);
   a.ProbeUntil([](const auto& r) { return r.verdict == Verdict::kOk; });
@@ -97,9 +99,9 @@ TEST(Faults, AStoppedPostmasterIsFoundByTheLoginOnly) {
   kill(postmaster, SIGSTOP);
   bool hung = false;
   for (const MonoTime until = In(seconds(6)); !hung && BootClock().Now() < until;) {
-    const MonoTime t = BootClock().Now();
+    const Stopwatch stopwatch;
     hung = a.Probe().verdict == Verdict::kHung;
-    EXPECT_LT(BootClock().Now() - t, milliseconds(1100));
+    EXPECT_LT(stopwatch.Elapsed(), milliseconds(1100));
     std::this_thread::sleep_for(milliseconds(100));
   }
   EXPECT_TRUE(hung);

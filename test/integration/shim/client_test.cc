@@ -9,12 +9,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <thread>
 
 #include "lib/base/time.h"
+#include "test/waits.h"
 
 namespace mainstay::shim {
 namespace {
@@ -82,6 +84,15 @@ class ShimTest : public testing::Test {
   std::string Socket() const { return base_ + "/run/shim.sock"; }
   std::string Data() const { return base_ + "/vol/data"; }
 
+  // The database's first heartbeat: it has installed its signal handlers.
+  bool DatabaseIsUp() const {
+    return Eventually([&] {
+      char beat[sizeof(int64_t)] = {};
+      std::ifstream(Data() + "/beat", std::ios::binary).read(beat, sizeof beat);
+      return std::string(beat, sizeof beat) != std::string(sizeof beat, '\0');
+    });
+  }
+
   // Waits for the first event of type T.
   template <typename T>
   std::optional<T> Await(FenceLink* link, Duration wait) {
@@ -126,7 +137,7 @@ TEST_F(ShimTest, LifeOfADatabase) {
   ASSERT_TRUE(state->armed.has_value());
   EXPECT_EQ(state->armed->epoch, 4);
 
-  usleep(200000);
+  ASSERT_TRUE(DatabaseIsUp());
   auto exited = client.Stop(In(seconds(5)));
   ASSERT_TRUE(exited.ok()) << exited.status();
   EXPECT_TRUE(exited->clean());
@@ -139,7 +150,7 @@ TEST_F(ShimTest, StopTimesOutAndKillDoesNot) {
   Write(Data() + "/mode", "deaf");
   Client client(Socket());
   ASSERT_TRUE(client.Start(StartKind::kStandby, 0, In(seconds(5))).ok());
-  usleep(200000);
+  ASSERT_TRUE(DatabaseIsUp());
   EXPECT_TRUE(absl::IsDeadlineExceeded(client.Stop(In(milliseconds(300))).status()));
   EXPECT_TRUE(client.Kill(In(seconds(3))).ok());
   EXPECT_FALSE(client.GetState(In(seconds(1)))->running());
@@ -196,17 +207,19 @@ TEST_F(ShimTest, ADumpGivesWay) {
 }
 
 TEST_F(ShimTest, CancelFromAnotherThreadAndDeadline) {
-  Tool("initdb", "exec sleep 30\n");
+  Tool("initdb", "echo started\nexec sleep 30\n");
   Client client(Socket());
   ToolRequest request;
   request.tool = shim::Tool::kInitdb;
   request.args = {"-k"};
+  std::atomic<bool> started{false};
+  const auto on_output = [&](int, absl::string_view) { started = true; };
   std::thread canceller([&] {
-    usleep(300000);
+    EXPECT_TRUE(Eventually([&] { return started.load(); }));
     client.Cancel();
   });
   const MonoTime began = BootClock().Now();
-  EXPECT_TRUE(absl::IsCancelled(client.RunTool(request, nullptr, In(seconds(20))).status()));
+  EXPECT_TRUE(absl::IsCancelled(client.RunTool(request, on_output, In(seconds(20))).status()));
   EXPECT_LT(BootClock().Now() - began, seconds(3));
   canceller.join();
   EXPECT_TRUE(absl::IsCancelled(client.GetState(In(seconds(1))).status())) << "stays until cleared";
@@ -325,7 +338,7 @@ TEST_F(ShimTest, FenceLinkSeesTermination) {
   FenceLink link(Socket());
   Client client(Socket());
   ASSERT_TRUE(client.Start(StartKind::kStandby, 0, In(seconds(5))).ok());
-  usleep(200000);
+  ASSERT_TRUE(DatabaseIsUp());
   ASSERT_TRUE(Await<Connected>(&link, seconds(5)).has_value());
   kill(pid_, SIGTERM);
   EXPECT_TRUE(Await<Terminating>(&link, seconds(2)).has_value());

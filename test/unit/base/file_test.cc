@@ -18,6 +18,7 @@
 
 #include "lib/base/mounted_file.h"
 #include "lib/base/random.h"
+#include "test/waits.h"
 
 namespace mainstay {
 namespace {
@@ -196,13 +197,13 @@ TEST_F(FileTest, WritersOfOnePathDoNotDisturbEachOther) {
 TEST_F(FileTest, LockExcludesAndHasADeadline) {
   auto first = FileLock::Acquire(Path("lock"), MonoTime());
   ASSERT_TRUE(first.ok()) << first.status();
+  const Stopwatch stopwatch;
   const MonoTime begin = BootClock().Now();
   const auto second = FileLock::Acquire(Path("lock"), begin + 200ms);
-  const Duration took = BootClock().Now() - begin;
+  EXPECT_GE(BootClock().Now() - begin, 180ms);
+  EXPECT_LE(stopwatch.Elapsed(), 600ms);
   EXPECT_EQ(second.status().code(), absl::StatusCode::kDeadlineExceeded);
   EXPECT_THAT(std::string(second.status().message()), HasSubstr("held by another process"));
-  EXPECT_GE(took, 180ms);
-  EXPECT_LE(took, 600ms);
   { const FileLock gone = *std::move(first); }
   EXPECT_TRUE(FileLock::Acquire(Path("lock"), BootClock().Now() + 1s).ok());
 }

@@ -13,6 +13,7 @@
 #include "lib/rabbitmq/erlang/session.h"
 #include "test/unit/erlang/cookie_files.h"
 #include "test/unit/erlang/fake_node.h"
+#include "test/waits.h"
 
 namespace mainstay::erlang {
 namespace {
@@ -184,8 +185,9 @@ TEST(ErlangClient, ACallThatCannotBeSent) {
   Client client(To(node));
   ASSERT_TRUE(client.Connect().ok());
   absl::Status s;
-  const Duration took =
-      Took([&] { s = client.Call("a", "b", {Term::Binary(std::string(64 << 20, 'x'))}, 300ms).status(); });
+  const Stopwatch stopwatch;
+  s = client.Call("a", "b", {Term::Binary(std::string(64 << 20, 'x'))}, 300ms).status();
+  const Duration took = stopwatch.Elapsed();
   over = true;
   EXPECT_TRUE(absl::IsDeadlineExceeded(s)) << s;
   EXPECT_LT(took, 5s);

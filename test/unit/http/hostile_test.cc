@@ -6,6 +6,7 @@
 #include "lib/base/memory.h"
 #include "lib/http/request_reader.h"
 #include "test/unit/http/rig.h"
+#include "test/waits.h"
 
 namespace mainstay::http {
 namespace {
@@ -60,7 +61,7 @@ TEST(Hostile, OnlyWhenAllAreBeingAnsweredIsANewcomerRefused) {
     busy.push_back(Connect(server.Port()));
     Send(busy.back(), "GET / HTTP/1.1\r\n" + kClose + "\r\n");
   }
-  while (asked < 4) std::this_thread::sleep_for(milliseconds(5));
+  ASSERT_TRUE(Eventually([&] { return asked >= 4; }));
   EXPECT_THAT(ReadAll(Connect(server.Port())), StartsWith("HTTP/1.1 503"));
   EXPECT_EQ(server.Count().refused_connections, 1u);
   for (auto& reply : kept) reply({.status = 200, .body = "late"});
@@ -94,14 +95,15 @@ TEST(Hostile, ABodyThatDripsIsDroppedAtTheDeadlineOfTheWhole) {
   Running server(Echo(), options);
   const UniqueFd fd = Connect(server.Port());
   Send(fd, "POST / HTTP/1.1\r\n" + kClose + "Content-Length: 1000\r\n\r\n");
-  const MonoTime began = BootClock().Now();
-  for (int i = 0; i < 10; ++i) {
-    Send(fd, "x");
-    if (!ReadAll(fd, milliseconds(100)).empty()) break;
-    struct pollfd p = {fd.get(), POLLIN, 0};
-    if (poll(&p, 1, 0) == 1) break;
-  }
-  EXPECT_LT(BootClock().Now() - began, milliseconds(900));
+  // No pause is as long as the deadline, and the body is never complete.
+  EXPECT_TRUE(Eventually(
+      [&] {
+        Send(fd, "x");
+        struct pollfd p = {fd.get(), POLLIN, 0};
+        return poll(&p, 1, 100) == 1;
+      },
+      seconds(3)))
+      << "not dropped while it drips";
   EXPECT_EQ(server.Count().timeouts, 1u);
 }
 
@@ -145,8 +147,7 @@ TEST(Hostile, AnswersThatNobodyReadsAreBounded) {
     EXPECT_LT(ResidentKb(), 120 * 1024);
   }
   EXPECT_THAT(Get(server.Port(), "GET /small HTTP/1.1\r\n" + kClose + "\r\n"), HasSubstr("xxxxx"));
-  std::this_thread::sleep_for(milliseconds(2200));
-  EXPECT_GE(server.Count().timeouts, 1u);
+  EXPECT_TRUE(Eventually([&] { return server.Count().timeouts >= 1; }, seconds(4)));
 }
 
 // However the bytes are cut, the answer is the same.

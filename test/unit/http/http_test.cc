@@ -4,6 +4,7 @@
 #include "lib/base/random.h"
 #include "lib/http/gzip.h"
 #include "test/unit/http/rig.h"
+#include "test/waits.h"
 
 namespace mainstay::http {
 namespace {
@@ -94,10 +95,13 @@ TEST(HttpServer, AFeedEndsWithItsReader) {
   {
     const UniqueFd fd = Connect(server.Port());
     Send(fd, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
-    std::this_thread::sleep_for(milliseconds(300));
-    EXPECT_THAT(ReadAll(fd, milliseconds(5)), HasSubstr("xxx"));
+    std::string received;
+    EXPECT_TRUE(Eventually([&] {
+      received += ReadAll(fd, milliseconds(5));
+      return received.find("xxx") != std::string::npos;
+    })) << received;
   }
-  for (int i = 0; i < 100 && server.Connections() > 0; ++i) std::this_thread::sleep_for(milliseconds(50));
+  EXPECT_TRUE(Eventually([&] { return server.Connections() == 0; }, seconds(5)));
   const int then = *asked;
   std::this_thread::sleep_for(milliseconds(200));
   EXPECT_EQ(*asked, then);

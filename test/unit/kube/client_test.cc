@@ -3,6 +3,8 @@
 
 #include <thread>
 
+#include "test/waits.h"
+
 namespace mainstay::kube {
 namespace {
 
@@ -94,7 +96,7 @@ TEST_F(KubeClient, OnAStaleConnectionGetIsRetriedAndPutIsUncertain) {
   });
   Make();
   ASSERT_TRUE(Put().ok());
-  std::this_thread::sleep_for(100ms);
+  ASSERT_TRUE(Eventually([&] { return server_->AllClosed(); }));
   EXPECT_TRUE(Put().ok());
   // Closed when the request is already on its way.
   Serve([](FakeServer::Connection& c) {
@@ -142,15 +144,16 @@ TEST_F(KubeClient, NobodyListens) {
 TEST_F(KubeClient, ASlowServerCostsTheDeadlineAndTheConnection) {
   Serve([](FakeServer::Connection& c) {
     c.Request();
-    if (c.number() == 1) std::this_thread::sleep_for(2s);
     c.Send(Answer(200, kObject));
+    if (c.number() == 1) c.Request();  // no answer before the client leaves or asks again
     while (!c.Request().empty()) c.Send(Answer(200, kObject));
   });
   Make();
-  const MonoTime begin = BootClock().Now();
+  ASSERT_TRUE(Put().ok());  // so that no handshake has to fit into the short deadline
+  const Stopwatch stopwatch;
   const Result r = Put(200ms);
   ASSERT_FALSE(r.ok());
-  EXPECT_LT(BootClock().Now() - begin, 1800ms);
+  EXPECT_LT(stopwatch.Elapsed(), 1800ms);
   EXPECT_EQ(r.error.reason, reason::kTimeout);
   EXPECT_TRUE(r.error.maybe_executed);
   EXPECT_TRUE(Put().ok()) << "on another connection, so the late answer meets nobody";
@@ -252,8 +255,9 @@ TEST_F(KubeClient, RenewalsAlwaysHaveRoom) {
   Make({.rate = 10, .burst = 3});
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(Get().ok());
   const MonoTime begin = BootClock().Now();
+  const uint64_t throttled = client_->counters().throttled;
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(Put().ok());
-  EXPECT_LT(BootClock().Now() - begin, 1s) << "20 renewals wait for nobody";
+  EXPECT_EQ(client_->counters().throttled, throttled) << "20 renewals wait for nobody";
   EXPECT_EQ(Get(50ms).error.reason, reason::kThrottled);
   EXPECT_FALSE(Get(50ms).error.maybe_executed);
   EXPECT_TRUE(Get(5s).ok()) << "the others pay for them";
@@ -262,13 +266,15 @@ TEST_F(KubeClient, RenewalsAlwaysHaveRoom) {
 }
 
 TEST_F(KubeClient, InterruptEndsARunningCall) {
-  Serve([](FakeServer::Connection& c) {
+  const auto received = std::make_shared<std::atomic<bool>>(false);
+  Serve([received](FakeServer::Connection& c) {
     c.Request();
+    *received = true;
     c.Request();
   });
   Make();
   std::thread other([&] {
-    std::this_thread::sleep_for(100ms);
+    EXPECT_TRUE(Eventually([&] { return received->load(); }));
     client_->Interrupt();
   });
   const MonoTime begin = BootClock().Now();

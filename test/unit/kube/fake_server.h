@@ -128,6 +128,10 @@ class FakeServer {
   }
   uint16_t port() const { return port_; }
   int connections() const { return connections_; }
+  bool AllClosed() {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return open_.empty();
+  }
 
  private:
   void Accept() {

@@ -1,7 +1,7 @@
 // Watches: events however they are cut, ends of all kinds.
-#include <thread>
 
 #include "test/unit/kube/client_test.h"
+#include "test/waits.h"
 
 namespace mainstay::kube {
 namespace {
@@ -128,10 +128,11 @@ TEST_F(KubeWatch, RefusedAndUnderstood) {
 }
 
 TEST_F(KubeWatch, ADeadlineAndAnInterruptLeaveItOpen) {
-  Serve([](FakeServer::Connection& c) {
+  const auto send_event = std::make_shared<std::atomic<bool>>(false);
+  Serve([send_event](FakeServer::Connection& c) {
     c.Request();
     c.Send(kHead);
-    std::this_thread::sleep_for(500ms);
+    if (!Eventually([&] { return send_event->load(); })) return;
     c.Send(Chunk(Event("ADDED", 1)));
     c.Request();
   });
@@ -141,6 +142,7 @@ TEST_F(KubeWatch, ADeadlineAndAnInterruptLeaveItOpen) {
   EXPECT_EQ(watch->Next(In(50ms)).got, Outcome::kTimeout);
   watch->Interrupt();
   EXPECT_EQ(watch->Next(In(5s)).got, Outcome::kInterrupted);
+  *send_event = true;
   EXPECT_EQ(watch->Next(In(5s)).got, Outcome::kEvent);
 }
 
@@ -149,9 +151,10 @@ TEST_F(KubeWatch, ASilentOneIsGivenUp) {
   auto watch = Open({.timeout = 1s});
   ASSERT_NE(watch, nullptr);
   const MonoTime begin = BootClock().Now();
+  const Stopwatch stopwatch;
   const Watch::Item item = watch->Next(In(60s));
   EXPECT_EQ(item.got, Outcome::kEnded);
-  EXPECT_LE(BootClock().Now() - begin, 1s + Watch::kGrace + 1s);
+  EXPECT_LE(stopwatch.Elapsed(), 1s + Watch::kGrace + 1s);
   EXPECT_GE(BootClock().Now() - begin, Watch::kGrace);
 }
 

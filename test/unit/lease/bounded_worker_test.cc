@@ -3,7 +3,10 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <memory>
 #include <vector>
+
+#include "test/waits.h"
 
 namespace mainstay::lease {
 namespace {
@@ -22,19 +25,36 @@ TEST(BoundedWorker, RunsInOrder) {
   EXPECT_TRUE(std::is_sorted(order.begin(), order.end()));
 }
 
+// Blocks the worker's thread until it is released.
+struct HangingCall {
+  std::atomic<bool> released{false}, ended{false};
+};
+
+std::shared_ptr<HangingCall> Hang(BoundedWorker* worker) {
+  auto call = std::make_shared<HangingCall>();
+  const auto hang = [call] {
+    EXPECT_TRUE(Eventually([&] { return call->released.load(); })) << "somebody waited for this call";
+    call->ended = true;
+  };
+  // Tried again if the deadline passed before the worker's thread got a CPU.
+  Outcome outcome = Outcome::kNotBegun;
+  EXPECT_TRUE(Eventually([&] {
+    outcome = worker->Run(hang, In(50ms));
+    return outcome != Outcome::kNotBegun;
+  }));
+  EXPECT_EQ(outcome, Outcome::kHangs);
+  return call;
+}
+
 TEST(BoundedWorker, ACallThatHangsCostsTheDeadlineAndWhatWaitsIsNeverBegun) {
   const auto begun = std::make_shared<std::atomic<int>>(0);
-  const auto released = std::make_shared<std::atomic<bool>>(false);
   const MonoTime begin = BootClock().Now();
   {
     BoundedWorker worker;
-    const auto hang = [released, end = In(20s)] {
-      while (!*released && BootClock().Now() < end) std::this_thread::sleep_for(1ms);
-    };
-    EXPECT_EQ(worker.Run(hang, In(50ms)), Outcome::kHangs);
+    const auto call = Hang(&worker);
     EXPECT_EQ(worker.Run([begun] { ++*begun; }, In(50ms)), Outcome::kNotBegun);
     EXPECT_LT(BootClock().Now() - begin, 10s);
-    *released = true;
+    call->released = true;
     EXPECT_EQ(worker.Run([begun] { EXPECT_EQ(*begun, 0) << "given up means never"; }, In(10s)),
               Outcome::kDone);
     EXPECT_EQ(worker.Run([begun] { ++*begun; }, In(10s)), Outcome::kDone);
@@ -43,24 +63,14 @@ TEST(BoundedWorker, ACallThatHangsCostsTheDeadlineAndWhatWaitsIsNeverBegun) {
 }
 
 TEST(BoundedWorker, TheDestructorDoesNotWaitForEver) {
-  const auto ended = std::make_shared<std::atomic<bool>>(false);
-  const MonoTime begin = BootClock().Now();
-  {
-    BoundedWorker worker;
-    // Long enough that it has begun, on a busy machine as well: what has not begun never runs.
-    ASSERT_EQ(worker.Run(
-                  [ended] {
-                    std::this_thread::sleep_for(5s);
-                    *ended = true;
-                  },
-                  In(1s)),
-              Outcome::kHangs);
-  }
-  EXPECT_LT(BootClock().Now() - begin, 4s);
-  EXPECT_FALSE(*ended);
-  const MonoTime end = begin + 30s;
-  while (!*ended && BootClock().Now() < end) std::this_thread::sleep_for(10ms);  // for the sanitizers
-  EXPECT_TRUE(*ended);
+  auto worker = std::make_unique<BoundedWorker>();
+  const auto call = Hang(worker.get());
+  const Stopwatch stopwatch;
+  worker.reset();
+  EXPECT_LT(stopwatch.Elapsed(), 3s);
+  EXPECT_FALSE(call->ended);
+  call->released = true;
+  EXPECT_TRUE(Eventually([&] { return call->ended.load(); }));
 }
 
 }  // namespace

@@ -16,6 +16,7 @@
 #include "lib/lease/fault_store.h"
 #include "lib/lease/file_store.h"
 #include "lib/lease/memory_store.h"
+#include "test/waits.h"
 
 namespace mainstay::lease {
 namespace {
@@ -179,9 +180,8 @@ TEST_F(ElectorTest, ALeaderThatCannotReachTheStoreStopsBeforeTheNextStarts) {
   EXPECT_LT(took, 2500ms);
   EXPECT_NE(leader->elector->Status().problem, "");
   leader->store.Set({});
-  std::this_thread::sleep_for(500ms);
+  EXPECT_TRUE(Eventually([&] { return leader->elector->Status().leader == next->options.name; }, 5s));
   EXPECT_TRUE(next->elector->MayAct()) << "the old one comes back as a follower";
-  EXPECT_EQ(leader->elector->Status().leader, next->options.name);
 }
 
 TEST_F(ElectorTest, DeletionOfTheLockNeverMakesTwo) {
@@ -219,11 +219,7 @@ TEST_F(ElectorTest, UnderFaultsAtMostOneActsAndSomebodyDoes) {
 TEST(ElectorLife, DistinguishesDuplicateNameFromEarlierRun) {
   std::string dir = ::testing::TempDir() + "mainstay_elector_XXXXXX";
   ASSERT_NE(mkdtemp(dir.data()), nullptr);
-  const auto until = [](const auto& reached) {
-    for (const MonoTime end = BootClock().Now() + 5s; BootClock().Now() < end && !reached();)
-      std::this_thread::sleep_for(1ms);
-    return reached();
-  };
+  const auto until = [](const auto& reached) { return Eventually(reached, 5s); };
   {
     Member first("a", *FileStore::Open(dir)), second("a", *FileStore::Open(dir));
     first.Start();

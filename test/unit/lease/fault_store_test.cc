@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/lease/memory_store.h"
+#include "test/waits.h"
 
 namespace mainstay::lease {
 namespace {
@@ -40,8 +41,7 @@ TEST_F(FaultStoreTest, UnknownAfter) {
 }
 TEST_F(FaultStoreTest, UnknownLate) {
   EXPECT_EQ(UpdateWith(&Faults::unknown_late), StoreOutcome::kUnknown);
-  for (int i = 0; i < 500 && Now() != "new"; ++i) std::this_thread::sleep_for(10ms);
-  EXPECT_EQ(Now(), "new");
+  EXPECT_TRUE(Eventually([&] { return Now() == "new"; }, 5s));
 }
 TEST_F(FaultStoreTest, Conflict) {
   EXPECT_EQ(UpdateWith(&Faults::conflict), StoreOutcome::kConflict);

@@ -225,6 +225,7 @@ TEST_F(Watching, ManyAreOpenedAFewAtATime) {
     Watch(servers.back()->address());
   }
   ASSERT_TRUE(Wait([&] { return heard_.size() == 12; }));
+  OnLoop([this] { watch_.reset(); });  // or each server waits a second for its stream to end
 }
 
 }  // namespace
