@@ -131,9 +131,14 @@ class ArchivingCluster(Cluster):
         primary = self.wait_primary()
         time.sleep(1)  # behind the second in which a backup ended
         now = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
-        self.wait(f"the archive has {now}", lambda: any((a["restorable_to"] or "").replace("T", " ")[:19] > now for a in json.loads(
-            primary.archive("backup", "list", "-o", "json").stdout)["archives"]), timeout, 0.5)
+        self.await_restorable(now, timeout)
         return now
+
+    def await_restorable(self, when, timeout=60):
+        """Until the archive reaches into the second after that time."""
+        primary = self.wait_primary()
+        self.wait(f"the archive has {when}", lambda: any((a["restorable_to"] or "").replace("T", " ")[:19] > when for a in json.loads(
+            primary.archive("backup", "list", "-o", "json").stdout)["archives"]), timeout, 0.5)
 
     @contextlib.contextmanager
     def holding(self, verb, part):

@@ -15,6 +15,7 @@ import itertools
 import json
 import os
 import pwd
+import re
 import shutil
 import signal
 import subprocess
@@ -276,6 +277,17 @@ class Member:
         code, body = self.http("/status", timeout)
         return json.loads(body) if code == 200 else None
 
+    def decisions(self):
+        """What `mainstay why` shows, oldest first, one line each: time, row, sentence, facts. []: no answer."""
+        code, body = self.http("/decisions")
+        decisions = json.loads(body).get("decisions", []) if code == 200 else []
+        return [" ".join(d.get(field, "") for field in ("time", "row", "sentence", "facts")) for d in decisions]
+
+    def probes(self):
+        """How often this agent has probed its database; 0 also without an answer."""
+        found = re.search(r"(?m)^mainstay_probe_duration_seconds_count\S* (\S+)$", self.http("/metrics", 10.0)[1])
+        return float(found[1]) if found else 0
+
     def ctl(self, verb, *args, timeout=60, check=True):
         """mainstay VERB, asking this member first and the others if it does not answer."""
         addresses = [self.peer] + [m.peer for m in self.cluster.members if m is not self]
@@ -395,6 +407,24 @@ class Cluster:
             if time.monotonic() > end:
                 raise Failure(f"not within {timeout} s: {what}\n{self.describe()}")
             time.sleep(step)
+
+    def wait_writes(self, load, count, timeout=60):
+        """Until that many more writes of the load are acknowledged."""
+        if not load.wait_acked(after_ns=procs.now_ns(), count=count, timeout=timeout):
+            raise Failure(f"not within {timeout} s: {count} more writes\n{self.describe()}")
+
+    def wait_probes(self, members, count=2, timeout=60):
+        """Until each agent has ended that many more probes of its database. With two it has seen the present state."""
+        before = [(m, self.wait(f"{m.name} has probed", m.probes, timeout)) for m in members]
+        for m, done in before:
+            self.wait(f"{count} more probes by {m.name}", lambda m=m, done=done: m.probes() >= done + count, timeout, 0.25)
+
+    def wait_decision(self, members, pattern, count=1, timeout=60):
+        """Until they have together made that many new decisions that match. Shows that something does not happen: it was decided against."""
+        def matching():
+            return {(m.name, line) for m in members for line in m.decisions() if re.search(pattern, line)}
+        before = matching()
+        self.wait(f"{count} new decisions with '{pattern}'", lambda: len(matching() - before) >= count, timeout)
 
     def wait_primary(self, timeout=60, other_than=None):
         def found():

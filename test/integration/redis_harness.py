@@ -7,6 +7,7 @@
         load.stop(); c.check(load)
 """
 import contextlib
+import json
 import os
 import re
 import signal
@@ -18,6 +19,7 @@ from redis_load import APP, PASSWORD, RedisLoad, Resp, RespError, leave
 
 REDIS_BIN = os.environ.get("MAINSTAY_REDIS_BIN", "/usr/bin")
 PROGRAMS = {"redis": "redis-server", "valkey": "valkey-server"}  # of an engine, in its bin_dir
+AOF_IS_CURRENT = 1  # AofAge::kCurrent
 
 
 def server_version(programs=REDIS_BIN):
@@ -89,6 +91,20 @@ class RedisMember(Member):
                 os.rmdir(path)
             elif os.path.exists(path):
                 os.unlink(path)
+
+    def data_state(self):
+        """What the agent has recorded about the data for the next start (DataState in lib/engine/redis)."""
+        with open(self.data_dir + ".mainstay.held.json", encoding="utf-8") as f:
+            return json.load(f)
+
+    def has_saved(self):
+        """The server's files, if it keeps any, have all of its data, and the agent has recorded that and whether there are keys."""
+        info, state = self.info("all"), self.data_state()
+        if not info or state["keys"] != ("db0" in info):
+            return False
+        if info["aof_enabled"] == "1":
+            return info["aof_buffer_length"] == "0" and state["disk"]["aof_age"] == AOF_IS_CURRENT
+        return not self.parameters.get("save") or info["rdb_changes_since_last_save"] == "0"
 
     def inside(self):
         """Where a client must be to reach this member at 127.0.0.1."""
@@ -205,6 +221,14 @@ class RedisCluster(Cluster):
         if lost and not allow_loss:
             raise Failure(f"{len(lost)} of {load.acknowledged()} acknowledged writes are lost: {sorted(lost)[:5]}\n{self.describe()}")
         return len(lost)
+
+    def wait_saved(self, timeout=60):
+        """After the last write: until a kill of all running members would lose nothing that they are configured to keep."""
+        primary, members = self.wait_primary(timeout), [m for m in self.members if m.running()]
+        self.wait_probes([primary], timeout=timeout)  # its probe appends the position to the append-only file
+        self.caught_up(primary, members, timeout)
+        for m in members:
+            self.wait(f"{m.name} has saved its data", m.has_saved, timeout)
 
     def caught_up(self, primary, members=None, timeout=60):
         """Every member has what the primary has now."""

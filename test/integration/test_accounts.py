@@ -2,7 +2,6 @@
 """Users and databases of the configuration: made by the primary, kept by whoever is primary, changed by a reload."""
 import json
 import os
-import time
 import unittest
 
 import psycopg2
@@ -107,7 +106,7 @@ class Accounts(unittest.TestCase):
         # A reload without a change writes nothing: the server's verifier stays the very same.
         before, odd = self.verifier(), self.verifier("late")
         self.change()
-        time.sleep(3)
+        c.wait_probes([p], 12)
         self.assertEqual((self.verifier(), self.verifier("late")), (before, odd))
 
         # What somebody changed by hand goes back; what is not in the configuration stays.
@@ -159,7 +158,7 @@ class Accounts(unittest.TestCase):
         c.wait("the good one", lambda: p.superuser("SELECT count(*) FROM pg_database WHERE datname = 'good'") == "1", BOUND)
         c.wait("told", lambda: "nonsense" in json.dumps((p.status() or {}).get("database")), BOUND)
         self.assertIn('role \\"nobody\\" does not exist', json.dumps(p.status()["database"]))
-        time.sleep(3)
+        c.wait_probes([p], 12)
         self.assertIs(c.primary(), p)
         self.assertEqual(p.status()["epoch"], epoch)
 

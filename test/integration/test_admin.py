@@ -76,7 +76,8 @@ class Admin(ClusterCase):
         self.assertTrue((target.status() or {}).get("fenced"))
         target.agent.kill()  # the fence survives a restart of the agent
         target.start_agent()
-        time.sleep(4)
+        self.c.wait("it has joined as fenced", lambda: (target.status() or {}).get("phase") == "fenced", BOUND)
+        self.c.wait_probes([target], 8)
         self.assertIsNone(target.postmaster_pid())
         target.ctl("unfence", target.name)
         self.finish(load)

@@ -314,7 +314,7 @@ class Cap(Archive):
         primary.sql("CREATE TABLE beyond AS SELECT 1 AS n")
         time.sleep(1.5)
         before = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
-        time.sleep(3)
+        self.c.await_restorable(before)
         self.c.await_archived()
         slot = primary.superuser("SELECT slot_name FROM pg_replication_slots WHERE slot_name LIKE 'mainstay_archive%'")
         self.storage(**AWAY)

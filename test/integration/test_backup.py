@@ -39,9 +39,10 @@ class Backup(ClusterCase):
         before = self.now()
         time.sleep(0.2)
         primary.sql("DROP TABLE orders")
-        time.sleep(3)
+        self.c.wait_writes(load, 500)
         self.finish(load)
         self.c.await_archived()
+        self.c.await_restorable(before)
         listed = json.loads(self.standby().archive("backup", "list", "-o", "json").stdout)
         self.assertEqual([len(a["backups"]) for a in listed["archives"]], [1], listed)
         self.standby().archive("backup", "verify")
@@ -66,7 +67,7 @@ class Backup(ClusterCase):
         self.c.storage.storage.control({"faults": ["503"] * 100000})
         load = self.start_load()
         old.superuser("SELECT pg_switch_wal()")
-        time.sleep(3)
+        self.c.wait_writes(load, 500)
         old.kill_all()
         self.c.wait_primary(BOUND, other_than=old)
         old.start()
@@ -84,7 +85,7 @@ class Backup(ClusterCase):
         """The shell lines of docs/BACKUP.md, with zstd, tar and PostgreSQL alone."""
         load = self.start_load()
         self.standby().archive("backup")
-        time.sleep(3)
+        self.c.wait_writes(load, 500)
         self.finish(load)
         self.c.await_archived()
         server = restore_by_hand(self.c)
@@ -208,7 +209,7 @@ class Encrypted(ClusterCase):
     def test_restore_with_the_private_key(self):
         load, primary = self.start_load(), self.c.primary()
         primary.archive("backup")
-        time.sleep(3)
+        self.c.wait_writes(load, 500)
         self.finish(load)
         self.c.await_archived()
         for name, (content, _) in list(self.c.storage.storage.objects.items()):
@@ -246,7 +247,7 @@ class Founding(ClusterCase):
         """All members and their volumes are gone: others are founded with what the archive has, and archive themselves."""
         load, old = self.start_load(), self.c.primary()
         old.archive("backup")
-        time.sleep(3)
+        self.c.wait_writes(load, 500)
         self.finish(load)
         rows = "SELECT count(*), sum(id) FROM mainstay_rows"
         expected = old.sql(rows)

@@ -144,7 +144,8 @@ class Prepared(Trouble):
         self.m.overrides["postgresql/parameters"] = {"max_prepared_transactions": "20", "max_connections": "300"}
         self.m.write_config()
         self.m.ctl("reload", self.m.name)
-        time.sleep(2)
+        pending = "SELECT pending_restart FROM pg_settings WHERE name = 'max_prepared_transactions'"
+        self.c.wait("the server has read it", lambda: self.m.superuser(pending) == "t", BOUND)
         self.m.ctl("restart", self.m.name, "--yes")
         self.m = self.c.wait_primary(BOUND)
         self.assertEqual(self.m.superuser("SHOW max_prepared_transactions"), "20")

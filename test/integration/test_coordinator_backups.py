@@ -52,8 +52,7 @@ class Backups(CoordinatorCase):
         before = self.now()
         time.sleep(1.5)
         primary.sql("DROP TABLE orders")
-        time.sleep(3)
-        self.archived(before)
+        self.archived(self.now())
         return before
 
     def test_a_backup_and_the_list(self):

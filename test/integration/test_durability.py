@@ -58,7 +58,7 @@ class Strict(ClusterCase):
         with open(conf, "a", encoding="utf-8") as f:
             f.write("\nrecovery_min_apply_delay = '1h'\n")
         behind.superuser("SELECT pg_reload_conf()")
-        time.sleep(1)
+        self.c.wait("it has read the delay", lambda: behind.superuser("SHOW recovery_min_apply_delay") == "1h", BOUND)
         os.kill(short.process("walreceiver"), signal.SIGSTOP)
         since = now_ns()
         self.assertTrue(load.wait_acked(after_ns=since + 300_000_000, count=20, timeout=BOUND), self.c.describe())
@@ -93,7 +93,7 @@ class Guarded(ClusterCase):
         primary.kill_all()
         for m in standbys:
             m.start()
-        time.sleep(12)
+        self.c.wait_decision(standbys, "candidate.blocked.*the record names no voters", 4)
         self.assertIsNone(self.c.primary(), "a member that lacks acknowledged writes became primary")
         since = now_ns()
         primary.start()

@@ -72,7 +72,7 @@ class Faults(ClusterCase):
         time.sleep(1)
         standby.start_agent()
         self.c.wait("its agent answers", lambda: (standby.status() or {}).get("role") == "replica", BOUND)
-        time.sleep(2)
+        self.c.wait_probes([standby], 8)
         self.assertEqual(standby.postmaster_pid(), pid)
         self.assertIs(self.c.primary(), primary)
         self.finish(load)

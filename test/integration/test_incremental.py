@@ -96,7 +96,7 @@ class IncrementalCase(ClusterCase):
         (full, nothing), (first, on_full), (second, on_first) = self.listed()[-3:]
         self.assertEqual((nothing, on_full, on_first), (None, full, first), self.listed())
         self.c.await_archived()
-        time.sleep(3)
+        self.c.await_restorable(seen[-1][0])
         return seen, [full, first, second]
 
 

@@ -138,7 +138,7 @@ class Prior(unittest.TestCase):
         told = c.wait("it asks", lambda: next((out for m in (a, b) for out in [m.ctl("status", check=False).stdout]
                                                if "--accept-loss" in out), None), BOUND, 0.5)
         self.assertIn("cannot be compared", told)
-        time.sleep(5)
+        c.wait_decision([a, b], "candidate.blocked.*cannot be compared", 2)
         self.assertIsNone(c.primary(), "nobody chose")
         b.ctl("failover", b.name, "--accept-loss")
         self.assertIs(c.wait_ready(BOUND), b)

@@ -160,7 +160,7 @@ class MidSync(RedisCase):
         load, old, half, third = self.half_copied()
         third.kill_all()
         old.kill_all()
-        time.sleep(8)
+        self.c.wait("its decision", lambda: any(f"{old.name} is unreachable" in d and f"{third.name} is unreachable" in d for d in half.decisions()), BOUND)
         self.assertFalse(half.accepts_writes(), "a half copied member leads")
         why = half.ctl("why", half.name).stdout
         self.assertIn("There is no safe candidate", why)

@@ -107,7 +107,7 @@ class DiskFull(Full):
         full = self.others(old)[0]
         ballast = full.fill_disk()
         self.assertTrue(load.wait_acked(now_ns(), 300, BOUND, old.name), self.c.describe())
-        time.sleep(3)
+        self.c.wait_probes([old], 12)
         self.assertTrue(old.accepts_writes())
         os.unlink(ballast)
         self.finish(load)

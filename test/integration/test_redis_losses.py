@@ -18,6 +18,8 @@ from resp import Resp, RespError
 
 NONE = {"save": "", "appendonly": "no"}
 AOF = {"save": "", "appendonly": "yes"}
+# An agent records a new position when it has advanced by so many bytes, or after so many seconds (kFloorStep, kFloorIdle).
+FLOOR_STEP, FLOOR_IDLE = 4096, 60
 
 
 class NoPersistence(RedisCase):
@@ -125,11 +127,11 @@ class Aof(RedisCase):
         second = self.start_load(wait=1)
         second.stop()
         self.load_running = None
-        time.sleep(3)  # everysec
+        self.c.wait_saved()
         for m in (old, late):
             m.kill_all()
         early.start()
-        time.sleep(8)
+        self.c.wait_decision([early], "candidate.blocked.* frozen at|replica.nobody")
         self.assertFalse(early.accepts_writes(), "opened with less than others have")
         why = early.ctl("why", early.name).stdout
         say(why)
@@ -146,21 +148,23 @@ class Aof(RedisCase):
         self.assertTrue(first.wait_acked(count=3000, timeout=BOUND))
         first.stop()
         self.load_running = None
-        time.sleep(12)  # noted how far it reaches
+        self.c.wait_saved()
+        recorded = int(old.info()["master_repl_offset"]) - FLOOR_STEP
+        self.c.wait("all have recorded their position", lambda: all(m.data_state()["floor"] > recorded for m in self.c.members), FLOOR_IDLE + BOUND)
         early, late = self.others(old)
         early.kill_all()
         second = self.start_load(wait=1)
         self.assertTrue(second.wait_acked(count=3000, timeout=BOUND))
         second.stop()
         self.load_running = None
-        time.sleep(12)  # noted how far it reaches
+        self.c.wait_saved()
         for m in (old, late):
             m.kill_all()
         late.start()
-        time.sleep(70)
+        time.sleep(FLOOR_IDLE + 10)  # the fault itself: by then the new process must not have replaced the recorded position
         self.assertFalse(late.accepts_writes())
         early.start()
-        time.sleep(5)
+        self.c.wait_decision([early, late], f"{early.name} frozen at")
         old.start()
         for load in (first, second):
             self.c.check(load, BOUND, self.c.members)
@@ -172,7 +176,7 @@ class Aof(RedisCase):
         primary.ask("EVAL", "redis.call('SET', KEYS[1], '1') redis.call('RPUSH', KEYS[2], 'x', 'y')", "2", "one", "many")
         primary.ask("SET", "alone", "1")
         self.c.wait("everybody has them", lambda: all(m.ask("DBSIZE") == 3 for m in self.c.members), BOUND)
-        time.sleep(3)  # everysec
+        self.c.wait_saved()
         for m in self.c.members:
             m.kill_all()
         for m in self.c.members:
@@ -186,9 +190,10 @@ class Aof(RedisCase):
     def test_nothing_is_left_on_purpose(self):
         """A cache is flushed, and all machines go down at once: an empty cluster is not one that lost its data."""
         primary = self.c.wait_ready(BOUND, self.c.members)
-        for i in range(2):
+        for recorded in (False, True):
             primary.ask("SET", "k", "1")
-            time.sleep(7 * i)  # noted that there are keys
+            if recorded:
+                self.c.wait_saved()
             primary.ask("FLUSHALL")
             for m in self.c.members:
                 m.kill_all()
@@ -226,7 +231,7 @@ class SwitchedOn(RedisCase):
             m.ctl("reload", m.name)
         self.c.wait("the file is on", lambda: all(m.info("persistence").get("aof_enabled") == "1" and
                                                   m.info("persistence").get("aof_rewrite_in_progress") == "0" for m in self.c.members), BOUND)
-        time.sleep(12)  # how far the files reach is noted a while later
+        self.c.wait_saved()
         for m in self.c.members:
             m.kill_all()
         for m in self.c.members:
@@ -239,7 +244,7 @@ class Single(RedisCase):
 
     def test_sp_141_a_primary_without_replicas(self):
         load, p = self.start_load(pause=0.001), self.c.primary()
-        time.sleep(1)
+        self.c.wait_writes(load, 500)
         since = now_ns()
         p.kill_server()
         self.assertTrue(load.wait_acked(since, 5, BOUND), self.c.describe())
@@ -273,7 +278,7 @@ class AddressReuse(RedisCase):
             alive = self.others(old)
             new = self.c.wait("a primary of ours", lambda: next((m for m in alive if m.accepts_writes()), None), BOUND)
             self.c.wait("the other follows it", lambda: new.info().get("connected_slaves") == "1", BOUND)
-            time.sleep(2)
+            self.c.wait_probes(alive, 8)
             self.assertEqual(load.lost(alive), set())
             for m in alive:
                 self.assertIsNone(m.ask("GET", "stranger"))

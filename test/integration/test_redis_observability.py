@@ -150,7 +150,7 @@ class Losses(SeenCase):
         p = c.primary()
         pid, others = p.server_pid(), [m for m in c.members if m is not p]
         p.ask("SET", "before", "1")
-        time.sleep(3)  # so that probes have seen it
+        c.wait_probes(c.members, 12)
         for m in others:
             os.kill(m.server_pid(), signal.SIGSTOP)
         p.root("CLIENT", "KILL", "TYPE", "replica")
@@ -218,7 +218,7 @@ class Losses(SeenCase):
         load = c.load(writers=2).start()
         self.addCleanup(load.stop)
         self.assertTrue(load.wait_acked(count=50, timeout=BOUND))
-        time.sleep(2)
+        c.wait_probes(c.members, 8)
         p.kill_server()
         new = c.wait_primary(BOUND, other_than=p)
         lost = p.told(action="data.loss", reason="rejoin", timeout=BOUND)

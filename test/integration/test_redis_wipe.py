@@ -107,9 +107,9 @@ class Nothing(RedisCase):
 
     def test_all_at_once(self):
         load = self.start_load()
-        time.sleep(12)  # that there are keys is noted a while later
         load.stop()
         self.load_running = None
+        self.c.wait_saved()  # the agents have recorded that there are keys
         before = self.c.wait_ready(BOUND).status().get("epoch")
         for m in self.c.members:
             m.kill_all()
@@ -159,7 +159,7 @@ class AllAtOnce(RedisCase):
         self.assertTrue(load.wait_acked(count=200, timeout=BOUND))
         load.stop()
         self.load_running = None
-        time.sleep(6)  # saved by then
+        self.c.wait_saved()
         return load
 
     def all_die(self):

@@ -48,6 +48,7 @@ class Deadline(Case):
         s = self.shim("deaf")
         l = s.link()
         l.start()
+        wait_until(lambda: self.beat(s)[0] > 0)
         l.arm(now() + SEC // 2, 1)
         l.close()
         time.sleep(1.0)
@@ -241,6 +242,12 @@ class Namespace(Case):
         # Somebody came in from outside, as with kubectl exec: dies with the rest.
         stranger = subprocess.Popen(["nsenter", "-t", str(first), "-p", "setpriv", "--reuid=postgres", "--clear-groups", "--regid=postgres", "sleep", "60"])
         self.procs.append(stranger)
-        time.sleep(0.3)
+
+        def is_inside():
+            with open(f"/proc/{stranger.pid}/task/{stranger.pid}/children") as f:
+                children = f.read().split()
+            with open(f"/proc/{children[0] if children else stranger.pid}/comm") as f:
+                return f.read() == "sleep\n"
+        wait_until(is_inside, what="the stranger's start")
         self.fence(s, l)
         self.assertIsNotNone(stranger.wait(2))
