@@ -7,6 +7,20 @@ from base import BOUND, ClusterCase, main
 from procs import now_ns
 
 
+def leads_without_its_shim(case, load, primary):
+    """A hung shim causes no failover: its agent reports it and keeps the lock, and only the same database accepts writes."""
+    c, epoch, pid = case.c, primary.status()["epoch"], primary.postmaster_pid()
+    primary.pause_shim()
+    until = time.monotonic() + 15  # the fault's length: five lease durations
+    while time.monotonic() < until:
+        case.assertEqual([m.name for m in c.members if m.accepts_writes()], [primary.name])
+    case.assertTrue(load.wait_acked(primary.name, now_ns(), 5, BOUND), c.describe())
+    case.assertIs(c.announced_primary(), primary)
+    case.assertEqual((primary.status()["epoch"], primary.postmaster_pid()), (epoch, pid))
+    with open(primary.agent_log, encoding="utf-8", errors="replace") as f:
+        case.assertIn("the shim does not answer", f.read())
+
+
 class Faults(ClusterCase):
     def replaced(self, load, old, since, bound=BOUND):
         """Another member acknowledges writes."""
@@ -99,11 +113,18 @@ class Faults(ClusterCase):
         self.finish(load)
 
     def test_pause_shim(self):
-        """Nobody can fence this database now: its agent must not lead on, and what it acknowledges must be safe."""
+        """The primary goes on. What it acknowledges meanwhile is safe, even if the shim kills it on waking up."""
         load, old = self.start_load(), self.c.primary()
-        old.pause_shim()
-        time.sleep(12)
-        old.resume_all()
+
+        def settled():  # a change of the sync set needs the shim, which reloads the server
+            durability = (old.status() or {}).get("durability", {})
+            return len(durability.get("voters", [])) == len(durability.get("sync_names", [])) == 2
+        self.c.wait("both standbys are synchronous", settled, BOUND)
+        self.c.wait_probes([old])
+        try:
+            leads_without_its_shim(self, load, old)
+        finally:
+            old.resume_all()
         self.writes(load)
         self.finish(load)
 
@@ -158,12 +179,8 @@ class AsyncFaults(ClusterCase):
     def test_pause_shim(self):
         """Nobody can fence this database now, and it is not hung: it keeps its lock, and nobody else writes."""
         load, old = self.start_load(), self.c.primary()
-        old.pause_shim()
         try:
-            until = time.monotonic() + 15  # five lease durations
-            while time.monotonic() < until:
-                self.assertEqual([m.name for m in self.c.members if m.accepts_writes()], [old.name])
-            self.assertIs(self.c.announced_primary(), old)
+            leads_without_its_shim(self, load, old)
             load.stop()  # what is written from here on may go with the database that the shim kills when it wakes up
             self.load_running = None
             self.c.standbys_have(old)
