@@ -117,7 +117,7 @@ void BrokerProcess::Start(const rabbitmq::StartPlan& plan, Done done) {
 
 rabbitmq::ConfInput BrokerProcess::NextConf() const {
   rabbitmq::ConfInput next = conf_;
-  next.parameters = settings_->Next().parameters;
+  next.parameters = settings_->Active().parameters;
   return next;
 }
 

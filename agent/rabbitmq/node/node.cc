@@ -195,7 +195,7 @@ std::shared_ptr<const NodeView> Node::View() const {
 
 rabbitmq::Facts Node::CurrentFacts() const {
   rabbitmq::Facts facts = node_facts_.Now(parts_.loop->Now());
-  facts.plugins = rabbitmq::AllPlugins(parts_.settings->Next().plugins);
+  facts.plugins = rabbitmq::AllPlugins(parts_.settings->Active().plugins);
   facts.probe_vhost = config_.rabbitmq.probe_vhost;
   if (!settings_saved_.ok())
     facts.problems.push_back(absl::StrCat(

@@ -1,6 +1,7 @@
 #include "lib/rabbitmq/conf/settings_guard.h"
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -9,16 +10,10 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "lib/base/file.h"
-#include "lib/base/json.h"
-#include "lib/base/refused_setting.h"
-#include "lib/base/secrets.h"
 #include "lib/base/strings.h"
 
 namespace mainstay::rabbitmq {
 namespace {
-
-constexpr size_t kMaxSettingsBytes = 4 << 20;
 
 // Strips a log line's prefix (time, level, process) and a leading list dash.
 absl::string_view Bare(absl::string_view line) {
@@ -90,25 +85,10 @@ std::string BootError(absl::string_view words) {
   return Cut(!listed.empty() ? absl::StrJoin(listed, "; ") : !startup.empty() ? startup : last, 400);
 }
 
-std::optional<Settings> SettingsGuard::Load(const std::string& path) {
-  const auto text = ReadFile(path, kMaxSettingsBytes);
-  const auto json = text.ok() ? ParseJson(*text, kMaxSettingsBytes) : absl::StatusOr<Json>(text.status());
-  if (!json.ok() || !json->is_object()) return std::nullopt;
-  const auto parameters = json->find("parameters");
-  const auto plugins = JsonView(&*json, "settings").Strings("plugins", 1000, 256);
-  if (parameters == json->end() || !parameters->is_object() || !plugins.ok()) return std::nullopt;
-  Settings out{.parameters = {}, .plugins = *plugins};
-  for (const auto& [name, value] : parameters->items())
-    if (value.is_string()) out.parameters[name] = value.get<std::string>();
-  return out;
-}
-
 SettingsGuard::SettingsGuard(std::string path, Settings configured)
-    : path_(std::move(path)),
-      configured_(std::move(configured)),
-      active_(configured_),
-      accepted_(Load(path_)) {
-  validated_ = accepted_ == configured_;
+    : BasicSettingsGuard({"rabbitmq", "RabbitMQ", "plugins", &Settings::plugins}, std::move(path)) {
+  configured_ = std::move(configured);
+  Activate();
 }
 
 void SettingsGuard::Configure(Settings configured) {
@@ -116,26 +96,14 @@ void SettingsGuard::Configure(Settings configured) {
   if (configured == configured_ && !suspected_) return;
   failures_ = 0;
   suspected_ = false;
-  configured_ = active_ = std::move(configured);
-  problems_.clear();
-  before_failure_.reset();
-  validated_ = accepted_ == configured_;
-}
-
-Settings SettingsGuard::Next() const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return active_;
+  configured_ = std::move(configured);
+  Activate();
 }
 
 Settings SettingsGuard::Starting() {
   const std::lock_guard<std::mutex> guard(mutex_);
-  begun_ = active_;
+  begun_ = Guarded(active_);
   return active_;
-}
-
-std::vector<std::string> SettingsGuard::Problems() const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return problems_;
 }
 
 std::optional<std::map<std::string, std::string>> SettingsGuard::Unvalidated() const {
@@ -144,82 +112,58 @@ std::optional<std::map<std::string, std::string>> SettingsGuard::Unvalidated() c
   return active_.parameters;
 }
 
-void SettingsGuard::RefuseLocked(const std::string& name, const std::string& words) {
-  if (active_.parameters.count(name) == 0) return;
-  const std::string why = Cut(words, 300);
-  problems_.push_back(Replace({"rabbitmq", "RabbitMQ", name, why},
-                              accepted_.has_value() ? &accepted_->parameters : nullptr, &active_.parameters));
+bool SettingsGuard::RevertRefused(absl::string_view error_text) {
+  const auto refused = RefusedParameters(error_text, active_.parameters);
+  for (const auto& [name, reason] : refused) Revert(name, Cut(reason, 300));
+  return !refused.empty();
 }
 
-void SettingsGuard::MarkValidated(const std::map<std::string, std::string>& asked, absl::string_view words) {
+void SettingsGuard::MarkValidated(const std::map<std::string, std::string>& asked,
+                                  absl::string_view error_text) {
   const std::lock_guard<std::mutex> guard(mutex_);
   if (asked != active_.parameters) return;  // the configuration has changed since
-  const auto refused = RefusedParameters(words, active_.parameters);
-  for (const auto& [name, reason] : refused) RefuseLocked(name, reason);
-  validated_ = refused.empty();  // otherwise validate again: type errors hide value errors
+  validated_ = !RevertRefused(error_text);  // after a refusal, validate again: type errors hide value errors
 }
 
-std::string SettingsGuard::RedactedError(absl::string_view words) const {
+bool SettingsGuard::StartFailed(absl::string_view error_text) {
   const std::lock_guard<std::mutex> guard(mutex_);
-  return RedactedErrorLocked(words);
-}
-
-std::string SettingsGuard::RedactedErrorLocked(absl::string_view words) const {
-  const std::string error = WithoutSecrets(BootError(words), configured_.parameters);
-  return accepted_.has_value() ? WithoutSecrets(error, accepted_->parameters) : error;
-}
-
-bool SettingsGuard::StartFailed(absl::string_view words) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  if (before_failure_.has_value()) {  // the fallback failed too: undo it
-    active_ = std::move(before_failure_->settings);
-    problems_ = std::move(before_failure_->problems);
-    before_failure_.reset();
+  if (UndoFallback()) {  // the fallback failed too
     suspected_ = false;
     return false;
   }
-  const auto refused = RefusedParameters(words, active_.parameters);
-  for (const auto& [name, reason] : refused) RefuseLocked(name, reason);
-  if (!refused.empty()) return true;
-  const Settings before = accepted_.value_or(Settings{});
+  if (RevertRefused(error_text)) return true;
   // Fall back only once: settings that proved not to be the cause are not suspected again.
-  if (active_ == before || ++failures_ != kPatience) return false;
+  if (!CanFallBack() || ++failures_ != kPatience) return false;
   std::vector<std::string> unproven;
-  for (const auto& [name, value] : active_.parameters) {
-    const auto former = before.parameters.find(name);
-    if (former == before.parameters.end() || former->second != value)
-      unproven.push_back(absl::StrCat("parameters.", name));
-  }
+  for (const std::string& name : UnprovenParameters()) unproven.push_back(absl::StrCat("parameters.", name));
+  const std::vector<std::string> proven = accepted_.value_or(WorkingSettings()).list;
   for (const std::string& plugin : active_.plugins)
-    if (std::find(before.plugins.begin(), before.plugins.end(), plugin) == before.plugins.end())
+    if (std::find(proven.begin(), proven.end(), plugin) == proven.end())
       unproven.push_back(absl::StrCat("plugins: ", plugin));
-  before_failure_ = Suspects{active_, problems_};
+  BeginFallback();
+  RevertAll();
   suspected_ = true;
-  active_ = before;
-  problems_.push_back(absl::StrCat(
-      "RabbitMQ does not start (", RedactedErrorLocked(words), ") with the changed settings in rabbitmq: ",
-      Cut(unproven.empty() ? "a setting was removed" : absl::StrJoin(unproven, ", "), 400), ". ",
-      accepted_.has_value() ? "The last working configuration is" : "Defaults are",
-      " in force until it is corrected, or tried again by `mainstay reload`"));
+  problems_.push_back(
+      absl::StrCat("RabbitMQ does not start (", RedactLocked(BootError(error_text)),
+                   ") with the changed settings in rabbitmq: ",
+                   Cut(unproven.empty() ? "a setting was removed" : absl::StrJoin(unproven, ", "), 400), ". ",
+                   accepted_.has_value() ? "The last working configuration is" : "Defaults are",
+                   " in force until it is corrected, or tried again by `mainstay reload`"));
   return true;
 }
 
 absl::Status SettingsGuard::Ran() {
-  Settings now;
+  WorkingSettings working;
   {
     const std::lock_guard<std::mutex> guard(mutex_);
-    before_failure_.reset();
+    KeepFallback();
     failures_ = 0;
     if (suspected_) return absl::OkStatus();  // the next agent tries the configured ones again
-    if (!begun_.has_value() || accepted_ == begun_) return absl::OkStatus();
-    accepted_ = now = *begun_;
-    validated_ = validated_ || accepted_ == active_;
+    if (!begun_.has_value() || !Accept(*begun_)) return absl::OkStatus();
+    working = *begun_;
+    validated_ = validated_ || ActiveAreAccepted();
   }
-  OrderedJson json;
-  json["schema"] = 1;
-  json["parameters"] = now.parameters;
-  json["plugins"] = now.plugins;
-  return AtomicWriteFile(path_, DumpJson(json) + "\n", {.mode = 0600});
+  return Save(working);
 }
 
 }  // namespace mainstay::rabbitmq

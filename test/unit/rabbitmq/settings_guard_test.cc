@@ -127,7 +127,7 @@ TEST_F(Guard, ARunningBrokerValidatesBeforeTheNextStart) {
   guard.MarkValidated(*guard.Unvalidated(), "");
   EXPECT_FALSE(guard.Unvalidated().has_value());
   guard.Configure({{{"heartbeat", "7"}}, {}});
-  EXPECT_EQ(guard.Next().parameters.at("heartbeat"), "7");
+  EXPECT_EQ(guard.Active().parameters.at("heartbeat"), "7");
   guard.MarkValidated(asked, kBoot);
   EXPECT_THAT(guard.Problems(), IsEmpty()) << "that was asked about other settings";
 }

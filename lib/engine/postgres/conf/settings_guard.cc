@@ -1,6 +1,7 @@
 #include "lib/engine/postgres/conf/settings_guard.h"
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -8,17 +9,12 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "lib/base/file.h"
-#include "lib/base/json.h"
-#include "lib/base/refused_setting.h"
-#include "lib/base/secrets.h"
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/conf/conf.h"
 
 namespace mainstay::engine::postgres {
 namespace {
 
-constexpr size_t kMaxSettingsBytes = 4 << 20;
 constexpr char kRejectAll[] = "host all all all reject";
 
 bool IsNamed(absl::string_view text, absl::string_view name) {
@@ -88,23 +84,9 @@ std::vector<std::string> BlamedParameters(absl::string_view words, absl::string_
   return out;
 }
 
-std::optional<SettingsGuard::Accepted> SettingsGuard::Load(const std::string& path) {
-  const auto text = ReadFile(path, kMaxSettingsBytes);
-  const auto json = text.ok() ? ParseJson(*text, kMaxSettingsBytes) : absl::StatusOr<Json>(text.status());
-  if (!json.ok() || !json->is_object()) return std::nullopt;
-  const auto parameters = json->find("parameters");
-  const auto hba = JsonView(&*json, "settings").Strings("hba", 100'000, kMaxSettingsBytes);
-  if (parameters == json->end() || !parameters->is_object() || !hba.ok()) return std::nullopt;
-  Accepted out{.parameters = {}, .hba = *hba};
-  for (const auto& [name, value] : parameters->items()) {
-    if (!value.is_string()) return std::nullopt;
-    out.parameters[name] = value.get<std::string>();
-  }
-  return out;
-}
-
 SettingsGuard::SettingsGuard(std::string path, Settings configured)
-    : path_(std::move(path)), next_(std::move(configured)), accepted_(Load(path_)) {
+    : BasicSettingsGuard({"postgresql", "PostgreSQL", "hba", &Settings::hba}, std::move(path)),
+      next_(std::move(configured)) {
   Take();
 }
 
@@ -116,29 +98,10 @@ void SettingsGuard::Configure(Settings configured) {
 void SettingsGuard::Take() {
   const std::lock_guard<std::mutex> guard(mutex_);
   // A successful start proves the settings, even if Ran() has not been called yet.
-  if (std::exchange(start_, Start::kNone) == Start::kDone)
-    accepted_ = Accepted{active_.parameters, active_.hba};
+  if (std::exchange(start_, Start::kNone) == Start::kDone) accepted_ = Guarded(active_);
   if (next_.has_value()) configured_ = *std::exchange(next_, std::nullopt);
-  active_ = configured_;
-  problems_.clear();
-  before_failure_.reset();
-  validated_ = Unchanged();
+  Activate();
   ran_ = false;
-}
-
-Settings SettingsGuard::Active() const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return active_;
-}
-
-std::vector<std::string> SettingsGuard::Problems() const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return problems_;
-}
-
-bool SettingsGuard::validated() const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return validated_;
 }
 
 bool SettingsGuard::ran() const {
@@ -146,109 +109,70 @@ bool SettingsGuard::ran() const {
   return ran_;
 }
 
-bool SettingsGuard::Unchanged() const {
-  return accepted_.has_value() && *accepted_ == Accepted{active_.parameters, active_.hba};
-}
-
-bool SettingsGuard::RefuseLocked(const std::string& name, absl::string_view words) {
-  if (active_.parameters.count(name) == 0) return false;
-  const std::string sentence = Sentence(words);
-  problems_.push_back(Replace({"postgresql", "PostgreSQL", name, sentence},
-                              accepted_.has_value() ? &accepted_->parameters : nullptr, &active_.parameters));
-  return true;
-}
-
-bool SettingsGuard::Refuse(absl::string_view words, absl::string_view conf) {
+bool SettingsGuard::Refuse(absl::string_view error_text, absl::string_view conf) {
   const std::lock_guard<std::mutex> guard(mutex_);
   bool any = false;
-  for (const std::string& name : BlamedParameters(words, conf, active_.parameters)) {
+  for (const std::string& name : BlamedParameters(error_text, conf, active_.parameters)) {
     // Of several lines only the one about this parameter, with its hint.
     std::string about;
     bool its = false;
-    for (const absl::string_view line : absl::StrSplit(words, '\n')) {
+    for (const absl::string_view line : absl::StrSplit(error_text, '\n')) {
       if (!absl::StrContains(line, "HINT:")) {
         const auto of_line = BlamedParameters(line, conf, active_.parameters);
         its = std::find(of_line.begin(), of_line.end(), name) != of_line.end();
       }
       if (its) absl::StrAppend(&about, line, "\n");
     }
-    any = RefuseLocked(name, about.empty() ? words : absl::string_view(about)) || any;
+    any = Revert(name, Sentence(about.empty() ? error_text : absl::string_view(about))) || any;
   }
   return any;
 }
 
-void SettingsGuard::RefuseParameter(const std::string& name, absl::string_view words) {
+void SettingsGuard::RefuseParameter(const std::string& name, absl::string_view error_text) {
   const std::lock_guard<std::mutex> guard(mutex_);
   for (const auto& [have, value] : active_.parameters) {
     if (!absl::EqualsIgnoreCase(have, name)) continue;
     const std::string exact = have;
-    RefuseLocked(exact, words);
+    Revert(exact, Sentence(error_text));
     return;
   }
 }
 
-void SettingsGuard::KeepFormerHba() {
-  const std::vector<std::string> refused = std::exchange(active_.hba, {});
-  if (accepted_.has_value() && accepted_->hba != refused) {
-    active_.hba = accepted_->hba;
-  } else {
-    active_.hba = {kRejectAll};
-  }
-}
-
-void SettingsGuard::RefuseHba(absl::string_view line, absl::string_view words) {
+void SettingsGuard::RefuseHba(absl::string_view line, absl::string_view error_text) {
   const std::lock_guard<std::mutex> guard(mutex_);
-  if (before_failure_.has_value()) {  // hba caused the failed start: restore the parameters
-    active_.parameters = std::move(before_failure_->parameters);
-    problems_ = std::move(before_failure_->problems);
-    before_failure_.reset();
+  std::vector<std::string> hba = active_.hba;
+  UndoFallback();  // hba caused the failed start: restore the parameters
+  if (hba == configured_.hba) {
+    const bool differs = accepted_.has_value() && accepted_->list != hba;
+    hba = differs ? accepted_->list : std::vector<std::string>{kRejectAll};
   }
-  if (active_.hba == configured_.hba) KeepFormerHba();
-  const bool former = accepted_.has_value() && active_.hba == accepted_->hba;
+  active_.hba = std::move(hba);
+  const bool former = accepted_.has_value() && active_.hba == accepted_->list;
   problems_.push_back(absl::StrCat(
-      "postgresql.hba: '", RedactHbaLine(line), "' is refused by PostgreSQL (", Sentence(words), "). ",
+      "postgresql.hba: '", RedactHbaLine(line), "' is refused by PostgreSQL (", Sentence(error_text), "). ",
       former ? "The former lines stay in force until it is corrected"
              : "Until it is corrected nobody but the members can connect over the network"));
 }
 
-void SettingsGuard::MarkValidated() {
+bool SettingsGuard::StartFailed(absl::string_view error_text) {
   const std::lock_guard<std::mutex> guard(mutex_);
-  validated_ = true;
-}
-
-std::string SettingsGuard::Summarize(absl::string_view words) const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return SummarizeLocked(words);
-}
-
-std::string SettingsGuard::SummarizeLocked(absl::string_view words) const {
-  const std::string sentence = WithoutSecrets(Sentence(words), configured_.parameters);
-  return accepted_.has_value() ? WithoutSecrets(sentence, accepted_->parameters) : sentence;
-}
-
-bool SettingsGuard::StartFailed(absl::string_view words) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  if (Unchanged() || (!accepted_.has_value() && active_.parameters.empty() && active_.hba.empty()))
-    return false;
-  before_failure_ = Blame{active_.parameters, problems_};
-  if (accepted_.has_value()) {
-    active_.parameters = accepted_->parameters;
-    active_.hba = accepted_->hba;
-  } else {
-    active_.parameters.clear();
-    if (!active_.hba.empty()) active_.hba = {kRejectAll};
-  }
-  problems_ = {absl::StrCat(
-      "PostgreSQL does not start with the configured postgresql.parameters and postgresql.hba (",
-      SummarizeLocked(words), "). ", accepted_.has_value() ? "The last working settings are" : "Defaults are",
-      " in force until they are corrected")};
+  if (!CanFallBack()) return false;
+  const bool reject_all = !accepted_.has_value() && !active_.hba.empty();
+  BeginFallback();
+  RevertAll();
+  if (reject_all) active_.hba = {kRejectAll};
+  problems_ = {
+      absl::StrCat("PostgreSQL does not start with the configured postgresql.parameters and postgresql.hba (",
+                   RedactLocked(Sentence(error_text)), "). ",
+                   accepted_.has_value() ? "The last working settings are" : "Defaults are",
+                   " in force until they are corrected")};
   validated_ = true;
   return true;
 }
 
 void SettingsGuard::TryHbaAgain() {
   const std::lock_guard<std::mutex> guard(mutex_);
-  if (before_failure_.has_value()) active_.hba = configured_.hba;
+  if (in_fallback()) active_.hba = configured_.hba;
 }
 
 void SettingsGuard::Starting() {
@@ -263,30 +187,24 @@ void SettingsGuard::Started() {
 }
 
 absl::Status SettingsGuard::Ran(const std::vector<std::string>& pending) {
-  Accepted now;
+  WorkingSettings working;
   {
     const std::lock_guard<std::mutex> guard(mutex_);
     ran_ = true;
-    before_failure_.reset();
-    now = {active_.parameters, active_.hba};
-    for (auto it = now.parameters.begin(); it != now.parameters.end();) {
-      const bool waits = std::any_of(pending.begin(), pending.end(), [&](const std::string& name) {
-        return absl::EqualsIgnoreCase(name, it->first);
-      });
-      const bool known = accepted_.has_value() && accepted_->parameters.count(it->first) > 0;
-      if (waits && known) it->second = accepted_->parameters[it->first];
-      it = waits && !known ? now.parameters.erase(it) : std::next(it);
+    KeepFallback();
+    working = Guarded(active_);
+    for (const auto& parameter : active_.parameters) {
+      const std::string& name = parameter.first;
+      const auto same = [&](const std::string& other) { return absl::EqualsIgnoreCase(other, name); };
+      if (std::none_of(pending.begin(), pending.end(), same)) continue;
+      working.parameters.erase(name);
+      if (const std::string* accepted = AcceptedValue(name)) working.parameters[name] = *accepted;
     }
-    const bool kept = accepted_ == now;
-    accepted_ = now;
-    validated_ = Unchanged();
-    if (kept) return absl::OkStatus();
+    const bool changed = Accept(working);
+    validated_ = ActiveAreAccepted();
+    if (!changed) return absl::OkStatus();
   }
-  OrderedJson json;
-  json["schema"] = 1;
-  json["parameters"] = now.parameters;
-  json["hba"] = now.hba;
-  return AtomicWriteFile(path_, DumpJson(json) + "\n", {.mode = 0600});
+  return Save(working);
 }
 
 }  // namespace mainstay::engine::postgres

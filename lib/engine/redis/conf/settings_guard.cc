@@ -1,5 +1,6 @@
 #include "lib/engine/redis/conf/settings_guard.h"
 
+#include <mutex>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -8,17 +9,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "lib/base/file.h"
-#include "lib/base/json.h"
-#include "lib/base/refused_setting.h"
-#include "lib/base/secrets.h"
 #include "lib/base/strings.h"
 #include "lib/engine/redis/conf/conf.h"
 
 namespace mainstay::engine::redis {
 namespace {
-
-constexpr size_t kMaxSettingsBytes = 4 << 20;
 
 // The number behind `mark`; 0 when there is none.
 int NumberAfter(absl::string_view text, absl::string_view mark) {
@@ -73,18 +68,6 @@ std::optional<ConfParseError> ReadConfParseError(absl::string_view output) {
   return out;
 }
 
-std::optional<Parameters> SettingsGuard::Load(const std::string& path) {
-  const auto text = ReadFile(path, kMaxSettingsBytes);
-  const auto json = text.ok() ? ParseJson(*text, kMaxSettingsBytes) : absl::StatusOr<Json>(text.status());
-  Parameters out;
-  if (!json.ok() || !json->is_object()) return std::nullopt;
-  const auto parameters = json->find("parameters");
-  if (parameters == json->end() || !parameters->is_object()) return std::nullopt;
-  for (const auto& [name, value] : parameters->items())
-    if (value.is_string()) out[name] = value.get<std::string>();
-  return out;
-}
-
 Settings SettingsGuard::Plain(Settings settings, std::vector<std::string>* told) {
   told->clear();
   for (auto it = settings.parameters.begin(); it != settings.parameters.end();) {
@@ -104,7 +87,7 @@ Settings SettingsGuard::Plain(Settings settings, std::vector<std::string>* told)
 }
 
 SettingsGuard::SettingsGuard(std::string path, Settings configured)
-    : path_(std::move(path)), accepted_(Load(path_)) {
+    : BasicSettingsGuard({"redis", "Redis"}, std::move(path)) {
   configured_ = active_ = Plain(std::move(configured), &harmful_);
 }
 
@@ -115,15 +98,8 @@ void SettingsGuard::Configure(Settings configured) {
 
 void SettingsGuard::Take() {
   const std::lock_guard<std::mutex> guard(mutex_);
-  active_ = configured_;
-  problems_.clear();
-  before_failure_.reset();
+  Activate();
   validated_ = false;
-}
-
-Settings SettingsGuard::Active() const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return active_;
 }
 
 std::set<std::string> SettingsGuard::Unknown() const {
@@ -133,22 +109,13 @@ std::set<std::string> SettingsGuard::Unknown() const {
 
 std::optional<Parameters> SettingsGuard::Accepted() const {
   const std::lock_guard<std::mutex> guard(mutex_);
-  return accepted_;
-}
-
-std::vector<std::string> SettingsGuard::Problems() const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return problems_;
+  if (!accepted_.has_value()) return std::nullopt;
+  return accepted_->parameters;
 }
 
 std::vector<std::string> SettingsGuard::Harmful() const {
   const std::lock_guard<std::mutex> guard(mutex_);
   return harmful_;
-}
-
-bool SettingsGuard::validated() const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return validated_;
 }
 
 void SettingsGuard::MarkUnvalidated() {
@@ -164,7 +131,7 @@ void SettingsGuard::KeepDatabases() {
   if (!accepted_.has_value()) return;
   constexpr char kName[] = "databases";
   constexpr int kDefault = 16;
-  const std::string* former = Former(kName);
+  const std::string* former = AcceptedValue(kName);
   int before = kDefault, now = kDefault;
   if (former != nullptr && !absl::SimpleAtoi(*former, &before)) return;
   const auto it = active_.parameters.find(kName);
@@ -174,94 +141,56 @@ void SettingsGuard::KeepDatabases() {
     active_.parameters[kName] = *former;
     return;
   }
-  problems_.push_back(
-      Replace({"redis", "Mainstay", kName,
-               "with fewer databases keys would end up in the wrong one; it can only be raised"},
-              &*accepted_, &active_.parameters));
+  Revert(kName, "with fewer databases keys would end up in the wrong one; it can only be raised", "Mainstay");
 }
 
-void SettingsGuard::MarkValidated() {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  validated_ = true;
-}
-
-const std::string* SettingsGuard::Former(const std::string& name) const {
-  if (!accepted_.has_value()) return nullptr;
-  const auto it = accepted_->find(name);
-  return it == accepted_->end() ? nullptr : &it->second;
-}
-
-bool SettingsGuard::RefuseLocked(const std::string& name, absl::string_view words) {
+bool SettingsGuard::RefuseLocked(const std::string& name, absl::string_view error_text) {
   const auto it = active_.parameters.find(name);
   if (it == active_.parameters.end()) return IsPreset(name) && unknown_.insert(name).second;
-  if (const std::string meant = AsYesOrNo(it->second, words); !meant.empty() && meant != it->second) {
+  if (const std::string meant = AsYesOrNo(it->second, error_text); !meant.empty() && meant != it->second) {
     it->second = meant;
     return true;
   }
-  problems_.push_back(Replace({"redis", "Redis", name, words}, accepted_.has_value() ? &*accepted_ : nullptr,
-                              &active_.parameters));
-  return true;
+  return Revert(name, error_text);
 }
 
-bool SettingsGuard::Refuse(const std::string& name, absl::string_view words) {
+bool SettingsGuard::Refuse(const std::string& name, absl::string_view error_text) {
   const std::lock_guard<std::mutex> guard(mutex_);
-  return RefuseLocked(name, words);
+  return RefuseLocked(name, error_text);
 }
 
-std::string SettingsGuard::Redact(absl::string_view words) const {
+bool SettingsGuard::StartFailed(absl::string_view error_text) {
   const std::lock_guard<std::mutex> guard(mutex_);
-  return RedactLocked(words);
-}
-
-std::string SettingsGuard::RedactLocked(absl::string_view words) const {
-  const std::string told = WithoutSecrets(words, configured_.parameters);
-  return accepted_.has_value() ? WithoutSecrets(told, *accepted_) : told;
-}
-
-bool SettingsGuard::StartFailed(absl::string_view words) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  if (before_failure_.has_value()) {  // the start failed without the suspects too
-    active_.parameters = std::move(before_failure_->parameters);
-    problems_ = std::move(before_failure_->problems);
-    before_failure_.reset();
-    return false;
-  }
-  const Parameters before = accepted_.value_or(Parameters{});
-  std::vector<std::string> unproven, blamed;
-  for (const auto& [name, value] : active_.parameters) {
-    const std::string* former = Former(name);
-    if (former != nullptr && *former == value) continue;
-    unproven.push_back(name);
-    if (IsAbout(words, value)) blamed.push_back(name);
-  }
-  for (const std::string& name : blamed) RefuseLocked(name, words);
+  if (UndoFallback()) return false;  // the start failed without the suspects too
+  const std::vector<std::string> unproven = UnprovenParameters();
+  std::vector<std::string> blamed;
+  for (const std::string& name : unproven)
+    if (IsAbout(error_text, active_.parameters.at(name))) blamed.push_back(name);
+  for (const std::string& name : blamed) RefuseLocked(name, error_text);
   if (!blamed.empty()) return true;
   if (unproven.empty()) return false;
-  before_failure_ = Suspects{active_.parameters, problems_};
-  if (unproven.size() == 1) return RefuseLocked(unproven[0], words);
-  Settings former = configured_;
-  former.parameters = before;
-  std::vector<std::string> of_former;
-  active_ = Plain(std::move(former), &of_former);
-  problems_.push_back(
-      absl::StrCat("Redis does not start (", RedactLocked(words),
-                   ") with one of these redis.parameters: ", Cut(absl::StrJoin(unproven, ", "), 400), ". ",
-                   before.empty() ? "Defaults are" : "The last working settings are",
-                   " in force until they are corrected"));
+  BeginFallback();
+  if (unproven.size() == 1) return RefuseLocked(unproven[0], error_text);
+  active_ = configured_;
+  RevertAll();
+  const bool defaults = active_.parameters.empty();
+  std::vector<std::string> ignored;
+  active_ = Plain(std::move(active_), &ignored);
+  problems_.push_back(absl::StrCat(
+      "Redis does not start (", RedactLocked(error_text),
+      ") with one of these redis.parameters: ", Cut(absl::StrJoin(unproven, ", "), 400), ". ",
+      defaults ? "Defaults are" : "The last working settings are", " in force until they are corrected"));
   return true;
 }
 
 absl::Status SettingsGuard::Ran(const Parameters& in_force) {
+  const WorkingSettings working{.parameters = in_force};
   {
     const std::lock_guard<std::mutex> guard(mutex_);
-    before_failure_.reset();
-    if (accepted_ == in_force) return absl::OkStatus();
-    accepted_ = in_force;
+    KeepFallback();
+    if (!Accept(working)) return absl::OkStatus();
   }
-  OrderedJson json;
-  json["schema"] = 1;
-  json["parameters"] = in_force;
-  return AtomicWriteFile(path_, DumpJson(json) + "\n", {.mode = 0600});
+  return Save(working);
 }
 
 }  // namespace mainstay::engine::redis
