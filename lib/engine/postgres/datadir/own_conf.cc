@@ -20,7 +20,7 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-constexpr int kMaxDepth = 10;  // as the server's
+constexpr int kMaxIncludeDepth = 10;  // as the server's
 
 // The presets that postgresql.conf may override. The others have their own setting (postgresql.slot_wal_cap),
 // or Mainstay depends on them (logging).
@@ -86,7 +86,8 @@ bool IsIncludeLine(const std::string& name) {
 absl::Status CommentOutMissing(const std::string& data_dir, const std::string& file, int depth,
                                std::vector<std::string>* changes) {
   const std::string path = std::filesystem::path(file).lexically_normal();
-  if (!absl::StartsWith(path, data_dir + "/") || depth > kMaxDepth || !Exists(path)) return absl::OkStatus();
+  if (!absl::StartsWith(path, data_dir + "/") || depth > kMaxIncludeDepth || !Exists(path))
+    return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadFile(path, kMaxConfBytes));
   std::vector<std::string> lines = absl::StrSplit(text, '\n');
   for (std::string& line : lines) {
@@ -108,7 +109,7 @@ absl::Status CommentOutMissing(const std::string& data_dir, const std::string& f
 
 void Read(const std::string& path, int depth, std::map<std::string, std::string>* out) {
   const auto text = ReadMountedFile(path, kMaxConfBytes);
-  if (!text.ok() || depth > kMaxDepth) return;
+  if (!text.ok() || depth > kMaxIncludeDepth) return;
   for (const absl::string_view line : absl::StrSplit(*text, '\n')) {
     auto [name, value] = ParseLine(line);
     if (name.empty() || absl::StartsWith(value, "mainstay.")) continue;
