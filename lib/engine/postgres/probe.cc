@@ -140,7 +140,9 @@ void PostgresEngine::ClassifyFailure(const absl::Status& status, uint32_t starts
   report->state = DbState::kRunning;
   accepted_starts_ = starts;
   static LogLimiter limiter(seconds(30));
-  if (uint64_t held = 0; state != "53300" && limiter.Allow(BootClock().Now(), &held))
+  // Neither a full server nor a terminated session (pg_terminate_backend, a shutdown) is the role's fault.
+  const bool role_refused = state != "53300" && state != "57P01";
+  if (uint64_t held = 0; role_refused && limiter.Allow(BootClock().Now(), &held))
     Log(LogLevel::kError, "postgres",
         "the agent's role is refused by the database: check postgresql.password_file and the server's log",
         {{"error", status}});

@@ -109,6 +109,24 @@ TEST(Warnings, ClientsThatAreRefusedOrReadOnly) {
   EXPECT_THAT(WarningsOf(a), testing::HasSubstr("The database app refuses new clients"));
 }
 
+// A freeze that disconnects the clients of a standby also ends the probe's session.
+TEST(Warnings, ATerminatedSessionIsNoRefusedRole) {
+  Cluster c;
+  c.Open(0);
+  Node& a = c[0];
+  const auto healthy = [](const auto& report) { return report.verdict == election::Verdict::kOk; };
+  a.ProbeUntil(healthy);
+  const std::string terminate =
+      absl::StrCat("SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE usename = '",
+                   a.options.agent_role, "'");
+  ASSERT_NE(a.Sql(terminate), "0");
+  const MonoTime until = In(std::chrono::seconds(20));
+  while (a.Sql(terminate) != "0") ASSERT_TRUE(BootClock().Now() < until);
+  testing::internal::CaptureStderr();
+  a.ProbeUntil(healthy);
+  EXPECT_THAT(testing::internal::GetCapturedStderr(), testing::Not(testing::HasSubstr("role is refused")));
+}
+
 TEST(Warnings, SettingsChangedPastTheConfiguration) {
   Cluster c;
   Node& a = c[0];
