@@ -110,7 +110,7 @@ std::vector<std::string> WorkSentences(const MaintainerStatus& s) {
 ClusteredNode::ClusteredNode(const Config& config, Parts parts)
     : config_(config), parts_(std::move(parts)), session_(ClientOf(config.rabbitmq)) {}
 
-ClusteredNode::~ClusteredNode() { End(kEnd); }
+ClusteredNode::~ClusteredNode() { Stop(kEnd); }
 
 rabbitmq::cluster::MaintainerOptions ClusteredNode::MakeOptions() {
   rabbitmq::cluster::MaintainerOptions o;

@@ -53,7 +53,7 @@ class ClusteredNode : public Maintenance {
   bool Leads() const override;
   absl::StatusOr<std::string> Facts() const override;
   void WriteMetrics(metrics::Writer& w) override;
-  bool Stop(Duration patience) override;
+  bool Stop(Duration patience) final;
 
  private:
   rabbitmq::cluster::MaintainerOptions MakeOptions();
