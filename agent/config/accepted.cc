@@ -27,21 +27,15 @@ absl::Status Keep(const std::string& path, const std::string& text) {
   return AtomicWriteFile(path, text, {.mode = 0600});
 }
 
-const std::string& DataDir(const Config& config) {
-  return config.engine == EngineKind::kRedis      ? config.redis.data_dir
-         : config.engine == EngineKind::kRabbitmq ? config.rabbitmq.data_dir
-                                                  : config.postgresql.data_dir;
-}
-
 }  // namespace
 
 std::string StateDir(const Config& config) {
   if (!config.state_dir.empty()) return config.state_dir;
-  return DataDir(config).empty() ? "" : DirName(DataDir(config));
+  return DataDirOf(config).empty() ? "" : DirName(DataDirOf(config));
 }
 
 absl::Status KeepAccepted(const ConfigSource& source, const Config& config, const char* const* environment) {
-  const std::string path = AcceptedPath(config.state_dir, DataDir(config));
+  const std::string path = AcceptedPath(config.state_dir, DataDirOf(config));
   if (path.empty() || config.message == nullptr) return absl::OkStatus();
   ConfigSource now = source;
   // Validate the files again: they may have been edited since they were loaded.

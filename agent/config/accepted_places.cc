@@ -15,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "agent/config/schema.h"
+#include "agent/config/section.h"
 #include "lib/base/file.h"
 
 namespace mainstay::agent {
@@ -122,9 +123,8 @@ std::vector<std::string> AcceptedPlaces(const std::string& file, const Config& r
   };
   const std::string text = file.empty() ? "" : schema::ReadConfigFile(file).value_or("");
   add(PathInText(text));
-  for (const std::string* data :
-       {&refused.postgresql.data_dir, &refused.redis.data_dir, &refused.rabbitmq.data_dir})
-    add(AcceptedPath(refused.state_dir, *data));
+  for (const EngineSection* section : kEngineSections)
+    add(AcceptedPath(refused.state_dir, section->data_dir(refused)));
   // Use the note only if the file names no directory, because the data may have moved. Ignore an incomplete
   // last line: the file may be truncated.
   const std::string dir = NotesDir(environment), name = NoteName(file);

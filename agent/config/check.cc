@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "agent/config/schema.h"
+#include "agent/config/section.h"
 #include "google/protobuf/util/time_util.h"
 #include "lib/election/record.h"
 #include "lib/rpc/api/address.h"
@@ -57,18 +58,9 @@ class Checker {
     CheckHttp(m_, add_);
     CheckBackup(m_, add_);
     if (!m_.shared_settings().empty()) Absolute("shared_settings", m_.shared_settings(), "a file");
-    if (m_.engine() == v1::AgentConfig::ENGINE_FAKE) return;
+    if (!engine_.has_server) return;
     Absolute("shim.socket", m_.shim().socket(), "the unix socket of mainstay-shim");
-    if (IsRedis(m_)) {
-      CheckRedis(m_, add_);
-      return;
-    }
-    if (m_.engine() == v1::AgentConfig::ENGINE_RABBITMQ) {
-      CheckRabbitmq(m_, add_);
-      return;
-    }
-    CheckPostgresql(m_.postgresql(), add_);
-    CheckMetrics(m_.metrics(), add_);
+    SectionOf(engine_).check(m_, add_);
   }
 
  private:
@@ -238,9 +230,9 @@ class Checker {
            absl::StrCat("is missing, and other members cannot connect to ", m_.listen().grpc()),
            "give this machine's (pod's) own address and port");
     }
-    if (m_.advertise().database().empty() && m_.engine() != v1::AgentConfig::ENGINE_FAKE) {
+    if (m_.advertise().database().empty() && engine_.has_server) {
       add_("advertise.database", "",
-           absl::StrCat("is missing, and other members cannot reach 127.0.0.1:", DatabasePort(m_),
+           absl::StrCat("is missing, and other members cannot reach 127.0.0.1:", SectionOf(engine_).port(m_),
                         " on this machine"),
            "give this machine's (pod's) own address and the database's port");
     }
@@ -252,25 +244,10 @@ class Checker {
 
   const v1::AgentConfig& m_;
   const AddProblem& add_;
+  const engine::Description& engine_ = EngineOf(m_);
 };
 
 }  // namespace
-
-bool IsRedis(const v1::AgentConfig& m) {
-  return m.engine() == v1::AgentConfig::ENGINE_REDIS || m.engine() == v1::AgentConfig::ENGINE_VALKEY;
-}
-
-uint32_t DatabasePort(const v1::AgentConfig& m) {
-  switch (m.engine()) {
-    case v1::AgentConfig::ENGINE_REDIS:
-    case v1::AgentConfig::ENGINE_VALKEY:
-      return m.redis().port();
-    case v1::AgentConfig::ENGINE_RABBITMQ:
-      return m.rabbitmq().port();
-    default:
-      return m.postgresql().port();
-  }
-}
 
 Duration ToDuration(const google::protobuf::Duration& d) {
   return Duration(google::protobuf::util::TimeUtil::DurationToNanoseconds(d));

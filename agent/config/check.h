@@ -13,7 +13,6 @@ class Duration;
 }
 namespace mainstay::v1 {
 class Metrics;
-class Postgresql;
 }  // namespace mainstay::v1
 
 namespace mainstay::agent {
@@ -23,12 +22,6 @@ using AddProblem = std::function<void(const std::string& path, const std::string
 
 // Checks the range and format of every value.
 void CheckConfig(const v1::AgentConfig& message, const AddProblem& add);
-// The section postgresql (check_postgres.cc).
-void CheckPostgresql(const v1::Postgresql& p, const AddProblem& add);
-// The section redis, and Redis' requirements on other sections (check_redis.cc).
-void CheckRedis(const v1::AgentConfig& m, const AddProblem& add);
-// The section rabbitmq, and RabbitMQ's requirements on other sections (check_rabbitmq.cc).
-void CheckRabbitmq(const v1::AgentConfig& m, const AddProblem& add);
 // The sections backup and restore (check_backup.cc).
 void CheckBackup(const v1::AgentConfig& m, const AddProblem& add);
 // The section http (check_http.cc).
@@ -38,9 +31,7 @@ void CheckHttp(const v1::AgentConfig& m, const AddProblem& add);
 void CheckMetrics(const v1::Metrics& m, const AddProblem& add);
 MetricsConfig ConvertMetrics(const v1::Metrics& m);
 
-// Helpers of the check*.cc files.
-bool IsRedis(const v1::AgentConfig& m);  // also true for Valkey
-uint32_t DatabasePort(const v1::AgentConfig& m);
+// Helpers of the check*.cc and section_*.cc files.
 Duration ToDuration(const google::protobuf::Duration& d);
 void CheckAbsolute(const std::string& path, const std::string& value, const std::string& what,
                    const AddProblem& add);

@@ -1,6 +1,7 @@
 // Validates the sections backup and restore: storage URL, intervals, retention and encryption keys.
 #include "absl/strings/str_cat.h"
 #include "agent/config/check.h"
+#include "agent/config/section.h"
 #include "lib/age/age_keys.h"
 #include "lib/base/wall_clock.h"
 #include "lib/store/object_store.h"
@@ -17,7 +18,7 @@ void CheckRestore(const v1::AgentConfig& m, const AddProblem& add) {
   if (!r.identity().empty())
     CheckAbsolute("restore.identity", r.identity(), "the file of the private key", add);
   if (r.cluster().empty()) return;
-  if (m.engine() != v1::AgentConfig::ENGINE_POSTGRESQL)
+  if (!EngineOf(m).has_backups)
     return add("restore.cluster", r.cluster(), "is for PostgreSQL only", "remove it");
   const std::string& url = r.url().empty() ? m.backup().url() : r.url();
   const absl::Status good =
@@ -55,8 +56,7 @@ void CheckBackup(const v1::AgentConfig& m, const AddProblem& add) {
   }
   if (!b.ca().empty()) CheckAbsolute("backup.ca", b.ca(), "the authorities' file", add);
   if (b.url().empty()) return;
-  if (m.engine() != v1::AgentConfig::ENGINE_POSTGRESQL)
-    return add("backup.url", b.url(), "is for PostgreSQL only", "remove it");
+  if (!EngineOf(m).has_backups) return add("backup.url", b.url(), "is for PostgreSQL only", "remove it");
   // Leave out the CA file: it may exist only on the member's machine.
   const absl::Status good =
       store::OpenObjectStore({.url = b.url(), .credentials_dir = b.credentials()}).status();

@@ -11,6 +11,7 @@
 #include "agent/config/check.h"
 #include "agent/config/config_warnings.h"
 #include "agent/config/schema.h"
+#include "agent/config/section.h"
 #include "agent/config/shared.h"
 #include "mainstay/v1/config.pb.h"
 
@@ -27,10 +28,15 @@ std::string Variable(const std::string& path) {
   return kPrefix + absl::AsciiStrToUpper(absl::StrReplaceAll(path, {{".", "_"}}));
 }
 
-using PresetList = std::initializer_list<std::pair<const char*, const char*>>;
+constexpr PresetValue kFastPresets[] = {
+    {"election.lease", "3s"},          {"election.validity", "2s"},         {"election.fence", "900ms"},
+    {"election.renew", "500ms"},       {"election.suspicion", "1s"},        {"election.heartbeat", "250ms"},
+    {"election.freeze_wait", "500ms"}, {"election.sync_patience", "500ms"}, {"probe.interval", "250ms"},
+    {"probe.timeout", "500ms"},        {"probe.hung_after", "2s"}};
 
 // Applies the presets to the settings that were not set explicitly.
-void ApplyList(PresetList list, const char* name, v1::AgentConfig* message, Trace* trace) {
+void ApplyList(absl::Span<const PresetValue> list, const std::string& name, v1::AgentConfig* message,
+               Trace* trace) {
   for (const auto& [path, value] : list) {
     const auto it = trace->origin.find(path);
     if (it == trace->origin.end() || it->second == "default") {
@@ -39,49 +45,16 @@ void ApplyList(PresetList list, const char* name, v1::AgentConfig* message, Trac
   }
 }
 
-// Redis fails over only when the lease expires, so a dead node costs a whole lease. Its lease is therefore
-// shorter than PostgreSQL's.
-void ApplyRedis(v1::AgentConfig* message, Trace* trace) {
-  if (message->profile() == v1::AgentConfig::PROFILE_FAST) {
-    ApplyList({{"durability", "async"},
-               {"election.lease", "2.2s"},
-               {"election.validity", "1.4s"},
-               {"election.fence", "700ms"},
-               {"election.renew", "400ms"},
-               {"election.suspicion", "900ms"},
-               {"election.heartbeat", "250ms"},
-               {"election.freeze_wait", "300ms"},
-               {"election.sync_patience", "500ms"},
-               {"probe.interval", "250ms"},
-               {"probe.timeout", "500ms"},
-               {"probe.hung_after", "1s"}},
-              "profile fast of redis", message, trace);
-    return;
-  }
-  ApplyList({{"durability", "async"},
-             {"election.lease", "8s"},
-             {"election.validity", "6s"},
-             {"election.fence", "1.9s"},
-             {"election.freeze_wait", "500ms"}},
-            "redis", message, trace);
-}
-
 // Applies the timings of the profile and the engine to the settings that were not set explicitly.
 void ApplyProfile(v1::AgentConfig* message, Trace* trace) {
-  if (IsRedis(*message)) return ApplyRedis(message, trace);
-  if (message->profile() != v1::AgentConfig::PROFILE_FAST) return;
-  ApplyList({{"election.lease", "3s"},
-             {"election.validity", "2s"},
-             {"election.fence", "900ms"},
-             {"election.renew", "500ms"},
-             {"election.suspicion", "1s"},
-             {"election.heartbeat", "250ms"},
-             {"election.freeze_wait", "500ms"},
-             {"election.sync_patience", "500ms"},
-             {"probe.interval", "250ms"},
-             {"probe.timeout", "500ms"},
-             {"probe.hung_after", "2s"}},
-            "profile fast", message, trace);
+  const EngineSection& section = SectionOf(EngineOf(*message));
+  if (message->profile() != v1::AgentConfig::PROFILE_FAST) {
+    ApplyList(section.presets, std::string(section.name), message, trace);
+  } else if (section.fast_presets.empty()) {
+    ApplyList(kFastPresets, "profile fast", message, trace);
+  } else {
+    ApplyList(section.fast_presets, absl::StrCat("profile fast of ", section.name), message, trace);
+  }
 }
 
 void ApplyEnvironment(v1::AgentConfig* message, const char* const* environment, Trace* trace,

@@ -22,6 +22,7 @@
 #include "lib/base/log.h"
 #include "lib/base/time.h"
 #include "lib/election/settings.h"
+#include "lib/engine/description.h"
 #include "lib/engine/postgres/conf/options.h"
 
 namespace mainstay::v1 {
@@ -30,8 +31,6 @@ class AgentConfig;
 
 namespace mainstay::agent {
 
-enum class EngineKind : uint8_t { kPostgresql, kFake, kRedis, kRabbitmq };
-const char* ToString(EngineKind kind);  // "postgresql", as the configuration writes it
 enum class LockKind : uint8_t { kFile, kConfigMap, kLease };
 
 struct ExpectedMember {
@@ -203,8 +202,7 @@ struct Config {
   std::string cluster;
   election::Name name;
   std::string uid;  // if empty, the driver generates one
-  EngineKind engine = EngineKind::kPostgresql;
-  std::string engine_name;  // as the configuration writes it; Valkey is an engine of kind redis
+  const engine::Description* engine = &engine::kPostgresql;
 
   // Timing, takeover, durability, failsafe, cluster, self (name, addresses, tags), expected. `identity` is
   // left empty: the driver sets it to "<name>_<uid>_<nonce>".
@@ -247,6 +245,9 @@ struct Config {
 std::map<election::Name, std::string> ConfiguredPeers(const Config& config);
 // How one incarnation of this member is called in the lock and in the status.
 std::string MemberIdentity(const Config& config, const std::string& incarnation);
+
+// The data directory of the configured engine.
+const std::string& DataDirOf(const Config& config);
 
 struct ConfigProblem {
   int line = 0;        // in the file; 0: not from the file

@@ -17,8 +17,13 @@ using google::protobuf::EnumDescriptor;
 
 // "file, configmap or lease". The engine `fake` is accepted, but only for tests, so it is not offered.
 std::string EnumChoices(const EnumDescriptor* type) {
-  if (type == v1::AgentConfig::Engine_descriptor()) return "postgresql, redis, valkey or rabbitmq";
-  const std::vector<std::string> names = EnumNames(type);
+  std::vector<std::string> names = EnumNames(type);
+  if (type == v1::AgentConfig::Engine_descriptor()) {
+    names.clear();
+    for (const engine::Description* known : engine::kEngines) {
+      if (known->has_server) names.emplace_back(known->name);
+    }
+  }
   if (names.size() < 2) return absl::StrJoin(names, "");
   return absl::StrCat(absl::StrJoin(names.begin(), names.end() - 1, ", "), " or ", names.back());
 }

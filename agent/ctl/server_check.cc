@@ -260,9 +260,14 @@ std::vector<std::string> RefusedByRabbitmq(const agent::RabbitmqConfig& config) 
 }  // namespace
 
 std::vector<std::string> RefusedByServer(const agent::Config& config) {
-  if (config.engine == agent::EngineKind::kPostgresql) return RefusedByPostgres(config.postgresql);
-  if (config.engine == agent::EngineKind::kRedis) return RefusedByRedis(config);
-  if (config.engine == agent::EngineKind::kRabbitmq) return RefusedByRabbitmq(config.rabbitmq);
+  using Check = std::vector<std::string> (*)(const agent::Config&);
+  constexpr std::pair<absl::string_view, Check> kChecks[] = {
+      {engine::kPostgresql.section, [](const agent::Config& c) { return RefusedByPostgres(c.postgresql); }},
+      {engine::kRedis.section, RefusedByRedis},
+      {engine::kRabbitmq.section, [](const agent::Config& c) { return RefusedByRabbitmq(c.rabbitmq); }}};
+  for (const auto& [section, check] : kChecks) {
+    if (config.engine->has_server && section == config.engine->section) return check(config);
+  }
   return {};
 }
 

@@ -24,7 +24,7 @@ namespace {
 
 // Scheduled switchovers and restarts are stored with the agent's other state.
 std::string ScheduleFile(const Config& config) {
-  if (config.engine == EngineKind::kRabbitmq) return "";  // there is no switchover to be scheduled
+  if (!config.engine->has_primary) return "";  // there is no switchover to be scheduled
   const std::string dir = StateDir(config);
   return dir.empty() ? "" : absl::StrCat(dir, "/mainstay-schedule.json");
 }

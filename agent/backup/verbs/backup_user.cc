@@ -45,8 +45,8 @@ absl::Status RequireOwner(const NearestFolder& folder) {
 }  // namespace
 
 absl::Status CheckUserOfData(const Archive& archive) {
-  if (!archive.config || archive.config->engine != agent::EngineKind::kPostgresql) return absl::OkStatus();
-  const std::string& dir = archive.config->postgresql.data_dir;
+  if (!archive.config || !archive.config->engine->has_backups) return absl::OkStatus();
+  const std::string& dir = agent::DataDirOf(*archive.config);
   if (access(dir.c_str(), F_OK) != 0 && errno != EACCES) return absl::OkStatus();
   return RequireOwner(NearestFolder(dir));
 }

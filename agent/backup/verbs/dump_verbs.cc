@@ -27,8 +27,7 @@ absl::StatusOr<backup::MakeDump::Options> DumpOptions(const BackupFlags& flags, 
     out.data_dir = flags.data_dir;
   } else {
     const agent::Config& config = *archive.config;
-    if (config.engine != agent::EngineKind::kPostgresql)
-      return absl::InvalidArgumentError("dumps are for PostgreSQL only");
+    if (!config.engine->has_dumps) return absl::InvalidArgumentError("dumps are for PostgreSQL only");
     const agent::PostgresqlConfig& p = config.postgresql;
     out.server = {p.socket_dir, p.port, p.superuser, p.password_file};
     out.shim_socket = config.shim_socket;

@@ -77,7 +77,7 @@ rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime 
   rpc::StatusView view;
   view.cluster = config.cluster;
   view.member = config.name;
-  view.engine = ToString(config.engine);
+  view.engine = std::string(config.engine->name);
   view.phase = ToString(node.health.state);
   view.database = ShowDatabase(node);
   view.shim_connected = node.shim_connected;

@@ -29,8 +29,7 @@ LoadedConfig LoadRedis(const std::string& text) { return LoadConfigText(text, "m
 TEST(RedisConfig, ASmallFileIsEnough) {
   const LoadedConfig c = LoadRedis(kGoodRedis);
   ASSERT_TRUE(c.ok()) << c.Problems();
-  EXPECT_EQ(c.config.engine, EngineKind::kRedis);
-  EXPECT_STREQ(ToString(c.config.engine), "redis");
+  EXPECT_EQ(c.config.engine->name, "redis");
   EXPECT_EQ(c.config.settings.durability, election::Durability::kAsync) << "nothing else can be promised";
   EXPECT_TRUE(c.config.settings.volatile_data);
   EXPECT_EQ(c.config.settings.self.db_address, "127.0.0.1:6379");

@@ -1,8 +1,9 @@
-// Validates the section redis, and other sections' settings for that engine.
+// The section redis, for Redis and Valkey, and what they require of other sections.
 #include "absl/strings/str_cat.h"
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
 #include "agent/config/redis_tls_port.h"
+#include "agent/config/section.h"
 #include "lib/engine/redis/conf/conf.h"
 #include "lib/rpc/api/address.h"
 #include "mainstay/v1/config.pb.h"
@@ -53,8 +54,6 @@ void Sentinel(const v1::Redis& r, const AddProblem& add) {
     add("redis.sentinel_listen", r.sentinel_listen(), problem, "listen on HOST:PORT, such as 0.0.0.0:26379");
 }
 
-}  // namespace
-
 void CheckRedis(const v1::AgentConfig& m, const AddProblem& add) {
   const v1::Redis& r = m.redis();
   Places(r, add);
@@ -79,5 +78,59 @@ void CheckRedis(const v1::AgentConfig& m, const AddProblem& add) {
         "(docs/REDIS.md)");
   }
 }
+
+void ConvertRedis(const v1::AgentConfig& m, Config* config) {
+  const v1::Redis& r = m.redis();
+  RedisConfig& out = config->redis;
+  out.program = m.engine() == v1::AgentConfig::ENGINE_VALKEY ? "valkey-server" : "redis-server";
+  out.data_dir = r.data_dir();
+  out.bin_dir = r.bin_dir();
+  out.socket = r.socket();
+  out.port = static_cast<uint16_t>(r.port());
+  out.bind = RedisAddresses(r.bind());
+  out.replication_password_file = r.replication_password_file();
+  out.users_file = r.users_file();
+  out.parameters = {r.parameters().begin(), r.parameters().end()};
+  out.min_replicas = r.min_replicas();
+  out.start_timeout = ToDuration(r.start_timeout());
+  out.stop_timeout = ToDuration(r.stop_timeout());
+  out.sync_timeout = ToDuration(r.sync_timeout());
+  out.sentinel_listen = rpc::ListenFor(config->settings.self.peer_address, r.sentinel_listen());
+  out.sentinel_names = {r.sentinel_names().begin(), r.sentinel_names().end()};
+  out.sentinel_password_file = r.sentinel_password_file();
+  out.sentinel_max_clients = r.sentinel_max_clients();
+  out.sentinel_tls_port = r.sentinel_tls_port();
+  out.memory_limit_bytes = r.memory_limit();
+}
+
+void WarnOfRedis(const Config& config, std::vector<std::string>* out) {
+  WarnOfUnits("redis", config.redis.parameters, {{"maxmemory", kMb, 1, " bytes", "mb"}}, out);
+}
+
+// Redis fails over only when the lease expires, so a dead node costs a whole lease. Its lease is therefore
+// shorter than PostgreSQL's.
+constexpr PresetValue kRedisPresets[] = {{"durability", "async"},
+                                         {"election.lease", "8s"},
+                                         {"election.validity", "6s"},
+                                         {"election.fence", "1.9s"},
+                                         {"election.freeze_wait", "500ms"}};
+constexpr PresetValue kRedisFastPresets[] = {
+    {"durability", "async"},         {"election.lease", "2.2s"},        {"election.validity", "1.4s"},
+    {"election.fence", "700ms"},     {"election.renew", "400ms"},       {"election.suspicion", "900ms"},
+    {"election.heartbeat", "250ms"}, {"election.freeze_wait", "300ms"}, {"election.sync_patience", "500ms"},
+    {"probe.interval", "250ms"},     {"probe.timeout", "500ms"},        {"probe.hung_after", "1s"}};
+
+}  // namespace
+
+constinit const EngineSection kRedisSection = {
+    .name = engine::kRedis.section,
+    .presets = kRedisPresets,
+    .fast_presets = kRedisFastPresets,
+    .port = [](const v1::AgentConfig& m) { return m.redis().port(); },
+    .data_dir = [](const Config& config) -> const std::string& { return config.redis.data_dir; },
+    .check = CheckRedis,
+    .convert = ConvertRedis,
+    .warn = WarnOfRedis,
+};
 
 }  // namespace mainstay::agent

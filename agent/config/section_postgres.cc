@@ -1,4 +1,4 @@
-// Validates the section postgresql: directories, parameters, pg_hba lines, roles and databases.
+// The section postgresql: directories, parameters, pg_hba lines, roles and databases.
 #include <algorithm>
 #include <set>
 
@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
+#include "agent/config/schema.h"
+#include "agent/config/section.h"
 #include "lib/engine/postgres/conf/conf.h"
 #include "mainstay/v1/config.pb.h"
 
@@ -188,8 +190,106 @@ class PostgresqlChecker {
   const AddProblem& add_;
 };
 
+void CheckPostgresql(const v1::AgentConfig& m, const AddProblem& add) {
+  PostgresqlChecker(m.postgresql(), add).All();
+  CheckMetrics(m.metrics(), add);
+}
+
+UserConfig ToUser(const v1::PostgresqlUser& u) {
+  UserConfig out;
+  out.name = u.name();
+  out.password_file = u.password_file();
+  out.login = !u.has_login() || u.login();
+  out.superuser = u.superuser();
+  out.createdb = u.createdb();
+  out.createrole = u.createrole();
+  out.replication = u.replication();
+  out.inherit = !u.has_inherit() || u.inherit();
+  out.connection_limit = u.has_connection_limit() ? u.connection_limit() : -1;
+  out.member_of = {u.member_of().begin(), u.member_of().end()};
+  return out;
+}
+
+DatabaseConfig ToDatabase(const v1::PostgresqlDatabase& d) {
+  return {d.name(), d.owner(), {d.extensions().begin(), d.extensions().end()}, d.encoding(), d.locale()};
+}
+
+void ConvertPostgresql(const v1::AgentConfig& m, Config* config) {
+  const v1::Postgresql& p = m.postgresql();
+  PostgresqlConfig& out = config->postgresql;
+  out.data_dir = p.data_dir();
+  out.bin_dir = p.bin_dir();
+  out.socket_dir = p.socket_dir();
+  out.port = static_cast<uint16_t>(p.port());
+  out.listen_addresses = PostgresqlAddresses(p.listen_addresses());
+  out.password_file = p.password_file();
+  out.password_source = p.password_source();
+  out.parameters = {p.parameters().begin(), p.parameters().end()};
+  out.hba = {p.hba().begin(), p.hba().end()};
+  out.slot_wal_cap_bytes = p.slot_wal_cap();
+  out.superuser = p.superuser();
+  out.agent_role = p.agent_role();
+  out.replication_role = p.replication_role();
+  out.initdb = {p.initdb().begin(), p.initdb().end()};
+  out.clone_rate_bytes = p.clone_rate();
+  out.start_timeout = ToDuration(p.start_timeout());
+  out.stop_timeout = ToDuration(p.stop_timeout());
+  out.clone_timeout = ToDuration(p.clone_timeout());
+  for (const auto& user : p.users()) out.users.push_back(ToUser(user));
+  for (const auto& database : p.databases()) out.databases.push_back(ToDatabase(database));
+}
+
+constexpr ParameterUnit kPostgresqlUnits[] = {
+    {"shared_buffers", 2048, 8, "kB", "MB"},     {"work_mem", 256, 1, "kB", "MB"},
+    {"statement_timeout", 100, 1, "ms", "s"},    {"transaction_timeout", 100, 1, "ms", "s"},
+    {"idle_session_timeout", 100, 1, "ms", "s"}, {"idle_in_transaction_session_timeout", 100, 1, "ms", "s"}};
+
+void WarnOfPostgresql(const Config& config, std::vector<std::string>* out) {
+  const PostgresqlConfig& p = config.postgresql;
+  const uint64_t cap = p.slot_wal_cap_bytes, rate = p.clone_rate_bytes;
+  if (cap < kMb) {
+    out->push_back(
+        absl::StrCat("postgresql.slot_wal_cap = ", cap, " is ", cap == 0 ? "no" : "less than 1 MB of",
+                     " WAL: a standby that falls behind must be cloned again; ",
+                     cap == 0 ? "write a size such as 10GB."
+                              : absl::StrCat("did you mean ", schema::FormatSize(cap << 20), "?")));
+  }
+  // The user probably meant MB, or kB as in pg_basebackup.
+  if (rate > 0 && rate < kMb / 8) {
+    out->push_back(absl::StrCat("postgresql.clone_rate = ", rate,
+                                " is less than 128 kB per second; did you mean ",
+                                schema::FormatSize(rate < 1024 ? rate << 20 : rate << 10), "?"));
+  }
+  for (const std::string& host : SplitAddresses(p.listen_addresses)) {
+    if (const std::string problem = CheckListenHost(host, false); !problem.empty())
+      out->push_back(absl::StrCat("postgresql.listen_addresses: ", host, " ", problem,
+                                  ", so the server does not listen there; correct it."));
+  }
+  for (const auto& [name, value] : p.parameters) {
+    if (absl::EqualsIgnoreCase(name, "restore_command"))
+      out->push_back(
+          "postgresql.parameters.restore_command has no effect: standbys get missing WAL from the "
+          "primary; remove it.");
+    if (!absl::EqualsIgnoreCase(name, "wal_keep_size")) continue;
+    const bool plain = !value.empty() && absl::ascii_isdigit(static_cast<unsigned char>(value.back()));
+    const auto kept = schema::ParseSize(plain ? value + "MB" : value);  // the server's own unit
+    if (kept.value_or(0) > cap)
+      out->push_back(absl::StrCat("postgresql.slot_wal_cap = ", schema::FormatSize(cap),
+                                  " has no effect: the server keeps postgresql.parameters.", name, " = ",
+                                  value, " in any case; lower that, or raise the cap."));
+  }
+  WarnOfUnits("postgresql", p.parameters, kPostgresqlUnits, out);
+}
+
 }  // namespace
 
-void CheckPostgresql(const v1::Postgresql& p, const AddProblem& add) { PostgresqlChecker(p, add).All(); }
+constinit const EngineSection kPostgresqlSection = {
+    .name = engine::kPostgresql.section,
+    .port = [](const v1::AgentConfig& m) { return m.postgresql().port(); },
+    .data_dir = [](const Config& config) -> const std::string& { return config.postgresql.data_dir; },
+    .check = CheckPostgresql,
+    .convert = ConvertPostgresql,
+    .warn = WarnOfPostgresql,
+};
 
 }  // namespace mainstay::agent

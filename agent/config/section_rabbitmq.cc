@@ -1,7 +1,9 @@
-// Validates the section rabbitmq, and other sections' settings for that engine.
+// The section rabbitmq, and what RabbitMQ requires of other sections.
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
+#include "agent/config/section.h"
 #include "lib/rabbitmq/conf/conf.h"
 #include "mainstay/v1/config.pb.h"
 
@@ -72,8 +74,6 @@ void Definitions(const v1::Rabbitmq& r, const AddProblem& add) {
                std::chrono::hours(24 * 30), add);
 }
 
-}  // namespace
-
 void CheckRabbitmq(const v1::AgentConfig& m, const AddProblem& add) {
   const v1::Rabbitmq& r = m.rabbitmq();
   Places(r, add);
@@ -98,5 +98,75 @@ void CheckRabbitmq(const v1::AgentConfig& m, const AddProblem& add) {
   CheckBounded("rabbitmq.stop_timeout", r.stop_timeout(), std::chrono::seconds(1), std::chrono::hours(1),
                add);
 }
+
+RabbitmqConfig ToRabbitmq(const v1::Rabbitmq& r) {
+  RabbitmqConfig out;
+  out.data_dir = r.data_dir();
+  out.node = r.node();
+  out.bind = RabbitmqAddress(r.bind());
+  out.port = static_cast<uint16_t>(r.port());
+  out.dist_port = static_cast<uint16_t>(r.dist_port());
+  out.epmd_port = static_cast<uint16_t>(r.epmd_port());
+  out.prometheus_port = static_cast<uint16_t>(r.prometheus_port());
+  out.cookie_file = r.cookie_file();
+  out.parameters = {r.parameters().begin(), r.parameters().end()};
+  out.plugins = {r.plugins().begin(), r.plugins().end()};
+  out.probe_user_file = r.probe_user_file();
+  out.probe_password_file = r.probe_password_file();
+  out.probe_vhost = r.probe_vhost();
+  out.audit_vhost = r.audit_vhost();
+  out.audit_events = r.audit_events() && !r.probe_user_file().empty();
+  if (out.audit_events) out.plugins.emplace_back("rabbitmq_event_exchange");
+  out.probe_interval = ToDuration(r.probe_interval());
+  out.start_timeout = ToDuration(r.start_timeout());
+  out.stop_timeout = ToDuration(r.stop_timeout());
+  out.definitions_file = r.definitions_file();
+  out.definitions_kept_users = {r.definitions_kept_users().begin(), r.definitions_kept_users().end()};
+  out.topology_file = r.topology_file();
+  out.topology_apply = r.topology_apply();
+  out.topology_interval = ToDuration(r.topology_interval());
+  out.rotation_grace = ToDuration(r.rotation_grace());
+  out.backup_dir = r.backup_dir();
+  out.backup_interval = ToDuration(r.backup_interval());
+  out.backup_keep = r.backup_keep();
+  return out;
+}
+
+// "rabbit@" and the host of "host:port".
+std::string NodeOf(const v1::ExpectedMember& member) {
+  if (!member.node().empty()) return member.node();
+  const std::string& peer = member.peer();
+  return absl::StrCat("rabbit@", peer.substr(0, peer.rfind(':')));
+}
+
+void ConvertRabbitmq(const v1::AgentConfig& m, Config* config) {
+  config->rabbitmq = ToRabbitmq(m.rabbitmq());
+  if (&SectionOf(*config->engine) != &kRabbitmqSection) return;
+  auto other = config->members.begin();  // in the message's order, without this member
+  for (const auto& member : m.members()) {
+    if (member.name() != m.name()) (other++)->node = NodeOf(member);
+  }
+}
+
+void WarnOfRabbitmq(const Config& config, std::vector<std::string>* out) {
+  if (const std::string& peer = config.settings.self.peer_address; absl::StartsWith(peer, "["))
+    out->push_back(
+        absl::StrCat("advertise.peer = ", peer,
+                     " is an IPv6 address, and brokers find each other by IPv4 "
+                     "(unless they run with -proto_dist inet6_tcp); give this member an IPv4 address."));
+  WarnOfUnits("rabbitmq", config.rabbitmq.parameters,
+              {{"vm_memory_high_watermark.absolute", kMb, 1, " bytes", "MB"}}, out);
+}
+
+}  // namespace
+
+constinit const EngineSection kRabbitmqSection = {
+    .name = engine::kRabbitmq.section,
+    .port = [](const v1::AgentConfig& m) { return m.rabbitmq().port(); },
+    .data_dir = [](const Config& config) -> const std::string& { return config.rabbitmq.data_dir; },
+    .check = CheckRabbitmq,
+    .convert = ConvertRabbitmq,
+    .warn = WarnOfRabbitmq,
+};
 
 }  // namespace mainstay::agent
