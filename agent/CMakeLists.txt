@@ -14,9 +14,11 @@ add_subdirectory(http)
 add_subdirectory(coordinator)
 add_subdirectory(ctl)
 add_subdirectory(backup)
+add_subdirectory(postgres)
+add_subdirectory(redis)
 
 add_executable(mainstay main.cc)
-target_link_libraries(mainstay PRIVATE mainstay::ctl mainstay::backup_verbs mainstay::coordinator mainstay::sidecar mainstay::rabbitmq_agent mainstay_flags mainstay_dep_static)
+target_link_libraries(mainstay PRIVATE mainstay::ctl mainstay::backup_verbs mainstay::coordinator mainstay::sidecar mainstay::postgres_agent mainstay::redis_agent mainstay::rabbitmq_agent mainstay::engine_postgres mainstay_flags mainstay_dep_static)
 # What runs all the time lies side by side, so that less is resident (bench/hot_functions.py). mold cannot order functions.
 find_program(MAINSTAY_GOLD ld.gold)
 mark_as_advanced(MAINSTAY_GOLD)

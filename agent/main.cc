@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <iostream>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -10,17 +11,42 @@
 #include "agent/coordinator/coordinator.h"
 #include "agent/ctl/ctl.h"
 #include "agent/http/metrics_docs.h"
+#include "agent/postgres/builder.h"
 #include "agent/rabbitmq/agent.h"
+#include "agent/redis/builder.h"
 #include "agent/runtime/base/process.h"
 #include "agent/sidecar/sidecar.h"
+#include "lib/engine/description.h"
 #include "lib/engine/postgres/libpq_environment.h"
 
 namespace {
 
-int RunAgent(const mainstay::agent::LoadedConfig& loaded, const mainstay::agent::ConfigSource& source) {
-  const bool rabbitmq = loaded.config.engine == mainstay::agent::EngineKind::kRabbitmq;
-  return rabbitmq ? mainstay::agent::RunRabbitAgent(loaded, source)
-                  : mainstay::agent::RunSidecar(loaded, source);
+namespace agent = mainstay::agent;
+namespace engine = mainstay::engine;
+
+template <const agent::EngineBuilder* builder>
+int RunSidecarWith(const agent::LoadedConfig& loaded, const agent::ConfigSource& source) {
+  return agent::RunSidecar(loaded, source, *builder);
+}
+
+struct EngineAgent {
+  const engine::Description* of;
+  int (*run)(const agent::LoadedConfig&, const agent::ConfigSource&);
+};
+constexpr EngineAgent kAgents[] = {
+    {&engine::kPostgresql, RunSidecarWith<&agent::kPostgresBuilder>},
+    {&engine::kRedis, RunSidecarWith<&agent::kRedisBuilder>},
+    {&engine::kValkey, RunSidecarWith<&agent::kRedisBuilder>},
+    {&engine::kRabbitmq, agent::RunRabbitAgent},
+    {&engine::kFake, RunSidecarWith<&agent::kFakeBuilder>},
+};
+static_assert(std::size(kAgents) == std::size(engine::kEngines), "every engine needs an agent");
+
+int RunAgent(const agent::LoadedConfig& loaded, const agent::ConfigSource& source) {
+  for (const EngineAgent& known : kAgents) {
+    if (known.of->name == loaded.config.engine->name) return known.run(loaded, source);
+  }
+  return agent::kExitCannotStart;  // not reached
 }
 
 }  // namespace

@@ -10,7 +10,7 @@ namespace {
 
 audit::Identity IdentityOf(const Config& config, const std::string& boot) {
   audit::Identity who;
-  who.engine = config.engine_name;
+  who.engine = std::string(config.engine->name);
   who.cluster = config.cluster;
   who.member = config.name;
   who.pod_uid = config.uid;

@@ -20,8 +20,7 @@
 #include "agent/runtime/kube.h"
 #include "agent/sidecar/assemble.h"
 #include "agent/sidecar/copy_guard.h"
-#include "agent/sidecar/metrics.h"
-#include "agent/sidecar/sentinel_listener.h"
+#include "agent/sidecar/engine_builder.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/kube/client.h"
@@ -36,8 +35,10 @@ using std::chrono::seconds;
 // It is a part itself: the election. Members are destroyed in reverse order, so callers are declared last.
 class Sidecar final : public Agent, private Part {
  public:
-  Sidecar(const LoadedConfig& loaded, const ConfigSource& source)
-      : Agent(loaded, source, LogParserOf(loaded.config.engine)), incarnation_(config_.shim_socket, nonce_) {}
+  Sidecar(const LoadedConfig& loaded, const ConfigSource& source, const EngineBuilder& builder)
+      : Agent(loaded, source, builder.log_parser),
+        builder_(builder),
+        incarnation_(config_.shim_socket, nonce_) {}
 
  private:
   absl::Status Build() override;
@@ -68,6 +69,7 @@ class Sidecar final : public Agent, private Part {
   void PublishWarnings();
   void AwaitHandover(MonoTime until);
 
+  const EngineBuilder& builder_;
   Config backup_config_;  // CopyGuard::ForBackups of config_
   metrics::AgentInstruments instruments_;
   std::unique_ptr<kube::Client> kube_;  // null: another lock
@@ -75,7 +77,6 @@ class Sidecar final : public Agent, private Part {
   std::unique_ptr<RolePublisher> publisher_;
   LabelPublisher* labels_ = nullptr;  // publisher_ on Kubernetes, else null
   Incarnation incarnation_;
-  std::unique_ptr<Part> redis_logs_;  // null: another engine, or not passed on
   std::unique_ptr<lease::Store> store_;
   BuiltEngine engine_;
   std::unique_ptr<ThreadWorker> store_worker_;
@@ -85,9 +86,9 @@ class Sidecar final : public Agent, private Part {
   std::unique_ptr<Driver> driver_;
   std::unique_ptr<AgentApi> api_;
   std::unique_ptr<DatabaseMetrics> metrics_;
-  std::unique_ptr<SentinelListener> sentinel_;  // null: none
+  std::unique_ptr<Part> listener_;  // null: none
   std::unique_ptr<StoreWatcher> watcher_;
-  std::unique_ptr<BackupParts> backups_;  // null: not PostgreSQL
+  std::unique_ptr<BackupParts> backups_;  // null: the engine has none
   bool was_leading_ = false;
   int reloads_ = 0;
 };
@@ -143,8 +144,8 @@ void Sidecar::BuildDriver(election::PersistentState persistent) {
   parts.publisher = publisher_.get();
   parts.instruments = &instruments_;
   parts.audit = outputs_->audit();
-  driver_ =
-      std::make_unique<Driver>(BuildDriverOptions(config_, incarnation_.id()), parts, std::move(persistent));
+  driver_ = std::make_unique<Driver>(BuildDriverOptions(config_, builder_, incarnation_.id()), parts,
+                                     std::move(persistent));
   driver_->SetReload([this] { return Reload(); });
   api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
 }
@@ -155,17 +156,15 @@ absl::Status Sidecar::Build() {
     Log(mainstay::LogLevel::kWarn, "agent", "only the lock can tell whether this is a copy",
         {{"error", read}});
   backup_config_ = copy_guard_->ForBackups(config_);
-  MAINSTAY_ASSIGN_OR_RETURN(engine_, BuildEngine(backup_config_, outputs_->audit()));
-  redis_logs_ = BuildRedisWatch(config_, engine_, outputs_->database_log());
-  outputs_->Add(redis_logs_.get());
-  outputs_->WatchLog(engine_.log_line);
+  MAINSTAY_ASSIGN_OR_RETURN(engine_, builder_.engine(backup_config_, outputs_.get()));
   MAINSTAY_ASSIGN_OR_RETURN(election::PersistentState persistent, LoadPersistentState());
   MAINSTAY_ASSIGN_OR_RETURN(tls_, OpenTls(config_));
   BuildDriver(std::move(persistent));
   if (engine_.attach) engine_.attach(api_.get());
-  if (config_.engine == EngineKind::kPostgresql)
+  if (config_.engine->has_backups)
     backups_ = std::make_unique<BackupParts>(&backup_config_, tls_, driver_.get(), api_.get());
-  metrics_ = std::make_unique<DatabaseMetrics>(config_);
+  metrics_ = builder_.metrics(config_);
+  metrics_->Configure(config_);
 
   parts_.Add(labels_);
   parts_.Add(volume_worker_.get());
@@ -177,9 +176,11 @@ absl::Status Sidecar::Build() {
   parts_.Add(this);
   MAINSTAY_RETURN_IF_ERROR(
       OpenServers(api_.get(), &instruments_, metrics_->scraper(), {.home = HomeOf(config_, kube_.get())}));
-  MAINSTAY_ASSIGN_OR_RETURN(sentinel_, SentinelListener::Open(loop_.io(), &loop_, config_, api_.get(),
-                                                              [this] { PublishWarnings(); }));
-  parts_.Add(sentinel_.get());
+  if (builder_.listener != nullptr) {
+    MAINSTAY_ASSIGN_OR_RETURN(listener_,
+                              builder_.listener(&loop_, config_, api_.get(), [this] { PublishWarnings(); }));
+    parts_.Add(listener_.get());
+  }
   PublishConfigWarnings();
   return absl::OkStatus();
 }
@@ -206,8 +207,8 @@ void Sidecar::CheckOrigin() {
 
 void Sidecar::CheckResources() {
   MeasureResources(
-      config_.engine == EngineKind::kRedis ? config_.redis.data_dir : config_.postgresql.data_dir,
-      [this] { return engine_.engine->LastDetails().server_certificate; }, [this] { PublishWarnings(); });
+      DataDirOf(config_), [this] { return engine_.engine->LastDetails().server_certificate; },
+      [this] { PublishWarnings(); });
   CheckOrigin();
 }
 
@@ -265,9 +266,7 @@ void Sidecar::Shutdown() {
   BeginShutdown(was_leading_ ? "agent shutting down: hand over first"
                              : "agent shutting down; the database keeps running");
   driver_->Leave();
-  const Duration stop =
-      config_.engine == EngineKind::kRedis ? config_.redis.stop_timeout : config_.postgresql.stop_timeout;
-  AwaitHandover(loop_.Now() + config_.settings.handover + stop + seconds(2));
+  AwaitHandover(loop_.Now() + config_.settings.handover + builder_.stop_timeout(config_) + seconds(2));
 }
 
 void Sidecar::AwaitHandover(MonoTime until) {
@@ -293,8 +292,8 @@ bool Sidecar::Stop(Duration timeout) {
 
 }  // namespace
 
-int RunSidecar(const LoadedConfig& loaded, const ConfigSource& source) {
-  return Sidecar(loaded, source).Run();
+int RunSidecar(const LoadedConfig& loaded, const ConfigSource& source, const EngineBuilder& builder) {
+  return Sidecar(loaded, source, builder).Run();
 }
 
 }  // namespace mainstay::agent

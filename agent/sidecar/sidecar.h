@@ -8,8 +8,11 @@
 
 namespace mainstay::agent {
 
+struct EngineBuilder;
+extern const EngineBuilder kFakeBuilder;  // of `engine: fake`, for tests
+
 // Arguments, thread rules and result: as for Agent and its Run.
-int RunSidecar(const LoadedConfig& loaded, const ConfigSource& source);
+int RunSidecar(const LoadedConfig& loaded, const ConfigSource& source, const EngineBuilder& builder);
 
 }  // namespace mainstay::agent
 

@@ -1,5 +1,4 @@
 if(NOT MAINSTAY_AGENT)
   return()
 endif()
-mainstay_test(NAME unit_sentinel_listener SOURCES sentinel_listener_test.cc DEPS mainstay::sidecar LABELS unit)
 mainstay_test(NAME unit_copy_guard SOURCES copy_guard_test.cc DEPS mainstay::sidecar mainstay::kube LABELS unit)

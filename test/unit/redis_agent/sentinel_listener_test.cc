@@ -1,4 +1,4 @@
-#include "agent/sidecar/sentinel_listener.h"
+#include "agent/redis/sentinel_listener.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

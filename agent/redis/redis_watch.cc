@@ -1,4 +1,4 @@
-#include "agent/sidecar/redis_watch.h"
+#include "agent/redis/redis_watch.h"
 
 #include <algorithm>
 #include <utility>

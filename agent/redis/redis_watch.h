@@ -7,8 +7,8 @@
 // meanwhile are counted. Neither the loop nor the probe waits for it.
 //
 // Thread rules: Configure from any thread; Start and Stop once, on the loop.
-#ifndef MAINSTAY_AGENT_SIDECAR_REDIS_WATCH_H_
-#define MAINSTAY_AGENT_SIDECAR_REDIS_WATCH_H_
+#ifndef MAINSTAY_AGENT_REDIS_REDIS_WATCH_H_
+#define MAINSTAY_AGENT_REDIS_REDIS_WATCH_H_
 
 #include <atomic>
 #include <cstdint>
@@ -46,4 +46,4 @@ class RedisWatch final : public Part {
 
 }  // namespace mainstay::agent
 
-#endif  // MAINSTAY_AGENT_SIDECAR_REDIS_WATCH_H_
+#endif  // MAINSTAY_AGENT_REDIS_REDIS_WATCH_H_

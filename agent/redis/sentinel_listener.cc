@@ -1,4 +1,4 @@
-#include "agent/sidecar/sentinel_listener.h"
+#include "agent/redis/sentinel_listener.h"
 
 #include <sys/resource.h>
 
@@ -118,12 +118,11 @@ std::string SentinelWarning(const SentinelLoad& load) {
                       "redis.sentinel_max_clients (", load.configured, "), and restart the agent.");
 }
 
-absl::StatusOr<std::unique_ptr<SentinelListener>> SentinelListener::Open(boost::asio::io_context& io,
-                                                                         Loop* loop, const Config& config,
-                                                                         rpc::AgentInterface* api,
-                                                                         std::function<void()> on_warning) {
+absl::StatusOr<std::unique_ptr<Part>> SentinelListener::Open(AsioLoop* loop, const Config& config,
+                                                             rpc::AgentInterface* api,
+                                                             std::function<void()> on_warning) {
   const RedisConfig& r = config.redis;
-  if (config.engine != EngineKind::kRedis || r.sentinel_listen.empty()) return nullptr;
+  if (r.sentinel_listen.empty()) return nullptr;
   sentinel::Server::Options options;
   options.address = r.sentinel_listen;
   options.identity.id = sentinel::IdOf(config.cluster, config.name);
@@ -141,7 +140,7 @@ absl::StatusOr<std::unique_ptr<SentinelListener>> SentinelListener::Open(boost::
   out->load_ = {.limit = options.max_connections, .configured = r.sentinel_max_clients};
   out->on_warning_ = std::move(on_warning);
   out->Configure(config);
-  MAINSTAY_RETURN_IF_ERROR(out->Listen(io, std::move(options)));
+  MAINSTAY_RETURN_IF_ERROR(out->Listen(loop->io(), std::move(options)));
   return out;
 }
 

@@ -1,17 +1,16 @@
 // Serves the Redis Sentinel protocol (lib/sentinel) from this agent's status, so that Sentinel clients can
 // discover the primary.
 //
-//   auto sentinel = SentinelListener::Open(io, &loop, config, &api, on_warning);  // null: none is configured
+//   auto sentinel = SentinelListener::Open(&loop, config, &api, on_warning);  // null: none is configured
 //
 // It names a primary only while that is certain: this member's own lease is valid, or the primary reported a
 // valid lease within election.suspicion. Otherwise clients get no address and ask again.
 //
 // Thread rules: loop only. `loop` and `api` must outlive it. Errors: those of sentinel::Server::Start.
-#ifndef MAINSTAY_AGENT_SIDECAR_SENTINEL_LISTENER_H_
-#define MAINSTAY_AGENT_SIDECAR_SENTINEL_LISTENER_H_
+#ifndef MAINSTAY_AGENT_REDIS_SENTINEL_LISTENER_H_
+#define MAINSTAY_AGENT_REDIS_SENTINEL_LISTENER_H_
 
 #include <atomic>
-#include <boost/asio/io_context.hpp>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -20,7 +19,7 @@
 
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
-#include "agent/runtime/base/loop.h"
+#include "agent/runtime/base/asio_loop.h"
 #include "agent/runtime/base/part.h"
 #include "lib/rpc/api/agent_interface.h"
 #include "lib/sentinel/server.h"
@@ -48,10 +47,9 @@ std::string SentinelWarning(const SentinelLoad& load);
 
 class SentinelListener final : public Part {
  public:
-  static absl::StatusOr<std::unique_ptr<SentinelListener>> Open(boost::asio::io_context& io, Loop* loop,
-                                                                const Config& config,
-                                                                rpc::AgentInterface* api,
-                                                                std::function<void()> on_warning);
+  static absl::StatusOr<std::unique_ptr<Part>> Open(AsioLoop* loop, const Config& config,
+                                                    rpc::AgentInterface* api,
+                                                    std::function<void()> on_warning);
   ~SentinelListener() override;
 
   void Configure(const Config& config) override;  // a reload may change tls-port
@@ -82,4 +80,4 @@ class SentinelListener final : public Part {
 
 }  // namespace mainstay::agent
 
-#endif  // MAINSTAY_AGENT_SIDECAR_SENTINEL_LISTENER_H_
+#endif  // MAINSTAY_AGENT_REDIS_SENTINEL_LISTENER_H_

@@ -1,0 +1,177 @@
+#include "agent/postgres/builder.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "agent/backup/restore_source.h"
+#include "agent/config/queries.h"
+#include "agent/driver/incarnation.h"
+#include "agent/sidecar/engine_builder.h"
+#include "lib/audit/pg_stderr.h"
+#include "lib/backup/postgres/server/postgres_primary.h"
+#include "lib/backup/postgres/unarchived_wal.h"
+#include "lib/base/log.h"
+#include "lib/base/result.h"
+#include "lib/engine/common/refused_writes.h"
+#include "lib/engine/postgres/engine.h"
+#include "lib/engine/postgres/metrics.h"
+
+namespace mainstay::agent {
+namespace {
+
+constexpr char kReadOnlyTransaction[] = "25006";  // SQLSTATE: a write that was refused
+
+engine::postgres::Settings PostgresSettings(const Config& config) {
+  const PostgresqlConfig& p = config.postgresql;
+  engine::postgres::Settings s;
+  s.parameters = p.parameters;
+  s.hba = p.hba;
+  s.slot_wal_cap_bytes = p.slot_wal_cap_bytes;
+  s.clone_rate_bytes = p.clone_rate_bytes;
+  s.start_timeout = p.start_timeout;
+  s.stop_timeout = p.stop_timeout;
+  s.clone_timeout = p.clone_timeout;
+  s.users = p.users;
+  s.databases = p.databases;
+  s.archives = !config.backup.url.empty();
+  if (s.archives) s.incremental_for = config.backup.full_interval;
+  return s;
+}
+
+engine::postgres::Options PostgresOptions(const Config& config, audit::Log* log,
+                                          std::shared_ptr<engine::RefusedWrites> refused,
+                                          std::shared_ptr<LastError> last_error) {
+  const PostgresqlConfig& p = config.postgresql;
+  engine::postgres::Options o;
+  o.member = config.name;
+  o.db_address = config.settings.self.db_address;
+  o.shim_socket = config.shim_socket;
+  o.data_dir = p.data_dir;
+  o.bin_dir = p.bin_dir;
+  o.socket_dir = p.socket_dir;
+  o.port = p.port;
+  o.listen_addresses = p.listen_addresses;
+  o.password_file = p.password_file;
+  o.password_source = p.password_source;
+  o.superuser = p.superuser;
+  o.agent_role = p.agent_role;
+  o.replication_role = p.replication_role;
+  o.initdb = p.initdb;
+  o.inherit_archive = [data_dir = p.data_dir](engine::postgres::Connection* session, MonoTime deadline) {
+    backup::PostgresPrimary leader(session);
+    return backup::InheritSlot(data_dir, &leader, deadline);
+  };
+  BootstrapFromArchive(config, &o);
+  if (config.database_log.enabled) o.log_prefix = audit::kPgPrefix;
+  o.told = DataWorkAuditor<engine::postgres::DataWork>(log);
+  o.behind_services = config.lock != LockKind::kFile;
+  o.known_address = Incarnation::RanBefore(config.shim_socket);
+  o.refused_writes = std::move(refused);
+  o.last_error = [last_error = std::move(last_error)] { return last_error->Get(); };
+  o.settings = PostgresSettings(config);
+  // Each new session costs the database a process, so log in at most every other probe.
+  o.login_interval = std::max<Duration>(o.login_interval, config.probe_interval * 2);
+  return o;
+}
+
+absl::StatusOr<BuiltEngine> BuildPostgres(const Config& config, Outputs* outputs) {
+  auto refused = std::make_shared<engine::RefusedWrites>();
+  auto last_error = std::make_shared<LastError>();
+  MAINSTAY_ASSIGN_OR_RETURN(auto postgres, engine::postgres::PostgresEngine::Create(PostgresOptions(
+                                               config, outputs->audit(), refused, last_error)));
+  outputs->WatchLog([refused, last_error](const audit::DatabaseLine& line) {
+    if (line.sqlstate == kReadOnlyTransaction) refused->Add(line.pid);
+    if (line.user.empty() && audit::SeverityOf(line) == audit::LogSeverity::kError)
+      last_error->Set(line.message.head());
+  });
+  return Built(std::move(postgres), PostgresSettings);
+}
+
+EngineDeadlines PostgresDeadlines(const Config& config) {
+  const PostgresqlConfig& p = config.postgresql;
+  return {.found = p.start_timeout + (config.restore.cluster.empty() ? Duration::zero() : p.clone_timeout),
+          .follow = p.clone_timeout + p.start_timeout,
+          .reopen = p.start_timeout,
+          .stop = p.stop_timeout + config.settings.fence};  // clean, then killed
+}
+
+engine::postgres::MetricsOptions ToOptions(const Config& config) {
+  const PostgresqlConfig& p = config.postgresql;
+  engine::postgres::MetricsOptions o;
+  o.socket_dir = p.socket_dir;
+  o.port = p.port;
+  o.role = p.agent_role;
+  o.password_file = p.password_file;
+  o.server = config.settings.self.db_address;
+  o.data_dir = p.data_dir;
+  return o;
+}
+
+// Invalid custom queries are left out; each error is logged, and shown on /metrics and in the status.
+engine::postgres::MetricsSettings ToSettings(const Config& config, std::vector<std::string>* warnings) {
+  const MetricsConfig& m = config.metrics;
+  engine::postgres::MetricsSettings s;
+  s.collect = m.collect;
+  s.omit = m.omit;
+  s.databases = m.databases;
+  s.slow_interval = m.slow_interval;
+  s.query_timeout = m.query_timeout;
+  s.row_limit = m.max_family_samples;
+  s.queries_file = m.queries;
+  if (m.queries.empty()) return s;
+  LoadedQueries loaded = LoadQueries(m.queries, m.queries_prefix);
+  s.queries_refused = !loaded.ok();
+  for (const std::string& problem : loaded.problems) {
+    Log(LogLevel::kError, "metrics", "custom queries are left out; correct their file",
+        {{"problem", problem}});
+    warnings->push_back(
+        absl::StrCat("metrics.queries: ", problem, ". Until then ",
+                     loaded.queries.empty() ? "no query of this file runs." : "only the other queries run."));
+  }
+  s.queries = std::move(loaded.queries);
+  return s;
+}
+
+class PostgresMetricsPart final : public DatabaseMetrics {
+ public:
+  explicit PostgresMetricsPart(std::shared_ptr<engine::postgres::PostgresMetrics> collector)
+      : DatabaseMetrics(collector), collector_(std::move(collector)) {}
+
+  void Configure(const Config& config) override {
+    config_warnings_.clear();
+    collector_->Configure(ToSettings(config, &config_warnings_));
+  }
+  std::vector<std::string> WithWarnings(std::vector<std::string> others) const override {
+    others.insert(others.end(), config_warnings_.begin(), config_warnings_.end());
+    return others;
+  }
+  // Valid queries that the server keeps refusing.
+  void AddWarnings(std::vector<std::string>* warnings) const override {
+    for (std::string& query : collector_->Warnings()) warnings->push_back(std::move(query));
+  }
+
+ private:
+  const std::shared_ptr<engine::postgres::PostgresMetrics> collector_;
+  std::vector<std::string> config_warnings_;
+};
+
+std::unique_ptr<DatabaseMetrics> BuildPostgresMetrics(const Config& config) {
+  return std::make_unique<PostgresMetricsPart>(
+      std::make_shared<engine::postgres::PostgresMetrics>(ToOptions(config)));
+}
+
+}  // namespace
+
+constinit const EngineBuilder kPostgresBuilder = {
+    .log_parser = NewLogParser<audit::PgStderrParser>,
+    .engine = BuildPostgres,
+    .deadlines = PostgresDeadlines,
+    .metrics = BuildPostgresMetrics,
+    .stop_timeout = [](const Config& config) { return config.postgresql.stop_timeout; },
+};
+
+}  // namespace mainstay::agent

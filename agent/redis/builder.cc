@@ -1,0 +1,163 @@
+#include "agent/redis/builder.h"
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "agent/driver/incarnation.h"
+#include "agent/redis/redis_watch.h"
+#include "agent/redis/sentinel_listener.h"
+#include "agent/sidecar/engine_builder.h"
+#include "lib/audit/redis_log.h"
+#include "lib/base/log.h"
+#include "lib/base/result.h"
+#include "lib/engine/redis/engine.h"
+#include "lib/engine/redis/info/names.h"
+#include "lib/engine/redis/metrics.h"
+#include "lib/engine/redis/passwords.h"
+
+namespace mainstay::agent {
+namespace {
+
+engine::redis::Settings RedisSettings(const Config& config) {
+  const RedisConfig& r = config.redis;
+  engine::redis::Settings s;
+  s.parameters = r.parameters;
+  s.users_file = r.users_file;
+  s.min_replicas = r.min_replicas;
+  s.memory_limit = static_cast<int64_t>(r.memory_limit_bytes);
+  s.hung_after = config.hung_after;
+  s.start_timeout = r.start_timeout;
+  s.stop_timeout = r.stop_timeout;
+  s.sync_timeout = r.sync_timeout;
+  return s;
+}
+
+// Audits the disconnection of clients. The counts include the agent's own sessions.
+std::function<void(int64_t, int64_t)> DisconnectAuditor(audit::Log* log) {
+  if (log == nullptr) return nullptr;
+  return [log](int64_t normal, int64_t subscribers) {
+    audit::Event event;
+    event.action = "clients.cut";
+    event.outcome = audit::Outcome::kSuccess;
+    event.reason = "closed";
+    event.msg = absl::StrCat("This server is closed to clients: ", normal, " sessions and ", subscribers,
+                             " subscribers were cut");
+    log->Write(event);
+  };
+}
+
+engine::redis::Options RedisOptions(const Config& config, audit::Log* log,
+                                    std::shared_ptr<std::atomic<int64_t>> own_kills,
+                                    std::shared_ptr<LastError> last_error) {
+  const RedisConfig& r = config.redis;
+  engine::redis::Options o;
+  o.member = config.name;
+  o.db_address = config.settings.self.db_address;
+  o.shim_socket = config.shim_socket;
+  o.data_dir = r.data_dir;
+  o.program = r.program;
+  o.socket = r.socket;
+  o.port = r.port;
+  o.bind = r.bind;
+  o.replication_password_file = r.replication_password_file;
+  o.told = DataWorkAuditor<engine::redis::DataWork>(log);
+  o.cut = DisconnectAuditor(log);
+  o.own_kills = std::move(own_kills);
+  o.last_error = [last_error = std::move(last_error)] { return last_error->Get(); };
+  o.behind_services = config.lock != LockKind::kFile;
+  o.known_address = Incarnation::RanBefore(config.shim_socket);
+  o.settings = RedisSettings(config);
+  return o;
+}
+
+// A switchover that the engine asks for goes the way of an administrator's, but not while failover is paused.
+void AskForSwitchover(rpc::AgentInterface* agent, const election::Name& successor, const std::string& why) {
+  if (agent == nullptr || agent->Snapshot()->paused) return;
+  const MonoTime now = BootClock().Now();
+  rpc::AdminCommand command;
+  command.id = absl::StrCat("engine-switchover-", now.nanos());
+  command.verb = rpc::AdminVerb::kSwitchover;
+  command.target = successor;
+  command.deadline = now + std::chrono::seconds(30);
+  command.actor = "mainstay";
+  command.reason = why;
+  Log(LogLevel::kWarn, "agent", "switching over", {{"to", successor}, {"why", why}});
+  agent->Submit(std::move(command), [](const rpc::AdminAnswer&) {});  // AdminRequests reports how it ended
+}
+
+// The login of the agent's Redis user over the unix socket.
+engine::redis::MetricsLogin RedisLogin(const Config& config) {
+  engine::redis::Options beside;  // the password's path derives from the data directory
+  beside.data_dir = config.redis.data_dir;
+  return {.socket = config.redis.socket,
+          .user = engine::redis::kAgentUser,
+          .password = [path = engine::redis::AgentPasswordPath(beside)] {
+            return engine::redis::LoadPassword(path);
+          }};
+}
+
+absl::StatusOr<BuiltEngine> BuildRedis(const Config& config, Outputs* outputs) {
+  auto own_kills = std::make_shared<std::atomic<int64_t>>(0);
+  auto last_error = std::make_shared<LastError>();
+  auto agent = std::make_shared<std::atomic<rpc::AgentInterface*>>(nullptr);
+  engine::redis::Options options = RedisOptions(config, outputs->audit(), own_kills, last_error);
+  options.switch_over = [agent](const election::Name& successor, const std::string& why) {
+    AskForSwitchover(*agent, successor, why);
+  };
+  MAINSTAY_ASSIGN_OR_RETURN(auto server, engine::redis::RedisEngine::Create(std::move(options)));
+  BuiltEngine built = Built(std::move(server), RedisSettings);
+  built.attach = [agent](rpc::AgentInterface* api) { *agent = api; };
+  if (audit::Log* log = outputs->database_log(); log != nullptr) {
+    built.log_source = std::make_unique<RedisWatch>(
+        RedisWatchOptions{.login = RedisLogin(config), .own_kills = std::move(own_kills)}, log);
+    built.log_source->Configure(config);
+    outputs->Add(built.log_source.get());
+  }
+  outputs->WatchLog([last_error](const audit::DatabaseLine& line) {
+    if (audit::SeverityOf(line) >= audit::LogSeverity::kWarn) last_error->Set(line.message.head());
+  });
+  return built;
+}
+
+EngineDeadlines RedisDeadlines(const Config& config) {
+  const RedisConfig& r = config.redis;
+  return {.found = std::chrono::seconds(30),
+          .follow = r.sync_timeout + r.start_timeout,
+          .reopen = r.start_timeout,
+          .stop = r.stop_timeout + config.settings.fence};  // clean, then killed
+}
+
+class RedisMetricsPart final : public DatabaseMetrics {
+ public:
+  explicit RedisMetricsPart(std::shared_ptr<engine::redis::RedisMetrics> collector)
+      : DatabaseMetrics(collector), collector_(std::move(collector)) {}
+
+  void Configure(const Config& config) override {
+    collector_->Configure({.slow_interval = config.metrics.slow_interval});
+  }
+
+ private:
+  const std::shared_ptr<engine::redis::RedisMetrics> collector_;
+};
+
+std::unique_ptr<DatabaseMetrics> BuildRedisMetrics(const Config& config) {
+  return std::make_unique<RedisMetricsPart>(
+      std::make_shared<engine::redis::RedisMetrics>(RedisLogin(config)));
+}
+
+}  // namespace
+
+constinit const EngineBuilder kRedisBuilder = {
+    .log_parser = NewLogParser<audit::RedisLogParser>,
+    .engine = BuildRedis,
+    .deadlines = RedisDeadlines,
+    .metrics = BuildRedisMetrics,
+    .listener = SentinelListener::Open,
+    .stop_timeout = [](const Config& config) { return config.redis.stop_timeout; },
+};
+
+}  // namespace mainstay::agent
