@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "agent/backup/verbs/backup_verbs.h"
+#include "agent/backup/verbs/worker.h"
+#include "agent/backup/worker_process.h"
 #include "agent/coordinator/coordinator.h"
 #include "agent/ctl/ctl.h"
 #include "agent/http/metrics_docs.h"
@@ -58,6 +60,10 @@ int main(int argc, char** argv) {
   }
   mainstay::agent::Harden();  // the command line handles keys and tokens, too
   mainstay::engine::postgres::ClearLibpqEnvironment();
+  if (argc == 3 && std::string(argv[1]) == mainstay::agent::kWorkerVerb) {
+    mainstay::ctl::BecomeWorker();
+    return mainstay::ctl::RunWorker(STDIN_FILENO, STDOUT_FILENO);
+  }
   mainstay::ctl::Program program;
   program.version = MAINSTAY_VERSION;
   program.out = &std::cout;

@@ -17,7 +17,7 @@ void BackupExpiry::Ended(const std::string& problem) {
 
 bool BackupExpiry::Poll(const Config& config, const backup::ArchiveStatus& archive) {
   if (const auto end = process_.Ended()) {
-    Ended(end->ok ? "" : StripCommandPrefix(end->said));
+    Ended(end->ok ? "" : end->text);
     return true;
   }
   if (running()) return false;
@@ -26,7 +26,7 @@ bool BackupExpiry::Poll(const Config& config, const backup::ArchiveStatus& archi
   // Until the archiver has tried, it is not known which archive is this cluster's.
   if (BootClock().Now() < due_ || (!archive.active && !failing)) return false;
   due_ = MonoTime::Never();
-  const absl::Status started = process_.Start(ExpireArguments(config, archive.archive));
+  const absl::Status started = process_.Start(ExpireJob(config, archive.archive));
   if (!started.ok()) Ended(std::string(started.message()));
   return !started.ok();
 }

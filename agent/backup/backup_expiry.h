@@ -1,4 +1,4 @@
-// Runs retention (lib/backup/postgres/retention.h) in a helper process on the primary, independently of base backups: a
+// Runs retention (lib/backup/postgres/retention.h) in a worker process on the primary, independently of base backups: a
 // full storage takes none until something is deleted.
 //
 // Thread rules: BackupSchedule's thread.
@@ -27,7 +27,7 @@ class BackupExpiry {
  private:
   void Ended(const std::string& problem);
 
-  HelperProcess process_;
+  WorkerProcess process_;
   MonoTime due_ = MonoTime::Never();
   Backoff again_{std::chrono::minutes(1), std::chrono::hours(1)};
   std::string problem_;

@@ -4,6 +4,7 @@
 #include <deque>
 #include <iterator>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -34,10 +35,10 @@ struct BackupJobs::Shared : BackgroundThread {
     uint64_t before = 0;  // backups: BackupRun::ended at the time of the request
     bool joined = false;  // it waits for a backup that was already running
     MonoTime since;
-    std::vector<std::string> arguments;  // of its process; empty once that is started
-    election::Epoch ordered_in = 0;      // epoch of the primary that requested it; 0: none did
-    rpc::BackupJobRequest order;         // of that primary
-    uint64_t rate = 0;                   // with which its process was started
+    std::optional<WorkerJob> pending;  // until its process is started
+    election::Epoch ordered_in = 0;    // epoch of the primary that requested it; 0: none did
+    rpc::BackupJobRequest order;       // of that primary
+    uint64_t rate = 0;                 // with which its process was started
     bool cancel = false;
   };
   using Question = BackupReading::Question;
@@ -51,7 +52,7 @@ struct BackupJobs::Shared : BackgroundThread {
   Job* Find(const std::string& id);  // with `mutex` held; null: not known
   Job& Add(const std::string& id);   // with `mutex` held
   void Finish(Job* job, bool ok, const std::string& message);
-  void Advance(Job* job, HelperProcess* process);  // starts it, or notes its progress or its end
+  void Advance(Job* job, WorkerProcess* process);  // starts it, or notes its progress or its end
   void PollBackup(Job* job);
   void PollOrdered(Job* job);
   void PollRestore(Job* job);
@@ -59,9 +60,6 @@ struct BackupJobs::Shared : BackgroundThread {
   void PollReads();
   bool Busy() const;
   void CleanUp();
-  std::vector<std::string> LocalMemberArguments() const;
-  std::vector<std::string> RestoreArguments(const rpc::AdminCommand& command) const;
-  std::vector<std::string> ReadArguments(const rpc::BackupQuery& question) const;
 
   std::shared_ptr<const Config> config() const {
     const std::lock_guard<std::mutex> lock(config_mutex);
@@ -72,7 +70,7 @@ struct BackupJobs::Shared : BackgroundThread {
   mutable std::mutex config_mutex;  // guards `current`; taken last
   std::shared_ptr<const Config> current;
   // Used only by the background thread.
-  HelperProcess copier, restorer, cleaner;
+  WorkerProcess copier, restorer, cleaner;
   BackupReading reader;
 
   mutable std::mutex mutex;  // guards what follows
@@ -120,7 +118,7 @@ AdminAnswer BackupJobs::Shared::Begin(const rpc::AdminCommand& command) {
   job.view.restores = restores;
   job.view.message = "starting";
   if (restores) {
-    job.arguments = RestoreArguments(command);
+    job.pending = RestoreJob(*config(), command);
     return {AdminStatus::kAccepted, absl::StrCat("the data as of ", FormatUtcMillis(command.time_ms),
                                                  " are being restored into a separate directory")};
   }
@@ -150,7 +148,7 @@ AdminAnswer BackupJobs::Shared::BeginOrdered(const rpc::AdminCommand& command, c
   const auto now = config();
   job.order = command.order;
   job.rate = now->postgresql.clone_rate_bytes;
-  job.arguments = BackupArguments(*now, job.order);
+  job.pending = BaseBackupJob(*now, job.order);
   return {AdminStatus::kAccepted, job.view.message};
 }
 
@@ -178,14 +176,15 @@ void BackupJobs::Shared::Finish(Job* job, bool ok, const std::string& message) {
 
 // ---- the jobs ----
 
-void BackupJobs::Shared::Advance(Job* job, HelperProcess* process) {
-  if (!job->arguments.empty()) {
-    const absl::Status started = process->Start(std::exchange(job->arguments, {}));
+void BackupJobs::Shared::Advance(Job* job, WorkerProcess* process) {
+  if (job->pending) {
+    const absl::Status started = process->Start(*job->pending);
+    job->pending.reset();
     if (!started.ok()) Finish(job, false, std::string(started.message()));
     return;
   }
-  if (const auto end = process->Ended()) return Finish(job, end->ok, StripCommandPrefix(end->said));
-  if (const std::string doing = process->Doing(); !doing.empty()) job->view.message = doing;
+  if (const auto end = process->Ended()) return Finish(job, end->ok, end->text);
+  if (const std::string doing = process->Progress(); !doing.empty()) job->view.message = doing;
 }
 
 void BackupJobs::Shared::PollOrdered(Job* job) {
@@ -198,7 +197,7 @@ void BackupJobs::Shared::PollOrdered(Job* job) {
   if (now->postgresql.clone_rate_bytes != job->rate && StorageHash(*now) == job->order.storage) {
     copier.Kill();
     job->rate = now->postgresql.clone_rate_bytes;
-    job->arguments = BackupArguments(*now, job->order);
+    job->pending = BaseBackupJob(*now, job->order);
   }
   Advance(job, &copier);
 }
@@ -206,7 +205,7 @@ void BackupJobs::Shared::PollOrdered(Job* job) {
 void BackupJobs::Shared::PollBackup(Job* job) {
   if (job->ordered_in != 0) return PollOrdered(job);
   const BackupRun run = parts.schedule->run();
-  if (run.ended != job->before) return Finish(job, run.ok, StripCommandPrefix(run.said));
+  if (run.ended != job->before) return Finish(job, run.ok, run.said);
   if (job->cancel) {
     if (!job->joined) parts.schedule->Cancel();  // a backup that it only joined continues
     return Finish(job, false, "it was cancelled");
@@ -227,10 +226,10 @@ void BackupJobs::Shared::PollBackup(Job* job) {
 void BackupJobs::Shared::PollRestore(Job* job) {
   if (job->cancel || parts.look()->role != election::Role::kPrimary) {
     restorer.Kill();
-    if (job->arguments.empty()) CleanUp();
+    if (!job->pending) CleanUp();
     return Finish(job, false, job->cancel ? "it was cancelled" : "this member is no longer the primary");
   }
-  const bool begun = job->arguments.empty();
+  const bool begun = !job->pending;
   if (!begun && cleaner.running()) return;
   Advance(job, &restorer);
   if (begun && job->view.ended && !job->view.ok) CleanUp();
@@ -238,46 +237,12 @@ void BackupJobs::Shared::PollRestore(Job* job) {
 
 // Deletes the files of a failed restore: the primary needs the space for its WAL.
 void BackupJobs::Shared::CleanUp() {
-  std::vector<std::string> arguments = LocalMemberArguments();
-  arguments.insert(arguments.begin(), {"mainstay", "restore", "--worker", "--forget"});
-  if (const absl::Status started = cleaner.Start(std::move(arguments)); !started.ok())
+  if (const absl::Status started = cleaner.Start(CleanUpJob(*config())); !started.ok())
     Log(mainstay::LogLevel::kWarn, "backup", "cannot remove the files left by a restore",
         {{"error", started}});
 }
 
-std::vector<std::string> BackupJobs::Shared::LocalMemberArguments() const {
-  const auto now = config();
-  return {"--shim", now->shim_socket, "--data-dir", now->postgresql.data_dir, "--member", now->name};
-}
-
-std::vector<std::string> BackupJobs::Shared::RestoreArguments(const rpc::AdminCommand& command) const {
-  std::vector<std::string> out = ReadArguments({command.time_ms, command.backup});
-  out.erase(std::find(out.begin(), out.end(), "--dry-run"));
-  out.insert(out.end(), {"--prepared-by", command.id});
-  return out;
-}
-
 // ---- queries of the storage ----
-
-std::vector<std::string> BackupJobs::Shared::ReadArguments(const rpc::BackupQuery& question) const {
-  const auto now = config();
-  std::vector<std::string> out = {"mainstay", "backup", "list", "--worker"};
-  if (question.restore_ms != 0) {
-    out = {"mainstay",
-           "restore",
-           "--worker",
-           "--in-place",
-           "--dry-run",
-           "--time",
-           FormatUtcMillis(question.restore_ms)};
-    const std::vector<std::string> beside = LocalMemberArguments();
-    out.insert(out.end(), beside.begin(), beside.end());
-    if (!question.backup.empty()) out.insert(out.end(), {"--backup", question.backup});
-    if (!now->restore.identity.empty()) out.insert(out.end(), {"--identity", now->restore.identity});
-  }
-  AddStorage(*now, &out);
-  return out;
-}
 
 void BackupJobs::Shared::PollReads() {
   reader.Poll();
@@ -286,8 +251,9 @@ void BackupJobs::Shared::PollReads() {
   Question next = std::move(reads.front());
   reads.pop_front();
   lock.unlock();
-  std::vector<std::string> arguments = ReadArguments(next.question);
-  reader.Begin(std::move(next), std::move(arguments), config()->backup.url);
+  const auto now = config();
+  WorkerJob job = QueryJob(*now, next.question);
+  reader.Begin(std::move(next), std::move(job), now->backup.url);
 }
 
 // ---- the thread ----
@@ -306,7 +272,7 @@ void BackupJobs::Shared::PollJobs() {
     const std::lock_guard<std::mutex> lock(mutex);
     Job* kept = Find(job.view.id);
     kept->view = std::move(job.view);
-    kept->arguments = std::move(job.arguments);
+    kept->pending = std::move(job.pending);
     kept->rate = job.rate;
   }
 }
@@ -323,7 +289,7 @@ void BackupJobs::Shared::Run() {
     PollJobs();
     if (const auto end = cleaner.Ended(); end && !end->ok)
       Log(mainstay::LogLevel::kWarn, "backup", "cannot remove the files left by a restore",
-          {{"error", end->said}});
+          {{"error", end->log_text}});
   }
   copier.Kill();
   restorer.Kill();
@@ -335,7 +301,7 @@ BackupJobs::BackupJobs(const Config& config, Parts parts)
     : shared_(std::make_shared<Shared>(config, std::move(parts))) {}
 BackupJobs::~BackupJobs() { Stop(std::chrono::seconds(1)); }
 
-// The helper processes die with the thread that starts them.
+// The worker processes die with the thread that starts them.
 void BackupJobs::Start() { BackgroundThread::Start(shared_, "backup-jobs", 0); }
 bool BackupJobs::Stop(Duration patience) { return shared_->Stop(patience); }
 

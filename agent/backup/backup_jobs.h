@@ -1,6 +1,6 @@
 // Backup jobs requested through a coordinator: an immediate base backup (made by BackupSchedule), a
 // point-in-time restore into a separate directory, and listing the backups. On a standby: the base backup
-// that the primary requests. Each runs in a helper process,
+// that the primary requests. Each runs in a worker process,
 // which frees its memory on exit and dies with the agent.
 //
 //   BackupJobs jobs(config, {.look = ..., .archive = ..., .schedule = &schedule});

@@ -3,8 +3,6 @@
 #include <optional>
 #include <utility>
 
-#include "agent/backup/worker_job.h"
-
 namespace mainstay::agent {
 namespace {
 
@@ -17,15 +15,14 @@ void BackupReading::Answer(absl::StatusOr<rpc::BackupAnswer> answer) {
   std::exchange(asked_.done, nullptr)(std::move(answer));
 }
 
-void BackupReading::Begin(Question asked, std::vector<std::string> arguments, const std::string& url) {
+void BackupReading::Begin(Question asked, WorkerJob job, const std::string& url) {
   asked_ = std::move(asked);
-  if (running() && arguments == arguments_) return;
+  if (running() && job == job_) return;
   Stop();
-  arguments_ = std::move(arguments);
+  job_ = std::move(job);
   where_ = url.substr(0, url.find('?'));
   began_ = BootClock().Now();
-  if (const absl::Status started = process_.Start(arguments_, HelperProcess::Output::kData); !started.ok())
-    Answer(started);
+  if (const absl::Status started = process_.Start(job_); !started.ok()) Answer(started);
 }
 
 void BackupReading::Poll() {
@@ -40,12 +37,12 @@ void BackupReading::Poll() {
         running() ? "the storage did not answer in time; the agent goes on reading, so ask again at once"
                   : "the storage did not answer in time; allow more with --timeout"));
   }
-  std::optional<HelperProcess::End> end = process_.Ended();
+  std::optional<WorkerResult> end = process_.Ended();
   if (!end) return;
-  if (!end->ok) return Answer(absl::FailedPreconditionError(StripCommandPrefix(end->said)));
+  if (!end->ok) return Answer(absl::FailedPreconditionError(end->text));
   rpc::BackupAnswer answer;
   answer.where = where_;
-  (asked_.question.restore_ms == 0 ? answer.catalog : answer.plan) = std::move(end->said);
+  (asked_.question.restore_ms == 0 ? answer.catalog : answer.plan) = std::move(end->output);
   Answer(std::move(answer));
 }
 

@@ -1,4 +1,4 @@
-// Answers one question about the storage at a time, by a helper process. A call may last ten minutes at most,
+// Answers one question about the storage at a time, by a worker process. A call may last ten minutes at most,
 // and a large archive takes longer. So the process outlives a caller who has waited long, and the same question
 // asked again goes on with it.
 //
@@ -8,7 +8,6 @@
 
 #include <functional>
 #include <string>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "agent/backup/worker_process.h"
@@ -24,8 +23,8 @@ class BackupReading {
     MonoTime deadline;
     std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done;
   };
-  // Only while no caller waits. `arguments`: of the process. `url`: of the storage.
-  void Begin(Question asked, std::vector<std::string> arguments, const std::string& url);
+  // Only while no caller waits. `url`: of the storage.
+  void Begin(Question asked, WorkerJob job, const std::string& url);
   void Poll();
   void Stop() { process_.Kill(); }
 
@@ -35,9 +34,9 @@ class BackupReading {
  private:
   void Answer(absl::StatusOr<rpc::BackupAnswer> answer);
 
-  HelperProcess process_;
+  WorkerProcess process_;
   Question asked_;
-  std::vector<std::string> arguments_;
+  WorkerJob job_;
   std::string where_;
   MonoTime began_;
 };

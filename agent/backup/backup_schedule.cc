@@ -67,12 +67,12 @@ struct BackupSchedule::Shared : BackgroundThread {
   bool IsDue() const;
   void Begin(const std::string& archive_id);
   absl::Status StartCopy(const std::string& archive_id);
-  void End(const HelperProcess::End& end);
+  void End(const WorkerResult& end);
   void Kill(const std::string& why);
   void Ended(bool ok, const std::string& said);
   void Look(const backup::ArchiveStatus& now);
   absl::Status ReadStorage(const backup::ArchiveStatus& now, BackupStatus* next);
-  void SourceEnded(const HelperProcess::End& end, BackupStatus* next);
+  void SourceEnded(const WorkerResult& end, BackupStatus* next);
   void PublishStatus(const BackupStatus& next) {
     const std::lock_guard<std::mutex> lock(mutex);
     status = next;
@@ -94,7 +94,7 @@ struct BackupSchedule::Shared : BackgroundThread {
   BackupSource source;                          // of the running or last backup
   std::map<std::string, MonoTime> bad_sources;  // members that could not be read, and when
   StandbyBackup standby;
-  HelperProcess worker;
+  WorkerProcess worker;
   BackupExpiry expiry;
   Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
   Backoff heal_again{std::chrono::minutes(1), std::chrono::hours(6)};  // a storage may keep losing them
@@ -178,7 +178,7 @@ absl::Status BackupSchedule::Shared::StartCopy(const std::string& archive_id) {
         "the standby's agent did not start the backup; reading the standby over the network instead",
         {{"standby", source.member}, {"error", asked}});
   }
-  return worker.Start(BackupArguments(config, order, source.host, source.port));
+  return worker.Start(BaseBackupJob(config, order, source.host, source.port));
 }
 
 void BackupSchedule::Shared::Ended(bool ok, const std::string& said) {
@@ -194,7 +194,7 @@ void BackupSchedule::Shared::Begin(const std::string& archive_id) {
   if (status.archive.needs_primary) source = {look()->member, "", 0};
   healing = status.archive.needs_backup;
   if (const absl::Status started = StartCopy(archive_id); !started.ok())
-    return End({false, std::string(started.message())});
+    return End(WorkerResult::Of(false, started.message()));
   Log(mainstay::LogLevel::kInfo, "backup", "a base backup begins",
       {{"archive", archive_id}, {"from", source.member}});
   BackupStatus next = status;
@@ -205,17 +205,17 @@ void BackupSchedule::Shared::Begin(const std::string& archive_id) {
 }
 
 // A member with a damaged page fails every time, so the next backup reads another member.
-void BackupSchedule::Shared::SourceEnded(const HelperProcess::End& end, BackupStatus* next) {
+void BackupSchedule::Shared::SourceEnded(const WorkerResult& end, BackupStatus* next) {
   if (!end.ok) {
     bad_sources[source.member] = BootClock().Now();
-    next->bad_source = absl::StrCat(source.member, ": ", end.said);
+    next->bad_source = absl::StrCat(source.member, ": ", end.log_text);
     return;
   }
   if (bad_sources.count(source.member) > 0) bad_sources.clear();  // so the storage was at fault
   if (bad_sources.empty()) next->bad_source.clear();
 }
 
-void BackupSchedule::Shared::End(const HelperProcess::End& end) {
+void BackupSchedule::Shared::End(const WorkerResult& end) {
   BackupStatus next = status;
   next.running = false;
   SourceEnded(end, &next);
@@ -229,15 +229,15 @@ void BackupSchedule::Shared::End(const HelperProcess::End& end) {
     heal_at = healing ? last_backup_at + heal_again.NextJitteredDelay() : MonoTime();
     next_look = retry_at = MonoTime();
     next.problem.clear();
-    Log(mainstay::LogLevel::kInfo, "backup", "a base backup is complete", {{"said", end.said}});
+    Log(mainstay::LogLevel::kInfo, "backup", "a base backup is complete", {{"said", end.log_text}});
   } else {
     retry_at = BootClock().Now() + again.NextJitteredDelay();
-    next.problem = end.said;
+    next.problem = end.log_text;
     Log(mainstay::LogLevel::kError, "backup", "a base backup failed; the agent will retry",
         {{"error", next.problem}});
   }
   PublishStatus(next);
-  Ended(end.ok, end.said);
+  Ended(end.ok, end.text);
 }
 
 void BackupSchedule::Shared::Kill(const std::string& why) {
@@ -293,7 +293,7 @@ void BackupSchedule::Shared::PollCopy() {
   }
   if (!status.running) return;
   const std::lock_guard<std::mutex> lock(mutex);
-  run.doing = standby.running() ? standby.doing() : worker.Doing();
+  run.doing = standby.running() ? standby.doing() : worker.Progress();
   if (const backup::BackupInfo& last = status.archive.newest; !last.id.empty() && !run.doing.empty()) {
     const auto took = std::chrono::seconds((last.ended_ms - last.started_ms + 999) / 1000);
     absl::StrAppend(&run.doing, "; the last one took ", FormatDuration(took));

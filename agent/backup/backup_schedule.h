@@ -1,5 +1,5 @@
 // Scheduled base backups, the first backup of each archive, and one after each loss. The primary's agent has
-// a standby make each backup (standby_backup.h), or else runs `mainstay backup` itself. It also deletes what
+// a standby make each backup (standby_backup.h), or else starts a worker itself. It also deletes what
 // backup.keep no longer needs (backup_expiry.h), and looks at the storage every few minutes
 // (lib/backup/postgres/summary.h). All this stops when the agent exits or the member is no longer primary.
 //

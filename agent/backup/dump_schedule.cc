@@ -4,7 +4,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "agent/backup/worker_job.h"
@@ -42,9 +41,8 @@ struct DumpSchedule::Shared : BackgroundThread {
   }
   void RunOnce();
   void TakeConfig();
-  void End(const HelperProcess::End& end);
+  void End(const WorkerResult& end);
   absl::Status PollStorage();
-  std::vector<std::string> Arguments() const;
   void PublishStatus(std::shared_ptr<const rpc::DumpView> next) {
     const std::lock_guard<std::mutex> lock(mutex);
     view = std::move(next);
@@ -59,7 +57,7 @@ struct DumpSchedule::Shared : BackgroundThread {
   std::string newest;  // the id of the newest dump that was seen
   std::string lost;    // what that dump or a later one lacks; "": nothing
   std::string look_problem;
-  HelperProcess worker;
+  WorkerProcess worker;
   Backoff again{std::chrono::minutes(1), std::chrono::hours(1)};
 
   mutable std::mutex mutex;  // guards what follows
@@ -88,44 +86,20 @@ absl::Status DumpSchedule::Shared::PollStorage() {
   return absl::OkStatus();
 }
 
-std::vector<std::string> DumpSchedule::Shared::Arguments() const {
-  const PostgresqlConfig& p = config.postgresql;
-  std::vector<std::string> out = {"mainstay",
-                                  "backup",
-                                  "dump",
-                                  "--worker",
-                                  "--host",
-                                  p.socket_dir,
-                                  "--port",
-                                  absl::StrCat(p.port),
-                                  "--user",
-                                  p.superuser,
-                                  "--password-file",
-                                  p.password_file,
-                                  "--shim",
-                                  config.shim_socket,
-                                  "--data-dir",
-                                  p.data_dir,
-                                  "--keep",
-                                  absl::StrCat(config.backup.dump_keep)};
-  AddStorage(config, &out);
-  return out;
-}
-
-void DumpSchedule::Shared::End(const HelperProcess::End& end) {
+void DumpSchedule::Shared::End(const WorkerResult& end) {
   next_check = MonoTime();
   if (end.ok) {
     if (lost.empty()) again.Reset();
     if (!lost.empty())
       not_before = BootClock().Now() + again.NextJitteredDelay();  // the storage may keep losing them
     known.problem.clear();
-    Log(mainstay::LogLevel::kInfo, "backup", "a logical dump is complete", {{"said", end.said}});
+    Log(mainstay::LogLevel::kInfo, "backup", "a logical dump is complete", {{"said", end.log_text}});
     return;
   }
   not_before = BootClock().Now() + again.NextJitteredDelay();
-  known.problem = end.said;
+  known.problem = end.log_text;
   Log(mainstay::LogLevel::kError, "backup", "a logical dump failed; the agent will retry",
-      {{"error", end.said}});
+      {{"error", end.log_text}});
 }
 
 void DumpSchedule::Shared::TakeConfig() {
@@ -178,8 +152,8 @@ void DumpSchedule::Shared::RunOnce() {
   // After a failed look, the last dump of this agent may not have been seen yet.
   if (!here || !read || !look_problem.empty() || worker.running() || BootClock().Now() < not_before) return;
   if (age < known.interval && lost.empty()) return;
-  const absl::Status started = worker.Start(Arguments());
-  if (!started.ok()) End({false, std::string(started.message())});
+  const absl::Status started = worker.Start(DumpJob(config));
+  if (!started.ok()) End(WorkerResult::Of(false, started.message()));
 }
 
 DumpSchedule::DumpSchedule(const Config& config, StatusSource look)

@@ -1,5 +1,5 @@
 // Scheduled logical dumps (backup.dumps) and their retention. One standby, or the primary if it is the only
-// member, runs `mainstay backup dump`, which also deletes the oldest dumps. The primary's agent checks that
+// member, starts a worker, which also deletes the oldest dumps. The primary's agent checks that
 // dumps are being made.
 //
 //   DumpSchedule dumps(config, [api] { return api->Snapshot(); });

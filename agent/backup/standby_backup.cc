@@ -30,7 +30,7 @@ absl::Status StandbyBackup::Start(const std::string& member, const std::string& 
   return reply.ok() ? absl::FailedPreconditionError(reply->message()) : reply.status();
 }
 
-std::optional<HelperProcess::End> StandbyBackup::Ended() {
+std::optional<WorkerResult> StandbyBackup::Ended() {
   if (!running()) return std::nullopt;
   const absl::StatusOr<v1::Status> status = client_->GetStatus(false, kStandbyAnswers);
   for (int i = 0; status.ok() && i < status->backup_jobs_size(); ++i) {
@@ -40,13 +40,13 @@ std::optional<HelperProcess::End> StandbyBackup::Ended() {
     doing_ = job.message();
     if (!job.ended()) return std::nullopt;
     client_.reset();
-    return HelperProcess::End{job.ok(), job.message()};
+    return WorkerResult::Of(job.ok(), job.message());
   }
   if (BootClock().Now() - heard_at_ < kStandbySilent) return std::nullopt;
   Cancel();
-  return HelperProcess::End{
+  return WorkerResult::Of(
       false, absl::StrCat("the agent of ", member_, status.ok() ? " restarted" : " stopped answering",
-                          " during the backup")};
+                          " during the backup"));
 }
 
 void StandbyBackup::Cancel() {

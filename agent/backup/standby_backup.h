@@ -28,7 +28,7 @@ class StandbyBackup {
   absl::Status Start(const std::string& member, const std::string& address,
                      const rpc::BackupJobRequest& order);
   bool running() const { return client_ != nullptr; }
-  std::optional<HelperProcess::End> Ended();  // polls the standby; returns the result once
+  std::optional<WorkerResult> Ended();  // polls the standby; returns the result once
   const std::string& doing() const { return doing_; }
   void Cancel();
 

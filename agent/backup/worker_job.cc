@@ -1,28 +1,94 @@
 #include "agent/backup/worker_job.h"
 
-#include "absl/strings/match.h"
+#include <chrono>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/strings.h"
+#include "mainstay/v1/worker.pb.h"
 
 namespace mainstay::agent {
 namespace {
 
-std::string SecondsArgument(Duration time) {
-  return absl::StrCat(std::chrono::ceil<std::chrono::seconds>(time).count(), "s");
+int64_t CeilSeconds(Duration time) { return std::chrono::ceil<std::chrono::seconds>(time).count(); }
+
+v1::WorkerRequest NewRequest(const Config& config) {
+  v1::WorkerRequest out;
+  v1::WorkerRequest::Storage& storage = *out.mutable_storage();
+  storage.set_url(config.backup.url);
+  storage.set_credentials(config.backup.credentials);
+  storage.set_ca(config.backup.ca);
+  storage.set_cluster(config.cluster);
+  for (const std::string& recipient : config.backup.recipients) storage.add_recipients(recipient);
+  v1::WorkerRequest::Member& member = *out.mutable_member();
+  member.set_name(config.name);
+  member.set_data_dir(config.postgresql.data_dir);
+  member.set_shim_socket(config.shim_socket);
+  return out;
+}
+
+void SetLogin(const PostgresqlConfig& p, const std::string& host, uint16_t port,
+              v1::WorkerRequest::Login* login) {
+  const bool own = host.empty();
+  login->set_host(own ? p.socket_dir : host);
+  login->set_port(own ? p.port : port);
+  login->set_user(own ? p.superuser : p.replication_role);
+  login->set_password_file(p.password_file);
 }
 
 }  // namespace
 
-void AddStorage(const Config& config, std::vector<std::string>* arguments) {
-  const auto add = [arguments](const char* option, const std::string& value) {
-    if (!value.empty()) arguments->insert(arguments->end(), {option, value});
-  };
-  add("--url", config.backup.url);
-  add("--cluster", config.cluster);
-  add("--credentials", config.backup.credentials);
-  add("--ca", config.backup.ca);
-  for (const std::string& recipient : config.backup.recipients) add("--recipient", recipient);
+WorkerJob BaseBackupJob(const Config& config, const rpc::BackupJobRequest& order, const std::string& host,
+                        uint16_t port) {
+  v1::WorkerRequest request = NewRequest(config);
+  v1::WorkerRequest::Backup& job = *request.mutable_backup();
+  SetLogin(config.postgresql, host, port, job.mutable_server());
+  job.set_archive(order.archive);
+  job.set_full_interval_seconds(order.full ? 0 : CeilSeconds(config.backup.full_interval));
+  job.set_max_rate(config.postgresql.clone_rate_bytes);
+  return {"backup", "backup", request.SerializeAsString()};
+}
+
+WorkerJob ExpireJob(const Config& config, const std::string& archive) {
+  v1::WorkerRequest request = NewRequest(config);
+  request.mutable_expire()->set_archive(archive);
+  request.mutable_expire()->set_keep_seconds(CeilSeconds(config.backup.keep));
+  return {"expire", "backup", request.SerializeAsString()};
+}
+
+WorkerJob DumpJob(const Config& config) {
+  v1::WorkerRequest request = NewRequest(config);
+  SetLogin(config.postgresql, "", 0, request.mutable_dump()->mutable_server());
+  request.mutable_dump()->set_keep(config.backup.dump_keep);
+  return {"dump", "backup dump", request.SerializeAsString()};
+}
+
+WorkerJob QueryJob(const Config& config, const rpc::BackupQuery& query) {
+  v1::WorkerRequest request = NewRequest(config);
+  if (query.restore_ms == 0) {
+    request.mutable_list();
+    return {"list", "backup list", request.SerializeAsString()};
+  }
+  request.mutable_storage()->set_identity(config.restore.identity);
+  request.mutable_preview()->set_time_ms(query.restore_ms);
+  request.mutable_preview()->set_backup(query.backup);
+  return {"preview", "restore", request.SerializeAsString()};
+}
+
+WorkerJob RestoreJob(const Config& config, const rpc::AdminCommand& command) {
+  v1::WorkerRequest request = NewRequest(config);
+  request.mutable_storage()->set_identity(config.restore.identity);
+  v1::WorkerRequest::Restore& job = *request.mutable_restore();
+  job.mutable_target()->set_time_ms(command.time_ms);
+  job.mutable_target()->set_backup(command.backup);
+  job.set_request_id(command.id);
+  return {"restore", "restore", request.SerializeAsString()};
+}
+
+WorkerJob CleanUpJob(const Config& config) {
+  v1::WorkerRequest request = NewRequest(config);
+  request.mutable_clean_up();
+  return {"clean-up", "restore", request.SerializeAsString()};
 }
 
 uint64_t StorageHash(const Config& config) {
@@ -31,50 +97,6 @@ uint64_t StorageHash(const Config& config) {
 
 bool SameStorage(const BackupConfig& a, const BackupConfig& b) {
   return a.url == b.url && a.credentials == b.credentials && a.ca == b.ca;
-}
-
-std::vector<std::string> BackupArguments(const Config& config, const rpc::BackupJobRequest& order,
-                                         const std::string& host, uint16_t port) {
-  const PostgresqlConfig& p = config.postgresql;
-  const bool own = host.empty();
-  std::vector<std::string> out = {"mainstay",
-                                  "backup",
-                                  "--worker",
-                                  "--archive",
-                                  order.archive,
-                                  "--host",
-                                  own ? p.socket_dir : host,
-                                  "--port",
-                                  absl::StrCat(own ? p.port : port),
-                                  "--user",
-                                  own ? p.superuser : p.replication_role,
-                                  "--password-file",
-                                  p.password_file,
-                                  "--rate",
-                                  absl::StrCat(p.clone_rate_bytes),
-                                  "--full-interval",
-                                  SecondsArgument(config.backup.full_interval)};
-  if (order.full) out.emplace_back("--full");
-  AddStorage(config, &out);
-  return out;
-}
-
-std::vector<std::string> ExpireArguments(const Config& config, const std::string& archive) {
-  std::vector<std::string> out = {"mainstay",
-                                  "backup",
-                                  "--worker",
-                                  "--data-dir",
-                                  config.postgresql.data_dir,
-                                  "--expire",
-                                  SecondsArgument(config.backup.keep)};
-  if (!archive.empty()) out.insert(out.end(), {"--archive", archive});
-  AddStorage(config, &out);
-  return out;
-}
-
-std::string StripCommandPrefix(const std::string& said) {
-  const size_t colon = absl::StartsWith(said, "mainstay ") ? said.find(": ") : std::string::npos;
-  return colon == std::string::npos ? said : said.substr(colon + 2);
 }
 
 }  // namespace mainstay::agent

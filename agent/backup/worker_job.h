@@ -1,33 +1,41 @@
-// Builds the command lines of the `mainstay backup` helper processes:
-// base backup, retention, storage options.
+// The jobs that an agent gives to a worker process (worker_process.h); verbs/worker.cc does them. A job holds
+// all that it needs of the configuration in force, because the file may have changed since.
 #ifndef MAINSTAY_AGENT_BACKUP_WORKER_JOB_H_
 #define MAINSTAY_AGENT_BACKUP_WORKER_JOB_H_
 
+#include <cstdint>
 #include <string>
-#include <vector>
 
 #include "agent/config/config.h"
 #include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
-// Adds the storage's URL, the cluster, credentials, CA and encryption recipients.
-void AddStorage(const Config& config, std::vector<std::string>* arguments);
+struct WorkerJob {
+  std::string name;     // for `ps`
+  std::string verb;     // by which a person does the same, for the log
+  std::string request;  // a serialized v1::WorkerRequest
+  friend bool operator==(const WorkerJob&, const WorkerJob&) = default;
+};
+
+// Makes a base backup of the server at `host`; "": of the own one.
+WorkerJob BaseBackupJob(const Config& config, const rpc::BackupJobRequest& order,
+                        const std::string& host = "", uint16_t port = 0);
+// Deletes what backup.keep no longer needs. `archive` may be "".
+WorkerJob ExpireJob(const Config& config, const std::string& archive);
+// Makes a logical dump, and deletes the oldest ones.
+WorkerJob DumpJob(const Config& config);
+// Lists the backups, or describes a restore. Changes nothing.
+WorkerJob QueryJob(const Config& config, const rpc::BackupQuery& query);
+// Restores the data beside the present ones.
+WorkerJob RestoreJob(const Config& config, const rpc::AdminCommand& command);
+// Removes what a RestoreJob left that failed or was killed.
+WorkerJob CleanUpJob(const Config& config);
 
 // Equal on members whose backups go to the same place and can be read by the same keys.
 uint64_t StorageHash(const Config& config);
-
 // Whether a connection to the storage that was opened with one still serves the other.
 bool SameStorage(const BackupConfig& a, const BackupConfig& b);
-
-// Makes a base backup of the server at `host`; "": of the own one.
-std::vector<std::string> BackupArguments(const Config& config, const rpc::BackupJobRequest& order,
-                                         const std::string& host = "", uint16_t port = 0);
-// Deletes what backup.keep no longer needs. `archive` may be "".
-std::vector<std::string> ExpireArguments(const Config& config, const std::string& archive);
-
-// A worker's error, "mainstay backup: no such bucket", without the words before the colon.
-std::string StripCommandPrefix(const std::string& said);
 
 }  // namespace mainstay::agent
 

@@ -5,16 +5,6 @@
 namespace mainstay::ctl {
 namespace {
 
-// Hidden options that an agent passes to its worker process.
-void AddWorker(Grammar* app, CommandLine* p) {
-  app->AddHidden("--worker", &p->backup.worker);
-  app->AddHidden("--host", &p->backup.host);
-  app->AddHidden("--port", &p->backup.port);
-  app->AddHidden("--user", &p->backup.user);
-  app->AddHidden("--password-file", &p->backup.password_file);
-  app->AddHidden("--recipient", &p->backup.recipients);
-}
-
 void AddStorage(Grammar* app, CommandLine* p) {
   app->Add("--config", &p->common.config_file,
            "the agent's configuration file; its backup settings are used");
@@ -29,16 +19,6 @@ void AddStorage(Grammar* app, CommandLine* p) {
 void AddIdentity(Grammar* app, CommandLine* p) {
   app->Add("--identity", &p->backup.identity,
            "file with the private key of an encrypted archive; restore.identity by default");
-}
-
-void AddRestoreWorker(Grammar* app, CommandLine* p) {
-  AddWorker(app, p);
-  app->AddHidden("--shim", &p->backup.shim);
-  app->AddHidden("--data-dir", &p->backup.data_dir);
-  app->AddHidden("--member", &p->backup.member);
-  app->AddHidden("--prepared-by", &p->backup.prepared_by);
-  app->AddHidden("--forget", &p->backup.forget);
-  app->AddHidden("--backup", &p->backup.backup);
 }
 
 // `backup`, `backup list` and `restore` run next to a member, or from anywhere through a coordinator.
@@ -62,9 +42,6 @@ void AddDumpVerbs(Grammar* backup, CommandLine* p) {
   AddStorage(dump, p);
   AddOutput(dump, p);
   dump->Add("--keep", &p->backup.keep, "then keep only this many of the newest dumps").UpTo(100000);
-  AddWorker(dump, p);
-  dump->AddHidden("--shim", &p->backup.shim);
-  dump->AddHidden("--data-dir", &p->backup.data_dir);
   Grammar* fetch = backup->AddVerb("fetch", "write the files of a logical dump into a directory");
   AddStorage(fetch, p);
   AddIdentity(fetch, p);
@@ -105,12 +82,12 @@ void AddBackupVerbs(Grammar* root, CommandLine* p) {
   backup->Add(
       "--expire", &p->backup.expire,
       "before and after it, delete backups and WAL not needed to restore this far back, such as 720h");
-  AddWorker(backup, p);
   backup->Add("--full", &p->backup.full,
               "copy everything, not only what changed since the last one (PostgreSQL 17 and later)");
-  backup->AddHidden("--archive", &p->backup.archive);
-  backup->AddHidden("--data-dir", &p->backup.data_dir);
-  backup->AddHidden("--full-interval", &p->backup.full_interval);
+  backup->AddHidden("--host", &p->backup.host);
+  backup->AddHidden("--port", &p->backup.port);
+  backup->AddHidden("--user", &p->backup.user);
+  backup->AddHidden("--password-file", &p->backup.password_file);
   backup->AddHidden("--rate", &p->backup.rate);
   AddCoordinatorToBackup(backup, p, true);
   AddDumpVerbs(backup, p);
@@ -119,7 +96,6 @@ void AddBackupVerbs(Grammar* root, CommandLine* p) {
       backup->AddVerb("list", "list base backups, dumps and the time ranges that can be restored");
   AddStorage(list, p);
   AddOutput(list, p);
-  AddWorker(list, p);
   AddCoordinatorToBackup(list, p, false);
   Grammar* verify =
       backup->AddVerb("verify", "read a base backup and all WAL after it, and compare checksums");
@@ -136,7 +112,7 @@ void AddBackupVerbs(Grammar* root, CommandLine* p) {
                "Run it beside the primary, or with --coordinator");
   restore->Add("-y,--yes", &p->common.yes, "do not ask for confirmation");
   restore->Add("--dry-run", &p->backup.dry_run, "show what would be done, do nothing");
-  AddRestoreWorker(restore, p);
+  restore->AddHidden("--backup", &p->backup.backup);
   AddCoordinatorToBackup(restore, p, true);
 }
 

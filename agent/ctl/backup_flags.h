@@ -19,22 +19,19 @@ struct BackupFlags {
   std::string to;                    // restore, fetch, drill: the target directory
   uint32_t keep = 0;                 // dump: how many dumps to keep; 0: all
   bool in_place = false;             // restore: into this cluster
-  std::string shim, data_dir;        // dump and restore workers
-  std::string member, prepared_by;   // restore worker
-  bool forget = false;               // worker: only remove what a killed worker left
+  std::string shim, data_dir;        // drill: hidden, for the chart
   bool dry_run = false;
   std::string bin_dir, every;       // drill
   std::vector<std::string> checks;  // drill: DATABASE=SQL
   bool with_dump = false;
-  std::string timeout;  // with a coordinator; "" : until it ends
-  std::string expire;   // backup: the retention period; "" : nothing is deleted
-  bool full = false;    // backup: full instead of incremental
-  // Hidden options that an agent passes to its worker process.
-  bool worker = false;
-  std::string archive, host, user, password_file, full_interval;
+  std::string timeout;                  // with a coordinator; "" : until it ends
+  std::string expire;                   // backup: the retention period; "" : nothing is deleted
+  bool full = false;                    // backup: full instead of incremental
+  std::vector<std::string> recipients;  // drill
+  // Hidden options of backup: another login and rate than the configuration's. `user` is also --superuser.
+  std::string host, user, password_file;
   uint16_t port = 0;
   uint64_t rate = 0;
-  std::vector<std::string> recipients;
 };
 
 bool IsBackupVerb(const std::string& verb);

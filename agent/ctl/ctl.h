@@ -35,6 +35,8 @@ struct Program {
   bool in_is_terminal = false;
   std::function<std::string()> read_line;    // answers to questions
   const char* const* environment = nullptr;  // "NAME=value", null at the end
+  // Set in a worker process: gets each new activity in place of a progress line; "": it has ended.
+  std::function<void(const std::string&)> on_progress;
   // Runs the role `agent` until it ends; null when this build has none.
   std::function<int(const agent::LoadedConfig&, const agent::ConfigSource&)> run_agent;
   // Likewise for the role `coordinator`.

@@ -34,14 +34,6 @@ absl::string_view BeforeNumbers(absl::string_view what) {
   return what.substr(0, what.find_first_of("0123456789"));
 }
 
-// The agent reads its worker's output from a file (HelperProcess). Overwrite it, so that it does not grow.
-void ReportToAgent(const std::string& what) {
-  const std::string line = what.empty() ? "" : what + "\n";
-  (void)!pwrite(STDOUT_FILENO, line.data(), line.size(), 0);
-  (void)!ftruncate(STDOUT_FILENO, static_cast<off_t>(line.size()));
-  lseek(STDOUT_FILENO, 0, SEEK_SET);
-}
-
 void Interrupted(int /*signal*/) {
   (void)!write(STDERR_FILENO, interrupted_text.data(), interrupted_size);
   sem_t* const wake = interrupted_wakes.exchange(nullptr);
@@ -51,8 +43,7 @@ void Interrupted(int /*signal*/) {
 
 }  // namespace
 
-Progress::Progress(const Program& program, std::string verb, bool worker)
-    : program_(program), verb_(std::move(verb)), worker_(worker) {
+Progress::Progress(const Program& program, std::string verb) : program_(program), verb_(std::move(verb)) {
   if (program_.out_is_terminal) drawer_ = std::thread([this] { Draw(); });
 }
 
@@ -69,7 +60,7 @@ Progress::~Progress() {
 void Progress::SetActivity(const std::string& what) {
   std::lock_guard lock(mu_);
   if (what == what_) return;
-  if (worker_) ReportToAgent(what);
+  if (program_.on_progress) program_.on_progress(what);
   if (what_.empty() || BeforeNumbers(what) != BeforeNumbers(what_)) {
     WipeLocked();
     since_ = BootClock().Now();
@@ -90,7 +81,7 @@ void Progress::SetByteProgress(const std::string& what, uint64_t bytes, uint64_t
                     " left)");
   }
   SetActivity(text);
-  if (program_.out_is_terminal || worker_ || now - line_at_ < kLineEvery) return;
+  if (program_.out_is_terminal || program_.on_progress || now - line_at_ < kLineEvery) return;
   line_at_ = now;
   *program_.err << verb_ << ": " << text << "\n" << std::flush;
 }
@@ -98,7 +89,7 @@ void Progress::SetByteProgress(const std::string& what, uint64_t bytes, uint64_t
 void Progress::Clear() {
   std::lock_guard lock(mu_);
   WipeLocked();
-  if (worker_) ReportToAgent("");
+  if (program_.on_progress) program_.on_progress("");
   what_.clear();
 }
 

@@ -23,9 +23,7 @@ namespace mainstay::ctl {
 
 class Progress {
  public:
-  // `worker`: report to the agent that started this process. Until Clear, the current activity is the only
-  // line on standard output.
-  Progress(const Program& program, std::string verb, bool worker = false);
+  Progress(const Program& program, std::string verb);
   ~Progress();
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
@@ -41,7 +39,6 @@ class Progress {
 
   const Program& program_;
   const std::string verb_;
-  const bool worker_;
   std::mutex mu_;
   std::condition_variable changed_;
   std::string what_;

@@ -61,7 +61,7 @@ class Care(ClusterCase):
         """At the first rate it would take minutes."""
         self.reload(backup__interval="1h", postgresql__clone_rate="128kB")
         self.wait_for("a base backup is being made")
-        self.assertTrue(any(b"--rate\x00131072" in arguments for arguments in self.workers()))
+        self.assertTrue(any(b"__worker\x00backup" in arguments for arguments in self.workers()))
         self.reload(postgresql__clone_rate="0")
         self.wait_for("every second since")
         self.assertNotIn("cannot be restored", self.status())

@@ -120,7 +120,7 @@ class Encrypted(CoordinatorCase):
         out = self.c.ask("restore", "--in-place", "--time", when, "--yes", timeout=300)
         self.assertEqual(self.c.wait_ready(2 * BOUND).sql(ORDERS), expected)
         self.said += [out.stdout + out.stderr, json.dumps(self.plan()), self.c.ask("logs", self.primary.name, "-n", "1000", "-o", "json").stdout]
-        self.assert_no_secret_shown("--prepared-by")
+        self.assert_no_secret_shown("__worker restore")
 
     def test_5_everything_is_lost(self):
         expected, _ = self.orders()

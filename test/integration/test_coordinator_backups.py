@@ -6,15 +6,16 @@ import subprocess
 import time
 import urllib.request
 
+import procs
 from archive_case import ArchivingCluster
 from base import BOUND, main, say
 from coordinator_case import ClusterWithCoordinators, Coordinator, CoordinatorCase, wait_step
 
 
-def processes():
-    """The command lines of all."""
+def processes(member):
+    """The command lines of its agent and that one's workers."""
     out = []
-    for pid in filter(str.isdigit, os.listdir("/proc")):
+    for pid in procs.tree(member.agent.pid):
         try:
             with open(f"/proc/{pid}/cmdline", encoding="utf-8", errors="replace") as f:
                 out.append(f.read().replace("\0", " "))
@@ -130,7 +131,7 @@ class Backups(CoordinatorCase):
         self.assertEqual(code, 1, err)
         self.assertIn("cancelled by", err)
         primary = self.c.primary()
-        self.c.wait("its process ends", lambda: not any("--prepared-by" in line and primary.data_dir in line for line in processes()), 20)
+        self.c.wait("its process ends", lambda: not any("__worker restore" in line for line in processes(primary)), 20)
         self.assertEqual(primary.sql("SELECT to_regclass('orders') IS NULL"), [(True,)])
         self.c.wait("it leaves nothing", lambda: not os.path.exists(primary.data_dir + ".earlier"), 20)
 

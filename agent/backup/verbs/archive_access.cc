@@ -1,7 +1,5 @@
 #include "agent/backup/verbs/archive_access.h"
 
-#include <signal.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 
 #include <ostream>
@@ -35,12 +33,22 @@ int FailVerb(const std::string& verb, const absl::Status& status, const Program&
   }
 }
 
-int FailRestore(const absl::Status& status, const Program& program) {
-  if (!absl::IsDataLoss(status)) return FailVerb("restore", status, program);
-  const std::string advised = std::string(status.message()) +
-                              ". An earlier --time may use an older backup; if the cluster still runs, "
-                              "`mainstay backup --full` makes a new one";
-  return FailVerb("restore", absl::DataLossError(advised), program);
+absl::Status WithRestoreAdvice(const absl::Status& status) {
+  if (!absl::IsDataLoss(status)) return status;
+  return absl::DataLossError(
+      absl::StrCat(status.message(),
+                   ". An earlier --time may use an older backup; if the cluster still runs, "
+                   "`mainstay backup --full` makes a new one"));
+}
+
+absl::Status OpenStorage(const std::string& identity, Archive* archive) {
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::ArchiveName name, backup::ParseArchiveName(archive->cluster));
+  archive->cluster = name.cluster;
+  archive->id = name.archive;
+  MAINSTAY_ASSIGN_OR_RETURN(auto opened, store::OpenObjectStore(archive->options));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      archive->store, backup::ReadEncrypted(backup::WithTimeForEachRequest(std::move(opened)), identity));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags& common, bool needs_config,
@@ -68,15 +76,8 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags&
     return absl::InvalidArgumentError(
         "no archive is known; set backup.url in the configuration, or give --url and --cluster");
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const backup::ArchiveName name, backup::ParseArchiveName(out.cluster));
-  out.cluster = name.cluster;
-  out.id = name.archive;
-  MAINSTAY_ASSIGN_OR_RETURN(out.store, store::OpenObjectStore(out.options));
-  out.store = backup::WithTimeForEachRequest(std::move(out.store));
   const bool usual = flags.identity.empty() && out.config;
-  MAINSTAY_ASSIGN_OR_RETURN(
-      out.store,
-      backup::ReadEncrypted(std::move(out.store), usual ? out.config->restore.identity : flags.identity));
+  MAINSTAY_RETURN_IF_ERROR(OpenStorage(usual ? out.config->restore.identity : flags.identity, &out));
   return out;
 }
 
@@ -87,10 +88,5 @@ std::string LeftOutLines(const std::string& id, const std::vector<std::string>& 
 }
 
 void YieldToDatabase() { setpriority(PRIO_PROCESS, 0, 10); }
-
-void BecomeWorker() {
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  YieldToDatabase();
-}
 
 }  // namespace mainstay::ctl

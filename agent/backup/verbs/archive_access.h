@@ -28,17 +28,17 @@ struct Archive {
 // `needs_config`: the verb works on this member, so only the owner of its data may run it (backup_user.h).
 absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags& common, bool needs_config,
                                     const Program& program);
+// Its last step: opens `store` from `cluster` and `options`. `identity`: the private key's file, or "".
+absl::Status OpenStorage(const std::string& identity, Archive* archive);
 
 // Prints the error and returns the exit code for it.
 int FailVerb(const std::string& verb, const absl::Status& status, const Program& program);
-// FailVerb for a restore that has begun to read: an error about damage gets a next step.
-int FailRestore(const absl::Status& status, const Program& program);
+// For a restore that has begun to read: an error about damage gets a next step.
+absl::Status WithRestoreAdvice(const absl::Status& status);
 
 // A line for each thing that the backup or dump `id` does not contain.
 std::string LeftOutLines(const std::string& id, const std::vector<std::string>& left_out);
 
-// Call in a worker that an agent started: lowers its priority and makes it die with the agent.
-void BecomeWorker();
 // Lowers the priority of this process.
 void YieldToDatabase();
 

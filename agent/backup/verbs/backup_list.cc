@@ -21,25 +21,6 @@
 namespace mainstay::ctl {
 namespace {
 
-absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Program& program) {
-  Progress progress(program, "backup list");
-  progress.SetActivity("listing the storage");
-  store::ObjectStore* const store = archive.store.get();
-  const auto until = [] { return BootClock().Now() + kListPatience; };
-  backup::Listing out;
-  MAINSTAY_ASSIGN_OR_RETURN(out.catalog, backup::ReadCatalog(store, archive.cluster, until()));
-  MAINSTAY_RETURN_IF_ERROR(backup::LeaveOutIncomplete(store, &out.catalog));
-  MAINSTAY_ASSIGN_OR_RETURN(out.dumps, backup::ReadDumps(store, archive.cluster, until()));
-  MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store, archive.cluster, "", until(), &out.drills));
-  if (archive.config && archive.config->cluster == archive.cluster &&
-      archive.config->backup.url == archive.options.url) {
-    MAINSTAY_ASSIGN_OR_RETURN(const auto recipients,
-                              backup::ParseRecipients(archive.config->backup.recipients));
-    out.keys = backup::KeyFingerprints(recipients);
-  }
-  return out;
-}
-
 // `name`: also print the archive's id, for a listing with several archives.
 std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
   std::string out;
@@ -87,6 +68,25 @@ std::string OtherClusters(const backup::Catalog& catalog) {
 
 }  // namespace
 
+absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Program& program) {
+  Progress progress(program, "backup list");
+  progress.SetActivity("listing the storage");
+  store::ObjectStore* const store = archive.store.get();
+  const auto until = [] { return BootClock().Now() + kListPatience; };
+  backup::Listing out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.catalog, backup::ReadCatalog(store, archive.cluster, until()));
+  MAINSTAY_RETURN_IF_ERROR(backup::LeaveOutIncomplete(store, &out.catalog));
+  MAINSTAY_ASSIGN_OR_RETURN(out.dumps, backup::ReadDumps(store, archive.cluster, until()));
+  MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store, archive.cluster, "", until(), &out.drills));
+  if (archive.config && archive.config->cluster == archive.cluster &&
+      archive.config->backup.url == archive.options.url) {
+    MAINSTAY_ASSIGN_OR_RETURN(const auto recipients,
+                              backup::ParseRecipients(archive.config->backup.recipients));
+    out.keys = backup::KeyFingerprints(recipients);
+  }
+  return out;
+}
+
 int PrintListing(const backup::Listing& listing, const std::string& cluster, const std::string& where,
                  const CommonFlags& common, const Program& program) {
   const backup::Catalog* const catalog = &listing.catalog;
@@ -122,15 +122,9 @@ int PrintListing(const backup::Listing& listing, const std::string& cluster, con
 int RunBackupList(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
   if (!archive.ok()) return FailVerb("backup list", archive.status(), program);
-  if (flags.worker) BecomeWorker();
   const absl::StatusOr<backup::Listing> listing = ReadListing(*archive, program);
   if (!listing.ok()) return FailVerb("backup list", listing.status(), program);
-  if (!flags.worker)
-    return PrintListing(*listing, archive->cluster, archive->store->Describe(), common, program);
-  const absl::StatusOr<std::string> packed = backup::PackListing(*listing);
-  if (!packed.ok()) return FailVerb("backup list", packed.status(), program);
-  *program.out << *packed;
-  return kExitOk;
+  return PrintListing(*listing, archive->cluster, archive->store->Describe(), common, program);
 }
 
 }  // namespace mainstay::ctl

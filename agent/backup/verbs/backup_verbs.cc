@@ -1,9 +1,5 @@
 #include "agent/backup/verbs/backup_verbs.h"
 
-#include <signal.h>
-#include <sys/prctl.h>
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <memory>
 #include <ostream>
@@ -43,14 +39,9 @@ namespace {
 
 absl::StatusOr<backup::MakeBackup::Options> MakeOptions(const BackupFlags& flags, const Archive& archive) {
   backup::MakeBackup::Options out;
-  MAINSTAY_ASSIGN_OR_RETURN(
-      out.parts.recipients,
-      backup::ParseRecipients(archive.config ? archive.config->backup.recipients : flags.recipients));
+  MAINSTAY_ASSIGN_OR_RETURN(out.parts.recipients, backup::ParseRecipients(archive.config->backup.recipients));
   out.cluster = archive.cluster;
-  out.archive = flags.archive;
-  if (!flags.full && archive.config) out.full_interval = archive.config->backup.full_interval;
-  if (!flags.full && !flags.full_interval.empty())
-    out.full_interval = agent::schema::ParseDurationText(flags.full_interval).value_or(Duration::zero());
+  if (!flags.full) out.full_interval = archive.config->backup.full_interval;
   if (!flags.host.empty()) {
     out.server = {flags.host, flags.port, flags.user, flags.password_file};
     out.max_rate = flags.rate;
@@ -62,32 +53,20 @@ absl::StatusOr<backup::MakeBackup::Options> MakeOptions(const BackupFlags& flags
   return out;
 }
 
-// `id`: the archive that this cluster writes to; "": not known.
-absl::Status Expire(const Archive& archive, const BackupFlags& flags, const std::string& id, Duration keep) {
-  const std::string data_dir =
-      flags.worker || !archive.config ? flags.data_dir : archive.config->postgresql.data_dir;
-  const absl::StatusOr<std::string> system_id = engine::postgres::DataDir(data_dir, "").SystemId();
-  if (id.empty() && !system_id.ok()) return system_id.status();
-  return backup::ApplyRetention(
-      archive.store.get(),
-      {.cluster = archive.cluster,
-       .archive = id,
-       .system_id = system_id.value_or(""),
-       .keep_ms = std::chrono::duration_cast<std::chrono::milliseconds>(keep).count(),
-       .before_newest = flags.worker},
-      UnixMillis());
+absl::Status Expire(const Archive& archive, const std::string& id, Duration keep) {
+  return ExpireBackups(archive, archive.config->postgresql.data_dir, id, keep, /*before_newest=*/false);
 }
 
 // A full storage takes no backup until something is deleted.
-void ExpireFirst(const Archive& archive, const BackupFlags& flags, const backup::ServerLogin& server,
-                 Duration keep, const Program& program) {
+void ExpireFirst(const Archive& archive, const backup::ServerLogin& server, Duration keep,
+                 const Program& program) {
   Progress progress(program, "backup");
   progress.SetActivity("deleting what has expired");
   const auto slots = backup::PostgresPrimary(server).Slots(BootClock().Now() + backup::kRequestTimeout);
   std::string id;
   for (size_t i = 0; slots.ok() && i < slots->size(); ++i)
     id = std::max(id, (*slots)[i].name.substr(sizeof backup::kArchiveSlotPrefix - 1));
-  const absl::Status expired = slots.ok() ? Expire(archive, flags, id, keep) : slots.status();
+  const absl::Status expired = slots.ok() ? Expire(archive, id, keep) : slots.status();
   progress.Clear();
   if (!expired.ok())
     *program.err << "mainstay backup: not all old backups could be deleted beforehand: "
@@ -96,45 +75,25 @@ void ExpireFirst(const Archive& archive, const BackupFlags& flags, const backup:
 
 int Make(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const auto keep = agent::schema::ParseDurationText(flags.expire);
-  if (!flags.expire.empty() && (!keep || *keep < std::chrono::hours(1))) {
+  if (!flags.expire.empty() && (!keep || *keep < kLeastKeep)) {
     return FailVerb("backup",
                     absl::InvalidArgumentError("--expire must be a duration of at least 1h, such as 720h"),
                     program);
   }
-  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, !flags.worker, program);
+  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, true, program);
   if (!archive.ok()) return FailVerb("backup", archive.status(), program);
-  flags.worker ? BecomeWorker() : YieldToDatabase();
-  if (flags.worker && flags.host.empty()) {  // retention only, for the primary's agent
-    const absl::Status expired = keep ? Expire(*archive, flags, flags.archive, *keep) : absl::OkStatus();
-    return expired.ok() ? kExitOk : FailVerb("backup", expired, program);
-  }
+  YieldToDatabase();
   const absl::StatusOr<backup::MakeBackup::Options> options = MakeOptions(flags, *archive);
   if (!options.ok()) return FailVerb("backup", options.status(), program);
-  if (!flags.expire.empty()) ExpireFirst(*archive, flags, options->server, *keep, program);
+  if (!flags.expire.empty()) ExpireFirst(*archive, options->server, *keep, program);
   backup::MakeBackup make(*options, archive->store.get());
   const OnInterrupt interrupted(
       "\nmainstay backup: interrupted; an unfinished backup is not listed, and its parts expire\n");
-  if (!flags.worker && !IsMachineReadable(common))
-    ForecastBackup(*archive, make.DataBytes(), options->max_rate, program);
-  Progress progress(program, "backup", flags.worker);
-  progress.SetActivity("waiting for the server's checkpoint");
-  const absl::StatusOr<backup::BackupInfo> made = make.Run(
-      [&](const backup::BackupProgress& now) { progress.SetByteProgress(now.doing, now.bytes, now.of); });
-  progress.Clear();
+  if (!IsMachineReadable(common)) ForecastBackup(*archive, make.DataBytes(), options->max_rate, program);
+  const absl::StatusOr<backup::BackupInfo> made = RunBaseBackup(&make, common, program);
   if (!made.ok()) return FailVerb("backup", made.status(), program);
-  if (IsMachineReadable(common)) {
-    *program.out << FormatMachineReadable(backup::ToJson(*made), common);
-  } else {
-    *program.out << made->id << " is complete: " << Bytes(made->bytes()) << ", stored as "
-                 << Bytes(made->stored_bytes())
-                 << (made->builds_on.empty() ? "" : ", what changed since " + made->builds_on)
-                 << "; every second from " << FormatUtcSeconds(made->ended_ms + 999)
-                 << " on can be restored\n";
-    *program.out << LeftOutLines(made->id, made->left_out);
-    if (!make.why_full().empty()) *program.out << "It is a full backup: " << make.why_full() << "\n";
-  }
   if (flags.expire.empty()) return kExitOk;
-  const absl::Status expired = Expire(*archive, flags, made->archive, *keep);
+  const absl::Status expired = Expire(*archive, made->archive, *keep);
   if (expired.ok()) return kExitOk;
   const absl::Status told(
       expired.code(),
@@ -165,6 +124,42 @@ int Verify(const BackupFlags& flags, const CommonFlags& common, const Program& p
 }
 
 }  // namespace
+
+absl::StatusOr<backup::BackupInfo> RunBaseBackup(backup::MakeBackup* make, const CommonFlags& common,
+                                                 const Program& program) {
+  Progress progress(program, "backup");
+  progress.SetActivity("waiting for the server's checkpoint");
+  absl::StatusOr<backup::BackupInfo> made = make->Run(
+      [&](const backup::BackupProgress& now) { progress.SetByteProgress(now.doing, now.bytes, now.of); });
+  progress.Clear();
+  if (!made.ok()) return made;
+  if (IsMachineReadable(common)) {
+    *program.out << FormatMachineReadable(backup::ToJson(*made), common);
+  } else {
+    *program.out << made->id << " is complete: " << Bytes(made->bytes()) << ", stored as "
+                 << Bytes(made->stored_bytes())
+                 << (made->builds_on.empty() ? "" : ", what changed since " + made->builds_on)
+                 << "; every second from " << FormatUtcSeconds(made->ended_ms + 999)
+                 << " on can be restored\n";
+    *program.out << LeftOutLines(made->id, made->left_out);
+    if (!make->why_full().empty()) *program.out << "It is a full backup: " << make->why_full() << "\n";
+  }
+  return made;
+}
+
+absl::Status ExpireBackups(const Archive& archive, const std::string& data_dir, const std::string& id,
+                           Duration keep, bool before_newest) {
+  const absl::StatusOr<std::string> system_id = engine::postgres::DataDir(data_dir, "").SystemId();
+  if (id.empty() && !system_id.ok()) return system_id.status();
+  return backup::ApplyRetention(
+      archive.store.get(),
+      {.cluster = archive.cluster,
+       .archive = id,
+       .system_id = system_id.value_or(""),
+       .keep_ms = std::chrono::duration_cast<std::chrono::milliseconds>(keep).count(),
+       .before_newest = before_newest},
+      UnixMillis());
+}
 
 int RunBackupVerb(const std::string& verb, const BackupFlags& flags, CommonFlags common,
                   const Program& program) {

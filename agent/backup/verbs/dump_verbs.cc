@@ -17,27 +17,6 @@
 namespace mainstay::ctl {
 namespace {
 
-absl::StatusOr<backup::MakeDump::Options> DumpOptions(const BackupFlags& flags, const Archive& archive) {
-  backup::MakeDump::Options out;
-  out.cluster = archive.cluster;
-  std::vector<std::string> recipients = flags.recipients;
-  if (flags.worker) {
-    out.server = {flags.host, flags.port, flags.user, flags.password_file};
-    out.shim_socket = flags.shim;
-    out.data_dir = flags.data_dir;
-  } else {
-    const agent::Config& config = *archive.config;
-    if (!config.engine->has_dumps) return absl::InvalidArgumentError("dumps are for PostgreSQL only");
-    const agent::PostgresqlConfig& p = config.postgresql;
-    out.server = {p.socket_dir, p.port, p.superuser, p.password_file};
-    out.shim_socket = config.shim_socket;
-    out.data_dir = p.data_dir;
-    recipients = config.backup.recipients;
-  }
-  MAINSTAY_ASSIGN_OR_RETURN(out.parts.recipients, backup::ParseRecipients(recipients));
-  return out;
-}
-
 size_t Databases(const backup::DumpInfo& dump) {
   return static_cast<size_t>(
       std::count_if(dump.files.begin(), dump.files.end(), [](const auto& f) { return !f.database.empty(); }));
@@ -64,19 +43,21 @@ void ShowProgress(Progress* progress, const backup::BackupProgress& now) {
 
 }  // namespace
 
-int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
-  const std::string verb = "backup dump";
-  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, !flags.worker, program);
-  if (!archive.ok()) return FailVerb(verb, archive.status(), program);
-  if (flags.worker) BecomeWorker();
-  const absl::StatusOr<backup::MakeDump::Options> options = DumpOptions(flags, *archive);
-  if (!options.ok()) return FailVerb(verb, options.status(), program);
-  backup::MakeDump make(*options, archive->store.get());
-  Progress progress(program, verb);
+absl::Status DumpAndExpire(const Archive& archive, const DumpSource& source,
+                           const std::vector<std::string>& recipients, uint32_t keep,
+                           const CommonFlags& common, const Program& program) {
+  backup::MakeDump::Options options;
+  options.cluster = archive.cluster;
+  options.server = source.server;
+  options.shim_socket = source.shim_socket;
+  options.data_dir = source.data_dir;
+  MAINSTAY_ASSIGN_OR_RETURN(options.parts.recipients, backup::ParseRecipients(recipients));
+  backup::MakeDump make(options, archive.store.get());
+  Progress progress(program, "backup dump");
   const absl::StatusOr<backup::DumpInfo> made =
       make.Run([&](const backup::BackupProgress& now) { ShowProgress(&progress, now); });
   progress.Clear();
-  if (!made.ok()) return FailVerb(verb, made.status(), program);
+  if (!made.ok()) return made.status();
   if (IsMachineReadable(common)) {
     *program.out << FormatMachineReadable(backup::ToJson(*made), common);
   } else {
@@ -87,11 +68,23 @@ int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& 
                  << Bytes(made->stored_bytes()) << "; `mainstay backup fetch` downloads it\n"
                  << LeftOutLines(made->id, made->left_out);
   }
-  if (!make.shortfall().ok()) return FailVerb(verb, make.shortfall(), program);
-  if (flags.keep == 0) return kExitOk;
-  const absl::Status expired =
-      backup::ExpireDumps(archive->store.get(), archive->cluster, made->system_id, flags.keep, UnixMillis());
-  return expired.ok() ? kExitOk : FailVerb(verb, expired, program);
+  if (!make.shortfall().ok() || keep == 0) return make.shortfall();
+  return backup::ExpireDumps(archive.store.get(), archive.cluster, made->system_id, keep, UnixMillis());
+}
+
+int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
+  const std::string verb = "backup dump";
+  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, true, program);
+  if (!archive.ok()) return FailVerb(verb, archive.status(), program);
+  const agent::Config& config = *archive->config;
+  if (!config.engine->has_dumps)
+    return FailVerb(verb, absl::InvalidArgumentError("dumps are for PostgreSQL only"), program);
+  const agent::PostgresqlConfig& p = config.postgresql;
+  const DumpSource source{
+      {p.socket_dir, p.port, p.superuser, p.password_file}, config.shim_socket, p.data_dir};
+  const absl::Status done =
+      DumpAndExpire(*archive, source, config.backup.recipients, flags.keep, common, program);
+  return done.ok() ? kExitOk : FailVerb(verb, done, program);
 }
 
 int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program& program) {

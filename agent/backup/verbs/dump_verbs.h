@@ -2,13 +2,25 @@
 #ifndef MAINSTAY_AGENT_BACKUP_VERBS_DUMP_VERBS_H_
 #define MAINSTAY_AGENT_BACKUP_VERBS_DUMP_VERBS_H_
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
+#include "agent/backup/verbs/archive_access.h"
 #include "agent/ctl/backup_flags.h"
 #include "lib/backup/dumps.h"
+#include "lib/backup/postgres/server/postgres_primary.h"
 
 namespace mainstay::ctl {
+
+struct DumpSource {
+  backup::ServerLogin server;
+  std::string shim_socket, data_dir;
+};
+// Makes a dump and prints the outcome. Then deletes all but the newest `keep` dumps, unless that is 0.
+absl::Status DumpAndExpire(const Archive& archive, const DumpSource& source,
+                           const std::vector<std::string>& recipients, uint32_t keep,
+                           const CommonFlags& common, const Program& program);
 
 int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& program);
 int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program& program);

@@ -54,40 +54,28 @@ void PrintFormerData(const agent::Config& config, const Program& program) {
 
 }  // namespace
 
-int ForgetRestore(const BackupFlags& flags, const Program& program) {
-  BecomeWorker();
-  const absl::Status done =
-      backup::InPlace({flags.data_dir, flags.shim, flags.member}, {}, nullptr).RemoveLeftovers();
-  return done.ok() ? kExitOk : FailVerb("restore", done, program);
-}
-
-int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, store::ObjectStore* store,
-                   const Program& program) {
-  backup::InPlace restore({flags.data_dir, flags.shim, flags.member}, plan, store);
-  Progress progress(program, "restore", true);
+absl::Status PrepareRestore(const backup::InPlace::Options& member, const std::string& request_id,
+                            const backup::RestorePlan& plan, store::ObjectStore* store,
+                            const Program& program) {
+  backup::InPlace restore(member, plan, store);
+  Progress progress(program, "restore");
   progress.SetActivity("checking for free space beside the current data");
-  absl::Status done = restore.Check();
-  if (done.ok())
-    done = restore.Run([&](const backup::RestoreProgress& now) {
-      progress.SetByteProgress(now.doing, now.stored_bytes, now.of);
-    });
-  if (done.ok()) {
-    done = AtomicWriteFile(
-        engine::postgres::DataDir(flags.data_dir, flags.member).Earlier() + engine::postgres::kPreparedByFile,
-        flags.prepared_by);
-  }
+  MAINSTAY_RETURN_IF_ERROR(restore.Check());
+  MAINSTAY_RETURN_IF_ERROR(restore.Run([&](const backup::RestoreProgress& now) {
+    progress.SetByteProgress(now.doing, now.stored_bytes, now.of);
+  }));
+  const std::string restored = engine::postgres::DataDir(member.data_dir, member.member).Earlier();
+  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(restored + engine::postgres::kPreparedByFile, request_id));
   progress.Clear();
-  if (!done.ok()) return FailRestore(done, program);
   *program.out << "the data of " << FormatUtcMillis(plan.target_ms) << " are ready, from " << plan.backup.id
                << (restore.why_wal_moves().empty() ? ""
                                                    : "; " + std::string(kWalMoves) + restore.why_wal_moves())
                << (restore.warning().empty() ? "" : "; " + restore.warning()) << "\n";
-  return kExitOk;
+  return absl::OkStatus();
 }
 
 absl::Status CheckConsent(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
-  if (!flags.in_place || flags.dry_run || flags.worker || common.yes || program.in_is_terminal)
-    return absl::OkStatus();
+  if (!flags.in_place || flags.dry_run || common.yes || program.in_is_terminal) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "all databases would lose what was written since that time, and there is no terminal to confirm it; "
       "nothing was done. Use `kubectl exec -it`, or add --yes; --dry-run shows the plan");

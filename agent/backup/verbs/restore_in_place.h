@@ -10,6 +10,7 @@
 #include "agent/ctl/backup_flags.h"
 #include "agent/ctl/ctl.h"
 #include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/server/in_place.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::ctl {
@@ -24,10 +25,9 @@ absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::Re
                                    const Program& program);
 
 // The worker's part of a restore through a coordinator: prepares the restored data but does not swap them in.
-int PrepareRestore(const BackupFlags& flags, const backup::RestorePlan& plan, store::ObjectStore* store,
-                   const Program& program);
-// Removes what such a worker left when it was killed.
-int ForgetRestore(const BackupFlags& flags, const Program& program);
+absl::Status PrepareRestore(const backup::InPlace::Options& member, const std::string& request_id,
+                            const backup::RestorePlan& plan, store::ObjectStore* store,
+                            const Program& program);
 
 }  // namespace mainstay::ctl
 

@@ -27,8 +27,21 @@ absl::StatusOr<backup::RestorePlan> PlanFromArchive(const Archive& archive, int6
   return backup::PlanRestore(archive.store.get(), catalog, target_ms, until);
 }
 
+absl::Status DescribeRestore(const Archive& archive, const backup::RestorePlan& plan, const std::string& to,
+                             bool dry_run, const Program& program) {
+  if (dry_run) {  // a real run finds it out by reading
+    MAINSTAY_RETURN_IF_ERROR(WithRestoreAdvice(backup::CheckChain(
+        archive.store.get(), plan.archive, plan.backup, BootClock().Now() + kListPatience)));
+  }
+  backup::DrillLog drills;  // for the time estimate; without a drill, the backup's duration is used
+  backup::RefreshDrills(archive.store.get(), archive.cluster, plan.archive.system_id,
+                        BootClock().Now() + kListPatience, &drills)
+      .IgnoreError();
+  ForecastRestore(plan, drills.good, to.empty() ? "this cluster" : AbsolutePath(to), program);
+  return absl::OkStatus();
+}
+
 int RunRestore(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
-  if (flags.forget) return ForgetRestore(flags, program);
   int64_t target_ms = 0;
   if (!flags.time.empty()) {
     const absl::StatusOr<int64_t> time = ReadPastTime(flags.time);
@@ -44,35 +57,24 @@ int RunRestore(const BackupFlags& flags, const CommonFlags& common, const Progra
   }
   if (const absl::Status meant = CheckConsent(flags, common, program); !meant.ok())
     return FailVerb("restore", meant, program);
-  const absl::StatusOr<Archive> archive =
-      OpenArchive(flags, common, flags.in_place && !flags.worker, program);
+  const absl::StatusOr<Archive> archive = OpenArchive(flags, common, flags.in_place, program);
   if (!archive.ok()) return FailVerb("restore", archive.status(), program);
   if (const absl::Status user = CheckUserOfRestore(flags, *archive); !user.ok())
     return FailVerb("restore", user, program);
-  if (flags.worker) BecomeWorker();
-  const std::string data_dir = archive->config ? archive->config->postgresql.data_dir : flags.data_dir;
-  const absl::StatusOr<backup::RestorePlan> plan =
-      PlanFromArchive(*archive, target_ms, flags.backup, flags.in_place ? data_dir : "");
+  const absl::StatusOr<backup::RestorePlan> plan = PlanFromArchive(
+      *archive, target_ms, flags.backup, flags.in_place ? archive->config->postgresql.data_dir : "");
   if (!plan.ok()) return FailVerb("restore", plan.status(), program);
-  if (flags.dry_run) {  // a real run finds it out by reading
-    const absl::Status whole = backup::CheckChain(archive->store.get(), plan->archive, plan->backup,
-                                                  BootClock().Now() + kListPatience);
-    if (!whole.ok()) return FailRestore(whole, program);
-  }
-  if (flags.worker && !flags.dry_run) return PrepareRestore(flags, *plan, archive->store.get(), program);
-  backup::DrillLog drills;  // for the time estimate; without a drill, the backup's duration is used
-  backup::RefreshDrills(archive->store.get(), archive->cluster, plan->archive.system_id,
-                        BootClock().Now() + kListPatience, &drills)
-      .IgnoreError();
-  ForecastRestore(*plan, drills.good, flags.in_place ? "this cluster" : AbsolutePath(flags.to), program);
+  if (const absl::Status described = DescribeRestore(*archive, *plan, flags.to, flags.dry_run, program);
+      !described.ok())
+    return FailVerb("restore", described, program);
   if (flags.dry_run) return kExitOk;
   if (flags.in_place) {
     const absl::StatusOr<int> code =
         RestoreInPlace(*archive->config, *plan, archive->store.get(), common, program);
-    return code.ok() ? *code : FailRestore(code.status(), program);
+    return code.ok() ? *code : FailVerb("restore", WithRestoreAdvice(code.status()), program);
   }
   const absl::Status done = RestoreTo(flags.to, *plan, archive->store.get(), program);
-  return done.ok() ? kExitOk : FailRestore(done, program);
+  return done.ok() ? kExitOk : FailVerb("restore", WithRestoreAdvice(done), program);
 }
 
 absl::StatusOr<int64_t> ReadPastTime(const std::string& text) {

@@ -20,6 +20,11 @@ int RunRestore(const BackupFlags& flags, const CommonFlags& common, const Progra
 absl::StatusOr<backup::RestorePlan> PlanFromArchive(const Archive& archive, int64_t target_ms,
                                                     const std::string& backup, const std::string& own = "");
 
+// Prints what the restore into the directory `to` will do; "": in place. A dry run also checks that the
+// backup's objects are there.
+absl::Status DescribeRestore(const Archive& archive, const backup::RestorePlan& plan, const std::string& to,
+                             bool dry_run, const Program& program);
+
 // Parses --time into milliseconds since 1970.
 absl::StatusOr<int64_t> ReadPastTime(const std::string& text);
 

@@ -1,0 +1,152 @@
+#include "agent/backup/verbs/worker.h"
+
+#include <signal.h>
+#include <sys/prctl.h>
+
+#include <chrono>
+#include <iostream>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "agent/backup/verbs/archive_access.h"
+#include "agent/backup/verbs/backup_list.h"
+#include "agent/backup/verbs/backup_verbs.h"
+#include "agent/backup/verbs/dump_verbs.h"
+#include "agent/backup/verbs/restore_in_place.h"
+#include "agent/backup/verbs/restore_verb.h"
+#include "agent/backup/worker_process.h"
+#include "agent/ctl/table.h"
+#include "lib/backup/postgres/server/in_place.h"
+#include "lib/backup/postgres/server/make_backup.h"
+#include "lib/base/file.h"
+#include "lib/base/result.h"
+#include "mainstay/v1/worker.pb.h"
+
+namespace mainstay::ctl {
+namespace {
+
+using v1::WorkerRequest;
+
+constexpr size_t kMaxJobBytes = 256 * 1024;
+
+backup::ServerLogin LoginOf(const WorkerRequest::Login& login) {
+  return {login.host(), static_cast<uint16_t>(login.port()), login.user(), login.password_file()};
+}
+
+backup::InPlace::Options MemberOf(const WorkerRequest& request) {
+  return {request.member().data_dir(), request.member().shim_socket(), request.member().name()};
+}
+
+std::vector<std::string> RecipientsOf(const WorkerRequest& request) {
+  return {request.storage().recipients().begin(), request.storage().recipients().end()};
+}
+
+absl::Status DoBackup(const WorkerRequest& request, const Archive& archive, const Program& program) {
+  const WorkerRequest::Backup& job = request.backup();
+  backup::MakeBackup::Options options;
+  MAINSTAY_ASSIGN_OR_RETURN(options.parts.recipients, backup::ParseRecipients(RecipientsOf(request)));
+  options.cluster = archive.cluster;
+  options.archive = job.archive();
+  options.full_interval = std::chrono::seconds(job.full_interval_seconds());
+  options.server = LoginOf(job.server());
+  options.max_rate = job.max_rate();
+  backup::MakeBackup make(options, archive.store.get());
+  return RunBaseBackup(&make, {}, program).status();
+}
+
+absl::Status DoExpire(const WorkerRequest& request, const Archive& archive) {
+  const std::chrono::seconds keep(request.expire().keep_seconds());
+  if (keep < kLeastKeep) return absl::InvalidArgumentError("backup.keep must be at least 1h");
+  return ExpireBackups(archive, request.member().data_dir(), request.expire().archive(), keep,
+                       /*before_newest=*/true);
+}
+
+absl::Status DoDump(const WorkerRequest& request, const Archive& archive, const Program& program) {
+  const DumpSource source{LoginOf(request.dump().server()), request.member().shim_socket(),
+                          request.member().data_dir()};
+  return DumpAndExpire(archive, source, RecipientsOf(request), request.dump().keep(), {}, program);
+}
+
+absl::Status DoList(const Archive& archive, const Program& program) {
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::Listing listing, ReadListing(archive, program));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string packed, backup::PackListing(listing));
+  *program.out << packed;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<backup::RestorePlan> PlanTarget(const WorkerRequest& request,
+                                               const WorkerRequest::Target& target, const Archive& archive) {
+  if (target.time_ms() <= 0) return absl::InvalidArgumentError("a restore in place needs a time");
+  return PlanFromArchive(archive, target.time_ms(), target.backup(), request.member().data_dir());
+}
+
+absl::Status DoPreview(const WorkerRequest& request, const Archive& archive, const Program& program) {
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::RestorePlan plan, PlanTarget(request, request.preview(), archive));
+  return DescribeRestore(archive, plan, "", /*dry_run=*/true, program);
+}
+
+absl::Status DoRestore(const WorkerRequest& request, const Archive& archive, const Program& program) {
+  const WorkerRequest::Restore& job = request.restore();
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::RestorePlan plan, PlanTarget(request, job.target(), archive));
+  return WithRestoreAdvice(
+      PrepareRestore(MemberOf(request), job.request_id(), plan, archive.store.get(), program));
+}
+
+absl::Status DoJob(int job_fd, const Program& program) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string bytes, ReadFd(job_fd, "the worker's job", kMaxJobBytes));
+  WorkerRequest request;
+  if (!request.ParseFromString(bytes) || request.job_case() == WorkerRequest::JOB_NOT_SET)
+    return absl::InvalidArgumentError("standard input has no job; only an agent starts a worker");
+  if (request.has_clean_up()) return backup::InPlace(MemberOf(request), {}, nullptr).RemoveLeftovers();
+  const WorkerRequest::Storage& storage = request.storage();
+  Archive archive;
+  archive.cluster = storage.cluster();
+  archive.options = {storage.url(), storage.credentials(), storage.ca()};
+  MAINSTAY_RETURN_IF_ERROR(OpenStorage(storage.identity(), &archive));
+  switch (request.job_case()) {
+    case WorkerRequest::kBackup:
+      return DoBackup(request, archive, program);
+    case WorkerRequest::kExpire:
+      return DoExpire(request, archive);
+    case WorkerRequest::kDump:
+      return DoDump(request, archive, program);
+    case WorkerRequest::kList:
+      return DoList(archive, program);
+    case WorkerRequest::kPreview:
+      return DoPreview(request, archive, program);
+    case WorkerRequest::kRestore:
+      return DoRestore(request, archive, program);
+    case WorkerRequest::kCleanUp:
+    case WorkerRequest::JOB_NOT_SET:
+      break;  // see above
+  }
+  return absl::InternalError("the job is unknown");
+}
+
+}  // namespace
+
+void BecomeWorker() {
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  YieldToDatabase();
+}
+
+int RunWorker(int job_fd, int report_fd) {
+  std::ostringstream output;
+  Program program;
+  program.out = &output;
+  program.err = &std::cerr;
+  program.on_progress = [report_fd](const std::string& activity) {
+    v1::WorkerReport progress;
+    progress.set_progress(activity);
+    agent::WriteWorkerReport(report_fd, progress).IgnoreError();
+  };
+  const absl::Status done = DoJob(job_fd, program);
+  v1::WorkerReport report;
+  report.mutable_result()->set_ok(done.ok());
+  report.mutable_result()->set_output(output.str());
+  report.mutable_result()->set_error(Printable(std::string(done.message())));
+  return agent::WriteWorkerReport(report_fd, report).ok() && done.ok() ? kExitOk : kExitFailed;
+}
+
+}  // namespace mainstay::ctl
