@@ -1,13 +1,11 @@
-// Disconnects clients from a demoted primary, or from a replica that they took for the primary.
+#include "lib/engine/redis/clients.h"
+
 #include <algorithm>
 #include <set>
-#include <string>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/redis/engine.h"
 #include "lib/engine/redis/info/client_list.h"
 
 namespace mainstay::engine::redis {
@@ -21,32 +19,31 @@ bool RunsOthers(const std::string& command) {
 }
 
 // Whether an entry of COMMAND INFO (name, arity, flags, ...) has the flag "write".
-bool Writes(const Reply& told) {
-  return told.items.size() > 2 && std::any_of(told.items[2].items.begin(), told.items[2].items.end(),
-                                              [](const Reply& flag) { return flag.text == "write"; });
+bool Writes(const Reply& entry) {
+  return entry.items.size() > 2 && std::any_of(entry.items[2].items.begin(), entry.items[2].items.end(),
+                                               [](const Reply& flag) { return flag.text == "write"; });
 }
 
 }  // namespace
 
 // Disconnects all clients: subscribers and blocked writers would otherwise stay on a demoted primary.
-absl::Status RedisEngine::CutClients(MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(Control(deadline));
+absl::Status Clients::CutAll(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies,
-                            control_.CallAll({{"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"},
+                            server_.Pipeline({{"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"},
                                               {"CLIENT", "KILL", "TYPE", "pubsub", "SKIPME", "yes"}},
                                              deadline));
   if (options_.own_kills != nullptr) *options_.own_kills += static_cast<int64_t>(replies.size());
   for (const Reply& reply : replies) MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
-  probe_.Close();  // the probe's connection was killed too
+  server_.probe().Close();  // the probe's connection was killed too
   if (options_.cut) options_.cut(replies[0].integer, replies[1].integer);
   return absl::OkStatus();
 }
 
-absl::StatusOr<int64_t> RedisEngine::CutSessions(const std::vector<int64_t>& ids, MonoTime deadline) {
+absl::StatusOr<int64_t> Clients::CutSessions(const std::vector<int64_t>& ids, MonoTime deadline) {
   if (ids.empty()) return 0;
   std::vector<Command> commands;
   for (const int64_t id : ids) commands.push_back({"CLIENT", "KILL", "ID", absl::StrCat(id)});
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, control_.CallAll(commands, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, server_.Pipeline(commands, deadline));
   if (options_.own_kills != nullptr) *options_.own_kills += static_cast<int64_t>(ids.size());
   int64_t cut = 0;
   for (const Reply& reply : replies) cut += reply.integer;  // 0 for a client that already left
@@ -55,8 +52,8 @@ absl::StatusOr<int64_t> RedisEngine::CutSessions(const std::vector<int64_t>& ids
 }
 
 // Disconnects clients that connected after the demotion: a Service that had not switched yet sent them here.
-absl::StatusOr<int64_t> RedisEngine::CutNewcomers(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Reply list, Ask({"CLIENT", "LIST"}, deadline));
+absl::StatusOr<int64_t> Clients::CutNewcomers(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Reply list, server_.Ask({"CLIENT", "LIST"}, deadline));
   std::vector<int64_t> ids;
   for (const ClientSession& session : ParseClientList(list.text))
     if (IsForeign(session)) ids.push_back(session.id);
@@ -64,8 +61,8 @@ absl::StatusOr<int64_t> RedisEngine::CutNewcomers(MonoTime deadline) {
 }
 
 // Disconnects clients whose last command was a write: they took this replica for the primary.
-absl::Status RedisEngine::CutWriters(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Reply list, Ask({"CLIENT", "LIST"}, deadline));
+absl::Status Clients::CutWriters(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Reply list, server_.Ask({"CLIENT", "LIST"}, deadline));
   const std::vector<ClientSession> sessions = ParseClientList(list.text);
   std::set<std::string> commands;
   for (const ClientSession& session : sessions)
@@ -73,11 +70,11 @@ absl::Status RedisEngine::CutWriters(MonoTime deadline) {
   if (commands.empty()) return absl::OkStatus();
   Command ask = {"COMMAND", "INFO"};
   ask.insert(ask.end(), commands.begin(), commands.end());
-  MAINSTAY_ASSIGN_OR_RETURN(const Reply told, Ask(ask, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Reply flags, server_.Ask(ask, deadline));
   std::set<std::string> writing;
   size_t i = 0;
   for (const std::string& command : commands) {
-    if (RunsOthers(command) || (i < told.items.size() && Writes(told.items[i]))) writing.insert(command);
+    if (RunsOthers(command) || (i < flags.items.size() && Writes(flags.items[i]))) writing.insert(command);
     ++i;
   }
   std::vector<int64_t> ids;
@@ -88,17 +85,17 @@ absl::Status RedisEngine::CutWriters(MonoTime deadline) {
 
 // Runs after each probe of a replica. A client with an ordinary connection pool would otherwise stay
 // connected for ever, and all its writes would be refused.
-void RedisEngine::SendClientsAway(const Info& info, const Reply& written, MonoTime deadline) {
+void Clients::SendAway(const Info& info, const Reply& written, MonoTime deadline) {
   const auto count = [&info](const char* code) {
     const auto it = info.errors.find(code);
     return it == info.errors.end() ? 0 : it->second;
   };
   // Redis 6.2 counts a script's refused write as ERR.
-  const int64_t refused = count("READONLY") + (running_.major < 7 ? count("ERR") : 0);
+  const int64_t refused = count("READONLY") + (server_.version().major < 7 ? count("ERR") : 0);
   const bool more = refused > refused_writes_;
   refused_writes_ = refused + (written.ErrorCode() == "READONLY" ? 1 : 0);  // the probe's own, after its INFO
   absl::Status status;
-  if (options_.behind_services && former_primary_.active()) {
+  if (MayBeMisrouted()) {
     const absl::StatusOr<int64_t> cut = CutNewcomers(deadline);
     status = cut.status();
     if (cut.ok()) former_primary_.RecordProbe(*cut, info.replication->link_up, BootClock().Now());

@@ -1,12 +1,13 @@
 #include "lib/engine/redis/engine.h"
 
-#include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/host_port.h"
+#include "lib/engine/redis/conf/conf.h"
 
 namespace mainstay::engine::redis {
 namespace {
@@ -49,12 +50,9 @@ absl::StatusOr<std::unique_ptr<RedisEngine>> RedisEngine::Create(Options options
 RedisEngine::RedisEngine(Options options)
     : options_(std::move(options)),
       shim_(options_.shim_socket),
-      control_(&canceller_),
-      probe_(&canceller_),
-      guard_(SettingsPath(options_), options_.settings),
-      config_drift_(RunningPath(options_)) {}
+      guard_(SettingsPath(options_), options_.settings) {}
 
-RedisEngine::~RedisEngine() { NoteClosed(); }
+RedisEngine::~RedisEngine() { position_.NoteClosed(); }
 
 void RedisEngine::Cancel() {
   canceller_.Cancel();
@@ -72,60 +70,31 @@ absl::Status RedisEngine::Configure(Settings settings) {
   return absl::OkStatus();
 }
 
-Settings RedisEngine::ActiveSettings() { return guard_.Active(); }
-
-void RedisEngine::Members(const std::vector<election::Member>& members) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  peers_ = members;
-}
-
-std::vector<election::Member> RedisEngine::Peers() {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return peers_;
-}
-
-bool RedisEngine::IsKnownProcess(const Info& info) const {
-  return info.server.has_value() && info.server->run_id == data_.run_id;
-}
-
-bool RedisEngine::Alone() const {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  return std::all_of(peers_.begin(), peers_.end(),
-                     [this](const election::Member& m) { return m.name == options_.member; });
-}
-
-// Redis reports its replicas by address only.
-election::Name RedisEngine::NameOf(const std::string& host, int64_t port) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  for (const election::Member& m : peers_) {
-    const std::optional<HostPort> at = ParseHostPort(m.db_address);
-    if (at.has_value() && at->host == host && at->port == port) return m.name;
+election::DbReport RedisEngine::Probe(MonoTime deadline) {
+  BeginOperation();
+  election::DbReport report;
+  report.at = BootClock().Now();
+  if (const absl::Status held = dir_.Load(); !held.ok()) {
+    Log(LogLevel::kError, "redis", "cannot determine which data this member has", {{"error", held}});
+    return report;
   }
-  return "";
+  position_.NoteClosed();
+  const auto state = shim_status_.Ask(&shim_, deadline);
+  if (!state.ok()) return report;
+  fence_guard_.Notice(*state);
+  dir_.SeePriorData(state->running());
+  dir_.SeeOldFolders();
+  dir_.Identify(&report);
+  if (!state->running()) {
+    prober_.ProbeStopped(*state, &report);
+  } else {
+    prober_.ProbeRunning(*state, deadline, &report);
+  }
+  return report;
 }
-
-void RedisEngine::SetActivity(std::string activity) {
-  const std::lock_guard<std::mutex> guard(mutex_);
-  activity_ = std::move(activity);
-}
-
-Details RedisEngine::LastDetails() {
-  std::vector<std::string> problems = Problems();
-  const std::lock_guard<std::mutex> guard(mutex_);
-  Details out = details_;
-  out.problems.insert(out.problems.begin(), problems.begin(), problems.end());
-  if (!prior_data_.empty()) out.problems.push_back(prior_data_);
-  out.problems.insert(out.problems.end(), old_folders_.begin(), old_folders_.end());
-  losses_.Fill(&out);
-  out.activity = activity_;
-  out.pending_restart = pending_restart_;
-  return out;
-}
-
-// ---- the election's persistent state ----
 
 absl::StatusOr<election::PersistentState> RedisEngine::LoadPersistentState() {
-  MAINSTAY_RETURN_IF_ERROR(LoadDataState());
+  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
   const std::string path = MemoryPath(options_);
   const auto text = ReadFile(path, 256 * 1024);
   if (absl::IsNotFound(text.status())) return election::PersistentState{};

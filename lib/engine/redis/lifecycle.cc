@@ -1,15 +1,15 @@
-// Stop, switchover (clients are paused), restart and reinit of a Redis server.
+// Start, stop, switchover (clients are paused), reload, restart and reinit of a Redis server.
 #include <algorithm>
-#include <iterator>
+#include <set>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/base/wall_clock.h"
 #include "lib/engine/host_port.h"
+#include "lib/engine/redis/conf/conf.h"
 #include "lib/engine/redis/engine.h"
-#include "lib/engine/redis/passwords.h"
 
 namespace mainstay::engine::redis {
 
@@ -18,92 +18,157 @@ using std::chrono::seconds;
 
 namespace {
 
+constexpr int kStarts = 8;
 constexpr Duration kPause = seconds(3);                 // longest pause of writes in a handover
 constexpr Duration kReplicasWait = milliseconds(1500);  // for the replicas to catch up
 
 }  // namespace
 
-// ---- stopping ----
+// The parser has validated the parameters, but a missing module or certificate, or ACL rules that only
+// another version accepts, can still make the server exit at startup. It is then started without them; status
+// names them.
+absl::Status RedisEngine::Start(MonoTime deadline) {
+  guard_.MarkUnvalidated();  // the server may be another version now
+  absl::Status started;
+  for (int tries = 0; tries < kStarts; ++tries) {
+    MAINSTAY_RETURN_IF_ERROR(settings_.Validate(deadline));
+    started = StartOnce(tries == 0, deadline);
+    if (!absl::IsInternal(started) || server_.answered()) break;
+    MAINSTAY_RETURN_IF_ERROR(position_.CheckWriter(settings_.program_version()));
+    if (options_.last_error)  // give its last log lines time to arrive
+      MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(100), deadline));
+    const std::string error_text = options_.last_error ? options_.last_error() : "";
+    if (!error_text.empty())
+      started = absl::InternalError(
+          absl::StrCat(options_.program, " exited during startup: ", guard_.Redact(error_text)));
+    if (tries > 0 && !guard_.StartFailed(error_text.empty() ? "its log says why" : error_text)) break;
+  }
+  MAINSTAY_RETURN_IF_ERROR(started);
+  upkeep_.ReviewSoon();
+  upkeep_.ReviewIfDue(deadline);
+  return absl::OkStatus();
+}
+
+absl::Status RedisEngine::StartOnce(bool with_users, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(PrepareFiles(with_users));
+  session_.OnStart();
+  link_.OnStart();
+  users_.OnStart();
+  upkeep_.OnStart();
+  prober_.OnStart();
+  settings_.OnStart();
+  MAINSTAY_RETURN_IF_ERROR(server_.Launch(deadline));
+  settings_.OnLaunched();
+  const MonoTime until = std::min(deadline, BootClock().Now() + guard_.Active().start_timeout);
+  const absl::StatusOr<Info> ready = server_.Ready(until);
+  board_.SetActivity("");
+  MAINSTAY_RETURN_IF_ERROR(ready.status());
+  position_.OnLoaded(*ready);
+  settings_.KeepAof(*ready, deadline);
+  return absl::OkStatus();
+}
+
+// Unless `with_users`, the clients' users are created later, on the running server.
+absl::Status RedisEngine::PrepareFiles(bool with_users) {
+  const DiskContent saved = position_.InspectFiles();
+  const SavedFile file = saved.choice.file;
+  MAINSTAY_RETURN_IF_ERROR(position_.PrepareLoad(saved));
+  const Settings settings = guard_.Active();
+  const bool aof = file == SavedFile::kAof || (file == SavedFile::kNone && WantsAof(settings));
+  const std::string aof_name = saved.aof.state == FileState::kMissing ? "" : saved.aof.name;
+  const std::set<std::string> unknown = guard_.Unknown();
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string conf,
+                            BuildConf({&options_, &settings, aof ? "yes" : "no", aof_name, &unknown}));
+  MAINSTAY_RETURN_IF_ERROR(users_.PrepareFile(with_users, aof, settings_.program_version()));
+  return AtomicWriteFile(ConfPath(options_), conf, {.mode = 0600});
+}
+
+absl::Status RedisEngine::EnsureStarted(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+  fence_guard_.Notice(state);
+  if (!state.running()) return Start(deadline);
+  const absl::StatusOr<Info> ready = server_.Ready(deadline);
+  board_.SetActivity("");
+  if (ready.ok()) upkeep_.ReviewIfDue(deadline);
+  if (ready.ok()) return absl::OkStatus();
+  // The previous process was still shutting down (perhaps saving), which is not a failed start.
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State now, shim_.GetState(deadline));
+  return now.running() ? ready.status() : Start(deadline);
+}
+
+// Fences the server without killing it: it can acknowledge no more writes, and its data stay in memory.
+absl::Status RedisEngine::CloseToClients(MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(link_.Detach(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline, "replication"));
+  if (!info.replication.has_value() || info.replication->role != Role::kReplica)
+    return absl::InternalError(options_.program + " says that it is not a replica after REPLICAOF");
+  MAINSTAY_RETURN_IF_ERROR(
+      server_.Ask({"CONFIG", "SET", "replica-serve-stale-data", "no"}, deadline).status());
+  MAINSTAY_RETURN_IF_ERROR(server_.Ask({"CLIENT", "UNPAUSE"}, deadline).status());
+  MAINSTAY_RETURN_IF_ERROR(users_.KeepReplicationUser(0, deadline));
+  MAINSTAY_RETURN_IF_ERROR(clients_.CutAll(deadline));
+  // If the shim does not answer, its deadline stays; at worst it kills a server that no longer writes.
+  if (const absl::Status disarmed = server_.Disarm(data_.epoch, deadline); !disarmed.ok())
+    Log(LogLevel::kWarn, "redis",
+        "the shim's deadline from a past term could not be cancelled: it may kill this replica",
+        {{"error", disarmed}});
+  return absl::OkStatus();
+}
 
 absl::Status RedisEngine::Checkpoint(MonoTime deadline) {
   BeginOperation();
   // Redis needs no checkpoint. Use the time to connect to the replicas, whose offsets the handover reads.
-  const absl::StatusOr<Info> info = FetchInfo(deadline, "replication");
+  const absl::StatusOr<Info> info = server_.FetchInfo(deadline, "replication");
   if (RedisCode(info.status()) == "BUSY")
     return absl::FailedPreconditionError(
         "a script runs on the server: wait until it has ended, or end it with SCRIPT KILL (a function with "
         "FUNCTION KILL)");
   if (!info.ok()) return info.status();
-  DialReplicas(info->replication.value_or(ReplicationFacts{}), deadline);
+  peers_.DialReplicas(info->replication.value_or(ReplicationFacts{}), deadline);
   return absl::OkStatus();
 }
 
 // Pauses writes, waits for the replicas to catch up, then demotes this server to a replica without a primary.
 // From then on it answers READONLY and its final position is known. At no step do two servers accept writes.
 absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(Control(deadline));
   const std::string pause = absl::StrCat(std::chrono::duration_cast<milliseconds>(kPause).count());
   MAINSTAY_ASSIGN_OR_RETURN(
       const std::vector<Reply> replies,
-      control_.CallAll({{"CLIENT", "UNPAUSE"}, {"CLIENT", "PAUSE", pause, "WRITE"}, {"INFO", "replication"}},
+      server_.Pipeline({{"CLIENT", "UNPAUSE"}, {"CLIENT", "PAUSE", pause, "WRITE"}, {"INFO", "replication"}},
                        deadline));
   for (const Reply& reply : replies) MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
   MAINSTAY_ASSIGN_OR_RETURN(const Info paused, ParseInfo(replies[2].text));
   const uint64_t end = ToPosition(paused.replication.value_or(ReplicationFacts{}).offset);
   const MonoTime until = std::min(deadline, BootClock().Now() + kReplicasWait);
-  const absl::Status all = AwaitReplicas(end, until);
+  const absl::Status all = peers_.AwaitReplicas(end, until);
   if (!all.ok()) Log(LogLevel::kWarn, "redis", "not every replica has caught up", {{"error", all}});
-  MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
+  MAINSTAY_RETURN_IF_ERROR(link_.Detach(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));
   if (!info.replication.has_value() || info.replication->role != Role::kReplica)
     return absl::InternalError(options_.program + " says that it is not a replica after REPLICAOF");
   const uint64_t last = ToPosition(info.replication->offset);
-  handed_over_ = all.ok();
-  save_failure_.HandedOver(BootClock().Now());
-  if (handed_over_) lost_writes_.Clear();
-  // Replicas that shut down at the same time cannot be queried, but their last acknowledgement counts.
-  closed_ = Closed{last, handed_over_ && (!replicas_.empty() || replicas_had_ >= last)};
+  prober_.OnHandover();
+  losses_.OnHandover(all.ok());
+  position_.OnClosed(last, all.ok() && peers_.HasWitness(last));
   // The server accepts no more writes; the rest is cleanup.
-  MAINSTAY_RETURN_IF_ERROR(Disarm(deadline));
-  const absl::Status tidied = Fence(deadline);
+  MAINSTAY_RETURN_IF_ERROR(server_.Disarm(data_.epoch, deadline));
+  const absl::Status tidied = CloseToClients(deadline);
   if (!tidied.ok())
     Log(LogLevel::kWarn, "redis", "clients may still be connected to the old primary", {{"error", tidied}});
-  replicas_.clear();
+  peers_.HangUp();
   return LogEnd{last, 0, true};
-}
-
-// Returns INFO, after trying SCRIPT KILL on a running script. Otherwise the process would have to be killed,
-// and its data lost. SCRIPT KILL works only on a script that has not written yet.
-absl::StatusOr<Info> RedisEngine::FetchInfoKillingScripts(MonoTime deadline) {
-  absl::StatusOr<Info> info = FetchInfo(deadline);
-  while (RedisCode(info.status()) == "BUSY") {
-    static_cast<void>(Ask({"SCRIPT", "KILL"}, deadline));
-    if (!canceller_.Sleep(milliseconds(20), deadline).ok()) break;
-    info = FetchInfo(deadline);
-  }
-  return info;
-}
-
-// Saves the end of the term after the handover, because a disk write during it would prolong the outage.
-void RedisEngine::NoteClosed() {
-  if (!closed_.has_value()) return;
-  DataState next = data_;
-  next.closed_at = closed_->at;
-  next.handed_over = closed_->handed_over;
-  closed_.reset();
-  Keep(next);
 }
 
 absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(LoadDataState());
+  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!state.running()) return LogEnd{data_.floor, 0, false};
   // A server that computes gets half of the time to end its command: only a handover is sure to lose nothing.
   const MonoTime began = BootClock().Now();
   const bool computes = (state.flags & shim::wire::kComputing) != 0;
-  const Duration patience = std::max<Duration>(seconds(4), computes ? (deadline - began) / 2 : Duration());
-  const absl::StatusOr<Info> info = FetchInfoKillingScripts(std::min(deadline, began + patience));
+  const Duration timeout = std::max<Duration>(seconds(4), computes ? (deadline - began) / 2 : Duration());
+  const absl::StatusOr<Info> info = server_.FetchInfoKillingScripts(std::min(deadline, began + timeout));
   const MonoTime soon = std::min(deadline, BootClock().Now() + seconds(4));
   const bool primary = info.ok() && info->replication.has_value() &&
                        info->replication->role == Role::kPrimary &&
@@ -114,18 +179,10 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
     Log(LogLevel::kWarn, "redis", "no clean handover: ending the process", {{"error", end.status()}});
   }
   // Stop the process too: `mainstay fence` requires that it is gone.
-  if (info.ok() && info->replication.has_value()) {
-    DataState next = data_;
-    next.floor = std::max(next.floor, AssessSaved(*info).position);
-    next.floor_ms = UnixMillis();
-    if (IsKnownProcess(*info)) NoteFiles(*info, &next);
-    if (absl::Status saved = SaveDataState(next); !saved.ok())
-      Log(LogLevel::kWarn, "redis", "the final position could not be saved: check the data volume",
-          {{"error", saved}});
-  }
-  SetActivity("stopping");
-  const absl::Status stopped = StopProcess(deadline);
-  SetActivity("");
+  if (info.ok() && info->replication.has_value()) position_.NoteStop(*info);
+  board_.SetActivity("stopping");
+  const absl::Status stopped = server_.Stop(deadline);
+  board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(stopped);
   return LogEnd{data_.floor, 0, false};
 }
@@ -134,59 +191,70 @@ absl::Status RedisEngine::Kill(MonoTime deadline) {
   BeginOperation();
   // Demote the server before calling the shim: a hung shim kills nothing, and the server would keep accepting
   // writes while we wait for it.
-  absl::Status fenced = LoadDataState();
-  if (fenced.ok()) fenced = Fence(std::min(deadline, BootClock().Now() + milliseconds(300)));
+  absl::Status fenced = dir_.Load();
+  if (fenced.ok()) fenced = CloseToClients(std::min(deadline, BootClock().Now() + milliseconds(300)));
   if (fenced.ok()) return fenced;
   if (!absl::IsUnavailable(fenced))
     Log(LogLevel::kWarn, "redis", "the server still accepts writes: killing it", {{"error", fenced}});
-  control_.Close();
-  probe_.Close();
+  server_.Disconnect();
   return shim_.Kill(deadline);
 }
 
-// ---- administrators ----
+absl::Status RedisEngine::Reload(MonoTime deadline) {
+  BeginOperation();
+  guard_.Take();
+  upkeep_.OnReload();
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+  if (!state.running()) return settings_.Validate(deadline);
+  if (const absl::Status answers = session_.CheckAnswers(deadline); !answers.ok())
+    return absl::UnavailableError(absl::StrCat(answers.message(), ". The settings take effect when it does"));
+  MAINSTAY_RETURN_IF_ERROR(upkeep_.Review(deadline));
+  const std::vector<std::string> problems = board_.Refused();
+  if (problems.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(absl::StrJoin(problems, "; "), ". All others are in force"));
+}
 
 absl::Status RedisEngine::Restart(MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(LoadDataState());
-  MAINSTAY_RETURN_IF_ERROR(CheckAnswers(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
+  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
+  MAINSTAY_RETURN_IF_ERROR(session_.CheckAnswers(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));
   if (info.replication.has_value() && info.replication->role == Role::kPrimary)
     return absl::FailedPreconditionError(absl::StrCat(
         "this member is the primary, and its data are in memory: ",
-        Alone()
+        board_.Alone()
             ? "add a second member and switch over first, or restart this one's container, which keeps them "
               "only if `save` or `appendonly` is on"
             : "switch over first, then restart it"));
-  MAINSTAY_RETURN_IF_ERROR(StopProcess(deadline));
+  MAINSTAY_RETURN_IF_ERROR(server_.Stop(deadline));
   MAINSTAY_RETURN_IF_ERROR(Start(deadline));
   const std::optional<HostPort> address = ParseHostPort(data_.leader_address);
   if (!address.has_value() || data_.following == 0) return absl::OkStatus();
   const Target target{data_.leader, *address, data_.leader_address, data_.following, data_.cluster_id};
-  MAINSTAY_RETURN_IF_ERROR(AwaitPrimary(target, deadline));
+  MAINSTAY_RETURN_IF_ERROR(peers_.AwaitPrimary(target, deadline));
   MAINSTAY_RETURN_IF_ERROR(Attach(target, deadline));
-  return AwaitSync(target, true, deadline);
+  return link_.AwaitSync(target, true, deadline);
 }
 
 absl::Status RedisEngine::Reinit(MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(LoadDataState());
+  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (state.running()) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline, "replication"));
+    MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline, "replication"));
     if (info.replication.has_value() && info.replication->role == Role::kPrimary)
       return absl::FailedPreconditionError("this member is the primary: switch over first, then reinit it");
   }
   if (data_.prior) {  // no new cluster may be bootstrapped from these data
-    if (state.running()) MAINSTAY_RETURN_IF_ERROR(StopProcess(deadline));
-    MAINSTAY_RETURN_IF_ERROR(PutPriorAside());
-    return SaveDataState(DataState{});
+    if (state.running()) MAINSTAY_RETURN_IF_ERROR(server_.Stop(deadline));
+    MAINSTAY_RETURN_IF_ERROR(dir_.PutPriorAside());
+    return dir_.Save(DataState{});
   }
-  ForgetDamaged();
+  dir_.ForgetDamaged();
   DataState next = data_;
   next.reinit = true;
-  MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
-  return StopProcess(deadline);
+  MAINSTAY_RETURN_IF_ERROR(dir_.Save(next));
+  return server_.Stop(deadline);
 }
 
 }  // namespace mainstay::engine::redis

@@ -1,23 +1,24 @@
 // Puts the memory defaults (info/memory_budget.h) in force. The derived maxmemory is never in redis.conf: only
 // a server that has loaded its data can tell whether they fit.
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/redis/engine.h"
+#include "lib/engine/redis/settings.h"
 
 namespace mainstay::engine::redis {
 
 // A parameter that was removed from the configuration keeps its value until the next start, so it counts too.
-MemoryBudget RedisEngine::Budget() {
-  Settings settings = ActiveSettings();
+MemoryBudget ServerSettings::Budget() {
+  Settings settings = guard_.Active();
   settings.parameters.merge(in_force_.has_value() ? *in_force_ : guard_.Accepted().value_or(Parameters{}));
   return DeriveBudget(settings.memory_limit, settings.parameters);
 }
 
-absl::Status RedisEngine::SetBuffers(MonoTime deadline) {
+absl::Status ServerSettings::SetBuffers(MonoTime deadline) {
   const MemoryBudget budget = Budget();
   for (const auto& [name, value] : budget.buffers)
     MAINSTAY_RETURN_IF_ERROR(SetParameter(name, value, deadline));
@@ -28,9 +29,14 @@ absl::Status RedisEngine::SetBuffers(MonoTime deadline) {
   return absl::OkStatus();
 }
 
+void ServerSettings::OnNewLink() {
+  maxmemory_asked_ = false;
+  next_maxmemory_ask_ = MonoTime();
+}
+
 // Records the maxmemory under which the data grow. A replica asks its primary once for each link, and again
 // while the answer matters: otherwise its promotion would refuse the writes that the primary still took.
-void RedisEngine::NoteMaxmemory(const MemoryBudget& budget, const Info& info, MonoTime deadline) {
+void ServerSettings::NoteMaxmemory(const MemoryBudget& budget, const Info& info, MonoTime deadline) {
   using std::chrono::seconds;
   const ReplicationFacts& r = *info.replication;
   const MonoTime now = BootClock().Now();
@@ -41,18 +47,19 @@ void RedisEngine::NoteMaxmemory(const MemoryBudget& budget, const Info& info, Mo
     next.maxmemory = info.memory->max;
   } else if (maxmemory_asked_ && LeavesRoom(budget, *info.memory)) {
     next_maxmemory_ask_ = MonoTime();  // as soon as the room is gone
-  } else if (r.link_up && !IsDiverted(r) && now >= next_maxmemory_ask_) {
-    const absl::StatusOr<Info> theirs = AskMember({r.primary_host, static_cast<uint16_t>(r.primary_port)},
-                                                  std::min(deadline, now + std::chrono::milliseconds(200)));
+  } else if (r.link_up && !link_.IsDiverted(r) && now >= next_maxmemory_ask_) {
+    const absl::StatusOr<Info> theirs =
+        peers_.AskMember({r.primary_host, static_cast<uint16_t>(r.primary_port)},
+                         std::min(deadline, now + std::chrono::milliseconds(200)));
     maxmemory_asked_ = theirs.ok() && theirs->memory.has_value();
     if (maxmemory_asked_) next.maxmemory = theirs->memory->max;
     next_maxmemory_ask_ = now + seconds(!maxmemory_asked_ ? 5 : LeavesRoom(budget, *info.memory) ? 0 : 30);
   }
-  if (next.maxmemory != data_.maxmemory) Keep(next);
+  if (next.maxmemory != data_.maxmemory) dir_.Keep(next);
 }
 
 // Acts only when its decision changes, so a value that somebody set by hand stays (and is reported).
-absl::Status RedisEngine::KeepMaxmemory(Info* info, MonoTime deadline) {
+absl::Status ServerSettings::KeepMaxmemory(Info* info, MonoTime deadline) {
   if (!info->memory.has_value() || !info->replication.has_value()) return absl::OkStatus();
   const MemoryBudget budget = Budget();
   NoteMaxmemory(budget, *info, deadline);

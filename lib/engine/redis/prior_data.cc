@@ -3,16 +3,16 @@
 // moves them aside before its first resync.
 #include <algorithm>
 #include <filesystem>
+#include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/redis/engine.h"
+#include "lib/engine/redis/data_dir.h"
 
 namespace mainstay::engine::redis {
 namespace {
@@ -31,18 +31,14 @@ bool IsOld(absl::string_view name) {
 }  // namespace
 
 // Runs at each probe until the member joins a cluster, because an operator may add or remove files.
-void RedisEngine::SeePriorData(bool running) {
+void DataDir::SeePriorData(bool running) {
   const bool never = data_.cluster_id.empty() && !data_.reinit;
-  if (!never && !data_.prior) {
-    const std::lock_guard<std::mutex> guard(mutex_);
-    prior_data_.clear();
-    return;
-  }
+  if (!never && !data_.prior) return board_.SetPriorData("");
   if (!never && data_.prior && running) return;
-  const AofFiles aof = ReadAofFiles(options_.data_dir, AofName(ActiveSettings()));
+  const AofFiles aof = ReadAof();
   const RdbFile rdb = ReadRdbFile(options_.data_dir);
   DataState next;
-  std::string told;
+  std::string warning;
   if (HoldData(aof, rdb)) {
     next = data_;
     next.prior = next.unopened = true;
@@ -53,21 +49,20 @@ void RedisEngine::SeePriorData(bool running) {
     // An AOF has no replication id.
     const bool tells = aof.state == FileState::kMissing && !rdb.replid.empty();
     if (tells) AddHistory(&next, rdb.replid);
-    told = absl::StrCat(options_.data_dir, " has pre-existing data, last written at ",
-                        FormatUtcSeconds(std::max(aof.changed_ns, rdb.changed_ns) / 1000000));
+    warning = absl::StrCat(options_.data_dir, " has pre-existing data, last written at ",
+                           FormatUtcSeconds(std::max(aof.changed_ns, rdb.changed_ns) / 1000000));
   }
   if (next != data_) Keep(next);
-  const std::lock_guard<std::mutex> guard(mutex_);
-  prior_data_ = std::move(told);
+  board_.SetPriorData(std::move(warning));
 }
 
 // The id by which members compare pre-existing data: their replication id, or else this copy's nonce.
-std::string RedisEngine::PriorHistory() const {
+std::string DataDir::PriorHistory() const {
   if (!data_.prior) return "";
   return data_.replids.empty() ? data_.nonce : data_.replids.back();
 }
 
-absl::Status RedisEngine::PutPriorAside() {
+absl::Status DataDir::PutPriorAside() {
   const std::string folder = absl::StrCat(kOld, UnixMillis() / 1000);
   MAINSTAY_RETURN_IF_ERROR(PutAside(folder));
   Log(LogLevel::kWarn, "redis", "data from before this member joined the cluster were moved aside",
@@ -76,46 +71,27 @@ absl::Status RedisEngine::PutPriorAside() {
   return absl::OkStatus();
 }
 
-// Moves pre-existing data aside before the member's first resync. They may also still be here if an agent of
-// 0.1.0 had begun that resync.
-absl::Status RedisEngine::ClearForCopy(const Target& target, MonoTime deadline) {
-  const bool copying = data_.reinit && data_.nonce.empty() && !data_.cleared;
-  if (!data_.prior && !copying) return absl::OkStatus();
-  if (!data_.prior &&
-      !HoldData(ReadAofFiles(options_.data_dir, AofName(ActiveSettings())), ReadRdbFile(options_.data_dir)))
-    return absl::OkStatus();
-  MAINSTAY_RETURN_IF_ERROR(AwaitPrimary(target, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-  if (state.running()) MAINSTAY_RETURN_IF_ERROR(StopProcess(deadline));
-  MAINSTAY_RETURN_IF_ERROR(PutPriorAside());
-  DataState next;
-  next.reinit = next.cleared = true;
-  next.cluster_id = target.cluster_id;
-  return SaveDataState(next);
-}
-
-void RedisEngine::SeeOldFolders() {
+void DataDir::SeeOldFolders() {
   if (BootClock().Now() < next_old_look_) return;
   next_old_look_ = BootClock().Now() + seconds(30);
-  std::vector<std::string> told;
+  std::vector<std::string> warnings;
   std::error_code error;
   for (std::filesystem::directory_iterator i(options_.data_dir, error), end; !error && i != end;
        i.increment(error)) {
     const std::string path = i->path().string(), name = i->path().filename().string();
     if (IsOld(name))
-      told.push_back(
+      warnings.push_back(
           absl::StrCat(path, " has the data from before this member joined the cluster: ", kDelete));
     if (name == kDamagedFolder)
-      told.push_back(absl::StrCat(
+      warnings.push_back(absl::StrCat(
           path, " has saved data with which ", options_.program, " did not start: ",
           damaged_.has_value() ? "they are deleted when the copy from the primary is complete" : kDelete));
   }
-  std::sort(told.begin(), told.end());
-  const std::lock_guard<std::mutex> guard(mutex_);
-  old_folders_ = std::move(told);
+  std::sort(warnings.begin(), warnings.end());
+  board_.SetOldFolders(std::move(warnings));
 }
 
-void RedisEngine::RescanFolders() {
+void DataDir::RescanFolders() {
   next_old_look_ = MonoTime();
   SeeOldFolders();
 }

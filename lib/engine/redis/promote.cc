@@ -5,19 +5,19 @@
 #include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
+#include "lib/engine/redis/conf/conf.h"
 #include "lib/engine/redis/engine.h"
 #include "lib/engine/redis/passwords.h"
 
 namespace mainstay::engine::redis {
 
 using std::chrono::milliseconds;
-using std::chrono::seconds;
 
 constexpr Duration kBusyAfter = milliseconds(400);
 
 absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(LoadDataState());
+  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
   // A first resync that never completed left no cluster data here. After a reinit that was only requested,
   // the data to be discarded are still here.
   const bool copying = data_.reinit && data_.nonce.empty();
@@ -27,47 +27,31 @@ absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!data_.cluster_id.empty() && !copying) {
     // Refuse, unless the running server has lost all of its data.
-    const absl::StatusOr<Info> info = state.running() ? FetchInfo(deadline) : absl::UnavailableError("");
+    const absl::StatusOr<Info> info =
+        state.running() ? server_.FetchInfo(deadline) : absl::UnavailableError("");
     if (!info.ok() || !AssessData(data_, *info).empty)
       return absl::FailedPreconditionError(
           absl::StrCat(options_.data_dir, " holds data already: refusing to create a new cluster there"));
   }
   const RdbFile rdb = ReadRdbFile(options_.data_dir);
-  if (data_.cluster_id.empty() && HoldData(ReadAofFiles(options_.data_dir, AofName(ActiveSettings())), rdb))
+  if (data_.cluster_id.empty() && HoldData(dir_.ReadAof(), rdb))
     return absl::FailedPreconditionError(
         absl::StrCat(options_.data_dir, " has pre-existing data: refusing to create a new cluster there"));
   MAINSTAY_RETURN_IF_ERROR(EnsurePassword(options_.replication_password_file).status());
-  if (state.running()) MAINSTAY_RETURN_IF_ERROR(StopProcess(deadline));
+  if (state.running()) MAINSTAY_RETURN_IF_ERROR(server_.Stop(deadline));
   // An empty dump.rdb would keep the server from starting.
-  if (data_.cluster_id.empty() && rdb.state == FileState::kDamaged) RemoveData();
+  if (data_.cluster_id.empty() && rdb.state == FileState::kDamaged) dir_.RemoveData();
   DataState data;
   data.cluster_id = RandomHex(8);
   data.nonce = RandomHex(8);
   data.unopened = true;
-  MAINSTAY_RETURN_IF_ERROR(SaveDataState(data));
+  MAINSTAY_RETURN_IF_ERROR(dir_.Save(data));
   return data.cluster_id;
-}
-
-// Gives a replica up to 20 ms to apply the stream that is still arriving: whatever is not applied when the
-// link ends is lost to this member.
-absl::StatusOr<uint64_t> RedisEngine::Drain(MonoTime deadline) {
-  const MonoTime until = std::min(deadline, BootClock().Now() + milliseconds(20));
-  uint64_t before = UINT64_MAX;
-  for (;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline, "replication"));
-    const ReplicationFacts facts = info.replication.value_or(ReplicationFacts{});
-    const uint64_t at = ToPosition(facts.offset);
-    const bool flows = facts.role == Role::kReplica && facts.link_up && !facts.syncing;
-    if (!flows || (at == before && facts.read_offset == facts.applied_offset) || BootClock().Now() >= until)
-      return at;
-    before = at;
-    MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(1), deadline));
-  }
 }
 
 absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memory, MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(LoadDataState());
+  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
   MAINSTAY_RETURN_IF_ERROR(TakeDamagedBack(deadline));
   if (data_.cluster_id.empty() || data_.reinit) {
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
@@ -76,25 +60,26 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
   if (data_.prior)  // a cluster may be bootstrapped from these data
     MAINSTAY_RETURN_IF_ERROR(EnsurePassword(options_.replication_password_file).status());
   MAINSTAY_RETURN_IF_ERROR(EnsureStarted(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Info before, FetchInfo(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info before, server_.FetchInfo(deadline));
   if (before.replication.has_value() && before.replication->role == Role::kPrimary)
     return absl::FailedPreconditionError("this server is a primary: it cannot be frozen, only stopped");
-  MAINSTAY_RETURN_IF_ERROR(Drain(deadline).status());
-  MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
+  MAINSTAY_RETURN_IF_ERROR(link_.Drain(deadline).status());
+  MAINSTAY_RETURN_IF_ERROR(link_.Detach(deadline));
   // The promise is durable before the answer.
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, Ready(deadline));
-  const DataAssessment assessment = AssessSaved(info);
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.Ready(deadline));
+  const DataAssessment assessment = position_.AssessSaved(info);
   if (assessment.empty) return LogEnd{};  // the promise stands, but there are no usable data
-  frozen_run_ = info.server.has_value() ? info.server->run_id : "";
+  position_.OnFrozen(info);
   return LogEnd{assessment.position, 0, false, assessment.term};
 }
 
 // Lets the replicas in. A client may keep the open server busy at once. That must not fail the operation, which
 // could get the server killed; Upkeep makes the user when it answers again.
 absl::Status RedisEngine::AdmitReplicas(election::Epoch epoch, MonoTime deadline) {
-  next_upkeep_ = MonoTime();
-  const absl::Status made = KeepReplicationUser(epoch, std::min(deadline, BootClock().Now() + kBusyAfter));
+  upkeep_.RunSoon();
+  const absl::Status made =
+      users_.KeepReplicationUser(epoch, std::min(deadline, BootClock().Now() + kBusyAfter));
   return absl::IsDeadlineExceeded(made) ? absl::OkStatus() : made;
 }
 
@@ -102,28 +87,21 @@ absl::Status RedisEngine::AdmitReplicas(election::Epoch epoch, MonoTime deadline
 absl::StatusOr<LogEnd> RedisEngine::Opened(election::Epoch epoch, const Info& info) {
   if (!info.replication.has_value() || info.replication->role != Role::kPrimary)
     return absl::InternalError(options_.program + " is not a primary after REPLICAOF NO ONE");
-  MAINSTAY_RETURN_IF_ERROR(Commit(info, [&](DataState* data) {
+  MAINSTAY_RETURN_IF_ERROR(position_.Commit(info, [&](DataState* data) {
     data->epoch = epoch;
     data->following = 0;
   }));
-  upstream_ = "";
-  silent_ = false;
-  link_password_.clear();
-  NoteOpen(ToPosition(info.replication->offset));  // a client may block the server before the first probe
-  return LogEnd{last_.offset, 0, false};
-}
-
-absl::Status RedisEngine::KeepMinReplicas(MonoTime deadline) {
-  return Ask({"CONFIG", "SET", "min-replicas-to-write", absl::StrCat(ActiveSettings().min_replicas)},
-             deadline)
-      .status();
+  link_.OnOpened();
+  // A client may block the server before the first probe.
+  session_.OnOpened(ToPosition(info.replication->offset));
+  return LogEnd{session_.last().offset, 0, false};
 }
 
 // Makes the server accept writes. The commands are pipelined so that the position mark precedes the first
 // client write, and every AOF shows that it belongs to this term (position_marks.h). Returns
 // the INFO of that moment.
 absl::StatusOr<Info> RedisEngine::OpenForWrites(election::Epoch epoch, bool failing_over, MonoTime deadline) {
-  const Settings settings = ActiveSettings();
+  const Settings settings = guard_.Active();
   std::vector<Command> commands = {{"REPLICAOF", "NO", "ONE"}};
   if (failing_over) commands.insert(commands.begin(), Command{"FAILOVER", "ABORT"});  // somebody else's
   if (WantsAof(settings)) {
@@ -136,8 +114,7 @@ absl::StatusOr<Info> RedisEngine::OpenForWrites(election::Epoch epoch, bool fail
     commands.push_back(least(settings.min_replicas));
   }
   commands.push_back({"INFO"});
-  MAINSTAY_RETURN_IF_ERROR(Control(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, control_.CallAll(commands, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, server_.Pipeline(commands, deadline));
   for (size_t i = 0; i < replies.size(); ++i) {
     const absl::Status status = ToStatus(replies[i]);
     if (commands[i][0] == "FAILOVER") continue;  // it may have ended by itself
@@ -146,21 +123,21 @@ absl::StatusOr<Info> RedisEngine::OpenForWrites(election::Epoch epoch, bool fail
       Log(LogLevel::kWarn, "redis", "the position mark could not be written to the append-only file",
           {{"error", status}});
   }
-  changes_at_mark_ = -1;
-  replicas_had_ = 0;
+  prober_.OnNewTerm();
+  peers_.OnNewTerm();
   return ParseInfo(replies.back().text);
 }
 
 absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(LoadDataState());
+  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(op.memory));
-  Members(op.peers);
-  MAINSTAY_ASSIGN_OR_RETURN(Info info, Ready(deadline));
+  board_.SetMembers(op.peers);
+  MAINSTAY_ASSIGN_OR_RETURN(Info info, server_.Ready(deadline));
   const std::string run = info.server.has_value() ? info.server->run_id : "";
   if (info.replication->role == Role::kPrimary) {
     // Already promoted (a reply was lost): do only the remaining steps.
-    MAINSTAY_RETURN_IF_ERROR(KeepMinReplicas(deadline));
+    MAINSTAY_RETURN_IF_ERROR(settings_.KeepMinReplicas(deadline));
     MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op.epoch, deadline));
     return Opened(op.epoch, info);
   }
@@ -169,7 +146,7 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
     return absl::FailedPreconditionError(
         "this server came back without the cluster's data: promoting it would wipe the other members' "
         "copies");
-  if (run.empty() || (run != data_.run_id && run != frozen_run_))
+  if (run.empty() || (run != data_.run_id && run != position_.frozen_run()))
     return absl::FailedPreconditionError(
         "the server has restarted since its data were compared: not promoting it");
   DataState next = data_;
@@ -179,10 +156,10 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
   next.following = 0;
   // Save now only if the process or cluster is new. Otherwise Opened() saves: a disk write here prolongs the
   // outage.
-  if (data_.unopened || data_.run_id != run) MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
-  if (!reviewed_) MAINSTAY_RETURN_IF_ERROR(ApplyUsers(deadline));  // WhileLoading()'s rules end here
-  MAINSTAY_RETURN_IF_ERROR(KeepMinReplicas(deadline));
-  MAINSTAY_RETURN_IF_ERROR(KeepMaxmemory(&info, deadline));
+  if (data_.unopened || data_.run_id != run) MAINSTAY_RETURN_IF_ERROR(dir_.Save(next));
+  if (!upkeep_.reviewed()) MAINSTAY_RETURN_IF_ERROR(users_.Apply(deadline));  // ends WhileLoading()'s rules
+  MAINSTAY_RETURN_IF_ERROR(settings_.KeepMinReplicas(deadline));
+  MAINSTAY_RETURN_IF_ERROR(settings_.KeepMaxmemory(&info, deadline));
   MAINSTAY_RETURN_IF_ERROR(fence_guard_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(5), deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Info open,
                             OpenForWrites(op.epoch, info.replication->failing_over(), deadline));
@@ -196,15 +173,15 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
 // in-memory data are lost, and the saved files must first be compared with the other members' data.
 absl::StatusOr<LogEnd> RedisEngine::Reopen(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(LoadDataState());
+  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!state.running() && !data_.unopened)
     return absl::FailedPreconditionError(
         "in-memory data lost: the saved files are first compared with the other members' data");
   MAINSTAY_RETURN_IF_ERROR(EnsureStarted(deadline));
   if (data_.unopened) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Info info, FetchInfo(deadline));
-    frozen_run_ = info.server.has_value() ? info.server->run_id : "";
+    MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));
+    position_.OnFrozen(info);
   }
   return Promote(op, deadline);
 }
@@ -212,23 +189,23 @@ absl::StatusOr<LogEnd> RedisEngine::Reopen(const election::EngineRequest& op, Mo
 // Called when a member joins and when the term's epoch rises; replicas then log in as the new epoch's user.
 absl::StatusOr<LogEnd> RedisEngine::SetSync(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(LoadDataState());
+  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
   if (!op.sync.names.empty() || op.sync.k != 0)
     return absl::UnimplementedError(
         "Redis has no synchronous replication: set durability async (see docs/REDIS.md for its guarantees)");
-  Members(op.peers);
+  board_.SetMembers(op.peers);
   // Do not wait for a busy or full primary, for the reasons of AdmitReplicas and CheckAnswers.
   absl::StatusOr<Info> info = absl::UnavailableError(options_.program + " does not answer");
-  if (!silent_) info = FetchInfo(std::min(deadline, BootClock().Now() + kBusyAfter));
-  if (!info.ok() && (!last_.writable || absl::IsCancelled(info.status()))) return info.status();
+  if (!session_.silent()) info = server_.FetchInfo(std::min(deadline, BootClock().Now() + kBusyAfter));
+  if (!info.ok() && (!session_.last().writable || absl::IsCancelled(info.status()))) return info.status();
   if (info.ok() && (!info->replication.has_value() || info->replication->role != Role::kPrimary))
     return absl::FailedPreconditionError("this server is not a primary");
   DataState next = data_;
   next.epoch = op.epoch;
-  MAINSTAY_RETURN_IF_ERROR(SaveDataState(next));
-  own_users_.reset();
-  next_upkeep_ = MonoTime();
-  if (!info.ok()) return LogEnd{last_.offset, 0, false};
+  MAINSTAY_RETURN_IF_ERROR(dir_.Save(next));
+  users_.ForgetOwn();
+  upkeep_.RunSoon();
+  if (!info.ok()) return LogEnd{session_.last().offset, 0, false};
   MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op.epoch, deadline));
   return LogEnd{ToPosition(info->replication->offset), 0, false};
 }

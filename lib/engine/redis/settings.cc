@@ -1,21 +1,21 @@
-// Applies and reloads Redis parameters and ACL users. The server's own parser validates the parameters before
-// a start; a running server validates changed parameters and each user separately. Refused settings are never
-// written to the server's files (settings_guard.h), so they cannot keep it from starting.
+#include "lib/engine/redis/settings.h"
+
 #include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <iterator>
 #include <set>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
-#include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
-#include "lib/engine/redis/engine.h"
+#include "lib/engine/redis/conf/conf.h"
 
 namespace mainstay::engine::redis {
 
@@ -24,10 +24,6 @@ using std::chrono::seconds;
 namespace {
 
 constexpr int kRounds = 300;  // the parser reports one bad line per run
-
-absl::StatusOr<std::string> ReadUsersFile(const std::string& path) {
-  return ReadTextFile(path, kMaxUsersFile);
-}
 
 // No fsync: the file is read once, right away.
 absl::Status WriteTrial(const std::string& path, const std::string& text) {
@@ -54,11 +50,9 @@ std::vector<std::pair<std::string, std::string>> InSafeOrder(const Parameters& p
 
 }  // namespace
 
-// ---- parameters ----
-
 // Runs the server's parser on a trial redis.conf; the process exits before it opens anything. Costs about
 // 20 ms, and as much again for each refused line.
-absl::Status RedisEngine::TrySettings(MonoTime deadline) {
+absl::Status ServerSettings::Validate(MonoTime deadline) {
   const std::string path = TrialPath(options_);
   absl::Status status = absl::OkStatus();
   for (int round = 0; round < kRounds && !guard_.validated() && status.ok(); ++round) {
@@ -75,10 +69,10 @@ absl::Status RedisEngine::TrySettings(MonoTime deadline) {
       if (absl::IsCancelled(result.status())) status = result.status();
       break;
     }
-    server_version_ = trial->server;
+    program_version_ = trial->server;
     const std::vector<std::string> lines = absl::StrSplit(conf, '\n');
     if (static_cast<size_t>(trial->line) >= lines.size()) {  // the parser accepted every line
-      const bool old_aof = !HasAofFolder(server_version_) && WantsAof(settings);
+      const bool old_aof = !HasAofFolder(program_version_) && WantsAof(settings);
       if (old_aof &&
           guard_.Refuse("appendonly", "Mainstay supports append-only files only from Redis 7.0 on"))
         continue;
@@ -96,29 +90,34 @@ absl::Status RedisEngine::TrySettings(MonoTime deadline) {
   return status;
 }
 
-absl::Status RedisEngine::SetParameter(const std::string& name, const std::string& value, MonoTime deadline) {
+void ServerSettings::OnLaunched() {
+  in_force_ = guard_.Active().parameters;
+  board_.SetPendingRestart({});
+}
+
+absl::Status ServerSettings::SetParameter(const std::string& name, const std::string& value,
+                                          MonoTime deadline) {
   const Command set = {"CONFIG", "SET", name, value};
-  config_drift_.OnSet(name);
+  drift_.OnSet(name);
   if (name != "appendonly" || value != "yes" || data_.aof_age != AofAge::kOutdated)
-    return Ask(set, deadline).status();
+    return server_.Ask(set, deadline).status();
   // The new AOF starts with the current data, and has no position until its first mark. So read the offset in
   // the same pipeline.
-  MAINSTAY_RETURN_IF_ERROR(Control(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies,
-                            control_.CallAll({{"INFO", "replication"}, set}, deadline));
+                            server_.Pipeline({{"INFO", "replication"}, set}, deadline));
   const auto info = ParseInfo(replies[0].text);
   if (info.ok() && info->replication.has_value() && !replies[1].is_error()) {
     DataState next = data_;
     next.copy_reach = {data_.term, ToPosition(info->replication->offset)};
     next.copy = {MarkAof(options_.data_dir).seq + 1, 0};
-    Keep(next);
+    dir_.Keep(next);
   }
   return ToStatus(replies[1]);
 }
 
 // Sets parameters one by one, so that a refusal names its parameter. A restart is pending for parameters that
 // only redis.conf can set, and for removed ones, whose defaults only the server knows.
-absl::Status RedisEngine::ApplySettings(MonoTime deadline) {
+absl::Status ServerSettings::Apply(MonoTime deadline) {
   if (!in_force_.has_value()) {
     const std::optional<Parameters> accepted = guard_.Accepted();
     in_force_ = accepted.value_or(guard_.Active().parameters);  // the server predates this agent
@@ -139,7 +138,7 @@ absl::Status RedisEngine::ApplySettings(MonoTime deadline) {
       // Always set TLS file parameters again: that makes the server reload a renewed certificate.
       const bool file = absl::StartsWith(name, "tls-") && absl::EndsWith(name, "-file");
       // If somebody changed it by hand, the configuration wins now, as it would at a start.
-      if (holds(name, value) && !file && config_drift_.changed().count(name) == 0) continue;
+      if (holds(name, value) && !file && drift_.changed().count(name) == 0) continue;
       const absl::Status set = SetParameter(name, value, deadline);
       if (set.ok()) {
         in_force_->insert_or_assign(name, value);
@@ -156,177 +155,58 @@ absl::Status RedisEngine::ApplySettings(MonoTime deadline) {
     if (!holds(name, value)) waiting.insert(name);
   for (const auto& [name, value] : *in_force_)
     if (next.parameters.count(name) == 0) waiting.insert(name);
-  {
-    const std::lock_guard<std::mutex> guard(mutex_);
-    pending_restart_.assign(waiting.begin(), waiting.end());
-  }
+  board_.SetPendingRestart(std::vector<std::string>(waiting.begin(), waiting.end()));
   MAINSTAY_RETURN_IF_ERROR(guard_.Ran(*in_force_));
-  return Ask({"CONFIG", "SET", "min-replicas-to-write", absl::StrCat(next.min_replicas)}, deadline).status();
+  return KeepMinReplicas(deadline);
 }
 
-// ---- users ----
-
-Exposure RedisEngine::ExposureOf(const Settings& settings, const ServerVersion& server) const {
-  return {options_.db_address, options_.bind, &settings.parameters, server};
+absl::Status ServerSettings::KeepMinReplicas(MonoTime deadline) {
+  const std::string least = absl::StrCat(guard_.Active().min_replicas);
+  return server_.Ask({"CONFIG", "SET", "min-replicas-to-write", least}, deadline).status();
 }
 
-// Returns the configured users and their problems. A user with a problem keeps its former rules.
-RedisEngine::Users RedisEngine::WantedUsers(const AclUsers& former, const ServerVersion& server) const {
-  const Settings settings = guard_.Active();
-  const std::string& path = settings.users_file;
-  Users out;
-  if (path.empty()) {
-    out.wanted = ClientUsers({}, IgnoresProtectedMode(ExposureOf(settings, server)));
-    return out;
+// Restores the configured appendonly: the server starts with whichever value loads the newest file. Runs at
+// each probe, because the agent may die before setting it, or the server may refuse it for now.
+void ServerSettings::KeepAof(const Info& info, MonoTime deadline) {
+  const PersistenceFacts facts = info.persistence.value_or(PersistenceFacts{});
+  const ReplicationFacts replication = info.replication.value_or(ReplicationFacts{});
+  const bool wanted = WantsAof(guard_.Active());
+  // Redis turns the AOF off during a full resync, and back on by itself.
+  if (!info.persistence.has_value() || facts.aof == wanted || facts.loading || replication.syncing) return;
+  const absl::Status set = SetParameter("appendonly", wanted ? "yes" : "no", deadline);
+  static LogLimiter limiter(seconds(30));
+  if (uint64_t held = 0; !set.ok() && limiter.Allow(BootClock().Now(), &held))
+    Log(LogLevel::kWarn, "redis", "appendonly differs from the configuration",
+        {{"wanted", wanted}, {"error", set}});
+}
+
+absl::Status ServerSettings::Compare(const NamedValues& own, MonoTime deadline) {
+  const Command get = {"CONFIG", "GET", "*"};
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies,
+                            server_.AskAll({{"INFO", "server"}, get}, deadline));
+  for (const Reply& reply : replies) MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, ParseInfo(replies[0].text));
+  NamedValues values = ReadConfigReply(replies[1]);
+  bool mended = false;
+  for (const auto& [name, value] : own) {
+    const auto now = values.find(name);
+    if (now == values.end() || now->second == value) continue;
+    if (value != kNobody)
+      Log(LogLevel::kWarn, "redis", "a parameter that Mainstay manages was changed: restoring it",
+          {{"name", name}});
+    MAINSTAY_RETURN_IF_ERROR(server_.Ask({"CONFIG", "SET", name, value}, deadline).status());
+    mended = true;
   }
-  const auto keep = [&](const std::string& user, absl::string_view problem) {
-    const AclRules* before = FindUser(former, user);
-    out.problems.push_back(absl::StrCat(
-        problem, before != nullptr ? ". The user's former rules stay in force" : ". The user cannot log in",
-        " until it is corrected"));
-    if (before != nullptr && FindUser(out.wanted, user) == nullptr) out.wanted.emplace_back(user, *before);
-  };
-  const absl::StatusOr<std::string> text = ReadUsersFile(path);
-  if (!text.ok()) {
-    out.problems.push_back(
-        absl::StrCat("redis.users_file: ", text.status().message(),
-                     former.empty() ? ". No client can log in" : ". The former users stay in force",
-                     " until it is corrected"));
-    out.wanted = ClientUsers(former, true);
-    return out;
+  if (mended) {
+    MAINSTAY_ASSIGN_OR_RETURN(const Reply again, server_.Ask(get, deadline));
+    values = ReadConfigReply(again);
   }
-  ParsedUsers told = ReadUsersWithPasswords(path, *text, ReadUsersFile);
-  out.wanted = std::move(told.users);
-  out.typed = std::move(told.typed);
-  for (const auto& [user, problem] : told.problems) keep(user, problem);
-  out.wanted = ClientUsers(out.wanted, true);
-  return out;
-}
-
-AclUsers RedisEngine::AcceptedUsers() const {
-  const auto text = ReadFile(AclPath(options_), 2 * kMaxUsersFile);
-  return text.ok() ? ReadAcl(*text) : AclUsers{};
-}
-
-// The users for the ACL file that the server starts with: only rules that a server accepted before, or
-// Mainstay's defaults, because one bad rule in that file makes the server exit. New rules are sent to the
-// running server, which validates each user separately.
-AclUsers RedisEngine::ProvenUsers() const {
-  const AclUsers accepted = AcceptedUsers();
-  const AclUsers wanted = WantedUsers(accepted, server_version_).wanted;
-  if (guard_.Active().users_file.empty()) return wanted;  // only Mainstay's own users
-  AclUsers out;
-  for (const auto& [name, rules] : wanted)
-    if (const AclRules* proven = FindUser(accepted, name); proven != nullptr) out.emplace_back(name, *proven);
-  return ClientUsers(out, true);
-}
-
-// Deletes removed users, which closes their connections, and resets changed users to their new rules, which
-// keeps their connections open.
-absl::Status RedisEngine::ApplyUsers(MonoTime deadline) {
-  if (running_.major == 0) MAINSTAY_RETURN_IF_ERROR(FetchInfo(deadline, "server").status());
-  const AclUsers accepted = AcceptedUsers();
-  Users users = WantedUsers(accepted, running_);
-  // A restarted agent does not know which users the server has, so it sends all of them again.
-  const AclUsers before = users_.value_or(AclUsers{});
-  AclUsers next;
-  for (const auto& [name, rules] : users.wanted) {
-    if (const AclRules* was = FindUser(before, name);
-        was != nullptr && *was == rules && user_drift_.changed().count(name) == 0) {
-      next.emplace_back(name, rules);
-      continue;
-    }
-    Command set = {"ACL", "SETUSER", name, "reset"};
-    set.insert(set.end(), rules.begin(), rules.end());
-    const absl::Status told = Ask(set, deadline).status();
-    if (told.ok()) {
-      user_drift_.OnSet(name);
-      next.emplace_back(name, rules);
-      continue;
-    }
-    if (RedisCode(told).empty()) return told;
-    // A refused ACL SETUSER changes nothing: the server still has the former rules.
-    const AclRules* former = FindUser(accepted, name);
-    const auto& [where, typed] = users.typed[name];
-    users.problems.push_back(
-        absl::StrCat(where, ": user '", name, "' ", WhyRefused(told.message(), typed), ". ",
-                     former != nullptr ? "The user's former rules stay in force" : "The user cannot log in",
-                     " until it is corrected"));
-    if (former != nullptr) next.emplace_back(name, *former);
-  }
-  for (const auto& [name, rules] : users_.has_value() ? before : accepted)
-    if (FindUser(next, name) == nullptr && name != "default")
-      MAINSTAY_RETURN_IF_ERROR(Ask({"ACL", "DELUSER", name}, deadline).status());
-  users_ = next;
-  const Settings active = guard_.Active();
-  const Exposure exposure = ExposureOf(active, running_);
-  std::string alone = WhyUnreachable(next, exposure),
-              exposed = WhyExposed(next, !active.users_file.empty(), exposure);
-  {
-    const std::lock_guard<std::mutex> guard(mutex_);
-    user_problems_ = std::move(users.problems);
-    alone_ = std::move(alone);
-    exposed_ = std::move(exposed);
-  }
-  return next == accepted && next == before ? absl::OkStatus() : WriteUsers(next);
-}
-
-// ---- reload and status ----
-
-absl::Status RedisEngine::ReviewSettings(MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(TrySettings(deadline));
-  // Before and after, to tell the changes of others from these.
-  MAINSTAY_RETURN_IF_ERROR(CompareParameters({}, deadline));
-  MAINSTAY_RETURN_IF_ERROR(ApplySettings(deadline));
-  MAINSTAY_RETURN_IF_ERROR(CompareParameters({}, deadline));
-  MAINSTAY_RETURN_IF_ERROR(ApplyUsers(deadline));
-  MAINSTAY_RETURN_IF_ERROR(UpdateSyncRule(deadline));
-  next_upkeep_ = MonoTime();
-  reviewed_ = true;
-  for (const std::string& problem : Problems()) Log(LogLevel::kError, "redis", problem);
+  const absl::Status saved = drift_.Observe(info.server.value_or(ServerFacts{}).run_id, std::move(values));
+  static LogLimiter limiter(std::chrono::minutes(10));
+  if (uint64_t held = 0; !saved.ok() && limiter.Allow(BootClock().Now(), &held))
+    Log(LogLevel::kWarn, "redis", "the server's parameters could not be saved: check the data volume",
+        {{"error", saved}});
   return absl::OkStatus();
-}
-
-// Applies the configuration if that is still due: after the agent adopted a running server, or after a start
-// without the settings that were not validated yet.
-void RedisEngine::KeepSettings(MonoTime deadline) {
-  if (reviewed_ || BootClock().Now() < next_review_) return;
-  next_review_ = BootClock().Now() + seconds(10);
-  if (const absl::Status reviewed = ReviewSettings(deadline); !reviewed.ok())
-    Log(LogLevel::kWarn, "redis", "the configuration could not be applied to the server",
-        {{"error", reviewed}});
-}
-
-std::vector<std::string> RedisEngine::Refused() const {
-  std::vector<std::string> out = guard_.Problems();
-  const std::lock_guard<std::mutex> guard(mutex_);
-  out.insert(out.end(), user_problems_.begin(), user_problems_.end());
-  return out;
-}
-
-std::vector<std::string> RedisEngine::Problems() const {
-  std::vector<std::string> out = Refused();
-  const std::vector<std::string> harmful = guard_.Harmful();
-  out.insert(out.end(), harmful.begin(), harmful.end());
-  const bool others = !Alone();
-  const std::lock_guard<std::mutex> guard(mutex_);
-  if (others && !alone_.empty()) out.push_back(alone_);
-  if (!exposed_.empty()) out.push_back(exposed_);
-  return out;
-}
-
-absl::Status RedisEngine::Reload(MonoTime deadline) {
-  BeginOperation();
-  guard_.Take();
-  reviewed_ = false;
-  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-  if (!state.running()) return TrySettings(deadline);
-  if (const absl::Status answers = CheckAnswers(deadline); !answers.ok())
-    return absl::UnavailableError(absl::StrCat(answers.message(), ". The settings take effect when it does"));
-  MAINSTAY_RETURN_IF_ERROR(ReviewSettings(deadline));
-  const std::vector<std::string> problems = Refused();
-  if (problems.empty()) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(absl::StrJoin(problems, "; "), ". All others are in force"));
 }
 
 }  // namespace mainstay::engine::redis

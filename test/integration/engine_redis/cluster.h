@@ -15,6 +15,7 @@
 
 #include "gtest/gtest.h"
 #include "lib/engine/redis/engine.h"
+#include "lib/engine/redis/info/names.h"
 #include "lib/shim/client.h"
 
 #define ASSERT_OK(expr)                                           \

@@ -6,7 +6,7 @@
 //   ... the server exits at startup: guard.StartFailed(error); if true, the active settings changed: retry
 //   ... the server runs: guard.Ran(parameters in force) saves them for later starts
 //
-// ACL users are validated elsewhere (../settings.cc).
+// ACL users are validated elsewhere (../server_users.h).
 //
 // Thread rules: any thread.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_CONF_SETTINGS_GUARD_H_

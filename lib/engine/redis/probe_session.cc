@@ -1,12 +1,13 @@
-// A server that gives the probe no INFO: is it busy, full, locked against the agent, or hung? Only the last is
-// a reason to kill it, and its data die with it. The others are saturated, with a warning.
+#include "lib/engine/redis/probe_session.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/redis/engine.h"
+#include "lib/engine/redis/info/names.h"
+#include "lib/engine/redis/info/symptoms.h"
 
 namespace mainstay::engine::redis {
 
@@ -49,10 +50,28 @@ std::string WhyProbeRefused(const absl::Status& status) {
 
 }  // namespace
 
+void ProbeSession::OnStopped(const DbReport& report) {
+  server_.Disconnect();
+  silent_ = false;
+  if (!std::exchange(silent_since_, MonoTime()).is_past())
+    board_.SetServerProblems({});  // why it did not answer
+  last_ = report;
+}
+
+void ProbeSession::OnDetached() {
+  last_.writable = false;
+  last_.standbys.clear();
+}
+
+void ProbeSession::OnOpened(uint64_t position) {
+  silent_ = false;
+  NoteOpen(position);
+}
+
 // A new agent beside a server that does not answer. The shim drops its deadline when the process ends or is
 // demoted, so a deadline of this member's own term shows that this is still the process that was opened.
 // Without this the agent could not resume the term, and the shim would kill the server.
-void RedisEngine::AdoptSilentPrimary(const shim::State& state) {
+void ProbeSession::AdoptSilentPrimary(const shim::State& state) {
   if (accepted_starts_ == state.starts || !state.armed.has_value() || state.armed->epoch != data_.epoch ||
       data_.following != 0 || data_.unopened || data_.reinit || data_.closed_at != 0)
     return;
@@ -60,14 +79,14 @@ void RedisEngine::AdoptSilentPrimary(const shim::State& state) {
   if (!last_.writable) NoteOpen(data_.floor);
 }
 
-void RedisEngine::NoteOpen(uint64_t position) {
+void ProbeSession::NoteOpen(uint64_t position) {
   last_ = DbReport();
   last_.writable = true;
   last_.offset = position;
 }
 
 // The last report on this process stays valid until it answers again.
-void RedisEngine::RepeatLastReport(const shim::State& state, DbReport* report) {
+void ProbeSession::RepeatLastReport(const shim::State& state, DbReport* report) {
   AdoptSilentPrimary(state);
   if (accepted_starts_ != state.starts) {
     report->rolled_back = !report->empty && !data_.unopened;
@@ -82,14 +101,14 @@ void RedisEngine::RepeatLastReport(const shim::State& state, DbReport* report) {
 }
 
 // Asks the shim again: the answer then covers just the time for which the probe has waited.
-bool RedisEngine::Computes(const shim::State& before) {
+bool ProbeSession::Computes(const shim::State& before) {
   const auto state = shim_.GetState(BootClock().Now() + std::chrono::milliseconds(100));
   return ((state.ok() ? state->flags : before.flags) & shim::wire::kComputing) != 0;
 }
 
 // `alive`: the warning if there is other proof that the server is alive; "" if not.
-void RedisEngine::ReportNoAnswer(const absl::Status& status, std::string alive, const shim::State& state,
-                                 DbReport* report) {
+void ProbeSession::ReportNoAnswer(const absl::Status& status, std::string alive, const shim::State& state,
+                                  DbReport* report) {
   const MonoTime now = BootClock().Now();
   report->state = DbState::kStarting;
   RepeatLastReport(state, report);
@@ -105,45 +124,45 @@ void RedisEngine::ReportNoAnswer(const absl::Status& status, std::string alive, 
   static LogLimiter limiter(std::chrono::seconds(30));
   if (uint64_t held = 0; !alive.empty() && limiter.Allow(now, &held))
     Log(LogLevel::kWarn, "redis", "Redis is blocking its clients", {{"remedy", alive}});
-  if (alive.empty() && now - silent_since_ < ActiveSettings().hung_after) return;
-  const std::lock_guard<std::mutex> guard(mutex_);
-  details_.problems = {alive.empty() ? kStandsStill : alive};
+  if (alive.empty() && now - silent_since_ < guard_.Active().hung_after) return;
+  board_.SetServerProblems({alive.empty() ? kStandsStill : alive});
 }
 
 // Keeps the connection after a timeout: a server busy with long commands answers a new connection only after
 // three rounds of them, an open one after at most two. Sets `late` if the replies to an earlier probe arrive
 // now.
-absl::StatusOr<std::vector<Reply>> RedisEngine::AskProbe(MonoTime deadline, bool* late) {
-  const bool fresh = !probe_.open();
+absl::StatusOr<std::vector<Reply>> ProbeSession::AskProbe(MonoTime deadline, bool* late) {
+  Connection& probe = server_.probe();
+  const bool fresh = !probe.open();
   if (fresh) {
-    MAINSTAY_ASSIGN_OR_RETURN(Endpoint own, Own());
+    MAINSTAY_ASSIGN_OR_RETURN(Endpoint own, server_.Own());
     const Command login = {"AUTH", std::exchange(own.user, ""), own.password};
-    MAINSTAY_RETURN_IF_ERROR(probe_.Connect(own, deadline));
-    MAINSTAY_RETURN_IF_ERROR(probe_.Send({login}, deadline));
+    MAINSTAY_RETURN_IF_ERROR(probe.Connect(own, deadline));
+    MAINSTAY_RETURN_IF_ERROR(probe.Send({login}, deadline));
   }
-  if (probe_.owed() > 0) {
-    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> before, probe_.Receive(deadline));
+  if (probe.owed() > 0) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> before, probe.Receive(deadline));
     for (const Reply& reply : before) {
       const absl::Status status = ToStatus(reply);
       if (!absl::IsUnauthenticated(status) && !IsOutOfConnections(status)) continue;
-      probe_.Close();
+      probe.Close();
       return status;
     }
     *late = !fresh;
   }
   MAINSTAY_RETURN_IF_ERROR(
-      probe_.Send({{"INFO"}, {"CONFIG", "GET", "masteruser"}, {"DEL", kProbeKey}}, deadline));
-  return probe_.Receive(deadline);
+      probe.Send({{"INFO"}, {"CONFIG", "GET", "masteruser"}, {"DEL", kProbeKey}}, deadline));
+  return probe.Receive(deadline);
 }
 
 // Returns the probe's replies, the first of which is INFO's text. Otherwise fills `report` with what is known
 // anyway.
-absl::StatusOr<std::vector<Reply>> RedisEngine::ProbeReplies(const shim::State& state, MonoTime deadline,
-                                                             DbReport* report) {
+absl::StatusOr<std::vector<Reply>> ProbeSession::Replies(const shim::State& state, MonoTime deadline,
+                                                         DbReport* report) {
   // Detects CLIENT PAUSE: it blocks every known command, but an unknown one is refused at once. A probe without
   // a connection goes first, because the server may have only one to give.
   Connection other(&canceller_);
-  if (silent_ && probe_.open() && other.Connect({options_.socket, "", 0, "", ""}, deadline).ok())
+  if (silent_ && server_.probe().open() && other.Connect({options_.socket, "", 0, "", ""}, deadline).ok())
     static_cast<void>(other.Send({{"mainstay"}}, deadline));
   bool late = false;
   absl::StatusOr<std::vector<Reply>> replies = AskProbe(deadline, &late);
@@ -151,9 +170,10 @@ absl::StatusOr<std::vector<Reply>> RedisEngine::ProbeReplies(const shim::State& 
   if (!absl::IsCancelled(replies.status())) silent_ = absl::IsDeadlineExceeded(replies.status());
   if (replies.ok()) {
     silent_since_ = MonoTime();
+    accepted_starts_ = state.starts;
     return replies;
   }
-  if (IsDenied(replies.status())) RestoreAgentUser(deadline);
+  if (IsDenied(replies.status())) users_.RestoreAgentUser(deadline);
   const bool paused = silent_ && other.owed() > 0 && other.Receive(BootClock().Now()).ok();
   ReportNoAnswer(replies.status(), late ? kBusy : paused ? kPaused : "", state, report);
   return replies;
@@ -161,10 +181,10 @@ absl::StatusOr<std::vector<Reply>> RedisEngine::ProbeReplies(const shim::State& 
 
 // Fails soon if the server is a primary that does not answer. While a request waits for it no probe runs, and
 // without probes the lease is not renewed.
-absl::Status RedisEngine::CheckAnswers(MonoTime deadline) {
+absl::Status ProbeSession::CheckAnswers(MonoTime deadline) {
   if (!last_.writable) return absl::OkStatus();
   const MonoTime soon = std::min(deadline, BootClock().Now() + std::chrono::milliseconds(400));
-  if (!silent_ && !absl::IsDeadlineExceeded(Ask({"PING"}, soon).status())) return absl::OkStatus();
+  if (!silent_ && !absl::IsDeadlineExceeded(server_.Ask({"PING"}, soon).status())) return absl::OkStatus();
   return absl::UnavailableError(
       absl::StrCat(options_.program, " does not answer now: see `mainstay status`"));
 }

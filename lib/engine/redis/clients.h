@@ -1,0 +1,38 @@
+// Disconnects clients from a demoted primary, or from a replica that they took for the primary.
+//
+// Thread rules: the engine's worker.
+#ifndef MAINSTAY_LIB_ENGINE_REDIS_CLIENTS_H_
+#define MAINSTAY_LIB_ENGINE_REDIS_CLIENTS_H_
+
+#include <vector>
+
+#include "lib/engine/common/former_primary.h"
+#include "lib/engine/redis/server.h"
+
+namespace mainstay::engine::redis {
+
+class Clients {
+ public:
+  Clients(const Instance& instance, Server& server) : options_(instance.options), server_(server) {}
+
+  absl::Status CutAll(MonoTime deadline);
+  void SendAway(const Info& info, const Reply& written, MonoTime deadline);
+  void OnPrimary() { former_primary_.OnPrimary(); }
+  // Whether the primary's Service sends clients here, or may still.
+  bool MayBeMisrouted() const { return options_.behind_services && former_primary_.active(); }
+
+ private:
+  absl::StatusOr<int64_t> CutSessions(const std::vector<int64_t>& ids, MonoTime deadline);
+  absl::StatusOr<int64_t> CutNewcomers(MonoTime deadline);
+  absl::Status CutWriters(MonoTime deadline);
+
+  const Options& options_;
+  Server& server_;
+
+  FormerPrimary former_primary_;
+  int64_t refused_writes_ = 0;  // the server's count of READONLY errors after the last probe
+};
+
+}  // namespace mainstay::engine::redis
+
+#endif  // MAINSTAY_LIB_ENGINE_REDIS_CLIENTS_H_

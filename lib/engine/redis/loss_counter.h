@@ -1,0 +1,41 @@
+// Counts and reports the writes that this member discards when it follows a new primary.
+//
+// Thread rules: the engine's worker.
+#ifndef MAINSTAY_LIB_ENGINE_REDIS_LOSS_COUNTER_H_
+#define MAINSTAY_LIB_ENGINE_REDIS_LOSS_COUNTER_H_
+
+#include <string>
+
+#include "lib/base/wall_clock.h"
+#include "lib/engine/redis/data/data_state.h"
+#include "lib/engine/redis/data/lost_writes.h"
+#include "lib/engine/redis/peer_servers.h"
+
+namespace mainstay::engine::redis {
+
+class LossCounter {
+ public:
+  LossCounter(const Instance& instance, PeerServers& peers, const DataState& data)
+      : board_(instance.board), peers_(peers), data_(data) {}
+
+  void OnPrimary(const Info& info);                      // with each probe of this member's open primary
+  void OnClosed() { lost_writes_.Ended(UnixMillis()); }  // with each probe that finds a replica or no server
+  void OnHandover(bool complete);                        // `complete`: every replica had caught up
+  void NoteLastTerm();
+  void Count(const Target& target, const Info& own, bool had_data, MonoTime deadline);
+
+ private:
+  void Report(Loss loss, const Target& target, const Info& own, const Info& theirs);
+
+  StatusBoard& board_;
+  PeerServers& peers_;
+  const DataState& data_;
+
+  LostWrites lost_writes_;    // of this member's last term, until its loss is reported
+  bool handed_over_ = false;  // that term ended in a clean handover
+  std::string counted_;       // "replid:offset" of the last reported loss, to report it only once
+};
+
+}  // namespace mainstay::engine::redis
+
+#endif  // MAINSTAY_LIB_ENGINE_REDIS_LOSS_COUNTER_H_

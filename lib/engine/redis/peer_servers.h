@@ -1,0 +1,56 @@
+// Queries to other members' Redis servers: verifies the primary before following it, and waits for the replicas
+// to catch up in a switchover.
+//
+// Thread rules: the engine's worker.
+#ifndef MAINSTAY_LIB_ENGINE_REDIS_PEER_SERVERS_H_
+#define MAINSTAY_LIB_ENGINE_REDIS_PEER_SERVERS_H_
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "lib/engine/host_port.h"
+#include "lib/engine/redis/data/data_state.h"
+#include "lib/engine/redis/server.h"
+
+namespace mainstay::engine::redis {
+
+struct Target {  // the primary to follow
+  election::Name name;
+  HostPort address;
+  std::string address_text;
+  election::Epoch epoch = 0;
+  std::string cluster_id;
+};
+
+class PeerServers {
+ public:
+  PeerServers(const Instance& instance, Server& server)
+      : options_(instance.options), canceller_(instance.canceller), server_(server) {}
+
+  absl::StatusOr<Info> AskMember(const HostPort& address, MonoTime deadline);
+  absl::Status AwaitPrimary(const Target& target, MonoTime deadline);
+  bool IsQueuedForResync(const Target& target, MonoTime deadline);
+
+  void OnNewTerm() { acknowledged_ = 0; }
+  void OnAcknowledged(uint64_t position) { acknowledged_ = std::max(acknowledged_, position); }
+  void DialReplicas(const ReplicationFacts& facts, MonoTime deadline);
+  absl::Status AwaitReplicas(uint64_t offset, MonoTime deadline);
+  // After AwaitReplicas succeeded: whether any replica has `position`. Replicas that shut down at the same
+  // time cannot be queried, but their last acknowledgement counts.
+  bool HasWitness(uint64_t position) const { return !replicas_.empty() || acknowledged_ >= position; }
+  void HangUp() { replicas_.clear(); }
+
+ private:
+  const Options& options_;
+  const Canceller& canceller_;
+  Server& server_;
+
+  std::map<std::string, std::unique_ptr<Connection>> replicas_;  // for a handover, by "host:port"
+  uint64_t acknowledged_ = 0;  // highest position that a replica acknowledged in this term
+};
+
+}  // namespace mainstay::engine::redis
+
+#endif  // MAINSTAY_LIB_ENGINE_REDIS_PEER_SERVERS_H_

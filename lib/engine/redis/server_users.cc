@@ -1,0 +1,239 @@
+#include "lib/engine/redis/server_users.h"
+
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
+#include "lib/base/log.h"
+#include "lib/base/mounted_file.h"
+#include "lib/base/result.h"
+#include "lib/engine/redis/conf/conf.h"
+#include "lib/engine/redis/info/names.h"
+#include "lib/engine/redis/passwords.h"
+
+namespace mainstay::engine::redis {
+namespace {
+
+constexpr Duration kRestoreInterval = std::chrono::seconds(5);
+
+absl::StatusOr<std::string> ReadUsersFile(const std::string& path) {
+  return ReadTextFile(path, kMaxUsersFile);
+}
+
+Command SetUser(const std::string& name, const AclRules& rules) {
+  Command set = {"ACL", "SETUSER", name, "reset"};
+  set.insert(set.end(), rules.begin(), rules.end());
+  return set;
+}
+
+NamedValues OwnUsers(NamedValues listed) {
+  std::erase_if(listed, [](const auto& user) { return !absl::StartsWith(user.first, kReserved); });
+  return listed;
+}
+
+}  // namespace
+
+Exposure ServerUsers::ExposureOf(const Settings& settings, const ServerVersion& server) const {
+  return {options_.db_address, options_.bind, &settings.parameters, server};
+}
+
+// Returns the configured users and their problems. A user with a problem keeps its former rules.
+ServerUsers::Configured ServerUsers::WantedUsers(const AclUsers& former, const ServerVersion& server) const {
+  const Settings settings = guard_.Active();
+  const std::string& path = settings.users_file;
+  Configured out;
+  if (path.empty()) {
+    out.wanted = ClientUsers({}, IgnoresProtectedMode(ExposureOf(settings, server)));
+    return out;
+  }
+  const auto keep = [&](const std::string& user, absl::string_view problem) {
+    const AclRules* before = FindUser(former, user);
+    out.problems.push_back(absl::StrCat(
+        problem, before != nullptr ? ". The user's former rules stay in force" : ". The user cannot log in",
+        " until it is corrected"));
+    if (before != nullptr && FindUser(out.wanted, user) == nullptr) out.wanted.emplace_back(user, *before);
+  };
+  const absl::StatusOr<std::string> text = ReadUsersFile(path);
+  if (!text.ok()) {
+    out.problems.push_back(
+        absl::StrCat("redis.users_file: ", text.status().message(),
+                     former.empty() ? ". No client can log in" : ". The former users stay in force",
+                     " until it is corrected"));
+    out.wanted = ClientUsers(former, true);
+    return out;
+  }
+  ParsedUsers parsed = ReadUsersWithPasswords(path, *text, ReadUsersFile);
+  out.wanted = std::move(parsed.users);
+  out.typed = std::move(parsed.typed);
+  for (const auto& [user, problem] : parsed.problems) keep(user, problem);
+  out.wanted = ClientUsers(out.wanted, true);
+  return out;
+}
+
+AclUsers ServerUsers::AcceptedUsers() const {
+  const auto text = ReadFile(AclPath(options_), 2 * kMaxUsersFile);
+  return text.ok() ? ReadAcl(*text) : AclUsers{};
+}
+
+// The users for the ACL file that the server starts with: only rules that a server accepted before, or
+// Mainstay's defaults, because one bad rule in that file makes the server exit. New rules are sent to the
+// running server, which validates each user separately.
+AclUsers ServerUsers::ProvenUsers(const ServerVersion& program) const {
+  const AclUsers accepted = AcceptedUsers();
+  const AclUsers wanted = WantedUsers(accepted, program).wanted;
+  if (guard_.Active().users_file.empty()) return wanted;  // only Mainstay's own users
+  AclUsers out;
+  for (const auto& [name, rules] : wanted)
+    if (const AclRules* proven = FindUser(accepted, name); proven != nullptr) out.emplace_back(name, *proven);
+  return ClientUsers(out, true);
+}
+
+absl::Status ServerUsers::WriteUsers(AclUsers users) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string agent, EnsurePassword(AgentPasswordPath(options_)));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string replication, LoadPassword(options_.replication_password_file));
+  users.emplace_back(kAgentUser, AgentRules(agent));
+  users.emplace_back(kSpareUser, SpareRules(agent));
+  users.emplace_back(kPeerUser, PeerRules(replication));
+  return AtomicWriteFile(AclPath(options_), FormatAcl(users), {.mode = 0600});
+}
+
+absl::Status ServerUsers::PrepareFile(bool with_users, bool aof, const ServerVersion& program) {
+  sent_ = with_users ? ProvenUsers(program) : AclUsers{{"default", {"off"}}};
+  if (aof) sent_ = WhileLoading(*std::move(sent_));
+  return WriteUsers(*sent_);
+}
+
+absl::Status ServerUsers::Set(const std::string& name, const AclRules& rules, MonoTime deadline) {
+  return server_.Ask(SetUser(name, rules), deadline).status();
+}
+
+// Deletes removed users, which closes their connections, and resets changed users to their new rules, which
+// keeps their connections open.
+absl::Status ServerUsers::Apply(MonoTime deadline) {
+  if (server_.version().major == 0) MAINSTAY_RETURN_IF_ERROR(server_.FetchInfo(deadline, "server").status());
+  const AclUsers accepted = AcceptedUsers();
+  Configured users = WantedUsers(accepted, server_.version());
+  // A restarted agent does not know which users the server has, so it sends all of them again.
+  const AclUsers before = sent_.value_or(AclUsers{});
+  AclUsers next;
+  for (const auto& [name, rules] : users.wanted) {
+    if (const AclRules* was = FindUser(before, name);
+        was != nullptr && *was == rules && drift_.changed().count(name) == 0) {
+      next.emplace_back(name, rules);
+      continue;
+    }
+    const absl::Status set = Set(name, rules, deadline);
+    if (set.ok()) {
+      drift_.OnSet(name);
+      next.emplace_back(name, rules);
+      continue;
+    }
+    if (RedisCode(set).empty()) return set;
+    // A refused ACL SETUSER changes nothing: the server still has the former rules.
+    const AclRules* former = FindUser(accepted, name);
+    const auto& [where, typed] = users.typed[name];
+    users.problems.push_back(
+        absl::StrCat(where, ": user '", name, "' ", WhyRefused(set.message(), typed), ". ",
+                     former != nullptr ? "The user's former rules stay in force" : "The user cannot log in",
+                     " until it is corrected"));
+    if (former != nullptr) next.emplace_back(name, *former);
+  }
+  for (const auto& [name, rules] : sent_.has_value() ? before : accepted)
+    if (FindUser(next, name) == nullptr && name != "default")
+      MAINSTAY_RETURN_IF_ERROR(server_.Ask({"ACL", "DELUSER", name}, deadline).status());
+  sent_ = next;
+  const Settings active = guard_.Active();
+  const Exposure exposure = ExposureOf(active, server_.version());
+  board_.SetUserProblems(std::move(users.problems), WhyUnreachable(next, exposure),
+                         WhyExposed(next, !active.users_file.empty(), exposure));
+  return next == accepted && next == before ? absl::OkStatus() : WriteUsers(next);
+}
+
+// The agent's own user was deleted or lost its rights. The spare one exists only to bring it back.
+void ServerUsers::RestoreAgentUser(MonoTime deadline) {
+  const MonoTime now = BootClock().Now();
+  if (now < next_restore_) return;
+  next_restore_ = now + kRestoreInterval;
+  const auto restore = [&]() -> absl::Status {
+    MAINSTAY_ASSIGN_OR_RETURN(Endpoint spare, server_.Own());
+    spare.user = kSpareUser;
+    Connection session(&canceller_);
+    MAINSTAY_RETURN_IF_ERROR(session.Connect(spare, deadline));
+    return session.Call(SetUser(kAgentUser, AgentRules(spare.password)), deadline).status();
+  };
+  const absl::Status restored = restore();
+  if (restored.ok())
+    Log(LogLevel::kWarn, "redis", "an ACL command has changed the agent's user: restored it");
+  static LogLimiter limiter(std::chrono::seconds(30));
+  if (uint64_t held = 0; !restored.ok() && limiter.Allow(now, &held))
+    Log(LogLevel::kError, "redis", "the agent's user cannot be restored: send ACL LOAD to the server",
+        {{"error", restored}});
+}
+
+// ACL LOAD, for one, deletes the replication user, which is in no file.
+absl::Status ServerUsers::KeepOwn(bool leads, bool reviewed, MonoTime deadline) {
+  NamedValues listed;
+  if (own_.has_value()) {
+    const absl::StatusOr<Reply> reply = server_.Ask({"ACL", "LIST"}, deadline);
+    if (!reply.ok() && RedisCode(reply.status()) != "NOPERM") return reply.status();
+    if (reply.ok()) listed = ReadAclReply(*reply);
+    if (OwnUsers(listed) != *own_) {
+      Log(LogLevel::kWarn, "redis", "an ACL command has changed Mainstay's own users: restoring them");
+      own_.reset();
+    }
+  }
+  if (!own_.has_value() ||
+      (leads && listed.count(FormatReplicationUser({data_.cluster_id, data_.epoch})) == 0)) {
+    MAINSTAY_ASSIGN_OR_RETURN(const Endpoint own, server_.Own());
+    MAINSTAY_RETURN_IF_ERROR(Set(kAgentUser, AgentRules(own.password), deadline));
+    MAINSTAY_RETURN_IF_ERROR(Set(kSpareUser, SpareRules(own.password), deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string password, LoadPassword(options_.replication_password_file));
+    MAINSTAY_RETURN_IF_ERROR(Set(kPeerUser, PeerRules(password), deadline));
+    if (leads) MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(data_.epoch, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Reply reply, server_.Ask({"ACL", "LIST"}, deadline));
+    listed = ReadAclReply(reply);
+    own_ = OwnUsers(listed);
+  }
+  if (reviewed && sent_.has_value()) drift_.Observe(listed, *sent_);
+  return absl::OkStatus();
+}
+
+// Keeps only the replication user of `epoch`. Deleting the others disconnects replicas of earlier terms.
+absl::Status ServerUsers::KeepReplicationUser(election::Epoch epoch, MonoTime deadline) {
+  const std::string keep = epoch == 0 ? "" : FormatReplicationUser({data_.cluster_id, epoch});
+  own_.reset();
+  MAINSTAY_ASSIGN_OR_RETURN(const Reply users, server_.Ask({"ACL", "USERS"}, deadline));
+  Command gone = {"ACL", "DELUSER"};
+  for (const Reply& user : users.items)
+    if (absl::StartsWith(user.text, kReplicationPrefix) && user.text != keep) gone.push_back(user.text);
+  if (gone.size() > 2) MAINSTAY_RETURN_IF_ERROR(server_.Ask(gone, deadline).status());
+  if (keep.empty()) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string password, LoadPassword(options_.replication_password_file));
+  AclRules rules = ReplicationRules(password);
+  MAINSTAY_ASSIGN_OR_RETURN(std::string sync, SyncRule(deadline));
+  rules.push_back(std::move(sync));
+  return Set(keep, rules, deadline);
+}
+
+// A replica whose PSYNC is answered with BUSY falls back to SYNC (syncWithMaster in replication.c). That link
+// counts its offset from -1 and never confirms a write; when SYNC is refused, the replica retries PSYNC.
+// Only Valkey's dual-channel replication needs the command.
+absl::StatusOr<std::string> ServerUsers::SyncRule(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Reply dual,
+                            server_.Ask({"CONFIG", "GET", "dual-channel-replication-enabled"}, deadline));
+  return dual.items.size() == 2 && dual.items[1].text == "yes" ? "+sync" : "-sync";
+}
+
+// The setting can change during a term.
+absl::Status ServerUsers::UpdateSyncRule(MonoTime deadline) {
+  own_.reset();
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string sync, SyncRule(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Reply users, server_.Ask({"ACL", "USERS"}, deadline));
+  for (const Reply& user : users.items)
+    if (absl::StartsWith(user.text, kReplicationPrefix))
+      MAINSTAY_RETURN_IF_ERROR(server_.Ask({"ACL", "SETUSER", user.text, sync}, deadline).status());
+  return absl::OkStatus();
+}
+
+}  // namespace mainstay::engine::redis

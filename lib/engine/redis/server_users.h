@@ -1,0 +1,77 @@
+// The ACL users of the local server: the clients' and Mainstay's own (info/names.h). A running server validates
+// each user separately. Refused rules are never written to its ACL file, so they cannot keep it from starting.
+//
+// Thread rules: the engine's worker.
+#ifndef MAINSTAY_LIB_ENGINE_REDIS_SERVER_USERS_H_
+#define MAINSTAY_LIB_ENGINE_REDIS_SERVER_USERS_H_
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lib/engine/redis/conf/drift.h"
+#include "lib/engine/redis/data/data_state.h"
+#include "lib/engine/redis/server.h"
+
+namespace mainstay::engine::redis {
+
+class ServerUsers {
+ public:
+  ServerUsers(const Instance& instance, Server& server, const DataState& data)
+      : options_(instance.options),
+        canceller_(instance.canceller),
+        guard_(instance.guard),
+        board_(instance.board),
+        server_(server),
+        data_(data) {}
+
+  // Writes the ACL file for a start. `aof`: the server is to load an append-only file.
+  absl::Status PrepareFile(bool with_users, bool aof, const ServerVersion& program);
+  void OnStart() {
+    own_.reset();
+    drift_.Reset();
+  }
+  absl::Status Apply(MonoTime deadline);  // the clients' users
+
+  // Mends Mainstay's own users. If `reviewed`, also notes changes of the clients' for Warnings().
+  absl::Status KeepOwn(bool leads, bool reviewed, MonoTime deadline);
+  void ForgetOwn() { own_.reset(); }  // the next KeepOwn sets them all
+  std::vector<std::string> Warnings() const { return drift_.Warnings(); }
+  void RestoreAgentUser(MonoTime deadline);
+  absl::Status KeepReplicationUser(election::Epoch epoch, MonoTime deadline);  // 0: delete all of them
+  absl::Status UpdateSyncRule(MonoTime deadline);
+
+ private:
+  struct Configured {
+    AclUsers wanted;
+    // By user name: the location of its line, and its rules as written.
+    std::map<std::string, std::pair<std::string, AclRules>> typed;
+    std::vector<std::string> problems;
+  };
+
+  Exposure ExposureOf(const Settings& settings, const ServerVersion& server) const;
+  Configured WantedUsers(const AclUsers& former, const ServerVersion& server) const;
+  AclUsers AcceptedUsers() const;  // with the rules that a server last accepted
+  AclUsers ProvenUsers(const ServerVersion& program) const;
+  absl::Status WriteUsers(AclUsers users);
+  absl::Status Set(const std::string& name, const AclRules& rules, MonoTime deadline);
+  absl::StatusOr<std::string> SyncRule(MonoTime deadline);
+
+  const Options& options_;
+  const Canceller& canceller_;
+  const SettingsGuard& guard_;
+  StatusBoard& board_;
+  Server& server_;
+  const DataState& data_;
+
+  std::optional<AclUsers> sent_;    // the clients' users, as last sent to the server
+  std::optional<NamedValues> own_;  // Mainstay's, as the server listed them when they were set
+  UserDrift drift_;
+  MonoTime next_restore_;
+};
+
+}  // namespace mainstay::engine::redis
+
+#endif  // MAINSTAY_LIB_ENGINE_REDIS_SERVER_USERS_H_

@@ -1,0 +1,56 @@
+// What the engine shares with other threads: the members that they name, and what `mainstay status` shows.
+//
+// Thread rules: any thread.
+#ifndef MAINSTAY_LIB_ENGINE_REDIS_STATUS_BOARD_H_
+#define MAINSTAY_LIB_ENGINE_REDIS_STATUS_BOARD_H_
+
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lib/engine/common/loss_history.h"
+#include "lib/engine/engine.h"
+#include "lib/engine/redis/conf/settings_guard.h"
+
+namespace mainstay::engine::redis {
+
+class StatusBoard {
+ public:
+  StatusBoard(election::Name self, const SettingsGuard& guard) : self_(std::move(self)), guard_(guard) {}
+
+  void SetMembers(const std::vector<election::Member>& members);
+  std::vector<election::Member> Members() const;
+  bool Alone() const;  // no other member is known
+  election::Name NameOf(const std::string& host, int64_t port) const;
+
+  void SetActivity(std::string activity);             // "": idle
+  void SetDetails(Details details, int64_t started);  // `started`: the server's start, in Unix milliseconds
+  void SetServerProblems(std::vector<std::string> problems);  // in place of those of the last SetDetails
+  void SetPendingRestart(std::vector<std::string> names);
+  void SetUserProblems(std::vector<std::string> refused, std::string unreachable, std::string exposed);
+  void SetPriorData(std::string warning);  // "": there are no pre-existing data
+  void SetOldFolders(std::vector<std::string> warnings);
+  void AddLoss(Loss loss) { losses_.Add(std::move(loss)); }
+
+  std::vector<std::string> Refused() const;   // settings that the server refused
+  std::vector<std::string> Problems() const;  // Refused(), plus harmful settings
+  Details Read() const;
+
+ private:
+  const election::Name self_;
+  const SettingsGuard& guard_;
+  LossHistory losses_;
+
+  mutable std::mutex mutex_;  // guards what follows
+  std::vector<election::Member> members_;
+  Details details_;
+  std::string activity_, prior_data_;
+  std::string unreachable_;  // why members on other machines could not join
+  std::string exposed_;      // WhyExposed()
+  std::vector<std::string> user_problems_, old_folders_, pending_restart_;
+};
+
+}  // namespace mainstay::engine::redis
+
+#endif  // MAINSTAY_LIB_ENGINE_REDIS_STATUS_BOARD_H_
