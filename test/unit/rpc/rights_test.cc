@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <map>
 #include <set>
 #include <sstream>
 #include <string>
@@ -14,6 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "mainstay/v1/agent.pb.h"
 #include "mainstay/v1/coordinator.pb.h"
 
@@ -49,6 +51,40 @@ TEST(Rights, EveryMethodHasARowAndEveryRowAMethod) {
       EXPECT_EQ(methods.count(r.method), 1u) << r.method;
     }
   }
+}
+
+// Written out, so that no change to the tables can change a right unnoticed.
+TEST(Rights, AreThese) {
+  using Roles = std::set<Role>;
+  using enum Role;
+  std::map<std::string, Roles> expected;
+  const auto allow = [&](const Roles& roles, const char* service, const char* methods) {
+    for (const absl::string_view method : absl::StrSplit(methods, ' '))
+      expected[absl::StrCat("/", service, "/", method)] = roles;
+  };
+  allow({kAgent}, "mainstay.v1.Agent", "Report Freeze Promise BrokerFacts");
+  allow({kViewer, kOperator, kAdmin, kCoordinator, kAgent}, "mainstay.v1.Agent",
+        "GetStatus Watch Why ListMembers TailLog GetSettings ReadBackups");
+  allow({kOperator, kAdmin, kCoordinator, kAgent}, "mainstay.v1.Agent",
+        "Switchover Pause Resume Fence Unfence Restart Reload Backup EndBackupJob");
+  allow({kAdmin, kCoordinator, kAgent}, "mainstay.v1.Agent",
+        "Failover SetDurability Forget Reinit PrepareRestore RestoreData Broker");
+  allow({kViewer, kOperator, kAdmin}, "mainstay.v1.Coordinator",
+        "ListClusters GetCluster WatchClusters History Why Logs GetConfig ListPlans FollowPlan ListBackups");
+  allow({kOperator, kAdmin}, "mainstay.v1.Coordinator",
+        "Switchover CancelPlan Pause Resume Restart Reload Fence Unfence Backup");
+  allow({kAdmin}, "mainstay.v1.Coordinator", "Failover Reinitialize EditConfig Restore");
+  allow({kViewer, kOperator, kAdmin, kCoordinator, kAgent}, "grpc.health.v1.Health", "Check Watch");
+  allow({kAdmin}, "grpc.reflection.v1alpha.ServerReflection", "ServerReflectionInfo");
+
+  std::map<std::string, Roles> actual;
+  for (const Right& r : Rights()) {
+    Roles& roles = actual[r.method];
+    for (const Role role : kRoles) {
+      if (MayCall(role, r.method)) roles.insert(role);
+    }
+  }
+  EXPECT_EQ(actual, expected);
 }
 
 // docs/SECURITY_MODEL.md shows the same table: a change of rights is read by whoever reviews it.
