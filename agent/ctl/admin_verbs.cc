@@ -25,31 +25,6 @@ using rpc::AdminVerb;
 
 constexpr Duration kPoll = std::chrono::milliseconds(50);
 
-// True if the verb goes to the named member. All other verbs go to the primary (RabbitMQ: the leader).
-bool TargetsMember(AdminVerb verb) {
-  switch (verb) {
-    case AdminVerb::kFence:
-    case AdminVerb::kUnfence:
-    case AdminVerb::kRestart:
-    case AdminVerb::kReload:
-    case AdminVerb::kReinit:
-    case AdminVerb::kRestoreData:
-    case AdminVerb::kBackup:
-    case AdminVerb::kPrepareRestore:
-    case AdminVerb::kEndBackupJob:
-      return true;
-    case AdminVerb::kSwitchover:
-    case AdminVerb::kFailover:
-    case AdminVerb::kPause:
-    case AdminVerb::kResume:
-    case AdminVerb::kSetDurability:
-    case AdminVerb::kForget:
-    case AdminVerb::kBroker:
-      return false;
-  }
-  return false;
-}
-
 void AppendLeft(const v1::AdminReply& reply, std::string* json) {
   absl::StrAppend(json, ",\"left\":[");
   for (const std::string& sentence : reply.left()) {
@@ -69,7 +44,7 @@ class Run {
         end_(BootClock().Now() + common.timeout) {}
 
   int Go() {
-    if (TargetsMember(command_.verb) && command_.target.empty())
+    if (rpc::RowOf(command_.verb).GoesToMember() && command_.target.empty())
       return Say(kExitUsage, "which member? Give its name, or use --coordinator for all members");
     const Seeds seeds = FindSeeds(common_, program_);
     if (!seeds.problem.empty()) return Say(kExitUsage, seeds.problem);
@@ -111,7 +86,7 @@ class Run {
 
   // Chooses the agent that gets the request.
   int Choose() {
-    if (TargetsMember(command_.verb)) {
+    if (rpc::RowOf(command_.verb).GoesToMember()) {
       const auto& known = cluster_.members[command_.target];
       if (known.own == nullptr && cluster_.closed) return Closed(command_.target);
       if (known.own == nullptr) {
@@ -235,9 +210,7 @@ class Run {
         Done(message.empty() ? "done" : message, &reply);
         return Left(reply);
       case v1::ADMIN_STATUS_ACCEPTED:
-        if (!common_.no_wait &&
-            (command_.verb == AdminVerb::kSwitchover || command_.verb == AdminVerb::kFailover))
-          return Await();
+        if (!common_.no_wait && rpc::RowOf(command_.verb).target == rpc::VerbRow::kNewPrimary) return Await();
         return Done(message.empty() ? "accepted" : message);
       case v1::ADMIN_STATUS_REFUSED:
         return Say(kExitRefused, absl::StrCat("refused by ", Printable(reply.member()), ": ", message));

@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "agent/ctl/table.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/description.h"
@@ -47,47 +48,22 @@ std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::stri
                                const std::string& engine) {
   if (!engine::Describe(engine).has_primary && command.verb != AdminVerb::kBroker)
     return BrokerQuestion(command);
-  const std::string to = command.target.empty() ? "the best replica" : command.target;
-  const std::string leader = old_leader.empty() ? "nobody" : old_leader;
-  switch (command.verb) {
-    case AdminVerb::kSwitchover:
-      return absl::StrCat("Switch over from ", leader, " to ", to, "? Connections to ", leader,
-                          " will be closed.");
-    case AdminVerb::kFailover:
-      return absl::StrCat("Fail over from ", leader, " to ", to, "?",
-                          command.accept_loss ? " ACKNOWLEDGED WRITES MAY BE LOST." : "");
-    case AdminVerb::kReinit:
-      return absl::StrCat("Delete the data of ", to, " and clone it again?");
-    case AdminVerb::kForget:
-      return absl::StrCat("Forget ", to, "? Its replication slot will be dropped.");
-    case AdminVerb::kFence:
-      return absl::StrCat("Stop the database of ", to, " and keep it stopped?");
-    case AdminVerb::kRestart:
-      return absl::StrCat("Restart the database of ", to, "?",
-                          to == old_leader ? " It is the primary: connections will be closed." : "");
-    case AdminVerb::kBroker:
-      return command.task == rpc::BrokerTask::kEnableFlags
-                 ? "Enable all stable feature flags? There is no way back to the version before the upgrade."
-                 : "";
-    case AdminVerb::kPrepareRestore:
-      return RestoreQuestion(command.time_ms);
-    case AdminVerb::kPause:
-    case AdminVerb::kResume:
-    case AdminVerb::kUnfence:
-    case AdminVerb::kSetDurability:
-    case AdminVerb::kReload:
-    case AdminVerb::kBackup:
-    case AdminVerb::kEndBackupJob:
-    case AdminVerb::kRestoreData:  // confirmed before the data were prepared
-      return "";
-  }
-  return "";
+  if (command.verb == AdminVerb::kPrepareRestore) return RestoreQuestion(command.time_ms);
+  if (command.verb == AdminVerb::kBroker && command.task == rpc::BrokerTask::kEnableFlags)
+    return "Enable all stable feature flags? There is no way back to the version before the upgrade.";
+  const rpc::VerbRow& row = rpc::RowOf(command.verb);
+  const std::string member = command.target.empty() ? "the best replica" : command.target;
+  const std::string primary = old_leader.empty() ? "nobody" : old_leader;
+  std::string question = absl::StrReplaceAll(row.question, {{"{member}", member}, {"{primary}", primary}});
+  if (row.Has(rpc::VerbRow::kLostWrites) && command.accept_loss)
+    question += " ACKNOWLEDGED WRITES MAY BE LOST.";
+  if (command.verb == AdminVerb::kRestart && member == old_leader)
+    question += " It is the primary: connections will be closed.";
+  return question;
 }
 
 bool CanLoseData(const rpc::AdminCommand& command) {
-  return command.verb == AdminVerb::kReinit || command.verb == AdminVerb::kPrepareRestore ||
-         ((command.verb == AdminVerb::kFailover || command.verb == AdminVerb::kForget) &&
-          command.accept_loss);
+  return rpc::RowOf(command.verb).deletes_data || command.accept_loss;
 }
 
 bool Confirmed(const std::string& question, const std::string& typed, const CommonFlags& common,

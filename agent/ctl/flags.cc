@@ -39,47 +39,39 @@ void AddCommon(Grammar* app, CommandLine* p) {
   AddOutput(app, p);
 }
 
-Grammar* AddAdmin(Grammar* root, CommandLine* p, const char* name, const char* help, rpc::AdminVerb verb,
-                  const char* target) {
-  Grammar* app = root->AddVerb(name, help);
+// Adds the options of an admin verb.
+void AddAdmin(Grammar* app, CommandLine* p, const rpc::VerbRow& row) {
+  using rpc::VerbRow;
   AddCommon(app, p);
   app->Add("-y,--yes", &p->common.yes, "do not ask for confirmation");
   app->Add("--no-wait", &p->common.no_wait, "return as soon as the request is accepted");
   app->Add("--reason", &p->common.reason, "reason to record in the audit log");
-  const bool of_agents = verb == rpc::AdminVerb::kForget || verb == rpc::AdminVerb::kSetDurability ||
-                         verb == rpc::AdminVerb::kBroker;  // a coordinator has no such plan to show
-  if (!of_agents)
+  if (rpc::CoordinatorMethod(row.verb) != nullptr)
     app->Add("--dry-run", &p->common.dry_run, "with a coordinator: show the steps, change nothing");
-  if (verb == rpc::AdminVerb::kRestart) {
+  if (row.Has(VerbRow::kRolling)) {
     app->Add("--in-place", &p->change.in_place,
              "restart the primary without a switchover (always the case without a coordinator)");
     app->Add("--pending", &p->change.pending_only, "with a coordinator: only members with a pending restart");
   }
-  if (verb == rpc::AdminVerb::kSwitchover)
+  if (row.Has(VerbRow::kSchedule))
     app->Add("--at", &p->at, "with a coordinator: schedule it, such as 2h or 2027-01-31T03:00:00Z");
-  if (target != nullptr) {
-    Option& option = app->Add("member", &p->command.target, target);
-    const bool optional = verb == rpc::AdminVerb::kSwitchover || verb == rpc::AdminVerb::kFailover ||
-                          verb == rpc::AdminVerb::kRestart || verb == rpc::AdminVerb::kReload;
-    option.Required(!optional);
-  }
-  if (verb == rpc::AdminVerb::kFailover) {
+  if (row.target != VerbRow::kNoTarget)
+    app->Add("member", &p->command.target, row.member_help)
+        .Required(row.target == VerbRow::kMember || row.target == VerbRow::kOtherMember);
+  if (row.Has(VerbRow::kLostWrites))
     app->Add("--accept-loss,--force", &p->command.accept_loss,
              "continue even if acknowledged writes are lost");
-  }
-  if (verb == rpc::AdminVerb::kForget || verb == rpc::AdminVerb::kReinit)
+  if (row.Has(VerbRow::kLostQueues))
     app->Add("--accept-loss", &p->command.accept_loss,
              "RabbitMQ: continue even if queues that only this member has are lost");
-  if (verb == rpc::AdminVerb::kSetDurability) {
+  if (row.Has(VerbRow::kDurability))
     app->Add("mode", &p->durability, "async, guarded or strict")
         .Required()
         .OneOf({"async", "guarded", "strict"});
-  }
-  app->on_chosen = [p, verb] {
+  app->on_chosen = [p, verb = row.verb] {
     p->is_admin = true;
     p->command.verb = verb;
   };
-  return app;
 }
 
 // `mainstay broker ...`, for RabbitMQ's definitions. All of these verbs go to the maintenance leader.
@@ -87,7 +79,8 @@ void AddBroker(Grammar* root, CommandLine* p) {
   using rpc::BrokerTask;
   Grammar* broker = root->AddVerb("broker", "manage RabbitMQ's topology, definitions and feature flags");
   const auto add = [&](const char* name, const char* help, BrokerTask task, BrokerTask with_flag) {
-    Grammar* app = AddAdmin(broker, p, name, help, rpc::AdminVerb::kBroker, nullptr);
+    Grammar* app = broker->AddVerb(name, help);
+    AddAdmin(app, p, rpc::RowOf(rpc::AdminVerb::kBroker));
     app->on_chosen = [p, task, with_flag] {
       p->is_admin = true;
       p->command.verb = rpc::AdminVerb::kBroker;
@@ -191,25 +184,6 @@ void AddContexts(Grammar* root, CommandLine* p) {
   AddOutput(context->AddVerb("list", "list contexts; * marks the default"), p);
 }
 
-void AddAdmins(Grammar* root, CommandLine* p) {
-  using rpc::AdminVerb;
-  AddAdmin(root, p, "switchover", "switch to another primary without losing an acknowledged write",
-           AdminVerb::kSwitchover, "the new primary (optional)");
-  AddAdmin(root, p, "failover", "promote a replica when the primary is down", AdminVerb::kFailover,
-           "the new primary (optional)");
-  AddAdmin(root, p, "pause", "disable automatic failover until resume", AdminVerb::kPause, nullptr);
-  AddAdmin(root, p, "resume", "enable automatic failover again", AdminVerb::kResume, nullptr);
-  AddAdmin(root, p, "restart", "restart a member's database, keeping its role", AdminVerb::kRestart,
-           "member (default with a coordinator: all, replicas first)");
-  AddAdmin(root, p, "reload", "reload the configuration", AdminVerb::kReload,
-           "member (default with a coordinator: all)");
-  AddAdmin(root, p, "reinit", "delete a replica's data and clone again", AdminVerb::kReinit, "member");
-  AddAdmin(root, p, "fence", "stop a member's database and keep it stopped", AdminVerb::kFence, "member");
-  AddAdmin(root, p, "unfence", "let a fenced member's database start again", AdminVerb::kUnfence, "member");
-  AddAdmin(root, p, "forget", "remove a member permanently", AdminVerb::kForget, "member");
-  AddAdmin(root, p, "durability", "set whether writes wait for replicas", AdminVerb::kSetDurability, nullptr);
-}
-
 }  // namespace
 
 void AddOutput(Grammar* app, CommandLine* p) {
@@ -257,7 +231,9 @@ Grammar BuildGrammar(CommandLine* p) {
             "lists, risks to the next restart or failover")
       .OneOf({"all", "primary"})
       .implied = "primary";
-  AddAdmins(root, p);
+  for (const rpc::VerbRow& row : rpc::VerbTable()) {
+    if (row.command != nullptr) AddAdmin(root->AddVerb(row.command, row.help), p, row);
+  }
   AddBackupVerbs(root, p);
   AddBroker(root, p);
   Grammar* why = root->AddVerb("why", "show the latest decisions and their reasons");

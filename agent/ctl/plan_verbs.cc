@@ -64,7 +64,7 @@ class Change {
     ask_.meta.set_dry_run(common_.dry_run);
     // A restore or a change of the primary applies only to the epoch that the caller saw.
     if (command_.verb == rpc::AdminVerb::kPrepareRestore) ask_.meta.set_expected_epoch(cluster->epoch);
-    if (command_.verb == rpc::AdminVerb::kSwitchover || command_.verb == rpc::AdminVerb::kFailover) {
+    if (rpc::RowOf(command_.verb).target == rpc::VerbRow::kNewPrimary) {
       ask_.target = command_.target;
       ask_.meta.set_expected_epoch(cluster->epoch);
     } else if (!command_.target.empty()) {

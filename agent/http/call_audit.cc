@@ -64,14 +64,14 @@ audit::Event ToEvent(const rpc::CallRecord& call) {
   e.reason = call.command.reason.empty() ? "admin-request" : call.command.reason;
   e.request =
       audit::Request{.rpc = call.method, .id = call.command.id, .params = {{"target", call.command.target}}};
-  if (call.command.verb == rpc::AdminVerb::kFailover || call.command.accept_loss)
+  const rpc::VerbRow& row = rpc::RowOf(call.command.verb);
+  if (row.Has(rpc::VerbRow::kLostWrites) || call.command.accept_loss)
     e.request->params.emplace_back("accept_loss", call.command.accept_loss ? "true" : "false");
-  if (call.command.verb == rpc::AdminVerb::kBroker)
-    e.request->params.emplace_back("task", ToString(call.command.task));
-  if (call.command.verb == rpc::AdminVerb::kSetDurability) {
+  if (row.Has(rpc::VerbRow::kTask)) e.request->params.emplace_back("task", ToString(call.command.task));
+  if (row.Has(rpc::VerbRow::kDurability)) {
     e.request->params.emplace_back("durability", election::ToString(call.command.durability));
   }
-  if (call.command.verb == rpc::AdminVerb::kPrepareRestore)
+  if (row.Has(rpc::VerbRow::kTime))
     e.request->params.emplace_back("time", FormatUtcMillis(call.command.time_ms));
   if (call.authn == "none") {
     Deny(call, &e);

@@ -69,7 +69,7 @@ void HttpChanges::Answer(const http::Request& request, http::Reply reply) {
 }
 
 bool HttpChanges::Forbids(const std::shared_ptr<Job>& job, AdminVerb verb) {
-  const std::string method = rpc::MethodOf(verb);
+  const std::string method = rpc::AgentMethod(verb);
   if (rpc::MayCall(job->actor.role, method)) return false;
   const http::Response refused = Plain(
       403, absl::StrCat("the role ", rpc::ToString(job->actor.role),

@@ -223,7 +223,7 @@ void Page::Change(const http::Request& request, http::Reply reply) const {
   if (const absl::Status status = CheckIntent(request); !status.ok()) return reply(ErrorAnswer(status));
   absl::StatusOr<ChangeRequest> change = ParseChange(request.body);
   if (!change.ok()) return reply(ErrorAnswer(change.status()));
-  const std::string method = MethodNamed(coordinator::MethodOf(change->ask.verb));
+  const std::string method = rpc::CoordinatorMethod(change->ask.verb);
   options_.authorize(request, method,
                      [this, change = *std::move(change),
                       reply = std::move(reply)](const absl::StatusOr<std::string>& name) mutable {

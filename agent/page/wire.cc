@@ -18,18 +18,13 @@ constexpr size_t kMaxBody = 16 * 1024;
 constexpr size_t kMaxName = 256;
 constexpr size_t kMaxMembers = 64;
 
-constexpr std::pair<const char*, AdminVerb> kVerbs[] = {
-    {"switchover", AdminVerb::kSwitchover}, {"failover", AdminVerb::kFailover},
-    {"pause", AdminVerb::kPause},           {"resume", AdminVerb::kResume},
-    {"restart", AdminVerb::kRestart},       {"reload", AdminVerb::kReload},
-    {"reinit", AdminVerb::kReinit},         {"fence", AdminVerb::kFence},
-    {"unfence", AdminVerb::kUnfence}};
-
+// The page offers the coordinator's verbs that the table describes in full: not backup and restore.
 absl::StatusOr<AdminVerb> ParseVerb(const std::string& text) {
   std::string all;
-  for (const auto& [name, verb] : kVerbs) {
-    if (text == name) return verb;
-    absl::StrAppend(&all, all.empty() ? "" : ", ", name);
+  for (const rpc::VerbRow& row : rpc::VerbTable()) {
+    if (row.command == nullptr || rpc::CoordinatorMethod(row.verb) == nullptr) continue;
+    if (text == row.name) return row.verb;
+    absl::StrAppend(&all, all.empty() ? "" : ", ", row.name);
   }
   return absl::InvalidArgumentError(absl::StrCat("verb = ", Cut(text, 40), " is none of ", all));
 }

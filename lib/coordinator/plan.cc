@@ -1,7 +1,7 @@
 #include "lib/coordinator/plan.h"
 
 #include <algorithm>
-#include <utility>
+#include <cstring>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -10,19 +10,6 @@
 namespace mainstay::coordinator {
 namespace {
 
-constexpr std::pair<AdminVerb, const char*> kMethods[] = {{AdminVerb::kSwitchover, "Switchover"},
-                                                          {AdminVerb::kFailover, "Failover"},
-                                                          {AdminVerb::kPause, "Pause"},
-                                                          {AdminVerb::kResume, "Resume"},
-                                                          {AdminVerb::kRestart, "Restart"},
-                                                          {AdminVerb::kReload, "Reload"},
-                                                          {AdminVerb::kReinit, "Reinitialize"},
-                                                          {AdminVerb::kFence, "Fence"},
-                                                          {AdminVerb::kUnfence, "Unfence"},
-                                                          {AdminVerb::kBackup, "Backup"},
-                                                          {AdminVerb::kPrepareRestore, "Restore"},
-                                                          {AdminVerb::kRestoreData, "RestoreData"}};
-
 bool IsIdCharacter(char c) {
   return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '.' || c == '_' || c == '-';
 }
@@ -30,16 +17,16 @@ bool IsIdCharacter(char c) {
 }  // namespace
 
 const char* MethodOf(AdminVerb verb) {
-  for (const auto& [known, method] : kMethods) {
-    if (known == verb) return method;
-  }
-  return nullptr;
+  if (verb == AdminVerb::kRestoreData) return "RestoreData";  // only a step of Restore
+  const char* path = rpc::CoordinatorMethod(verb);
+  return path == nullptr ? nullptr : std::strrchr(path, '/') + 1;
 }
 
 bool ParseMethod(const std::string& text, AdminVerb* out) {
-  for (const auto& [verb, method] : kMethods) {
-    if (text != method) continue;
-    *out = verb;
+  for (const rpc::VerbRow& row : rpc::VerbTable()) {
+    const char* method = MethodOf(row.verb);
+    if (method == nullptr || text != method) continue;
+    *out = row.verb;
     return true;
   }
   return false;

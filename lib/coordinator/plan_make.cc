@@ -102,8 +102,7 @@ absl::Status Failover(const PlanRequest& ask, const ClusterState& cluster, v1::P
 
 absl::Status OfLeader(const PlanRequest& ask, const ClusterState& cluster, v1::Plan* plan) {
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
-  AddAsk(plan, ask.verb, leader->name,
-         ask.verb == AdminVerb::kPause ? "automatic failover is paused" : "automatic failover is resumed");
+  AddAsk(plan, ask.verb, leader->name, rpc::RowOf(ask.verb).step);
   return absl::OkStatus();
 }
 
@@ -127,16 +126,14 @@ absl::StatusOr<std::vector<const Member*>> Chosen(const PlanRequest& ask, const 
 }
 
 absl::Status OfMembers(const PlanRequest& ask, const ClusterState& cluster, v1::Plan* plan) {
-  MAINSTAY_ASSIGN_OR_RETURN(const auto chosen, Chosen(ask, cluster, ask.verb == AdminVerb::kReload));
+  const rpc::VerbRow& row = rpc::RowOf(ask.verb);
+  MAINSTAY_ASSIGN_OR_RETURN(const auto chosen,
+                            Chosen(ask, cluster, row.target == rpc::VerbRow::kMemberOrAll));
   for (const Member* m : chosen) {
     if (ask.verb == AdminVerb::kReinit && m == cluster.leader)
       return absl::FailedPreconditionError(
           absl::StrCat(m->name, " is the primary, which the others clone from; name a replica"));
-    const char* what = ask.verb == AdminVerb::kReload    ? " reloads its configuration"
-                       : ask.verb == AdminVerb::kFence   ? " is stopped until unfenced"
-                       : ask.verb == AdminVerb::kUnfence ? " is unfenced and may start again"
-                                                         : " deletes its data and clones again";
-    AddAsk(plan, ask.verb, m->name, absl::StrCat(m->name, what));
+    AddAsk(plan, ask.verb, m->name, absl::StrCat(m->name, " ", row.step));
     if (ask.verb == AdminVerb::kReinit)
       Add(plan, v1::STEP_KIND_WAIT_MEMBER, m->name,
           absl::StrCat(m->name, " is reinitialized and back in service"));
@@ -239,27 +236,17 @@ absl::Status AddSteps(const PlanRequest& ask, const ClusterState& cluster, int64
       return Switchover(ask, cluster, plan);
     case AdminVerb::kFailover:
       return Failover(ask, cluster, plan);
-    case AdminVerb::kPause:
-    case AdminVerb::kResume:
-      return OfLeader(ask, cluster, plan);
     case AdminVerb::kRestart:
       return Restart(ask, cluster, plan);
-    case AdminVerb::kReload:
-    case AdminVerb::kReinit:
-    case AdminVerb::kFence:
-    case AdminVerb::kUnfence:
-      return OfMembers(ask, cluster, plan);
     case AdminVerb::kBackup:
       return Backup(cluster, plan);
     case AdminVerb::kPrepareRestore:
       return Restore(ask, cluster, unix_ms, plan);
-    case AdminVerb::kSetDurability:
-    case AdminVerb::kForget:
-    case AdminVerb::kBroker:
-    case AdminVerb::kRestoreData:
-    case AdminVerb::kEndBackupJob:
+    default:
       break;
   }
+  if (const rpc::VerbRow& row = rpc::RowOf(ask.verb); row.step != nullptr)
+    return row.GoesToMember() ? OfMembers(ask, cluster, plan) : OfLeader(ask, cluster, plan);
   return absl::UnimplementedError(absl::StrCat("a coordinator does not support ", rpc::ToString(ask.verb)));
 }
 

@@ -185,7 +185,7 @@ AgentRequest PlanRun::RequestFor(const v1::Step& step, const Member& member) con
   q.command.reason = Cut(absl::StrCat(plan_.verb(), " by the coordinator for ", plan_.actor(),
                                       plan_.reason().empty() ? "" : ": ", plan_.reason()),
                          kMaxReason);
-  if (q.command.verb == AdminVerb::kSwitchover || q.command.verb == AdminVerb::kFailover)
+  if (rpc::RowOf(q.command.verb).target == rpc::VerbRow::kNewPrimary)
     q.expected = {plan_.leader(), plan_.epoch()};
   if (q.command.verb == AdminVerb::kPrepareRestore) {
     q.command.time_ms = TimeUtil::TimestampToMilliseconds(plan_.restore_to());

@@ -9,7 +9,7 @@
 #include "lib/rpc/channel.h"
 #include "lib/rpc/credentials.h"
 #include "lib/rpc/status.h"
-#include "lib/rpc/wire/convert.h"
+#include "lib/rpc/verb_requests.h"
 #include "mainstay/v1/agent.grpc.pb.h"
 
 namespace mainstay::rpc {
@@ -66,66 +66,11 @@ absl::StatusOr<v1::SettingsReply> AdminClient::GetSettings(Duration timeout) {
 
 absl::StatusOr<v1::AdminReply> AdminClient::Call(const AdminCommand& command, const v1::RequestMeta& meta,
                                                  Duration timeout) {
-  const auto run = [&](auto request, auto method) {
-    *request.mutable_meta() = meta;
-    request.mutable_meta()->set_id(command.id);
-    return impl_->Run(method, request, timeout);
-  };
-  const auto targeted = [&](auto request, auto method) {
-    request.set_target(command.target);
-    if constexpr (requires { request.set_accept_loss(true); }) request.set_accept_loss(command.accept_loss);
-    return run(std::move(request), method);
-  };
-  using Stub = v1::Agent::Stub;
-  switch (command.verb) {
-    case AdminVerb::kSwitchover:
-      return targeted(v1::SwitchoverRequest(), &Stub::Switchover);
-    case AdminVerb::kFailover:
-      return targeted(v1::FailoverRequest(), &Stub::Failover);
-    case AdminVerb::kPause:
-      return run(v1::PauseRequest(), &Stub::Pause);
-    case AdminVerb::kResume:
-      return run(v1::ResumeRequest(), &Stub::Resume);
-    case AdminVerb::kFence:
-      return targeted(v1::FenceRequest(), &Stub::Fence);
-    case AdminVerb::kUnfence:
-      return targeted(v1::UnfenceRequest(), &Stub::Unfence);
-    case AdminVerb::kSetDurability: {
-      v1::SetDurabilityRequest request;
-      request.set_durability(ToProto(command.durability));
-      return run(std::move(request), &Stub::SetDurability);
-    }
-    case AdminVerb::kForget:
-      return targeted(v1::ForgetRequest(), &Stub::Forget);
-    case AdminVerb::kRestart:
-      return targeted(v1::RestartRequest(), &Stub::Restart);
-    case AdminVerb::kReload:
-      return targeted(v1::ReloadRequest(), &Stub::Reload);
-    case AdminVerb::kReinit:
-      return targeted(v1::ReinitRequest(), &Stub::Reinit);
-    case AdminVerb::kRestoreData:
-      return targeted(v1::RestoreDataRequest(), &Stub::RestoreData);
-    case AdminVerb::kBackup: {
-      v1::MakeBackupRequest request;
-      request.set_archive(command.order.archive);
-      request.set_full(command.order.full);
-      request.set_storage(command.order.storage);
-      return targeted(std::move(request), &Stub::Backup);
-    }
-    case AdminVerb::kEndBackupJob: {
-      v1::EndBackupJobRequest request;
-      request.set_job(command.job);
-      return targeted(std::move(request), &Stub::EndBackupJob);
-    }
-    case AdminVerb::kPrepareRestore:  // only coordinators send it (AdminForward)
-      break;
-    case AdminVerb::kBroker: {
-      v1::BrokerRequest request;
-      request.set_task(ToProto(command.task));
-      request.set_definitions(command.definitions);
-      return run(std::move(request), &Stub::Broker);
-    }
-  }
+#define MAINSTAY_CALL(Method, Request)      \
+  if (command.verb == AdminVerb::k##Method) \
+    return impl_->Run(&v1::Agent::Stub::Method, ToAgentRequest<v1::Request>(command, meta), timeout);
+  MAINSTAY_AGENT_VERBS(MAINSTAY_CALL)
+#undef MAINSTAY_CALL
   return absl::InternalError("unknown verb");
 }
 

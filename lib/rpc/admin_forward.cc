@@ -6,11 +6,9 @@
 #include <mutex>
 #include <unordered_set>
 
-#include "absl/strings/str_cat.h"
-#include "google/protobuf/util/time_util.h"
 #include "lib/rpc/channel.h"
 #include "lib/rpc/status.h"
-#include "lib/rpc/wire/convert.h"
+#include "lib/rpc/verb_requests.h"
 #include "mainstay/v1/agent.grpc.pb.h"
 
 namespace mainstay::rpc {
@@ -154,72 +152,20 @@ void AdminForward::ReadBackups(const std::string& address, const v1::ReadBackups
 
 void AdminForward::Call(const std::string& address, const AdminCommand& command, const Expectation& expected,
                         Duration timeout, Done done) {
+  v1::RequestMeta meta;
+  meta.set_reason(command.reason);
+  meta.set_expected_leader(expected.leader);
+  meta.set_expected_epoch(expected.epoch);
   const auto run = [&](auto request, auto start) {
-    v1::RequestMeta* meta = request.mutable_meta();
-    meta->set_id(command.id);
-    meta->set_reason(command.reason);
-    meta->set_expected_leader(expected.leader);
-    meta->set_expected_epoch(expected.epoch);
     Run(calls_, Make<v1::AdminReply>(*calls_, address, std::move(request), timeout), start, ToAnswer, done);
   };
-  const auto targeted = [&](auto request, auto start) {
-    request.set_target(command.target);
-    if constexpr (requires { request.set_accept_loss(true); }) request.set_accept_loss(command.accept_loss);
-    run(std::move(request), start);
-  };
-#define MAINSTAY_FORWARD(METHOD)                                                                      \
-  [](auto* async, grpc::ClientContext* context, const auto* asked, v1::AdminReply* reply, auto end) { \
-    async->METHOD(context, asked, reply, std::move(end));                                             \
-  }
-  switch (command.verb) {
-    case AdminVerb::kSwitchover:
-      return targeted(v1::SwitchoverRequest(), MAINSTAY_FORWARD(Switchover));
-    case AdminVerb::kFailover:
-      return targeted(v1::FailoverRequest(), MAINSTAY_FORWARD(Failover));
-    case AdminVerb::kPause:
-      return run(v1::PauseRequest(), MAINSTAY_FORWARD(Pause));
-    case AdminVerb::kResume:
-      return run(v1::ResumeRequest(), MAINSTAY_FORWARD(Resume));
-    case AdminVerb::kSetDurability: {
-      v1::SetDurabilityRequest request;
-      request.set_durability(ToProto(command.durability));
-      return run(std::move(request), MAINSTAY_FORWARD(SetDurability));
-    }
-    case AdminVerb::kForget:
-      return targeted(v1::ForgetRequest(), MAINSTAY_FORWARD(Forget));
-    case AdminVerb::kFence:
-      return targeted(v1::FenceRequest(), MAINSTAY_FORWARD(Fence));
-    case AdminVerb::kUnfence:
-      return targeted(v1::UnfenceRequest(), MAINSTAY_FORWARD(Unfence));
-    case AdminVerb::kRestart:
-      return targeted(v1::RestartRequest(), MAINSTAY_FORWARD(Restart));
-    case AdminVerb::kReload:
-      return targeted(v1::ReloadRequest(), MAINSTAY_FORWARD(Reload));
-    case AdminVerb::kReinit:
-      return targeted(v1::ReinitRequest(), MAINSTAY_FORWARD(Reinit));
-    case AdminVerb::kRestoreData: {
-      v1::RestoreDataRequest request;
-      request.set_prepared_by(command.job);
-      return targeted(std::move(request), MAINSTAY_FORWARD(RestoreData));
-    }
-    case AdminVerb::kBackup:
-      return targeted(v1::MakeBackupRequest(), MAINSTAY_FORWARD(Backup));
-    case AdminVerb::kPrepareRestore: {
-      v1::PrepareRestoreRequest request;
-      *request.mutable_time() = google::protobuf::util::TimeUtil::MillisecondsToTimestamp(command.time_ms);
-      request.set_backup(command.backup);
-      return targeted(std::move(request), MAINSTAY_FORWARD(PrepareRestore));
-    }
-    case AdminVerb::kEndBackupJob: {
-      v1::EndBackupJobRequest request;
-      request.set_job(command.job);
-      return targeted(std::move(request), MAINSTAY_FORWARD(EndBackupJob));
-    }
-    case AdminVerb::kBroker:  // never forwarded
-      break;
-  }
+#define MAINSTAY_CALL(Method, Request)                     \
+  if (command.verb == AdminVerb::k##Method)                \
+    return run(ToAgentRequest<v1::Request>(command, meta), \
+               [](auto* async, auto... arguments) { async->Method(std::move(arguments)...); });
+  MAINSTAY_AGENT_VERBS(MAINSTAY_CALL)
+#undef MAINSTAY_CALL
   done(absl::InternalError("unknown verb"));
-#undef MAINSTAY_FORWARD
 }
 
 }  // namespace mainstay::rpc

@@ -30,7 +30,7 @@ class AdminForward {
   AdminForward(const AdminForward&) = delete;
   AdminForward& operator=(const AdminForward&) = delete;
 
-  // `command.id`, `target` and `reason` go with it.
+  // Sends the verb's fields, `command.id` and `reason`; not deadline, actor and peer.
   void Call(const std::string& address, const AdminCommand& command, const Expectation& expected,
             Duration timeout, std::function<void(absl::StatusOr<AdminAnswer>)> done);
   // The last `limit` decisions of that agent; 0: all that it keeps.

@@ -11,6 +11,7 @@
 
 #include "lib/rpc/idempotency_cache.h"
 #include "lib/rpc/server.h"
+#include "lib/rpc/verb_requests.h"
 #include "mainstay/v1/agent.grpc.pb.h"
 
 namespace mainstay::rpc {
@@ -37,22 +38,12 @@ class AgentService : public v1::Agent::CallbackService {
   Reactor* GetSettings(Context*, const v1::SettingsRequest*, v1::SettingsReply*) override;
   Reactor* ReadBackups(Context*, const v1::ReadBackupsRequest*, v1::ReadBackupsReply*) override;
 
-  Reactor* Switchover(Context*, const v1::SwitchoverRequest*, v1::AdminReply*) override;
-  Reactor* Failover(Context*, const v1::FailoverRequest*, v1::AdminReply*) override;
-  Reactor* Pause(Context*, const v1::PauseRequest*, v1::AdminReply*) override;
-  Reactor* Resume(Context*, const v1::ResumeRequest*, v1::AdminReply*) override;
-  Reactor* SetDurability(Context*, const v1::SetDurabilityRequest*, v1::AdminReply*) override;
-  Reactor* Forget(Context*, const v1::ForgetRequest*, v1::AdminReply*) override;
-  Reactor* Fence(Context*, const v1::FenceRequest*, v1::AdminReply*) override;
-  Reactor* Unfence(Context*, const v1::UnfenceRequest*, v1::AdminReply*) override;
-  Reactor* Restart(Context*, const v1::RestartRequest*, v1::AdminReply*) override;
-  Reactor* Reload(Context*, const v1::ReloadRequest*, v1::AdminReply*) override;
-  Reactor* Reinit(Context*, const v1::ReinitRequest*, v1::AdminReply*) override;
-  Reactor* RestoreData(Context*, const v1::RestoreDataRequest*, v1::AdminReply*) override;
-  Reactor* Backup(Context*, const v1::MakeBackupRequest*, v1::AdminReply*) override;
-  Reactor* PrepareRestore(Context*, const v1::PrepareRestoreRequest*, v1::AdminReply*) override;
-  Reactor* EndBackupJob(Context*, const v1::EndBackupJobRequest*, v1::AdminReply*) override;
-  Reactor* Broker(Context*, const v1::BrokerRequest*, v1::AdminReply*) override;
+#define MAINSTAY_SERVE(Method, Request)                                                              \
+  Reactor* Method(Context* context, const v1::Request* request, v1::AdminReply* reply) override {    \
+    return Admin(context, FromAgentRequest(AdminVerb::k##Method, *request), request->meta(), reply); \
+  }
+  MAINSTAY_AGENT_VERBS(MAINSTAY_SERVE)
+#undef MAINSTAY_SERVE
 
  private:
   // Serves a read-only method with a callback from Server::Options.
@@ -61,11 +52,8 @@ class AgentService : public v1::Agent::CallbackService {
                 const std::function<absl::StatusOr<Reply>(const Request&)>& answer);
   template <typename Asked, typename Request, typename Reply, typename Ask>
   Reactor* Peer(Context* context, const Request* request, Reply* reply, Ask ask);
-  template <typename Request>
-  Reactor* Admin(Context* context, const Request* request, v1::AdminReply* reply, AdminCommand command);
-  template <typename Request>
-  Reactor* AdminOfMember(Context* context, const Request* request, v1::AdminReply* reply, AdminVerb verb,
-                         AdminCommand command = {});
+  Reactor* Admin(Context* context, absl::StatusOr<AdminCommand> parsed, const v1::RequestMeta& meta,
+                 v1::AdminReply* reply);
   void AuditRead(const Context& context, const char* method);
   void Submit(const AdminCommand& command, const std::string& method);
 

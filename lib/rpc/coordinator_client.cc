@@ -2,14 +2,12 @@
 
 #include <grpcpp/client_context.h>
 
-#include <utility>
-
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "google/protobuf/util/time_util.h"
 #include "lib/rpc/channel.h"
 #include "lib/rpc/credentials.h"
 #include "lib/rpc/status.h"
+#include "lib/rpc/verb_requests.h"
 #include "mainstay/v1/coordinator.grpc.pb.h"
 
 namespace mainstay::rpc {
@@ -55,16 +53,6 @@ struct CoordinatorClient::Impl {
     }
     const grpc::Status status = reader->Finish();
     return wanted ? FromGrpc(status) : absl::OkStatus();
-  }
-
-  template <typename Request>
-  absl::Status Begin(std::unique_ptr<grpc::ClientReader<v1::Progress>> (Stub::*method)(grpc::ClientContext*,
-                                                                                       const Request&),
-                     Request request, const v1::ClusterRef& cluster, const coordinator::PlanRequest& ask,
-                     Duration timeout, const Each& each) {
-    *request.mutable_meta() = ask.meta;
-    *request.mutable_cluster() = cluster;
-    return Read(method, request, timeout, each);
   }
 };
 
@@ -133,64 +121,11 @@ absl::Status CoordinatorClient::WatchClusters(const v1::WatchClustersRequest& re
 
 absl::Status CoordinatorClient::Change(const v1::ClusterRef& cluster, const coordinator::PlanRequest& ask,
                                        Duration timeout, const Each& each) {
-  const auto begin = [&](auto method, auto request) {
-    return impl_->Begin(method, std::move(request), cluster, ask, timeout, each);
-  };
-  const auto of_members = [&](auto method, auto request) {
-    for (const std::string& m : ask.members) request.add_members(m);
-    return begin(method, std::move(request));
-  };
-  switch (ask.verb) {
-    case AdminVerb::kSwitchover: {
-      v1::CoordinatorSwitchoverRequest request;
-      request.set_target(ask.target);
-      if (ask.at_unix_ms != 0)
-        *request.mutable_at() = google::protobuf::util::TimeUtil::MillisecondsToTimestamp(ask.at_unix_ms);
-      return begin(&Stub::Switchover, std::move(request));
-    }
-    case AdminVerb::kFailover: {
-      v1::CoordinatorFailoverRequest request;
-      request.set_target(ask.target);
-      request.set_accept_loss(ask.accept_loss);
-      return begin(&Stub::Failover, std::move(request));
-    }
-    case AdminVerb::kPause:
-      return begin(&Stub::Pause, v1::CoordinatorPauseRequest());
-    case AdminVerb::kResume:
-      return begin(&Stub::Resume, v1::CoordinatorResumeRequest());
-    case AdminVerb::kRestart: {
-      v1::CoordinatorRestartRequest request;
-      request.set_pending_only(ask.pending_only);
-      request.set_in_place(ask.in_place);
-      return of_members(&Stub::Restart, std::move(request));
-    }
-    case AdminVerb::kReload:
-      return of_members(&Stub::Reload, v1::CoordinatorReloadRequest());
-    case AdminVerb::kReinit: {
-      v1::ReinitializeRequest request;
-      if (!ask.members.empty()) request.set_member(ask.members.front());
-      request.set_accept_loss(ask.accept_loss);
-      return begin(&Stub::Reinitialize, std::move(request));
-    }
-    case AdminVerb::kFence:
-      return of_members(&Stub::Fence, v1::CoordinatorFenceRequest());
-    case AdminVerb::kUnfence:
-      return of_members(&Stub::Unfence, v1::CoordinatorUnfenceRequest());
-    case AdminVerb::kBackup:
-      return begin(&Stub::Backup, v1::BackupRequest());
-    case AdminVerb::kPrepareRestore: {
-      v1::RestoreRequest request;
-      *request.mutable_until() = google::protobuf::util::TimeUtil::MillisecondsToTimestamp(ask.restore_ms);
-      request.set_backup_id(ask.backup);
-      return begin(&Stub::Restore, std::move(request));
-    }
-    case AdminVerb::kForget:
-    case AdminVerb::kSetDurability:
-    case AdminVerb::kBroker:
-    case AdminVerb::kRestoreData:
-    case AdminVerb::kEndBackupJob:
-      break;
-  }
+#define MAINSTAY_CALL(Verb, Method, Request) \
+  if (ask.verb == AdminVerb::k##Verb)        \
+    return impl_->Read(&Stub::Method, ToCoordinatorRequest<v1::Request>(cluster, ask), timeout, each);
+  MAINSTAY_COORDINATOR_VERBS(MAINSTAY_CALL)
+#undef MAINSTAY_CALL
   return absl::UnimplementedError(absl::StrCat("a coordinator does not support ", ToString(ask.verb),
                                                "; ask an agent: --address instead of --coordinator"));
 }

@@ -39,11 +39,6 @@ PlanFeed::Batch NextPortion(SentProgress* told, PlanStatus seen) {
   return out;
 }
 
-template <typename Members>
-std::vector<std::string> Names(const Members& members) {
-  return {members.begin(), members.end()};
-}
-
 absl::Status TooManyStreams() {
   return absl::ResourceExhaustedError(
       absl::StrCat("there are ", kMaxStreams, " streams already; end some, or try again later"));
@@ -146,6 +141,9 @@ CoordinatorService::Progress* CoordinatorService::FollowPlan(Context* context,
 
 CoordinatorService::Progress* CoordinatorService::Change(Context* context, const v1::ClusterRef& cluster,
                                                          PlanRequest ask) {
+  if (ask.verb == AdminVerb::kBackup && !ask.members.empty())
+    return RefuseStream<v1::Progress>(ToGrpc(absl::UnimplementedError(
+        "member: the primary's agent chooses from which member a backup is made; leave it out")));
   if (const auto deadline = CallDeadline(context); !deadline.ok())
     return RefuseStream<v1::Progress>(ToGrpc(deadline.status()));
   if (!TakeStream()) return RefuseStream<v1::Progress>(ToGrpc(TooManyStreams()));
@@ -164,92 +162,6 @@ CoordinatorService::Progress* CoordinatorService::Change(Context* context, const
     api->Plan(std::move(follow), std::move(take));
   };
   return PlanFeed::Start(next, kPlanPause, streams_);
-}
-
-template <typename Request>
-CoordinatorService::Progress* CoordinatorService::Change(Context* context, const Request& request,
-                                                         PlanRequest ask) {
-  ask.meta = request.meta();
-  return Change(context, request.cluster(), std::move(ask));
-}
-
-CoordinatorService::Progress* CoordinatorService::Switchover(
-    Context* context, const v1::CoordinatorSwitchoverRequest* request) {
-  PlanRequest ask;
-  ask.verb = AdminVerb::kSwitchover;
-  if (request->has_at()) {
-    // 0 would mean now.
-    ask.at_unix_ms =
-        std::max<int64_t>(1, google::protobuf::util::TimeUtil::TimestampToMilliseconds(request->at()));
-  }
-  ask.target = request->target();
-  return Change(context, *request, std::move(ask));
-}
-
-CoordinatorService::Progress* CoordinatorService::Failover(Context* context,
-                                                           const v1::CoordinatorFailoverRequest* request) {
-  PlanRequest ask;
-  ask.verb = AdminVerb::kFailover;
-  ask.target = request->target();
-  ask.accept_loss = request->accept_loss();
-  return Change(context, *request, std::move(ask));
-}
-
-CoordinatorService::Progress* CoordinatorService::Pause(Context* context,
-                                                        const v1::CoordinatorPauseRequest* request) {
-  PlanRequest ask;
-  ask.verb = AdminVerb::kPause;
-  return Change(context, *request, std::move(ask));
-}
-
-CoordinatorService::Progress* CoordinatorService::Resume(Context* context,
-                                                         const v1::CoordinatorResumeRequest* request) {
-  PlanRequest ask;
-  ask.verb = AdminVerb::kResume;
-  return Change(context, *request, std::move(ask));
-}
-
-CoordinatorService::Progress* CoordinatorService::Restart(Context* context,
-                                                          const v1::CoordinatorRestartRequest* request) {
-  PlanRequest ask;
-  ask.verb = AdminVerb::kRestart;
-  ask.members = Names(request->members());
-  ask.pending_only = request->pending_only();
-  ask.in_place = request->in_place();
-  return Change(context, *request, std::move(ask));
-}
-
-CoordinatorService::Progress* CoordinatorService::Reload(Context* context,
-                                                         const v1::CoordinatorReloadRequest* request) {
-  PlanRequest ask;
-  ask.verb = AdminVerb::kReload;
-  ask.members = Names(request->members());
-  return Change(context, *request, std::move(ask));
-}
-
-CoordinatorService::Progress* CoordinatorService::Reinitialize(Context* context,
-                                                               const v1::ReinitializeRequest* request) {
-  PlanRequest ask;
-  ask.verb = AdminVerb::kReinit;
-  if (!request->member().empty()) ask.members = {request->member()};
-  ask.accept_loss = request->accept_loss();
-  return Change(context, *request, std::move(ask));
-}
-
-CoordinatorService::Progress* CoordinatorService::Fence(Context* context,
-                                                        const v1::CoordinatorFenceRequest* request) {
-  PlanRequest ask;
-  ask.verb = AdminVerb::kFence;
-  ask.members = Names(request->members());
-  return Change(context, *request, std::move(ask));
-}
-
-CoordinatorService::Progress* CoordinatorService::Unfence(Context* context,
-                                                          const v1::CoordinatorUnfenceRequest* request) {
-  PlanRequest ask;
-  ask.verb = AdminVerb::kUnfence;
-  ask.members = Names(request->members());
-  return Change(context, *request, std::move(ask));
 }
 
 // ---- logs and configuration ----
@@ -285,30 +197,12 @@ CoordinatorService::Reactor* CoordinatorService::EditConfig(Context* context,
 
 // ---- backups ----
 
-CoordinatorService::Progress* CoordinatorService::Backup(Context* context, const v1::BackupRequest* request) {
-  if (!request->member().empty())
-    return RefuseStream<v1::Progress>(ToGrpc(absl::UnimplementedError(
-        "member: the primary's agent chooses from which member a backup is made; leave it out")));
-  PlanRequest ask;
-  ask.verb = AdminVerb::kBackup;
-  return Change(context, *request, std::move(ask));
-}
-
 CoordinatorService::Reactor* CoordinatorService::ListBackups(Context* context,
                                                              const v1::ListBackupsRequest* request,
                                                              v1::ListBackupsReply* reply) {
   return Answer(context, reply, [&](MonoTime deadline, auto done) {
     api_->ListBackups(*request, deadline, std::move(done));
   });
-}
-
-CoordinatorService::Progress* CoordinatorService::Restore(Context* context,
-                                                          const v1::RestoreRequest* request) {
-  PlanRequest ask;
-  ask.verb = AdminVerb::kPrepareRestore;
-  ask.restore_ms = google::protobuf::util::TimeUtil::TimestampToMilliseconds(request->until());
-  ask.backup = request->backup_id();
-  return Change(context, *request, std::move(ask));
 }
 
 }  // namespace mainstay::rpc

@@ -10,6 +10,7 @@
 
 #include "lib/coordinator/coordinator_interface.h"
 #include "lib/rpc/api/token_authorizer.h"
+#include "lib/rpc/verb_requests.h"
 #include "mainstay/v1/coordinator.grpc.pb.h"
 
 namespace mainstay::rpc {
@@ -33,29 +34,22 @@ class CoordinatorService : public v1::Coordinator::CallbackService {
   Progress* FollowPlan(Context*, const v1::FollowPlanRequest*) override;
 
   Reactor* CancelPlan(Context*, const v1::CancelPlanRequest*, v1::CancelPlanReply*) override;
-  Progress* Switchover(Context*, const v1::CoordinatorSwitchoverRequest*) override;
-  Progress* Failover(Context*, const v1::CoordinatorFailoverRequest*) override;
-  Progress* Pause(Context*, const v1::CoordinatorPauseRequest*) override;
-  Progress* Resume(Context*, const v1::CoordinatorResumeRequest*) override;
-  Progress* Restart(Context*, const v1::CoordinatorRestartRequest*) override;
-  Progress* Reload(Context*, const v1::CoordinatorReloadRequest*) override;
-  Progress* Reinitialize(Context*, const v1::ReinitializeRequest*) override;
-  Progress* Fence(Context*, const v1::CoordinatorFenceRequest*) override;
-  Progress* Unfence(Context*, const v1::CoordinatorUnfenceRequest*) override;
+#define MAINSTAY_SERVE(Verb, Method, Request)                                                         \
+  Progress* Method(Context* context, const v1::Request* request) override {                           \
+    return Change(context, request->cluster(), FromCoordinatorRequest(AdminVerb::k##Verb, *request)); \
+  }
+  MAINSTAY_COORDINATOR_VERBS(MAINSTAY_SERVE)
+#undef MAINSTAY_SERVE
 
   grpc::ServerWriteReactor<v1::LogLine>* Logs(Context*, const v1::LogsRequest*) override;
   Reactor* GetConfig(Context*, const v1::GetConfigRequest*, v1::GetConfigReply*) override;
   Reactor* EditConfig(Context*, const v1::EditConfigRequest*, v1::EditConfigReply*) override;
 
-  Progress* Backup(Context*, const v1::BackupRequest*) override;
   Reactor* ListBackups(Context*, const v1::ListBackupsRequest*, v1::ListBackupsReply*) override;
-  Progress* Restore(Context*, const v1::RestoreRequest*) override;
 
  private:
   template <typename Reply, typename Call>
   Reactor* Answer(Context* context, Reply* reply, Call call);
-  template <typename Request>
-  Progress* Change(Context* context, const Request& request, coordinator::PlanRequest ask);
   Progress* Change(Context* context, const v1::ClusterRef& cluster, coordinator::PlanRequest ask);
   bool TakeStream();
 

@@ -2,44 +2,6 @@
 
 namespace mainstay::rpc {
 
-const char* ToString(AdminVerb verb) {
-  switch (verb) {
-    case AdminVerb::kSwitchover:
-      return "switchover";
-    case AdminVerb::kFailover:
-      return "failover";
-    case AdminVerb::kPause:
-      return "pause";
-    case AdminVerb::kResume:
-      return "resume";
-    case AdminVerb::kFence:
-      return "fence";
-    case AdminVerb::kUnfence:
-      return "unfence";
-    case AdminVerb::kSetDurability:
-      return "set-durability";
-    case AdminVerb::kForget:
-      return "forget";
-    case AdminVerb::kRestart:
-      return "restart";
-    case AdminVerb::kReload:
-      return "reload";
-    case AdminVerb::kReinit:
-      return "reinit";
-    case AdminVerb::kBroker:
-      return "broker";
-    case AdminVerb::kRestoreData:
-      return "restore";
-    case AdminVerb::kBackup:
-      return "backup";
-    case AdminVerb::kPrepareRestore:
-      return "prepare-restore";
-    case AdminVerb::kEndBackupJob:
-      return "end-backup-job";
-  }
-  return "?";
-}
-
 const char* ToString(BrokerTask task) {
   switch (task) {
     case BrokerTask::kTopology:

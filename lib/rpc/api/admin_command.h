@@ -10,31 +10,13 @@
 #include "lib/election/action.h"
 #include "lib/election/event.h"
 #include "lib/election/record.h"
+#include "lib/rpc/api/verb_table.h"
 
 namespace mainstay::rpc {
 
-enum class AdminVerb : uint8_t {
-  kSwitchover,
-  kFailover,
-  kPause,
-  kResume,
-  kFence,
-  kUnfence,
-  kSetDurability,
-  kForget,  // to the core (election::AdminAsked)
-  kRestart,
-  kReload,
-  kReinit,       // to the engine of this member
-  kBroker,       // RabbitMQ's definitions; handled by the maintenance leader
-  kRestoreData,  // to the engine of this member, then to the core
-  kBackup,
-  kPrepareRestore,
-  kEndBackupJob,  // these three: to the agent's backup jobs
-};
 // Of kBroker.
 enum class BrokerTask : uint8_t { kTopology, kApplyTopology, kBackup, kRestore, kFlags, kEnableFlags };
 const char* ToString(BrokerTask task);          // "apply-topology"
-const char* ToString(AdminVerb verb);           // "switchover"
 const char* ToString(election::AdminStatus s);  // "done"
 
 // The base backup that a primary's agent wants made.

@@ -1,6 +1,7 @@
 #include "lib/rpc/api/rights.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -83,70 +84,55 @@ Role ParseRole(absl::string_view text) {
   return Role::kNone;
 }
 
-const std::vector<Right>& Rights() {
-  static const auto* const rights = new std::vector<Right>{
-      // Calls between members.
-      {"/mainstay.v1.Agent/Report", kMembers},
-      {"/mainstay.v1.Agent/Freeze", kMembers},
-      {"/mainstay.v1.Agent/Promise", kMembers},
-      {"/mainstay.v1.Agent/BrokerFacts", kMembers},
-      // Users' calls to an agent, direct or forwarded.
-      {"/mainstay.v1.Agent/GetStatus", kViewers | kForwarders},
-      {"/mainstay.v1.Agent/Watch", kViewers | kForwarders},
-      {"/mainstay.v1.Agent/Why", kViewers | kForwarders},
-      {"/mainstay.v1.Agent/ListMembers", kViewers | kForwarders},
-      {"/mainstay.v1.Agent/TailLog", kViewers | kForwarders},
-      {"/mainstay.v1.Agent/GetSettings", kViewers | kForwarders},
-      {"/mainstay.v1.Agent/ReadBackups", kViewers | kForwarders},
-      {"/mainstay.v1.Agent/Switchover", kOperators | kForwarders},
-      {"/mainstay.v1.Agent/Pause", kOperators | kForwarders},
-      {"/mainstay.v1.Agent/Resume", kOperators | kForwarders},
-      {"/mainstay.v1.Agent/Fence", kOperators | kForwarders},
-      {"/mainstay.v1.Agent/Unfence", kOperators | kForwarders},
-      {"/mainstay.v1.Agent/Restart", kOperators | kForwarders},
-      {"/mainstay.v1.Agent/Reload", kOperators | kForwarders},
-      {"/mainstay.v1.Agent/Backup", kOperators | kForwarders},
-      {"/mainstay.v1.Agent/EndBackupJob", kOperators | kForwarders},
-      {"/mainstay.v1.Agent/Failover", kAdmins | kForwarders},
-      {"/mainstay.v1.Agent/SetDurability", kAdmins | kForwarders},
-      {"/mainstay.v1.Agent/Forget", kAdmins | kForwarders},
-      {"/mainstay.v1.Agent/Reinit", kAdmins | kForwarders},
-      {"/mainstay.v1.Agent/PrepareRestore", kAdmins | kForwarders},
-      {"/mainstay.v1.Agent/RestoreData", kAdmins | kForwarders},
-      {"/mainstay.v1.Agent/Broker", kAdmins | kForwarders},  // it can set users and their passwords
-      // Users' calls to a coordinator.
-      {"/mainstay.v1.Coordinator/ListClusters", kViewers},
-      {"/mainstay.v1.Coordinator/GetCluster", kViewers},
-      {"/mainstay.v1.Coordinator/WatchClusters", kViewers},
-      {"/mainstay.v1.Coordinator/History", kViewers},
-      {"/mainstay.v1.Coordinator/Why", kViewers},
-      {"/mainstay.v1.Coordinator/Logs", kViewers},
-      {"/mainstay.v1.Coordinator/GetConfig", kViewers},
-      {"/mainstay.v1.Coordinator/ListPlans", kViewers},
-      {"/mainstay.v1.Coordinator/FollowPlan", kViewers},
-      {"/mainstay.v1.Coordinator/ListBackups", kViewers},
-      {"/mainstay.v1.Coordinator/Switchover", kOperators},
-      {"/mainstay.v1.Coordinator/CancelPlan", kOperators},
-      {"/mainstay.v1.Coordinator/Pause", kOperators},
-      {"/mainstay.v1.Coordinator/Resume", kOperators},
-      {"/mainstay.v1.Coordinator/Restart", kOperators},
-      {"/mainstay.v1.Coordinator/Reload", kOperators},
-      {"/mainstay.v1.Coordinator/Fence", kOperators},
-      {"/mainstay.v1.Coordinator/Unfence", kOperators},
-      {"/mainstay.v1.Coordinator/Backup", kOperators},
-      {"/mainstay.v1.Coordinator/Failover", kAdmins},
-      {"/mainstay.v1.Coordinator/Reinitialize", kAdmins},
-      {"/mainstay.v1.Coordinator/EditConfig", kAdmins},
-      {"/mainstay.v1.Coordinator/Restore", kAdmins},
-      // Services of every server.
-      {"/grpc.health.v1.Health/Check", kViewers | kForwarders},
-      {"/grpc.health.v1.Health/Watch", kViewers | kForwarders},
-      {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kAdmins},
-  };
-  return *rights;
-}
-
 namespace {
+
+// The rights to all methods but the admin verbs'.
+constexpr Right kAgentRights[] = {
+    // Calls between members.
+    {"/mainstay.v1.Agent/Report", kMembers},
+    {"/mainstay.v1.Agent/Freeze", kMembers},
+    {"/mainstay.v1.Agent/Promise", kMembers},
+    {"/mainstay.v1.Agent/BrokerFacts", kMembers},
+    // Users' calls to an agent, direct or forwarded.
+    {"/mainstay.v1.Agent/GetStatus", kViewers | kForwarders},
+    {"/mainstay.v1.Agent/Watch", kViewers | kForwarders},
+    {"/mainstay.v1.Agent/Why", kViewers | kForwarders},
+    {"/mainstay.v1.Agent/ListMembers", kViewers | kForwarders},
+    {"/mainstay.v1.Agent/TailLog", kViewers | kForwarders},
+    {"/mainstay.v1.Agent/GetSettings", kViewers | kForwarders},
+    {"/mainstay.v1.Agent/ReadBackups", kViewers | kForwarders},
+};
+constexpr Right kOtherRights[] = {
+    // Users' calls to a coordinator.
+    {"/mainstay.v1.Coordinator/ListClusters", kViewers},
+    {"/mainstay.v1.Coordinator/GetCluster", kViewers},
+    {"/mainstay.v1.Coordinator/WatchClusters", kViewers},
+    {"/mainstay.v1.Coordinator/History", kViewers},
+    {"/mainstay.v1.Coordinator/Why", kViewers},
+    {"/mainstay.v1.Coordinator/Logs", kViewers},
+    {"/mainstay.v1.Coordinator/GetConfig", kViewers},
+    {"/mainstay.v1.Coordinator/ListPlans", kViewers},
+    {"/mainstay.v1.Coordinator/FollowPlan", kViewers},
+    {"/mainstay.v1.Coordinator/ListBackups", kViewers},
+    {"/mainstay.v1.Coordinator/CancelPlan", kOperators},
+    {"/mainstay.v1.Coordinator/EditConfig", kAdmins},
+    // Services of every server.
+    {"/grpc.health.v1.Health/Check", kViewers | kForwarders},
+    {"/grpc.health.v1.Health/Watch", kViewers | kForwarders},
+    {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kAdmins},
+};
+
+std::vector<Right> ListRights() {
+  const auto users = [](const VerbRow& row) { return row.role == Role::kOperator ? kOperators : kAdmins; };
+  std::vector<Right> out(std::begin(kAgentRights), std::end(kAgentRights));
+  for (const VerbRow& row : VerbTable())
+    out.push_back({AgentMethod(row.verb), static_cast<uint8_t>(users(row) | kForwarders)});
+  for (const Right& right : kOtherRights) out.push_back(right);
+  for (const VerbRow& row : VerbTable()) {
+    if (const char* method = CoordinatorMethod(row.verb)) out.push_back({method, users(row)});
+  }
+  return out;
+}
 
 const Right* Find(absl::string_view method) {
   for (const Right& r : Rights()) {
@@ -156,6 +142,11 @@ const Right* Find(absl::string_view method) {
 }
 
 }  // namespace
+
+const std::vector<Right>& Rights() {
+  static const auto* const rights = new std::vector<Right>(ListRights());
+  return *rights;
+}
 
 bool IsListed(absl::string_view method) { return Find(method) != nullptr; }
 
@@ -169,16 +160,6 @@ Role LeastRole(absl::string_view method) {
     if (MayCall(role, method)) return role;
   }
   return Role::kAgent;
-}
-
-std::string MethodOf(AdminVerb verb) {
-  std::string name = "/mainstay.v1.Agent/";
-  const absl::string_view words = verb == AdminVerb::kRestoreData ? "restore-data" : ToString(verb);
-  for (const absl::string_view word : absl::StrSplit(words, '-')) {
-    name += absl::ascii_toupper(static_cast<unsigned char>(word[0]));
-    absl::StrAppend(&name, word.substr(1));
-  }
-  return name;
 }
 
 std::string TokenOf(absl::string_view authorization) {

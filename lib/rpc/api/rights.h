@@ -6,7 +6,7 @@
 //   if (!MayCall(who.role, "/mainstay.v1.Agent/Switchover")) ...
 //
 // A method without a row is denied to all (test/unit/rpc/rights_test.cc checks that every method has one).
-// HTTP's changing requests use the rows of the same verbs.
+// The admin verbs' rows follow from verb_table.cc; HTTP's changing requests use them too.
 //
 // An identity is a URI among a certificate's alternative names, mainstay://CLUSTER/ROLE/NAME; CLUSTER is *
 // for all clusters of that authority. Issuers that cannot write URIs (Helm's functions) write a DNS name
@@ -45,8 +45,6 @@ struct Right {
 const std::vector<Right>& Rights();
 bool IsListed(absl::string_view method);
 bool MayCall(Role role, absl::string_view method);
-// The agent's method of a verb: "/mainstay.v1.Agent/SetDurability".
-std::string MethodOf(AdminVerb verb);
 // The weakest user role that may call `method`; kAgent if none may.
 Role LeastRole(absl::string_view method);
 

@@ -87,6 +87,21 @@ TEST(Admin, BackupsAndRestoresArriveWhole) {
   EXPECT_EQ(call(c).job, c.job);
 }
 
+// As a primary asks its standby for a backup.
+TEST(Admin, TheBlockingClientSendsTheSameFields) {
+  Agent a("a");
+  AdminClient client(a.server->address());
+  AdminCommand c = Command(AdminVerb::kBackup, "backup-01");
+  c.order = {"an-archive", true, 7};
+  ASSERT_TRUE(client.Call(c, {}, seconds(5)).ok());
+  EXPECT_EQ(a.api.commands().back().order.archive, "an-archive");
+  EXPECT_EQ(a.api.commands().back().order.storage, 7u);
+  c = Command(AdminVerb::kRestoreData, "restore-01");
+  c.job = "prepare-01";
+  ASSERT_TRUE(client.Call(c, {}, seconds(5)).ok());
+  EXPECT_EQ(a.api.commands().back().job, c.job);
+}
+
 TEST(Admin, TheSameIdIsDoneOnce) {
   Agent a("a");
   AdminClient client(a.server->address());

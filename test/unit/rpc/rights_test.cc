@@ -121,12 +121,9 @@ TEST(Rights, WhatNobodyListedIsClosed) {
 }
 
 TEST(Rights, VerbsAreTheirMethods) {
-  for (int v = 0; v <= static_cast<int>(AdminVerb::kEndBackupJob); ++v) {
-    const std::string method = MethodOf(static_cast<AdminVerb>(v));
-    EXPECT_TRUE(IsListed(method)) << method;
-  }
-  EXPECT_EQ(LeastRole(MethodOf(AdminVerb::kPause)), Role::kOperator);
-  EXPECT_EQ(LeastRole(MethodOf(AdminVerb::kFailover)), Role::kAdmin);
+  for (const VerbRow& row : VerbTable()) EXPECT_EQ(LeastRole(AgentMethod(row.verb)), row.role) << row.name;
+  EXPECT_EQ(LeastRole(AgentMethod(AdminVerb::kPause)), Role::kOperator);
+  EXPECT_EQ(LeastRole(AgentMethod(AdminVerb::kFailover)), Role::kAdmin);
   EXPECT_EQ(LeastRole("/mainstay.v1.Agent/Freeze"), Role::kAgent);
 }
 
