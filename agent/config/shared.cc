@@ -16,19 +16,22 @@ namespace mainstay::agent {
 namespace {
 
 constexpr char kName[] = "shared settings";
-// Only these sections can be shared. The reloadable settings of the others are specific to a member, such as
-// its tags and HTTP access.
-constexpr const char* kSections[] = {"postgresql.", "redis.", "rabbitmq.", "probe.",
-                                     "log.",        "audit.", "metrics."};
+
+// The reloadable settings of the other sections are specific to a member, such as its tags and HTTP access.
+bool InSharedSection(absl::string_view path) {
+  const absl::string_view section = path.substr(0, path.find('.'));
+  return section == "probe" || section == "log" || section == "audit" || section == "metrics" ||
+         std::any_of(std::begin(engine::kEngines), std::end(engine::kEngines),
+                     [section](const engine::Description* known) { return known->section == section; });
+}
 
 bool MayBeShared(const std::string& path) {
   bool out = false;
   schema::ForEachField(
       v1::AgentConfig::descriptor(), [&](const std::string& leaf, const schema::FieldDescriptor* field) {
         const bool it = path == leaf || (field->is_map() && absl::StartsWith(path, leaf + "."));
-        const bool section = std::any_of(std::begin(kSections), std::end(kSections),
-                                         [&](const char* s) { return absl::StartsWith(leaf, s); });
-        out = out || (it && section && schema::IsReloadable(field) && !absl::EndsWith(leaf, "_file"));
+        out = out ||
+              (it && InSharedSection(leaf) && schema::IsReloadable(field) && !absl::EndsWith(leaf, "_file"));
       });
   return out;
 }
