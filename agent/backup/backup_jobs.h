@@ -26,7 +26,7 @@
 
 namespace mainstay::agent {
 
-class BackupJobs : public BackupControl {
+class BackupJobs {
  public:
   static constexpr size_t kMaxReads = 8;
   static constexpr size_t kMaxListedJobs = 5;  // jobs listed in the status
@@ -36,7 +36,7 @@ class BackupJobs : public BackupControl {
     BackupSchedule* schedule = nullptr;
   };
   BackupJobs(const Config& config, Parts parts);
-  ~BackupJobs() override;
+  ~BackupJobs();
   BackupJobs(const BackupJobs&) = delete;
   BackupJobs& operator=(const BackupJobs&) = delete;
 
@@ -46,10 +46,11 @@ class BackupJobs : public BackupControl {
   // A backup that runs for the primary starts over if its rate changes.
   void Configure(const Config& config);
 
-  rpc::AdminAnswer Ask(const rpc::AdminCommand& command) override;
-  std::vector<rpc::BackupJobView> Jobs() const override;
+  // As in BackupControl.
+  rpc::AdminAnswer Ask(const rpc::AdminCommand& command);
+  std::vector<rpc::BackupJobView> Jobs() const;  // oldest first
   void Read(rpc::BackupQuery question, MonoTime deadline,
-            std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) override;
+            std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done);
 
  private:
   struct Shared;  // outlives a thread that was left behind

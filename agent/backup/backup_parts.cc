@@ -1,5 +1,7 @@
 #include "agent/backup/backup_parts.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "agent/backup/archive_view.h"
@@ -14,31 +16,47 @@ WalArchive::StatusSource SnapshotsOf(AgentApi* api) {
   return [api] { return api->Snapshot(); };
 }
 
+template <typename T>
+void AppendAll(std::vector<T> more, std::vector<T>* to) {
+  std::move(more.begin(), more.end(), std::back_inserter(*to));
+}
+
+// ArchiveWatch reports the base backups, whoever asked for them.
+std::vector<ArchiveEvent> EndedRestores(const std::vector<rpc::BackupJobView>& before,
+                                        const std::vector<rpc::BackupJobView>& now) {
+  std::vector<ArchiveEvent> out;
+  for (const rpc::BackupJobView& job : now) {
+    const auto reported = [&job](const rpc::BackupJobView& former) {
+      return former.id == job.id && former.ended;
+    };
+    if (job.restores && job.ended && std::none_of(before.begin(), before.end(), reported))
+      out.push_back({.action = "restore.prepare", .ok = job.ok, .text = job.message, .requested = true});
+  }
+  return out;
+}
+
 }  // namespace
 
 BackupParts::BackupParts(const Config* config, std::shared_ptr<rpc::TlsFiles> tls, Driver* driver,
                          AgentApi* api)
     : config_(config),
-      driver_(driver),
       archive_(*config, SnapshotsOf(api)),
       schedule_(*config, std::move(tls), SnapshotsOf(api),
                 {[this] { return archive_.status(); }, [this] { archive_.CheckSoon(); }}),
       dumps_(*config, SnapshotsOf(api)),
       jobs_(*config, {SnapshotsOf(api), [this] { return archive_.status(); }, &schedule_}) {
-  driver->SetBackups(&jobs_);
-  api->SetBackups(&jobs_);
+  driver->SetBackups(this);
+  api->SetBackups(this);
 }
 
 void BackupParts::Start() {
   if (config_->backup.url.empty()) return;
   if (!std::exchange(started_, true)) {
-    driver_->SetArchive([this] { return MakeArchiveView(*config_, archive_.status(), schedule_.status()); });
     archive_.Start();
     schedule_.Start();
     jobs_.Start();
   }
   if (config_->backup.dump_interval != Duration::zero() && !std::exchange(dumps_started_, true)) {
-    driver_->SetDumps([this] { return dumps_.view(); });
     dumps_.Start();
   }
 }
@@ -49,6 +67,23 @@ void BackupParts::Reconfigure() {
   dumps_.Configure(*config_);
   jobs_.Configure(*config_);
   Start();
+}
+
+std::vector<ArchiveEvent> BackupParts::Observe(int64_t unix_ms, BackupReport* report) {
+  BackupReport now;
+  if (started_) now.archive = MakeArchiveView(*config_, archive_.status(), schedule_.status());
+  now.dumps = dumps_.view();
+  now.jobs = jobs_.Jobs();
+  if (now.archive != nullptr) {
+    now.warnings = ArchiveWarnings(*now.archive, unix_ms);
+    now.risks = ArchiveRisks(*now.archive, unix_ms);
+  }
+  if (now.dumps != nullptr) AppendAll(DumpWarnings(*now.dumps, unix_ms), &now.warnings);
+  std::vector<ArchiveEvent> events = archive_watch_.Observe(now.archive.get(), unix_ms);
+  AppendAll(dump_watch_.Observe(now.dumps.get()), &events);
+  AppendAll(EndedRestores(report->jobs, now.jobs), &events);
+  *report = std::move(now);
+  return events;
 }
 
 bool BackupParts::Stop(Duration timeout) {

@@ -6,14 +6,19 @@
 //   backups.Reconfigure();
 //   backups.Stop(seconds(1));
 //
-// Thread rules: the loop.
+// Thread rules: the loop; Read from any thread.
 #ifndef MAINSTAY_AGENT_BACKUP_BACKUP_PARTS_H_
 #define MAINSTAY_AGENT_BACKUP_BACKUP_PARTS_H_
 
+#include <functional>
 #include <memory>
+#include <utility>
+#include <vector>
 
+#include "agent/backup/archive_health.h"
 #include "agent/backup/backup_jobs.h"
 #include "agent/backup/backup_schedule.h"
+#include "agent/backup/dump_health.h"
 #include "agent/backup/dump_schedule.h"
 #include "agent/backup/wal_archive.h"
 #include "agent/config/config.h"
@@ -23,7 +28,7 @@
 
 namespace mainstay::agent {
 
-class BackupParts : public Part {
+class BackupParts : public Part, public BackupControl {
  public:
   // `config` is the one in force, and outlives this.
   BackupParts(const Config* config, std::shared_ptr<rpc::TlsFiles> tls, Driver* driver, AgentApi* api);
@@ -35,13 +40,21 @@ class BackupParts : public Part {
   void AllowLastUpload() { last_upload_ = true; }
   bool Stop(Duration timeout) override;
 
+  rpc::AdminAnswer Ask(const rpc::AdminCommand& command) override { return jobs_.Ask(command); }
+  std::vector<ArchiveEvent> Observe(int64_t unix_ms, BackupReport* report) override;
+  void Read(rpc::BackupQuery question, MonoTime deadline,
+            std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) override {
+    jobs_.Read(std::move(question), deadline, std::move(done));
+  }
+
  private:
   const Config* const config_;
-  Driver* const driver_;
   WalArchive archive_;
   BackupSchedule schedule_;
   DumpSchedule dumps_;
   BackupJobs jobs_;
+  ArchiveWatch archive_watch_;
+  DumpWatch dump_watch_;
   bool started_ = false, dumps_started_ = false, last_upload_ = false;
 };
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "agent/backup/dump_health.h"
 #include "agent/backup/worker_job.h"
 #include "agent/backup/worker_process.h"
-#include "agent/driver/dump_health.h"
 #include "agent/runtime/base/background_thread.h"
 #include "lib/backup/newest_dump.h"
 #include "lib/backup/patient_store.h"

@@ -279,31 +279,11 @@ void Driver::SetConfigured(const std::map<election::Name, std::string>& configur
 
 // ---- the view ----
 
-void Driver::CheckArchive() {
-  extras_.archive = archive_();
-  std::vector<ArchiveEvent> all = archive_watch_.Observe(extras_.archive.get(), extras_.unix_ms);
-  if (dumps_) {
-    extras_.dumps = dumps_();
-    for (ArchiveEvent& news : dump_watch_.Observe(extras_.dumps.get())) all.push_back(std::move(news));
+void Driver::ObserveBackups() {
+  for (const ArchiveEvent& event : backups_->Observe(extras_.unix_ms, &extras_.backups)) {
+    journal_.Archive(event, EpochNow());
+    if (!event.ok && !event.requested) parts_.publisher->Warn("ArchiveFailed", event.text);
   }
-  for (const ArchiveEvent& news : all) {
-    journal_.Archive(news, EpochNow());
-    if (!news.ok) parts_.publisher->Warn("ArchiveFailed", news.text);
-  }
-}
-
-// Logs finished restore jobs only; CheckArchive logs base backups.
-void Driver::CheckBackupJobs() {
-  std::vector<rpc::BackupJobView> now = backups_->Jobs();
-  for (const rpc::BackupJobView& job : now) {
-    const auto same = [&job](const rpc::BackupJobView& former) {
-      return former.id == job.id && former.ended;
-    };
-    const auto& before = extras_.backup_jobs;
-    if (!job.restores || !job.ended || std::any_of(before.begin(), before.end(), same)) continue;
-    journal_.Archive({"restore.prepare", job.ok, job.message}, EpochNow());
-  }
-  extras_.backup_jobs = std::move(now);
 }
 
 void Driver::PublishView() {
@@ -323,8 +303,7 @@ void Driver::PublishView() {
   for (const rpc::LossView& loss : losses_.TakeNew()) journal_.Lost(loss, sync);
   extras_.losses = losses_.view();
   extras_.unix_ms = UnixMillis();
-  if (archive_) CheckArchive();
-  if (backups_ != nullptr) CheckBackupJobs();
+  if (backups_ != nullptr) ObserveBackups();
   rpc::StatusView view = BuildView(state_, journal_, details, extras_, viewed_at_);
   store_.dates().Fill(&view.history);  // adds the dates that the core lacks for its own term
   board_.Put(std::move(view));

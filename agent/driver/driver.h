@@ -21,9 +21,7 @@
 #include <string>
 
 #include "agent/driver/admin_requests.h"
-#include "agent/driver/archive_health.h"
 #include "agent/driver/due_restart.h"
-#include "agent/driver/dump_health.h"
 #include "agent/driver/engine_runner.h"
 #include "agent/driver/interfaces.h"
 #include "agent/driver/journal.h"
@@ -97,13 +95,6 @@ class Driver : public FenceSink {
   // Where each setting was read: "/etc/mainstay.yaml:12" by its path.
   void SetOrigins(std::map<std::string, std::string> origins) { extras_.origins = std::move(origins); }
   void SetResourceWarnings(std::vector<std::string> dangers, const DiskSpace& room);
-  // Source of the WAL archive's status; it returns null while this member does not archive. It is called for
-  // each view, so it must be fast.
-  void SetArchive(std::function<std::shared_ptr<const rpc::ArchiveView>()> archive) {
-    archive_ = std::move(archive);
-  }
-  // The same for logical dumps.
-  void SetDumps(std::function<std::shared_ptr<const rpc::DumpView>()> dumps) { dumps_ = std::move(dumps); }
   // Null: no backups.
   void SetBackups(BackupControl* backups) { backups_ = backups; }
   // Replaces the configured members: peer addresses by name.
@@ -141,8 +132,7 @@ class Driver : public FenceSink {
   void NoteOutcome(const election::EngineDone& done);
   void SetWake(MonoTime wake);
   void PublishView();
-  void CheckArchive();
-  void CheckBackupJobs();
+  void ObserveBackups();
   void CheckDueRestart(const engine::Details& details, MonoTime now);
   void OnPodEnding(const ShimFacts& facts, bool other_shim);
   void ReportPodWaits(const std::vector<election::Name>& whom);
@@ -168,11 +158,7 @@ class Driver : public FenceSink {
   Losses losses_;
   DueRestart due_restart_;
   std::function<std::string()> reload_;
-  std::function<std::shared_ptr<const rpc::ArchiveView>()> archive_;
-  std::function<std::shared_ptr<const rpc::DumpView>()> dumps_;
   BackupControl* backups_ = nullptr;
-  ArchiveWatch archive_watch_;
-  DumpWatch dump_watch_;
 
   election::State state_;
   std::deque<election::Event> events_;

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -76,15 +77,31 @@ class NoRolePublisher : public RolePublisher {
   void Publish(const RoleUpdate&) override {}
 };
 
-// ---- backups and restores on request (PostgreSQL) ----
+// ---- backups (agent/backup) ----
 inline constexpr char kNoBackups[] = "this cluster has no backups: set backup.url (docs/BACKUP.md)";
+
+// Their part of the status.
+struct BackupReport {
+  std::shared_ptr<const rpc::ArchiveView> archive;  // null: this member does not archive
+  std::shared_ptr<const rpc::DumpView> dumps;       // null: it neither makes nor monitors dumps
+  std::vector<rpc::BackupJobView> jobs;             // oldest first
+  std::vector<std::string> warnings, risks;
+};
+
+struct ArchiveEvent {
+  const char* action = "";  // in the audit log, such as "backup.make"
+  bool ok = true;
+  std::string text;
+  bool requested = false;  // its caller learns of a failure, so that is no Kubernetes Event
+};
 
 class BackupControl {
  public:
   virtual ~BackupControl() = default;
-  // kBackup, kPrepareRestore, kEndBackupJob: returns whether it was accepted. Jobs() shows the progress.
+  // kBackup, kPrepareRestore, kEndBackupJob: returns whether it was accepted. The report has the progress.
   virtual rpc::AdminAnswer Ask(const rpc::AdminCommand& command) = 0;
-  virtual std::vector<rpc::BackupJobView> Jobs() const = 0;  // oldest first
+  // Brings the last report up to date, and returns what has happened since. Must not block.
+  virtual std::vector<ArchiveEvent> Observe(int64_t unix_ms, BackupReport* report) = 0;
   // Any thread; as rpc::AgentInterface::ReadBackups.
   virtual void Read(rpc::BackupQuery question, MonoTime deadline,
                     std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) = 0;

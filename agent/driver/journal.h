@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "agent/driver/archive_health.h"
 #include "agent/driver/election_names.h"
 #include "agent/driver/interfaces.h"
 #include "agent/instruments/agent_instruments.h"

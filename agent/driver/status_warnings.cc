@@ -7,8 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "agent/driver/archive_health.h"
-#include "agent/driver/dump_health.h"
 #include "agent/runtime/base/setting_origin.h"
 #include "lib/election/core.h"
 
@@ -122,12 +120,8 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   }
   for (const std::string& problem : details.problems) warn(WithSettingOrigin(problem, extras.origins) + ".");
   for (const std::string& danger : extras.dangers) warn(danger);
-  if (extras.archive != nullptr) {
-    for (std::string& w : ArchiveWarnings(*extras.archive, extras.unix_ms)) warn(std::move(w));
-    for (std::string& r : ArchiveRisks(*extras.archive, extras.unix_ms)) v->risks.push_back(std::move(r));
-  }
-  if (extras.dumps != nullptr)
-    for (std::string& w : DumpWarnings(*extras.dumps, extras.unix_ms)) warn(std::move(w));
+  for (const std::string& warning : extras.backups.warnings) warn(warning);
+  v->risks.insert(v->risks.end(), extras.backups.risks.begin(), extras.backups.risks.end());
   if (!details.restart_due.empty()) {
     warn("This database needs one more restart for " + details.restart_due +
          ", because standbys must not have lower values than the primary. It restarts automatically when all "

@@ -208,9 +208,9 @@ rpc::StatusView BuildView(const State& s, const Journal& journal, const engine::
   v.fenced = s.memory.fenced;
   v.shim_connected = extras.shim.connected;
   v.losses = extras.losses;
-  v.archive = extras.archive;
-  v.dumps = extras.dumps;
-  v.backup_jobs = extras.backup_jobs;
+  v.archive = extras.backups.archive;
+  v.dumps = extras.backups.dumps;
+  v.backup_jobs = extras.backups.jobs;
   v.risks = details.risks;
   v.failing = extras.failure.operation;
   v.failing_times = extras.failure.times;

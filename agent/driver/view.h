@@ -45,9 +45,7 @@ struct ViewExtras {
   MonoTime started_at;
   rpc::FormerTimelines former_timelines;
   rpc::LossesView losses;
-  std::shared_ptr<const rpc::ArchiveView> archive;  // null: this member does not archive
-  std::shared_ptr<const rpc::DumpView> dumps;       // null: it neither makes nor monitors dumps
-  std::vector<rpc::BackupJobView> backup_jobs;
+  BackupReport backups;
   int64_t unix_ms = 0;  // now
 };
 

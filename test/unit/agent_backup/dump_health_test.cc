@@ -1,5 +1,5 @@
 // Who makes logical dumps, and what people are told of them.
-#include "agent/driver/dump_health.h"
+#include "agent/backup/dump_health.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,14 +1,13 @@
 // Warnings of `mainstay status` about WAL archiving, base backups and restore drills, and the log events for
 // changes of their state.
-//
-//   for (const ArchiveEvent& n : watch.Observe(view, unix_ms)) journal.Archive(n, epoch);
-#ifndef MAINSTAY_AGENT_DRIVER_ARCHIVE_HEALTH_H_
-#define MAINSTAY_AGENT_DRIVER_ARCHIVE_HEALTH_H_
+#ifndef MAINSTAY_AGENT_BACKUP_ARCHIVE_HEALTH_H_
+#define MAINSTAY_AGENT_BACKUP_ARCHIVE_HEALTH_H_
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "agent/driver/interfaces.h"
 #include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
@@ -17,13 +16,6 @@ namespace mainstay::agent {
 std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix_ms);
 // Risks that only `status --check` reports.
 std::vector<std::string> ArchiveRisks(const rpc::ArchiveView& a, int64_t unix_ms);
-
-struct ArchiveEvent {
-  // Audit action: "archive.begin", "archive.store", "backup.make", "backup.drill".
-  const char* action = "";
-  bool ok = true;
-  std::string text;
-};
 
 class ArchiveWatch {
  public:
@@ -39,4 +31,4 @@ class ArchiveWatch {
 
 }  // namespace mainstay::agent
 
-#endif  // MAINSTAY_AGENT_DRIVER_ARCHIVE_HEALTH_H_
+#endif  // MAINSTAY_AGENT_BACKUP_ARCHIVE_HEALTH_H_

@@ -1,4 +1,4 @@
-#include "agent/driver/archive_health.h"
+#include "agent/backup/archive_health.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "agent/driver/dump_health.h"
+#include "agent/backup/dump_health.h"
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"

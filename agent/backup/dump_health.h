@@ -1,12 +1,12 @@
 // Scheduled logical dumps: which member makes them, and warnings and log events for failed or overdue ones.
-#ifndef MAINSTAY_AGENT_DRIVER_DUMP_HEALTH_H_
-#define MAINSTAY_AGENT_DRIVER_DUMP_HEALTH_H_
+#ifndef MAINSTAY_AGENT_BACKUP_DUMP_HEALTH_H_
+#define MAINSTAY_AGENT_BACKUP_DUMP_HEALTH_H_
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
-#include "agent/driver/archive_health.h"
+#include "agent/driver/interfaces.h"
 #include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
@@ -33,4 +33,4 @@ class DumpWatch {
 
 }  // namespace mainstay::agent
 
-#endif  // MAINSTAY_AGENT_DRIVER_DUMP_HEALTH_H_
+#endif  // MAINSTAY_AGENT_BACKUP_DUMP_HEALTH_H_

@@ -1,5 +1,5 @@
 // What people are told of the archive.
-#include "agent/driver/archive_health.h"
+#include "agent/backup/archive_health.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
