@@ -1,6 +1,7 @@
 #include "agent/http/api_servers.h"
 
 #include <atomic>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 
 #include "absl/strings/str_cat.h"

@@ -10,7 +10,6 @@
 #ifndef MAINSTAY_AGENT_HTTP_API_SERVERS_H_
 #define MAINSTAY_AGENT_HTTP_API_SERVERS_H_
 
-#include <boost/asio/io_context.hpp>
 #include <functional>
 #include <memory>
 #include <string>

@@ -1,6 +1,7 @@
 #include "agent/http/metrics_page.h"
 
 #include <atomic>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <ctime>

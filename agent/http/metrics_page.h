@@ -12,7 +12,6 @@
 #ifndef MAINSTAY_AGENT_HTTP_METRICS_PAGE_H_
 #define MAINSTAY_AGENT_HTTP_METRICS_PAGE_H_
 
-#include <boost/asio/io_context.hpp>
 #include <functional>
 #include <memory>
 #include <utility>

@@ -25,7 +25,6 @@
 #ifndef MAINSTAY_LIB_HTTP_SERVER_H_
 #define MAINSTAY_LIB_HTTP_SERVER_H_
 
-#include <boost/asio/io_context.hpp>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -36,6 +35,10 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
+
+namespace boost::asio {
+class io_context;
+}
 
 namespace mainstay::http {
 

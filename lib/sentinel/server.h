@@ -19,7 +19,6 @@
 #ifndef MAINSTAY_LIB_SENTINEL_SERVER_H_
 #define MAINSTAY_LIB_SENTINEL_SERVER_H_
 
-#include <boost/asio/io_context.hpp>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -28,6 +27,10 @@
 #include "lib/base/time.h"
 #include "lib/sentinel/text/answers.h"
 #include "lib/sentinel/text/view.h"
+
+namespace boost::asio {
+class io_context;
+}
 
 namespace mainstay::sentinel {
 

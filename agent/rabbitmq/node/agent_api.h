@@ -4,6 +4,7 @@
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_AGENT_API_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_AGENT_API_H_
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <utility>

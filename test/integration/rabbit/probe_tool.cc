@@ -8,6 +8,7 @@
 //   hurry           the next one connects without waiting
 //   fresh           the next one tries a second connection, too
 //   fact NAME VALUE process, running, draining 0|1; boot WORD; silent SECONDS: fakes a poll result
+#include <boost/asio/io_context.hpp>
 #include <csignal>
 #include <cstdio>
 #include <ctime>

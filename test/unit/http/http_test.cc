@@ -1,6 +1,8 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
+#include <boost/asio/io_context.hpp>
+
 #include "lib/base/random.h"
 #include "lib/http/gzip.h"
 #include "test/unit/http/rig.h"

@@ -1,6 +1,7 @@
 // TLS and plaintext on one port, certificates that change, and who a client is.
 #include <openssl/ssl.h>
 
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/ssl.hpp>
