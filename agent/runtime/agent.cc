@@ -72,10 +72,9 @@ int Agent::Run() {
   outputs_ = std::make_unique<Outputs>(config_, nonce_, log_parser_);
   volume_worker_ = std::make_unique<ThreadWorker>("volume", 4);
   if (const absl::Status built = Build(); !built.ok()) {
-    const bool cancelled = absl::IsCancelled(built);
-    if (!cancelled) Log(LogLevel::kError, "agent", "cannot start", {{"error", built}});
+    if (!stopping_) Log(LogLevel::kError, "agent", "cannot start", {{"error", built}});
     servers_.reset();  // they call into the derived agent
-    return cancelled ? kExitStopped : kExitCannotStart;
+    return stopping_ ? kExitStopped : kExitCannotStart;
   }
   Serve();
   return Finish();

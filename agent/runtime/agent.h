@@ -50,7 +50,7 @@ class Agent {
  protected:
   // ---- what each agent supplies ----
 
-  // Creates the parts, and calls OpenServers. kCancelled: the agent was told to stop meanwhile.
+  // Creates the parts, and calls OpenServers.
   virtual absl::Status Build() = 0;
   virtual AgentJournal& journal() = 0;
   virtual std::string Subject() const = 0;  // for the first line of the log: "lock ...", "broker ..."
@@ -72,7 +72,7 @@ class Agent {
   // Opens the HTTP and gRPC ports, and appends them to `parts_`. They close before `api` is destroyed.
   absl::Status OpenServers(rpc::AgentInterface* api, const metrics::AgentInstruments* instruments,
                            metrics::Scraper* scraper, ApiExtras extras);
-  // For Build: runs the loop for a while. False: the agent was told to stop.
+  // For Build: runs the loop for a while. False: the agent was told to stop, so Build must return an error.
   bool WaitInBuild(Duration duration);
   // Reads the configuration again and puts it in force. Returns why not; then nothing has changed.
   std::string Reload();

@@ -8,7 +8,7 @@
 //
 // Lines are counted in audit::Log::database_lines.
 //
-// Thread rules: Configure from any thread; Start and Stop once, on the loop.
+// Thread rules: as Part.
 #ifndef MAINSTAY_AGENT_RUNTIME_LOG_RELAY_H_
 #define MAINSTAY_AGENT_RUNTIME_LOG_RELAY_H_
 
