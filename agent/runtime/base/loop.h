@@ -4,7 +4,7 @@
 //   loop.Post([this] { ... });                              // any thread
 //   TimerId t = loop.At(loop.Now() + 500ms, [this] {...});  // loop thread; once
 //
-// The programs run AsioLoop (asio_loop.h). Tests bring a loop with simulated time (test/unit/driver/sim_loop.h).
+// The programs run AsioLoop (asio_loop.h). Tests bring a loop with simulated time (test/unit/runtime/sim_loop.h).
 //
 // Thread rules: Post and Now from any thread; everything else on the loop. Callbacks must not block.
 #ifndef MAINSTAY_AGENT_RUNTIME_BASE_LOOP_H_

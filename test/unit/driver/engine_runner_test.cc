@@ -6,7 +6,7 @@
 
 #include "gtest/gtest.h"
 #include "lib/engine/fake/fake_engine.h"
-#include "test/unit/driver/sim_loop.h"
+#include "test/unit/runtime/sim_loop.h"
 
 namespace mainstay::agent {
 namespace {

@@ -19,7 +19,7 @@
 #include "lib/engine/fake/fake_engine.h"
 #include "lib/lease/fault_store.h"
 #include "lib/lease/memory_store.h"
-#include "test/unit/driver/sim_loop.h"
+#include "test/unit/runtime/sim_loop.h"
 
 namespace mainstay::agent {
 

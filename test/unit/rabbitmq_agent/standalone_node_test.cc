@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "test/unit/driver/sim_loop.h"
+#include "test/unit/runtime/sim_loop.h"
 
 namespace mainstay::agent {
 namespace {

@@ -2,8 +2,8 @@
 // runs on the loop: the same run every time, and no waiting.
 //
 // Thread rules: one thread.
-#ifndef MAINSTAY_TEST_UNIT_DRIVER_SIM_LOOP_H_
-#define MAINSTAY_TEST_UNIT_DRIVER_SIM_LOOP_H_
+#ifndef MAINSTAY_TEST_UNIT_RUNTIME_SIM_LOOP_H_
+#define MAINSTAY_TEST_UNIT_RUNTIME_SIM_LOOP_H_
 
 #include <deque>
 #include <functional>
@@ -113,4 +113,4 @@ class SimWorker : public Worker {
 
 }  // namespace mainstay::agent
 
-#endif  // MAINSTAY_TEST_UNIT_DRIVER_SIM_LOOP_H_
+#endif  // MAINSTAY_TEST_UNIT_RUNTIME_SIM_LOOP_H_
