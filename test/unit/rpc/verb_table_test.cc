@@ -72,6 +72,9 @@ TEST(VerbTable, HasTheCoordinatorsMethodsAndFields) {
               row.Has(VerbRow::kLostWrites) || row.Has(VerbRow::kLostQueues));
     EXPECT_EQ(HasField(request, "at"), row.Has(VerbRow::kSchedule));
     EXPECT_EQ(HasField(request, "in_place"), row.Has(VerbRow::kRolling));
+    if (row.step != nullptr) {  // such a step names only the member that receives it
+      EXPECT_TRUE(row.GoesToMember() || row.target == VerbRow::kNoTarget);
+    }
     AdminVerb parsed{};
     EXPECT_TRUE(coordinator::ParseMethod(coordinator::MethodOf(row.verb), &parsed));
     EXPECT_EQ(parsed, row.verb);
