@@ -164,8 +164,10 @@ int Main(const std::vector<std::string>& arguments, const Program& program) {
   if (!arguments.empty() && arguments[0] == "__complete")
     return CompleteWords({arguments.begin() + 1, arguments.end()}, BuildGrammar(&parsed), program);
   // The grammar is freed before the verb runs: an agent would keep its memory for ever.
-  const std::optional<int> code = ParseArguments(BuildGrammar(&parsed), arguments, program, &parsed.verb);
-  return code ? *code : Dispatch(std::move(parsed), program);
+  const ParseResult result =
+      ParseArguments(BuildGrammar(&parsed), arguments, program.out, program.err, &parsed.verb);
+  if (result != ParseResult::kParsed) return result == ParseResult::kPrintedHelp ? kExitOk : kExitUsage;
+  return Dispatch(std::move(parsed), program);
 }
 
 }  // namespace mainstay::ctl

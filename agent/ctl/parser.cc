@@ -62,8 +62,8 @@ void Declare(const Grammar& grammar, CLI::App* app) {
 
 }  // namespace
 
-std::optional<int> ParseArguments(const Grammar& root, const std::vector<std::string>& arguments,
-                                  const Program& program, std::string* verb) {
+ParseResult ParseArguments(const Grammar& root, const std::vector<std::string>& arguments, std::ostream* out,
+                           std::ostream* err, std::string* verb) {
   CLI::App parser(root.help, root.name);
   parser.footer(
       "Exit codes: 0 done, 1 failed, 2 usage, 3 refused, 4 unreachable, 5 unknown (no answer in time). "
@@ -74,7 +74,7 @@ std::optional<int> ParseArguments(const Grammar& root, const std::vector<std::st
     std::reverse(words.begin(), words.end());  // CLI11 expects reverse order
     parser.parse(std::move(words));
   } catch (const CLI::ParseError& e) {
-    return parser.exit(e, *program.out, *program.err) == 0 ? kExitOk : kExitUsage;
+    return parser.exit(e, *out, *err) == 0 ? ParseResult::kPrintedHelp : ParseResult::kPrintedError;
   }
   const Grammar* chosen = &root;
   for (const CLI::App* app = &parser; !app->get_subcommands().empty();) {
@@ -83,7 +83,7 @@ std::optional<int> ParseArguments(const Grammar& root, const std::vector<std::st
     absl::StrAppend(verb, verb->empty() ? "" : " ", chosen->name);
   }
   if (chosen->on_chosen) chosen->on_chosen();
-  return std::nullopt;
+  return ParseResult::kParsed;
 }
 
 }  // namespace mainstay::ctl

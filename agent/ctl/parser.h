@@ -3,19 +3,20 @@
 #ifndef MAINSTAY_AGENT_CTL_PARSER_H_
 #define MAINSTAY_AGENT_CTL_PARSER_H_
 
-#include <optional>
+#include <cstdint>
+#include <iosfwd>
 #include <string>
 #include <vector>
 
-#include "agent/ctl/ctl.h"
 #include "agent/ctl/grammar.h"
 
 namespace mainstay::ctl {
 
-// Sets the grammar's variables, and `verb` to the chosen one: "backup list". Returns an exit code instead if
-// it printed the help or an error.
-std::optional<int> ParseArguments(const Grammar& root, const std::vector<std::string>& arguments,
-                                  const Program& program, std::string* verb);
+enum class ParseResult : uint8_t { kParsed, kPrintedHelp, kPrintedError };
+
+// Sets the grammar's variables, and `verb` to the chosen one: "backup list".
+ParseResult ParseArguments(const Grammar& root, const std::vector<std::string>& arguments, std::ostream* out,
+                           std::ostream* err, std::string* verb);
 
 }  // namespace mainstay::ctl
 

@@ -19,9 +19,9 @@ using ::testing::IsEmpty;
 CommandLine Read(const std::vector<std::string>& words) {
   CommandLine parsed;
   std::ostringstream output;
-  const auto code =
-      ParseArguments(BuildGrammar(&parsed), words, {.out = &output, .err = &output}, &parsed.verb);
-  EXPECT_FALSE(code.has_value()) << output.str();
+  EXPECT_EQ(ParseArguments(BuildGrammar(&parsed), words, &output, &output, &parsed.verb),
+            ParseResult::kParsed)
+      << output.str();
   return parsed;
 }
 
