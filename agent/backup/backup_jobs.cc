@@ -205,13 +205,13 @@ void BackupJobs::Shared::PollOrdered(Job* job) {
 void BackupJobs::Shared::PollBackup(Job* job) {
   if (job->ordered_in != 0) return PollOrdered(job);
   const BackupRun run = parts.schedule->run();
-  if (run.ended != job->before) return Finish(job, run.ok, run.said);
+  if (run.ended != job->before) return Finish(job, run.ok, run.message);
   if (job->cancel) {
     if (!job->joined) parts.schedule->Cancel();  // a backup that it only joined continues
     return Finish(job, false, "it was cancelled");
   }
   if (run.running) {
-    job->view.message = run.doing.empty() ? "a base backup is being made" : run.doing;
+    job->view.message = run.progress.empty() ? "a base backup is being made" : run.progress;
     return;
   }
   const backup::ArchiveStatus archive = parts.archive();

@@ -41,38 +41,46 @@ BackupParts::BackupParts(const Config* config, std::shared_ptr<rpc::TlsFiles> tl
                          AgentApi* api)
     : config_(config),
       archive_(*config, SnapshotsOf(api)),
-      schedule_(*config, std::move(tls), SnapshotsOf(api),
-                {[this] { return archive_.status(); }, [this] { archive_.CheckSoon(); }}),
-      dumps_(*config, SnapshotsOf(api)),
-      jobs_(*config, {SnapshotsOf(api), [this] { return archive_.status(); }, &schedule_}) {
+      schedule_(std::make_shared<BackupSchedule>(
+          *config, std::move(tls), SnapshotsOf(api),
+          BackupSchedule::Archive{[this] { return archive_.status(); }, [this] { archive_.CheckSoon(); }})),
+      dumps_(std::make_shared<DumpSchedule>(*config, SnapshotsOf(api))),
+      jobs_(*config, {SnapshotsOf(api), [this] { return archive_.status(); }, schedule_.get()}) {
   driver->SetBackups(this);
   api->SetBackups(this);
+}
+
+// Their threads call the archive and each other, so they end first.
+BackupParts::~BackupParts() {
+  constexpr Duration kTimeout = std::chrono::seconds(1);
+  jobs_.Stop(kTimeout);
+  dumps_->Stop(kTimeout);
+  schedule_->Stop(kTimeout);
 }
 
 void BackupParts::Start() {
   if (config_->backup.url.empty()) return;
   if (!std::exchange(started_, true)) {
     archive_.Start();
-    schedule_.Start();
+    ScheduledJob::Start(schedule_, "backups");
     jobs_.Start();
   }
-  if (config_->backup.dump_interval != Duration::zero() && !std::exchange(dumps_started_, true)) {
-    dumps_.Start();
-  }
+  if (config_->backup.dump_interval != Duration::zero() && !std::exchange(dumps_started_, true))
+    ScheduledJob::Start(dumps_, "dumps");
 }
 
 void BackupParts::Reconfigure() {
   archive_.Configure(*config_);
-  schedule_.Configure(*config_);
-  dumps_.Configure(*config_);
+  schedule_->Configure(*config_);
+  dumps_->Configure(*config_);
   jobs_.Configure(*config_);
   Start();
 }
 
 std::vector<ArchiveEvent> BackupParts::Observe(int64_t unix_ms, BackupReport* report) {
   BackupReport now;
-  if (started_) now.archive = MakeArchiveView(*config_, archive_.status(), schedule_.status());
-  now.dumps = dumps_.view();
+  if (started_) now.archive = MakeArchiveView(*config_, archive_.status(), schedule_->status());
+  now.dumps = dumps_->view();
   now.jobs = jobs_.Jobs();
   if (now.archive != nullptr) {
     now.warnings = ArchiveWarnings(*now.archive, unix_ms);
@@ -88,8 +96,8 @@ std::vector<ArchiveEvent> BackupParts::Observe(int64_t unix_ms, BackupReport* re
 
 bool BackupParts::Stop(Duration timeout) {
   bool all = jobs_.Stop(timeout);
-  all = dumps_.Stop(timeout) && all;
-  all = schedule_.Stop(timeout) && all;
+  all = dumps_->Stop(timeout) && all;
+  all = schedule_->Stop(timeout) && all;
   if (last_upload_ && started_) archive_.StoreRest(kLastUploadTimeout);
   return archive_.Stop(timeout) && all;
 }

@@ -32,6 +32,9 @@ class BackupParts : public Part, public BackupControl {
  public:
   // `config` is the one in force, and outlives this.
   BackupParts(const Config* config, std::shared_ptr<rpc::TlsFiles> tls, Driver* driver, AgentApi* api);
+  ~BackupParts() override;
+  BackupParts(const BackupParts&) = delete;
+  BackupParts& operator=(const BackupParts&) = delete;
 
   void Start() override;  // what the configuration needs and does not run yet
   void Reconfigure();     // after a reload
@@ -50,8 +53,8 @@ class BackupParts : public Part, public BackupControl {
  private:
   const Config* const config_;
   WalArchive archive_;
-  BackupSchedule schedule_;
-  DumpSchedule dumps_;
+  const std::shared_ptr<BackupSchedule> schedule_;
+  const std::shared_ptr<DumpSchedule> dumps_;
   BackupJobs jobs_;
   ArchiveWatch archive_watch_;
   DumpWatch dump_watch_;

@@ -3,24 +3,32 @@
 // backup.keep no longer needs (backup_expiry.h), and looks at the storage every few minutes
 // (lib/backup/postgres/summary.h). All this stops when the agent exits or the member is no longer primary.
 //
-//   BackupSchedule schedule(config, tls, [api] { return api->Snapshot(); }, archiver);
-//   schedule.Start();
-//   schedule.Stop(seconds(1));
+// Configure also looks at the storage at once. A running backup ends if its storage or keys change, and starts
+// over if its rate does.
 //
-// Thread rules: Start and Stop on the owner's thread, everything else from any thread.
+// Thread rules: as ScheduledJob; the public methods here from any thread.
 #ifndef MAINSTAY_AGENT_BACKUP_BACKUP_SCHEDULE_H_
 #define MAINSTAY_AGENT_BACKUP_BACKUP_SCHEDULE_H_
 
+#include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
+#include <vector>
 
-#include "agent/config/config.h"
+#include "agent/backup/backup_expiry.h"
+#include "agent/backup/backup_source.h"
+#include "agent/backup/scheduled_job.h"
+#include "agent/backup/standby_backup.h"
 #include "lib/backup/postgres/drill_log.h"
 #include "lib/backup/postgres/summary.h"
 #include "lib/backup/postgres/wal_archiver.h"
-#include "lib/rpc/api/agent_interface.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {
@@ -42,33 +50,22 @@ struct BackupStatus {
 struct BackupRun {
   uint64_t ended = 0;  // number of finished backups
   bool running = false;
-  std::string doing;  // progress text
-  bool ok = false;    // of the last one that ended
-  std::string said;   // its result, or why it failed
+  std::string progress;
+  bool ok = false;      // of the last one that ended
+  std::string message;  // its result, or why it failed
 };
 
-class BackupSchedule {
+class BackupSchedule : public ScheduledJob {
  public:
-  // All are called on the schedule's thread and must not block.
-  using StatusSource = std::function<std::shared_ptr<const rpc::StatusView>()>;
+  // Called on the schedule's thread; they must not block.
   struct Archive {
     std::function<backup::ArchiveStatus()> status;
     std::function<void()> check_soon;  // WalArchiver::CheckSoon
   };
-  BackupSchedule(const Config& config, std::shared_ptr<rpc::TlsFiles> tls, StatusSource look,
+  BackupSchedule(const Config& initial, std::shared_ptr<rpc::TlsFiles> tls, StatusSource status_source,
                  Archive archive);
-  ~BackupSchedule();
-  BackupSchedule(const BackupSchedule&) = delete;
-  BackupSchedule& operator=(const BackupSchedule&) = delete;
 
-  void Start();
-  // False: the thread did not end in time and was left behind.
-  bool Stop(Duration patience);
   BackupStatus status() const;
-
-  // Also looks at the storage at once. A running backup ends if its storage or keys change, and starts over if
-  // its rate does.
-  void Configure(const Config& config);
   // Starts a backup now, unless one is running. run() shows its progress.
   void Request();
   // Drops a pending request and kills a running backup.
@@ -76,8 +73,43 @@ class BackupSchedule {
   BackupRun run() const;
 
  private:
-  struct Shared;  // outlives a thread that was left behind
-  std::shared_ptr<Shared> shared_;
+  void RunOnce() override;
+  void Reconfigured(const Config& before, bool other_storage) override;
+  void Shutdown() override;
+  void Forget(const std::string& why);  // all that is known of the storage
+  void PollCopy();
+  bool IsDue() const;
+  void Begin(const std::string& archive_id);
+  absl::Status StartCopy(const std::string& archive_id);
+  void End(const WorkerResult& end);
+  void Kill(const std::string& why);
+  void Ended(bool ok, const std::string& message);
+  void Look(const backup::ArchiveStatus& now);
+  absl::Status ReadStorage(const backup::ArchiveStatus& now, BackupStatus* next);
+  void SourceEnded(const WorkerResult& end, BackupStatus* next);
+  void PublishStatus(const BackupStatus& next);
+
+  const Archive archive_;
+  bool primary_ = false;
+  std::string known_archive_;  // id of the archive being written
+  std::optional<backup::ArchiveSurvey> survey_;
+  std::vector<engine::postgres::Tablespace> tablespaces_;
+  MonoTime looked_at_, next_look_;
+  MonoTime last_backup_at_, heal_at_, due_since_ = MonoTime::Never();
+  bool healing_ = false;                         // the running backup was needed before its time
+  bool made_one_ = false;                        // since this member became primary
+  int failures_ = 0;                             // in a row; two force a full backup
+  BackupSource source_;                          // of the running or last backup
+  std::map<std::string, MonoTime> bad_sources_;  // members that could not be read, and when
+  StandbyBackup standby_;
+  BackupExpiry expiry_;
+  Backoff heal_backoff_{std::chrono::minutes(1), std::chrono::hours(6)};  // a storage may keep losing them
+  Backoff look_backoff_{std::chrono::seconds(2), std::chrono::seconds(30)};
+  std::atomic<bool> requested_ = false, cancelled_ = false;
+
+  mutable std::mutex mutex_;  // guards what follows; the thread reads `status_` without it
+  BackupStatus status_;
+  BackupRun run_;
 };
 
 }  // namespace mainstay::agent

@@ -2,42 +2,43 @@
 // member, starts a worker, which also deletes the oldest dumps. The primary's agent checks that
 // dumps are being made.
 //
-//   DumpSchedule dumps(config, [api] { return api->Snapshot(); });
-//   dumps.Start();
-//   dumps.Stop(seconds(1));
+// A running dump starts over if its storage or keys change.
 //
-// Thread rules: the owner's thread; view from any.
+// Thread rules: as ScheduledJob; view from any thread.
 #ifndef MAINSTAY_AGENT_BACKUP_DUMP_SCHEDULE_H_
 #define MAINSTAY_AGENT_BACKUP_DUMP_SCHEDULE_H_
 
-#include <functional>
 #include <memory>
+#include <mutex>
+#include <string>
 
-#include "agent/config/config.h"
-#include "lib/rpc/api/agent_interface.h"
+#include "agent/backup/scheduled_job.h"
 
 namespace mainstay::agent {
 
-class DumpSchedule {
+class DumpSchedule : public ScheduledJob {
  public:
-  // Called from any thread; must not block.
-  using StatusSource = std::function<std::shared_ptr<const rpc::StatusView>()>;
-  DumpSchedule(const Config& config, StatusSource look);
-  ~DumpSchedule();
-  DumpSchedule(const DumpSchedule&) = delete;
-  DumpSchedule& operator=(const DumpSchedule&) = delete;
+  DumpSchedule(const Config& initial, StatusSource status_source);
 
-  void Start();
-  // False: the thread did not end in time and was left behind.
-  bool Stop(Duration patience);
-  // A running dump starts over if its storage or keys change.
-  void Configure(const Config& config);
   // Null: this member is not the primary and makes no dumps.
   std::shared_ptr<const rpc::DumpView> view() const;
 
  private:
-  struct Shared;  // outlives a thread that was left behind
-  std::shared_ptr<Shared> shared_;
+  void RunOnce() override;
+  void Reconfigured(const Config& before, bool other_storage) override;
+  void End(const WorkerResult& end);
+  absl::Status PollStorage();
+  void PublishStatus(std::shared_ptr<const rpc::DumpView> next);
+
+  rpc::DumpView known_;
+  MonoTime next_check_;
+  bool listed_ = false;  // the dumps in the storage
+  std::string newest_;   // the id of the newest dump that was seen
+  std::string lost_;     // what that dump or a later one lacks; "": nothing
+  std::string look_problem_;
+
+  mutable std::mutex mutex_;  // guards `view_`
+  std::shared_ptr<const rpc::DumpView> view_;
 };
 
 }  // namespace mainstay::agent
