@@ -40,6 +40,12 @@ void AddLookWarnings(const rpc::ArchiveView& a, std::vector<std::string>* out) {
                    "storage's credentials allow listing and reading; the agent keeps retrying."));
 }
 
+void AddTablespaceWarnings(const rpc::ArchiveView& a, std::vector<std::string>* out) {
+  if (a.tablespace_error.empty()) return;
+  out->push_back(absl::StrCat("The tablespaces could not be listed: ", a.tablespace_error,
+                              ". After CREATE TABLESPACE, run `mainstay backup --full` yourself."));
+}
+
 }  // namespace
 
 std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix_ms) {
@@ -63,6 +69,7 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
                      "raise postgresql.slot_wal_cap."));
   }
   AddLookWarnings(a, &out);
+  AddTablespaceWarnings(a, &out);
   if (!a.backup_problem.empty())
     out.push_back(absl::StrCat("The last base backup failed: ", a.backup_problem, ". The agent will retry."));
   if (!a.bad_source.empty() && a.backup_problem.empty()) {

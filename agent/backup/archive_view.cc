@@ -41,6 +41,7 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   out->backing_up = backups.running;
   out->backup_problem = backups.problem;
   out->not_expired = backups.not_expired;
+  out->tablespace_error = backups.tablespace_error;
   out->bad_source = backups.bad_source;
   out->other_cluster = backups.other_cluster;
   out->looked_ms = backups.looked_ms;

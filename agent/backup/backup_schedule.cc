@@ -55,7 +55,7 @@ absl::Status BackupSchedule::ReadStorage(const backup::ArchiveStatus& now, Backu
   const absl::Status looked =
       survey_->Look(now, backup::KeyFingerprints(recipients), UnixMillis() - keep.count());
   next->archive = survey_->summary();
-  AddNewTablespaces(tablespaces_, &next->archive);
+  AddNewTablespaces(tablespaces_.present(), &next->archive);
   MAINSTAY_RETURN_IF_ERROR(looked);
   if (next->archive.info.system_id.empty()) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(storage, config().cluster, next->archive.info.system_id,
@@ -225,6 +225,15 @@ void BackupSchedule::PollCopy() {
   }
 }
 
+// A look at the storage compares them with the newest backup, so it needs the current ones.
+void BackupSchedule::PollTablespaces() {
+  const MonoTime now = BootClock().Now();
+  if (tablespaces_.Poll(config().postgresql.data_dir, now, now >= next_look_))
+    next_look_ = heal_at_ = MonoTime();
+  const std::lock_guard<std::mutex> lock(mutex_);
+  status_.tablespace_error = tablespaces_.error();
+}
+
 bool BackupSchedule::IsDue() const {
   const MonoTime now = BootClock().Now();
   if (config().backup.interval == Duration::zero() || status_.archive.info.id != known_archive_ ||
@@ -258,8 +267,7 @@ void BackupSchedule::RunOnce() {
     RetryNow();
     heal_backoff_.Reset();
   }
-  const auto linked = engine::postgres::LinkedTablespaces(config().postgresql.data_dir);  // else as before
-  if (linked.ok() && std::exchange(tablespaces_, *linked) != *linked) next_look_ = heal_at_ = MonoTime();
+  PollTablespaces();
   if (BootClock().Now() >= next_look_) Look(now);
   if (status_.running) return;
   if (requested_) return Begin(now.archive);

@@ -25,10 +25,10 @@
 #include "agent/backup/backup_source.h"
 #include "agent/backup/scheduled_job.h"
 #include "agent/backup/standby_backup.h"
+#include "agent/backup/tablespace_watch.h"
 #include "lib/backup/postgres/drill_log.h"
 #include "lib/backup/postgres/summary.h"
 #include "lib/backup/postgres/wal_archiver.h"
-#include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::agent {
@@ -37,6 +37,7 @@ struct BackupStatus {
   bool running = false;
   std::string problem;             // error of the last backup; "": it succeeded
   std::string not_expired;         // why old ones could not be deleted
+  std::string tablespace_error;    // TablespaceWatch::error
   std::string bad_source;          // a member that could not be read, and why; another one was
   std::string other_cluster;       // another cluster that writes to the same place
   backup::ArchiveSummary archive;  // without an id: not read yet
@@ -78,6 +79,7 @@ class BackupSchedule : public ScheduledJob {
   void Shutdown() override;
   void Forget(const std::string& why);  // all that is known of the storage
   void PollCopy();
+  void PollTablespaces();
   bool IsDue() const;
   void Begin(const std::string& archive_id);
   absl::Status StartCopy(const std::string& archive_id);
@@ -93,7 +95,7 @@ class BackupSchedule : public ScheduledJob {
   bool primary_ = false;
   std::string known_archive_;  // id of the archive being written
   std::optional<backup::ArchiveSurvey> survey_;
-  std::vector<engine::postgres::Tablespace> tablespaces_;
+  TablespaceWatch tablespaces_;
   MonoTime looked_at_, next_look_;
   MonoTime last_backup_at_, heal_at_, due_since_ = MonoTime::Never();
   bool healing_ = false;                         // the running backup was needed before its time

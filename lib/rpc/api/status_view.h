@@ -156,10 +156,11 @@ struct ArchiveView {
   uint64_t backup_bytes = 0, backup_stored_bytes = 0;
   Duration backup_interval{};  // 0: none by schedule
   bool backing_up = false;
-  std::string backup_problem;  // of the last scheduled backup; "": it succeeded
-  std::string not_expired;     // why old backups could not be deleted
-  std::string bad_source;      // a member that could not be backed up, and why
-  std::string other_cluster;   // another cluster that writes to the same location
+  std::string backup_problem;    // of the last scheduled backup; "": it succeeded
+  std::string not_expired;       // why old backups could not be deleted
+  std::string tablespace_error;  // why the tablespaces could not be listed
+  std::string bad_source;        // a member that could not be backed up, and why
+  std::string other_cluster;     // another cluster that writes to the same location
 
   // What the agent saw when it last looked at the storage.
   int64_t looked_ms = 0;              // when a look last succeeded

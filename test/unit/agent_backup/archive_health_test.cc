@@ -91,6 +91,12 @@ TEST(ArchiveHealth, WhatALookFoundOrCouldNotFind) {
   EXPECT_THAT(watch.Observe(&a, kNowMs), IsEmpty());
 }
 
+TEST(ArchiveHealth, WarnsIfTablespacesCannotBeListed) {
+  rpc::ArchiveView a = Healthy();
+  a.tablespace_error = "Permission denied";
+  EXPECT_THAT(ArchiveWarnings(a, kNowMs), ElementsAre(HasSubstr("could not be listed: Permission denied")));
+}
+
 TEST(ArchiveHealth, WhatDrillsFound) {
   rpc::ArchiveView a = Healthy();
   a.drill.proven_ms = kNowMs - 30 * kHourMs;

@@ -1,0 +1,34 @@
+// Follows the primary's tablespaces, because a new one needs a base backup.
+//
+// Thread rules: BackupSchedule's thread.
+#ifndef MAINSTAY_AGENT_BACKUP_TABLESPACE_WATCH_H_
+#define MAINSTAY_AGENT_BACKUP_TABLESPACE_WATCH_H_
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "lib/base/time.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
+
+namespace mainstay::agent {
+
+class TablespaceWatch {
+ public:
+  static constexpr Duration kInterval = std::chrono::seconds(10);
+
+  // Reads pg_tblspc every kInterval, or `at_once`. True: the tablespaces have changed.
+  bool Poll(const std::string& data_dir, MonoTime now, bool at_once);
+
+  const std::vector<engine::postgres::Tablespace>& present() const { return present_; }  // as last read
+  const std::string& error() const { return error_; }  // of the last read; "": it succeeded
+
+ private:
+  std::vector<engine::postgres::Tablespace> present_;
+  std::string error_;
+  MonoTime due_at_;
+};
+
+}  // namespace mainstay::agent
+
+#endif  // MAINSTAY_AGENT_BACKUP_TABLESPACE_WATCH_H_
