@@ -1,6 +1,7 @@
 #include "agent/backup/archive_health.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/wall_clock.h"
@@ -22,16 +23,30 @@ std::string Gap(const rpc::ArchiveView& a) {
                                        : absl::StrCat("until ", FormatUtcSeconds(a.gap_to_ms + 999)));
 }
 
-std::string Loss(const rpc::ArchiveView& a, const std::string& finding) {
-  return absl::StrCat(
-      "Part of the archive in ", a.where, " cannot be restored: ", finding,
-      a.backup_interval == Duration::zero() ? ". `mainstay backup --full` makes a new backup"
-                                            : ". The agent makes a full backup",
-      ". If objects are missing, check the storage's lifecycle rules and who may delete there.");
+const char* FullBackupRemedy(const rpc::ArchiveView& a) {
+  return a.backup_interval == Duration::zero() ? "`mainstay backup --full` makes a new backup"
+                                               : "The agent makes a full backup";
+}
+
+// A warning for each part of the archive that cannot be restored.
+std::vector<std::string> Unrestorable(const rpc::ArchiveView& a) {
+  std::vector<std::string> out;
+  for (const std::string& finding : a.findings) {
+    out.push_back(absl::StrCat(
+        "Part of the archive in ", a.where, " cannot be restored: ", finding, ". ", FullBackupRemedy(a),
+        ". If objects are missing, check the storage's lifecycle rules and who may delete there."));
+  }
+  for (const std::string& folder : a.new_tablespaces) {
+    out.push_back(absl::StrCat("The tablespace in ", folder,
+                               " is in no base backup yet, so the time since CREATE TABLESPACE can be "
+                               "restored only on another machine. ",
+                               FullBackupRemedy(a), "."));
+  }
+  return out;
 }
 
 void AddLookWarnings(const rpc::ArchiveView& a, std::vector<std::string>* out) {
-  for (const std::string& finding : a.findings) out->push_back(Loss(a, finding));
+  for (std::string& warning : Unrestorable(a)) out->push_back(std::move(warning));
   if (a.look_problem.empty() || !a.problem.empty()) return;  // one warning for a storage that is away
   out->push_back(
       absl::StrCat("The backups in ", a.where, " could not be checked",
@@ -146,11 +161,12 @@ std::vector<ArchiveEvent> ArchiveWatch::Observe(const rpc::ArchiveView* now, int
   if (now->backup_problem != backup_problem_ && !now->backup_problem.empty())
     out.push_back({"backup.make", false, absl::StrCat("A base backup failed: ", now->backup_problem)});
   backup_problem_ = now->backup_problem;
-  for (const std::string& finding : now->findings) {
-    if (std::find(findings_.begin(), findings_.end(), finding) == findings_.end())
-      out.push_back({"archive.store", false, Loss(*now, finding)});
+  std::vector<std::string> unrestorable = Unrestorable(*now);
+  for (const std::string& warning : unrestorable) {
+    if (std::find(unrestorable_.begin(), unrestorable_.end(), warning) == unrestorable_.end())
+      out.push_back({"archive.store", false, warning});
   }
-  findings_ = now->findings;
+  unrestorable_ = std::move(unrestorable);
   if (now->backup > backup_) {  // after a loss, an earlier one is the newest
     backup_ = now->backup;
     out.push_back(

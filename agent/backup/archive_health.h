@@ -24,7 +24,7 @@ class ArchiveWatch {
 
  private:
   std::string archive_, backup_, backup_problem_;
-  std::vector<std::string> findings_;
+  std::vector<std::string> unrestorable_;  // the warnings that were reported
   rpc::DrillView drill_;
   bool reported_failing_ = false;
 };

@@ -54,6 +54,7 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   out->created_ms = known.info.created_ms;
   out->drill = MakeDrillView(backups.drills);
   out->findings = known.findings;
+  out->new_tablespaces = backups.new_tablespaces;
   if (!known.gap.empty()) {
     out->gap = known.gap;
     out->gap_from_ms = known.gap_from_ms;

@@ -21,19 +21,6 @@ constexpr Duration kLookIntervalWhileExpiring = std::chrono::seconds(10);  // th
 constexpr Duration kStandbyTimeout = std::chrono::minutes(2);              // then back up the primary instead
 constexpr Duration kAvoid = std::chrono::hours(24);  // how long to avoid a member that failed
 
-// Replaying CREATE TABLESPACE would write into the live folder, so the members refuse such a restore.
-void AddNewTablespaces(const std::vector<engine::postgres::Tablespace>& present,
-                       backup::ArchiveSummary* out) {
-  for (const engine::postgres::Tablespace& tablespace : present) {
-    const auto has_it = [&](const backup::BackupStream& s) { return s.name == absl::StrCat(tablespace.oid); };
-    if (out->newest.id.empty() || std::any_of(out->newest.streams.begin(), out->newest.streams.end(), has_it))
-      continue;
-    out->findings.push_back(absl::StrCat("on the members, the time since CREATE TABLESPACE in ",
-                                         tablespace.folder, ", which no base backup has"));
-    out->needs_backup = true;
-  }
-}
-
 }  // namespace
 
 BackupSchedule::BackupSchedule(const Config& initial, std::shared_ptr<rpc::TlsFiles> tls,
@@ -55,7 +42,8 @@ absl::Status BackupSchedule::ReadStorage(const backup::ArchiveStatus& now, Backu
   const absl::Status looked =
       survey_->Look(now, backup::KeyFingerprints(recipients), UnixMillis() - keep.count());
   next->archive = survey_->summary();
-  AddNewTablespaces(tablespaces_.present(), &next->archive);
+  next->new_tablespaces = tablespaces_.MissingIn(next->archive.newest);
+  if (!next->new_tablespaces.empty()) next->archive.needs_backup = true;
   MAINSTAY_RETURN_IF_ERROR(looked);
   if (next->archive.info.system_id.empty()) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(storage, config().cluster, next->archive.info.system_id,
@@ -101,7 +89,7 @@ void BackupSchedule::Look(const backup::ArchiveStatus& now) {
 
 absl::Status BackupSchedule::StartCopy(const std::string& archive_id) {
   // An increment might build on what is lost.
-  const bool full = failures_ > 1 || !status_.archive.findings.empty();
+  const bool full = failures_ > 1 || !status_.archive.findings.empty() || !status_.new_tablespaces.empty();
   const rpc::BackupJobRequest order{archive_id, full, StorageHash(config())};
   if (!source_.host.empty()) {
     const absl::Status asked = standby_.Start(source_.member, source_.agent_address, order);

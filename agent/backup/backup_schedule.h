@@ -35,12 +35,13 @@ namespace mainstay::agent {
 
 struct BackupStatus {
   bool running = false;
-  std::string problem;             // error of the last backup; "": it succeeded
-  std::string not_expired;         // why old ones could not be deleted
-  std::string tablespace_error;    // TablespaceWatch::error
-  std::string bad_source;          // a member that could not be read, and why; another one was
-  std::string other_cluster;       // another cluster that writes to the same place
-  backup::ArchiveSummary archive;  // without an id: not read yet
+  std::string problem;                       // error of the last backup; "": it succeeded
+  std::string not_expired;                   // why old ones could not be deleted
+  std::string tablespace_error;              // TablespaceWatch::error
+  std::string bad_source;                    // a member that could not be read, and why; another one was
+  std::string other_cluster;                 // another cluster that writes to the same place
+  backup::ArchiveSummary archive;            // without an id: not read yet
+  std::vector<std::string> new_tablespaces;  // TablespaceWatch::MissingIn the newest backup
   backup::DrillLog drills;
   int64_t looked_ms = 0;     // when a look at the storage last succeeded
   std::string look_problem;  // of the last one; "": it succeeded

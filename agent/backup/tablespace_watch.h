@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/backup/postgres/catalog.h"
 #include "lib/base/time.h"
 #include "lib/engine/postgres/datadir/tablespaces.h"
 
@@ -19,8 +20,10 @@ class TablespaceWatch {
 
   // Reads pg_tblspc every kInterval, or `at_once`. True: the tablespaces have changed.
   bool Poll(const std::string& data_dir, MonoTime now, bool at_once);
+  // The folders of those that `newest` lacks. Replaying CREATE TABLESPACE would write into the live folder, so
+  // the members refuse a restore across it.
+  std::vector<std::string> MissingIn(const backup::BackupInfo& newest) const;
 
-  const std::vector<engine::postgres::Tablespace>& present() const { return present_; }  // as last read
   const std::string& error() const { return error_; }  // of the last read; "": it succeeded
 
  private:

@@ -129,8 +129,8 @@ void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w
   if (a.backup_ms != 0) w.Sample(static_cast<double>(a.backup_stored_bytes));
   Gauge(w, "mainstay_backup_overdue", "1 if no base backup finished within twice backup.interval.",
         rpc::IsBackupOverdue(a, unix_ms) ? 1 : 0);
-  const bool well =
-      a.backup_problem.empty() && a.not_expired.empty() && a.look_problem.empty() && a.findings.empty();
+  const bool well = a.backup_problem.empty() && a.not_expired.empty() && a.look_problem.empty() &&
+                    a.findings.empty() && a.new_tablespaces.empty();
   Gauge(w, "mainstay_backup_failing",
         "1 if the last scheduled base backup, check of the storage or expiry failed, or objects are lost.",
         well ? 0 : 1);

@@ -163,9 +163,10 @@ struct ArchiveView {
   std::string other_cluster;     // another cluster that writes to the same location
 
   // What the agent saw when it last looked at the storage.
-  int64_t looked_ms = 0;              // when a look last succeeded
-  std::string look_problem;           // why the last look failed; "" : it succeeded
-  std::vector<std::string> findings;  // what is missing or cannot be restored, a sentence each
+  int64_t looked_ms = 0;                     // when a look last succeeded
+  std::string look_problem;                  // why the last look failed; "" : it succeeded
+  std::vector<std::string> findings;         // what is missing or cannot be restored, a sentence each
+  std::vector<std::string> new_tablespaces;  // the folders of those that the newest backup lacks
 
   // Why there is a gap between the previous archive and this one. "": no gap, or no previous archive is kept.
   std::string gap;

@@ -91,6 +91,19 @@ TEST(ArchiveHealth, WhatALookFoundOrCouldNotFind) {
   EXPECT_THAT(watch.Observe(&a, kNowMs), IsEmpty());
 }
 
+TEST(ArchiveHealth, ANewTablespaceIsNoLostObject) {
+  rpc::ArchiveView a = Healthy();
+  ArchiveWatch watch;
+  watch.Observe(&a, kNowMs);
+  a.new_tablespaces = {"/fast"};
+  const std::string warning =
+      "The tablespace in /fast is in no base backup yet, so the time since CREATE TABLESPACE can be restored "
+      "only on another machine. The agent makes a full backup.";
+  EXPECT_THAT(ArchiveWarnings(a, kNowMs), ElementsAre(warning));
+  EXPECT_THAT(watch.Observe(&a, kNowMs), ElementsAre(::testing::Field(&ArchiveEvent::text, warning)));
+  EXPECT_THAT(watch.Observe(&a, kNowMs), IsEmpty());
+}
+
 TEST(ArchiveHealth, WarnsIfTablespacesCannotBeListed) {
   rpc::ArchiveView a = Healthy();
   a.tablespace_error = "Permission denied";

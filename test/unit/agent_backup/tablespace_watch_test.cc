@@ -43,7 +43,11 @@ TEST_F(WatchedTablespaces, AFailureIsReportedAndKeepsTheLastList) {
   std::filesystem::create_symlink("pg_tblspc", links_);  // a loop, which root cannot read either
   EXPECT_FALSE(watch_.Poll(data_, start_, true));
   EXPECT_THAT(watch_.error(), ::testing::HasSubstr("pg_tblspc"));
-  EXPECT_EQ(watch_.present().size(), 1u);
+  backup::BackupInfo newest;
+  newest.id = "b1";
+  EXPECT_THAT(watch_.MissingIn(newest), ::testing::ElementsAre("/fast"));
+  newest.streams.emplace_back().name = "16384";
+  EXPECT_THAT(watch_.MissingIn(newest), ::testing::IsEmpty());
   std::filesystem::remove(links_);
   EXPECT_TRUE(watch_.Poll(data_, start_, true));
   EXPECT_EQ(watch_.error(), "");
