@@ -5,25 +5,6 @@
 // A peer's call that is dropped here gets no answer; the caller times out.
 namespace mainstay::agent {
 
-bool AgentApi::Enter(std::function<void()> task) {
-  if (waiting_->fetch_add(1) >= kMaxWaiting) {
-    waiting_->fetch_sub(1);
-    return false;
-  }
-  loop_->Post([waiting = waiting_, task = std::move(task)] {
-    waiting->fetch_sub(1);
-    task();
-  });
-  return true;
-}
-
-void AgentApi::Submit(rpc::AdminCommand command, std::function<void(rpc::AdminAnswer)> done) {
-  const auto task = [this, command = std::move(command), done] { driver_->Submit(command, done); };
-  if (!Enter(task))
-    done({election::AdminStatus::kRefused,
-          "the agent is too busy to take requests; check whether it is stopped or short of CPU"});
-}
-
 void AgentApi::ReadBackups(rpc::BackupQuery question, MonoTime deadline,
                            std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) {
   if (backups_ != nullptr) return backups_->Read(std::move(question), deadline, std::move(done));

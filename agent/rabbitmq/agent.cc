@@ -149,7 +149,7 @@ absl::Status RabbitAgent::Build() {
                                  PostPodEvent(config, reason, note);
                                }});
   api_ = std::make_unique<RabbitmqApi>(
-      &loop_, [this] { return loop_.turned_at(); },
+      &loop_,
       [this](const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
         Submit(command, std::move(done));
       },

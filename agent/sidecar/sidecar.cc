@@ -147,7 +147,7 @@ void Sidecar::BuildDriver(election::PersistentState persistent) {
   driver_ = std::make_unique<Driver>(BuildDriverOptions(config_, builder_, incarnation_.id()), parts,
                                      std::move(persistent));
   driver_->SetReload([this] { return Reload(); });
-  api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
+  api_ = std::make_unique<AgentApi>(&loop_, driver_.get());
 }
 
 absl::Status Sidecar::Build() {

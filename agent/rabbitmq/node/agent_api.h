@@ -4,32 +4,23 @@
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_AGENT_API_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_AGENT_API_H_
 
-#include <atomic>
 #include <functional>
-#include <memory>
+#include <string>
 #include <utility>
 
-#include "agent/runtime/base/loop.h"
-#include "agent/runtime/base/view_board.h"
-#include "lib/rpc/api/agent_interface.h"
+#include "agent/runtime/base/loop_api.h"
 
 namespace mainstay::agent {
 
-class RabbitmqApi : public rpc::AgentInterface {
+class RabbitmqApi : public LoopApi {
  public:
   using SubmitFn = std::function<void(const rpc::AdminCommand&, std::function<void(rpc::AdminAnswer)>)>;
   using Facts = std::function<absl::StatusOr<std::string>()>;
   // `submit` is called on the loop, `facts` by any thread.
-  RabbitmqApi(Loop* loop, std::function<MonoTime()> turned_at, SubmitFn submit, Facts facts)
-      : loop_(loop), turned_at_(std::move(turned_at)), submit_(std::move(submit)), facts_(std::move(facts)) {}
+  RabbitmqApi(AsioLoop* loop, SubmitFn submit, Facts facts)
+      : LoopApi(loop, &status_, /*max_waiting=*/64), submit_(std::move(submit)), facts_(std::move(facts)) {}
 
-  void Put(rpc::StatusView view) { board_.Put(std::move(view)); }
-
-  std::shared_ptr<const rpc::StatusView> Snapshot() const override { return board_.Get(); }
-  MonoTime LoopTurnedAt() const override { return turned_at_(); }
-  uint64_t Subscribe(std::function<void()> changed) override { return board_.Subscribe(std::move(changed)); }
-  void Unsubscribe(uint64_t subscription) override { board_.Unsubscribe(subscription); }
-  void Submit(rpc::AdminCommand command, std::function<void(rpc::AdminAnswer)> done) override;
+  void Put(rpc::StatusView view) { status_.Put(std::move(view)); }
 
   absl::StatusOr<std::string> BrokerFacts() override { return facts_(); }
 
@@ -43,15 +34,13 @@ class RabbitmqApi : public rpc::AgentInterface {
   }
 
  private:
-  // At most so many requests wait for the loop.
-  static constexpr int kMaxWaiting = 64;
+  void Execute(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) override {
+    submit_(command, std::move(done));
+  }
 
-  Loop* const loop_;
-  const std::function<MonoTime()> turned_at_;
   const SubmitFn submit_;
   const Facts facts_;
-  ViewBoard board_;
-  const std::shared_ptr<std::atomic<int>> waiting_ = std::make_shared<std::atomic<int>>(0);
+  ViewBoard status_;
 };
 
 }  // namespace mainstay::agent

@@ -100,7 +100,7 @@ class Agent {
     parts.instruments = &instruments_;
     driver_ = std::make_unique<Driver>(options, parts, election::PersistentState());
     fence_.Attach(driver_.get());
-    api_ = std::make_unique<AgentApi>(&loop_, driver_.get(), [this] { return loop_.turned_at(); });
+    api_ = std::make_unique<AgentApi>(&loop_, driver_.get());
     thread_ = std::thread([this] { loop_.Run(); });
     OnLoop([this] {
       driver_->OnShim({.connected = true, .running = false, .ending = false, .armed_until = MonoTime()},
