@@ -40,7 +40,7 @@ MonoTime Wake(const State& s, MonoTime now) {
   if (s.lead || s.phase == Phase::kProbation) {
     Earliest(now, s.next_renew, &wake);
     Earliest(now, GiveUpAt(s), &wake);
-    Earliest(now, s.probation_until, &wake);
+    if (s.probation) Earliest(now, s.probation->until, &wake);
     return wake;
   }
   Earliest(now, s.promised_until, &wake);

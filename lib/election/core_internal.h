@@ -66,11 +66,14 @@ void Insert(std::vector<Name>* names, const Name& name);
 bool Contains(const std::vector<Name>& names, const Name& name);
 
 // ---- effects (effects.cc) ----
-void SetPhase(Context& c, Phase phase);
+void SetPhase(Context& c, Phase phase);  // also begins and ends the phases' parts of the state
 void SendRead(Context& c);
 Record NextRecord(const Context& c);  // the view with renewal + 1 and the members as last reported
 void Write(Context& c, Record next, Purpose purpose);
+// Enters kAcquiring with the write of `next`. `in_place`: see Opening.
+void Acquire(Context& c, Record next, bool in_place);
 void StartEngine(Context& c, EngineRequest op);
+void StartEngine(Context& c, EngineOp op, Epoch epoch);
 void StartKill(Context& c);
 void Remember(Context& c, const Record& record);  // copies from `record` to the persistent state
 void Grant(Context& c, MonoTime sent_at);  // an acknowledged write of the holder extends its permission
@@ -137,6 +140,11 @@ constexpr uint32_t In(Phase p, P... rest) {
   return In(p) | In(rest...);
 }
 inline constexpr uint32_t kAnyPhase = (1u << kPhases) - 1;
+inline constexpr uint32_t kActing = In(Phase::kOpening, Phase::kPrimary, Phase::kHandover);
+// The phases of State's optional parts.
+inline constexpr uint32_t kProbationPhases = In(Phase::kAcquiring, Phase::kProbation);
+inline constexpr uint32_t kOpeningPhases = kProbationPhases | In(Phase::kOpening);
+inline constexpr uint32_t kDemotionPhases = In(Phase::kHandover, Phase::kStepdown, Phase::kReleasing);
 
 }  // namespace mainstay::election
 

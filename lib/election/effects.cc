@@ -5,10 +5,24 @@
 
 namespace mainstay::election {
 
+template <typename Part>
+static void KeepDuring(uint32_t phases, Phase phase, std::optional<Part>* part) {
+  if ((phases & In(phase)) == 0) {
+    part->reset();
+  } else if (!part->has_value()) {
+    part->emplace();
+  }
+}
+
 void SetPhase(Context& c, Phase phase) {
-  if (c.s.phase == phase) return;
-  c.s.phase = phase;
-  c.s.phase_since = c.now;
+  State& s = c.s;
+  if (s.phase == phase) return;
+  s.phase = phase;
+  s.phase_since = c.now;
+  KeepDuring(kOpeningPhases, phase, &s.opening);
+  KeepDuring(In(Phase::kHandover), phase, &s.handover);
+  KeepDuring(kDemotionPhases, phase, &s.demotion);
+  if ((kProbationPhases & In(phase)) == 0) s.probation.reset();
 }
 
 void Retry(Context& c, MonoTime* at, int failures, Duration at_most) {
@@ -74,7 +88,7 @@ void Write(Context& c, Record next, Purpose purpose) {
   if (s.view != nullptr) {
     const Record& v = *s.view;
     if (next.voters != v.voters || next.freeze != v.freeze || next.durability != v.durability)
-      s.sync_uncertain = true;
+      s.writes.sync_uncertain = true;
     Record same = v;
     same.renewal = next.renewal;
     if (same != next || s.lock != LockView::kPresent) next.change = v.change + 1;
@@ -90,6 +104,12 @@ void Write(Context& c, Record next, Purpose purpose) {
   }
 }
 
+void Acquire(Context& c, Record next, bool in_place) {
+  SetPhase(c, Phase::kAcquiring);
+  c.s.opening->in_place = in_place;
+  Write(c, std::move(next), Purpose::kAcquire);
+}
+
 void StartEngine(Context& c, EngineRequest op) {
   op.id = c.s.next_id++;
   op.memory = c.s.memory;
@@ -97,12 +117,16 @@ void StartEngine(Context& c, EngineRequest op) {
   c.out.push_back(std::move(op));
 }
 
+void StartEngine(Context& c, EngineOp op, Epoch epoch) {
+  EngineRequest request;
+  request.op = op;
+  request.epoch = epoch;
+  StartEngine(c, std::move(request));
+}
+
 void StartKill(Context& c) {
   if (c.s.engine.op == EngineOp::kKill && !EngineIdle(c.s)) return;
-  EngineRequest op;
-  op.op = EngineOp::kKill;
-  op.epoch = c.s.memory.max_epoch;
-  StartEngine(c, std::move(op));
+  StartEngine(c, EngineOp::kKill, c.s.memory.max_epoch);
 }
 
 void Remember(Context& c, const Record& r) {
@@ -135,9 +159,6 @@ void Grant(Context& c, MonoTime sent_at) {
 void LoseLead(Context& c) {
   c.s.lead = false;
   c.s.permit_until = MonoTime();
-  c.s.probation = false;
-  c.s.probation_until = MonoTime::Never();
-  c.s.give_up = false;
 }
 
 void FinishAdminRequest(Context& c, AdminStatus status, std::string message) {

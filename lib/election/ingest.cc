@@ -18,7 +18,7 @@ void SeeAbsent(Context& c) {
   if (s.lock == LockView::kAbsent) return;
   s.lock = LockView::kAbsent;
   s.version.clear();
-  s.acked_version.clear();
+  s.writes.acked_version.clear();
   s.seen_at = c.now;
 }
 
@@ -67,7 +67,7 @@ void See(Context& c, const std::string& version, const Record& record, bool read
     return;
   }
   if (record.holder != s.set->identity && version != s.version)
-    s.tried_epoch = 0;  // a late write of mine cannot land any more
+    s.writes.unresolved_epoch = 0;  // a late write of mine cannot land any more
   const bool older = s.view != nullptr && s.lock == LockView::kPresent && Older(record, *s.view);
   std::string doubt = RecordContradiction(s, record);
   if (!read && (older || !doubt.empty() || s.lead)) {
@@ -77,7 +77,7 @@ void See(Context& c, const std::string& version, const Record& record, bool read
     return;
   }
   if (older && s.lead &&
-      s.conflicts < 3) {  // a stale answer must not end a term: the next compare-and-swap decides
+      s.writes.conflicts < 3) {  // a stale answer must not end a term: the next compare-and-swap decides
     s.must_read = false;
     return;
   }
@@ -129,15 +129,15 @@ void See(Context& c, const std::string& version, const Record& record, bool read
 void Acknowledged(Context& c, const StoreRequest& req, const std::string& version) {
   State& s = c.s;
   s.version = version;
-  s.acked_version = version;
+  s.writes.acked_version = version;
   s.view = req.record;
   s.lock = LockView::kPresent;
   s.lock_problem.clear();
   s.seen_at = c.now;
   s.must_read = false;
   s.store_failures = 0;
-  s.conflicts = 0;
-  s.sync_uncertain = false;
+  s.writes.conflicts = 0;
+  s.writes.sync_uncertain = false;
   Remember(c, *req.record);
   switch (req.purpose) {
     case Purpose::kRelease:
@@ -148,18 +148,18 @@ void Acknowledged(Context& c, const StoreRequest& req, const std::string& versio
       // this member, but it becomes primary only through join.resume.
       if (s.phase == Phase::kStepdown || s.phase == Phase::kReplica || s.phase == Phase::kFenced) return;
       s.memory.held = req.record->epoch;
-      s.tried_epoch = 0;
+      s.writes.unresolved_epoch = 0;
       // R4: a member that creates a missing record acts only after holding it for L without a break. The
       // lost-record path needs no such wait, because every known member is frozen for this candidate alone.
       if (s.probation) {
-        s.probation_until = c.now + LeaseWait(s);
+        s.probation->until = c.now + LeaseWait(s);
       } else {
         s.lead = true;
       }
       break;
     case Purpose::kRenew:
-      if (s.probation && c.now >= s.probation_until && s.phase == Phase::kProbation) {
-        s.probation = false;
+      if (s.probation && c.now >= s.probation->until && s.phase == Phase::kProbation) {
+        s.probation.reset();
         s.lead = true;
       }
       break;
@@ -192,14 +192,15 @@ void IngestStore(Context& c, StoreDone e) {
       return;
     case StoreOutcome::kConflict:
       s.store_failures = 0;
-      s.conflicts++;
+      s.writes.conflicts++;
       s.must_read = true;
       s.next_read = c.now;
       return;
     case StoreOutcome::kUnknown:
       s.store_failures++;
       if (req.op != StoreOp::kRead) {
-        if (req.purpose == Purpose::kAcquire && req.op == StoreOp::kUpdate) s.tried_epoch = req.record->epoch;
+        if (req.purpose == Purpose::kAcquire && req.op == StoreOp::kUpdate)
+          s.writes.unresolved_epoch = req.record->epoch;
         if (req.purpose != Purpose::kRenew || !s.lead) s.must_read = true;
       }
       // Capped at client-go's RetryPeriod: a longer backoff would prolong the outage after the store is back.

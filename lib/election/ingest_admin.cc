@@ -65,8 +65,7 @@ void AskForTakeover(Context& c, const AdminAsked& e, bool accept_loss) {
   }
   s.forced_until = c.now + LeaseWait(s) * 3;
   s.forced_loss = accept_loss;
-  s.admin = e;
-  s.admin_deadline = s.forced_until;
+  s.admin = PendingAdmin{e, c.now, s.forced_until};
 }
 
 }  // namespace
@@ -119,11 +118,8 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
         answer(AdminStatus::kRefused, std::move(refusal));
         return;
       }
-      s.admin = e;
-      s.admin_since = c.now;
-      s.admin_deadline =
-          c.now +
-          std::max<Duration>(c.set().handover, e.kind == AdminKind::kRestore ? kRestorePatience : Duration{});
+      const Duration at_least = e.kind == AdminKind::kRestore ? kRestorePatience : Duration{};
+      s.admin = PendingAdmin{e, c.now, c.now + std::max(c.set().handover, at_least)};
       return;
     }
   }

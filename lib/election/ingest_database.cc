@@ -82,7 +82,6 @@ void Opened(Context& c, const EngineDone& e, const EngineRequest& op) {
   // had noted. A restarted agent could then not resume this term, and would kill the primary.
   s.memory.held = std::max(s.memory.held, op.epoch);
   s.memory.rolled_back = false;
-  s.open_failed = false;
   s.opened_at = c.now;
   s.applied = op.sync;
   s.applied_key = SyncKey(s.set->self.name, op.epoch, op.sync, op.peers);
@@ -101,8 +100,8 @@ void Opened(Context& c, const EngineDone& e, const EngineRequest& op) {
 
 // The freeze of release.prove.
 bool ProvesEnd(const State& s, const EngineRequest& op) {
-  return s.phase == Phase::kReleasing && s.in_vain && s.view != nullptr && op.epoch == s.view->epoch &&
-         s.tried_open == op.epoch;
+  return s.phase == Phase::kReleasing && s.demotion->failed_early && s.view != nullptr &&
+         op.epoch == s.view->epoch && s.tried_open == op.epoch;
 }
 
 Position FrozenAt(const State& s, const EngineDone& e, const EngineRequest& op) {
@@ -115,8 +114,8 @@ Position FrozenAt(const State& s, const EngineDone& e, const EngineRequest& op) 
 void Frozen(Context& c, const EngineDone& e, const EngineRequest& op) {
   State& s = c.s;
   if (ProvesEnd(s, op)) {
-    s.stopped_complete = s.frozen && e.offset == s.frozen_at.offset;
-    s.stopped_at = s.frozen_at;
+    s.demotion->log_end.reset();
+    if (s.frozen && e.offset == s.frozen_at.offset) s.demotion->log_end = s.frozen_at;
     s.tried_open = 0;  // asked once
   }
   s.frozen = true;
@@ -128,6 +127,11 @@ void Frozen(Context& c, const EngineDone& e, const EngineRequest& op) {
   s.db.writable = false;
   s.db.to_replay = e.to_replay;
   AnswerFreezeWaiters(c, true, "");
+}
+
+std::optional<Position> CleanEnd(const State& s, const EngineDone& e, const EngineRequest& op) {
+  if (op.op != EngineOp::kStop || !e.complete) return std::nullopt;
+  return Position{s.memory.lineage, e.offset, e.timeline};
 }
 
 void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
@@ -163,7 +167,7 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       break;
     case EngineOp::kReopen:
       if (s.memory.lineage == 0) s.memory.lineage = op.epoch;
-      s.restored = op.restored;
+      if (op.restored && s.restore) s.restore->step = Restore::Step::kOpen;
       Opened(c, e, op);
       break;
     case EngineOp::kSetSync:
@@ -174,8 +178,7 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       break;
     case EngineOp::kStop:
     case EngineOp::kKill:
-      s.stopped_complete = op.op == EngineOp::kStop && e.complete;
-      s.stopped_at = Position{s.memory.lineage, e.offset, e.timeline};
+      if (s.demotion) s.demotion->log_end = CleanEnd(s, e, op);
       s.db.state = DbState::kStopped;
       s.db.writable = false;
       s.open_epoch = 0;
@@ -224,8 +227,8 @@ void IngestEngine(Context& c, const EngineDone& e) {
     case EngineOp::kBootstrap:
     case EngineOp::kPromote:
     case EngineOp::kReopen:
-      s.open_failed = true;
-      s.open_problem = e.detail;
+      // In another phase the operation is left over from an earlier term.
+      if (s.phase == Phase::kOpening) s.opening->failure = e.detail;
       break;
     case EngineOp::kSetSync:
       // The new names may be partly in effect, so the database's setting is unknown until it is set again.
@@ -233,7 +236,7 @@ void IngestEngine(Context& c, const EngineDone& e) {
       s.settled_at = UINT64_MAX;
       break;
     case EngineOp::kCheckpoint:
-      if (c.set().volatile_data) s.handover_problem = e.detail;
+      if (s.handover && c.set().volatile_data) s.handover->problem = e.detail;
       break;
     default:
       break;

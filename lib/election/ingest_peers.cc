@@ -105,10 +105,7 @@ void IngestFreezeAsked(Context& c, const FreezeAsked& e) {
   if (s.phase == Phase::kFreezing && e.epoch > s.attempt.epoch)
     SetPhase(c, Phase::kReplica);  // a higher epoch than mine: my attempt is void
   if (!EngineIdle(s) && s.engine.op == EngineOp::kFreeze && s.engine.epoch == e.epoch) return;
-  EngineRequest op;
-  op.op = s.db.empty ? EngineOp::kRemember : EngineOp::kFreeze;
-  op.epoch = e.epoch;
-  StartEngine(c, std::move(op));
+  StartEngine(c, s.db.empty ? EngineOp::kRemember : EngineOp::kFreeze, e.epoch);
 }
 
 void IngestFreezeAnswered(Context& c, const FreezeAnswered& e) {
@@ -129,8 +126,8 @@ void IngestPromiseAsked(Context& c, const PromiseAsked& e) {
   // Promise only to the known holder, and neither after a freeze nor while an own acquisition may still land.
   const bool holder =
       Present(s) && s.view->holder_name == e.from && s.view->epoch == e.epoch && !s.view->release.released;
-  const bool quiet =
-      s.phase == Phase::kReplica && s.tried_epoch == 0 && (StoreIdle(s) || s.store.op == StoreOp::kRead);
+  const bool quiet = s.phase == Phase::kReplica && s.writes.unresolved_epoch == 0 &&
+                     (StoreIdle(s) || s.store.op == StoreOp::kRead);
   if (holder && quiet && s.memory.promised <= e.epoch) {
     s.promised_until = std::max(s.promised_until, c.now + c.set().lease);
     a.promised = true;
@@ -140,14 +137,14 @@ void IngestPromiseAsked(Context& c, const PromiseAsked& e) {
 
 void IngestPromiseAnswered(Context& c, const PromiseAnswered& e) {
   State& s = c.s;
-  if (e.ask != s.promise_ask || s.promise_ask == 0 || !e.promised) return;
+  if (e.ask != s.promises.ask || s.promises.ask == 0 || !e.promised) return;
   if (!s.lead || s.view == nullptr || e.epoch != s.view->epoch) return;
-  Insert(&s.promise_from, e.from);
-  if (s.promise_from.size() < s.promise_needed) return;
+  Insert(&s.promises.from, e.from);
+  if (s.promises.from.size() < s.promises.needed) return;
   // Every possible candidate promised not to take over for L, counted from after promise_sent. That is the
   // same guarantee as a renewal.
-  Grant(c, s.promise_sent);
-  s.promise_ask = 0;
+  Grant(c, s.promises.sent_at);
+  s.promises.ask = 0;
 }
 
 void IngestPeer(Context& c, const PeerReport& e) {

@@ -101,7 +101,7 @@ bool DurabilityRecorded(const State& s) {
   return AdminIs(s, AdminKind::kSetDurability) && Present(s) && s.view->durability_asked == Asked(s);
 }
 
-bool AdminLate(const Context& c) { return c.s.admin.has_value() && c.now >= c.s.admin_deadline; }
+bool AdminLate(const Context& c) { return c.s.admin.has_value() && c.now >= c.s.admin->deadline; }
 
 void ActAdminLate(Context& c) {
   if (c.s.admin->kind == AdminKind::kFailover || c.s.admin->kind == AdminKind::kResume)

@@ -53,12 +53,10 @@ void ActBootstrapRecord(Context& c) {
     s.memory.durability_asked.reset();
     if (s.lock == LockView::kAbsent) s.view.reset();
   }
-  s.probation = s.lock == LockView::kAbsent && !InjectedBug(Bug::kCreateNow);
-  s.reopen = true;
-  SetPhase(c, Phase::kAcquiring);
+  if (s.lock == LockView::kAbsent && !InjectedBug(Bug::kCreateNow)) s.probation.emplace();
   Record r = AcquiredRecord(c);
   r.durability = WantedDurability(s);
-  Write(c, std::move(r), Purpose::kAcquire);
+  Acquire(c, std::move(r), /*in_place=*/true);
 }
 
 // The data were in memory only, and every recorded member reports that it has none. They cannot come back, so
@@ -85,15 +83,12 @@ void ActBootstrapAgain(Context& c) {
   s.attempt.epoch = s.memory.max_epoch + 1;
   s.memory.max_epoch = s.attempt.epoch;
   s.memory.cluster_id.clear();
-  s.probation = false;
-  s.reopen = true;
   c.facts = "cluster " + s.view->cluster_id + ", members " + std::to_string(s.view->members.size());
-  SetPhase(c, Phase::kAcquiring);
   Record r = AcquiredRecord(c);
   r.cluster_id.clear();
   r.base = 0;
   r.durability = WantedDurability(s);
-  Write(c, std::move(r), Purpose::kAcquire);
+  Acquire(c, std::move(r), /*in_place=*/true);
 }
 
 }  // namespace mainstay::election

@@ -60,13 +60,10 @@ void ActTake(Context& c) {
   // A recreated record needs probation for L, unless every known member is frozen for this candidate, so that
   // no other member can act.
   const bool sync = SyncMode(s) && c.set().database;
-  s.probation =
-      s.lock == LockView::kAbsent && !sync && !InjectedBug(Bug::kCreateNow) && !InjectedBug(Bug::kWaitCreate);
-  s.reopen = false;
-  Record r = AcquiredRecord(c);
-  SetPhase(c, Phase::kAcquiring);
+  if (s.lock == LockView::kAbsent && !sync && !InjectedBug(Bug::kCreateNow) && !InjectedBug(Bug::kWaitCreate))
+    s.probation.emplace();
   s.memory.max_epoch = std::max(s.memory.max_epoch, s.attempt.epoch);
-  Write(c, std::move(r), Purpose::kAcquire);
+  Acquire(c, AcquiredRecord(c), /*in_place=*/false);
 }
 
 bool PeerIsAhead(const Context& c) { return DecideTakeover(c).choice == TakeoverDecision::kYield; }
@@ -113,7 +110,6 @@ void ActWon(Context& c) {
   State& s = c.s;
   c.facts = "epoch " + std::to_string(s.view->epoch);
   s.attempts = 0;
-  s.open_failed = s.in_vain = false;
   s.open_epoch = 0;  // may be left from an earlier term whose kill was superseded by a freeze
   s.forced_until = MonoTime();
   SetPhase(c, Phase::kOpening);
@@ -122,7 +118,7 @@ void ActWon(Context& c) {
 
 bool OnProbation(const Context& c) {
   return StoreIdle(c.s) && c.s.probation && ViewMine(c.s) && !c.s.must_read &&
-         c.s.version == c.s.acked_version;
+         c.s.version == c.s.writes.acked_version;
 }
 
 void ActProbation(Context& c) {
@@ -134,8 +130,8 @@ bool LostRace(const Context& c) { return StoreIdle(c.s); }
 
 void ActLostRace(Context& c) {
   State& s = c.s;
-  c.facts = s.tried_epoch != 0 ? "the outcome of the write is unknown" : "another member was first";
-  s.probation = false;
+  c.facts =
+      s.writes.unresolved_epoch != 0 ? "the outcome of the write is unknown" : "another member was first";
   SetPhase(c, Phase::kReplica);
   s.must_read = true;
   Retry(c, &s.next_attempt, 0);
@@ -148,7 +144,8 @@ bool NoMemberHasData(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || !Present(s) || !s.db_known || !s.db.empty || s.shutdown || s.memory.fenced)
     return false;
-  if (s.view->cluster_id.empty() || s.view->holder_name == c.set().self.name || s.nobody_told == s.version)
+  if (s.view->cluster_id.empty() || s.view->holder_name == c.set().self.name ||
+      s.reported.no_data == s.version)
     return false;
   // Wait L from when this process saw the record, so that the peers have had time to report.
   if (c.now < s.seen_at + LeaseWait(s)) return false;
@@ -157,7 +154,7 @@ bool NoMemberHasData(const Context& c) {
 }
 
 void ActNoMemberHasData(Context& c) {
-  c.s.nobody_told = c.s.version;
+  c.s.reported.no_data = c.s.version;
   for (const Member& m : c.s.view->members) {
     if (m.name == c.set().self.name) continue;
     const Peer* p = FindPeer(c.s, m.name);

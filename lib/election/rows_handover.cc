@@ -53,11 +53,15 @@ static bool StandbyStreams(const State& s, const Name& name) {
                      [&](const auto& h) { return h.name == name && h.streaming; });
 }
 
+static bool SwitchoverNotBegun(const State& s) {
+  return AdminIs(s, AdminKind::kSwitchover) && !s.admin->handed_over;
+}
+
 bool SwitchoverImpossible(const Context& c) {
   const State& s = c.s;
-  if (!AdminIs(s, AdminKind::kSwitchover) || s.handover_step != 0 || !c.set().database) return false;
+  if (!SwitchoverNotBegun(s) || !c.set().database) return false;
   // Do not refuse on a probe from before the request: the target may have joined since.
-  if (s.db.at < s.admin_since) return false;
+  if (s.db.at < s.admin->since) return false;
   return s.admin->target.empty() ? BestSuccessor(c, false).empty() : !StandbyStreams(s, s.admin->target);
 }
 
@@ -69,7 +73,7 @@ void ActRefuseSwitchover(Context& c) {
 
 bool SwitchoverAsked(const Context& c) {
   const State& s = c.s;
-  const bool asked = AdminIs(s, AdminKind::kSwitchover) && s.handover_step == 0 &&
+  const bool asked = SwitchoverNotBegun(s) &&
                      (!c.set().database || (s.admin->target.empty() ? !BestSuccessor(c, true).empty()
                                                                     : StandbyStreams(s, s.admin->target) &&
                                                                           Ready(c, s.admin->target)));
@@ -81,74 +85,69 @@ bool SwitchoverAsked(const Context& c) {
 
 void ActHandover(Context& c) {
   State& s = c.s;
-  s.handover_step = 0;
-  s.handover_problem.clear();
-  if (s.admin.has_value() && s.admin->kind == AdminKind::kSwitchover && s.admin->target.empty())
-    s.admin->target = BestSuccessor(c, c.set().database);
+  if (AdminIs(s, AdminKind::kSwitchover)) {
+    s.admin->handed_over = false;
+    if (s.admin->target.empty()) s.admin->target = BestSuccessor(c, c.set().database);
+  }
   c.facts = s.shutdown        ? "shutting down"
             : s.memory.fenced ? "fenced"
                               : "to " + (s.admin.has_value() ? s.admin->target : "anybody");
   SetPhase(c, Phase::kHandover);
   if (!c.set().database) {
-    s.stopped_complete = true;
+    s.demotion->log_end = Position{};
     SetPhase(c, Phase::kReleasing);
     return;
   }
-  EngineRequest op;
-  op.op = EngineOp::kCheckpoint;
-  op.epoch = s.view->epoch;
-  StartEngine(c, std::move(op));
+  StartEngine(c, EngineOp::kCheckpoint, s.view->epoch);
 }
 
 bool HandoverRefused(const Context& c) {
-  return c.s.handover_step == 0 && EngineIdle(c.s) && !c.s.handover_problem.empty() && !MustStepDown(c.s);
+  return c.s.handover->step == Handover::Step::kCheckpoint && EngineIdle(c.s) &&
+         !c.s.handover->problem.empty() && !MustStepDown(c.s);
 }
 
 void ActHandoverRefused(Context& c) {
-  c.facts = std::exchange(c.s.handover_problem, "");
+  c.facts = c.s.handover->problem;
   SetPhase(c, Phase::kPrimary);
   FinishAdminRequest(c, AdminStatus::kRefused, c.facts + ". " + c.set().self.name + " stays the primary");
 }
 
 bool HandoverStop(const Context& c) {
-  return c.s.handover_step == 0 && EngineIdle(c.s) && Permitted(c.s, c.now) &&
+  return c.s.handover->step == Handover::Step::kCheckpoint && EngineIdle(c.s) && Permitted(c.s, c.now) &&
          (StoreIdle(c.s) || InjectedBug(Bug::kReleaseBeforeStop));
 }
 
 void ActHandoverStop(Context& c) {
-  c.s.handover_step = 1;
+  c.s.handover->step = Handover::Step::kStop;
+  if (AdminIs(c.s, AdminKind::kSwitchover)) c.s.admin->handed_over = true;
   if (InjectedBug(Bug::kReleaseBeforeStop)) {
-    c.s.stopped_complete = false;
     SetPhase(c, Phase::kReleasing);
     return;
   }
-  EngineRequest op;
-  op.op = EngineOp::kStop;
-  op.epoch = c.s.view->epoch;
-  StartEngine(c, std::move(op));
+  StartEngine(c, EngineOp::kStop, c.s.view->epoch);
 }
 
-bool HandoverStopped(const Context& c) {
-  return c.s.handover_step == 1 && EngineIdle(c.s) && c.s.db.state == DbState::kStopped &&
-         c.s.open_epoch == 0 && !Restoring(c.s);
+static bool StopEnded(const State& s) { return s.handover->step == Handover::Step::kStop && EngineIdle(s); }
+
+bool StoppedForHandover(const State& s) {
+  return StopEnded(s) && s.db.state == DbState::kStopped && s.open_epoch == 0;
 }
+
+bool HandoverStopped(const Context& c) { return StoppedForHandover(c.s) && !Restoring(c.s); }
 
 void ActHandoverStopped(Context& c) {
-  c.facts =
-      c.s.stopped_complete ? "clean, the log ends at " + std::to_string(c.s.stopped_at.offset) : "not clean";
+  const std::optional<Position>& end = c.s.demotion->log_end;
+  c.facts = end ? "clean, the log ends at " + std::to_string(end->offset) : "not clean";
   SetPhase(c, Phase::kReleasing);
 }
 
-bool HandoverFailed(const Context& c) {
-  return c.s.handover_step == 1 && EngineIdle(c.s) &&
-         !(c.s.db.state == DbState::kStopped && c.s.open_epoch == 0);
-}
+bool HandoverFailed(const Context& c) { return StopEnded(c.s) && !StoppedForHandover(c.s); }
 
 void ActHandoverFailed(Context& c) { GiveUp(c, "the database did not stop; see `mainstay logs`"); }
 
 std::string SwitchoverWaitsFor(const Context& c) {
   const State& s = c.s;
-  if (!AdminIs(s, AdminKind::kSwitchover) || s.phase != Phase::kPrimary || s.handover_step != 0) return "";
+  if (!SwitchoverNotBegun(s) || s.phase != Phase::kPrimary) return "";
   if (s.store_failures > 0) return "the lock's store does not answer";
   const Name target = s.admin->target.empty() ? BestSuccessor(c, false) : s.admin->target;
   if (target.empty()) return "";
@@ -159,8 +158,8 @@ std::string SwitchoverWaitsFor(const Context& c) {
 
 bool SwitchoverSeen(const Context& c) {
   const State& s = c.s;
-  return s.admin.has_value() && s.admin->kind == AdminKind::kSwitchover && Present(s) &&
-         !s.view->release.released && s.view->holder_name != c.set().self.name;
+  return AdminIs(s, AdminKind::kSwitchover) && Present(s) && !s.view->release.released &&
+         s.view->holder_name != c.set().self.name;
 }
 
 void ActSwitchoverSeen(Context& c) {
@@ -174,13 +173,10 @@ void ActSwitchoverSeen(Context& c) {
 }
 
 bool SwitchoverRolledBack(const Context& c) {
-  const State& s = c.s;
-  return s.phase == Phase::kPrimary && s.admin.has_value() && s.admin->kind == AdminKind::kSwitchover &&
-         s.handover_step != 0;
+  return AdminIs(c.s, AdminKind::kSwitchover) && c.s.admin->handed_over;
 }
 
 void ActSwitchoverRolledBack(Context& c) {
-  c.s.handover_step = 0;
   FinishAdminRequest(
       c, AdminStatus::kFailed,
       "no replica took over in time; " + c.set().self.name + " is primary again, nothing was lost");

@@ -91,7 +91,7 @@ bool ReplicaWritable(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || s.lead || !s.db.writable || s.db.state != DbState::kRunning) return false;
   if (!EngineIdle(s) && s.engine.op == EngineOp::kKill) return false;
-  if (s.phase == Phase::kJoining || (s.phase == Phase::kAcquiring && s.reopen)) return false;
+  if (s.phase == Phase::kJoining || (s.phase == Phase::kAcquiring && s.opening->in_place)) return false;
   // The term may be unbroken (the agent restarted and its confirming write is pending). The shim's deadline
   // still bounds it.
   if (ViewMine(s) && s.view->epoch == s.memory.held && s.fence_until > c.now) return false;
@@ -126,19 +126,16 @@ bool FailsafeDue(const Context& c) {
     return false;
   if (s.store_failures == 0 && StoreIdle(s)) return false;
   if (c.now - s.renewed_at < c.set().renew + c.set().retry) return false;
-  return PassedRecentProbe(c) && c.now >= s.promise_sent + c.set().renew / 2;
+  return PassedRecentProbe(c) && c.now >= s.promises.sent_at + c.set().renew / 2;
 }
 
 void ActFailsafe(Context& c) {
   State& s = c.s;
-  s.promise_ask = s.next_id++;
-  s.promise_sent = c.now;
-  s.promise_from.clear();
-  s.promise_needed = 0;
+  s.promises = PromiseRound{s.next_id++, c.now, 0, {}};
   const auto ask = [&](const Member& m) {
     if (m.name == c.set().self.name) return;
-    s.promise_needed++;
-    c.out.push_back(SendPromise{s.promise_ask, m.name, m.peer_address, s.view->epoch});
+    s.promises.needed++;
+    c.out.push_back(SendPromise{s.promises.ask, m.name, m.peer_address, s.view->epoch});
   };
   // Ask members tagged no_failover too. The tag may be removed while the record cannot be updated, which
   // would leave a candidate that made no promise.
@@ -146,7 +143,7 @@ void ActFailsafe(Context& c) {
   // A write whose answer was lost may have added any reporting peer to the record, so ask those too.
   for (const Peer& p : s.peers)
     if (s.view->FindMember(p.report.name) == nullptr) ask(p.report.self);
-  if (s.promise_needed == 0) s.promise_ask = 0;
+  if (s.promises.needed == 0) s.promises.ask = 0;
 }
 
 }  // namespace mainstay::election

@@ -17,11 +17,6 @@ bool SaveDue(const Context& c) {
   return c.set().database && EngineIdle(c.s) && c.now >= c.s.engine_retry && !(c.s.memory == c.s.saved);
 }
 
-void ActSave(Context& c) {
-  EngineRequest op;
-  op.op = EngineOp::kRemember;
-  op.epoch = c.s.memory.max_epoch;
-  StartEngine(c, std::move(op));
-}
+void ActSave(Context& c) { StartEngine(c, EngineOp::kRemember, c.s.memory.max_epoch); }
 
 }  // namespace mainstay::election

@@ -95,10 +95,12 @@ bool RestoreNewTerm(const Context& c);
 void ActRestoreNewTerm(Context& c);
 bool RestoreOpens(const Context& c);
 void ActRestoreOpens(Context& c);
-bool Restoring(const State& s);                           // a restore in place is stopping the database
+bool Restoring(const State& s);  // a restore in place is stopping the database
+bool RestoreAt(const State& s, Restore::Step step);
 void EndRestore(Context& c, const std::string& problem);  // "": it succeeded
 
 // rows_handover.cc
+bool StoppedForHandover(const State& s);  // only in kHandover
 bool SwitchoverImpossible(const Context& c);
 void ActRefuseSwitchover(Context& c);
 bool SwitchoverAsked(const Context& c);

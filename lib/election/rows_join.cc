@@ -44,7 +44,7 @@ static bool NobodyTookOver(const Context& c) {
 
 static bool HeldInSync(const Context& c) {
   const State& s = c.s;
-  return (s.view->epoch == s.memory.held || s.view->epoch == s.tried_epoch) && c.set().database &&
+  return (s.view->epoch == s.memory.held || s.view->epoch == s.writes.unresolved_epoch) && c.set().database &&
          s.view->durability != Durability::kAsync;
 }
 
@@ -53,9 +53,9 @@ static bool HeldInSync(const Context& c) {
 // The next acknowledged write confirms it.
 static bool Unbroken(const Context& c) {
   const State& s = c.s;
-  const bool known = s.view->epoch == s.memory.held || s.view->epoch == s.tried_epoch;
+  const bool known = s.view->epoch == s.memory.held || s.view->epoch == s.writes.unresolved_epoch;
   if (InjectedBug(Bug::kOwnName) || InjectedBug(Bug::kFastPath)) return true;
-  if (!s.acked_version.empty() && s.version == s.acked_version) return true;
+  if (!s.writes.acked_version.empty() && s.version == s.writes.acked_version) return true;
   if (known && s.fence_until > c.now) return true;
   return HeldInSync(c) && NobodyTookOver(c);
 }
@@ -68,11 +68,10 @@ void ActResume(Context& c) {
                        s.view->epoch == s.memory.held;
   Record r = NextRecord(c);
   // A continuing term keeps its epoch; a lapsed one gets a new epoch with the same data.
-  if (!running && s.view->epoch != s.tried_epoch) r.epoch = std::max(s.view->epoch, s.memory.max_epoch) + 1;
-  s.reopen = s.memory.lineage >= s.view->base;
+  if (!running && s.view->epoch != s.writes.unresolved_epoch)
+    r.epoch = std::max(s.view->epoch, s.memory.max_epoch) + 1;
   c.facts = running ? "the database still runs under the fence" : "epoch " + std::to_string(r.epoch);
-  SetPhase(c, Phase::kAcquiring);
-  Write(c, std::move(r), Purpose::kAcquire);
+  Acquire(c, std::move(r), /*in_place=*/s.memory.lineage >= s.view->base);
 }
 
 // With a sync set, first give the voters time to report: they may prove the term unbroken.
@@ -83,12 +82,10 @@ bool UnconfirmedOwnRecord(const Context& c) {
 
 void ActUnconfirmedOwnRecord(Context& c) {
   State& s = c.s;
-  s.probation = true;
-  s.reopen = s.memory.lineage >= s.view->base;
+  s.probation.emplace();
   Record r = NextRecord(c);
   r.epoch = std::max(s.view->epoch, s.memory.max_epoch) + 1;
-  SetPhase(c, Phase::kAcquiring);
-  Write(c, std::move(r), Purpose::kAcquire);
+  Acquire(c, std::move(r), /*in_place=*/s.memory.lineage >= s.view->base);
 }
 
 }  // namespace mainstay::election

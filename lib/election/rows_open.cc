@@ -34,15 +34,10 @@ static bool OthersHaveRead(const Context& c) {
 
 bool NeedsBootstrap(const Context& c) {
   return c.set().database && c.s.db_known && c.s.db.empty && EngineIdle(c.s) && c.now >= c.s.engine_retry &&
-         !c.s.open_failed && !SecondCluster(c) && OthersHaveRead(c);
+         !c.s.opening->failure && !SecondCluster(c) && OthersHaveRead(c);
 }
 
-void ActBootstrap(Context& c) {
-  EngineRequest op;
-  op.op = EngineOp::kBootstrap;
-  op.epoch = c.s.view->epoch;
-  StartEngine(c, std::move(op));
-}
+void ActBootstrap(Context& c) { StartEngine(c, EngineOp::kBootstrap, c.s.view->epoch); }
 
 bool AlreadyOpen(const Context& c) {
   const State& s = c.s;
@@ -66,9 +61,9 @@ void ActAlreadyOpen(Context& c) {
 bool CanOpen(const Context& c) {
   const State& s = c.s;
   return c.set().database && FenceStands(c) && s.db_known && !s.db.empty && EngineIdle(s) && !s.db.writable &&
-         !s.open_failed && s.open_epoch == 0 && c.now >= s.engine_retry && !s.view->cluster_id.empty() &&
+         !s.opening->failure && s.open_epoch == 0 && c.now >= s.engine_retry && !s.view->cluster_id.empty() &&
          !s.memory.fenced && !s.shutdown &&
-         !s.sync_uncertain;  // a pending write of the voters could make these names too loose
+         !s.writes.sync_uncertain;  // a pending write of the voters could make these names too loose
 }
 
 // A new cluster's identifier is recorded before its first write, so a record without one implies that there
@@ -84,8 +79,9 @@ void ActOpen(Context& c) {
   EngineRequest op;
   op.epoch = s.view->epoch;
   const bool stopped = s.db.state == DbState::kStopped || s.db.state == DbState::kDead;
-  op.restored = std::exchange(s.restore, false);
-  if (op.restored || (s.reopen && (stopped || s.memory.lineage == 0))) {
+  op.restored = RestoreAt(s, Restore::Step::kSwapDue);
+  if (op.restored) s.restore->step = Restore::Step::kSwapping;
+  if (op.restored || (s.opening->in_place && (stopped || s.memory.lineage == 0))) {
     op.op = EngineOp::kReopen;
   } else if (s.db.state == DbState::kRunning) {
     op.op = EngineOp::kPromote;
@@ -117,15 +113,12 @@ bool IsOpen(const Context& c) { return c.s.open_epoch != 0 && EngineIdle(c.s); }
 void ActPrimary(Context& c) {
   State& s = c.s;
   SetPhase(c, Phase::kPrimary);
-  s.reopen = false;
-  // Forget a handover of an earlier term. A pending switchover keeps its step, for switchover.rolled-back.
-  if (!s.admin.has_value() || s.admin->kind != AdminKind::kSwitchover) s.handover_step = 0;
   s.next_renew = c.now;  // record at once that this term has its own log
   c.facts = "epoch " + std::to_string(s.view->epoch) + ", voters " + std::to_string(s.view->voters.size());
   c.out.push_back(Publish{Role::kPrimary, s.view->epoch});
   c.out.push_back(Notify{"", true, false});
-  if (std::exchange(s.restored, false)) EndRestore(c, "");
-  if (s.admin.has_value() && s.admin->kind == AdminKind::kFailover)
+  if (RestoreAt(s, Restore::Step::kOpen)) EndRestore(c, "");
+  if (AdminIs(s, AdminKind::kFailover))
     FinishAdminRequest(c, AdminStatus::kDone, c.set().self.name + " is the primary now");
 }
 
@@ -145,9 +138,8 @@ void ActOpenUnwanted(Context& c) {
     GiveUp(c, "a shutdown or a fence was requested meanwhile");
     return;
   }
-  s.stopped_complete = SyncMode(s);
-  s.stopped_at = s.frozen_at;
   SetPhase(c, Phase::kReleasing);
+  if (SyncMode(s)) s.demotion->log_end = s.frozen_at;
 }
 
 // The in-memory database exited between winning the lock and opening; a restart may load older data.
@@ -157,15 +149,13 @@ static bool DataGone(const State& s) {
 }
 
 bool OpenFailed(const Context& c) {
-  return (c.s.open_failed || DataGone(c.s)) && EngineIdle(c.s) && c.s.lead;
+  return (c.s.opening->failure || DataGone(c.s)) && EngineIdle(c.s) && c.s.lead;
 }
 
 void ActOpenFailed(Context& c) {
-  State& s = c.s;
-  if (!s.open_failed) s.open_problem = "its process exited before it accepted writes";
-  c.facts = s.open_problem;
-  s.in_vain = true;
-  GiveUp(c, "the database could not be opened: " + s.open_problem);
+  c.facts = c.s.opening->failure.value_or("its process exited before it accepted writes");
+  GiveUp(c, "the database could not be opened: " + c.facts);
+  c.s.demotion->failed_early = true;
 }
 
 }  // namespace mainstay::election

@@ -9,12 +9,7 @@ namespace mainstay::election {
 bool Dead(const State& s) { return s.db.state == DbState::kDead || s.db.state == DbState::kStopped; }
 
 // A database that fails moments after it was opened counts as a failed opening.
-static void RecordEarlyFailure(Context& c, const char* what) {
-  State& s = c.s;
-  if (c.now - s.opened_at >= c.set().suspicion) return;
-  s.in_vain = true;
-  s.open_problem = what + (" " + Seconds(c.now - s.opened_at)) + " after it was opened";
-}
+static bool JustOpened(const Context& c) { return c.now - c.s.opened_at < c.set().suspicion; }
 
 // Enough voters are alive to take over at once.
 static bool SuccessorReady(const Context& c) {
@@ -35,20 +30,19 @@ bool Crashed(const Context& c) {
 // While the lock's store is down the lock cannot be released, so restarting in place beats a failover.
 bool CrashFailover(const Context& c) {
   return Crashed(c) &&
-         ((SuccessorReady(c) && c.s.store_failures == 0) || c.s.reopen_tries >= 3 || c.set().volatile_data);
+         ((SuccessorReady(c) && c.s.store_failures == 0) || c.s.restarts.count >= 3 || c.set().volatile_data);
 }
 
 void ActCrashFailover(Context& c) {
   State& s = c.s;
-  c.facts = c.set().volatile_data ? "in-memory data lost; the most up-to-date replica takes over"
-            : s.reopen_tries >= 3 ? "restarted in place 3 times already"
-                                  : "enough voters are alive: " + std::to_string(s.view->voters.size());
-  RecordEarlyFailure(c, "it died");
+  c.facts = c.set().volatile_data   ? "in-memory data lost; the most up-to-date replica takes over"
+            : s.restarts.count >= 3 ? "restarted in place 3 times already"
+                                    : "enough voters are alive: " + std::to_string(s.view->voters.size());
   s.open_epoch = 0;
   s.db.writable = false;
-  s.stopped_complete = false;
-  s.reopen_tries = 0;
+  s.restarts.count = 0;
   SetPhase(c, Phase::kReleasing);
+  s.demotion->failed_early = JustOpened(c);
   s.next_attempt = c.now + c.set().freeze_wait * 2;
 }
 
@@ -56,15 +50,11 @@ void ActReopen(Context& c) {
   State& s = c.s;
   s.open_epoch = 0;
   s.db.writable = false;
-  s.open_failed = false;
-  s.reopen = true;
-  if (c.now - s.reopen_since > c.set().lease * 6) {
-    s.reopen_since = c.now;
-    s.reopen_tries = 0;
-  }
-  s.reopen_tries++;
-  c.facts = "try " + std::to_string(s.reopen_tries);
+  if (c.now - s.restarts.since > c.set().lease * 6) s.restarts = Restarts{c.now, 0};
+  s.restarts.count++;
+  c.facts = "try " + std::to_string(s.restarts.count);
   SetPhase(c, Phase::kOpening);
+  s.opening->in_place = true;
 }
 
 // Another member could take over with this term's data: it streams, or it has all that the primary was last
@@ -99,9 +89,9 @@ static bool OpenButHung(const Context& c) {
 bool Hung(const Context& c) { return OpenButHung(c) && !MustNotKill(c); }
 
 void ActHung(Context& c) {
-  RecordEarlyFailure(c, "it hung");
-  if (c.set().volatile_data) c.s.in_vain = true;  // tells the next primary, for NextKillAt
   GiveUp(c, "the database hung");
+  // With in-memory data every hang counts: it tells the next primary, for NextKillAt.
+  c.s.demotion->failed_early = JustOpened(c) || c.set().volatile_data;
 }
 
 // Reported once, until another decision was made.
@@ -126,7 +116,6 @@ bool Demoted(const Context& c) {
 // The promotion checks that the process still has this term's data; if not, open.failed releases the lock.
 void ActDemoted(Context& c) {
   c.s.open_epoch = 0;
-  c.s.open_failed = false;
   SetPhase(c, Phase::kOpening);
 }
 

@@ -10,9 +10,7 @@ bool StepdownDone(const Context& c) {
 
 void ActStepdownDone(Context& c) {
   State& s = c.s;
-  const bool give_up = s.give_up && Permitted(s, c.now);
-  s.give_up = false;
-  if (give_up) {
+  if (Permitted(s, c.now)) {  // it gave up (GiveUp), and has not lost the lock since
     SetPhase(c, Phase::kReleasing);
   } else {
     LoseLead(c);
@@ -27,18 +25,13 @@ bool StepdownRetry(const Context& c) { return EngineIdle(c.s) && c.now >= c.s.en
 // and any member at that position may take over.
 static bool EndInDoubt(const Context& c) {
   const State& s = c.s;
-  return s.in_vain && SyncMode(s) && c.set().database && s.frozen && s.tried_open == s.view->epoch &&
-         !s.stopped_complete && c.now < s.phase_since + c.set().freeze_wait;
+  return s.demotion->failed_early && SyncMode(s) && c.set().database && s.frozen &&
+         s.tried_open == s.view->epoch && !s.demotion->log_end && c.now < s.phase_since + c.set().freeze_wait;
 }
 
 bool ProveEnd(const Context& c) { return EndInDoubt(c) && EngineIdle(c.s) && Permitted(c.s, c.now); }
 
-void ActProveEnd(Context& c) {
-  EngineRequest op;
-  op.op = EngineOp::kFreeze;
-  op.epoch = c.s.view->epoch;
-  StartEngine(c, std::move(op));
-}
+void ActProveEnd(Context& c) { StartEngine(c, EngineOp::kFreeze, c.s.view->epoch); }
 
 bool ReleaseNow(const Context& c) {
   const State& s = c.s;
@@ -51,20 +44,19 @@ bool ReleaseNow(const Context& c) {
 
 void ActRelease(Context& c) {
   State& s = c.s;
+  const std::optional<Position>& end = s.demotion->log_end;
   Record r = NextRecord(c);
   r.holder.clear();
   r.release.released = true;
   r.release.from = c.set().self.name;
-  r.release.complete = s.stopped_complete;
+  r.release.complete = end.has_value();
   // A cluster that was bootstrapped and never opened is not this cluster yet: others may bootstrap theirs.
   if (s.db.unopened && r.cluster_id == s.db.system_id) r.cluster_id.clear();
-  r.release.final = s.stopped_complete ? s.stopped_at : Position{};
-  if (s.in_vain) r.failed_openings.push_back(c.set().self.name);
+  r.release.final = end.value_or(Position{});
+  if (s.demotion->failed_early) r.failed_openings.push_back(c.set().self.name);
   if (r.failed_openings.size() > kMaxFailedOpenings) r.failed_openings.erase(r.failed_openings.begin());
-  if (s.admin.has_value() && s.admin->kind == AdminKind::kSwitchover)
-    r.pending = Pending{s.admin->id, s.admin->target};
-  c.facts = s.stopped_complete ? "the log ends at " + std::to_string(s.stopped_at.offset)
-                               : "the end of the log is not proven";
+  if (AdminIs(s, AdminKind::kSwitchover)) r.pending = Pending{s.admin->id, s.admin->target};
+  c.facts = end ? "the log ends at " + std::to_string(end->offset) : "the end of the log is not proven";
   Write(c, std::move(r), Purpose::kRelease);
   s.lead = false;  // the release may land at any time, so it counts from now
   s.permit_until = MonoTime();
@@ -82,11 +74,9 @@ void ActReleased(Context& c) {
 
 void GiveUp(Context& c, const std::string& why) {
   State& s = c.s;
-  s.give_up = true;
-  s.stopped_complete = false;
-  s.open_failed = false;
   EndRestore(c, why);
   SetPhase(c, Phase::kStepdown);
+  s.demotion->log_end.reset();
   StartKill(c);
   s.next_attempt = c.now + LeaseWait(s);
 }

@@ -70,11 +70,11 @@ void ActFollowAgain(Context& c) {
 // Openings keep failing. Reported once per version of the record.
 bool OpeningsFail(const Context& c) {
   const State& s = c.s;
-  return c.now < NextOpeningAt(s) && s.pause_told != s.version;
+  return c.now < NextOpeningAt(s) && s.reported.openings_fail != s.version;
 }
 
 void ActOpeningsFail(Context& c) {
-  c.s.pause_told = c.s.version;
+  c.s.reported.openings_fail = c.s.version;
   for (const Name& n : c.s.view->failed_openings) c.facts += (c.facts.empty() ? "" : ", ") + n;
   c.facts += "; next attempt in " + Seconds(NextOpeningAt(c.s) - c.now);
 }
@@ -163,12 +163,7 @@ bool FencedRuns(const Context& c) {
   return c.set().database && !down && EngineIdle(s) && c.now >= s.engine_retry && FencePersisted(s);
 }
 
-void ActFencedStop(Context& c) {
-  EngineRequest op;
-  op.op = EngineOp::kStop;
-  op.epoch = c.s.memory.max_epoch;
-  StartEngine(c, std::move(op));
-}
+void ActFencedStop(Context& c) { StartEngine(c, EngineOp::kStop, c.s.memory.max_epoch); }
 
 bool Unfenced(const Context& c) { return !c.s.memory.fenced && EngineIdle(c.s); }
 

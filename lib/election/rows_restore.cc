@@ -18,26 +18,22 @@ bool RestoreAsked(const Context& c) {
 
 void ActRestore(Context& c) {
   State& s = c.s;
-  s.restore_after = s.view->epoch;
-  s.handover_step = 0;
+  s.restore = Restore{Restore::Step::kStop, s.view->epoch};
   SetPhase(c, Phase::kHandover);
-  EngineRequest op;
-  op.op = EngineOp::kCheckpoint;
-  op.epoch = s.view->epoch;
-  StartEngine(c, std::move(op));
+  StartEngine(c, EngineOp::kCheckpoint, s.view->epoch);
 }
+
+bool RestoreAt(const State& s, Restore::Step step) { return s.restore && s.restore->step == step; }
 
 // A shutdown or a fence cancels the restore: the lock is released with the current data.
-bool Restoring(const State& s) { return s.restore_after != 0 && !s.shutdown && !s.memory.fenced; }
-
-static bool StoppedForRestore(const Context& c) {
-  const State& s = c.s;
-  return Restoring(s) && s.handover_step == 1 && EngineIdle(s) && s.db.state == DbState::kStopped &&
-         s.open_epoch == 0;
+bool Restoring(const State& s) {
+  return RestoreAt(s, Restore::Step::kStop) && !s.shutdown && !s.memory.fenced;
 }
 
+static bool StoppedForRestore(const Context& c) { return Restoring(c.s) && StoppedForHandover(c.s); }
+
 static bool TermIsNew(const State& s) {
-  return s.view->epoch > s.restore_after && s.view->voters.empty() && !s.sync_uncertain;
+  return s.view->epoch > s.restore->old_epoch && s.view->voters.empty() && !s.writes.sync_uncertain;
 }
 
 bool RestoreNewTerm(const Context& c) { return StoppedForRestore(c) && MayWrite(c) && !TermIsNew(c.s); }
@@ -60,16 +56,13 @@ bool RestoreOpens(const Context& c) { return StoppedForRestore(c) && MayWrite(c)
 void ActRestoreOpens(Context& c) {
   State& s = c.s;
   c.facts = "epoch " + std::to_string(s.view->epoch);
-  s.restore_after = 0;
-  s.restore = true;
-  s.open_failed = s.in_vain = false;
+  s.restore->step = Restore::Step::kSwapDue;
   SetPhase(c, Phase::kOpening);
 }
 
 void EndRestore(Context& c, const std::string& problem) {
   State& s = c.s;
-  s.restore_after = 0;
-  s.restore = s.restored = false;
+  s.restore.reset();
   if (!AdminIs(s, AdminKind::kRestore)) return;
   FinishAdminRequest(
       c, problem.empty() ? AdminStatus::kDone : AdminStatus::kFailed,

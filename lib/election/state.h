@@ -1,5 +1,9 @@
 // One member's election state: the value that Step turns into the next one. Status, simulation and tests read
 // it; only lib/election changes it.
+//
+// What belongs to certain phases is an optional part, which SetPhase (effects.cc) begins and ends with them.
+// The parts are the core's working notes and may change. Programs can rely on the fields that
+// test/compat/state_fields.cc reads.
 #ifndef MAINSTAY_LIB_ELECTION_STATE_H_
 #define MAINSTAY_LIB_ELECTION_STATE_H_
 
@@ -51,7 +55,7 @@ struct Peer {
   friend bool operator<(const Peer& p, const Name& n) { return p.report.name < n; }
 };
 
-// One attempt to take over.
+// One attempt to take over. It outlasts kFreezing: the record, the opening and the status refer to it.
 struct Attempt {
   uint64_t ask = 0;
   Epoch epoch = 0;
@@ -65,13 +69,92 @@ struct Attempt {
   std::string verdict;  // for display: why the attempt was blocked
 };
 
+// R4, R5: this member made a missing record, or found one that names it unexpectedly.
+struct Probation {
+  MonoTime until = MonoTime::Never();  // L after its write was acknowledged
+};
+
+// The way from the compare-and-swap to a database that accepts writes.
+struct Opening {
+  bool in_place = false;               // without a new branch: the data are this term's own
+  std::optional<std::string> failure;  // why Bootstrap, Promote or Reopen failed; none is tried again
+};
+
+// The clean stop of a primary: for a switchover, a shutdown, a fence or a restore.
+struct Handover {
+  enum class Step : uint8_t { kCheckpoint, kStop };
+  Step step = Step::kCheckpoint;
+  std::string problem;  // why an in-memory database does not answer; stopping it would lose its data
+};
+
+// What a holder that gives up will write into its release.
+struct Demotion {
+  std::optional<Position> log_end;  // only if proven: by a clean stop, or by a freeze that still holds
+  bool failed_early = false;        // the database failed to open, or failed soon after
+};
+
+// A restore in place (rows_restore.cc).
+struct Restore {
+  enum class Step : uint8_t {
+    kStop,      // the database stops, then a new term is recorded
+    kSwapDue,   // the next opening uses the restored data
+    kSwapping,  // that opening was begun
+    kOpen,      // it succeeded
+  };
+  Step step = Step::kStop;
+  Epoch old_epoch = 0;  // of the term that the restore ends
+};
+
+// An administrator's request that was accepted and has no answer yet.
+struct PendingAdmin : AdminAsked {
+  MonoTime since;
+  MonoTime deadline;
+  bool handed_over = false;  // kSwitchover: the database was stopped for it, so it is not tried again
+};
+
+// What this member knows of its own writes to the lock.
+struct OwnWrites {
+  std::string acked_version;    // of the last acknowledged one
+  Epoch unresolved_epoch = 0;   // of an acquisition whose outcome is unknown
+  bool sync_uncertain = false;  // one that changes the sync set was sent and not resolved
+  int conflicts = 0;            // since the last acknowledged one
+};
+
+// Failsafe: the holder's last request for promises.
+struct PromiseRound {
+  uint64_t ask = 0;  // 0: no answer is awaited
+  MonoTime sent_at;
+  size_t needed = 0;
+  std::vector<Name> from;  // sorted
+};
+
+// Restarts in place of a crashed primary.
+struct Restarts {
+  MonoTime since;
+  int count = 0;
+};
+
+// The versions of the record for which the rows replica.nobody and replica.pause have fired.
+struct Reported {
+  std::string no_data;
+  std::string openings_fail;
+};
+
 struct State {
   std::shared_ptr<const Settings> set;
-  Phase phase = Phase::kJoining;
-  MonoTime phase_since;
   PersistentState memory;  // as it should be
   PersistentState saved;   // as last known durable
   uint64_t next_id = 1;
+  const char* last_reason = "";  // row id, for history
+
+  // ---- the phase and its parts ----
+  Phase phase = Phase::kJoining;
+  MonoTime phase_since;
+  std::optional<Probation> probation;  // only in kAcquiring and kProbation
+  std::optional<Opening> opening;      // exactly in kAcquiring, kProbation and kOpening
+  std::optional<Handover> handover;    // exactly in kHandover
+  std::optional<Demotion> demotion;    // exactly in kHandover, kStepdown and kReleasing
+  std::optional<Restore> restore;      // from restore.start until EndRestore
 
   // ---- the lock ----
   LockView lock = LockView::kUnread;
@@ -84,53 +167,45 @@ struct State {
   std::string lock_problem;  // damaged: why
   bool foreign = false;      // the record is of another cluster: never to be touched
   StoreRequest store;
-  std::string acked_version;    // of my last acknowledged write
-  Epoch tried_epoch = 0;        // epoch of my acquisition whose outcome is unknown
-  bool sync_uncertain = false;  // a write that changes the sync set was sent and not resolved
-  int store_failures = 0;       // in a row
-  int conflicts = 0;            // since the last acknowledged write
+  int store_failures = 0;  // in a row
+  OwnWrites writes;
 
   // ---- the right to write ----
-  bool lead = false;
-  MonoTime permit_until;
-  bool probation = false;  // made a missing record (R4) or found one that names it unexpectedly (R5)
-  MonoTime probation_until = MonoTime::Never();
-  MonoTime renewed_at;  // when the last acknowledged renewal was sent
+  bool lead = false;      // always in kOpening, kPrimary and kHandover; `view` then names this incarnation
+  MonoTime permit_until;  // at most H ahead
+  MonoTime renewed_at;    // when the last acknowledged renewal was sent
   MonoTime next_renew;
   MonoTime fence_until;  // confirmed by the shim
-  MonoTime fence_asked;
-  Epoch open_epoch = 0;  // epoch under which the local database is open, 0 when it is not
+  MonoTime fence_asked;  // at most H ahead
+  PromiseRound promises;
 
   // ---- the local database ----
   DbReport db;
   bool db_known = false;
   EngineRequest engine;     // the operation under way; id 0: none
   MonoTime engine_done_at;  // probes that began before are stale
-  Member following;         // the primary of the last kFollow
+  MonoTime engine_retry;    // no operation before (back-off)
+  int engine_failures = 0;
+  MonoTime room_since;  // when the volumes last stopped being full
+
+  // ---- as a replica ----
+  Member following;  // the primary of the last kFollow
   Epoch following_epoch = 0;
   int silent_follows = 0;  // consecutive follow attempts after which nothing was streamed
   bool frozen = false;     // the last freeze holds: `frozen_at` is the end
   Position frozen_at;
   MonoTime frozen_since;
-  Position stopped_at;  // where the log ended at the last clean stop
-  bool stopped_complete = false;
+  std::vector<FreezeAsked> freeze_waiters;
+  MonoTime promised_until;  // failsafe: my promise not to take over
+
+  // ---- as a primary; a later takeover still asks what the last term saw ----
+  Epoch tried_open = 0;  // epoch under which an opening was last begun
+  Epoch open_epoch = 0;  // epoch under which the local database is open; never 0 in kPrimary, if there is one
+  MonoTime opened_at;
+  Restarts restarts;
   SyncNames applied;        // what the database is set to
   std::string applied_key;  // names as the database knows them
   uint64_t settled_at = 0;  // the primary's position when `applied` had taken effect everywhere
-  MonoTime engine_retry;    // no operation before (back-off)
-  int engine_failures = 0;
-  bool open_failed = false;  // the last Promote, Reopen or Bootstrap failed
-  std::string open_problem;  // why, for display
-  MonoTime opened_at;
-  MonoTime room_since;   // when the volumes last stopped being full
-  bool in_vain = false;  // the database failed to open, or failed soon after; recorded in the release
-  Epoch tried_open = 0;  // epoch under which an opening was last begun
-  bool reopen = false;   // open without a new branch: the data are this term's own
-  int reopen_tries = 0;  // restarts in place since `reopen_since`
-  MonoTime reopen_since;
-
-  // ---- others ----
-  std::vector<Peer> peers;  // sorted by name
   struct StandbyHealth {
     Name name;
     MonoTime bad_since = MonoTime::Never();
@@ -144,7 +219,9 @@ struct State {
   uint64_t first_look = UINT64_MAX;
 
   // ---- taking over ----
+  std::vector<Peer> peers;  // sorted by name
   Attempt attempt;
+  int attempts = 0;       // since the last one that won
   MonoTime next_attempt;  // back-off
   bool take_hint = false;
   // The member that this one last yielded to, and how often while the lock stayed unchanged.
@@ -155,37 +232,15 @@ struct State {
   };
   using Yielded [[deprecated("Deferral")]] = Deferral;
   Deferral yielded;
-  std::string nobody_told;  // version of the record for which replica.nobody was reported
-  std::string pause_told;   // the same for replica.pause
-  int attempts = 0;
-  MonoTime forced_until;  // an administrator's failover is wanted until then
-  bool forced_loss = false;
-  std::vector<FreezeAsked> freeze_waiters;
-
-  // ---- failsafe ----
-  MonoTime promised_until;  // my promise not to take over
-  uint64_t promise_ask = 0;
-  MonoTime promise_sent;
-  size_t promise_needed = 0;
-  std::vector<Name> promise_from;
+  Reported reported;
 
   // ---- administrators ----
-  std::optional<AdminAsked> admin;  // being worked on
-  MonoTime admin_since;
-  MonoTime admin_deadline;
+  std::optional<PendingAdmin> admin;
+  MonoTime forced_until;  // a failover is wanted until then
+  bool forced_loss = false;
+  bool shutdown = false;
   // Deprecated, for programs written against 0.1.0: a copy of memory.durability_asked. Use WantedDurability.
   std::optional<Durability> wish;
-  bool shutdown = false;
-  int handover_step = 0;  // 0 checkpoint, 1 stopping
-  // Why an in-memory database does not answer now. Stopping it would lose its data.
-  std::string handover_problem;
-  bool give_up = false;          // Stepdown ends in Releasing (we still hold the lock), not in Replica
-  const char* last_reason = "";  // row id, for history
-
-  // ---- restore in place (rows_restore.cc) ----
-  Epoch restore_after = 0;  // the epoch that the restore ends; 0: no restore
-  bool restore = false;     // the next opening uses the restored data
-  bool restored = false;    // the last opening used them
 };
 
 }  // namespace mainstay::election

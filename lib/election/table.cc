@@ -12,7 +12,6 @@ namespace {
 
 constexpr uint32_t kHolding = In(Phase::kProbation, Phase::kOpening, Phase::kPrimary, Phase::kHandover,
                                  Phase::kReleasing, Phase::kStepdown);
-constexpr uint32_t kActing = In(Phase::kOpening, Phase::kPrimary, Phase::kHandover);
 
 // name, in which phases, when, what is done and why, phases it leads to, quiet, condition, action
 const Row kRows[] = {

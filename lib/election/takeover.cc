@@ -196,10 +196,7 @@ void StartAttempt(Context& c, Cause cause) {
     s.attempt.self_frozen = true;
     return;
   }
-  EngineRequest op;
-  op.op = EngineOp::kFreeze;
-  op.epoch = epoch;
-  StartEngine(c, std::move(op));
+  StartEngine(c, EngineOp::kFreeze, epoch);
 }
 
 Record AcquiredRecord(const Context& c) {

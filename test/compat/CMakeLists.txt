@@ -3,6 +3,7 @@
 add_library(compat_former_names OBJECT former_names.cc)
 target_link_libraries(compat_former_names PRIVATE mainstay::lease mainstay_flags)
 target_compile_options(compat_former_names PRIVATE -Wno-deprecated-declarations)
+# state_fields.cc also runs, as a part of unit_election.
 
 if(MAINSTAY_AGENT AND MAINSTAY_RPC AND NOT MAINSTAY_SANITIZE)
   add_test(NAME compat_released_configs COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_released_configs.py)

@@ -59,16 +59,14 @@ TEST(Durability, AskingForTheConfiguredOneEndsTheRequest) {
 // Unknown is neither success nor failure: what is in the record will come into force, under whoever leads.
 TEST(Durability, ALateRequestIsAnsweredByWhetherItIsRecorded) {
   State s = MakePrimary(kGuarded, DurabilityRequest{kStrict, kGuarded});
-  s.admin = Ask(kStrict);
-  s.admin_deadline = kNow;
+  s.admin = PendingAdmin{Ask(kStrict), kNow, kNow};
   s.engine.id = 5;  // the database is still being told
   s.engine.op = EngineOp::kSetSync;
   Result r = Step(s, Tick{}, kNow);
   ASSERT_NE(Answered(r), nullptr);
   EXPECT_EQ(Answered(r)->status, AdminStatus::kAccepted);
   s = MakePrimary(kGuarded, std::nullopt);
-  s.admin = Ask(kStrict);
-  s.admin_deadline = kNow;
+  s.admin = PendingAdmin{Ask(kStrict), kNow, kNow};
   s.store.id = 5;  // the lock's store does not answer
   r = Step(s, Tick{}, kNow);
   ASSERT_NE(Answered(r), nullptr);

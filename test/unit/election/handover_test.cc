@@ -17,13 +17,13 @@ State HandingOver(bool volatile_data) {
   set->volatile_data = volatile_data;
   s.set = set;
   s.phase = Phase::kHandover;
+  s.handover.emplace();
+  s.demotion.emplace();
   AdminAsked asked;
   asked.id = "r1";
   asked.kind = AdminKind::kSwitchover;
   asked.target = "c";
-  s.admin = asked;
-  s.admin_since = kNow - seconds(1);
-  s.admin_deadline = kNow + seconds(9);
+  s.admin = PendingAdmin{asked, kNow - seconds(1), kNow + seconds(9)};
   s.engine.id = 77;
   s.engine.op = EngineOp::kCheckpoint;
   s.engine.epoch = 4;

@@ -85,6 +85,7 @@ std::vector<Name> FailedAfter(State s, const Event& event) {
 TEST(Openings, TheRecordNamesAMemberWhosePromotionFailed) {
   State s = MakePrimary(kGuarded, std::nullopt);
   s.phase = Phase::kOpening;
+  s.opening.emplace();
   s.open_epoch = 0;
   s.db.writable = false;
   s.engine.id = 7;
@@ -101,12 +102,13 @@ TEST(Openings, TheRecordNamesAMemberWhosePromotionFailed) {
 Release ReleasedAfter(uint64_t end) {
   State s = MakePrimary(kGuarded, std::nullopt);
   s.phase = Phase::kOpening;
+  s.opening.emplace();
   s.open_epoch = 0;
   s.db.writable = false;
   s.frozen = true;
   s.frozen_at = Position{4, 1000, 1};
   s.tried_open = 4;
-  s.open_failed = true;
+  s.opening->failure = "no space left on device";
   Result r = Step(std::move(s), Tick{}, kNow);
   for (const EngineOp op : {EngineOp::kKill, EngineOp::kFreeze}) {
     EXPECT_EQ(r.state.engine.op, op);
@@ -132,7 +134,7 @@ TEST(Openings, OthersMayLeadNextWhenNothingWasAddedToItsLog) {
 
 TEST(Openings, ADatabaseThatEndsSoonAfterIsAsGoodAsNotOpened) {
   State s = MakePrimary(kGuarded, std::nullopt);
-  s.reopen_tries = 3;  // so that it does not restart in place
+  s.restarts.count = 3;  // so that it does not restart in place
   DbReport dead = s.db;
   dead.state = DbState::kDead;
   dead.writable = false;
@@ -148,6 +150,7 @@ TEST(Openings, AProbeFromBeforeTheStartDoesNotCostTheTerm) {
   set->volatile_data = true;
   s.set = set;
   s.phase = Phase::kOpening;
+  s.opening.emplace();
   s.open_epoch = 0;
   s.db.state = DbState::kStopped;
   s.db.writable = false;

@@ -111,8 +111,8 @@ AdminAsked AcceptingLoss() {
 
 TEST(Takeover, AcceptingLossIsRefusedAtOnceIfARunningMemberIsAhead) {
   State s = Candidate(Durability::kGuarded);
-  s.admin = AcceptingLoss();
-  s.admin_deadline = s.forced_until = kNow + seconds(20);
+  s.forced_until = kNow + seconds(20);
+  s.admin = PendingAdmin{AcceptingLoss(), kNow, s.forced_until};
   s.forced_loss = true;
   s.attempt.cause = Cause::kForced;
   EXPECT_THAT(Decided(s, Frozen(999)), HasSubstr("candidate.take"));
