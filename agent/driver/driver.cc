@@ -1,10 +1,14 @@
 #include "agent/driver/driver.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "agent/runtime/base/process.h"
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"
+#include "lib/election/invariants.h"
 
 namespace mainstay::agent {
 
@@ -21,6 +25,14 @@ Duration StoreTimeout(const election::Settings& settings) {
 constexpr Duration kFailureReportDelay = std::chrono::seconds(30);
 // A lasting failure is reported again, since its reason may have changed.
 constexpr Duration kFailureReportInterval = std::chrono::minutes(10);
+
+// A clean shutdown would hand over by the same broken state. Without its agent the shim kills the database at
+// the deadline, unless a new agent has confirmed the lock by then.
+[[noreturn]] void ExitOnViolation(const char* violated, const election::State& state) {
+  Log(LogLevel::kError, "election", "an invariant is violated, so the agent exits; please report this bug",
+      {{"violated", violated}, {"phase", election::ToString(state.phase)}, {"last_row", state.last_reason}});
+  _exit(kExitInvariant);
+}
 
 }  // namespace
 
@@ -164,6 +176,8 @@ void Driver::Take(const Event& event) {
   const MonoTime phase_since = state_.phase_since;
   const DataHistory history(state_.memory);
   election::Output result = election::StepInPlace(&state_, event, now);
+  if (const char* violated = election::ViolatedInvariant(state_, result.actions, now))
+    ExitOnViolation(violated, state_);
   if (phase != state_.phase && !phase_since.is_past())
     parts_.instruments->phase_seconds.Observe(election::ToString(phase), now - phase_since);
   journal_.History(history, state_);

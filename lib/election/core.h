@@ -13,7 +13,7 @@
 // outcomes come back as events. One lock request and one engine operation are outstanding at a time;
 // every request is answered by exactly one event (a time-out is an answer too: kUnknown / ok=false).
 //
-// Step never fails and never throws.
+// Step never fails and never throws. invariants.h checks its result.
 #ifndef MAINSTAY_LIB_ELECTION_CORE_H_
 #define MAINSTAY_LIB_ELECTION_CORE_H_
 

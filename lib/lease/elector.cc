@@ -68,7 +68,7 @@ bool Elector::Stop(Duration patience) { return loop_->Stop(patience); }
 
 bool Elector::RunUntil(const std::function<bool()>& stop) {
   Start();
-  while (!stop()) std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  while (!stop() && Status().error.ok()) std::this_thread::sleep_for(std::chrono::milliseconds(100));
   return Stop();
 }
 

@@ -94,6 +94,9 @@ struct ElectorStatus {
   const char* phase = "joining";
   std::string problem;     // the last trouble with the store, "" when it answers
   bool same_name = false;  // another running process holds the lock under this one's name
+  // Not OK: the election violated an invariant (a bug; lib/election/invariants.h). The term has ended, the lock
+  // runs out by itself, and this elector never leads again: create a new one.
+  absl::Status error;
 };
 
 class ElectorLoop;
@@ -114,7 +117,7 @@ class Elector {
   // by itself.
   bool Stop(Duration patience = std::chrono::seconds(5));
   // Start() and Stop() in one, for a caller without another thread: returns when `stop` says true (asked
-  // every 100 ms).
+  // every 100 ms), or with false once Status() has an error.
   bool RunUntil(const std::function<bool()>& stop);
 
   bool MayAct() const { return MayAct(BootClock().Now()); }

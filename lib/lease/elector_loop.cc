@@ -6,6 +6,7 @@
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/base/wall_clock.h"
+#include "lib/election/invariants.h"
 
 namespace mainstay::lease {
 
@@ -98,7 +99,7 @@ ElectorStatus ElectorLoop::Status() const {
 
 void ElectorLoop::LoopThread() {
   wake_ = BootClock().Now();
-  for (;;) {
+  while (!failed_) {
     bool stopping = false;
     MonoTime give_up_at;
     {
@@ -111,13 +112,13 @@ void ElectorLoop::LoopThread() {
       EndTerm("stopped by its owner");  // before the core gives the lock up
       Handle(election::ShutdownAsked{});
     }
-    if (stopping && (Wound() || BootClock().Now() >= give_up_at)) break;
+    if (stopping && (failed_ || Wound() || BootClock().Now() >= give_up_at)) break;
     const std::optional<election::Event> event = NextEvent(std::min(wake_, give_up_at));
     Handle(event ? *event : election::Event(election::Tick{}));
   }
   EndTerm("stopped by its owner");
   const std::lock_guard<std::mutex> lock(mutex_);
-  gave_up_ = Wound();
+  gave_up_ = !failed_ && Wound();
 }
 
 bool ElectorLoop::Wound() const {
@@ -132,6 +133,7 @@ bool ElectorLoop::Wound() const {
 void ElectorLoop::Handle(const election::Event& event) {
   const MonoTime now = BootClock().Now();
   election::Output result = election::StepInPlace(&state_, event, now);
+  if (const char* violated = election::ViolatedInvariant(state_, result.actions, now)) return Fail(violated);
   wake_ = result.wake;
   for (const election::Action& action : result.actions) {
     if (const auto* d = std::get_if<election::Decision>(&action)) last_row_ = d->row;
@@ -141,6 +143,17 @@ void ElectorLoop::Handle(const election::Event& event) {
   for (const election::Action& action : result.actions) Execute(action);
   SyncTerm();
   PublishStatus();
+}
+
+void ElectorLoop::Fail(const char* violated) {
+  failed_ = true;
+  const std::string why = std::string("an invariant of the election is violated: ") + violated;
+  Log(LogLevel::kError, "election", why + "; please report this bug", {{"member", options_.name}});
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    status_.error = absl::InternalError(why);
+  }
+  EndTerm(why);
 }
 
 bool ElectorLoop::LeadsNow() const {

@@ -46,6 +46,7 @@ class ElectorLoop {
   void WatchThread();
 
   void Handle(const election::Event& event);
+  void Fail(const char* violated);
   void Execute(const election::Action& action);
   void SendRequest(uint64_t id, election::StoreOp op, const election::Record* record,
                    const std::string& if_version);
@@ -71,6 +72,7 @@ class ElectorLoop {
   bool leading_ = false;
   Permission term_;  // the current or last one
   bool stop_seen_ = false;
+  bool failed_ = false;   // an invariant was violated: no more steps
   std::string last_row_;  // of the last decision: why a term ended
   election::HistoryDates dates_;
   std::string namesake_;          // identity of another holder of this name

@@ -1,6 +1,7 @@
 // The driver of the core in one member: what agent/sidecar does with threads, done here with events.
 #include <algorithm>
 
+#include "lib/election/invariants.h"
 #include "test/sim/world.h"
 
 namespace mainstay::sim {
@@ -157,6 +158,9 @@ void World::StepAgent(int m, const election::Event& event) {
   Mix(static_cast<uint64_t>(now_) * 8 + static_cast<uint64_t>(m));
   Mix(event.index() * 64 + r.actions.size() * 16 + static_cast<uint64_t>(n.state.phase));
   CheckStep(m, event, open, lead, permit);
+  // An injected bug is there to test the cluster's invariants, so the local ones must not find it first.
+  const char* violated = election::ViolatedInvariant(n.state, r.actions, now);
+  if (violated != nullptr && plan_.InjectedBug() == Bug::kNone) Fail("local", n.name + ": " + violated);
   if (lead && !n.state.lead) Reached(Moment::lost_lock, m);
   n.wake_gen++;
   if (!r.wake.is_never()) Push(std::max(Real(m, r.wake), now_ + 50 * kUs), Ev::kWake, m, -1, n.wake_gen);

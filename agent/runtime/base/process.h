@@ -13,6 +13,7 @@ inline constexpr int kExitStopped = 0;  // clean shutdown
 inline constexpr int kExitCannotStart = 1;
 inline constexpr int kExitHandoverLate = 3;  // stopped, but the handover was not finished within its bound
 inline constexpr int kExitForced = 4;        // stopped by a second signal
+inline constexpr int kExitInvariant = 5;     // the election violated an invariant: a bug
 
 // Disables core dumps and ptrace by the same user: this process holds passwords and certificates.
 void Harden();

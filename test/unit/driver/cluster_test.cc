@@ -31,6 +31,17 @@ TEST(Cluster, ThreeElectOneAndAllJoin) {
   }
 }
 
+TEST(ClusterDeathTest, AViolatedInvariantEndsTheAgent) {
+  SimCluster c({});
+  c.StartAll();
+  ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();
+  Driver& primary = c.driver(c.Primary());
+  // No input breaks an invariant, so the test must reach into the state.
+  const_cast<election::State&>(primary.state()).permit_until += seconds(3600);
+  EXPECT_EXIT(primary.Handle(election::Tick{}), ::testing::ExitedWithCode(5),
+              "lasts longer than one renewal");
+}
+
 TEST(Cluster, AnIdleClusterStaysAsItIs) {
   SimCluster c({});
   c.StartAll();

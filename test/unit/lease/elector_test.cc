@@ -9,10 +9,12 @@
 
 #include <atomic>
 #include <filesystem>
+#include <future>
 #include <mutex>
 #include <thread>
 #include <vector>
 
+#include "lib/lease/elector_loop.h"
 #include "lib/lease/fault_store.h"
 #include "lib/lease/file_store.h"
 #include "lib/lease/memory_store.h"
@@ -66,6 +68,30 @@ struct Member {
   std::string reason;
   std::unique_ptr<Elector> elector;  // last: ends first
 };
+
+TEST(ElectorInvariants, AViolationEndsTheTermAndIsAnError) {
+  auto settings = std::make_shared<election::Settings>();
+  settings->cluster = "job";
+  settings->identity = "a_0_1";
+  settings->self.name = "a";
+  settings->database = false;
+  settings->lease = settings->renew = 50ms;
+  settings->validity = 1h;
+  std::promise<std::string> stopped;
+  ElectorCallbacks callbacks;
+  // No input breaks an invariant, so make the running permission too long, on the elector's own thread.
+  callbacks.on_started = [&](const Permission&) { settings->validity = 1s; };
+  callbacks.on_stopped = [&](const std::string& why) { stopped.set_value(why); };
+  std::future<std::string> why = stopped.get_future();
+  MemoryStore store(std::make_shared<MemoryCell>());
+  ElectorLoop loop(&store, Fast("a"), settings, callbacks);
+  loop.Start();
+  ASSERT_EQ(why.wait_for(60s), std::future_status::ready);
+  EXPECT_THAT(why.get(), HasSubstr("lasts longer than one renewal allows"));
+  EXPECT_TRUE(absl::IsInternal(loop.Status().error));
+  EXPECT_FALSE(loop.CurrentPermission().MayAct());
+  EXPECT_FALSE(loop.Stop(5s)) << "the lock is left to run out";
+}
 
 class ElectorTest : public ::testing::Test {
  protected:
