@@ -138,6 +138,7 @@ bool HandoverStopped(const Context& c) { return StoppedForHandover(c.s) && !Rest
 void ActHandoverStopped(Context& c) {
   const std::optional<Position>& end = c.s.demotion->log_end;
   c.facts = end ? "clean, the log ends at " + std::to_string(end->offset) : "not clean";
+  if (c.s.restore) EndRestore(c, "a shutdown or a fence was requested meanwhile");
   SetPhase(c, Phase::kReleasing);
 }
 

@@ -58,5 +58,48 @@ TEST(Handover, GoesOnWhenTheMemberShallEnd) {
   EXPECT_THAT(Decided(Step(s, Busy(), kNow)), HasSubstr("handover.stop"));
 }
 
+// Steps with `event`, and lets every request succeed. Returns the decisions.
+std::string Settle(State* s, const Event& event, MonoTime now) {
+  Result r = Step(std::move(*s), event, now);
+  std::string decided = Decided(r);
+  *s = std::move(r.state);
+  if (s->fence_asked > s->fence_until) decided += Settle(s, FenceArmed{s->fence_asked, 0}, now);
+  if (s->engine.id != 0) {
+    EngineDone done;
+    done.id = s->engine.id;
+    done.ok = done.complete = true;
+    done.offset = 1000;
+    decided += Settle(s, done, now);
+  }
+  if (s->store.id != 0) {
+    const std::string version = s->store.op == StoreOp::kRead ? s->version : s->version + "+";
+    decided += Settle(s, StoreDone{s->store.id, s->store.op, StoreOutcome::kOk, version, *s->view, ""}, now);
+  }
+  return decided;
+}
+
+TEST(Handover, ACancelledRestoreIsNotResumedByALaterSwitchover) {
+  State s = MakePrimary(kAsync, std::nullopt);
+  s = Step(std::move(s), AdminAsked{"r1", AdminKind::kRestore, "", false, kAsync}, kNow).state;
+  ASSERT_THAT(Settle(&s, ShutdownAsked{}, kNow), HasSubstr("release.write"));
+  // The container was only restarted, and b becomes primary again.
+  const MonoTime later = kNow + seconds(600);
+  ASSERT_THAT(Settle(&s, ShutdownAsked{true}, later), HasSubstr("open.done"));
+
+  PeerReport c;
+  c.name = c.self.name = "c";
+  c.can_vote = true;
+  c.record_epoch = s.view->epoch;
+  DbReport report = s.db;
+  report.at = later + seconds(1);
+  report.standbys = {{"c", true, 1000}};
+  Settle(&s, c, report.at);
+  Settle(&s, report, report.at);
+  const std::string decided =
+      Settle(&s, AdminAsked{"r2", AdminKind::kSwitchover, "c", false, kAsync}, report.at);
+  EXPECT_THAT(decided, HasSubstr("release.write"));
+  EXPECT_THAT(decided, ::testing::Not(HasSubstr("restore.open")));
+}
+
 }  // namespace
 }  // namespace mainstay::election
