@@ -1,6 +1,7 @@
 // The cluster plan and the facts as text: they come back as they were, and damage is told.
 #include "lib/rabbitmq/cluster/plan/cluster_plan.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "lib/rabbitmq/cluster/plan/facts.h"
@@ -30,6 +31,47 @@ TEST(ClusterPlanText, ComesBackAsItWas) {
     ASSERT_TRUE(back.ok()) << back.status();
     EXPECT_EQ(*back, m);
   }
+}
+
+// Format 1 opens in every later version: mend the code, not these texts.
+TEST(ClusterPlanText, TheReleasedTextsAreRead) {
+  const auto of_4de502a = DecodeClusterPlan(
+      R"({"v":1,"epoch":12,"cluster_id":"rabbitmq-cluster-id-x","rebalance_due":true,)"
+      R"("members":[{"name":"n1","node":"rabbit@h1","disk":"d1","start":"run1","state":"member"},)"
+      R"({"name":"n2","node":"rabbit@h2","disk":"d2","start":"","state":"joining"}],)"
+      R"("forgotten":[{"name":"n9","disk":"d9"}],"founding":{"name":"n1","disk":"d1","nonce":"nonce",)"
+      R"("confirmed":true},"repair":{"name":"n2","disk":"d2","step":"sync"},"token":{"name":"n1",)"
+      R"("disk":"d1","start":"run1","wish":"w","phase":"returned"},"removal":{"name":"n3","disk":"d3",)"
+      R"("step":"shrink"},"force_boot":{"name":"n1","disk":"d1"},"check":"aa112b879760ee93"})");
+  ASSERT_TRUE(of_4de502a.ok()) << of_4de502a.status();
+  EXPECT_EQ(*of_4de502a, Full());
+
+  const std::string text =
+      R"({"v":1,"epoch":12,"cluster_id":"rabbitmq-cluster-id-x","rebalance_due":true,)"
+      R"("members":[{"name":"n1","node":"rabbit@h1","disk":"d1","start":"run1","state":"member"},)"
+      R"({"name":"n2","node":"rabbit@h2","disk":"d2","start":"","state":"joining"}],)"
+      R"("forgotten":[{"name":"n9","disk":"d9"}],"founding":{"name":"n1","disk":"d1","nonce":"nonce",)"
+      R"("confirmed":true},"repair":{"name":"n2","disk":"d2","step":"sync"},"token":{"name":"n1",)"
+      R"("disk":"d1","start":"run1","wish":"w","phase":"returned"},"removal":{"name":"n3","disk":"d3",)"
+      R"("step":"shrink","id":"r1","accept_loss":true},"force_boot":{"name":"n1","disk":"d1"},)"
+      R"("check":"26f65fcccc549e17"})";
+  ClusterPlan plan = Full();
+  plan.removal = Removal{"n3", "d3", RemovalStep::kShrink, "r1", true};
+  const auto of_09a8e5b7 = DecodeClusterPlan(text);
+  ASSERT_TRUE(of_09a8e5b7.ok()) << of_09a8e5b7.status();
+  EXPECT_EQ(*of_09a8e5b7, plan);
+  EXPECT_EQ(EncodeClusterPlan(plan), text);
+}
+
+TEST(ClusterPlanText, TheReleasedStepsKeepTheirNames) {
+  const auto names = [](auto... steps) { return std::vector<std::string>{ToString(steps)...}; };
+  EXPECT_THAT(names(RepairStep::kForget, RepairStep::kJoin, RepairStep::kGrow, RepairStep::kSync,
+                    RepairStep::kRebalance),
+              testing::ElementsAre("forget", "join", "grow", "sync", "rebalance"));
+  EXPECT_THAT(names(TokenPhase::kGranted, TokenPhase::kReturned, TokenPhase::kRebalance),
+              testing::ElementsAre("granted", "returned", "rebalance"));
+  EXPECT_THAT(names(RemovalStep::kDrain, RemovalStep::kShrink, RemovalStep::kStop, RemovalStep::kForget),
+              testing::ElementsAre("drain", "shrink", "stop", "forget"));
 }
 
 TEST(ClusterPlanText, AnEditByHandIsSeen) {
