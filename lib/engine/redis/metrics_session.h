@@ -7,7 +7,7 @@
 //   MAINSTAY_RETURN_IF_ERROR(session.Send({{"INFO", "ALL"}, {"SLOWLOG", "LEN"}}));
 //   auto replies = session.Take(deadline);  // DeadlineExceeded: still under way, call Take again
 //
-// The program must ignore SIGPIPE (agent/main.cc does): hiredis 0.14 writes without MSG_NOSIGNAL.
+// The program must ignore SIGPIPE (SetUpDaemon does): hiredis 0.14 writes without MSG_NOSIGNAL.
 //
 // Errors: DeadlineExceeded (nothing is lost); Unavailable (the connection is closed); PermissionDenied (the
 // login was refused, the connection is closed). An error that the server answers to a command is a Reply.
