@@ -21,6 +21,7 @@
 #include "lib/backup/postgres/server/make_backup.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/base/strings.h"
 #include "mainstay/v1/worker.pb.h"
 
 namespace mainstay::ctl {
@@ -29,6 +30,8 @@ namespace {
 using v1::WorkerRequest;
 
 constexpr size_t kMaxJobBytes = 256 * 1024;
+// A dump prints a line for each thing that it leaves out, and the agent takes too long a report for a failure.
+constexpr size_t kMaxJobTextBytes = 64 * 1024;
 
 backup::ServerLogin LoginOf(const WorkerRequest::Login& login) {
   return {login.host(), static_cast<uint16_t>(login.port()), login.user(), login.password_file()};
@@ -93,11 +96,15 @@ absl::Status DoRestore(const WorkerRequest& request, const Archive& archive, con
       PrepareRestore(MemberOf(request), job.request_id(), plan, archive.store.get(), program));
 }
 
-absl::Status DoJob(int job_fd, const Program& program) {
+absl::StatusOr<WorkerRequest> ReadJob(int job_fd) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string bytes, ReadFd(job_fd, "the worker's job", kMaxJobBytes));
   WorkerRequest request;
   if (!request.ParseFromString(bytes) || request.job_case() == WorkerRequest::JOB_NOT_SET)
     return absl::InvalidArgumentError("standard input has no job; only an agent starts a worker");
+  return request;
+}
+
+absl::Status DoJob(const WorkerRequest& request, const Program& program) {
   if (request.has_clean_up()) return backup::InPlace(MemberOf(request), {}, nullptr).RemoveLeftovers();
   const WorkerRequest::Storage& storage = request.storage();
   Archive archive;
@@ -141,10 +148,12 @@ int RunWorker(int job_fd, int report_fd) {
     progress.set_progress(activity);
     agent::WriteWorkerReport(report_fd, progress).IgnoreError();
   };
-  const absl::Status done = DoJob(job_fd, program);
+  const absl::StatusOr<WorkerRequest> request = ReadJob(job_fd);
+  const absl::Status done = request.ok() ? DoJob(*request, program) : request.status();
+  const bool is_text = !request.ok() || !request->has_list();
   v1::WorkerReport report;
   report.mutable_result()->set_ok(done.ok());
-  report.mutable_result()->set_output(output.str());
+  report.mutable_result()->set_output(is_text ? Cut(output.str(), kMaxJobTextBytes) : output.str());
   report.mutable_result()->set_error(Printable(std::string(done.message())));
   return agent::WriteWorkerReport(report_fd, report).ok() && done.ok() ? kExitOk : kExitFailed;
 }
