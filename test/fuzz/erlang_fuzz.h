@@ -25,7 +25,6 @@ inline void FuzzAnswers(const erlang::Term& t, const std::string& text) {
   (void)ParseClusterFiles(t);
   (void)ParseCritical(t);
   (void)ParseMemberChanges(t);
-  (void)ParseFeatureFlags(t);
   (void)ParseDone(t);
   (void)ParseInspection(t);
   (void)ParseVersion(t.Words());

@@ -32,12 +32,11 @@ class RabbitControl(unittest.TestCase):
         t, name = self.tool, self.node.name
         self.assertEqual(t.get("health"), {"boot": "ready", "alarms": [], "partitions": []})
         self.assertEqual(t.get("version"), self.node.ctl("version").split()[-1])
-        self.assertEqual((t.get("boot"), t.get("is_running"), t.get("is_booting")), ("ready", True, False))
+        self.assertEqual((t.get("boot"), t.get("is_running")), ("ready", True))
         self.assertEqual(t.get("members"), {"all": [name], "running": [name], "disc": [name]})
         self.assertTrue(t.get("cluster_id").startswith("rabbitmq-cluster-id-"))
         critical = [q for q in t.get("critical") if q["name"] != "rabbitmq_metadata"]  # of 4.x, a cluster of one
-        self.assertEqual((t.get("partitions"), critical, t.get("queues"), t.get("draining")), ([], [], [], False))
-        self.assertIs(t.get("flags")["quorum_queue"], True)
+        self.assertEqual((critical, t.get("queues"), t.get("draining")), ([], [], False))
         answer = t.ask("raw", "no_such_module", "no_function")
         self.assertEqual(answer["code"], "UNIMPLEMENTED", answer)
         answer = t.ask("nodes_at_shutdown")
@@ -65,13 +64,13 @@ class RabbitControl(unittest.TestCase):
     def test_an_alarm(self):
         self.node.ctl("set_vm_memory_high_watermark", "absolute", "1MB")
         try:
-            wait("the alarm", lambda: self.tool.get("alarms") == [{"resource": "memory", "node": self.node.name}])
+            wait("the alarm", lambda: self.tool.get("health")["alarms"] == [{"resource": "memory", "node": self.node.name}])
             health = self.tool.get("health")
             self.assertEqual(health["boot"], "ready")
             self.assertEqual([a["resource"] for a in health["alarms"]], ["memory"])
         finally:
             self.node.ctl("set_vm_memory_high_watermark", "absolute", "1GB")
-        wait("its end", lambda: self.tool.get("alarms") == [])
+        wait("its end", lambda: self.tool.get("health")["alarms"] == [])
 
     def test_draining(self):
         self.tool.get("drain")
@@ -86,14 +85,6 @@ class RabbitControl(unittest.TestCase):
         try:
             self.assertEqual(self.tool.get("health")["boot"], "stopped")
             self.assertIs(self.tool.get("is_running"), False)
-            # What would know is not there: an error, never "no alarm".
-            answer = self.tool.ask("alarms")
-            self.assertEqual(answer["code"], "FAILED_PRECONDITION", answer)
-            answer, version = self.tool.ask("partitions"), [int(n) for n in self.tool.get("version").split(".")]
-            if version < [4, 3]:
-                self.assertEqual(answer["code"], "FAILED_PRECONDITION", answer)
-            else:  # there are none that stay, whatever runs
-                self.assertEqual(answer["value"], [], answer)
             self.assertFalse(self.tool.ask("queues")["ok"])
             self.assertFalse(self.tool.ask("critical")["ok"])
         finally:

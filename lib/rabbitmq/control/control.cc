@@ -72,16 +72,6 @@ absl::StatusOr<bool> Control::IsRunning() {
   return ParseBoolean(answer);
 }
 
-absl::StatusOr<bool> Control::IsBooting() {
-  MAINSTAY_ASSIGN_OR_RETURN(const Term answer, Ask(Budget(), {"rabbit", "is_booting"}));
-  return ParseBoolean(answer);
-}
-
-absl::StatusOr<std::vector<Alarm>> Control::Alarms() {
-  MAINSTAY_ASSIGN_OR_RETURN(const Term answer, Ask(Budget(), {"rabbit_alarm", "get_alarms"}));
-  return ParseAlarms(answer);
-}
-
 absl::StatusOr<Shortage> Control::ShortageOf(const Alarm& alarm) {
   const bool disk = alarm.resource == "disk";
   if (!disk && alarm.resource != "memory")
@@ -102,13 +92,6 @@ absl::StatusOr<Shortage> Control::ShortageOf(const Alarm& alarm) {
   MAINSTAY_ASSIGN_OR_RETURN(out.has, ask(module, disk ? "get_disk_free" : "get_process_memory"));
   MAINSTAY_ASSIGN_OR_RETURN(out.limit, ask(module, disk ? "get_disk_free_limit" : "get_memory_limit"));
   return out;
-}
-
-absl::StatusOr<std::vector<std::string>> Control::Partitions() {
-  const Budget budget;
-  MAINSTAY_ASSIGN_OR_RETURN(const Traits traits, AskTraits(budget));
-  if (!traits.partitions.exists()) return std::vector<std::string>();
-  return AskNodes(budget, traits.partitions);
 }
 
 absl::StatusOr<ClusterMembers> Control::Members() {
@@ -176,11 +159,6 @@ absl::StatusOr<bool> Control::ListenersSuspended() {
     if (status.IsAtom("suspended")) return true;
   }
   return false;
-}
-
-absl::StatusOr<std::vector<FeatureFlag>> Control::FeatureFlags() {
-  MAINSTAY_ASSIGN_OR_RETURN(const Term answer, Ask(Budget(), {"rabbit_ff_extra", "cli_info"}));
-  return ParseFeatureFlags(answer);
 }
 
 // Drain has been seen to report an error although it was done: the node's drain flag decides.

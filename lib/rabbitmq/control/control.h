@@ -47,11 +47,8 @@ class Control {
   absl::StatusOr<Version> GetVersion();
   absl::StatusOr<BootState> Boot();
   absl::StatusOr<bool> IsRunning();
-  absl::StatusOr<bool> IsBooting();
-  absl::StatusOr<std::vector<Alarm>> Alarms();
   // The usage and limit behind a memory or disk alarm, fetched from the alarmed node through this one.
   absl::StatusOr<Shortage> ShortageOf(const Alarm& alarm);
-  absl::StatusOr<std::vector<std::string>> Partitions();  // always none from 4.3 on
   absl::StatusOr<ClusterMembers> Members();
   // The visible Erlang nodes that this one is connected to, whether or not RabbitMQ runs on them or here.
   absl::StatusOr<std::vector<std::string>> ConnectedNodes();
@@ -76,7 +73,6 @@ class Control {
   // Display names of the classic queues that would be lost with `node`. More than about 15,000 classic queues
   // in the cluster yield kResourceExhausted.
   absl::StatusOr<std::vector<std::string>> QueuesOnlyOn(const std::string& node);
-  absl::StatusOr<std::vector<FeatureFlag>> FeatureFlags();
 
   // ---- changes ----
   absl::Status Drain();  // closes listeners and client connections, moves queue leaders away

@@ -105,18 +105,6 @@ absl::StatusOr<std::vector<CriticalQueue>> ParseCritical(const Term& term) {
   return out;
 }
 
-absl::StatusOr<std::vector<FeatureFlag>> ParseFeatureFlags(const Term& term) {
-  if (!term.IsList()) return UnexpectedTerm("list of feature flags", term);
-  std::vector<FeatureFlag> out;
-  for (const Term& item : term.items()) {
-    const Term* name = item.Find("name");
-    const Term* state = item.Find("state");
-    if (name == nullptr || state == nullptr) return UnexpectedTerm("feature flag", item);
-    out.push_back({name->Words(), state->IsAtom("enabled")});
-  }
-  return out;
-}
-
 absl::Status ParseDone(const Term& term) {
   if (term.IsAtom("ok")) return absl::OkStatus();
   if (term.kind() == Term::Kind::kTuple && !term.items().empty() && term.items()[0].IsAtom("ok"))

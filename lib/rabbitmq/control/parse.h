@@ -55,12 +55,6 @@ struct CriticalQueue {
 };
 absl::StatusOr<std::vector<CriticalQueue>> ParseCritical(const erlang::Term& term);
 
-struct FeatureFlag {
-  std::string name;
-  bool enabled = false;
-};
-absl::StatusOr<std::vector<FeatureFlag>> ParseFeatureFlags(const erlang::Term& term);
-
 // The error for a term that is not the expected `what`.
 absl::Status UnexpectedTerm(absl::string_view what, const erlang::Term& term);
 

@@ -11,11 +11,11 @@ namespace {
 
 // Read off the export lists and bodies in the sources of rabbitmq-server at the tags v3.10.8, v3.11.28,
 // v3.12.14, v3.13.7, v4.0.9, v4.1.8, v4.2.9 and v4.3.5. The same in all of them, so not in the table:
-// rabbit_misc:version/0, rabbit_boot_state:get/0, rabbit:is_running/0, rabbit:is_booting/0,
+// rabbit_misc:version/0, rabbit_boot_state:get/0, rabbit:is_running/0,
 // rabbit_alarm:get_alarms/0, rabbit_nodes:persistent_cluster_id/0, rabbit_maintenance:{drain,revive}/0 and
 // :is_being_drained_local_read/1, rabbit_quorum_queue:{grow/4, shrink_all/1, delete_member/3,
 // all_replica_states/0}, rabbit_stream_queue:{add_replica/3, status/2}, rabbit_stream_coordinator:{members/1,
-// delete_replica/2}, rabbit_amqqueue:list_by_type/1 and :rebalance/3, rabbit_ff_extra:cli_info/0; and the
+// delete_replica/2}, rabbit_amqqueue:list_by_type/1 and :rebalance/3; and the
 // record of a queue (amqqueue.erl, fields 2 to 7, 9, 11 and the last).
 
 // deps/rabbit/src/rabbit_nodes.erl: all/0 and all_running/0 are in all, list_running/0 from 3.11 on,
@@ -40,17 +40,8 @@ constexpr Function kForget{"rabbit_db_cluster", "forget_member"};
 // does nothing on Khepri.
 constexpr Function kForceBoot{"rabbit_mnesia", "force_load_next_boot"};
 
-// deps/rabbitmq_prometheus: prometheus_rabbitmq_core_metrics_collector.erl up to 4.1, from 4.2 on
-// prometheus_rabbitmq_raft_metrics_collector.erl and metrics.md.
-constexpr const char* kCommitIndexOld = "rabbitmq_raft_log_commit_index";
-constexpr const char* kTermOld = "rabbitmq_raft_term_total";
-constexpr const char* kCommitIndex = "rabbitmq_raft_commit_index";
-constexpr const char* kTerm = "rabbitmq_raft_term";
-
-// unauthenticated_health: rabbit_mgmt_dispatcher.erl, from 4.1 on. unreachable_peers_metric:
-// prometheus_rabbitmq_dynamic_collector.erl, from 3.12 on. file_descriptor_alarm_metric:
-// prometheus_rabbitmq_alarm_metrics_collector.erl, up to 4.2. add_member_promotable: rabbit_quorum_queue.erl,
-// from 3.13 on. forget_takes_streams: rabbit_amqqueue.erl (forget_node_for_queue), up to 3.12.
+// add_member_promotable: rabbit_quorum_queue.erl, from 3.13 on.
+// forget_takes_streams: rabbit_amqqueue.erl (forget_node_for_queue), up to 3.12.
 Traits Mnesia310() {
   return {.major = 3,
           .minor = 10,
@@ -62,10 +53,7 @@ Traits Mnesia310() {
           .quorum_critical = kCriticalQueues,
           .forget = kForgetMnesia,
           .force_boot = kForceBoot,
-          .forget_takes_streams = true,
-          .file_descriptor_alarm_metric = true,
-          .raft_commit_index_metric = kCommitIndexOld,
-          .raft_term_metric = kTermOld};
+          .forget_takes_streams = true};
 }
 
 Traits Next(Traits t, int major, int minor) {
@@ -81,7 +69,6 @@ std::array<Traits, 8> MakeTable() {
   v311.quorum_critical = kCriticalAll;
   Traits v312 = Next(v311, 3, 12);
   v312.members = kListMembers;
-  v312.unreachable_peers_metric = true;
   Traits v313 = Next(v312, 3, 13);
   v313.store = MetadataStore::kEither;
   v313.disc_members = {};
@@ -89,17 +76,13 @@ std::array<Traits, 8> MakeTable() {
   v313.add_member_promotable = true;
   v313.forget_takes_streams = false;
   const Traits v40 = Next(v313, 4, 0);
-  Traits v41 = Next(v40, 4, 1);
-  v41.unauthenticated_health = true;
-  Traits v42 = Next(v41, 4, 2);
-  v42.raft_commit_index_metric = kCommitIndex;
-  v42.raft_term_metric = kTerm;
+  const Traits v41 = Next(v40, 4, 1);
+  const Traits v42 = Next(v41, 4, 2);
   Traits v43 = Next(v42, 4, 3);
   v43.store = MetadataStore::kKhepri;
   v43.partitions = {};
   v43.cluster_status = {};
   v43.force_boot = {};
-  v43.file_descriptor_alarm_metric = false;
   return {v310, v311, v312, v313, v40, v41, v42, v43};
 }
 

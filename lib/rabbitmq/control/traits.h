@@ -48,11 +48,6 @@ struct Traits {
   bool add_member_promotable = false;  // rabbit_quorum_queue:add_member/5 takes `promotable`
   // `forget` deletes every stream whose recorded leader is that node, including all replicas.
   bool forget_takes_streams = false;
-  bool unauthenticated_health = false;        // GET /api/health/checks/{is-in-service,ready-to-serve-clients}
-  bool unreachable_peers_metric = false;      // rabbitmq_unreachable_cluster_peers_count
-  bool file_descriptor_alarm_metric = false;  // rabbitmq_alarms_file_descriptor_limit
-  const char* raft_commit_index_metric = nullptr;
-  const char* raft_term_metric = nullptr;
 };
 
 // The traits of that version's series. A version newer than the table gets the newest row and sets *assumed,

@@ -86,12 +86,6 @@ Json ToJson(const std::vector<CriticalQueue>& queues) {
   return out;
 }
 
-Json ToJson(const std::vector<FeatureFlag>& flags) {
-  Json out = Json::object();
-  for (const FeatureFlag& f : flags) out[f.name] = f.enabled;
-  return out;
-}
-
 template <typename T>
 Result Made(const absl::StatusOr<T>& value) {
   return Of<T>(value, [](const T& v) { return ToJson(v); });
@@ -130,16 +124,12 @@ Commands MakeCommands(erlang::Session* s, Control* c) {
           return Of<BootState>(c->Boot(), [](const BootState& b) { return Json(ToString(b)); });
         }}},
       {"is_running", {1, [=](const Words&) { return Plain(c->IsRunning()); }}},
-      {"is_booting", {1, [=](const Words&) { return Plain(c->IsBooting()); }}},
-      {"alarms", {1, [=](const Words&) { return Made(c->Alarms()); }}},
-      {"partitions", {1, [=](const Words&) { return Plain(c->Partitions()); }}},
       {"members", {1, [=](const Words&) { return Made(c->Members()); }}},
       {"cluster_id", {1, [=](const Words&) { return Plain(c->ClusterId()); }}},
       {"nodes_at_shutdown", {1, [=](const Words&) { return Plain(c->NodesAtShutdown()); }}},
       {"draining", {1, [=](const Words&) { return Plain(c->Draining()); }}},
       {"critical", {1, [=](const Words&) { return Made(c->QuorumCritical()); }}},
       {"queues", {1, [=](const Words&) { return Made(c->ReplicatedQueues()); }}},
-      {"flags", {1, [=](const Words&) { return Made(c->FeatureFlags()); }}},
       {"drain", {1, [=](const Words&) { return Done(c->Drain()); }}},
       {"revive", {1, [=](const Words&) { return Done(c->Revive()); }}},
       {"rebalance", {1, [=](const Words&) { return Done(c->Rebalance()); }}},

@@ -79,8 +79,9 @@ TEST(Control, NoPartitionsWithoutMnesia) {
   node.Says("rabbit_boot_state:get/0", "ready");
   node.Says("rabbit_alarm:get_alarms/0", "[]");
   Control control(&node, "r@a");
-  EXPECT_TRUE(control.CheckHealth().ok());
-  EXPECT_THAT(*control.Partitions(), IsEmpty());
+  const auto health = control.CheckHealth();
+  ASSERT_TRUE(health.ok()) << health.status();
+  EXPECT_THAT(health->partitions, IsEmpty());
 }
 
 TEST(Control, MembersByVersion) {
@@ -300,13 +301,11 @@ TEST(Control, Rebalance) {
 TEST(Control, ReadsTheRest) {
   Node node("3.10.8");
   node.Says("rabbit:is_running/0", "true");
-  node.Says("rabbit:is_booting/0", "false");
   node.Says("rabbit_nodes:persistent_cluster_id/0", "<<\"rabbitmq-cluster-id-x\">>");
   node.Says("rabbit_node_monitor:read_cluster_status/0", "{['r@a'],['r@a'],['r@a']}");
   node.Says("rabbit_quorum_queue:list_with_minimum_quorum_for_cli/0", "[]");
   Control control(&node, "r@a");
   EXPECT_TRUE(*control.IsRunning());
-  EXPECT_FALSE(*control.IsBooting());
   EXPECT_EQ(*control.ClusterId(), "rabbitmq-cluster-id-x");
   EXPECT_THAT(*control.NodesAtShutdown(), ElementsAre("r@a"));
   EXPECT_THAT(*control.QuorumCritical(), IsEmpty());

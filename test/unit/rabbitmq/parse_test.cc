@@ -63,14 +63,7 @@ TEST(Parse, Critical) {
   EXPECT_TRUE(absl::IsDataLoss(ParseCritical(T("{error,x}")).status()));
 }
 
-TEST(Parse, FlagsAndResults) {
-  const auto f =
-      ParseFeatureFlags(T("[[{name,quorum_queue},{desc,<<>>},{state,enabled}],[{name,x},{state,disabled}]]"));
-  ASSERT_TRUE(f.ok()) << f.status();
-  EXPECT_TRUE((*f)[0].enabled);
-  EXPECT_EQ((*f)[1].name, "x");
-  EXPECT_FALSE((*f)[1].enabled);
-  EXPECT_TRUE(absl::IsDataLoss(ParseFeatureFlags(T("[[{name,x}]]")).status()));
+TEST(Parse, Results) {
   EXPECT_TRUE(ParseDone(T("ok")).ok());
   EXPECT_TRUE(ParseDone(T("{ok,[]}")).ok());
   EXPECT_TRUE(absl::IsFailedPrecondition(ParseDone(T("{error,not_found}"))));

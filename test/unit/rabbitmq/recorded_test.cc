@@ -45,9 +45,6 @@ TEST(Recorded, Answers) {
   EXPECT_THAT(*ParseNodesFile(Recorded("nodes_file")), ElementsAre(kFirst, kSecond, kThird));
   EXPECT_THAT(RecordedTerm("cluster_id").Words(), StartsWith("rabbitmq-cluster-id-"));
   EXPECT_EQ(*ParseVersion(RecordedTerm("version").Words()), (Version{3, 10, 8}));
-  const auto flags = ParseFeatureFlags(RecordedTerm("flags"));
-  ASSERT_TRUE(flags.ok()) << flags.status();
-  EXPECT_EQ(flags->size(), 9u);
 }
 
 TEST(Recorded, Queues) {

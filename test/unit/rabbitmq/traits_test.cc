@@ -34,8 +34,6 @@ TEST(Traits, EachSeriesHasItsRow) {
     EXPECT_EQ(t->minor, version->minor);
     for (const Function& f : {t->members, t->running_members, t->quorum_critical, t->forget})
       EXPECT_TRUE(f.exists()) << v;
-    ASSERT_NE(t->raft_commit_index_metric, nullptr);
-    ASSERT_NE(t->raft_term_metric, nullptr);
   }
 }
 
@@ -46,12 +44,6 @@ TEST(Traits, WhatChangedWhen) {
   EXPECT_STREQ(Of("3.11.0").quorum_critical.module, "rabbit_upgrade_preparation");
   EXPECT_STREQ(Of("3.12.0").forget.module, "rabbit_mnesia");
   EXPECT_STREQ(Of("3.13.0").forget.module, "rabbit_db_cluster");
-  EXPECT_FALSE(Of("3.11.0").unreachable_peers_metric);
-  EXPECT_TRUE(Of("3.12.0").unreachable_peers_metric);
-  EXPECT_FALSE(Of("4.0.9").unauthenticated_health);
-  EXPECT_TRUE(Of("4.1.0").unauthenticated_health);
-  EXPECT_STREQ(Of("4.1.8").raft_term_metric, "rabbitmq_raft_term_total");
-  EXPECT_STREQ(Of("4.2.0").raft_term_metric, "rabbitmq_raft_term");
   EXPECT_TRUE(Of("4.2.9").partitions.exists());
   EXPECT_FALSE(Of("4.3.0").partitions.exists());
   EXPECT_FALSE(Of("4.3.0").force_boot.exists());
