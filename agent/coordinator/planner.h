@@ -79,7 +79,6 @@ class Planner {
     coordinator::PlanRun run;
     bool busy = false;   // its record is being written
     uint64_t asked = 0;  // counts requests, to drop stale answers
-    MonoTime try_again;  // of the record
     MonoTime trouble;    // since when it cannot be recorded
   };
   // What is known of the plans of one cluster.

@@ -52,7 +52,6 @@ void FillDetails(const JsonView& status, Error* out) {
   const absl::StatusOr<JsonView> details = status.Object("details");
   if (!details.ok()) return;
   out->details_kind = OneLine(Text(*details, "kind", kMaxWordBytes));
-  out->details_name = OneLine(Text(*details, "name", kMaxWordBytes));
   const absl::StatusOr<int64_t> seconds = details->IntOr("retryAfterSeconds", 0, 3600, 0);
   if (seconds.ok() && *seconds > 0) out->retry_after = std::chrono::seconds(*seconds);
 }

@@ -31,7 +31,6 @@ struct Error {
   std::string message;
   // What the failure is about, from Status.details (kind is the resource: "configmaps"). May be empty.
   std::string details_kind;
-  std::string details_name;
   // When the server wants to be asked again (Retry-After or details.retryAfterSeconds; at most an hour).
   std::optional<Duration> retry_after;
   // False: the request certainly had and will have no effect. True: it may have been executed, now or later.
@@ -57,7 +56,6 @@ struct Result {
   Error error;  // when there is no object
   bool ok() const { return object.has_value(); }
   // By Status.reason where there is one, by the code otherwise (a proxy's 404 has no Status).
-  bool IsConflict() const { return !ok() && error.code == 409; }  // also AlreadyExists
   bool IsNotFound() const { return !ok() && error.code == 404; }
 };
 

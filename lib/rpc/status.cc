@@ -36,14 +36,4 @@ absl::Status FromGrpc(const grpc::Status& status) {
                       Cut(PlainMessage(status.error_message()), kMaxMessage));
 }
 
-const char* CodeName(const grpc::Status& status) {
-  static constexpr const char* kNames[] = {
-      "OK",        "CANCELLED",      "UNKNOWN",           "INVALID_ARGUMENT",   "DEADLINE_EXCEEDED",
-      "NOT_FOUND", "ALREADY_EXISTS", "PERMISSION_DENIED", "RESOURCE_EXHAUSTED", "FAILED_PRECONDITION",
-      "ABORTED",   "OUT_OF_RANGE",   "UNIMPLEMENTED",     "INTERNAL",           "UNAVAILABLE",
-      "DATA_LOSS", "UNAUTHENTICATED"};
-  const int code = status.error_code();
-  return code >= 0 && code < 17 ? kNames[code] : "UNKNOWN";
-}
-
 }  // namespace mainstay::rpc

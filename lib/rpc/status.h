@@ -17,7 +17,6 @@ absl::Status FromGrpc(const grpc::Status& status);
 // ipv4:127.0.0.1:1: Failed to connect to remote host: Connection refused") to their last part. Other messages
 // are returned unchanged.
 std::string PlainMessage(const std::string& message);
-const char* CodeName(const grpc::Status& status);  // "INVALID_ARGUMENT"
 
 }  // namespace mainstay::rpc
 

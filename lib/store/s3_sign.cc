@@ -18,13 +18,6 @@
 namespace mainstay::store {
 namespace {
 
-std::string Digest(const EVP_MD* kind, absl::string_view data) {
-  unsigned char out[EVP_MAX_MD_SIZE];
-  unsigned size = 0;
-  EVP_Digest(data.data(), data.size(), out, &size, kind, nullptr);
-  return std::string(reinterpret_cast<const char*>(out), size);
-}
-
 // "20261224T001500Z" from "2026-12-24T00:15:00Z".
 std::string AmzDate(int64_t unix_ms) {
   std::string out;
@@ -46,8 +39,12 @@ std::string SortedQuery(absl::string_view query) {
 
 }  // namespace
 
-std::string Sha256(absl::string_view data) { return Digest(EVP_sha256(), data); }
-std::string Md5(absl::string_view data) { return Digest(EVP_md5(), data); }
+std::string Sha256(absl::string_view data) {
+  unsigned char out[EVP_MAX_MD_SIZE];
+  unsigned size = 0;
+  EVP_Digest(data.data(), data.size(), out, &size, EVP_sha256(), nullptr);
+  return std::string(reinterpret_cast<const char*>(out), size);
+}
 
 std::string HmacSha256(const std::string& key, absl::string_view text) {
   unsigned char out[EVP_MAX_MD_SIZE];

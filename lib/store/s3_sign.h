@@ -27,7 +27,6 @@ void SignS3(const S3Keys& keys, const std::string& region, const std::string& ho
             const std::string& payload, net::HttpRequest* request);
 
 std::string Sha256(absl::string_view data);  // 32 bytes
-std::string Md5(absl::string_view data);     // 16 bytes
 std::string HmacSha256(const std::string& key, absl::string_view text);
 
 }  // namespace mainstay::store

@@ -9,7 +9,6 @@ namespace mainstay::engine {
 
 using election::DbReport;
 using election::DbState;
-using election::EngineOp;
 using election::Name;
 using Lock = std::lock_guard<std::mutex>;
 
@@ -106,22 +105,11 @@ void FakeWorld::Cut(const Name& a, const Name& b, bool cut) {
   }
 }
 
-void FakeWorld::FailNext(const Name& name, EngineOp op, std::string why) {
-  Lock lock(mutex_);
-  Of(name).fail[op] = std::move(why);
-}
-
 bool FakeWorld::Running(const Name& name) const {
   Lock lock(mutex_);
   const auto found = dbs_.find(name);
   return found != dbs_.end() &&
          (found->second.state == DbState::kRunning || found->second.state == DbState::kStarting);
-}
-
-std::optional<std::string> FakeWorld::TakeFailure(Db& db, EngineOp op) {
-  auto node = db.fail.extract(op);
-  if (node.empty()) return std::nullopt;
-  return node.mapped();
 }
 
 // ---- the engine ----
@@ -139,8 +127,7 @@ LogEnd FakeEngine::End(const FakeWorld::Db& db) const {
   return end;
 }
 
-absl::Status FakeEngine::Refused(FakeWorld::Db& db, EngineOp op) {
-  if (auto why = world_->TakeFailure(db, op)) return absl::InternalError(*why);
+absl::Status FakeEngine::Refused(const FakeWorld::Db& db) {
   if (db.hung) return absl::DeadlineExceededError("the fake database hangs");
   return absl::OkStatus();
 }
@@ -197,7 +184,6 @@ absl::StatusOr<election::PersistentState> FakeEngine::LoadPersistentState() {
 absl::Status FakeEngine::SavePersistentState(const election::PersistentState& memory) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
-  if (auto why = world_->TakeFailure(db, EngineOp::kRemember)) return absl::InternalError(*why);
   db.memory = memory;
   return absl::OkStatus();
 }
@@ -205,7 +191,7 @@ absl::Status FakeEngine::SavePersistentState(const election::PersistentState& me
 absl::StatusOr<std::string> FakeEngine::Bootstrap(MonoTime) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
-  if (absl::Status s = Refused(db, EngineOp::kBootstrap); !s.ok()) return s;
+  if (absl::Status s = Refused(db); !s.ok()) return s;
   if (!db.empty) return absl::FailedPreconditionError("the data directory is not empty");
   db.empty = false;
   db.unopened = true;
@@ -220,7 +206,7 @@ absl::Status FakeEngine::Follow(const election::Member& leader, election::Epoch 
                                 const std::string& cluster_id, MonoTime) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
-  if (absl::Status s = Refused(db, EngineOp::kFollow); !s.ok()) return s;
+  if (absl::Status s = Refused(db); !s.ok()) return s;
   const bool other = !cluster_id.empty() && db.system_id != cluster_id;
   const bool bare = db.empty || (db.unopened && other);  // to be cloned
   if (other && !bare) {
@@ -253,7 +239,7 @@ absl::Status FakeEngine::Follow(const election::Member& leader, election::Epoch 
 absl::StatusOr<LogEnd> FakeEngine::Freeze(const election::PersistentState& memory, MonoTime) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
-  if (absl::Status s = Refused(db, EngineOp::kFreeze); !s.ok()) return s;
+  if (absl::Status s = Refused(db); !s.ok()) return s;
   if (db.empty) return absl::FailedPreconditionError("no data");
   db.memory = memory;
   db.upstream.clear();
@@ -265,7 +251,7 @@ absl::StatusOr<LogEnd> FakeEngine::Freeze(const election::PersistentState& memor
 absl::StatusOr<LogEnd> FakeEngine::Promote(const election::EngineRequest& op, MonoTime) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
-  if (absl::Status s = Refused(db, EngineOp::kPromote); !s.ok()) return s;
+  if (absl::Status s = Refused(db); !s.ok()) return s;
   if (db.state != DbState::kRunning) return absl::FailedPreconditionError("the database is not running");
   db.memory = op.memory;
   db.upstream.clear();
@@ -279,7 +265,7 @@ absl::StatusOr<LogEnd> FakeEngine::Promote(const election::EngineRequest& op, Mo
 absl::StatusOr<LogEnd> FakeEngine::Reopen(const election::EngineRequest& op, MonoTime) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
-  if (absl::Status s = Refused(db, EngineOp::kReopen); !s.ok()) return s;
+  if (absl::Status s = Refused(db); !s.ok()) return s;
   if (db.empty) return absl::FailedPreconditionError("no data");
   db.memory = op.memory;
   db.upstream.clear();
@@ -293,7 +279,7 @@ absl::StatusOr<LogEnd> FakeEngine::Reopen(const election::EngineRequest& op, Mon
 absl::StatusOr<LogEnd> FakeEngine::SetSync(const election::EngineRequest& op, MonoTime) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
-  if (absl::Status s = Refused(db, EngineOp::kSetSync); !s.ok()) return s;
+  if (absl::Status s = Refused(db); !s.ok()) return s;
   if (!db.writable) return absl::FailedPreconditionError("not a primary");
   db.sync = op.sync;
   return End(db);
@@ -302,7 +288,7 @@ absl::StatusOr<LogEnd> FakeEngine::SetSync(const election::EngineRequest& op, Mo
 absl::StatusOr<LogEnd> FakeEngine::Stop(MonoTime) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);
-  if (absl::Status s = Refused(db, EngineOp::kStop); !s.ok()) return s;
+  if (absl::Status s = Refused(db); !s.ok()) return s;
   const bool clean = db.state == DbState::kRunning;
   // A clean stop sends everything to the replicas first.
   for (auto& [other, standby] : world_->dbs_) {
@@ -326,7 +312,7 @@ absl::Status FakeEngine::Kill(MonoTime) {
 
 absl::Status FakeEngine::Checkpoint(MonoTime) {
   Lock lock(world_->mutex_);
-  return Refused(world_->Of(name_), EngineOp::kCheckpoint);
+  return Refused(world_->Of(name_));
 }
 
 absl::Status FakeEngine::Reload(MonoTime) { return absl::OkStatus(); }

@@ -45,7 +45,6 @@ class FakeWorld {
   void Wipe(const election::Name& name);                                 // a new, empty volume
   void Hang(const election::Name& name, bool hung);                      // runs, answers nothing
   void Cut(const election::Name& a, const election::Name& b, bool cut);  // no replication between them
-  void FailNext(const election::Name& name, election::EngineOp op, std::string why);
 
   // The fake shim calls this when the fence deadline of `name` expires.
   void Fence(const election::Name& name) { Kill(name); }
@@ -69,7 +68,6 @@ class FakeWorld {
     MonoTime stream_at;
     election::SyncNames sync;
     std::optional<election::PersistentState> memory;
-    std::map<election::EngineOp, std::string> fail;
   };
   Db& Of(const election::Name& name) { return dbs_[name]; }
   // As in a real database, an existing log is never empty: offset 0 means that there are no data.
@@ -77,7 +75,6 @@ class FakeWorld {
   bool Linked(const election::Name& a, const election::Name& b) const;
   bool Streams(const election::Name& standby, const Db& db) const;
   void Pull(const election::Name& standby);
-  std::optional<std::string> TakeFailure(Db& db, election::EngineOp op);
 
   const Clock* const clock_;
   mutable std::mutex mutex_;
@@ -112,7 +109,7 @@ class FakeEngine : public Engine {
   void Cancel() override {}
 
  private:
-  absl::Status Refused(FakeWorld::Db& db, election::EngineOp op);
+  static absl::Status Refused(const FakeWorld::Db& db);
   LogEnd End(const FakeWorld::Db& db) const;
 
   const std::shared_ptr<FakeWorld> world_;

@@ -278,7 +278,6 @@ TEST(ControlData, Parses) {
   EXPECT_FALSE(c->in_recovery());
   EXPECT_EQ(c->CleanEnd(), 0x30000A0U);
   EXPECT_TRUE(c->checksums);
-  EXPECT_TRUE(c->wal_log_hints);
   for (const char* key :
        {"Database system identifier", "Database cluster state", "Latest checkpoint location",
         "Latest checkpoint's TimeLineID", "Bytes per WAL segment", "Data page checksum version",

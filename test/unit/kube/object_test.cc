@@ -29,7 +29,6 @@ TEST(ParseFailure, AStatus) {
   EXPECT_EQ(e.code, 429);
   EXPECT_EQ(e.reason, "TooManyRequests");
   EXPECT_EQ(e.details_kind, "configmaps");
-  EXPECT_EQ(e.details_name, "x");
   EXPECT_EQ(e.retry_after, 3s);
   EXPECT_THAT(e.message,
               AllOf(HasSubstr("update configmaps x in namespace db: 429 TooManyRequests: slow down"),

@@ -80,7 +80,6 @@ absl::StatusOr<ControlData> ParseControlData(absl::string_view text) {
   int64_t checksums = 0;
   MAINSTAY_RETURN_IF_ERROR(Number(lines, "Data page checksum version", &checksums));
   out.checksums = checksums != 0;
-  out.wal_log_hints = lines["wal_log_hints setting"] == "on";
   out.wal_minimal = lines["wal_level setting"] == "minimal";
   constexpr std::pair<const char*, const char*> kMinimums[] = {
       {"max_connections setting", "max_connections"},

@@ -25,7 +25,6 @@ struct ControlData {
   uint32_t min_recovery_timeline = 0;
   uint64_t wal_segment = 16 << 20;
   bool checksums = false;
-  bool wal_log_hints = false;
   bool wal_minimal = false;  // wal_level: no standby starts with such a log
   StandbyMinimums minimums;
 
