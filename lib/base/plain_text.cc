@@ -9,11 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "lib/base/text_internal.h"
 
 namespace mainstay {
-namespace {
-
-constexpr char kUtf8Mark[] = "\xEF\xBB\xBF";
 
 void AppendUtf8(std::string* out, uint32_t c) {
   const auto add = [out](uint32_t byte) { out->push_back(static_cast<char>(byte)); };
@@ -31,6 +29,10 @@ void AppendUtf8(std::string* out, uint32_t c) {
   }
   add(0x80 | (c & 0x3F));
 }
+
+namespace {
+
+constexpr char kUtf8Mark[] = "\xEF\xBB\xBF";
 
 enum class Encoding : uint8_t { kUtf8, kUtf16Little, kUtf16Big };
 

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/strings.h"
+#include "lib/base/text_internal.h"
 
 namespace mainstay::erlang {
 namespace {
@@ -34,24 +35,9 @@ void PrintQuoted(char quote, absl::string_view text, std::string* out) {
 }
 
 // Returns false for an invalid code point.
-bool AppendUtf8(int64_t code, std::string* out) {
+bool AppendCodePoint(int64_t code, std::string* out) {
   if (code < 0 || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff)) return false;
-  const auto c = static_cast<uint32_t>(code);
-  if (c < 0x80) {
-    out->push_back(static_cast<char>(c));
-  } else if (c < 0x800) {
-    out->push_back(static_cast<char>(0xc0 | (c >> 6)));
-    out->push_back(static_cast<char>(0x80 | (c & 0x3f)));
-  } else if (c < 0x10000) {
-    out->push_back(static_cast<char>(0xe0 | (c >> 12)));
-    out->push_back(static_cast<char>(0x80 | ((c >> 6) & 0x3f)));
-    out->push_back(static_cast<char>(0x80 | (c & 0x3f)));
-  } else {
-    out->push_back(static_cast<char>(0xf0 | (c >> 18)));
-    out->push_back(static_cast<char>(0x80 | ((c >> 12) & 0x3f)));
-    out->push_back(static_cast<char>(0x80 | ((c >> 6) & 0x3f)));
-    out->push_back(static_cast<char>(0x80 | (c & 0x3f)));
-  }
+  AppendUtf8(out, static_cast<uint32_t>(code));
   return true;
 }
 
@@ -128,10 +114,10 @@ std::string Term::Words() const {
   if (kind_ == Kind::kAtom || kind_ == Kind::kBinary) return text_;
   std::string out;
   if (kind_ == Kind::kString) {
-    for (const char c : text_) AppendUtf8(static_cast<unsigned char>(c), &out);
+    for (const char c : text_) AppendUtf8(&out, static_cast<unsigned char>(c));
   } else if (kind_ == Kind::kList) {
     for (const Term& item : items_)
-      if (item.kind_ != Kind::kInteger || !AppendUtf8(item.integer_, &out)) return "";
+      if (item.kind_ != Kind::kInteger || !AppendCodePoint(item.integer_, &out)) return "";
   }
   return out;
 }
