@@ -16,14 +16,6 @@ namespace {
 
 using shim::wire::Mode;
 
-bool WriteFile(const char* path, const char* text) {
-  int fd = open(path, O_WRONLY | O_CLOEXEC);
-  if (fd < 0) return false;
-  bool ok = write(fd, text, strlen(text)) == static_cast<ssize_t>(strlen(text));
-  close(fd);
-  return ok;
-}
-
 // Maps the id to itself, so that the database keeps its user and group.
 bool MapSelf(const char* path, unsigned id) {
   char text[64], number[24];

@@ -21,14 +21,6 @@ namespace {
 
 using shim::wire::Mode;
 
-bool WriteOnce(const char* path, const char* text) {
-  int fd = open(path, O_WRONLY | O_CLOEXEC);
-  if (fd < 0) return false;
-  bool ok = write(fd, text, strlen(text)) == static_cast<ssize_t>(strlen(text));
-  close(fd);
-  return ok;
-}
-
 // The parent of `pid` by /proc/<pid>/stat; 0 when it is gone.
 pid_t ParentOf(pid_t pid) {
   char path[48], number[24], text[512];
@@ -123,7 +115,7 @@ bool BecomeDatabaseUser(const Options& o, Mode mode, pid_t shim_pid) {
   sigprocmask(SIG_SETMASK, &none, nullptr);
   signal(SIGPIPE, SIG_DFL);
   setpriority(PRIO_PROCESS, 0, 0);
-  WriteOnce("/proc/self/oom_score_adj", "0");
+  WriteFile("/proc/self/oom_score_adj", "0");
   if (o.drop && (setgroups(o.group_count, o.groups) != 0 || setresgid(o.gid, o.gid, o.gid) != 0 ||
                  setresuid(o.uid, o.uid, o.uid) != 0)) {
     return false;
@@ -173,7 +165,7 @@ bool NoForeignProcesses(Mode mode, const Options& o) {
 }
 
 uint32_t ProtectFromOom() {
-  return WriteOnce("/proc/self/oom_score_adj", "-999") ? static_cast<uint32_t>(shim::wire::kOomProtected) : 0;
+  return WriteFile("/proc/self/oom_score_adj", "-999") ? static_cast<uint32_t>(shim::wire::kOomProtected) : 0;
 }
 
 uint32_t ProtectSelf() {

@@ -63,4 +63,12 @@ int ReadSmallFile(const char* path, char* buffer, size_t size) {
   return static_cast<int>(have);
 }
 
+bool WriteFile(const char* path, const char* text) {
+  int fd = open(path, O_WRONLY | O_CLOEXEC);
+  if (fd < 0) return false;
+  bool ok = write(fd, text, strlen(text)) == static_cast<ssize_t>(strlen(text));
+  close(fd);
+  return ok;
+}
+
 }  // namespace mainstay::shimd

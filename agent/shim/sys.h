@@ -57,6 +57,8 @@ class Text {
 
 // Reads a small file whole, NUL-terminated; -1 when it cannot be read or does not fit.
 int ReadSmallFile(const char* path, char* buffer, size_t size);
+// Writes to an existing file in one call, as the files of /proc require.
+bool WriteFile(const char* path, const char* text);
 
 }  // namespace mainstay::shimd
 
