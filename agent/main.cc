@@ -5,7 +5,6 @@
 #include <iostream>
 #include <iterator>
 #include <string>
-#include <vector>
 
 #include "agent/backup/verbs/backup_verbs.h"
 #include "agent/backup/verbs/worker.h"

@@ -12,7 +12,6 @@
 #include "agent/backup/worker_job.h"
 #include "agent/backup/worker_process.h"
 #include "agent/runtime/base/background_thread.h"
-#include "lib/backup/postgres/layout.h"
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"
 

@@ -6,7 +6,6 @@
 #include <cstring>
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 
 namespace mainstay::agent {
 namespace {

@@ -13,7 +13,6 @@
 #include "agent/ctl/table.h"
 #include "lib/base/random.h"
 #include "lib/base/strings.h"
-#include "lib/base/wall_clock.h"
 #include "lib/coordinator/failover_rank.h"
 #include "lib/engine/description.h"
 #include "lib/rpc/admin_client.h"

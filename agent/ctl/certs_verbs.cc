@@ -8,7 +8,6 @@
 #include <filesystem>
 #include <ostream>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/table.h"
 #include "lib/base/file.h"

@@ -13,7 +13,6 @@
 #include "agent/ctl/agent_verb.h"
 #include "agent/ctl/broker_restore.h"
 #include "agent/ctl/certs_verbs.h"
-#include "agent/ctl/cluster.h"
 #include "agent/ctl/completion.h"
 #include "agent/ctl/completion_names.h"
 #include "agent/ctl/config_edit_verbs.h"

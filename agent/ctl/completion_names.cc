@@ -2,7 +2,6 @@
 
 #include <map>
 
-#include "absl/strings/str_cat.h"
 #include "agent/ctl/cluster.h"
 #include "agent/ctl/contexts.h"
 #include "agent/ctl/coordinator_verbs.h"

@@ -17,7 +17,6 @@
 #include "agent/ctl/table.h"
 #include "lib/base/json.h"
 #include "lib/base/random.h"
-#include "lib/base/result.h"
 #include "lib/rpc/admin_client.h"
 
 namespace mainstay::ctl {

@@ -3,7 +3,6 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "agent/config/queries.h"
 #include "agent/config/schema.h"
 #include "agent/ctl/server_check.h"

@@ -1,6 +1,5 @@
 #include "agent/ctl/flags.h"
 
-#include <string>
 #include <utility>
 
 namespace mainstay::ctl {

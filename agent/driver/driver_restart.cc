@@ -1,6 +1,5 @@
 // Restarts the database automatically when a setting still needs that (due_restart.h).
 #include <algorithm>
-#include <string>
 
 #include "absl/strings/str_cat.h"
 #include "agent/driver/driver.h"

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "lib/base/log.h"
-#include "lib/base/strings.h"
 
 namespace mainstay::agent {
 

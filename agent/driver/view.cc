@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "agent/driver/status_warnings.h"
-#include "lib/base/strings.h"
 #include "lib/election/core.h"
 
 namespace mainstay::agent {

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "agent/http/changes.h"
 #include "lib/base/log.h"
-#include "lib/base/random.h"
 #include "lib/base/scheduled_time.h"
 #include "lib/base/thread.h"
 #include "lib/base/wall_clock.h"

@@ -1,6 +1,5 @@
 #include "agent/http/metrics_docs.h"
 
-#include <map>
 #include <memory>
 #include <set>
 #include <vector>

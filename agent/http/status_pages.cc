@@ -5,7 +5,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "agent/http/health_checks.h"
 #include "agent/patroni/requests.h"
 #include "lib/base/wall_clock.h"
 #include "lib/rpc/wire/convert.h"

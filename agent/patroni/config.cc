@@ -2,7 +2,6 @@
 // dynamic setting why it is refused.
 #include <algorithm>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "agent/patroni/requests.h"
 #include "lib/base/json.h"

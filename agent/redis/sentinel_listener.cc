@@ -14,7 +14,6 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/engine/host_port.h"
-#include "lib/engine/redis/info/names.h"
 
 namespace mainstay::agent {
 namespace {

@@ -1,6 +1,5 @@
 #include "agent/runtime/kube_pod_api.h"
 
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "lib/base/wall_clock.h"
 #include "lib/kube/client.h"

@@ -4,12 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "lib/audit/audit.h"
 #include "lib/audit/line.h"
 #include "lib/audit/redact.h"
-#include "lib/base/strings.h"
 
 namespace mainstay::audit {
 namespace {

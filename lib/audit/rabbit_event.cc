@@ -1,7 +1,6 @@
 #include "lib/audit/rabbit_event.h"
 
 #include <algorithm>
-#include <array>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"

@@ -1,10 +1,8 @@
 #include "lib/rpc/agent_service.h"
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/util/time_util.h"
 #include "lib/base/log.h"
-#include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/rpc/call_parts.h"

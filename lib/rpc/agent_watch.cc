@@ -12,7 +12,6 @@
 #include <unordered_set>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "google/protobuf/util/time_util.h"
 #include "lib/base/backoff.h"
 #include "lib/base/random.h"

@@ -4,9 +4,7 @@
 #include <algorithm>
 #include <thread>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "lib/base/result.h"
 #include "lib/shim/client_impl.h"
 

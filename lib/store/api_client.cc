@@ -8,7 +8,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 
 namespace mainstay::store {

@@ -1,10 +1,8 @@
 #include "agent/backup/verbs/backup_verbs.h"
 
 #include <algorithm>
-#include <memory>
 #include <ostream>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "agent/backup/verbs/archive_access.h"
 #include "agent/backup/verbs/backup_forecast.h"
@@ -24,10 +22,7 @@
 #include "lib/backup/postgres/retention.h"
 #include "lib/backup/postgres/server/make_backup.h"
 #include "lib/backup/postgres/server/postgres_primary.h"
-#include "lib/backup/postgres/server/recover.h"
 #include "lib/backup/postgres/verify.h"
-#include "lib/base/file.h"
-#include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/datadir/datadir.h"

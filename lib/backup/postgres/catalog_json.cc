@@ -1,7 +1,6 @@
 // Reads and writes done.json, the metadata of a base backup, and computes the disk space for its restore.
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "lib/age/age.h"
 #include "lib/backup/json_time.h"

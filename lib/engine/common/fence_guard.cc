@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 

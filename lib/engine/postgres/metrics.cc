@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
-#include "lib/base/result.h"
 #include "lib/base/strings.h"
 
 namespace mainstay::engine::postgres {

@@ -4,7 +4,6 @@
 #include <unordered_set>
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "lib/engine/postgres/metrics.h"
 
 namespace mainstay::engine::postgres {

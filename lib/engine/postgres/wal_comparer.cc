@@ -9,7 +9,6 @@
 #include "lib/engine/postgres/log_match.h"
 #include "lib/engine/postgres/wal/lsn.h"
 #include "lib/engine/postgres/wal/wal_end.h"
-#include "lib/engine/postgres/wal/wal_records.h"
 
 namespace mainstay::engine::postgres {
 

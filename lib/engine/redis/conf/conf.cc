@@ -11,10 +11,8 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "lib/base/result.h"
-#include "lib/base/strings.h"
 #include "lib/engine/host_port.h"
 #include "lib/engine/redis/info/memory_budget.h"
-#include "lib/engine/redis/info/names.h"
 
 namespace mainstay::engine::redis {
 namespace {
