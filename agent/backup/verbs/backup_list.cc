@@ -43,7 +43,8 @@ std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
     absl::StrAppend(&out, "Archive ", entry.info.id,
                     " has no base backup: nothing of it can be restored yet.\n");
   if (!entry.missing.empty())
-    absl::StrAppend(&out, "WAL is missing in archive ", entry.info.id, ": ", entry.missing, ".\n");
+    absl::StrAppend(&out, "WAL is missing in archive ", entry.info.id, ": ", entry.missing,
+                    ". A restore may reach beyond the range before it.\n");
   return out;
 }
 

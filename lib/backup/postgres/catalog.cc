@@ -54,7 +54,7 @@ absl::Status FindRecoveryWindows(WalIndex* wal, ArchiveEntry* out) {
     MAINSTAY_ASSIGN_OR_RETURN(const WalChain chain, wal->From(backup.start, backup.timeline, 0));
     if (out->missing.empty()) out->missing = chain.missing;
     if (chain.end < backup.end) continue;
-    out->windows.push_back({i, i, chain.end, chain.complete_ms, chain.missing});
+    out->windows.push_back({i, i, chain.end, chain.complete_ms, chain.missing, chain.proven_ms});
     followed = chain.timeline;
   }
   return absl::OkStatus();

@@ -79,6 +79,7 @@ struct RecoveryWindow {
   uint64_t end = 0;            // of the WAL
   int64_t complete_ms = 0;     // it holds all writes acknowledged until then
   std::string missing;         // the missing WAL that ends it, if later WAL exists; else ""
+  int64_t proven_ms = 0;       // see WalChain
 };
 // A recovery to a time ends at the first commit after it, and the agent's probe commits every second.
 inline constexpr int64_t kAfterTargetMs = 2000;

@@ -48,6 +48,14 @@ void AddToContents(absl::string_view name, const store::ObjectInfo& object, Stor
   }
 }
 
+// A window whose end was estimated from upload times ends with its last backup instead.
+void DropEstimates(ArchiveEntry* entry) {
+  for (RecoveryWindow& window : entry->windows) {
+    const int64_t proven_ms = std::max(window.proven_ms, entry->backups[window.last].ended_ms);
+    window.complete_ms = std::min(window.complete_ms, proven_ms);
+  }
+}
+
 // Removes the backups in `lost`, which cut their window in two.
 void CutWindows(const std::set<std::string>& lost, ArchiveEntry* entry) {
   std::vector<BackupInfo> kept;
@@ -148,6 +156,7 @@ absl::Status LeaveOutIncomplete(store::ObjectStore* store, Catalog* catalog) {
       lost.insert(backup.id);
       catalog->damaged.push_back(std::move(why));
     }
+    DropEstimates(&entry);
     CutWindows(lost, &entry);
   }
   return absl::OkStatus();

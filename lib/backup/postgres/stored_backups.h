@@ -94,7 +94,8 @@ absl::StatusOr<std::string> FindMissingPart(store::ObjectStore* store, const Arc
 absl::Status CheckChain(store::ObjectStore* store, const ArchiveInfo& archive, const BackupInfo& backup,
                         MonoTime deadline);
 // Moves the backups that CheckChain would refuse to `damaged`, and takes the times for which a restore would
-// choose them out of the windows. Takes one listing for each archive.
+// choose them out of the windows. Also takes out the times that a restore may try, but that are not sure. Takes
+// one listing for each archive.
 absl::Status LeaveOutIncomplete(store::ObjectStore* store, Catalog* catalog);
 
 }  // namespace mainstay::backup

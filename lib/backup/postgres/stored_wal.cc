@@ -13,7 +13,6 @@ namespace mainstay::backup {
 namespace {
 
 constexpr size_t kWalNamesAPage = 1000;
-constexpr int64_t kSegmentUploadMs = 60'000;  // a full segment is stored within this time
 
 // Sorts between a segment's pieces and the segment. A storage that refuses deletions keeps thousands of pieces.
 std::string AfterPieces(const std::string& segment_name) { return segment_name + ".tail0"; }
@@ -30,18 +29,18 @@ void StoredWal::Advance(Pass* pass, uint64_t to, bool there) {
   const uint64_t from = pass->at;
   if (to <= from) return;
   auto it = holes_.lower_bound(to);
-  while (it != holes_.begin() && std::prev(it)->second.end > from) {
-    const auto [start, hole] = *--it;
+  while (it != holes_.begin() && std::prev(it)->second > from) {
+    const auto [start, end] = *--it;
     it = holes_.erase(it);
-    if (hole.end > to) it = holes_.emplace(to, Hole{hole.end, 0}).first;
-    if (start < from) it = holes_.emplace(start, Hole{from, hole.complete_ms}).first;
+    if (end > to) it = holes_.emplace(to, end).first;
+    if (start < from) it = holes_.emplace(start, from).first;
   }
-  if (!there) holes_[from] = {to, std::max<int64_t>(0, pass->written_ms - kSegmentUploadMs)};
+  if (!there) holes_[from] = to;
   pass->at = to;
 }
 
 absl::Status StoredWal::Roll(Pass* pass, uint64_t from, uint64_t to, int pages) {
-  if (pass->after.empty()) *pass = {from, from, AfterPieces(SegmentName(from)), 0};
+  if (pass->after.empty()) *pass = {from, from, AfterPieces(SegmentName(from))};
   const std::string folder = info_.Folder();
   for (; pass->at < to; --pages) {
     if (pages == 0) return absl::OkStatus();
@@ -59,7 +58,6 @@ absl::Status StoredWal::Roll(Pass* pass, uint64_t from, uint64_t to, int pages) 
       Advance(pass, std::min(wal->start, to), false);
       if (wal->start >= to) break;
       Advance(pass, wal->start + info_.segment, true);
-      pass->written_ms = object.written_ms;
     }
     if (page.size() < kWalNamesAPage) Advance(pass, to, false);
     pass->after = std::max(pass->after, AfterPieces(SegmentName(pass->at)));

@@ -20,11 +20,6 @@ namespace mainstay::backup {
 
 class StoredWal {
  public:
-  struct Hole {
-    uint64_t end = 0;
-    int64_t complete_ms = 0;  // the WAL before it has at least the writes until then; 0: unknown
-  };
-
   StoredWal(store::ObjectStore* store, const ArchiveInfo& info, const engine::postgres::Lineage* lineage)
       : store_(store), info_(info), lineage_(lineage) {}
 
@@ -41,7 +36,7 @@ class StoredWal {
 
   // Whether all that a restore from there needs has been looked for.
   bool Seen(uint64_t start, uint32_t timeline) const;
-  const std::map<uint64_t, Hole>& holes() const { return holes_; }          // by their start
+  const std::map<uint64_t, uint64_t>& holes() const { return holes_; }      // start -> end
   const std::map<uint32_t, bool>& histories() const { return histories_; }  // true: it is there
   std::string SegmentName(uint64_t start) const;                            // of its object, without ".zst"
 
@@ -49,7 +44,6 @@ class StoredWal {
   struct Pass {
     uint64_t from = 0, at = 0;
     std::string after;  // "": it has not begun
-    int64_t written_ms = 0;
   };
   uint64_t Floor(uint64_t position) const { return position - position % info_.segment; }
   absl::Status Roll(Pass* pass, uint64_t from, uint64_t to, int pages);
@@ -61,7 +55,7 @@ class StoredWal {
   const engine::postgres::Lineage* const lineage_;
   Pass recent_, older_;
   uint64_t seen_from_ = UINT64_MAX;
-  std::map<uint64_t, Hole> holes_;
+  std::map<uint64_t, uint64_t> holes_;
   std::map<uint32_t, bool> histories_;
   uint32_t history_cursor_ = 0;
 };

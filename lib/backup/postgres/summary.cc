@@ -30,7 +30,7 @@ absl::StatusOr<int64_t> CompleteUntil(store::ObjectStore* store, const ArchiveIn
   MAINSTAY_ASSIGN_OR_RETURN(const BackupInfo newest, backups.Read(backups.all().rbegin()->first));
   MAINSTAY_ASSIGN_OR_RETURN(const WalChain wal,
                             ReadWal(store, info, newest.start, newest.timeline, kNoDeadlineOfItsOwn, 0));
-  return wal.complete_ms;
+  return wal.proven_ms;
 }
 
 }  // namespace

@@ -45,8 +45,8 @@ bool ArchiveSurvey::IsChosen(const Backup& backup) const {
 }
 
 std::string ArchiveSurvey::MissingWalAfter(const StoredBackup& backup, uint64_t until) const {
-  for (const auto& [start, hole] : wal_->holes()) {
-    if (hole.end > backup.start && start < until)
+  for (const auto& [start, end] : wal_->holes()) {
+    if (end > backup.start && start < until)
       return absl::StrCat("the WAL segment ", wal_->SegmentName(start), " is missing");
   }
   for (const auto& [timeline, there] : wal_->histories()) {
@@ -69,11 +69,11 @@ void ArchiveSurvey::FindGap(const Backup& last, const std::string& why, ArchiveS
       next_ms = b.ended_ms;
       continue;
     }
-    const auto hole = wal_->holes().lower_bound(b.start);
-    int64_t until_ms = hole == wal_->holes().end() ? next_ms : hole->second.complete_ms;
-    if (next_ms != 0) until_ms = std::min(until_ms, next_ms);
+    // Only the backup dates the WAL before a hole: a segment may be uploaded hours after it was written.
+    const bool hole = wal_->holes().lower_bound(b.start) != wal_->holes().end();
+    int64_t until_ms = hole ? b.ended_ms : next_ms;
     if (out->since_ms != 0) until_ms = std::min(until_ms, out->since_ms);
-    out->gap = why;
+    out->gap = hole ? why + "; a restore may still reach into that time" : why;
     out->gap_from_ms = std::max(b.ended_ms, until_ms);
     return;
   }
@@ -121,8 +121,8 @@ std::vector<ArchiveSurvey::Loss> ArchiveSurvey::Losses() const {
       out.push_back({absl::StrCat("the base backup ", id, " cannot be restored: ", why), id});
   }
   if (oldest == nullptr) return out;
-  for (auto it = wal_->holes().rbegin(); it != wal_->holes().rend() && it->second.end > oldest->start; ++it) {
-    const uint64_t more = (it->second.end - it->first) / info_.segment - 1;
+  for (auto it = wal_->holes().rbegin(); it != wal_->holes().rend() && it->second > oldest->start; ++it) {
+    const uint64_t more = (it->second - it->first) / info_.segment - 1;
     out.push_back({absl::StrCat("the WAL segment ", wal_->SegmentName(it->first), " is missing",
                                 more == 0 ? "" : absl::StrCat(", and so are the next ", more)),
                    ""});

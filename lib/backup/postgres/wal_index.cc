@@ -212,7 +212,7 @@ absl::StatusOr<WalChain> WalIndex::From(uint64_t start, uint32_t timeline, uint6
     if (where != place(where.second)) continue;
     more = more || where.second > at;
     for (const auto& [tail, bytes] : tails)
-      if (tail.start + tail.to <= chain.end) chain.complete_ms = std::max(chain.complete_ms, tail.unix_ms);
+      if (tail.start + tail.to <= chain.end) chain.proven_ms = std::max(chain.proven_ms, tail.unix_ms);
   }
   for (const auto& [where, run] : runs_) {
     const uint64_t next = std::max(where.second, at + info_.segment);
@@ -222,9 +222,10 @@ absl::StatusOr<WalChain> WalIndex::From(uint64_t start, uint32_t timeline, uint6
   if (more) chain.missing = engine::postgres::WalFileName(place(at).first, at, info_.segment);
   if (!more && HasLog(lineage->current + 1))
     chain.missing = HistoryObject(lineage->current + 1).substr(strlen("wal/"));
+  chain.complete_ms = chain.proven_ms;
   if (!chain.missing.empty() || chain.complete_ms == 0) {
     // Tail pieces carry the time but are deleted once a segment is complete, so estimate it from upload
-    // times.
+    // times. After a backlog that is too late: it lets a restore try, but is no promise.
     chain.complete_ms = std::max({chain.complete_ms, before_s * 1000, last_s * 1000 - kStoredWithinMs});
   }
   return chain;

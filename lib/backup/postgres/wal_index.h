@@ -27,9 +27,10 @@ struct WalChain {
   std::vector<WalObject> segments;     // whole ones, then the pieces of the last, in order
   uint64_t stored_bytes = 0;           // of `segments`
   uint64_t end = 0;
-  int64_t complete_ms = 0;  // it holds all writes acknowledged until then; 0: unknown
+  int64_t complete_ms = 0;  // it holds all writes acknowledged until then, perhaps by an estimate; 0: unknown
   std::string missing;      // a segment that is not there although later ones are; "": none
   uint32_t timeline = 0;    // the newest one, which it follows
+  int64_t proven_ms = 0;    // complete_ms without the estimate
 };
 
 class WalIndex {

@@ -45,7 +45,7 @@ class CountingStore : public store::ObjectStore, public Clock {
     for (auto it = objects.lower_bound(std::max(query.prefix, query.after + '\0'));
          it != objects.end() && absl::StartsWith(it->first, query.prefix) && out.size() < query.limit; ++it) {
       if (!out.empty() && out.size() % 1000 == 0) MAINSTAY_RETURN_IF_ERROR(Request(query.prefix, deadline));
-      out.push_back({it->first, it->second.size()});
+      out.push_back({it->first, it->second.size(), written_ms});
     }
     return out;
   }
@@ -62,8 +62,9 @@ class CountingStore : public store::ObjectStore, public Clock {
 
   std::map<std::string, std::string> objects;
   int requests = 0;
-  bool locked = false;  // it refuses deletions
-  std::string denied;   // and requests for names that contain this
+  int64_t written_ms = 0;  // of every object
+  bool locked = false;     // it refuses deletions
+  std::string denied;      // and requests for names that contain this
 
  private:
   absl::Status Request(const std::string& name, MonoTime deadline) {

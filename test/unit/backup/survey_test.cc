@@ -83,6 +83,27 @@ TEST_F(SurveyTest, TheListNamesNoTimeOfAnIncompleteBackup) {
   EXPECT_EQ(entry.windows[1].complete_ms, now_);
 }
 
+TEST_F(SurveyTest, ALateUploadDoesNotLengthenTheRangeBeforeLostWal) {
+  Backup();
+  const BackupInfo before = Backup();
+  const uint64_t lost = next_ - 1;
+  AnHour();
+  storage_->written_ms = now_;  // the storage was away until now
+  const BackupInfo after = Backup();
+  Lose(Segment(lost));
+  EXPECT_EQ(Look().since_ms, after.ended_ms);
+  EXPECT_EQ(Look().gap_from_ms, before.ended_ms);
+  Catalog catalog = *ReadCatalog(store_.get(), "pg", kNoDeadlineOfItsOwn);
+  EXPECT_EQ(PlanRestore(store_.get(), catalog, before.ended_ms + 1000, kNoDeadlineOfItsOwn).status(),
+            absl::OkStatus())
+      << "a restore may try";
+  ASSERT_EQ(LeaveOutIncomplete(store_.get(), &catalog), absl::OkStatus());
+  const std::vector<RecoveryWindow>& windows = catalog.archives.at(0).windows;
+  ASSERT_EQ(windows.size(), 2u);
+  EXPECT_EQ(windows[0].complete_ms, before.ended_ms);
+  EXPECT_EQ(windows[1].complete_ms, now_);
+}
+
 // A restore passes over a backup without done.json, so the range stays.
 TEST_F(SurveyTest, ABackupInTheMiddleVanishes) {
   const BackupInfo first = Backup(), second = Backup(), third = Backup();
