@@ -58,10 +58,16 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   if (!known.gap.empty()) {
     out->gap = known.gap;
     out->gap_from_ms = known.gap_from_ms;
-    out->gap_to_ms = known.since_ms;
+    out->gap_to_ms = known.gap_to_ms;
   }
   if (known.newest.id.empty()) return out;
-  out->since_ms = known.since_ms;
+  if (backups.new_tablespaces.empty()) {
+    out->since_ms = known.since_ms;
+  } else {  // no range reaches the present
+    out->gap = "a tablespace is in no base backup yet";
+    out->gap_from_ms = known.newest.started_ms;
+    out->gap_to_ms = 0;
+  }
   out->backup = known.newest.id;
   out->backup_ms = known.newest.ended_ms;
   out->backup_took_ms = known.newest.ended_ms - known.newest.started_ms;

@@ -43,7 +43,8 @@ absl::Status BackupSchedule::ReadStorage(const backup::ArchiveStatus& now, Backu
       survey_->Look(now, backup::KeyFingerprints(recipients), UnixMillis() - keep.count());
   next->archive = survey_->summary();
   next->new_tablespaces = tablespaces_.MissingIn(next->archive.newest);
-  if (!next->new_tablespaces.empty()) next->archive.needs_backup = true;
+  // A standby's backup may begin at a checkpoint before CREATE TABLESPACE, and so replay it.
+  if (!next->new_tablespaces.empty()) next->archive.needs_backup = next->archive.needs_primary = true;
   MAINSTAY_RETURN_IF_ERROR(looked);
   if (next->archive.info.system_id.empty()) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(storage, config().cluster, next->archive.info.system_id,

@@ -47,7 +47,8 @@ struct BackupInfo {
   std::vector<std::string> keys;
 
   bool encrypted() const;
-  uint64_t bytes() const;  // of this one alone
+  std::vector<std::string> Tablespaces() const;  // the OIDs of those outside the data directory, sorted
+  uint64_t bytes() const;                        // of this one alone
   uint64_t stored_bytes() const;
   std::string Folder(const ArchiveInfo& info) const { return info.Folder() + "base/" + FolderInBase(); }
   std::string FolderInBase() const { return id + (builds_on.empty() ? "/" : "/increment/"); }

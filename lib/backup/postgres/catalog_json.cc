@@ -110,6 +110,13 @@ std::map<std::string, uint64_t> BackupInfo::RoomNeeded() const {
 bool BackupInfo::encrypted() const {
   return std::any_of(streams.begin(), streams.end(), [](const BackupStream& s) { return s.encrypted; });
 }
+std::vector<std::string> BackupInfo::Tablespaces() const {
+  std::vector<std::string> out;
+  for (const BackupStream& s : streams)
+    if (s.location.starts_with('/')) out.push_back(s.name);
+  std::sort(out.begin(), out.end());
+  return out;
+}
 uint64_t BackupInfo::bytes() const {
   uint64_t out = 0;
   for (const BackupStream& s : streams) out += s.bytes;

@@ -56,7 +56,7 @@ void DropEstimates(ArchiveEntry* entry) {
   }
 }
 
-// Removes the backups in `lost`, which cut their window in two.
+// Removes the backups in `lost`, which cut their window in two. So does a new tablespace.
 void CutWindows(const std::set<std::string>& lost, ArchiveEntry* entry) {
   std::vector<BackupInfo> kept;
   std::vector<RecoveryWindow> windows;
@@ -65,6 +65,10 @@ void CutWindows(const std::set<std::string>& lost, ArchiveEntry* entry) {
   for (size_t i = 0; i < entry->backups.size(); ++i) {
     for (; window != entry->windows.end() && window->last < i; ++window) open = false;
     BackupInfo& backup = entry->backups[i];
+    if (open && AddsTablespace(kept.back().Tablespaces(), backup.Tablespaces())) {
+      open = false;
+      windows.back().complete_ms = std::min(window->complete_ms, kept.back().ended_ms);
+    }
     if (lost.count(backup.id) > 0) {
       if (std::exchange(open, false))
         windows.back().complete_ms = std::min(window->complete_ms, backup.ended_ms - 1 + kAfterTargetMs);
@@ -81,6 +85,10 @@ void CutWindows(const std::set<std::string>& lost, ArchiveEntry* entry) {
 }
 
 }  // namespace
+
+bool AddsTablespace(const std::vector<std::string>& earlier, const std::vector<std::string>& later) {
+  return !std::includes(earlier.begin(), earlier.end(), later.begin(), later.end());
+}
 
 BackupInfo StoredBackup::Outline(const std::string& id) const {
   BackupInfo out;
@@ -260,6 +268,7 @@ absl::Status StoredBackups::Check(const std::string& id, StoredBackup* backup) {
   backup->encrypted = info->encrypted();
   backup->has_file_list = info->file_list.parts > 0;
   backup->keys = info->keys;
+  backup->tablespaces = info->Tablespaces();
   backup->end_timeline = info->end_timeline;
   backup->timeline = info->timeline;
   backup->start = info->start;

@@ -46,13 +46,17 @@ struct StoredBackup {
   uint64_t start = 0, end = 0;
   int64_t ended_ms = 0;
   std::string builds_on;
-  std::vector<std::string> keys;
+  std::vector<std::string> keys, tablespaces;
 
   Contents contents;
   std::string problem;  // of kIncomplete and kDamaged; names the object
 
   BackupInfo Outline(const std::string& id) const;  // without sizes and `former`
 };
+
+// Whether CREATE TABLESPACE lies between two backups with these BackupInfo::Tablespaces. Its replay would write
+// into the live folder, so a member refuses it, and the archive does not say at which second it was.
+bool AddsTablespace(const std::vector<std::string>& earlier, const std::vector<std::string>& later);
 
 class StoredBackups {
  public:

@@ -39,9 +39,10 @@ struct ArchiveSummary {
   ArchiveInfo info;      // without an id: it is not known yet whether the newest state can be restored
   BackupInfo newest;     // the backup that restores the newest state; without an id: none does
   int64_t since_ms = 0;  // every second from then on can be restored; 0: none
-  // Why the time from gap_from_ms (0: not known) to since_ms cannot be restored, though earlier times can.
+  // Why the time from gap_from_ms (0: not known) to gap_to_ms cannot be restored, though earlier times can.
   std::string gap;
   int64_t gap_from_ms = 0;
+  int64_t gap_to_ms = 0;              // since_ms, or earlier if the range begins with a new tablespace
   std::vector<std::string> findings;  // what is lost, a clause each, until a later backup is complete
   BackupNeed need;                    // because of a failover or other keys
   bool needs_backup = false;          // at once, for any reason but BackupNeed::Cause::kUnknownKeys

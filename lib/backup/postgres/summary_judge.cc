@@ -72,7 +72,7 @@ void ArchiveSurvey::FindGap(const Backup& last, const std::string& why, ArchiveS
     // Only the backup dates the WAL before a hole: a segment may be uploaded hours after it was written.
     const bool hole = wal_->holes().lower_bound(b.start) != wal_->holes().end();
     int64_t until_ms = hole ? b.ended_ms : next_ms;
-    if (out->since_ms != 0) until_ms = std::min(until_ms, out->since_ms);
+    if (out->gap_to_ms != 0) until_ms = std::min(until_ms, out->gap_to_ms);
     out->gap = hole ? why + "; a restore may still reach into that time" : why;
     out->gap_from_ms = std::max(b.ended_ms, until_ms);
     return;
@@ -81,6 +81,8 @@ void ArchiveSurvey::FindGap(const Backup& last, const std::string& why, ArchiveS
 
 const ArchiveSurvey::Backup* ArchiveSurvey::FindRange(ArchiveSummary* out) const {
   const Backup* newest = nullptr;
+  const StoredBackup* first = nullptr;  // of the range
+  bool cut = false;  // by a new tablespace. That is no loss, so the search for a gap goes on.
   for (auto it = backups_->all().rbegin(); it != backups_->all().rend(); ++it) {
     const StoredBackup& b = it->second;
     std::string culprit;
@@ -98,6 +100,10 @@ const ArchiveSurvey::Backup* ArchiveSurvey::FindRange(ArchiveSummary* out) const
       break;
     }
     if (newest == nullptr) newest = &*it;
+    out->gap_to_ms = b.ended_ms;
+    cut = cut || (first != nullptr && AddsTablespace(b.tablespaces, first->tablespaces));
+    if (cut) continue;
+    first = &b;
     out->since_ms = b.ended_ms;
   }
   return newest;

@@ -125,6 +125,7 @@ class SurveyTest : public ::testing::Test {
     b.server_version = 180000;
     b.keys = keys_;
     b.streams = {{"base", "", 2, 20, 2, 0, !keys_.empty()}, {kManifest, "", 1, 10, 1, 0, !keys_.empty()}};
+    b.streams.insert(b.streams.end(), tablespaces_.begin(), tablespaces_.end());
     if (builds_on != nullptr) b.builds_on = builds_on->id;
     b.block_bytes = 8192;
     for (const BackupStream& stream : b.streams) {
@@ -168,6 +169,7 @@ class SurveyTest : public ::testing::Test {
   ArchiveInfo info_;
   std::string history_, tail_;
   std::vector<std::string> keys_;
+  std::vector<BackupStream> tablespaces_;
   int segments_an_hour_ = 3, pieces_ = 0;
   bool fails_over_ = false;  // before that hour
 };

@@ -104,6 +104,29 @@ TEST_F(SurveyTest, ALateUploadDoesNotLengthenTheRangeBeforeLostWal) {
   EXPECT_EQ(windows[1].complete_ms, now_);
 }
 
+TEST_F(SurveyTest, NoRangeSpansCreateTablespace) {
+  const BackupInfo first = Backup();
+  tablespaces_ = {{"16384", "pg_tblspc/16384", 1, 10, 1}};  // inside the data directory
+  const BackupInfo before = Backup();
+  EXPECT_EQ(Look().since_ms, first.ended_ms);
+  tablespaces_ = {{"16385", "/fast", 1, 10, 1}};
+  const BackupInfo after = Backup();
+  tablespaces_.clear();  // DROP TABLESPACE can be replayed
+  Backup();
+  const ArchiveSummary& seen = Look();
+  EXPECT_EQ(seen.since_ms, after.ended_ms);
+  EXPECT_EQ(seen.gap, "");
+  EXPECT_EQ(seen.gap_to_ms, first.ended_ms) << "an earlier gap would not seem recent";
+  EXPECT_FALSE(seen.needs_backup);
+  Catalog catalog = *ReadCatalog(store_.get(), "pg", kNoDeadlineOfItsOwn);
+  ASSERT_EQ(LeaveOutIncomplete(store_.get(), &catalog), absl::OkStatus());
+  const ArchiveEntry& entry = catalog.archives.at(0);
+  ASSERT_EQ(entry.windows.size(), 2u);
+  EXPECT_EQ(entry.windows[0].complete_ms, before.ended_ms);
+  EXPECT_EQ(entry.backups.at(entry.windows[1].first).id, after.id);
+  EXPECT_EQ(entry.windows[1].complete_ms, now_);
+}
+
 // A restore passes over a backup without done.json, so the range stays.
 TEST_F(SurveyTest, ABackupInTheMiddleVanishes) {
   const BackupInfo first = Backup(), second = Backup(), third = Backup();
