@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/backup/postgres/summary.h"
+#include "lib/backup/postgres/wal_histories.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 
@@ -185,7 +186,9 @@ absl::Status ArchiveSurvey::Judge() {
     MAINSTAY_ASSIGN_OR_RETURN(
         next.newest, same ? absl::StatusOr<BackupInfo>(summary_.newest) : backups_->Read(newest->first));
   }
-  if (next.gap.empty() && former_kept_ && !next.unfinished) {
+  // The gap of a restore was asked for. It matters only while the restored data have no backup.
+  const bool asked_for = info_.reason == kBeganByRestore && newest != nullptr;
+  if (next.gap.empty() && former_kept_ && !next.unfinished && !asked_for) {
     next.gap = info_.reason;
     next.gap_from_ms = former_complete_ms_.value_or(0);
   }

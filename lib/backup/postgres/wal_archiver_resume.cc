@@ -19,6 +19,8 @@ namespace mainstay::backup {
 
 using engine::postgres::FormatLsn;
 
+constexpr char kNoArchiveSlot[] = "no member has an archive slot";
+
 absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTime deadline) {
   std::vector<Slot> slots = facts.slots;
   std::sort(slots.begin(), slots.end(), [](const Slot& a, const Slot& b) { return a.name > b.name; });
@@ -37,8 +39,7 @@ absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTi
     }
   }
   was_standby_ = false;
-  if (slots.empty())
-    return Begin(facts, restored ? kBeganByRestore : "no member has an archive slot", deadline);
+  if (slots.empty()) return Begin(facts, restored ? kBeganByRestore : kNoArchiveSlot, deadline);
   if (slots[0].lost) {
     ended_ = slots[0].name.substr(strlen(kArchiveSlotPrefix));
     return Begin(facts, "the storage was out of reach for so long that the server gave up WAL (slot_wal_cap)",
@@ -118,6 +119,14 @@ absl::StatusOr<ArchiveInfo> WalArchiver::MakeInfo(const PrimaryFacts& facts, Mon
     MAINSTAY_ASSIGN_OR_RETURN(info.former, FindFormer(info.id, deadline));
   }
   info.reason = ended_because_;
+  if (info.reason == kBeganByRestore && !info.former.empty()) {
+    // If the restore's timeline has been archived before, the slot was lost later, and nobody asked for this gap.
+    const std::string history =
+        absl::StrCat(info.cluster, "/", info.former, "/", HistoryObject(facts.timeline));
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> found,
+                              store_->List({history, "", 1}, deadline));
+    if (!found.empty()) info.reason = kNoArchiveSlot;
+  }
   const std::string json = ToJson(info);
   MAINSTAY_RETURN_IF_ERROR(
       store_->PutNew(info.Folder() + "archive.json", store::Content::OfText(json), deadline));

@@ -3,6 +3,7 @@
 #include "lib/backup/newest_dump.h"
 #include "lib/backup/postgres/restore_plan.h"
 #include "lib/backup/postgres/retention.h"
+#include "lib/backup/postgres/wal_histories.h"
 #include "test/unit/backup/survey_case.h"
 
 namespace mainstay::backup {
@@ -231,6 +232,19 @@ TEST_F(SurveyTest, TheGapAfterAFormerArchive) {
   EXPECT_THAT(seen.findings, IsEmpty());
   Lose(former);
   EXPECT_EQ(Look().gap, "");
+}
+
+TEST_F(SurveyTest, OnlyTheGapOfARestoreEndsWithTheNextBackup) {
+  Backup();
+  for (const bool restored : {false, true}) {
+    tail_.clear();
+    BeginArchive();
+    if (restored) info_.reason = kBeganByRestore;
+    storage_->objects[info_.Folder() + "archive.json"] = ToJson(info_);
+    EXPECT_EQ(Look().gap, info_.reason);
+    Backup();
+    EXPECT_EQ(Look().gap, restored ? "" : info_.reason);
+  }
 }
 
 TEST_F(SurveyTest, ABackupThatAFailoverAbandoned) {
