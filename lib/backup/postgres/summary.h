@@ -46,7 +46,7 @@ struct ArchiveSummary {
   std::vector<std::string> findings;  // what is lost, a clause each, until a later backup is complete
   BackupNeed need;                    // because of a failover or other keys
   bool needs_backup = false;          // at once, for any reason but BackupNeed::Cause::kUnknownKeys
-  bool needs_primary = false;         // a standby's may begin in WAL that is lost, or has other keys
+  bool needs_primary = false;         // a standby's may begin in unusable WAL, or has other keys
   bool lost = false;                  // archive.json is, so no backup helps until a new archive begins
   bool unfinished = false;            // the next look should follow at once
 };
