@@ -8,7 +8,6 @@
 
 #include "lib/audit/audit.h"
 #include "lib/audit/database_log.h"
-#include "lib/audit/pg_files.h"
 #include "lib/audit/pg_stderr.h"
 #include "lib/audit/rabbit_access.h"
 #include "lib/audit/rabbit_log.h"
@@ -78,33 +77,17 @@ inline void FuzzLog(const uint8_t* data, size_t size) {
     ParseAccessTime(text);
     return CheckLine(RabbitAccessLine(text), input);
   }
-  switch (data[0] % 4) {
-    case 0: {
-      PgStderrParser parser;
-      FuzzParser(parser, text, pieces, input);
-      break;
-    }
-    case 1: {
-      PgCsvParser parser;
-      FuzzParser(parser, text, pieces, input);
-      break;
-    }
-    case 2: {
-      PgJsonParser parser;
-      FuzzParser(parser, text, pieces, input);
-      break;
-    }
-    default: {
-      // A secret in its place never comes out, whatever stands around it.
-      const std::string clean = Redact(text + " ALTER ROLE a PASSWORD $c4n4ry$geheim");
-      if (clean.find("geheim") != std::string::npos && text.find("geheim") == std::string::npos)
-        FuzzFailed("log", "a secret came out", input);
-      Redact(clean);
-      ParsePgAudit("AUDIT: SESSION,1,1," + text);
-      DurationMs(text);
-      ParsePgTime(text);
-    }
+  if (data[0] % 2 == 0) {
+    PgStderrParser parser;
+    return FuzzParser(parser, text, pieces, input);
   }
+  // A secret in its place never comes out, whatever stands around it.
+  const std::string clean = Redact(text + " ALTER ROLE a PASSWORD $c4n4ry$geheim");
+  if (clean.find("geheim") != std::string::npos && text.find("geheim") == std::string::npos)
+    FuzzFailed("log", "a secret came out", input);
+  Redact(clean);
+  ParsePgAudit("AUDIT: SESSION,1,1," + text);
+  DurationMs(text);
 }
 
 }  // namespace mainstay::audit

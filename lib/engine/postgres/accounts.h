@@ -41,8 +41,7 @@ class AccountKeeper {
   void Step(MonoTime until);
   void Stop();
 
-  bool settled() const { return phase_ == Phase::kSettled; }  // everything matches the configuration
-  const std::string& problem() const { return problem_; }     // of the last run; "" : none
+  const std::string& problem() const { return problem_; }  // of the last run; "" : none
 
  private:
   enum class Phase : uint8_t { kDue, kRunning, kSettled };

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "lib/audit/audit.h"
-#include "lib/audit/pg_files.h"
 #include "lib/audit/pg_stderr.h"
 #include "lib/base/json.h"
 #include "test/unit/audit/who.h"
@@ -174,65 +173,6 @@ TEST(PgStderr, AGapCostsTheBrokenLinesAlone) {
   EXPECT_TRUE(c.lines[1].broken);
   EXPECT_THAT(c.lines[1].message.head(), StartsWith("lost"));
   EXPECT_EQ(c.lines[2].message.head(), "third");
-}
-
-TEST(PgCsv, AllColumnsAndLineBreaks) {
-  const std::string text =
-      "2026-11-24 17:00:00.123 UTC,\"bob\",\"app\",4711,\"127.0.0.1:40000\",69248f10.1267,3,\"SELECT\","
-      "2026-11-24 16:59:00 UTC,2/17,0,ERROR,42P01,\"relation \"\"x\"\" does not\nexist\",,\"hint\",,,\"ctx\","
-      "\"select *\nfrom x\",15,,\"psql\",\"client backend\",,123\n"
-      "2026-11-24 17:00:00.124 UTC,,,4712,,69248f10.1268,1,,2026-11-24 16:59:00 "
-      "UTC,,0,LOG,00000,\"second\",,,,,,,,,\"\","
-      "\"checkpointer\",,0\n";
-  for (const size_t piece : {size_t{1}, size_t{9}, size_t{4096}}) {
-    PgCsvParser parser;
-    const auto lines = Parse(parser, text, piece);
-    ASSERT_EQ(lines.size(), 2u);
-    EXPECT_EQ(lines[0].unix_us, 1795539600123000);
-    EXPECT_EQ(lines[0].user, "bob");
-    EXPECT_EQ(lines[0].message.head(), "relation \"x\" does not\nexist");
-    EXPECT_EQ(lines[0].hint.head(), "hint");
-    EXPECT_EQ(lines[0].context.head(), "ctx");
-    EXPECT_EQ(lines[0].statement.head(), "select *\nfrom x");
-    EXPECT_EQ(lines[0].application, "psql");
-    EXPECT_EQ(lines[0].query_id, "123");
-    EXPECT_EQ(lines[1].backend, "checkpointer");
-  }
-  PgCsvParser parser;
-  Collected c;
-  parser.Feed(text.substr(0, 100), c.sink);
-  parser.Gap(c.sink);
-  parser.Feed(text.substr(150), c.sink);
-  ASSERT_EQ(c.lines.size(), 1u);
-  EXPECT_EQ(c.lines[0].message.head(), "second");
-}
-
-TEST(PgJson, EscapesAndPieces) {
-  const std::string text =
-      R"({"timestamp":"2026-11-24 18:00:00.123 +01","user":"bob","dbname":"app","pid":4711,"remote_host":"127.0.0.1",)"
-      R"("remote_port":40000,"session_id":"69248f10.1267","line_num":3,"ps":"SELECT","vxid":"2/17","txid":0,)"
-      R"("error_severity":"ERROR","state_code":"42P01","message":"a \"b\"\n\u00e4\ud83d\udc18","statement":"select 1",)"
-      R"("application_name":"psql","backend_type":"client backend","query_id":77})"
-      "\n{\"timestamp\":\"2026-11-24 17:00:00.124 "
-      "UTC\",\"pid\":1,\"error_severity\":\"LOG\",\"message\":\"second\"}\n";
-  for (const size_t piece : {size_t{1}, size_t{9}, size_t{4096}}) {
-    PgJsonParser parser;
-    const auto lines = Parse(parser, text, piece);
-    ASSERT_EQ(lines.size(), 2u);
-    EXPECT_EQ(lines[0].unix_us, 1795539600123000);
-    EXPECT_EQ(lines[0].message.head(), "a \"b\"\n\xc3\xa4\xf0\x9f\x90\x98");
-    EXPECT_EQ(lines[0].remote, "127.0.0.1(40000)");
-    EXPECT_EQ(lines[0].pid, 4711);
-    EXPECT_EQ(lines[0].query_id, "77");
-    EXPECT_EQ(lines[1].message.head(), "second");
-  }
-}
-
-TEST(PgTime, Zones) {
-  EXPECT_EQ(ParsePgTime("1970-01-01 00:00:01.002 UTC"), 1002000);
-  EXPECT_EQ(ParsePgTime("1970-01-01 05:30:01.000 +05:30"), 1000000);
-  EXPECT_EQ(ParsePgTime("1970-01-01 00:00:01.002 CET"), 0);
-  EXPECT_EQ(ParsePgTime("nonsense"), 0);
 }
 
 TEST(PgAuditText, CsvWithLineBreaksAndWithoutAnEnd) {

@@ -31,7 +31,8 @@ TEST(RabbitLog, RecordsBannerAndTheFirstRecordGluedToIt) {
       "\\\"three\\\"\",\"pid\":\"<0.222.0>\",\"mfa\":[\"rabbit\",\"msg\",\"2\"],\"domain\":\"rabbitmq."
       "prelaunch\","
       "\"file\":\"rabbit.erl\",\"line\":806}\n"
-      "{\"level\":\"error\",\"msg\":\"\\u00fc\",\"time\":\"2026-12-01 00:00:01.500000+00:00\"}\n"
+      "{\"level\":\"error\",\"msg\":\"\\u00fc\\ud83d\\udc18\",\"time\":\"2026-12-01 "
+      "00:00:01.500000+00:00\"}\n"
       " completed with 3 plugins.\n";
   for (const size_t chunk : {size_t{1}, size_t{7}, text.size()}) {
     const auto lines = Parse(text, chunk);
@@ -45,7 +46,7 @@ TEST(RabbitLog, RecordsBannerAndTheFirstRecordGluedToIt) {
     EXPECT_EQ(lines[2].session, "<0.222.0>");
     EXPECT_EQ(lines[2].backend, "rabbitmq.prelaunch");
     EXPECT_EQ(lines[2].location, "rabbit.erl:806");
-    EXPECT_EQ(lines[3].message.head(), "\xc3\xbc");
+    EXPECT_EQ(lines[3].message.head(), "\xc3\xbc\xf0\x9f\x90\x98");
     EXPECT_EQ(SeverityOf(lines[3]), LogSeverity::kError);
     EXPECT_EQ(lines[4].message.head(), " completed with 3 plugins.");
   }
