@@ -121,6 +121,13 @@ bool SelfComplete(const State& s);  // this member has every acknowledged write
 bool MayLead(const State& s, MonoTime now);
 // Why this member may attempt a takeover now; nullopt if it may not.
 std::optional<Cause> TakeoverCause(const State& s, MonoTime now, MonoTime* since);
+// The attempt has no record that says which members may have data.
+bool RecordIsLost(const State& s);
+// Those who may have data then: every member that this one or a frozen one knows. Sorted.
+std::vector<Name> KnownMembers(const State& s);
+// The other members whose answers the attempt needs. Sorted; an answer may add to them.
+std::vector<Name> MembersToAsk(const State& s);
+void AskToFreeze(Context& c, const Name& name);
 void StartAttempt(Context& c, Cause cause);
 Record AcquiredRecord(const Context& c);
 

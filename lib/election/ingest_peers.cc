@@ -117,7 +117,11 @@ void IngestFreezeAnswered(Context& c, const FreezeAnswered& e) {
   s.memory.max_epoch = std::max(s.memory.max_epoch, e.promised);
   FreezeAnswered a = e;
   if (a.epoch != s.attempt.epoch) a.frozen = false;
+  const std::vector<Name> asked = MembersToAsk(s);
   s.attempt.answers.push_back(std::move(a));
+  // The answer may name members that this one does not know. Without a record it needs theirs too.
+  for (const Name& n : MembersToAsk(s))
+    if (!Contains(asked, n)) AskToFreeze(c, n);
 }
 
 void IngestPromiseAsked(Context& c, const PromiseAsked& e) {

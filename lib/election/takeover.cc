@@ -157,6 +157,42 @@ std::optional<Cause> TakeoverCause(const State& s, MonoTime now, MonoTime* since
   return now >= *since ? cause : std::nullopt;
 }
 
+// A record without a cluster identifier comes from a bootstrap that opened nothing, so it says nothing about
+// which member has data.
+bool RecordIsLost(const State& s) {
+  return s.attempt.cause == Cause::kLost || s.lock != LockView::kPresent ||
+         (s.view->cluster_id.empty() && !UnopenedMine(s));
+}
+
+std::vector<Name> KnownMembers(const State& s) {
+  std::vector<Name> known = s.memory.known;
+  Insert(&known, s.set->self.name);
+  if (NeverOpened(s))
+    for (const Name& n : s.set->expected) Insert(&known, n);
+  for (const FreezeAnswered& a : s.attempt.answers) {
+    if (!a.frozen) continue;
+    for (const Name& n : a.known) Insert(&known, n);
+  }
+  return known;
+}
+
+std::vector<Name> MembersToAsk(const State& s) {
+  std::vector<Name> ask = RecordIsLost(s) ? KnownMembers(s) : s.memory.known;
+  if (Present(s))
+    for (const Member& m : s.view->members) Insert(&ask, m.name);
+  std::erase(ask, s.set->self.name);
+  return ask;
+}
+
+void AskToFreeze(Context& c, const Name& name) {
+  State& s = c.s;
+  const Peer* p = FindPeer(s, name);
+  const Member* m = s.view == nullptr ? nullptr : s.view->FindMember(name);
+  std::string address = p != nullptr ? p->report.self.peer_address : m != nullptr ? m->peer_address : "";
+  c.out.push_back(SendFreeze{s.attempt.ask, name, std::move(address), s.attempt.epoch, s.attempt.cause});
+  s.attempt.asked++;
+}
+
 void StartAttempt(Context& c, Cause cause) {
   State& s = c.s;
   s.attempt = Attempt{};
@@ -172,19 +208,7 @@ void StartAttempt(Context& c, Cause cause) {
   s.attempt.epoch = epoch;
   s.take_hint = false;
   if (!c.set().database) return;
-  std::vector<Name> ask = s.memory.known;
-  if (cause == Cause::kLost && NeverOpened(s))
-    for (const Name& n : c.set().expected) Insert(&ask, n);
-  if (Present(s))
-    for (const Member& m : s.view->members) Insert(&ask, m.name);
-  for (const Name& n : ask) {
-    if (n == c.set().self.name) continue;
-    const Peer* p = FindPeer(s, n);
-    const Member* m = s.view == nullptr ? nullptr : s.view->FindMember(n);
-    std::string address = p != nullptr ? p->report.self.peer_address : m != nullptr ? m->peer_address : "";
-    c.out.push_back(SendFreeze{s.attempt.ask, n, std::move(address), epoch, cause});
-    s.attempt.asked++;
-  }
+  for (const Name& n : MembersToAsk(s)) AskToFreeze(c, n);
   PersistentState& m = s.memory;
   const bool again = s.frozen && m.promised == epoch && s.saved.promised == epoch && cause != Cause::kLost;
   m.promised = epoch;

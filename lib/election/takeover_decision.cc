@@ -58,7 +58,6 @@ std::vector<FreezeAnswered> Answers(const State& s) {
     me.to_replay = s.db.to_replay;
     me.full = s.db.full;
     me.prior_history = s.db.prior_history;
-    me.known = s.memory.known;
     all.push_back(std::move(me));
   }
   return all;
@@ -188,17 +187,10 @@ constexpr char kWaitOrAcceptLoss[] =
 
 TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& all, bool over, MonoTime now) {
   std::vector<const FreezeAnswered*> counted;
-  std::vector<Name> known = s.memory.known;
-  Insert(&known, s.set->self.name);
-  if (NeverOpened(s))
-    for (const Name& n : s.set->expected) Insert(&known, n);
-  for (const FreezeAnswered& a : all) {
-    if (!a.frozen) continue;
-    counted.push_back(&a);
-    for (const Name& n : a.known) Insert(&known, n);
-  }
+  for (const FreezeAnswered& a : all)
+    if (a.frozen) counted.push_back(&a);
   std::string missing;
-  for (const Name& n : known) {
+  for (const Name& n : KnownMembers(s)) {
     const bool in = std::any_of(counted.begin(), counted.end(), [&](const auto* a) { return a->from == n; });
     if (!in) missing += (missing.empty() ? "" : ", ") + n;
   }
@@ -337,11 +329,7 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
             "the local database is not frozen yet"};
   }
   const std::vector<FreezeAnswered> all = Answers(s);
-  // A record without a cluster identifier comes from a bootstrap that opened nothing, so it says nothing
-  // about which member has data.
-  const bool nameless = s.lock == LockView::kPresent && s.view->cluster_id.empty() && !UnopenedMine(s);
-  if (s.attempt.cause == Cause::kLost || s.lock != LockView::kPresent || nameless)
-    return DecideLost(s, all, over, now);
+  if (RecordIsLost(s)) return DecideLost(s, all, over, now);
   for (const FreezeAnswered& a : all) {
     if (!a.leads) continue;
     if (s.attempt.cause == Cause::kSuspected && a.from == s.view->holder_name)

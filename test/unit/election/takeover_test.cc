@@ -9,7 +9,9 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+using ::testing::IsEmpty;
 
 constexpr uint64_t kMB = uint64_t{1} << 20;
 
@@ -124,6 +126,35 @@ TEST(Takeover, AcceptingLossIsRefusedAtOnceIfARunningMemberIsAhead) {
     EXPECT_THAT(Answered(r)->message, HasSubstr("c is running and has newer data than b"));
     EXPECT_FALSE(r.state.forced_loss);
   }
+}
+
+std::vector<Name> AskedToFreeze(const Result& r) {
+  std::vector<Name> names;
+  for (const Action& a : r.actions)
+    if (const auto* freeze = std::get_if<SendFreeze>(&a)) names.push_back(freeze->to);
+  return names;
+}
+
+TEST(Takeover, WithoutARecordItAsksTheMembersThatOnlyOthersKnow) {
+  State s = Candidate(Durability::kGuarded);
+  FreezeAnswered c = Frozen(999);
+  c.known = {"a", "b", "c", "d"};
+  EXPECT_THAT(AskedToFreeze(Step(s, c, kNow)), IsEmpty()) << "a record says who counts";
+
+  s.lock = LockView::kAbsent;
+  s.version = s.attempt.version = "";
+  s.attempt.cause = Cause::kLost;
+  s.memory.known = s.saved.known = {"b", "c"};
+  c.known = {"b", "c", "d"};
+  const Result r = Step(s, c, kNow);
+  EXPECT_THAT(AskedToFreeze(r), ElementsAre("d"));
+  EXPECT_EQ(Decided(r), "");
+
+  FreezeAnswered d = c;
+  d.from = "d";
+  const Result last = Step(r.state, d, kNow);
+  EXPECT_THAT(AskedToFreeze(last), IsEmpty());
+  EXPECT_THAT(Decided(last), HasSubstr("candidate.take"));
 }
 
 TEST(Takeover, AFencedMemberRefusesAFailoverAtOnce) {
