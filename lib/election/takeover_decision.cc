@@ -320,6 +320,21 @@ TakeoverDecision DecideAsync(const State& s, const std::vector<FreezeAnswered>& 
   return decision;
 }
 
+// A member with data of a later term than the record's, or "". An old record was put back then; that member has
+// seen the newer one, so it takes over as if the record were lost. Heartbeats count too, because a candidate
+// with every write of the record's term awaits no answers. Terms of another cluster do not count.
+Name OfLaterTerm(const State& s, MonoTime now) {
+  const auto later = [&](const Position& p) { return p.lineage > s.view->epoch; };
+  const auto ours = [&](const Peer& p) { return p.report.system_id == s.view->cluster_id; };
+  for (const Peer& p : s.peers)
+    if (PeerFresh(s, p, now) && ours(p) && later(p.report.position)) return p.report.name;
+  for (const FreezeAnswered& a : s.attempt.answers) {
+    const Peer* p = FindPeer(s, a.from);
+    if (later(a.position) && (p == nullptr || ours(*p))) return a.from;
+  }
+  return "";
+}
+
 TakeoverDecision DecideNow(const State& s, MonoTime now) {
   if (!s.set->database) return {TakeoverDecision::kTake, s.set->self.name, "no data to compare"};
   const bool over = now >= s.attempt.started + s.set->freeze_wait;
@@ -338,10 +353,14 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
       return {TakeoverDecision::kBlocked, "",
               a.from + " is primary under a later epoch than the record's: " + DescribeAnswers(all)};
   }
+  const bool forced = s.attempt.cause == Cause::kForced && s.forced_loss;
+  if (const Name later = OfLaterTerm(s, now); !later.empty() && SyncMode(s) && !forced)
+    return {TakeoverDecision::kBlocked, "",
+            later + " has data of a later epoch than the record's: " + DescribeAnswers(all)};
   if (SelfComplete(s))
     return {TakeoverDecision::kTake, s.set->self.name,
             "has every write of this term (" + DescribeAnswers(all) + ")"};
-  if (s.attempt.cause == Cause::kForced && s.forced_loss) return DecideAsync(s, all, over, true, now);
+  if (forced) return DecideAsync(s, all, over, true, now);
   return SyncMode(s) ? DecideSync(s, all, over) : DecideAsync(s, all, over, false, now);
 }
 

@@ -157,6 +157,32 @@ TEST(Takeover, WithoutARecordItAsksTheMembersThatOnlyOthersKnow) {
   EXPECT_THAT(Decided(last), HasSubstr("candidate.take"));
 }
 
+TEST(Takeover, AnOldRecordDoesNotOverruleAMemberWithALaterTerm) {
+  State s = Candidate(Durability::kStrict);
+  Record old = *s.view;
+  old.release.complete = true;
+  old.release.final = s.frozen_at;
+  s.view = std::make_shared<const Record>(old);
+  s.peers[0].report.system_id = old.cluster_id;
+  FreezeAnswered later = Frozen(2000);
+  later.frozen = false;
+  later.position.lineage = 5;
+  EXPECT_THAT(Decided(s, later), HasSubstr("candidate.blocked: c has data of a later epoch"));
+
+  State heard = s;
+  heard.peers[0].report.position = later.position;
+  EXPECT_THAT(Decided(Step(heard, Tick{}, kNow)), HasSubstr("candidate.blocked")) << "before any answer";
+  EXPECT_THAT(Decided(Step(s, Tick{}, kNow)), HasSubstr("candidate.take"));
+
+  State forced = s;
+  forced.attempt.cause = Cause::kForced;
+  forced.forced_loss = true;
+  EXPECT_THAT(Decided(forced, later), HasSubstr("candidate.take"));
+
+  s.peers[0].report.system_id = "7300000000000000002";
+  EXPECT_THAT(Decided(s, later), HasSubstr("candidate.take")) << "a term of another cluster";
+}
+
 TEST(Takeover, AFencedMemberRefusesAFailoverAtOnce) {
   State s = Candidate(Durability::kGuarded);
   s.memory.fenced = true;
