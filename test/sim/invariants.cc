@@ -106,9 +106,12 @@ void World::CheckHeads(int m, const char* when) {
 void World::CheckOpen(int m) {
   const Node& n = nodes_[m];
   if (plan_.InjectedBug() != Bug::kNoShim) {
+    // The deadline's epoch is higher if the member recreated a deleted lock. That no other member has the same
+    // epoch is epoch_twice.
+    const bool granted = (Info(n.shim.epoch).writers >> m & 1) != 0;
     if (!n.shim.armed)
       Fail("open_unfenced", n.name + " opens its database without a deadline");
-    else if (n.shim.epoch < n.db.epoch || Info(n.shim.epoch).owner != m)  // (it made a deleted lock again)
+    else if (n.shim.epoch < n.db.epoch || !granted)
       Fail("open_unfenced", n.name + " opens its database under a deadline of another epoch");
   }
   if (record_ != nullptr && present_ && !damaged_ && record_->epoch == n.db.epoch &&

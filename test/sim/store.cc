@@ -117,6 +117,7 @@ void World::Commit(int m, std::shared_ptr<const Record> record) {
     if (past_.size() > 64) past_.erase(past_.begin(), past_.begin() + 32);
   }
   EpochInfo& info = Info(r.epoch);
+  info.writers |= 1u << m;
   const bool acquired =
       !r.release.released && (before == nullptr || before->epoch != r.epoch || before->holder != r.holder);
   if (acquired) {
