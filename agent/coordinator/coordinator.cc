@@ -75,6 +75,7 @@ class Coordinator {
   void FindListed();
   absl::Status MayChange() const;
   void PollLock();
+  bool ElectorFailed() const { return elector_ != nullptr && !elector_->Status().error.ok(); }
   void KeepLoopAwake();
   void OnStatus(const std::string& address, std::shared_ptr<const v1::Status> status);
   void Failed(const std::string& address, const absl::Status& why);
@@ -289,6 +290,11 @@ int Coordinator::Run() {
 
 // Tells the planners when this replica gains or loses leadership. Each change also checks the lock itself.
 void Coordinator::PollLock() {
+  if (ElectorFailed()) {
+    Log(LogLevel::kError, "coordinator", "this replica can never make changes again, so it exits",
+        {{"error", elector_->Status().error}});
+    return loop_.Stop();
+  }
   planner_->Lead(MayChange().ok());
   backups_->Lead(MayChange().ok());
   if (elector_ != nullptr) loop_.At(loop_.Now() + kLockPollInterval, [this] { PollLock(); });
@@ -344,8 +350,9 @@ int Coordinator::Finish() {
   all = configurations_.Stop(seconds(1)) && all;
   if (elector_ != nullptr) elector_->Stop(seconds(2));
   all = records_.Stop(seconds(5)) && all;
-  if (!all) _exit(kExitStopped);  // a hung thread still uses these objects
-  return kExitStopped;
+  const int code = ElectorFailed() ? kExitInvariant : kExitStopped;
+  if (!all) _exit(code);  // a hung thread still uses these objects
+  return code;
 }
 
 // Each agent needs a connection. The usual soft limit of 1024 files exists only for programs that use select.

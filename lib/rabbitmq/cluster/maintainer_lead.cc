@@ -17,6 +17,12 @@ constexpr Duration kOnlyCopiesFresh = std::chrono::seconds(10);
 }  // namespace
 
 void Maintainer::EnsureElector() {
+  // A failed elector has logged its error and never leads again. The status shows it until the next one starts.
+  if (const absl::Status error = elector_ == nullptr ? absl::OkStatus() : elector_->Status().error;
+      !error.ok()) {
+    lead_trouble_ = std::string(error.message());
+    Yield(options_.stand_again);
+  }
   if (elector_ != nullptr || BootClock().Now() < stand_at_) return;
   lease::ElectorOptions options = options_.elector;
   options.min_epoch = highest_epoch_;
