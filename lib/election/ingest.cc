@@ -57,6 +57,19 @@ std::string RecordContradiction(const State& s, const Record& r) {
   return "";
 }
 
+// Another member keeps writing a record that is older than what was seen, under the same epoch: it took that
+// epoch again from an old record that was put back. Each write restarts the wait for a takeover, so this member
+// would stay out forever. A promise of the next epoch makes the holder raise its own (primary.raise).
+void RefuseReusedEpoch(State& s, const std::string& version, const Record& r) {
+  PersistentState& m = s.memory;
+  const bool written = s.lock == LockView::kDamaged && version != s.version;  // not just one stale answer
+  if (!written || s.foreign || r.holder_name == s.set->self.name) return;
+  if (r.epoch != m.record_epoch || r.change >= m.record_change || m.promised > r.epoch) return;
+  m.promised = r.epoch + 1;
+  m.promised_to.clear();
+  m.max_epoch = std::max(m.max_epoch, m.promised);
+}
+
 void See(Context& c, const std::string& version, const Record& record, bool read) {
   State& s = c.s;
   if (s.lock == LockView::kPresent && version == s.version) {
@@ -87,6 +100,7 @@ void See(Context& c, const std::string& version, const Record& record, bool read
   if (older && doubt.empty() && !NoDataToKeep(s)) doubt = "the record is older than what was seen";
   s.foreign = OtherCluster(s, record);
   if (!doubt.empty()) {
+    RefuseReusedEpoch(s, version, record);
     SeeDamaged(c, version, std::move(doubt));
     return;
   }

@@ -183,6 +183,31 @@ TEST(Takeover, AnOldRecordDoesNotOverruleAMemberWithALaterTerm) {
   EXPECT_THAT(Decided(s, later), HasSubstr("candidate.take")) << "a term of another cluster";
 }
 
+TEST(Takeover, AMemberAsksAHolderThatReusesAnEpochToRaiseIt) {
+  State s = Candidate(Durability::kAsync);
+  s.phase = Phase::kReplica;
+  s.memory.promised = s.memory.max_epoch = 4;
+  s.memory.record_change = 9;
+  s.saved = s.memory;
+  StoreDone read;
+  read.op = StoreOp::kRead;
+  read.outcome = StoreOutcome::kOk;
+  read.record = *s.view;
+  read.record->release = Release{};
+  read.record->change = 2;
+  const auto promised_after = [&](const char* version) {
+    s.store = StoreRequest{};
+    read.id = s.store.id = 100;
+    read.version = version;
+    s = Step(s, read, kNow).state;
+    return Describe(s, kNow).promised;
+  };
+  EXPECT_EQ(promised_after("8"), 4) << "it may be a stale answer";
+  EXPECT_EQ(promised_after("8"), 4) << "nobody writes it";
+  EXPECT_EQ(promised_after("9"), 5);
+  EXPECT_EQ(promised_after("10"), 5);
+}
+
 TEST(Takeover, AFencedMemberRefusesAFailoverAtOnce) {
   State s = Candidate(Durability::kGuarded);
   s.memory.fenced = true;
