@@ -13,6 +13,7 @@ set(MAINSTAY_SANITIZE "" CACHE STRING "Sanitizers: empty, address;undefined or t
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "Debug or RelWithDebInfo" FORCE)
 endif()
+string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" Quick MAINSTAY_QUICK)  # the preset of that name
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)

@@ -22,7 +22,7 @@ target_link_libraries(mainstay PRIVATE mainstay::ctl mainstay::backup_verbs main
 # What runs all the time lies side by side, so that less is resident (bench/hot_functions.py). mold cannot order functions.
 find_program(MAINSTAY_GOLD ld.gold)
 mark_as_advanced(MAINSTAY_GOLD)
-if(MAINSTAY_STATIC AND MAINSTAY_GOLD)
+if(MAINSTAY_STATIC AND MAINSTAY_GOLD AND NOT MAINSTAY_QUICK)
   set(hot ${CMAKE_CURRENT_SOURCE_DIR}/hot_functions.txt)
   target_link_options(mainstay PRIVATE -fuse-ld=gold LINKER:--rosegment,--section-ordering-file,${hot})
   set_property(TARGET mainstay APPEND PROPERTY LINK_DEPENDS ${hot})

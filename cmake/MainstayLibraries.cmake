@@ -4,8 +4,8 @@
 #   mainstay_test(NAME unit_core SOURCES core_test.cc DEPS mainstay::election [LABELS unit] [TIMEOUT seconds])
 #
 # FAST: at -O2 in the release build, see mainstay_fast.
-# UNITY N (12): so many files are compiled as one in the release and asan builds, UNITY 0: each alone. Names in anonymous namespaces
-# of one target must therefore differ. The tsan and debug builds and clang-tidy take each file alone: there a forgotten include shows.
+# UNITY N (12): so many files are compiled as one in the release build, and 30 in those by clang; UNITY 0: each alone. Names in anonymous
+# namespaces of one target must therefore differ. The debug build and clang-tidy take each file alone: there a forgotten include shows.
 #
 # Labels: unit, threads (also: worth ThreadSanitizer's time, see target test_threads), scenario, sim, conformance, tidy, install, integration (real servers), long (not part of `./dev test`).
 add_library(mainstay_flags INTERFACE)
@@ -36,7 +36,7 @@ if(MAINSTAY_SANITIZE)
   endif()
 else()
   add_compile_options(-fstack-protector-strong)
-  if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
+  if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT MAINSTAY_QUICK)
     add_compile_definitions(_FORTIFY_SOURCE=2)
     add_compile_options(-ffunction-sections -fdata-sections)  # mainstay_dep_static drops what nobody calls
     add_link_options(-Wl,-z,relro,-z,now)
@@ -76,7 +76,9 @@ endfunction()
 
 # Not CMake's UNITY_BUILD: that includes files by their full path, so that ccache would find nothing of another checkout.
 function(mainstay_unity target files)
-  if(files STREQUAL "")
+  if(MAINSTAY_PCH AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND NOT files STREQUAL "0")
+    set(files 30)  # unoptimised, much of the time goes into templates that the files share
+  elseif(files STREQUAL "")
     set(files 12)
   endif()
   if(NOT files OR NOT (MAINSTAY_PCH OR MAINSTAY_SANITIZE MATCHES "address"))
@@ -125,7 +127,7 @@ function(mainstay_library)
       $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/mainstay>)
     target_link_libraries(mainstay_${R_NAME} PUBLIC ${R_DEPS} PRIVATE ${R_PRIVATE_DEPS} $<BUILD_INTERFACE:mainstay_flags>)
     target_compile_features(mainstay_${R_NAME} PUBLIC cxx_std_20)
-    if(R_FAST AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
+    if(R_FAST AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT MAINSTAY_QUICK)
       mainstay_fast(mainstay_${R_NAME})
     else()
       mainstay_use_pch(mainstay_${R_NAME} libraries)

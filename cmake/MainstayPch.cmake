@@ -1,11 +1,10 @@
-# Precompiled headers: what nearly every file includes is read once for the libraries and once for the tests. Measured on a clean
-# release build with g++ 12: about a second of each file's three. Only there: the sanitized builds and the debug preset have none,
-# so a file that forgets an include is found by them (and by clang-tidy, which takes the option away again).
+# Precompiled headers: what nearly every file includes is read once for the libraries and once for the tests. The debug preset has none,
+# so a file that forgets an include is found by it (and by clang-tidy, which takes the option away again).
 #
 #   mainstay_use_pch(mainstay_election libraries)    after the target has its sources; `tests` adds GoogleTest
 #
 # g++ refuses a precompiled header that was made with other options (-fPIC against -fPIE), and crashes with one of another -O level:
-# a target with options of its own (mainstay_fast) must not use it, and there is none in builds that do not optimise.
+# a target with options of its own (mainstay_fast) must not use it. The presets with clang turn it on themselves.
 string(TOUPPER "${CMAKE_BUILD_TYPE}" type)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${type}}" MATCHES "-O[2s]" AND NOT MAINSTAY_SANITIZE)
   option(MAINSTAY_PCH "Precompiled headers" ON)
@@ -17,11 +16,21 @@ endif()
 if(MAINSTAY_PCH AND CMAKE_CXX_COMPILER_LAUNCHER MATCHES "ccache$")
   list(TRANSFORM CMAKE_CXX_COMPILER_LAUNCHER REPLACE "^(CCACHE_BASEDIR=.*)$" "CCACHE_SLOPPINESS=pch_defines,time_macros;CCACHE_PCH_EXTSUM=1;\\1")
 endif()
+if(MAINSTAY_PCH AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")
+endif()
 
 set(MAINSTAY_PCH_LIBRARIES <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <deque> <fstream> <functional> <map>
   <memory> <mutex> <optional> <set> <sstream> <string> <thread> <unordered_map> <utility> <variant> <vector>
   <absl/status/status.h> <absl/status/statusor.h> <absl/strings/match.h> <absl/strings/numbers.h> <absl/strings/str_cat.h>
   <absl/strings/str_format.h> <absl/strings/str_join.h> <absl/strings/str_split.h> <absl/strings/string_view.h>)
+# clang reads only what a file uses of a precompiled header, and instantiates templates in it: there, more is better.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  list(APPEND MAINSTAY_PCH_LIBRARIES <filesystem> <future> <random> <absl/time/time.h> <nlohmann/json.hpp>)
+  if(MAINSTAY_AGENT)
+    list(APPEND MAINSTAY_PCH_LIBRARIES <google/protobuf/duration.pb.h> <google/protobuf/map_field_inl.h> <google/protobuf/timestamp.pb.h>)
+  endif()
+endif()
 set(MAINSTAY_PCH_TESTS ${MAINSTAY_PCH_LIBRARIES} <gmock/gmock.h> <gtest/gtest.h>)
 
 # g++ never writes the same precompiled header twice, so ccache judges it by the text that went into it: libraries of the system

@@ -3,7 +3,7 @@
 #
 #   mainstay_fuzzer(record DEPS mainstay::election)                 record_fuzz.cc -> fuzz_record, seeds in corpus/record
 #   mainstay_fuzzer(yaml SOURCE inputs_fuzz.cc DEFINE FUZZ_WHAT=FuzzYaml DEPS ...)
-if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT MAINSTAY_SANITIZE)
+if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT MAINSTAY_SANITIZE)
   return()  # a twentieth of that build, and nobody there would see a read past the end
 endif()
 function(mainstay_fuzzer name)
