@@ -13,7 +13,7 @@
 namespace mainstay::audit {
 namespace {
 
-constexpr size_t kLineRoom = kMaxLogText + 256;
+constexpr size_t kRedisLineRoom = kMaxLogText + 256;
 
 constexpr absl::string_view kMonths[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
                                          "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
@@ -100,7 +100,7 @@ std::optional<LogClass> ClassOfText(absl::string_view text) {
 
 }  // namespace
 
-RedisLogParser::RedisLogParser() : line_(kLineRoom) {}
+RedisLogParser::RedisLogParser() : line_(kRedisLineRoom) {}
 
 void RedisLogParser::Feed(absl::string_view bytes, const Sink& sink) {
   line_.Feed(bytes, [&] { EndOfLine(false, sink); });

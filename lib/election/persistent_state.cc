@@ -64,7 +64,7 @@ bool Asked(const Json& j, const char* name, std::optional<DurabilityRequest>* ou
   return it->is_object() && Mode(*it, "mode", &(*out)->durability) &&
          Mode(*it, "configured", &(*out)->configured);
 }
-bool Names(const Json& j, const char* name, std::vector<Name>* out) {
+bool ReadNames(const Json& j, const char* name, std::vector<Name>* out) {
   auto it = j.find(name);
   if (it == j.end() || !it->is_array() || it->size() > 256) return false;
   for (const Json& n : *it) {
@@ -104,7 +104,7 @@ std::optional<PersistentState> DecodePersistentState(const std::string& text, st
   if (!Mode(j, "durability", &m.durability)) return bad("durability");
   if (!Asked(j, "durability_asked", &m.durability_asked)) return bad("durability_asked");
   if (!Text(j, "cluster_id", &m.cluster_id)) return bad("cluster_id");
-  if (!Names(j, "known", &m.known)) return bad("known");
+  if (!ReadNames(j, "known", &m.known)) return bad("known");
   return m;
 }
 

@@ -16,7 +16,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-std::vector<DatabaseLine> Parse(const std::string& text, size_t chunk) {
+std::vector<DatabaseLine> ParseRedis(const std::string& text, size_t chunk) {
   std::vector<DatabaseLine> out;
   RedisLogParser parser;
   const LogParser::Sink sink = [&](const DatabaseLine& l) { out.push_back(l); };
@@ -51,7 +51,7 @@ TEST(RedisLog, HeadAndText) {
       "for "
       "overcoming of output buffer limits.\n";
   for (const size_t chunk : {size_t{1}, size_t{7}, text.size()}) {
-    const auto lines = Parse(text, chunk);
+    const auto lines = ParseRedis(text, chunk);
     ASSERT_EQ(lines.size(), 7u) << chunk;
     EXPECT_EQ(lines[0].unix_us, Local(2026, 11, 30, 20, 20, 0) + 123000);
     EXPECT_EQ(lines[0].pid, 4711);
@@ -75,7 +75,7 @@ TEST(RedisLog, WhatLooksAlmostLikeAHeadHasNone) {
                            "4711:M 30 Nov 2026 20:20:00 * x", "0:M 30 Nov 2026 20:20:00.123 * x",
                            "x:M 30 Nov 2026 20:20:00.123 * x", "4711:M 31 Nov 2026 25:20:00.123 * x",
                            "4711:M 30 Nov 2026 20:20:00.123 ? x", "4711:M", ":", "M"}) {
-    const auto lines = Parse(std::string(line) + "\n", 100);
+    const auto lines = ParseRedis(std::string(line) + "\n", 100);
     ASSERT_EQ(lines.size(), 1u) << line;
     EXPECT_EQ(lines[0].severity, "") << line;
     EXPECT_EQ(lines[0].message.head(), line);
@@ -85,7 +85,7 @@ TEST(RedisLog, WhatLooksAlmostLikeAHeadHasNone) {
 
 TEST(RedisLog, LongLinesAndGaps) {
   const std::string head = "4711:M 30 Nov 2026 20:20:00.123 * ";
-  auto lines = Parse(head + std::string(5 << 20, 'y') + "\n" + head + "after\n", 8000);
+  auto lines = ParseRedis(head + std::string(5 << 20, 'y') + "\n" + head + "after\n", 8000);
   ASSERT_EQ(lines.size(), 2u);
   EXPECT_TRUE(lines[0].cut());
   EXPECT_EQ(lines[0].bytes(), size_t{5} << 20);
@@ -103,7 +103,7 @@ TEST(RedisLog, LongLinesAndGaps) {
 }
 
 TEST(RedisLog, ALineOfJson) {
-  const auto lines = Parse("4711:M 30 Nov 2026 20:20:00.123 # Out of memory\n", 100);
+  const auto lines = ParseRedis("4711:M 30 Nov 2026 20:20:00.123 # Out of memory\n", 100);
   Identity who = kWho;
   who.engine = "redis";
   const Json j = *ParseJson(Format(lines.at(0), who, 3, 0), 1 << 20);
