@@ -177,14 +177,17 @@ absl::Status Agent::Apply(const LoadedConfig& loaded) {
 
 // The copy is the fallback if the file is invalid at the next start.
 void Agent::SaveConfig() {
-  config_worker()->Run([source = source_, config = config_, environment = environment_] {
-    const absl::Status kept = KeepAccepted(source, config, environment);
-    if (kept.ok()) return;
+  const auto warn = [](const absl::Status& why) {
     Log(LogLevel::kWarn, "config",
         "cannot save a fallback copy of the configuration: an error in the file would keep the next agent "
         "from starting",
-        {{"error", kept}});
-  });
+        {{"error", why}});
+  };
+  const auto save = [warn, source = source_, config = config_, environment = environment_] {
+    if (const absl::Status kept = KeepAccepted(source, config, environment); !kept.ok()) warn(kept);
+  };
+  if (!config_worker()->Run(save))
+    warn(absl::UnavailableError("the volume is busy; the next reload tries again"));
 }
 
 // ---- signals and shutdown ----
