@@ -2,12 +2,13 @@
 #
 #   mainstay_library(NAME election SOURCES core.cc ... DEPS mainstay::base)   -> mainstay_election, alias mainstay::election
 #   mainstay_test(NAME unit_core SOURCES core_test.cc DEPS mainstay::election [LABELS unit] [TIMEOUT seconds])
+#   mainstay_script_test(NAME helm_render COMMAND test_render.py -v LABELS helm TIMEOUT 280 [ALONE])
 #
 # FAST: at -O2 in the release build, see mainstay_fast.
 # UNITY N (12): so many files are compiled as one in the release build, and 30 in those by clang; UNITY 0: each alone. Names in anonymous
 # namespaces of one target must therefore differ. The debug build and clang-tidy take each file alone: there a forgotten include shows.
 #
-# Labels: unit, threads (also: worth ThreadSanitizer's time, see target test_threads), scenario, sim, conformance, tidy, install, integration (real servers), long (not part of `./dev test`).
+# Labels say which part of `./dev test` runs a test (test/ci/parts.py). `threads` besides: worth ThreadSanitizer's time.
 add_library(mainstay_flags INTERFACE)
 target_compile_options(mainstay_flags INTERFACE -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Werror=switch
   -Wno-missing-field-initializers)  # designated initialisers name what differs from the defaults
@@ -148,6 +149,8 @@ endfunction()
 
 # What ThreadSanitizer is for: ninja -C build/tsan test_threads
 add_custom_target(test_threads)
+# Tests of the label `scale`, which only an optimised build gets through: ninja -C build/release test_scale
+add_custom_target(test_scale)
 # In a build of a part (MAINSTAY_AGENT=OFF, MAINSTAY_RPC=OFF) a test of a library that is not built is left out, with a word about it.
 function(mainstay_test)
   cmake_parse_arguments(T "" "NAME;TIMEOUT;UNITY" "SOURCES;DEPS;LABELS" ${ARGN})
@@ -171,14 +174,27 @@ function(mainstay_test)
       set(T_TIMEOUT 300)  # -O0 and a sanitizer: ten times slower
     endif()
   endif()
-  set_tests_properties(${T_NAME} PROPERTIES TIMEOUT ${T_TIMEOUT})
-  if(MAINSTAY_SANITIZE AND T_LABELS MATCHES "(^|;)(sim|sim_bugs|clusters|integration|long)(;|$)")
+  set_tests_properties(${T_NAME} PROPERTIES TIMEOUT ${T_TIMEOUT} COST ${T_TIMEOUT})  # the long ones begin first
+  if((MAINSTAY_SANITIZE AND T_LABELS MATCHES "(^|;)(sim|sim_bugs|servers|long|scale)(;|$)") OR (MAINSTAY_QUICK AND "scale" IN_LIST T_LABELS))
     set_target_properties(${T_NAME} PROPERTIES EXCLUDE_FROM_ALL ON)  # `./dev test` does not run it there: nor build it
   endif()
-  if("threads" IN_LIST T_LABELS)
-    add_dependencies(test_threads ${T_NAME})
-  endif()
+  foreach(label threads scale)
+    if(label IN_LIST T_LABELS)
+      add_dependencies(test_${label} ${T_NAME})
+    endif()
+  endforeach()
   if(T_LABELS)
     set_tests_properties(${T_NAME} PROPERTIES LABELS "${T_LABELS}")
   endif()
+endfunction()
+
+# A Python program, by Debian's interpreter, which has apt's modules. Its status 3 is "this machine cannot"; with -v, unittest names the
+# cases that it skips. ALONE: beside no other test.
+function(mainstay_script_test)
+  cmake_parse_arguments(T "ALONE" "NAME;TIMEOUT" "COMMAND;LABELS" ${ARGN})
+  list(POP_FRONT T_COMMAND script)
+  cmake_path(ABSOLUTE_PATH script)
+  add_test(NAME ${T_NAME} COMMAND /usr/bin/python3 ${script} ${T_COMMAND})
+  set_tests_properties(${T_NAME} PROPERTIES TIMEOUT ${T_TIMEOUT} COST ${T_TIMEOUT} LABELS "${T_LABELS}" RUN_SERIAL ${T_ALONE} SKIP_RETURN_CODE 3
+    ENVIRONMENT "MAINSTAY_BUILD=${CMAKE_BINARY_DIR};MAINSTAY_TEST_LOGS=${CMAKE_BINARY_DIR}/integration-logs;PYTHONDONTWRITEBYTECODE=1")
 endfunction()

@@ -11,7 +11,7 @@ sys.path.append(os.path.join(layout.ROOT, "bench"))
 import marks
 
 TEXT_FILE, JSON_FILE = os.path.join(layout.ROOT, "docs", "RELIABILITY.md"), os.path.join(layout.ROOT, "docs", "pods.json")
-BEGIN, END = "<!-- pods: begin (written by ./dev test --cluster --write-docs) -->", "<!-- pods: end -->"
+BEGIN, END = "<!-- pods: begin (written by ./dev test pods --write-docs) -->", "<!-- pods: end -->"
 QUIET = 2.0  # seconds without writes
 
 

@@ -186,7 +186,7 @@ def run_case(world, case, quick):
 
 
 def parse(argv):
-    p = argparse.ArgumentParser(prog="./dev test --cluster", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+    p = argparse.ArgumentParser(prog="./dev test pods", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
                                 epilog="Cases:\n" + "\n".join(f"  {c.name:16} {c.function.__doc__}" for c in CASES + [c for c in RABBITMQ if c.name not in {known.name for known in CASES}]))
     p.add_argument("--engine", choices=sorted(ENGINES), default="postgresql", help="the database: its chart, its clients (default: postgresql)")
     p.add_argument("--version", help="of the server, as in `./dev image postgres-18` (default: Debian's)")

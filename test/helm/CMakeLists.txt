@@ -4,7 +4,5 @@ if(MAINSTAY_SANITIZE)
   return()
 endif()
 foreach(name render backups alerts names redis rabbitmq coordinator server versions volumes released)
-  add_test(NAME helm_${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-  set_tests_properties(helm_${name} PROPERTIES LABELS helm TIMEOUT 280 SKIP_RETURN_CODE 3
-    ENVIRONMENT "MAINSTAY_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
+  mainstay_script_test(NAME helm_${name} COMMAND test_${name}.py -v LABELS helm TIMEOUT 280)
 endforeach()

@@ -1,10 +1,7 @@
 # Not under sanitizers: the consumer is built without them.
 if(NOT MAINSTAY_SANITIZE)
-  add_test(NAME install COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/install_test.py --build ${PROJECT_BINARY_DIR}
-    --compiler ${CMAKE_CXX_COMPILER} InstallTest)
-  set_tests_properties(install PROPERTIES LABELS install TIMEOUT 300 RUN_SERIAL ON)
+  mainstay_script_test(NAME install COMMAND install_test.py --build ${PROJECT_BINARY_DIR} --compiler ${CMAKE_CXX_COMPILER} InstallTest -v
+    LABELS tidy TIMEOUT 300 ALONE)
   # Compiles the library again, in another project.
-  add_test(NAME install_fetch_content COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/install_test.py --build ${PROJECT_BINARY_DIR}
-    --compiler ${CMAKE_CXX_COMPILER} FetchContentTest)
-  set_tests_properties(install_fetch_content PROPERTIES LABELS install TIMEOUT 600 RUN_SERIAL ON)
+  mainstay_script_test(NAME install_fetch_content COMMAND install_test.py --build ${PROJECT_BINARY_DIR} FetchContentTest -v LABELS long TIMEOUT 600 ALONE)
 endif()

@@ -2,7 +2,7 @@
 """./dev test --versions: whole clusters, and the engines' own tests, with every version of the servers that can be had, one after the other.
 
 Debian's own are there. The others come from conda-forge by micromamba (or mamba, conda), or from Debian's backports and later releases, into the
-cache, a few seconds each; nothing is installed in the system. What runs is what `./dev test integration` and `clusters` run, told by the environment where the server is.
+cache, a few seconds each; nothing is installed in the system. What runs is what `./dev test servers long` runs, told by the environment where the server is.
 
 The cache is ~/.cache/mainstay/servers. To run the tests with other builds, set MAINSTAY_PG_BIN, MAINSTAY_REDIS_BIN, or MAINSTAY_RABBIT_BIN and
 MAINSTAY_ERLANG_BIN to their program folders.
@@ -31,7 +31,7 @@ BEGIN, END = "<!-- versions: begin (written by ./dev test --versions --write-doc
 # Started by root they run as another user, who has no way into root's home.
 CACHE = os.path.join(os.environ.get("MAINSTAY_CACHE") or ("/var/cache/mainstay" if os.geteuid() == 0 else os.path.expanduser("~/.cache/mainstay")), "servers")
 CANNOT = 3  # exit status: ctest calls it skipped
-TURN = 170  # seconds for --turn
+TURN = 300  # seconds for one server of --turn
 LONGEST = 1800  # seconds for one test
 
 
@@ -157,13 +157,13 @@ def environment(server, at):
 
 
 def run(argv, env, log, timeout=None):
-    """Did it go well? None: not done in time."""
+    """Did it go well, and in time?"""
     with open(log, "w", encoding="utf-8") as f:
         try:
             return subprocess.run(argv, check=False, env=env, stdin=subprocess.DEVNULL, stdout=f, stderr=subprocess.STDOUT, timeout=timeout).returncode == 0
         except subprocess.TimeoutExpired:
             f.write(f"not done after {timeout:.0f} s\n")
-            return None
+            return False
 
 
 def log_of(name, version, test):
@@ -174,6 +174,13 @@ def log_of(name, version, test):
 
 def tell(well, name, full, test, began, log):
     print(f"{'ok    ' if well else 'FAILED'}  {name} {full:9} {test:20} {time.monotonic() - began:5.0f} s{'' if well else '  ' + os.path.relpath(log, ROOT)}", flush=True)
+    if not well:
+        with open(log, encoding="utf-8", errors="replace") as f:
+            print("".join(f.readlines()[-40:]), flush=True)
+
+
+def tell_skipped(name, version, test, why):
+    print(f"skipped {name} {version:9} {test:20} {0:5} s  {why}", flush=True)
 
 
 def command(test):
@@ -182,7 +189,7 @@ def command(test):
     program = os.path.join(ROOT, "test", *(("helm", f"test_{rest}.py") if folder == "helm" else ("integration", f"test_{test}.py")))
     if os.path.exists(program):
         return [sys.executable, "-W", "ignore", program]
-    return ["ctest", "--test-dir", os.path.join(ROOT, "build", "release"), "--output-on-failure", "--no-tests=error", "-R", f"^integration_{test}$"]
+    return ["ctest", "--test-dir", os.environ.get("MAINSTAY_BUILD") or os.path.join(ROOT, "build", "release"), "--output-on-failure", "--no-tests=error", "-R", f"^integration_{test}$"]
 
 
 def does_not_apply(log):
@@ -201,9 +208,10 @@ def run_version(name, version, at, tests):
         began, log = time.monotonic(), log_of(name, version, test)
         well = run(command(test), environment(server, at), log, LONGEST)
         if well and does_not_apply(log):
+            tell_skipped(name, full, test, "it is for other versions")
             continue
         tell(well, name, full, test, began, log)
-        out[test] = bool(well)
+        out[test] = well
     return out
 
 
@@ -238,32 +246,22 @@ def write_row(name, version, full, results):
 
 
 def turn(day):
-    """One version of each server, another one each day: three members, a crash or two. A slow machine may not come to the last."""
-    began, failed, ran = time.monotonic(), 0, 0
+    """One version of each server, another one each day: three members, a crash or two."""
+    failed, ran = 0, 0
     for name, server in SERVERS.items():
         if not server.turn:
             continue
         others = [v for v in server.versions if v != server.debian]
+        program, *cases = server.turn
         for version in others[day % len(others):] + others[:day % len(others)]:  # the next one for one that cannot be had
             try:
-                at = fetch(server, version, max(1.0, TURN - 60 - (time.monotonic() - began)))
+                at = fetch(server, version)
             except NotHere as e:
-                print(f"{name} {version}: {e}", flush=True)
+                tell_skipped(name, version, program, e)
                 continue
-            left = TURN - (time.monotonic() - began)
-            if left < 60:
-                print(f"{name} {version}: not run, the time is up", flush=True)
-                break
-            program, *cases = server.turn
             since, log = time.monotonic(), log_of(name, version, "turn")
-            well = run([*command(program), *cases], environment(server, at), log, left)
-            if well is None:  # a slow machine, or a fault that ./dev test --versions will tell
-                print(f"{name} {version}: not done in {left:.0f} s", flush=True)
-                break
+            well = run([*command(program), *cases], environment(server, at), log, TURN)
             tell(well, name, full_version(server, at), program, since, log)
-            if not well:
-                with open(log, encoding="utf-8", errors="replace") as f:
-                    print("".join(f.readlines()[-40:]), flush=True)
             failed, ran = failed + (not well), ran + 1
             break
     sys.exit(1 if failed else 0 if ran else CANNOT)
@@ -273,7 +271,7 @@ def main():
     p = argparse.ArgumentParser(prog="./dev test --versions", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("servers", nargs="*", metavar="SERVER[=VERSION]", help=f"{', '.join(SERVERS)}, or one version of it: postgresql=17 (default: all)")
     p.add_argument("--tests", help="only these, with commas between them")
-    p.add_argument("--turn", action="store_true", help="three minutes of one other version of each server than Debian's; the day of the year decides which")
+    p.add_argument("--turn", action="store_true", help="a crash or two on one other version of each server than Debian's; the day of the year decides which")
     p.add_argument("--write-docs", action="store_true", help="put the results into docs/VERSIONS.md")
     o = p.parse_args()
     if o.turn:
@@ -282,15 +280,15 @@ def main():
     for name, version in wanted:
         if name not in SERVERS:
             p.error(f"no server '{name}': {', '.join(SERVERS)}")
-    failed = 0
+    failed, lacking = 0, False
     for name, only in wanted:
         server = SERVERS[name]
         for version in (only,) if only else server.versions:
             try:
                 at = fetch(server, version)
             except NotHere as e:
-                print(f"not run {name} {version}: {e}", flush=True)
-                failed += bool(only)
+                tell_skipped(name, version, "all", e)
+                lacking = lacking or bool(only)
                 full, results = version, str(e)
             else:
                 tests = o.tests.split(",") if o.tests else (*server.clusters, *server.parts)
@@ -298,7 +296,7 @@ def main():
                 failed += len(results) - sum(results.values())
             if o.write_docs:
                 write_row(name, version, full, results)
-    sys.exit(1 if failed else 0)
+    sys.exit(1 if failed else CANNOT if lacking else 0)
 
 
 if __name__ == "__main__":

@@ -1,21 +1,14 @@
-# A real API server, a real cluster of three nodes, and the images that go into it. `./dev test kube` runs them; status 3 of a test
-# is "this machine cannot", with the reason in its output (no root, no Go, no cgroups: docs/TESTBED.md).
-# Label api: needs no nodes (`./dev test api`).
-function(mainstay_kube_test name timeout program)
-  add_test(NAME kube_${name} COMMAND /usr/bin/python3 ${program})
-  set_tests_properties(kube_${name} PROPERTIES TIMEOUT ${timeout} LABELS "kube;${ARGN}" RUN_SERIAL ON SKIP_RETURN_CODE 3
-    ENVIRONMENT "MAINSTAY_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
-endfunction()
-
-mainstay_kube_test(apiserver 120 ${CMAKE_CURRENT_SOURCE_DIR}/test_apiserver.py api)
+# A real API server (label api), and a real cluster of three nodes with the images that go into it (label pods). A test that this machine
+# cannot run says why: no root, no Go, no cgroups (docs/TESTBED.md).
+mainstay_script_test(NAME kube_apiserver COMMAND test_apiserver.py -v LABELS api TIMEOUT 120 ALONE)
 if(MAINSTAY_AGENT AND MAINSTAY_RPC)
-  mainstay_kube_test(image 120 ${CMAKE_SOURCE_DIR}/image/test_image.py)
-  mainstay_kube_test(bed 290 ${CMAKE_CURRENT_SOURCE_DIR}/test_bed.py)
-  mainstay_kube_test(rights 600 ${CMAKE_CURRENT_SOURCE_DIR}/test_rights.py api)
-  mainstay_kube_test(faults 900 ${CMAKE_CURRENT_SOURCE_DIR}/test_faults.py api)
-  mainstay_kube_test(copy 300 ${CMAKE_CURRENT_SOURCE_DIR}/test_copy.py api)
-  mainstay_kube_test(tokens 200 ${CMAKE_CURRENT_SOURCE_DIR}/test_tokens.py api)
-  mainstay_kube_test(slices 290 ${CMAKE_CURRENT_SOURCE_DIR}/test_slices.py api)
+  mainstay_script_test(NAME kube_image COMMAND ${PROJECT_SOURCE_DIR}/image/test_image.py -v LABELS pods TIMEOUT 120 ALONE)
+  mainstay_script_test(NAME kube_bed COMMAND test_bed.py LABELS pods TIMEOUT 290 ALONE)
+  mainstay_script_test(NAME kube_rights COMMAND test_rights.py -v LABELS api TIMEOUT 600 ALONE)
+  mainstay_script_test(NAME kube_faults COMMAND test_faults.py -v LABELS api TIMEOUT 900 ALONE)
+  mainstay_script_test(NAME kube_copy COMMAND test_copy.py -v LABELS api TIMEOUT 300 ALONE)
+  mainstay_script_test(NAME kube_tokens COMMAND test_tokens.py -v LABELS api TIMEOUT 200 ALONE)
+  mainstay_script_test(NAME kube_slices COMMAND test_slices.py -v LABELS api TIMEOUT 290 ALONE)
 endif()
 foreach(library elector)  # libraries of their own below this one
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${library}/CMakeLists.txt)

@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""clang-tidy over the files of a build, in parallel, remembering what was clean.
+"""clang-tidy over the lines that changed since a commit, or over all files of a build; in parallel, remembering what was clean.
 
-A file is skipped when nothing that its verdict depends on has changed: the text of the file and of all headers of ours that it
+A moved file has not changed, nor has one in which only #include lines did. A header is seen through a source that includes it. A file is skipped when nothing that its verdict depends on has changed: the text of the file and of all headers of ours that it
 includes, its compile command, .clang-tidy. With --budget, no file is started after that many seconds; what was left out is said.
 
-usage: clang_tidy.py --build DIR [--jobs N] [--budget SECONDS] [--all] [path...]
+usage: clang_tidy.py --build DIR [--jobs N] [--budget SECONDS] [--all] [--since COMMIT | --whole | path...]
 """
 import argparse
 import concurrent.futures
@@ -43,7 +43,7 @@ def our_text(path, build, seen):
 def key(entry, build, config):
     seen = {}
     our_text(entry["file"], build, seen)
-    digest = hashlib.sha256(config + entry["command"].encode())
+    digest = hashlib.sha256(config + entry["command"].encode() + entry["filter"].encode())
     for path in sorted(seen):
         digest.update(path.encode() + b"\0" + seen[path] + b"\0")
     return digest.hexdigest()
@@ -56,7 +56,7 @@ def arguments(entry):
         words = words[1:]
     out, words = [], iter(words[1:])
     for word in words:
-        if word in ("-o", "-include"):  # -include: g++'s precompiled header; clang shall see what a file forgets to include
+        if word in ("-o", "-include", "-Xclang"):  # the precompiled header; clang shall see what a file forgets to include
             next(words, None)
         elif word not in ("-c", entry["file"]) and not word.startswith(("-Wno-restrict", "-Wno-maybe-uninitialized", "-Werror", "-Winvalid-pch", "-fsanitize")):
             out.append(word)
@@ -66,7 +66,7 @@ def arguments(entry):
 def check(entry):
     start = time.monotonic()
     try:
-        done = subprocess.run([TOOL, "--quiet", entry["file"], "--", *arguments(entry)], cwd=ROOT, capture_output=True, text=True,
+        done = subprocess.run([TOOL, "--quiet", f"--line-filter={entry['filter']}", entry["file"], "--", *arguments(entry)], cwd=ROOT, capture_output=True, text=True,
                               timeout=PER_FILE, check=False)
         return done.returncode, done.stdout if done.returncode == 0 else done.stdout + done.stderr, time.monotonic() - start
     except subprocess.TimeoutExpired:
@@ -85,12 +85,48 @@ def single_files(entries):
                 yield {**entry, "file": name, "command": entry["command"].replace(entry["file"], name)}
 
 
-def changed_first(entries):
-    """Files that differ from the last commit's, or are of it, come first: a budget must reach them."""
-    out = subprocess.run("git diff --name-only HEAD~1 2>/dev/null; git ls-files --others --exclude-standard", cwd=ROOT, shell=True,
-                         capture_output=True, text=True, check=False).stdout.split()
-    fresh = {os.path.join(ROOT, name) for name in out}
-    return sorted(entries, key=lambda e: (e["file"] not in fresh, "/test/" in e["file"], e["file"]))
+def changed_lines(since, root=ROOT):
+    """{path: [[first, last], ...]} of the C++ in the working tree; None: git does not know that commit."""
+    def git(*words):
+        return subprocess.run(["git", *words], cwd=root, capture_output=True, text=True, errors="replace", timeout=120, check=False)
+    diff = git("diff", "--unified=0", "--find-renames", "-l0", "--no-color", "--no-prefix", "--no-ext-diff", since, "--", "*.cc", "*.h")
+    if diff.returncode:
+        return None
+    out = {name: [[1, 1 << 20]] for name in git("ls-files", "--others", "--exclude-standard", "--", "*.cc", "*.h").stdout.split()}
+    path, number = "", 0
+    for line in diff.stdout.splitlines():
+        if line.startswith("+++ "):
+            path = line[4:]
+        elif line.startswith("@@"):
+            number = int(re.search(r"\+(\d+)", line)[1])
+        elif line.startswith("+"):
+            if not re.match(r"\+\s*(#\s*(include|ifndef|endif)|#define \w+_H_$|//|$)", line):
+                ranges = out.setdefault(path, [])
+                if ranges and ranges[-1][1] == number - 1:
+                    ranges[-1][1] = number
+                else:
+                    ranges.append([number, number])
+            number += 1
+    return out
+
+
+def only_changed(entries, changed, build):
+    """The changed sources, and one more for each changed header that none of them includes; each told which lines count."""
+    def includes(entry):
+        seen = {}
+        our_text(entry["file"], build, seen)
+        return {os.path.relpath(path, ROOT) for path in seen} & changed.keys()
+
+    def is_changed(entry):
+        return os.path.relpath(entry["file"], ROOT) in changed
+    out, unseen = [], set(changed)
+    for entry in sorted(entries, key=lambda e: not is_changed(e)):
+        if unseen and (names := includes(entry)) & unseen:
+            out.append({**entry, "filter": json.dumps([{"name": name, "lines": changed[name]} for name in sorted(names)])})
+            unseen -= names
+    for name in sorted(unseen):
+        print(f"clang-tidy: skipped {name}, which is not in this build")
+    return out
 
 
 def main():
@@ -99,7 +135,9 @@ def main():
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--budget", type=int, default=0, help="start no file after so many seconds (0: all files)")
     parser.add_argument("--all", action="store_true", help="forget what was clean")
-    parser.add_argument("paths", nargs="*", help="only files below these")
+    parser.add_argument("--since", default=os.environ.get("MAINSTAY_BASE") or "HEAD~1", metavar="COMMIT")
+    parser.add_argument("--whole", action="store_true", help="all files, changed or not")
+    parser.add_argument("paths", nargs="*", help="all files below these")
     options = parser.parse_args()
     build = os.path.abspath(options.build)
     cache = os.path.join(build, "clang-tidy")
@@ -107,12 +145,17 @@ def main():
     with open(os.path.join(ROOT, ".clang-tidy"), "rb") as file:
         config = file.read()
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as file:
-        entries = {e["file"]: e for e in single_files(json.load(file))}.values()
+        entries = {e["file"]: {**e, "filter": "[]"} for e in single_files(json.load(file))}.values()
     wanted = [os.path.abspath(p) for p in options.paths] or [ROOT]
     entries = [e for e in entries if e["file"].startswith(ROOT + "/") and not e["file"].startswith(build + "/")
                and e["file"].endswith(".cc") and "/cmake/" not in e["file"] and any((e["file"] + "/").startswith(w + "/") for w in wanted)]
+    if not (options.whole or options.paths):
+        changed = changed_lines(options.since)
+        if changed is None:
+            sys.exit(f"clang-tidy: git does not know {options.since}; fetch more of the history, or name a commit with --since or $MAINSTAY_BASE")
+        entries = only_changed(entries, changed, build)
     todo = []
-    for entry in changed_first(entries):
+    for entry in entries:
         entry["key"] = os.path.join(cache, key(entry, build, config))
         if options.all or not os.path.exists(entry["key"]):
             todo.append(entry)

@@ -56,7 +56,7 @@ def main():
                 f.write(text)
         else:
             bad = 1
-            print(f"docs/{name} is not what the program says now: test/tidy/pages.py build/release/agent/mainstay --write")
+            print(f"docs/{name} is not what the program says now: test/tidy/pages.py build/quick/agent/mainstay --write")
     return bad
 
 

@@ -6,7 +6,7 @@ if(MAINSTAY_AGENT AND MAINSTAY_RPC)
             copies_test.cc slots_test.cc
             history_test.cc warnings_test.cc
     DEPS mainstay::engine_postgres mainstay_dep_pq
-    LABELS clusters TIMEOUT 900)
+    LABELS long TIMEOUT 900)
   target_compile_definitions(integration_engine_postgres PRIVATE MAINSTAY_SHIM="$<TARGET_FILE:mainstay-shim>")
   add_dependencies(integration_engine_postgres mainstay-shim)
 endif()

@@ -4,10 +4,10 @@ mainstay_test(NAME unit_wal_archive SOURCES archive_reason_test.cc encrypted_wal
   DEPS mainstay::backup_postgres LABELS unit TIMEOUT 300)
 mainstay_test(NAME unit_archive_survey SOURCES survey_test.cc DEPS mainstay::backup_postgres LABELS unit)
 if(NOT MAINSTAY_SANITIZE)  # a year's archive; the sanitizers see the same code in the test above
-  mainstay_test(NAME unit_archive_cost SOURCES archive_cost_test.cc DEPS mainstay::backup_postgres LABELS unit TIMEOUT 300)
+  mainstay_test(NAME unit_archive_cost SOURCES archive_cost_test.cc DEPS mainstay::backup_postgres LABELS scale TIMEOUT 300)
 endif()
 if(TARGET unit_archive_cost)
   mainstay_fast(unit_archive_cost)
   set_target_properties(unit_archive_cost PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 endif()
-mainstay_test(NAME backup_simulated SOURCES month_test.cc year_test.cc DEPS mainstay::backup_postgres LABELS clusters TIMEOUT 900)
+mainstay_test(NAME backup_simulated SOURCES month_test.cc year_test.cc DEPS mainstay::backup_postgres LABELS scale TIMEOUT 900)

@@ -1,0 +1,121 @@
+"""What `./dev test` can run: the parts, the lists of them, and the shares of CI."""
+import dataclasses
+import os
+import pathlib
+import re
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SHARES = pathlib.Path(__file__).with_name("shares.txt")
+DEV = str(ROOT / "dev")
+CORES = len(os.sched_getaffinity(0))
+# Labels of ctest. A test without any of them is of the kind `unit`.
+KINDS = ("tidy", "servers", "helm", "api", "pods", "storages", "versions", "scale", "long")
+CANNOT = 3  # the exit status of what this machine cannot do
+
+
+@dataclasses.dataclass(frozen=True)
+class Part:
+    """`prepare` may end with CANNOT: then the tests say what is missing, and are counted as skipped. `bound` (seconds) ends what hangs."""
+    name: str
+    about: str
+    bound: int
+    commands: tuple[tuple[str, ...], ...]
+    prepare: tuple[tuple[str, ...], ...] = ()
+    needs: tuple[str, ...] = ("build",)
+
+
+def build(preset: str, *targets: str) -> tuple[str, ...]:
+    return (DEV, "build", preset, *targets)
+
+
+def ctest(preset: str, *selection: str, jobs: int = CORES) -> tuple[str, ...]:
+    return ("ctest", "--test-dir", f"build/{preset}", "--output-on-failure", "--no-tests=error", "--timeout", "300", "-j", str(jobs), *selection)
+
+
+def labels(*names: str) -> str:
+    return f"^({'|'.join(names)})$"
+
+
+def kind(name: str, jobs: int = CORES) -> tuple[tuple[str, ...], ...]:
+    return (ctest("quick", "-L", labels(name), jobs=jobs),)
+
+
+API_PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kubectl", "helm")
+AGENT = ("mainstay", "mainstay-shim")
+PARTS = {part.name: part for part in (
+    Part("format", "clang-format, and the linters of new scripts", 600, ((DEV, "lint", "--format", "--scripts"),), needs=()),
+    Part("build", "everything, unoptimised", 2400, (build("quick"),), needs=()),
+    # A third of these wait for a socket or a process.
+    Part("unit", "unit, conformance, scenario and simulation tests", 1500, (ctest("quick", "-LE", labels(*KINDS), jobs=CORES + 1),)),
+    Part("tidy", "the house rules, and the installed library as a stranger uses it", 900, kind("tidy")),
+    Part("servers", "real servers: a failover and a switchover of each engine, a restore, released data", 1800, kind("servers")),
+    Part("helm", "the charts, rendered and in a real API server", 1200, kind("helm"), ((DEV, "kube", "build", "--fetch", *API_PROGRAMS),)),
+    Part("lint", "clang-tidy on the C++ that the commit changed", 3000, ((DEV, "lint", "--clang-tidy"),)),
+    Part("release", "the programs as they are shipped, through the demo's tour", 2400,
+         (build("release", *AGENT), ctest("release", "-R", "^integration_tour$")), needs=()),
+    Part("asan", "all libraries but gRPC and libpq under AddressSanitizer and UBSan", 2100,
+         (build("asan"), ctest("asan", "-LE", labels(*KINDS, "sim", "sim_bugs"))), needs=()),
+    Part("tsan", "what has threads under ThreadSanitizer", 1500, (build("tsan", "test_threads"), ctest("tsan", "-L", labels("threads"))), needs=()),
+    Part("scale", "a year of backups, on the optimised libraries", 1800, (build("release", "test_scale"), ctest("release", "-L", labels("scale"))), needs=()),
+    Part("versions", "one other version of each server than Debian's, another one each day", 1500, kind("versions")),
+    Part("storages", "the client of object storages on MinIO, Garage and Azurite", 900, kind("storages", jobs=1)),
+    Part("api", "the lock, rights and faults on a real API server", 3000, kind("api", jobs=1),
+         ((DEV, "kube", "build", *API_PROGRAMS), (sys.executable, "test/conformance/test_kube_elector.py", "--build"))),
+    Part("pods", "images, a real Kubernetes on this machine, and the charts' pods under some faults", 4200, kind("pods", jobs=1),
+         ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres", "redis"))),
+    Part("long", "all the other suites on real servers", 4 * 3600, kind("long")),
+)}
+STANDARD = ("format", "build", "unit", "tidy", "servers", "helm")
+CI = (*STANDARD, "lint", "release")
+FORMER_NAMES = {"setup": (), "integration": ("servers",), "clusters": ("long", "scale"), "cluster": ("pods",), "kube": ("api", "pods")}
+
+
+class Unknown(Exception):
+    pass
+
+
+def on_version(word: str) -> Part:
+    """postgresql=18:backup,drill"""
+    version, _, suites = word.partition(":")
+    return Part(version, suites.replace(",", ", "), 3600, ((sys.executable, "test/integration/versions.py", version, "--tests", suites),))
+
+
+def choose(words: list[str]) -> list[Part]:
+    """The parts that these words name, each once and after what it needs. Names of tests become one last part."""
+    chosen: dict[str, Part] = {}
+    tests = []
+    for word in (name for word in words for name in FORMER_NAMES.get(word, (word,))):
+        if word in PARTS:
+            chosen[word] = PARTS[word]
+        elif re.fullmatch(r"\w+=[\d.]+:[\w,]+", word):
+            chosen[word] = on_version(word)
+        elif re.fullmatch(r"(integration|install|unit|conformance)_\w+", word):
+            tests.append(word)
+        else:
+            raise Unknown(f"no part '{word}'; there are {', '.join(PARTS)}")
+    if tests:
+        about = ", ".join(name.removeprefix("integration_") for name in tests)
+        chosen["suites"] = Part("suites", about, 1800 * len(tests), (ctest("quick", "-R", labels(*tests)),))
+    out: list[Part] = []
+    for part in chosen.values():
+        out += [p for p in (*(PARTS[name] for name in part.needs), part) if p not in out]
+    return out
+
+
+def shares() -> list[list[str]]:
+    """A line that begins with a blank continues the share before it."""
+    text = re.sub(r"\n[ \t]+", " ", re.sub(r"#.*", "", SHARES.read_text(encoding="utf-8")))
+    return [line.split() for line in text.splitlines() if line.strip()]
+
+
+def share_of_commit(count: int, root: pathlib.Path = ROOT) -> int:
+    """From 1. Commits that follow each other get shares that do. A shallow clone cannot count its commits: there the hash decides."""
+    def git(*words: str) -> str:
+        done = subprocess.run(["git", *words], cwd=root, capture_output=True, text=True, timeout=60, check=False)
+        if done.returncode:
+            raise Unknown(f"git does not know the commit ({done.stderr.strip()}); name a share with --share 1 to {count}")
+        return done.stdout.strip()
+    shallow = git("rev-parse", "--is-shallow-repository") == "true"
+    return (int(git("rev-parse", "HEAD"), 16) if shallow else int(git("rev-list", "--count", "HEAD"))) % count + 1

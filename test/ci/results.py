@@ -1,0 +1,74 @@
+"""What passed, failed and was skipped, from the output of ctest, GoogleTest, unittest and versions.py."""
+import dataclasses
+import re
+
+VERDICT = re.compile(r"^ *\d+/\d+ Test +#\d+: (\S+) \.*(?: +|\*\*\*)(Passed|Skipped|\S.*?) +[\d.]+ sec$", re.M)
+VERSION_VERDICT = re.compile(r"^(ok|FAILED|skipped) +(\w+ \S+ +\w+) +\d+ s\b *(.*)", re.M)
+OUTPUT = re.compile(r"^\d+/\d+ Test: (\S+)\n.*?^Output:\n-+\n(.*?)^<end of output>", re.M | re.S)
+GTEST_SKIP = re.compile(r"^\[ RUN      \] (\S+)\n((?:(?!\[ RUN      \]).*\n)*?)\[  SKIPPED \] \1", re.M)
+UNITTEST = re.compile(r"^\w+ \(([\w.]+)\)|\bskipped ['\"](.*)['\"]$", re.M)
+CAUSE = re.compile(r"^ +problem: |^FAILED\b|^(FAIL|ERROR): |\[  FAILED  \]|: Failure$|^[A-Za-z.]*(Error|Failure|Failed): |ended early:|error: |Sanitizer: ")
+
+
+@dataclasses.dataclass
+class Results:
+    """Suites by name. `skipped` and `skipped_cases` are lines for people: what, and why."""
+    passed: list[str] = dataclasses.field(default_factory=list)
+    failed: list[str] = dataclasses.field(default_factory=list)
+    skipped: list[str] = dataclasses.field(default_factory=list)
+    skipped_cases: list[str] = dataclasses.field(default_factory=list)
+
+
+def last_line(text: str) -> str:
+    return (text.strip().splitlines() or [""])[-1].strip()[:200]
+
+
+def skipped_cases(output: str) -> list[tuple[str, str]]:
+    """(case, why). unittest names its cases only with -v; those that it counts and does not name are listed, too."""
+    out = [(case, last_line(text)) for case, text in GTEST_SKIP.findall(output)]
+    case, named = "", 0
+    for name, why in UNITTEST.findall(output):
+        if name:
+            case = name.removeprefix("__main__.")
+        else:
+            out.append((case, why))
+            named += 1
+    counted = sum(int(n) for n in re.findall(r"^(?:OK|FAILED) \(.*?skipped=(\d+)", output, re.M))
+    return out + [("a case", "run the suite with -v to see which")] * (counted - named)
+
+
+def nothing_ran(output: str) -> bool:
+    """Every case skipped itself. A class that does so in setUpClass counts as skipped, but not as run."""
+    ran = re.findall(r"^Ran (\d+) test", output, re.M)
+    if ran:
+        cases = len(skipped_cases(output))
+        return cases > 0 and cases - len(re.findall(r"^setUpClass \(", output, re.M)) >= sum(map(int, ran))
+    return bool(re.search(r"^\[  PASSED  \] 0 tests", output, re.M))
+
+
+def read(printed: str, last_test_log: str) -> Results:
+    """From what a command printed and, where that was ctest, its Testing/Temporary/LastTest.log."""
+    results = Results()
+    outputs = dict(OUTPUT.findall(last_test_log))
+    for name, verdict in VERDICT.findall(printed):
+        output = outputs.get(name, "")
+        cases = skipped_cases(output)
+        if verdict == "Skipped" or (verdict == "Passed" and nothing_ran(output)):
+            results.skipped.append(f"{name}: {cases[0][1] if cases else last_line(output)}")
+            continue
+        if verdict == "Passed":
+            results.passed.append(name)
+        else:
+            results.failed.append(f"{name} ({verdict})")
+        results.skipped_cases += [f"{name}, {case}: {why}" for case, why in cases]
+        results.skipped_cases += [f"{name}, {' '.join(what.split())}: {why}" for word, what, why in VERSION_VERDICT.findall(output) if word == "skipped"]
+    if not outputs:
+        for word, what, why in VERSION_VERDICT.findall(printed):
+            what = " ".join(what.split())
+            {"ok": results.passed, "FAILED": results.failed, "skipped": results.skipped}[word].append(f"{what}: {why}" if why else what)
+    return results
+
+
+def causes(printed: str) -> list[str]:
+    """The lines that name what went wrong, for the end of everything: of a long run often only the last screen is kept."""
+    return list(dict.fromkeys(line.strip()[:220] for line in printed.splitlines() if CAUSE.search(line)))[:8]

@@ -1,0 +1,127 @@
+#!/usr/bin/python3
+"""Green is true: what hangs fails, what is skipped is named, and every suite is in the fixed list or in a share."""
+import contextlib
+import io
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import parts
+import run
+
+sys.path.append(str(parts.ROOT / "test" / "tidy"))
+import clang_tidy
+
+SUITE = """
+import time, unittest
+class Some(unittest.TestCase):
+    def test_runs(self): pass
+    @unittest.skip("no browser")
+    def test_page(self): '''With a first line.'''
+@unittest.skip("no valkey")
+class Nothing(unittest.TestCase):
+    def test_a(self): pass
+class Refusing(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls): raise unittest.SkipTest("needs root")
+    def test_a(self): pass
+class Hanging(unittest.TestCase):
+    def test_a(self): time.sleep(600)
+unittest.main()
+"""
+
+
+class Scratch(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+
+class Runner(Scratch):
+    def report(self, *chosen):
+        with contextlib.redirect_stdout(io.StringIO()) as out:
+            return run.run_all(list(chosen), self.folder / "logs"), out.getvalue()
+
+    def through_ctest(self, *classes):
+        (self.folder / "suite.py").write_text(SUITE)
+        (self.folder / "CTestTestfile.cmake").write_text("".join(f"add_test({name} {sys.executable} suite.py -v {name})\n" for name in classes)
+                                                         + "set_tests_properties(Hanging PROPERTIES TIMEOUT 1)\n")
+        return self.report(parts.Part("some", "", 100, (("ctest", "--test-dir", str(self.folder)),)))
+
+    def test_skipped_suites_and_cases_are_counted_and_named(self):
+        status, out = self.through_ctest("Some", "Nothing", "Refusing")
+        self.assertEqual(status, 0)
+        self.assertIn("1 passed, 0 failed, 2 skipped; 1 single cases skipped", out)
+        for line in ("Some, Some.test_page: no browser", "Nothing: no valkey", "Refusing: needs root"):
+            self.assertIn(f"\n  {line}\n", out)
+
+    def test_skipped_cases_of_googletest(self):
+        output = "[ RUN      ] A.Runs\n[       OK ] A.Runs (0 ms)\n[ RUN      ] A.Not\na.cc:1: Skipped\nneeds root\n[  SKIPPED ] A.Not (0 ms)\n[  SKIPPED ] A.Not\n"
+        self.assertEqual(run.results.skipped_cases(output), [("A.Not", "needs root")])
+
+    def test_a_suite_that_hangs_fails(self):
+        status, out = self.through_ctest("Some", "Hanging")
+        self.assertEqual(status, 1)
+        self.assertIn("Hanging (Timeout)", out)
+
+    def test_a_part_that_hangs_fails_and_the_next_one_runs(self):
+        status, out = self.report(parts.Part("hangs", "", 1, (("sleep", "600"),)), parts.Part("next", "", 100, (("true",),)))
+        self.assertEqual(status, 1)
+        self.assertIn("1 passed, 1 failed", out)
+        self.assertIn("hangs was ended after 1 s", out)
+
+    def test_only_a_preparation_may_be_impossible(self):
+        cannot = ("sh", "-c", f"exit {parts.CANNOT}")
+        self.assertEqual(self.report(parts.Part("a", "", 100, (("true",),), prepare=(cannot,)))[0], 0)
+        self.assertEqual(self.report(parts.Part("a", "", 100, (("true",),), prepare=(("false",),)))[0], 1)
+        self.assertEqual(self.report(parts.Part("a", "", 100, (cannot,)))[0], 1)
+
+
+class Lists(Scratch):
+    def test_nothing_is_left_out(self):
+        # From a copy of the lists: ctest writes its logs where it looks, and one is running there.
+        build = pathlib.Path(os.environ["MAINSTAY_BUILD"])
+        shutil.copytree(build, self.folder / "build", ignore=lambda at, names: [n for n in names if n != "CTestTestfile.cmake" and not pathlib.Path(at, n).is_dir()])
+        listed = subprocess.run(["ctest", "--show-only=json-v1", "-L", "^long$"], cwd=self.folder / "build", capture_output=True, check=True, timeout=60)
+        long = {test["name"] for test in json.loads(listed.stdout)["tests"]}
+        words = [word for share in parts.shares() for word in share]
+        on_versions = {f"integration_{suite}" for word in words if ":" in word for suite in word.partition(":")[2].split(",")}
+        self.assertGreater(len(long), 50)
+        self.assertEqual(long - set(words) - on_versions, set(), "add these to test/ci/shares.txt")
+        self.assertEqual({word for word in words if ":" not in word} - long - parts.PARTS.keys(), set(), "there are no such tests")
+        self.assertEqual(parts.PARTS.keys() - set(parts.CI) - set(words), {"long"})
+
+    def test_former_names(self):
+        for former, now in (("integration", "servers"), ("cluster", "pods"), ("clusters", "long"), ("kube", "pods")):
+            self.assertIn(parts.PARTS[now], parts.choose([former]))
+
+
+class Commits(Scratch):
+    def commit(self, **files):
+        for name, text in files.items():
+            (self.folder / f"{name}.cc").write_text(text)
+        for words in (["init"], ["add", "-A"], ["-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--allow-empty", "-m", "test"]):
+            subprocess.run(["git", *words], cwd=self.folder, check=True, capture_output=True, timeout=60)
+
+    def test_shares_come_round(self):
+        seen = []
+        for _ in range(4):
+            self.commit()
+            seen.append(parts.share_of_commit(3, self.folder))
+        self.assertEqual(seen, [2, 3, 1, 2])
+
+    def test_clang_tidy_gets_the_changed_lines_only(self):
+        body = "".join(f"int f{n}();\n" for n in range(20))
+        self.commit(moved='#include "a.h"\n' + body, edited="int a;\nint b;\nint c;\n")
+        (self.folder / "moved.cc").unlink()
+        self.commit(elsewhere='#include "b.h"\n' + body, edited="int a;\nlong b;\nlong c;\n")
+        self.assertEqual(clang_tidy.changed_lines("HEAD~1", self.folder), {"edited.cc": [[2, 3]]})
+        self.assertIsNone(clang_tidy.changed_lines("HEAD~5", self.folder))
+
+
+if __name__ == "__main__":
+    unittest.main()
