@@ -352,7 +352,7 @@ class StuckOutput(Case):
         p.start()
         # Much for the audit log, too: more than it may hold back.
         calls, credentials = 0, "Basic " + base64.b64encode(f"{ADMINISTRATOR}:{password}".encode()).decode()
-        while time.monotonic() < end or (calls < 1200 and time.monotonic() < end + 60):
+        while time.monotonic() < end or calls < 1200:
             self.assertIn(new.post("/reload", "", {"Authorization": credentials}), (200, 202))
             calls += 1
         self.assertEqual(new.status()["role"], "primary")
