@@ -1,5 +1,6 @@
 // The simulation is tested too: with any injected bug switched on, it must find a
-// violation within ten seconds of one core; and the very run that found it must be clean without the bug.
+// violation within a number of seeds, whatever the machine's speed; and the very run that found it must be clean
+// without the bug.
 #include <gtest/gtest.h>
 #include <time.h>
 
@@ -23,6 +24,7 @@ struct Case {
   Bug bug;
   const char* profile;
   bool live = false;  // what it breaks is that the cluster comes back
+  uint64_t seeds = 250;
 };
 
 const Case kCases[] = {
@@ -61,7 +63,7 @@ const Case kCases[] = {
     {Bug::kNumberIsHistory, "number3"},
     {Bug::kLogIsThere, "away3", true},
     {Bug::kCopyInMemory, "copy3"},
-    {Bug::kCopyInMemory, "resync3"},
+    {Bug::kCopyInMemory, "resync3", false, 1000},  // shows in about one run of 900
     {Bug::kFullIsSaved, "full3"},
 };
 
@@ -72,7 +74,7 @@ TEST(InjectedBugs, EachIsFound) {
     if (only != nullptr && std::string(only) != BugName(c.bug)) continue;
     const double start = CpuSeconds();
     bool found = false;
-    for (uint64_t seed = 1; !found && CpuSeconds() - start < 10; seed++) {
+    for (uint64_t seed = 1; !found && seed <= c.seeds; seed++) {
       Plan plan = MakePlan(seed, c.profile);
       plan.live = c.live;
       plan.bug = static_cast<int64_t>(c.bug);
