@@ -118,7 +118,9 @@ void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w
   if (a.since_ms != 0) w.Sample(FromMillis(a.since_ms));
   w.Family("mainstay_archive_newest_restorable_timestamp_seconds", Type::kGauge, "Latest restorable time.");
   if (a.since_ms != 0 && a.uploaded_ms != 0) w.Sample(FromMillis(a.uploaded_ms));
-  Gauge(w, "mainstay_archive_gap", "1 while a period between two restorable ones cannot be restored.",
+  Gauge(w, "mainstay_archive_gap",
+        "1 while a period between two restorable ones cannot be restored. After a restore to an earlier "
+        "time, only until the next base backup.",
         a.gap.empty() ? 0 : 1);
   w.Family("mainstay_backup_last_success_timestamp_seconds", Type::kGauge,
            "When the newest base backup finished.");
