@@ -252,7 +252,7 @@ class Server(RedisCase):
             return set(re.search(template + r"\" -}}\n{{ \" \" }}(.*?){{", f.read(), re.S).group(1).split())
 
     def test_what_mainstay_keeps_is_refused_here_too(self):
-        with open(os.path.join(ROOT, "lib", "engine", "redis", "text", "conf.cc"), encoding="utf-8") as f:
+        with open(os.path.join(ROOT, "lib", "engine", "redis", "conf", "conf.cc"), encoding="utf-8") as f:
             table = re.search(r"kReservedSettings\[\] = \{(.*?)\n\};", f.read(), re.S).group(1)
         self.assertEqual(set(re.findall(r'\{"([a-z-]+)",', table)), self.names("keptParameters"))
 
