@@ -278,7 +278,7 @@ class Founded(Archive):
         old = self.c.primary()
         old.ctl("switchover")
         old = self.c.wait_primary(BOUND, other_than=old)
-        self.c.wait("a base backup begins", lambda: "/base/" in self.objects(), BOUND, 0.2)
+        self.c.wait("a base backup begins", lambda: "backup: a base backup begins" in old.agent_text(), BOUND, 0.2)
         self.assertNotIn("done.json", self.objects())
         self.c.wait("the other one may lead", lambda: "the primary is alone" not in " ".join(old.ctl("status").stdout.split()), BOUND, 0.2)
         old.kill_all()

@@ -170,11 +170,12 @@ class MemoryFull(Full):
 class Script(Full):
     """A script that wrote something cannot be stopped by anybody (SCRIPT KILL refuses)."""
     OPTIONS = {"n": 3, "profile": "fast", "parameters": {"busy-reply-threshold": "100"}}
-    LOOP = "redis.call('set', 'by-script', '1') local n = 0 while n < tonumber(ARGV[1]) do n = n + 1 end return n"
+    # By the server's clock: a number of rounds takes one machine seconds, and a busy one over a minute.
+    LOOP = "redis.call('set', 'by-script', '1') local stop = redis.call('time')[1] + ARGV[1] while redis.call('time')[1] + 0 < stop do end return 1"
 
-    def run_script(self, old, rounds):
+    def run_script(self, old, seconds):
         session = Resp(old.pg_port, timeout=BOUND)
-        session.send("EVAL", self.LOOP, 0, rounds)
+        session.send("EVAL", self.LOOP, 0, seconds)
         self.c.wait("it is busy", lambda: self.busy(old), BOUND, 0.02)
         return session
 
@@ -193,7 +194,7 @@ class Script(Full):
         load, old = self.start_load(wait=1), self.c.primary()
         pid = old.server_pid()
         began = time.monotonic()
-        session = self.run_script(old, 100_000_000)
+        session = self.run_script(old, 15)
         session.read()
         say(f"{self.id()}: the script took {time.monotonic() - began:.1f} s")
         leave(session)
@@ -204,7 +205,7 @@ class Script(Full):
     def test_the_lock_is_lost_meanwhile(self):
         """The agent is gone, and the server hears nobody: it is killed at the deadline, another one leads."""
         load, old = self.start_load(wait=1), self.c.primary()
-        session, pid, since = self.run_script(old, 10_000_000_000), old.server_pid(), now_ns()
+        session, pid, since = self.run_script(old, 3600), old.server_pid(), now_ns()
         old.freeze_agent()
         try:
             new = self.c.wait_primary(BOUND, other_than=old)
@@ -218,7 +219,7 @@ class Script(Full):
     def test_shutdown(self):
         """SIGTERM of the agent: no clean handover is possible, the process is ended, another one leads."""
         load, old = self.start_load(wait=1), self.c.primary()
-        session, since = self.run_script(old, 10_000_000_000), now_ns()
+        session, since = self.run_script(old, 3600), now_ns()
         old.agent.terminate(30)
         new = self.c.wait_primary(BOUND, other_than=old)
         self.assertTrue(load.wait_acked(since, 5, BOUND, new.name), self.c.describe())
