@@ -53,8 +53,8 @@ PARTS = {part.name: part for part in (
     Part("servers", "real servers: a failover and a switchover of each engine, a restore, released data", 1800, kind("servers")),
     Part("helm", "the charts, rendered and in a real API server", 1200, kind("helm"), ((DEV, "kube", "build", "--fetch", *API_PROGRAMS),)),
     Part("lint", "clang-tidy on the C++ that the commit changed", 3000, ((DEV, "lint", "--clang-tidy"),)),
-    Part("release", "the programs as they are shipped, through the demo's tour", 2400,
-         (build("release", *AGENT), ctest("release", "-R", "^integration_tour$")), needs=()),
+    Part("release", "the programs as they are shipped, through the demo's tour and an idle agent's budgets", 2400,
+         (build("release", *AGENT), ctest("release", "-R", labels("integration_tour", "integration_rabbit_budgets"))), needs=()),
     Part("asan", "all libraries but gRPC and libpq under AddressSanitizer and UBSan", 2100,
          (build("asan"), ctest("asan", "-LE", labels(*KINDS, "sim", "sim_bugs"))), needs=()),
     Part("tsan", "what has threads under ThreadSanitizer", 1500, (build("tsan", "test_threads"), ctest("tsan", "-L", labels("threads"))), needs=()),
@@ -63,8 +63,8 @@ PARTS = {part.name: part for part in (
     Part("storages", "the client of object storages on MinIO, Garage and Azurite", 900, kind("storages", jobs=1)),
     Part("api", "the lock, rights and faults on a real API server", 3000, kind("api", jobs=1),
          ((DEV, "kube", "build", *API_PROGRAMS), (sys.executable, "test/conformance/test_kube_elector.py", "--build"))),
-    Part("pods", "images, a real Kubernetes on this machine, and the charts' pods under some faults", 4200, kind("pods", jobs=1),
-         ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres", "redis"))),
+    Part("pods", "images, a real Kubernetes on this machine, and the charts' pods under some faults", 4200, (ctest("release", "-L", labels("pods"), jobs=1),),
+         ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres", "redis")), needs=()),
     Part("long", "all the other suites on real servers", 4 * 3600, kind("long")),
 )}
 STANDARD = ("format", "build", "unit", "tidy", "servers", "helm")

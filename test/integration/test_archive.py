@@ -258,8 +258,11 @@ class Memory(Archive):
             m.superuser("DO $$ BEGIN FOR i IN 1..20 LOOP PERFORM pg_logical_emit_message(false, 'test', "
                         "(SELECT string_agg(md5(random()::text), ' ') FROM generate_series(1, 25000))); PERFORM pg_switch_wal(); END LOOP; END $$")
         self.c.await_archived(2 * BOUND)
-        time.sleep(3)
-        return procs.anonymous_kib(m.agent.pid)
+        samples = []
+        for _ in range(44):  # an agent that has grown gives free memory back within ten seconds
+            time.sleep(0.25)
+            samples.append(procs.anonymous_kib(m.agent.pid))
+        return min(samples)
 
     def test_hundreds_of_segments(self):
         first, second, third = (self.after_segments(n) for n in (60, 100, 140))
