@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(mainstay VERSION 0.1.0 LANGUAGES CXX C
+project(mainstay VERSION 0.2.0 LANGUAGES CXX C
   DESCRIPTION "Primary election, fencing and care for PostgreSQL, Redis and RabbitMQ")
 
 option(MAINSTAY_TESTS "Build unit, scenario, simulation and conformance tests" ON)

@@ -5,7 +5,7 @@
 #   #include "lib/lease/elector.h"                  # the same names as in this tree
 #
 # include/mainstay/lib/{base,election,lease}/*.h, lib/libmainstay_*.a, lib/cmake/mainstay/. Component "library" is just that.
-# Versions: the minor number moves when an interface changes before 1.0 (SameMinorVersion).
+# Versions: a program that asks for an earlier 0.x gets this one (SameMajorVersion).
 include(CMakePackageConfigHelpers)
 set(MAINSTAY_INSTALLED base election lease)
 set(config_dir ${CMAKE_INSTALL_LIBDIR}/cmake/mainstay)
@@ -20,7 +20,7 @@ install(EXPORT mainstay NAMESPACE mainstay:: FILE mainstayTargets.cmake DESTINAT
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/mainstayConfig.cmake.in ${CMAKE_BINARY_DIR}/mainstayConfig.cmake
   INSTALL_DESTINATION ${config_dir})
-write_basic_package_version_file(${CMAKE_BINARY_DIR}/mainstayConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${CMAKE_BINARY_DIR}/mainstayConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_BINARY_DIR}/mainstayConfig.cmake ${CMAKE_BINARY_DIR}/mainstayConfigVersion.cmake
   DESTINATION ${config_dir} COMPONENT library)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT library)

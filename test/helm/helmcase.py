@@ -5,6 +5,7 @@ none ends with status 3, which ctest reports as skipped.
 """
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -27,6 +28,8 @@ RABBITMQ = os.path.join(ROOT, "helm", "rabbitmq")
 COORDINATOR = os.path.join(ROOT, "helm", "coordinator")
 LIBRARY = os.path.join(ROOT, "helm", "mainstay")
 CI = os.path.join(CHART, "ci")
+with open(os.path.join(ROOT, "CMakeLists.txt"), encoding="utf-8") as cmake:
+    VERSION = re.search(r"^project\(mainstay VERSION ([\d.]+)", cmake.read(), re.M)[1]
 
 
 def load_all(text):
@@ -143,7 +146,7 @@ class Case(unittest.TestCase):
             name = os.path.basename(chart)
             if not os.path.exists(f"{folder}/charts/{name}"):
                 shutil.copytree(chart, f"{folder}/charts/{name}")
-            entries.append({"name": name, "version": "0.1.0", "condition": f"{alias or name}.enabled", **({"alias": alias} if alias else {})})
+            entries.append({"name": name, "version": VERSION, "condition": f"{alias or name}.enabled", **({"alias": alias} if alias else {})})
         with open(f"{folder}/Chart.yaml", "w", encoding="utf-8") as f:
             yaml.safe_dump({"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": entries}, f)
         return folder

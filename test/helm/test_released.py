@@ -11,7 +11,7 @@ import subprocess
 import sys
 import unittest
 
-from helmcase import CHART, COORDINATOR, HERE, RABBITMQ, REDIS, ROOT, Case, sets, yaml
+from helmcase import CHART, COORDINATOR, HERE, LIBRARY, RABBITMQ, REDIS, ROOT, VERSION, Case, sets, yaml
 from everyvalues import config_of
 
 FILE = os.path.join(HERE, "released.yaml")
@@ -39,6 +39,15 @@ class Released(Case):
         with open(path, "w", encoding="utf-8") as f:
             yaml.safe_dump(values, f)
         return path
+
+    def test_one_version_number(self):
+        """CMakeLists.txt is its source. Helm and a builder of images cannot read it from there."""
+        for chart in (*NEW, LIBRARY):
+            with self.subTest(chart=chart), open(f"{chart}/Chart.yaml", encoding="utf-8") as f:
+                about = yaml.safe_load(f)
+                self.assertEqual({about["version"], about["appVersion"], *(d["version"] for d in about.get("dependencies", []))}, {VERSION})
+        with open(f"{ROOT}/image/Containerfile", encoding="utf-8") as f:
+            self.assertIn(f"org.opencontainers.image.version={VERSION}\n", f.read())
 
     def test_reused_values(self):
         """What they do not have means the default."""
