@@ -1,10 +1,12 @@
 #!/usr/bin/python3
-"""The pages that the program writes are what it writes now. `--write` writes them: docs/CONFIGURATION.md, and
+"""The pages that the program writes are what it writes now. `--write` writes them: docs/COMMANDS.md, docs/CONFIGURATION.md, and
 of docs/METRICS.md what follows the mark. Their tables are regrouped so that heads and cells do not repeat."""
 import os
 import re
 import subprocess
 import sys
+
+import commands
 
 DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs")
 MARK = "<!-- written by the program: test/tidy/pages.py -->"
@@ -40,7 +42,7 @@ def pages(program):
     with open(os.path.join(DOCS, "METRICS.md"), encoding="utf-8") as f:
         metrics = f.read().split(MARK)[0] + MARK + "\n\n" + FAMILIES.sub(by_type, say(program, "metrics", "docs"))
     settings = re.sub(f"(?:{SETTINGS.pattern})+", join_short_sections, say(program, "config", "docs"))
-    return {"METRICS.md": metrics, "CONFIGURATION.md": DEFAULT_IN_HELP.sub(r"| \2 | \1 |", settings)}
+    return {"METRICS.md": metrics, "CONFIGURATION.md": DEFAULT_IN_HELP.sub(r"| \2 | \1 |", settings), "COMMANDS.md": commands.page(program)}
 
 
 def main():
