@@ -80,8 +80,8 @@ std::string Url::Authority() const {
 absl::StatusOr<Url> ParseUrl(absl::string_view text) {
   if (text.size() > kMaxUrl) return Wrong(text, "it is longer than 2048 bytes");
   for (const char c : text)
-    if (c <= ' ' || c == 0x7f)
-      return Wrong(text, "it has blanks or control characters; write a blank as %20");
+    if (c <= ' ' || c > '~')  // bytes from 0x80 on are below a blank on amd64 and above '~' on arm64
+      return Wrong(text, "it has blanks, control characters or others than ASCII; write a blank as %20");
   const size_t colon = text.find("://");
   if (colon == absl::string_view::npos || colon == 0)
     return Wrong(text, "it must begin with a scheme, such as s3://bucket/path or file:///path");

@@ -27,7 +27,7 @@ TEST(ParseUrl, RefusesWhatIsNone) {
   for (const char* text :
        {"", "x", "://x", "http://a b", "http://h:0", "http://h:65536", "http://h:x", "http://h/%",
         "http://h/%0a", "http://h/%zz", "http://h?x", "http://h?=1", "http://h?a=1&a=2", "http://[::1",
-        "http://[::1]x", "http://h/#f", "http://u:p@h/", "http://h\r\nX: y/"}) {
+        "http://[::1]x", "http://h/#f", "http://u:p@h/", "http://h\r\nX: y/", "http://h/\xc3\xa9"}) {
     EXPECT_TRUE(absl::IsInvalidArgument(ParseUrl(text).status())) << text;
   }
   EXPECT_FALSE(ParseUrl("http://h/" + std::string(3000, 'x')).ok());
