@@ -1,5 +1,7 @@
 #include "lib/engine/postgres/wal/crc32c.h"
 
+#include <sys/auxv.h>
+
 #include <array>
 #include <cstddef>
 #include <cstring>
@@ -23,8 +25,10 @@ constexpr Tables MakeTables() {
 }
 constexpr Tables kTables = MakeTables();
 
+// A backup passes every byte through ByInstruction. `size` is a multiple of 8.
 #if defined(__x86_64__)
-// A backup passes every byte through here. `size` is a multiple of 8.
+bool HasInstruction() { return __builtin_cpu_supports("sse4.2") != 0; }
+
 __attribute__((target("sse4.2"))) uint32_t ByInstruction(uint64_t crc, const uint8_t* p, size_t size) {
   for (const uint8_t* const end = p + size; p != end; p += 8) {
     uint64_t word = 0;
@@ -32,6 +36,18 @@ __attribute__((target("sse4.2"))) uint32_t ByInstruction(uint64_t crc, const uin
     crc = __builtin_ia32_crc32di(crc, word);
   }
   return static_cast<uint32_t>(crc);
+}
+#elif defined(__AARCH64EL__)
+bool HasInstruction() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+
+uint32_t ByInstruction(uint32_t crc, const uint8_t* p, size_t size) {
+  for (const uint8_t* const end = p + size; p != end; p += 8) {
+    uint64_t word = 0;
+    std::memcpy(&word, p, 8);
+    // g++ and clang disagree on the builtin's name and on how one function enables it.
+    asm(".arch_extension crc\n\tcrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
+  }
+  return crc;
 }
 #endif
 
@@ -41,8 +57,8 @@ uint32_t Crc32c(uint32_t crc, absl::string_view data) {
   crc = ~crc;
   const auto* p = reinterpret_cast<const uint8_t*>(data.data());
   size_t left = data.size();
-#if defined(__x86_64__)
-  if (__builtin_cpu_supports("sse4.2") != 0) {
+#if defined(__x86_64__) || defined(__AARCH64EL__)
+  if (HasInstruction()) {
     const size_t most = left - left % 16;  // the tables do the rest, so that tests run both
     crc = ByInstruction(crc, p, most);
     p += most;
