@@ -18,7 +18,13 @@ add_subdirectory(postgres)
 add_subdirectory(redis)
 
 add_executable(mainstay main.cc)
-target_link_libraries(mainstay PRIVATE mainstay::ctl mainstay::backup_verbs mainstay::coordinator mainstay::sidecar mainstay::postgres_agent mainstay::redis_agent mainstay::rabbitmq_agent mainstay::engine_postgres mainstay_flags mainstay_dep_static)
+# The same with glibc inside, for `./dev package`: it starts on any Linux.
+add_executable(mainstay-portable EXCLUDE_FROM_ALL main.cc ${PROJECT_SOURCE_DIR}/cmake/deps/builtin_lookups.c)
+foreach(program mainstay mainstay-portable)
+  target_link_libraries(${program} PRIVATE mainstay::ctl mainstay::backup_verbs mainstay::coordinator mainstay::sidecar mainstay::postgres_agent mainstay::redis_agent mainstay::rabbitmq_agent mainstay::engine_postgres mainstay_flags mainstay_dep_static)
+  target_compile_definitions(${program} PRIVATE MAINSTAY_VERSION="${PROJECT_VERSION}")
+endforeach()
+target_link_options(mainstay-portable PRIVATE -static-pie -fuse-ld=bfd)  # gold cannot
 # What runs all the time lies side by side, so that less is resident (bench/hot_functions.py). mold cannot order functions.
 find_program(MAINSTAY_GOLD ld.gold)
 mark_as_advanced(MAINSTAY_GOLD)
@@ -27,6 +33,5 @@ if(MAINSTAY_STATIC AND MAINSTAY_GOLD AND NOT MAINSTAY_QUICK)
   target_link_options(mainstay PRIVATE -fuse-ld=gold LINKER:--rosegment,--section-ordering-file,${hot})
   set_property(TARGET mainstay APPEND PROPERTY LINK_DEPENDS ${hot})
 endif()
-target_compile_definitions(mainstay PRIVATE MAINSTAY_VERSION="${PROJECT_VERSION}")
 install(TARGETS mainstay RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(PROGRAMS ctl/kubectl-mainstay DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -39,7 +39,10 @@ function(mainstay_pch_sum kind headers)
   list(TRANSFORM headers PREPEND "#include " OUTPUT_VARIABLE lines)
   list(JOIN lines "\n" text)
   file(WRITE ${PROJECT_BINARY_DIR}/pch/${kind}.h "${text}\n")
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -E -x c++ ${PROJECT_BINARY_DIR}/pch/${kind}.h
+  if(CMAKE_SYSROOT)
+    set(sysroot --sysroot=${CMAKE_SYSROOT})
+  endif()
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${sysroot} -std=c++20 -E -x c++ ${PROJECT_BINARY_DIR}/pch/${kind}.h
     OUTPUT_VARIABLE read ERROR_VARIABLE ignored)
   string(REPLACE "${PROJECT_BINARY_DIR}" "" read "${read}")
   string(SHA256 sum "${read}")
