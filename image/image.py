@@ -19,9 +19,9 @@ Exit status: 0 done, 1 failed, 2 wrong usage, 3 this machine cannot (the text sa
 """
 import argparse
 import functools
+import glob
 import json
 import os
-import platform
 import re
 import shutil
 import subprocess
@@ -38,38 +38,28 @@ import postgres_image
 import rabbitmq_image
 import redis_image
 import standin
+import target
+from target import run
 
 LIMIT_MB = 40
-LOADERS = {"x86_64": "/lib64/ld-linux-x86-64.so.2", "aarch64": "/lib/ld-linux-aarch64.so.1"}
-TRIPLETS = {"x86_64": "x86_64-linux-gnu", "aarch64": "aarch64-linux-gnu"}
 
 
 def say(text):
     print(f"    {text}", file=sys.stderr, flush=True)
 
 
-def run(*argv):
-    done = subprocess.run(argv, capture_output=True, text=True, timeout=300, check=False)
-    if done.returncode:
-        raise RuntimeError(f"{' '.join(argv)}: {done.stderr.strip()[-800:]}")
-    return done.stdout
-
-
 # ---- the agent -------------------------------------------------------------------------------------------------------
 
 
-def entries(path=os.path.join(HERE, "agent", "files.txt")):
-    """(kind, mode, path, source) of files.txt, for this architecture; folders that LOADER needs are added."""
-    machine = platform.machine()
-    if machine not in LOADERS:
-        raise standin.CannotHere(f"no image for {machine}: amd64 (x86_64) and arm64 (aarch64) are known")
+def entries(made, path=os.path.join(HERE, "agent", "files.txt")):
+    """(kind, mode, path, source) of files.txt, for the architecture of a build; folders that LOADER needs are added."""
     out, folders = [], set()
     with open(path, encoding="utf-8") as f:
         for line in f:
             if not line.strip() or line.startswith("#"):
                 continue
             kind, mode, name, source = line.split()
-            name = name.replace("TRIPLET", TRIPLETS[machine]).replace("LOADER", LOADERS[machine])
+            name = name.replace("TRIPLET", made.triplet).replace("LOADER", made.loader)
             if kind == "dir":
                 folders.add(name)
             elif os.path.dirname(name) not in folders:
@@ -79,73 +69,82 @@ def entries(path=os.path.join(HERE, "agent", "files.txt")):
     return out
 
 
-def libraries(program):
-    """{libc.so.6: path} that a program asks the loader for."""
-    found = dict(re.findall(r"^\s*(\S+) => (/\S+) ", run("ldd", program), re.M))
-    return {name: os.path.realpath(path) for name, path in found.items()}
-
-
-def check_libraries(listed, program):
+def check_libraries(listed, made):
     """A library that files.txt does not list would be missed at the first start, on somebody's cluster."""
-    needed = set(libraries(program))
+    needed = made.needed(target.AGENT)
     has = {source for kind, _, _, source in listed if kind == "lib"}
     if needed != has:
-        raise RuntimeError(f"{program} needs {sorted(needed)}; image/agent/files.txt has {sorted(has)}: make them equal")
+        raise RuntimeError(f"the agent in {made.build} needs {sorted(needed)}; image/agent/files.txt has {sorted(has)}: make them equal")
 
 
-def source_of(kind, source, build, scratch):
-    """The file that becomes an entry."""
+def read(path):
+    with open(path, "rb") as f:
+        return f.read()
+
+
+def public_authorities():
+    """Mozilla's list alone: the machine's bundle also has those that its owner added."""
+    files = sorted(glob.glob("/usr/share/ca-certificates/mozilla/*.crt"))
+    if not files:
+        raise RuntimeError("no authorities in /usr/share/ca-certificates/mozilla: apt-get install --reinstall ca-certificates")
+    return b"".join(read(path).rstrip() + b"\n" for path in files)
+
+
+def content_of(kind, source, made, scratch, public):
     if kind == "file":
-        return os.path.join(ROOT, source)
+        return read(os.path.join(ROOT, source))
     if kind == "host":
-        return os.path.realpath(source)
-    if kind == "loader":
-        return os.path.realpath(LOADERS[platform.machine()])
-    if kind == "lib":
-        return libraries(os.path.join(build, "agent", "mainstay"))[source]
+        return read(source)
+    if kind == "bundle":
+        return public_authorities() if public else read(source)
+    if kind in ("loader", "lib"):
+        return read(f"{made.root}/lib/{made.triplet}/{source if kind == 'lib' else os.path.basename(made.loader)}")
     if kind == "notice":
-        path = os.path.join(scratch, "notices")
-        with open(path, "w", encoding="utf-8") as f:
-            f.write(notices.text(build, os.path.join(os.path.dirname(build), "deps")))
-        return path
+        return notices.licences(notices.in_image(made.build)).encode()
+    if kind == "dpkg":
+        return notices.dpkg_status(notices.in_image(made.build)).encode()
     stripped = os.path.join(scratch, os.path.basename(source))
-    run("strip", "--strip-all", "-o", stripped, os.path.join(build, source))  # symbols stay in the build folder, by build id
-    return stripped
+    made.strip(source, stripped)
+    return read(stripped)
 
 
-def agent_layer(build, scratch):
-    listed = entries()
-    for program in ("agent/mainstay", "agent/shim/mainstay-shim"):
-        if not os.access(os.path.join(build, program), os.X_OK):
-            raise RuntimeError(f"no {program} in {build}: ./dev build release mainstay mainstay-shim")
-    check_libraries(listed, os.path.join(build, "agent", "mainstay"))
-    layer = archive.Layer(os.path.join(scratch, "agent.layer"))
+def agent_layer(build, scratch, public=False):
+    """PUBLIC: for other people, so without the authorities of this machine."""
+    made = target.of(build)
+    listed = entries(made)
+    check_libraries(listed, made)
+    layer = archive.Layer(os.path.join(scratch, f"agent-{made.arch}.layer"))
     for kind, mode, name, source in listed:
         if kind == "dir":
             layer.folder(name, mode)
         elif kind == "link":
             layer.link(name, source)
         else:
-            layer.file(name, source_of(kind, source, build, scratch), mode)
+            layer.data(name, content_of(kind, source, made, scratch, public), mode)
     layer.close()
     return layer
+
+
+def version():
+    with open(os.path.join(ROOT, "CMakeLists.txt"), encoding="utf-8") as f:
+        return re.search(r"project\(\s*mainstay\s+VERSION\s+([\d.]+)", f.read(), re.I)[1]
 
 
 def agent_config():
     with open(os.path.join(HERE, "agent", "config.json"), encoding="utf-8") as f:
         config = json.load(f)
-    with open(os.path.join(ROOT, "CMakeLists.txt"), encoding="utf-8") as f:
-        version = re.search(r"project\(\s*mainstay\s+VERSION\s+([\d.]+)", f.read(), re.I)[1]
-    config["Labels"]["org.opencontainers.image.version"] = version
+    config["Labels"]["org.opencontainers.image.version"] = version()
     return config
 
 
 def make_agent(args, scratch):
-    layer = agent_layer(os.path.abspath(args.build), scratch)
+    layer = agent_layer(args.build, scratch)
     if args.rootfs:  # for the Containerfile: the same entries, unpacked
         os.makedirs(args.rootfs, exist_ok=True)
         run("tar", "-C", args.rootfs, "--numeric-owner", "-xpf", layer.path)
         return
+    if target.of(args.build).arch != archive.architecture():
+        raise RuntimeError(f"{args.build} is for another architecture than this machine's: ./dev package --only image makes that image")
     digest = archive.write(args.out, "agent", "mainstay/agent:dev", [layer.path], agent_config())
     size = os.path.getsize(layer.path) / 1e6
     say(f"agent: mainstay/agent:dev, {size:.1f} MB, {digest}")

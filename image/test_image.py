@@ -95,7 +95,7 @@ class TestImage(unittest.TestCase):
         """What --rootfs unpacks (the Containerfile copies just that) and what the archive's layer has: the list, no more, no less."""
         root = os.path.join(self.scratch.name, "root")
         subprocess.run([sys.executable, os.path.join(image.HERE, "image.py"), "agent", "--build", BUILD, "--rootfs", root], check=True, timeout=120)
-        listed = {(name, mode) for _, mode, name, _ in image.entries()}
+        listed = {(name, mode) for _, mode, name, _ in image.entries(image.target.of(BUILD))}
         unpacked = set()
         for where, folders, names in os.walk(root):
             for name in folders + names:
