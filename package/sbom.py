@@ -1,0 +1,46 @@
+"""The bill of materials of one architecture's programs, in SPDX 2.3. Written here, since scanners put the time and a random id into theirs."""
+import hashlib
+import json
+import platform
+import re
+import urllib.parse
+from pathlib import Path
+from typing import Any
+
+import notices
+import oci_index
+import target
+
+MAINSTAY = "SPDXRef-mainstay"
+UNKNOWN = {"downloadLocation": "NOASSERTION", "filesAnalyzed": False}
+
+
+def describe(package: notices.Package) -> dict[str, Any]:
+    """Scanners find Debian's advisories by `distro` and `upstream`."""
+    system = platform.freedesktop_os_release()
+    qualifiers = {"arch": package.arch, "distro": f"{system['ID']}-{system.get('VERSION_ID', 'unstable')}", "upstream": f"{package.source}@{package.source_version}"}
+    purl = f"pkg:deb/{system['ID']}/{urllib.parse.quote(package.name)}@{urllib.parse.quote(package.version)}?{urllib.parse.urlencode(qualifiers)}"
+    return {"SPDXID": "SPDXRef-deb-" + re.sub(r"[^A-Za-z0-9.]", "-", package.name), "name": package.name, "versionInfo": package.version, **UNKNOWN,
+            "supplier": "Organization: Debian", "sourceInfo": f"built from the source package {package.source} {package.source_version}",
+            "externalRefs": [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl", "referenceLocator": purl}]}
+
+
+def relationship(one: str, kind: str, other: str, comment: str = "") -> dict[str, str]:
+    return {"spdxElementId": one, "relationshipType": kind, "relatedSpdxElement": other, **({"comment": comment} if comment else {})}
+
+
+def build(made: target.Target, version: str, epoch: int, out: Path) -> Path:
+    name = f"mainstay-{version}-linux-{made.arch}"
+    packages = [{"SPDXID": MAINSTAY, "name": "mainstay", "versionInfo": version, "licenseDeclared": "Apache-2.0", **UNKNOWN}]
+    relationships = [relationship("SPDXRef-DOCUMENT", "DESCRIBES", MAINSTAY)]
+    linked = notices.linked(made.build)
+    for package in notices.in_image(made.build):
+        packages.append(describe(package))
+        kind, comment = ("STATIC_LINK", "") if package in linked else ("CONTAINS", "only in the image")
+        relationships.append(relationship(MAINSTAY, kind, str(packages[-1]["SPDXID"]), comment))
+    document = {"spdxVersion": "SPDX-2.3", "dataLicense": "CC0-1.0", "SPDXID": "SPDXRef-DOCUMENT", "name": name, "packages": packages,
+                "creationInfo": {"created": oci_index.timestamp(epoch), "creators": [f"Tool: mainstay-package-{version}"]}, "relationships": relationships}
+    document["documentNamespace"] = f"https://spdx.org/spdxdocs/{name}-{hashlib.sha256(oci_index.encode(document)).hexdigest()[:32]}"
+    path = out / f"{name}.spdx.json"
+    path.write_text(json.dumps(document, indent=2, sort_keys=True) + "\n", encoding="utf-8")
+    return path
