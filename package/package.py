@@ -6,7 +6,7 @@
   deb       mainstay_V_ARCH.deb                    agent, shim, man pages and systemd units for Debian
   cli       mainstay-cli-V-linux-ARCH.tar.gz       the command line, for any Linux
   library   mainstay-library-V-linux-ARCH.tar.gz   the C++ library, for find_package
-  sbom      mainstay-V-linux-ARCH.spdx.json        what is linked into the programs
+  sbom      mainstay-agent-V-linux-ARCH.spdx.json  what is linked into the programs
 
 The files of the folder's previous package are removed. Times in the files are the commit's, or $SOURCE_DATE_EPOCH.
 Exit status: 0 done, 1 failed, 2 wrong usage, 3 this machine cannot (the text says why)

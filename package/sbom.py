@@ -30,7 +30,7 @@ def relationship(one: str, kind: str, other: str, comment: str = "") -> dict[str
 
 
 def build(made: target.Target, version: str, epoch: int, out: Path) -> Path:
-    name = f"mainstay-{version}-linux-{made.arch}"
+    name = f"mainstay-agent-{version}-linux-{made.arch}"
     packages = [{"SPDXID": MAINSTAY, "name": "mainstay", "versionInfo": version, "licenseDeclared": "Apache-2.0", **UNKNOWN}]
     relationships = [relationship("SPDXRef-DOCUMENT", "DESCRIBES", MAINSTAY)]
     linked = notices.linked(made.build)
