@@ -263,7 +263,9 @@ if(MAINSTAY_AGENT AND NOT MAINSTAY_AGENT_LACKS)
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/prometheus/prometheus/detail/core_export.h
     CONTENT "#define PROMETHEUS_CPP_CORE_EXPORT  // no shared library\n")
   add_library(mainstay_dep_prometheus STATIC ${core}/src/counter.cc ${core}/src/gauge.cc ${core}/src/histogram.cc)
-  target_include_directories(mainstay_dep_prometheus SYSTEM PUBLIC ${core}/include ${CMAKE_BINARY_DIR}/prometheus)
+  # ccache finds another checkout's objects only if system headers are in the build folder, or at the same path.
+  file(COPY ${core}/include/ DESTINATION ${CMAKE_BINARY_DIR}/prometheus)
+  target_include_directories(mainstay_dep_prometheus SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/prometheus)
 endif()
 
 # ---- protobuf ---------------------------------------------------------------------------------------------------------
