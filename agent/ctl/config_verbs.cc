@@ -13,32 +13,7 @@ namespace {
 
 constexpr char kDocsHead[] = R"(# Configuration
 
-One YAML file: `mainstay agent --config FILE`. [Shared settings](COORDINATOR.md#logs-and-settings) override it, then environment variables, then flags.
-[What values may look like](INPUTS.md#single-values).
-
-| to | do |
-|---|---|
-| set `a.b` elsewhere | variable `MAINSTAY_A_B`, flag `--set a.b=VALUE`; lists and maps as YAML: `--set 'members=[{name: b, peer: "127.0.0.1:7410"}]'`; one map entry: `--set postgresql.parameters.work_mem=8MB` |
-| see what is in force, and from where | `mainstay config print --origin` |
-| reload | change the file or the password files of `postgresql.users` (checked every 10 s), `mainstay reload MEMBER`, or SIGHUP. Settings marked R take effect at once, others when the agent restarts, which leaves the database running |
-
-**If the file is invalid, empty or missing**, the agent uses the last accepted configuration, and `mainstay status` shows the errors.
-It exits only at a first start, or for invalid flags or variables. The copies are `<data>.accepted.yaml` and, of the shared settings,
-`<data>.accepted.shared.yaml`, or `mainstay.accepted*.yaml` in `state_dir`. Their location is noted in `~/.local/state/mainstay`
-(`$XDG_STATE_HOME/mainstay`) of the agent's user; a user without a home needs `--set postgresql.data_dir=DIR` if the file lacks it.
-
-**Timings.** `profile: fast` sets lease 3s, validity 2s, fence 900ms, renew 500ms, suspicion 1s, heartbeat 250ms, freeze_wait 500ms, sync_patience
-500ms, probe.interval 250ms, probe.timeout 500ms, probe.hung_after 2s; your own values win. Unsafe timings are refused with the arithmetic:
-`validity/(1-rho) + fence <= lease/(1+rho)` with a clock rate error rho of 0.001, three renewals within `validity`, `suspicion >= 1.5 * renew`,
-`heartbeat <= suspicion / 2`, `probe.interval <= suspicion / 3`.
-
-**TLS** is mutual, and required for `listen.grpc` on anything but loopback or a unix socket. Set `tls.ca`, `tls.cert` and `tls.key` together;
-[`mainstay certs`](SECURITY_MODEL.md#certificates-without-cert-manager) creates them. Every certificate needs a [role](SECURITY_MODEL.md#identities), a
-member's also the DNS name `tls.peer_name` and both usages (serverAuth and clientAuth, or none). Files are checked every 10 s; incomplete, mismatched
-or expired ones are not used, and `mainstay_certificate_refused` is 1. To replace an authority, put old and new into `ca` on all members, install new
-certificates, then remove the old authority an hour later.
-
-A small file ([three members by hand](BY_HAND.md)); in pods the [charts](KUBERNETES.md) write it:
+An agent reads one YAML file. In pods the [charts](KUBERNETES.md) write it for you. This is a small one, as for [three members by hand](BY_HAND.md):
 
 ```yaml
 cluster: demo
@@ -59,13 +34,86 @@ postgresql:
     - {name: app, owner: app, extensions: [pg_trgm]}
 ```
 
+    mainstay config check --config mainstay.yaml             # prints `mainstay.yaml: fine`, or each problem with its remedy
+    mainstay config print --origin --config mainstay.yaml    # prints every value, and where it comes from
+    mainstay agent --config mainstay.yaml
+
+The [tables below](#general) list all settings. [INPUTS.md](INPUTS.md#single-values) says how to write durations, sizes and other values.
+
+## Change a setting
+
+Edit the file. Every 10 s the agent checks whether the file, or a password file of `postgresql.users`, has changed. If you do not want to wait, run
+`mainstay reload MEMBER` or send the agent SIGHUP. Settings that are marked R take effect at once. The others take effect when the agent restarts, which
+leaves the database running.
+
+You can also give a setting outside of the file. Each of these sources overrides the file, and those above it:
+
+| source | how to set `log.level` |
+|---|---|
+| the [shared settings](COORDINATOR.md#logs-and-settings) of all members, through a coordinator | `mainstay config edit --set log.level=debug` |
+| an environment variable | `MAINSTAY_LOG_LEVEL=debug` |
+| a flag of the agent | `--set log.level=debug` |
+
+Write lists and maps as YAML: `--set 'members=[{name: b, peer: "127.0.0.1:7410"}]'`. To set one entry of a map, add its key to the name:
+`--set postgresql.parameters.work_mem=8MB`.
+
+## If the file is invalid, empty or missing
+
+The agent goes on with the last configuration that it accepted, and `mainstay status` shows the errors. It exits only at its first start, or if a flag or
+a variable is invalid.
+
+It keeps that configuration beside the data directory, in `<data>.accepted.yaml`, and the shared settings in `<data>.accepted.shared.yaml`. With
+`state_dir` they are there, as `mainstay.accepted*.yaml`. To find them without a usable file, the agent notes their place in its user's
+`~/.local/state/mainstay` (`$XDG_STATE_HOME/mainstay`). If that user has no home, also pass `--set postgresql.data_dir=DIR`.
+
+## Timings
+
+For shorter failovers, set `profile: fast`. A profile only changes defaults, so the values that you set yourself win. Redis and Valkey have shorter
+defaults than PostgreSQL, because their failover waits for the whole lease when a machine dies.
+
+| setting | `default` | `fast` | Redis, `default` | Redis, `fast` |
+|---|---|---|---|---|
+| `election.lease` | 10s | 3s | 8s | 2.2s |
+| `election.validity` | 7.5s | 2s | 6s | 1.4s |
+| `election.fence` | 2s | 900ms | 1.9s | 700ms |
+| `election.renew` | 2s | 500ms | 2s | 400ms |
+| `election.suspicion` | 3s | 1s | 3s | 900ms |
+| `election.heartbeat` | 1.25s | 250ms | 1.25s | 250ms |
+| `election.freeze_wait` | 1s | 500ms | 500ms | 300ms |
+| `election.sync_patience` | 1s | 500ms | 1s | 500ms |
+| `probe.interval` | 1s | 250ms | 1s | 250ms |
+| `probe.timeout` | 1s | 500ms | 1s | 500ms |
+| `probe.hung_after` | 5s | 2s | 5s | 1s |
+
+The agent refuses unsafe timings, and its message shows the arithmetic. These conditions must hold:
+
+- The old primary is dead before another member takes over: `validity/(1-rho) + fence <= lease/(1+rho)`. The clocks' rates may be wrong by `rho`, 0.001.
+- Three renewals fit into `validity`.
+- One late renewal starts no takeover: `suspicion >= 1.5 * renew`.
+- Members report and probe often enough: `heartbeat <= suspicion / 2` and `probe.interval <= suspicion / 3`.
+
+## TLS between members
+
+If `listen.grpc` is anything but loopback or a unix socket, the agent requires mutual TLS. Create certificates with
+[`mainstay certs`](SECURITY_MODEL.md#certificates-without-cert-manager), and set `tls.ca`, `tls.cert` and `tls.key` together.
+
+If you use another issuer, give every certificate a [role](SECURITY_MODEL.md#identities). A member's certificate also needs the DNS name `tls.peer_name`,
+and must either list both serverAuth and clientAuth or list no usage.
+
+To renew a certificate, replace its files: the agent checks them every 10 s. It does not use files that are incomplete, do not match or have expired,
+and `mainstay_certificate_refused` is then 1. To replace the authority:
+
+1. Put both the old and the new authority into `tls.ca` on all members.
+2. Install the new certificates.
+3. Wait an hour, the life of a connection, and remove the old authority.
+
 )";
 
 constexpr char kCoordinatorDocsHead[] = R"(
 ## The coordinator's file
 
-For `mainstay coordinator --config FILE` ([COORDINATOR.md](COORDINATOR.md)). Same format, with `--set` but without environment variables. SIGHUP
-reloads it.
+`mainstay coordinator --config FILE` starts a [coordinator](COORDINATOR.md). Its file has the same format as an agent's. `--set` overrides it, but
+environment variables do not. To reload it, send the coordinator SIGHUP.
 
 )";
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The pages that the program writes are what it writes now. `--write` writes them: docs/COMMANDS.md, docs/CONFIGURATION.md, and
 of docs/METRICS.md what follows the mark. Their tables are regrouped so that heads and cells do not repeat."""
+import itertools
 import os
 import re
 import subprocess
@@ -45,9 +46,28 @@ def pages(program):
     return {"METRICS.md": metrics, "CONFIGURATION.md": DEFAULT_IN_HELP.sub(r"| \2 | \1 |", settings), "COMMANDS.md": commands.page(program)}
 
 
+def wrong_timings(program: str, page: str) -> list[str]:
+    """The table of the profiles' timings is written by hand, in agent/ctl/config_verbs.cc."""
+    rows = re.findall(r"^\| `(\w+)\.(\w+)` \| (.*) \|$", page.partition("\n## Timings\n")[2].partition("\n## ")[0], re.M)
+    wrong = [] if rows else ["there is no table under the heading Timings"]
+    for column, (engine, profile) in enumerate(itertools.product(("postgresql", "redis"), ("default", "fast"))):
+        # It prints the defaults although required settings are missing, and then exits with 2.
+        printed = subprocess.run([program, "config", "print", "--set", f"engine={engine}", "--set", f"profile={profile}"],
+                                 capture_output=True, text=True, check=False, timeout=30).stdout
+        for section, name, cells in rows:
+            value = cells.split(" | ")[column]
+            if not re.search(rf"^{section}:\n(?:  .*\n)*?  {name}: {re.escape(value)}$", printed, re.M):
+                wrong.append(f"{section}.{name} of {engine} with the profile {profile} is not {value}")
+    return wrong
+
+
 def main():
     program, write, bad = sys.argv[1], "--write" in sys.argv, 0
-    for name, text in pages(program).items():
+    written = pages(program)
+    for problem in wrong_timings(program, written["CONFIGURATION.md"]):
+        bad = 1
+        print(f"docs/CONFIGURATION.md: {problem}: correct kDocsHead in agent/ctl/config_verbs.cc")
+    for name, text in written.items():
         path = os.path.join(DOCS, name)
         with open(path, encoding="utf-8") as f:
             old = f.read()
