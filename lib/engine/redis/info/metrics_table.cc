@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 
 namespace mainstay::engine::redis {
 namespace {
@@ -277,44 +276,37 @@ const FamilyText& TextOf(FamilyId id) { return kFamilies[static_cast<size_t>(id)
 
 const std::vector<Deviation>& RedisDeviations() {
   static const std::vector<Deviation>* const kAll = new std::vector<Deviation>{
-      {"go_*", "absent", "the agent is no Go program"},
-      {"process_*", "absent", "the agent shows its own, and fewer of them"},
-      {"redis_exporter_build_info", "absent", "mainstay_build_info"},
-      {"redis_exporter_scrape_duration_seconds", "absent", "redis_exporter_last_scrape_duration_seconds"},
-      {"redis_exporter_*", "value", "of the collection itself"},
-      {"redis_target_scrape_request_errors_total", "absent", "there is no /scrape?target="},
-      {"redis_last_key_groups_scrape_duration_milliseconds", "absent",
-       "keys are not read: the agent's user has no right to any"},
-      {"redis_expired_time_cap_reached_total", "type", "a counter, as in later versions"},
-      {"redis_instance_info", "labels", "master_replid besides, as in later versions"},
-      {"redis_start_time_seconds", "value", "by the server's clock, to the microsecond"},
+      {"go_*", "absent", "The agent is not a Go program."},
+      {"process_*", "absent", "The agent shows its own, and fewer of them."},
+      {"redis_exporter_build_info", "absent", "Use mainstay_build_info."},
+      {"redis_exporter_scrape_duration_seconds", "absent",
+       "Use redis_exporter_last_scrape_duration_seconds."},
+      {"redis_exporter_*", "value", "They describe the agent's own collection."},
+      {"redis_target_scrape_request_errors_total", "absent", "There is no /scrape?target=."},
+      {"redis_last_key_groups_scrape_duration_milliseconds", "absent", "The agent's user may read no key."},
+      {"redis_expired_time_cap_reached_total", "type", "It is a counter, as in the exporter after 1.45."},
+      {"redis_instance_info", "labels", "It also has master_replid, as in the exporter after 1.45."},
+      {"redis_start_time_seconds", "value", "It comes from the server's clock, to the microsecond."},
   };
   return *kAll;
 }
 
 std::string RedisMetricsPage() {
   const auto mark = [](bool added) { return added ? " (added)" : ""; };
-  std::string out = "With their labels:\n\n";
-  for (const Type type : {Type::kGauge, Type::kCounter, Type::kSummary, Type::kHistogram}) {
-    std::vector<std::string> names;
-    for (const FamilyText& f : kFamilies) {
-      if (f.type != type) continue;
-      names.push_back(absl::StrCat(
-          "`", f.name, "`", *f.labels == '\0' ? "" : absl::StrCat(" {", f.labels, "}"), mark(f.added)));
-    }
-    absl::StrAppend(&out, "- ", metrics::ToString(type), ": ", absl::StrJoin(names, ", "), "\n");
+  std::string out =
+      "### With labels, or computed\n\n| family | type | labels | meaning |\n|---|---|---|---|\n";
+  for (const FamilyText& f : kFamilies) {
+    absl::StrAppend(&out, "| `", f.name, "`", mark(f.added), " | ", metrics::ToString(f.type), " | ",
+                    f.labels, " | ", f.help, " |\n");
   }
-  absl::StrAppend(&out, "\nFields of INFO, named in HELP:\n\n");
-  for (const Type type : {Type::kGauge, Type::kCounter}) {
-    std::vector<std::string> names;
-    if (type == Type::kGauge) names.emplace_back("`redis_cluster_*`");
-    for (const InfoMetric& m : kInfo) {
-      if (m.type != type) continue;
-      names.push_back(absl::StrCat("`", m.name, "`", mark(m.added)));
-    }
-    absl::StrAppend(&out, "- ", metrics::ToString(type), ": ", absl::StrJoin(names, ", "), "\n");
+  absl::StrAppend(&out, "\n### Fields of INFO\n\n| family | type | field |\n|---|---|---|\n",
+                  "| `redis_cluster_*` | gauge | cluster_* |\n");
+  for (const InfoMetric& m : kInfo) {
+    absl::StrAppend(&out, "| `", m.name, "`", mark(m.added), " | ", metrics::ToString(m.type), " | ", m.key,
+                    " |\n");
   }
-  absl::StrAppend(&out, "\n| family | differs | why |\n|---|---|---|\n");
+  absl::StrAppend(&out, "\n## Differences from redis_exporter\n\n",
+                  "| family | differs | why |\n|---|---|---|\n");
   for (const Deviation& d : RedisDeviations()) {
     absl::StrAppend(&out, "| `", d.family, "` | ", d.what, " | ", d.why, " |\n");
   }
