@@ -273,25 +273,27 @@ def outage_table(outage):
     """A row for each step, a column for each profile and kind of takeover."""
     every = [s for found in outage.values() for s in found.values()]
     back = [found["return"]["max_s"] for found in outage.values() if "return" in found]
-    return ["### Write outage", "", f"Seconds without an acknowledged write, median of {max(s['runs'] for s in every)} runs:", "",
+    return ["### Write outage", "", f"The table gives the seconds without an acknowledged write, as the median of {max(s['runs'] for s in every)} runs. "
+            "Each column is a `profile` and a value of `election.takeover`, and `single` is a cluster of one member.", "",
             "| | " + " | ".join(outage) + " |", "|---" * (len(outage) + 1) + "|",
             *[f"| {what} | " + " | ".join(range_of(found[step]) if step in found else "" for found in outage.values()) + " |" for step, what in TITLES.items()], "",
-            f"{sum(s['acknowledged'] for s in every):,} writes acknowledged, {sum(s['lost'] for s in every)} lost, two members writable for "
-            f"{max(s['overlap_ms'] for s in every):.0f} ms." + (f" When the dead machine returned: at most {max(back):.2f} s." if back else ""), ""]
+            f"Of {sum(s['acknowledged'] for s in every):,} acknowledged writes, {sum(s['lost'] for s in every)} were lost. Two members were writable for "
+            f"{max(s['overlap_ms'] for s in every):.0f} ms." + (f" When the dead machine returned, writes paused for at most {max(back):.2f} s." if back else ""), ""]
 
 
 def fence_table(fence):
     """`bench/fence` says what each of its figures is."""
     names = {"lateness": "deadline to first kill", "emptying": "first kill to last process gone", "late_ack": "deadline to last acknowledgement"}
-    return ["### Fence", "", f"{fence['fences']} deadlines under {fence['writers']} writers, mode {fence['mode']}; ms:", "", "| | median | 99 % | worst |", "|---|---|---|---|",
+    return ["### Fence", "", f"The [shim](SHIM.md), in mode `{fence['mode']}`, reached {fence['fences']} deadlines while {fence['writers']} clients wrote.", "",
+            "| ms | median | 99 % | worst |", "|---|---|---|---|",
             *[f"| {what} | {fence[k]['p50']:.1f} | {fence[k]['p99']:.1f} | {fence[k]['max']:.1f} |" for k, what in names.items()], "",
-            f"Acknowledgements after the last process was gone: {fence['acks_after_empty']}.", ""]
+            f"{fence['acks_after_empty']} writes were acknowledged after the last process was gone.", ""]
 
 
 def tables(data, rows):
     m = data["machine"]
-    text = [BEGIN, "", f"{m['cpus']} cores ({m['cpu']}), {m['memory_gib']} GiB, {m['os']}, kernel {m['kernel']}; PostgreSQL {m['postgresql'].split()[2]}; "
-            f"Mainstay {m['mainstay']}. Measured {' to '.join(sorted({min(data['measured'].values()), max(data['measured'].values())}))}.", ""]
+    text = [BEGIN, "", f"Measured {' to '.join(sorted({min(data['measured'].values()), max(data['measured'].values())}))} with Mainstay {m['mainstay']} and "
+            f"PostgreSQL {m['postgresql'].split()[2]}, on {m['cpus']} cores ({m['cpu']}) with {m['memory_gib']} GiB, {m['os']} and kernel {m['kernel']}.", ""]
     outage = {**(data.get("outage") or {}), **(data.get("single") or {})}
     if outage:
         text += outage_table(outage)
@@ -301,14 +303,15 @@ def tables(data, rows):
         for name, r in rows_of.items():
             text.append(f"| {name} | {r['agent_rss_mib']:.1f} ({r['agent_pss_mib']:.1f}) | {r['agent_cpu_s_per_min']:.2f} |")
         shim_rss, shim_cpu = (max(r[k] for r in rows_of.values()) for k in ("shim_rss_mib", "shim_cpu_s_per_min"))
-        text += ["", f"The shim takes at most {shim_rss:.1f} MiB and {shim_cpu:.3f} s/min. Busy: {data['memory']['busy']['acknowledged_per_s']:,} writes/s, /metrics and /status five times a second. "
-                 f"The lock takes {data['memory']['lock_writes_per_s']} writes/s per cluster.", ""]
+        text += ["", f"The shim takes at most {shim_rss:.1f} MiB and {shim_cpu:.3f} s/min. A cluster writes its lock {data['memory']['lock_writes_per_s']} times a second.", "",
+                 f"*Busy* means {data['memory']['busy']['acknowledged_per_s']:,} writes a second, while /metrics and /status are read five times a second.", ""]
     if data.get("archiving"):
-        text[-1:] = [f"Archiving: idle, S3 over TLS, `backup.lag` 10 s. A base backup is a process of its own, of {data['archiving']['backup_rss_mib']:.0f} MiB.", ""]
+        text[-1:] = ["*Archiving* is an idle member that uploads to S3 over TLS, with a `backup.lag` of 10 s. "
+                     f"A base backup runs in a process of its own, which takes {data['archiving']['backup_rss_mib']:.0f} MiB.", ""]
     if data.get("fence"):
         text += fence_table(data["fence"])
     missed = [f"| {w} | {v} | {b} |" for w, v, b, ok in rows if not ok]
-    text += [f"{len(rows) - len(missed)} of {len(rows)} figures are within `bench/budgets.json`.", ""]
+    text += ["### Budgets", "", f"{len(rows) - len(missed)} of {len(rows)} figures are within `bench/budgets.json`.", ""]
     return "\n".join(text + (["| missed | measured | budget |", "|---|---|---|", *missed, ""] if missed else []) + [END])
 
 

@@ -7,7 +7,7 @@ BUSY = 3  # load average from which a measurement was not alone
 
 def beside(load: float) -> str:
     """What a reader must know of the other work on the machine."""
-    return "; other work ran beside it" if load > BUSY else ""
+    return " on a busy machine" if load > BUSY else ""
 
 
 def keep(path, data):

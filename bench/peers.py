@@ -162,21 +162,21 @@ def often(result, interval=15, slow_interval=120):
     for name in ("same families", "all"):
         kept, fresh, theirs = result[name]["mainstay"], result[name + ", slow_interval 0s"]["mainstay"], result[name]["postgres_exporter"]
         ms = kept["server_cpu_ms"] * (1 - share) + fresh["server_cpu_ms"] * share
-        out_.append(f"{ms:.1f} ms ({name}; 1/{theirs['server_cpu_ms'] / ms:.1f} of the exporter's)")
-    return [f"The server's CPU with a scrape every {interval} s and slow_interval {slow_interval} s: {', '.join(out_)}."]
+        out_.append(f"{ms:.1f} ms for *{name}* (1/{theirs['server_cpu_ms'] / ms:.1f} of the exporter's)")
+    return [f"With a scrape every {interval} s and a `metrics.slow_interval` of {slow_interval} s, the server's CPU for one comes to {' and '.join(out_)}."]
 
 
 def table(data):
     """Mainstay's figure / the exporter's. docs/peers.json has those with gzip and without slow_interval, too."""
-    text = [BEGIN, "", f"Measured {data['measured']}, {data['tables']} tables, {data['scrapes']} scrapes {data['pause']} s apart{marks.beside(data['load'])}. "
-            "Mainstay / postgres_exporter:", "", "| | own CPU, ms | server's CPU, ms | median, ms | series | RSS, MiB |", "|---|---|---|---|---|---|"]
+    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['tables']} tables and {data['scrapes']} scrapes, {data['pause']} s apart. "
+            "Each cell has Mainstay's figure first, then postgres_exporter's.", "", "| | own CPU, ms | server's CPU, ms | median, ms | series | RSS, MiB |", "|---|---|---|---|---|---|"]
     for name in ("all", "same families"):
         pair = data["result"][name]
         a, b = pair["mainstay"], pair["postgres_exporter"]
         own, server = (f"{a[k]:.1f} / {b[k]:.1f}" for k in ("cpu_ms", "server_cpu_ms"))
         text.append(f"| {name} | {own} | {server} | {a['p50_ms']:.1f} / {b['p50_ms']:.1f} | {a['series']} / {b['series']} | {a['rss_mib']} / {b['rss_mib']} |")
     text += ["", *often(data["result"])]
-    text += ["", "When the database is stopped (SIGSTOP), " + ", ".join(
+    text += ["", "When the database is stopped (SIGSTOP), " + ", and ".join(
         f"{who} " + (f"answers after {r['seconds']} s with pg_up {r['pg_up']:.0f}" if r else f"does not answer within {data['patience']:.0f} s")
         for who, r in sorted(data["result"]["hung"].items())) + ".", "", END]
     return "\n".join(text)

@@ -23,13 +23,13 @@ def cell(r: dict) -> str:
 
 def table(data: dict) -> str:
     who = {name: None for by in data["result"].values() for name in by}
-    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])}. Seconds without writes, median of {data['runs']}. "
-            f"After Patroni's version: ttl, loop_wait, retry_timeout. The agent hangs for {data['frozen']:.0f} s.", "",
+    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])}. The table gives the seconds without writes, as the median of {data['runs']} runs. "
+            f"The numbers after Patroni's version are its ttl, loop_wait and retry_timeout. The agent hangs for {data['frozen']:.0f} s.", "",
             "| | " + " | ".join(FAULTS.values()) + " |", "|---" * (len(FAULTS) + 1) + "|"]
     for name in who:
         cells = [cell(data["result"][f][name]) if name in data["result"].get(f, {}) else "" for f in FAULTS]
         text.append(f"| {name} | " + " | ".join(cells) + " |")
-    text += [""] + [f"Did not come back: {name}: {'; '.join(why)}." for name, why in data["gave_up"].items()]
+    text += [""] + [f"The medians leave out {len(why)} run(s) of {name} that did not recover ([details](peers_failover.json))." for name, why in data["gave_up"].items()]
     return "\n".join([*text, *([""] if data["gave_up"] else []), END])
 
 

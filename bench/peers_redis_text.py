@@ -32,35 +32,36 @@ def faults(result):
 
 
 def gave_up(result):
-    said = [f"Did not come back: {what} ({why})." for what, why in result.get("gave_up", {}).items()]
+    said = [f"The medians leave out a run of {what.partition(',')[0]} that did not recover ([details](peers_redis.json))." for what in result.get("gave_up", {})]
     return said + [""] if said else []
 
 
 def restarts(result):
     if "restart" not in result:
         return []
-    said = [f"{who} {r['keys']['min']:.0f}" for who, r in result["restart"].items()]
-    return [f"A primary without files is killed and returns at once; keys left of 5000, on the worst member: {'; '.join(said)}.", ""]
+    left = [f"{result['restart'][who]['keys']['min']:.0f}" if who in result["restart"] else "" for who in WHO]
+    return ["A primary that has no files is killed, and returns at once without its 5000 keys:", "", "| | " + " | ".join(WHO) + " |", "|---" * (len(WHO) + 1) + "|",
+            f"| keys left on the worst member | {' | '.join(left)} |", ""]
 
 
 def footprint(result, facts):
     text = []
     if "beside" in result:
-        text += [f"Idle, beside one server ({facts['idle']:.0f} s, the worst member):", "", "| | RSS (PSS), MiB | CPU, s/min |", "|---|---|---|"]
+        text += [f"This is what an idle agent or Sentinel takes, on the worst member over {facts['idle']:.0f} s:", "", "| | RSS (PSS), MiB | CPU, s/min |", "|---|---|---|"]
         for who, parts in result["beside"].items():  # the shim's are as beside PostgreSQL
             text += [f"| {who} | {r['rss_mib']:.1f} ({r['pss_mib']:.1f}) | {r['cpu_s_per_min']:.2f} |" for what, r in parts.items() if what != "shim"]
         text.append("")
     if "scrape" in result:
         text += ["| a scrape | own CPU, ms | server's CPU, ms | bytes | RSS, MiB |", "|---|---|---|---|---|"]
         text += [f"| {who} | {r['own_ms']:.2f} | {r['server_ms']:.2f} | {r['bytes']:,.0f} | {r['rss_mib']:.1f} |" for who, r in result["scrape"].items() if "each time" not in who]
-        text += ["", "redis_exporter has no latency histograms. Sentinel exports no metrics: add redis_exporter's memory.", ""]
+        text += ["", "redis_exporter's page has no latency histograms. Sentinel exports no metrics, so add the memory of redis_exporter to its own.", ""]
     return text
 
 
 def table(data):
     f = data["facts"]
-    text = [BEGIN, "", f"Measured {f['measured']}, Redis {f['redis']}, three writers{marks.beside(f['load'])}. Seconds without writes, median; "
-            f"isolation lasts {f['cut']:.0f} s. Sentinel's number is its down-after-milliseconds.", ""]
+    text = [BEGIN, "", f"Measured {f['measured']}{marks.beside(f['load'])} with Redis {f['redis']}. The table gives the median of the seconds without writes. "
+            f"The isolation lasts {f['cut']:.0f} s. Sentinel's number is its down-after-milliseconds.", ""]
     return "\n".join(text + faults(data["result"]) + gave_up(data["result"]) + restarts(data["result"]) + footprint(data["result"], f) + [END])
 
 

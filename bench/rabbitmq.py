@@ -39,7 +39,7 @@ def out(text=""):
 
 
 def measured(version):
-    return f"Measured {datetime.date.today().isoformat()} on RabbitMQ {version}{marks.beside(os.getloadavg()[0])}."
+    return f"Measured {datetime.date.today().isoformat()}{marks.beside(os.getloadavg()[0])} with RabbitMQ {version}."
 
 
 # ---- one check ----
@@ -96,7 +96,7 @@ def check(o, scratch):
     return [head, "", "| a check | ms, median | ms, 95 % | own CPU ms, median | RSS MiB | n |", "|---|---|---|---|---|---|",
             row("mainstay, connection kept", kept, rss), row("mainstay, with epmd and handshake", first, rss),
             row("rabbitmq-diagnostics check_running", theirs, statistics.median(v[2] for v in theirs)), "",
-            f"CPU of one check: 1/{cpu:,.0f} of rabbitmq-diagnostics'; the node itself spends {statistics.median(node_cpu):.2f} ms on one of ours. Nothing is started for it."]
+            f"The agent starts no process, so a check takes 1/{cpu:,.0f} of the CPU of rabbitmq-diagnostics. The node spends {statistics.median(node_cpu):.2f} ms on it."]
 
 
 # ---- a cluster ----
@@ -109,7 +109,7 @@ def idle(o, agents):
     spent = time.monotonic() - begin
     cpu = [(procs.cpu_seconds(p.agent.pid) - before[p]) * 60 / spent for p in agents.pods]
     rss, broker = (max(procs.rss_kib(pid) / 1024 for pid in pids) for pids in ([p.agent.pid for p in agents.pods], [p.beam() for p in agents.pods]))
-    return [f"{measured(version)} At most {rss:.1f} MiB (the broker: {broker:.0f}); {min(cpu):.2f}-{max(cpu):.2f} s of CPU a minute."]
+    return [f"{measured(version)} An agent takes at most {rss:.1f} MiB and {min(cpu):.2f}-{max(cpu):.2f} s of CPU a minute. The broker takes {broker:.0f} MiB."]
 
 
 class Faults:
@@ -201,8 +201,8 @@ def outage(o, agents):
         gaps = [v[0] for v in values]
         return f"{statistics.median(gaps):.2f}" + (f" ({min(gaps):.2f}-{max(gaps):.2f})" if len(gaps) > 1 else "") + f" | {statistics.median(v[2] for v in values):.0f}"
     longer = max(consumer - publisher for values in seen.values() for publisher, consumer, _ in values)
-    return [f"{measured(version)} {o.runs} run{'s' if o.runs > 1 else ''} of each; {account['confirmed']:,} messages confirmed, {account['lost_count']} of them lost. "
-            f"Consumers waited at most {max(longer, 0):.1f} s longer.", "", "| fault | no confirm, s | fully recovered after, s | RabbitMQ alone: no confirm, s |", "|---|---|---|---|",
+    return [f"{measured(version)} {o.runs} run{'s' if o.runs > 1 else ''} of each fault confirmed {account['confirmed']:,} messages, and {account['lost_count']} of them were lost. "
+            f"Consumers waited at most {max(longer, 0):.1f} s longer than the publisher.", "", "| fault | no confirm, s | fully recovered after, s | RabbitMQ alone: no confirm, s |", "|---|---|---|---|",
             *(f"| {title} | {cells(seen[name])} | {peer} |" for name, title, peer in STEPS)], account["lost_count"]
 
 

@@ -19,7 +19,7 @@ Case = namedtuple("Case", "name function goal peer quick planned engines", defau
 
 # CloudNativePG 1.30.0, same kind of machine and bed, through its Service, measured 2026-11-23: seconds. Only what was measured there.
 DEAD, KILL, SWITCH, DELETE = "75-79", "7.5-8.0", "7.5-8.7", "188"
-FORCE, ISOLATED, API = "17.8-26.5", "75-79; isolated one acknowledged 208", "0.1"
+FORCE, ISOLATED, API = "17.8-26.5", "75-79", "0.1"
 
 
 def kill_server(w, m):

@@ -52,7 +52,7 @@ def print_row(r):
 def print_table(results, peer):
     print(f"\n{'case':16} {'kept s':>7} {'fresh s':>7} {'pool s':>6} {'closed':>6} {'goal s':>6} {'peer s':>10} {'acked':>7} {'lost':>4} {'overlap':>7} {'well s':>6}  result")
     for r in results:
-        peer = (r.get("peer") or "").split(";")[0]
+        peer = r.get("peer") or ""
         print(f"{r['case']:16} {seconds(r.get('kept_s')):>7} {seconds(r.get('fresh_s')):>7} {seconds(r.get('pool_s')):>6} {seconds(r.get('closed_s')):>6} {r.get('goal_s') or '':>6} {peer:>10} "
               f"{r.get('acknowledged', ''):>7} {lost_of(r):>4} {r.get('overlap_ms', ''):>7} {r.get('well_s', ''):>6}  {verdict(r)}")
     print((f"peer: {peer}. " if peer else "") + "kept/fresh: longest time without an acknowledged write of sessions that stay open / of a new session for each write; pool: of applications' pools.\n"
@@ -94,9 +94,9 @@ def table(runs):
     for what, peer in ((what, peer) for what, peer in peers.items() if what not in quiet):
         lines.append(f"| {what} | " + " | ".join(cell(found[engine].get(what)) for engine in runs) + f" | {peer} |")
     acknowledged, lost, unconfirmed, overlap = (sum(r.get(total) or 0 for run in runs.values() for r in run["results"]) for total in ("acknowledged", "lost", "unconfirmed", "overlap_ms"))
-    lines += ["", f"**{acknowledged:,} writes acknowledged, {lost:,} lost**, besides {unconfirmed:,} unconfirmed; two primaries for {overlap:,} ms."]
-    measured = sorted({f"{run['measured']}, profile {run['profile']}, lock {run['lock']}" for run in runs.values()})
-    return "\n".join([BEGIN, *lines, "", f"{len(quiet)} other faults and changes cost at most {QUIET:g} s.", "", f"Measured {'; '.join(measured)}, on 2 cores; CloudNativePG separately, on 2026-11-23.", END])
+    lines += ["", f"**Of {acknowledged:,} acknowledged writes, {lost:,} were lost**, not counting {unconfirmed:,} unconfirmed ones. There were two primaries for {overlap:,} ms."]
+    measured = sorted({f"{run['measured']} with the profile `{run['profile']}` and the lock `{run['lock']}`" for run in runs.values()})
+    return "\n".join([BEGIN, *lines, "", f"{len(quiet)} other faults and changes cost at most {QUIET:g} s.", "", f"Measured {'; '.join(measured)}, on 2 cores.", END])
 
 
 def write_docs(results, o):

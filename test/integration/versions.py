@@ -230,7 +230,7 @@ def table(runs):
             days.add(found["day"])
     lines = [f"| {name} {', '.join(versions)} | {cells} |" for (name, cells), versions in rows.items()]
     return "\n".join([BEGIN, "| server | tests of three members | of one server |", "|---|---|---|", *lines, "",
-                      f"Run {' to '.join(sorted({min(days), max(days)}))}.", END])
+                      f"These tests ran on {' to '.join(sorted({min(days), max(days)}))}.", END])
 
 
 def write_row(name, version, full, results):
