@@ -203,7 +203,7 @@ class RestoredServer:
 
 
 def restore_by_hand(cluster, **files):
-    """A server on what the shell lines of docs/BACKUP.md make of a copy of the storage, with `files` beside it."""
+    """A server on what the shell lines of docs/BACKUP_FORMAT.md make of a copy of the storage, with `files` beside it."""
     folder = cluster.folder("by-hand")
     for name, (content, _) in list(cluster.storage.storage.objects.items()):
         path = os.path.join(folder, name)
@@ -219,12 +219,12 @@ def restore_by_hand(cluster, **files):
     archive = os.path.join(folder, "all", "demo", newest)
     backup = max(b for b in os.listdir(os.path.join(archive, "base"))
                  if any(os.path.exists(os.path.join(archive, "base", b, done)) for done in ("done.json", "increment/done.json")))
-    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "BACKUP.md"), encoding="utf-8") as f:
-        section = f.read().split("### Without Mainstay")[1].split("\n## ")[0]
+    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "BACKUP_FORMAT.md"), encoding="utf-8") as f:
+        section = f.read().split("\n## Without Mainstay")[1].split("\n## ")[0]
     lines = "\n".join(block.split("```")[0] for block in section.split("```sh\n")[1:])
     script = lines.replace("ARCHIVE", archive).replace("BACKUP", backup)
     out = subprocess.run(as_user(cluster.user) + ["/bin/sh", "-c", script], cwd=folder, capture_output=True, text=True, timeout=120, check=False,
                          env={**cluster.environment(), "PATH": f"{os.environ['PATH']}:{PG_BIN}"})
     if out.returncode:
-        raise Failure(f"the lines of docs/BACKUP.md end with {out.returncode}: {out.stderr}")
+        raise Failure(f"the lines of docs/BACKUP_FORMAT.md end with {out.returncode}: {out.stderr}")
     return RestoredServer(cluster, os.path.join(folder, "data"))

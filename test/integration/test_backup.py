@@ -82,7 +82,7 @@ class Backup(ClusterCase):
         server.stop()
 
     def test_by_hand(self):
-        """The shell lines of docs/BACKUP.md, with zstd, tar and PostgreSQL alone."""
+        """The shell lines of docs/BACKUP_FORMAT.md, with zstd, tar and PostgreSQL alone."""
         load = self.start_load()
         self.standby().archive("backup")
         self.c.wait_writes(load, 500)

@@ -105,7 +105,7 @@ class Incremental(IncrementalCase):
     OPTIONS = {"n": 2, "profile": "fast"}
 
     def test_every_table_as_it_was(self):
-        """Each backup of a chain restores what the source had then; so do a drill and the shell lines of docs/BACKUP.md."""
+        """Each backup of a chain restores what the source had then; so do a drill and the shell lines of docs/BACKUP_FORMAT.md."""
         seen, chain = self.chain()
         primary = self.c.primary()
         self.assertEqual(primary.superuser("SHOW summarize_wal"), "on")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`mainstay restore --in-place`: a cluster's data go back to an earlier second, and the cluster goes on: docs/BACKUP.md."""
+"""`mainstay restore --in-place`: a cluster's data go back to an earlier second, and the cluster goes on: docs/RESTORE.md."""
 import json
 import os
 import threading

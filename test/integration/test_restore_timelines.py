@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Restores that go back beyond a switchover or a DROP DATABASE, and the cluster that comes of them: docs/BACKUP.md."""
+"""Restores that go back beyond a switchover or a DROP DATABASE, and the cluster that comes of them: docs/RESTORE.md."""
 import glob
 import os
 import pathlib

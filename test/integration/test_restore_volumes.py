@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Restores of data whose WAL and tablespaces have volumes of their own, also when the power fails: docs/BACKUP.md."""
+"""Restores of data whose WAL and tablespaces have volumes of their own, also when the power fails: docs/RESTORE.md."""
 import glob
 import os
 import shutil
