@@ -85,10 +85,10 @@ def _json(value):
     return json.dumps(value, sort_keys=True, separators=(",", ":")).encode()
 
 
-def write(folder, name, tag, layers, config):
+def write(folder, name, tag, layers, config, also=()):
     """FOLDER/NAME.tar (docker archive) and FOLDER/NAME.oci.tar (OCI layout) of these layers, the lowest first. Returns the image's digest.
 
-    CONFIG: User, Env, Entrypoint, Cmd, Labels, ... as the OCI image specification has them.
+    CONFIG: User, Env, Entrypoint, Cmd, Labels, ... as the OCI image specification has them. ALSO: more tags of the docker archive.
     """
     digests = {digest(path): path for path in layers}
     created = "2025-01-01T00:00:00Z"
@@ -111,7 +111,8 @@ def write(folder, name, tag, layers, config):
         f"blobs/sha256/{image_digest}": image, f"blobs/sha256/{manifest_digest}": manifest})
     _publish(os.path.join(folder, f"{name}.tar"), {f"{d}/layer.tar": path for d, path in digests.items()}, {
         f"{image_digest}.json": image,
-        "manifest.json": _json([{"Config": f"{image_digest}.json", "RepoTags": [full_name(tag)], "Layers": [f"{d}/layer.tar" for d in digests]}])})
+        "manifest.json": _json([{"Config": f"{image_digest}.json", "RepoTags": [full_name(t) for t in (tag, *also)],
+                                 "Layers": [f"{d}/layer.tar" for d in digests]}])})
     return "sha256:" + manifest_digest
 
 

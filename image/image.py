@@ -145,7 +145,8 @@ def make_agent(args, scratch):
         return
     if target.of(args.build).arch != archive.architecture():
         raise RuntimeError(f"{args.build} is for another architecture than this machine's: ./dev package --only image makes that image")
-    digest = archive.write(args.out, "agent", "mainstay/agent:dev", [layer.path], agent_config())
+    # The second name is the one that the checkout's charts look for in the nodes.
+    digest = archive.write(args.out, "agent", "mainstay/agent:dev", [layer.path], agent_config(), also=[f"mainstay/agent:{version()}"])
     size = os.path.getsize(layer.path) / 1e6
     say(f"agent: mainstay/agent:dev, {size:.1f} MB, {digest}")
     if size > LIMIT_MB:

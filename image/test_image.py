@@ -81,7 +81,7 @@ class TestImage(unittest.TestCase):
     def test_docker_archive_is_whole(self):
         files = self.members("agent.tar")
         entry = json.loads(files["manifest.json"])[0]
-        self.assertEqual(entry["RepoTags"], ["docker.io/mainstay/agent:dev"])
+        self.assertEqual(entry["RepoTags"], ["docker.io/mainstay/agent:dev", f"docker.io/mainstay/agent:{image.version()}"])
         self.assertEqual(entry["Config"], hashlib.sha256(files[entry["Config"]]).hexdigest() + ".json")
         self.assertEqual(json.loads(files[entry["Config"]])["rootfs"]["diff_ids"],
                          ["sha256:" + hashlib.sha256(files[entry["Layers"][0]]).hexdigest()])

@@ -1,4 +1,4 @@
-# docs/COORDINATOR.md says what a coordinator does, README.md what the chart creates.
+# Values of the chart. `helm show readme` says what it creates.
 
 # -- Replaces the release's name in the names of all objects; at most 22 characters (a pod's name is in the lock).
 fullnameOverride: ""
@@ -22,11 +22,13 @@ replicas: 2
 
 image:
   # -- Image with the agent, which is the coordinator, too.
-  repository: docker.io/mainstay/agent
-  # -- Tag; the chart's appVersion when empty.
-  tag: ""
+  # Empty: a chart from a registry takes the image that was published with it (mainstay.io/image in `helm show chart`). Any other chart takes
+  # docker.io/mainstay/agent from the nodes, into which you loaded it, and never pulls it.
+  repository: ""
+  # -- Tag. null: the published image's digest, also from another repository (a mirror); in any other chart its appVersion.
+  tag: null
   # -- Digest (sha256:...); wins over the tag.
-  digest: ""
+  digest: null
   # -- Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
 # -- Names of Secrets to pull images with: [{name: registry}].
@@ -123,7 +125,7 @@ podLabels: {}
 # -- Annotations of the pods.
 podAnnotations: {}
 
-# -- Any other setting of the coordinator's file (docs/CONFIGURATION.md), merged over what the chart writes.
+# -- Any other setting of the coordinator's file (`mainstay config docs` lists them), merged over what the chart writes.
 extraConfig: {}
 
 test:

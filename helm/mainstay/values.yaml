@@ -3,11 +3,13 @@
 
 image:
   # -- Image with the agent and the shim. The database's own image is not touched.
-  repository: docker.io/mainstay/agent
-  # -- Tag; the chart's appVersion when empty.
-  tag: ""
+  # Empty: a chart from a registry takes the image that was published with it (mainstay.io/image in `helm show chart`). Any other chart takes
+  # docker.io/mainstay/agent from the nodes, into which you loaded it, and never pulls it.
+  repository: ""
+  # -- Tag. null: the published image's digest, also from another repository (a mirror); in any other chart its appVersion.
+  tag: null
   # -- Digest (sha256:...); wins over the tag.
-  digest: ""
+  digest: null
   # -- Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
 
@@ -85,7 +87,7 @@ audit:
   databaseLogBurst: 5000
 
 http:
-  # -- Answer Patroni's endpoints, too (docs/ENDPOINTS.md). Reading needs no authentication.
+  # -- Answer Patroni's endpoints, too (/primary, /replica, /cluster, ...). Reading needs no authentication.
   patroni: true
   # -- User name for requests that change something (basic authentication). Empty: changes need a client certificate (tls below).
   user: ""
@@ -99,7 +101,7 @@ http:
   # -- Addresses (192.0.2.7) and networks (10.0.0.0/8) from which changes are accepted. Empty: anywhere.
   allow: []
 
-# What /metrics shows of the database (docs/METRICS.md); all of it is reloaded while it runs.
+# What /metrics shows of the database (`mainstay metrics docs` lists it); all of it is reloaded while it runs.
 metrics:
   # -- Patroni's metric names (patroni_*), too.
   patroni: false
@@ -133,7 +135,7 @@ metrics:
   # -- Maximum number of samples per metric family.
   maxFamilySamples: 1000
 
-# -- Any other setting of the agent's configuration (docs/CONFIGURATION.md), merged over what the chart writes.
+# -- Any other setting of the agent's configuration (`mainstay config docs` lists them), merged over what the chart writes.
 extraConfig: {}
 
 ports:

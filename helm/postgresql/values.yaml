@@ -1,5 +1,4 @@
-# Values of the chart. What is below `mainstay:` has its defaults and comments in ../mainstay/values.yaml (`helm show values
-# helm/mainstay`). docs/KUBERNETES.md explains what the chart creates.
+# Values of the chart. `helm show readme` says what it creates. Those of the agent and the shim are at the end, below `mainstay:`.
 
 # -- Replaces the release's name in the names of all objects; a cluster's name has at most 37 characters. The lock, the volumes and the
 # replication slots are found by it: it cannot be changed later.
@@ -69,8 +68,8 @@ postgresql:
   env: []
 
 backup:
-  # -- Where WAL and base backups go: s3://BUCKET/PREFIX?region=REGION, azure://ACCOUNT/CONTAINER/PREFIX or gs://BUCKET/PREFIX, with more settings
-  # in docs/BACKUP.md, such as other endpoints; or file:///backups. Empty: no backups.
+  # -- Where WAL and base backups go: s3://BUCKET/PREFIX?region=REGION, azure://ACCOUNT/CONTAINER/PREFIX, gs://BUCKET/PREFIX or
+  # file:///backups. For another provider of S3 add &endpoint=https://HOST. Empty: no backups.
   url: ""
   # -- For file:///backups: a ReadWriteMany claim that `uid` may write. Only the agent and the drill mount it, but no pod starts without it.
   existingClaim: ""
@@ -82,7 +81,7 @@ backup:
   # -- Public keys of age (age1...): everything is encrypted for them before it is sent. Keep the private key outside of the cluster.
   recipients: []
   # -- Audience of a token of the pod, for a login without keys: sts.amazonaws.com, api://AzureADTokenExchange, or that of a Google pool's provider.
-  # Only the agent sees the token, in /etc/mainstay/identity/token (docs/BACKUP.md).
+  # Only the agent sees the token, in /etc/mainstay/identity/token.
   tokenAudience: ""
   # -- WAL is archived within this: the most that losing all members and volumes costs.
   lag: 10s
@@ -278,5 +277,5 @@ alerts:
   # -- Labels by which Prometheus finds it.
   labels: {}
 
-# -- Agent, shim, election, TLS among the agents, rights, monitoring: see ../mainstay/values.yaml.
+# -- Agent, shim, election, TLS among the agents, rights, monitoring: see charts/mainstay/values.yaml.
 mainstay: {}

@@ -1,5 +1,4 @@
-# Values of the chart. What is below `mainstay:` has its defaults and comments in ../mainstay/values.yaml (`helm show values
-# helm/mainstay`). docs/KUBERNETES.md explains what the chart creates.
+# Values of the chart. `helm show readme` says what it creates. Those of the agent and the shim are at the end, below `mainstay:`.
 
 # -- Replaces the release's name in the names of all objects; a cluster's name has at most 37 characters. The lock and the volumes
 # are found by it: it cannot be changed later.
@@ -12,7 +11,7 @@ commonLabels: {}
 # -- Annotations of every object but pods.
 commonAnnotations: {}
 
-# -- Members. Use an odd number: with two, both stop when they lose contact. To remove one, run `mainstay forget` first (README.md).
+# -- Members. Use an odd number: with two, both stop when they lose contact. To remove one, run `mainstay forget` first (see the README).
 instances: 3
 
 image:
@@ -35,7 +34,7 @@ gid: 999
 
 rabbitmq:
   # -- Settings of rabbitmq.conf: vm_memory_high_watermark.relative: "0.5". Each change restarts the members, one after the other. Any
-  # setting that Mainstay manages (cluster_formation, listeners.tcp, log.console, ...) is refused (docs/RABBITMQ.md has the list).
+  # setting that Mainstay manages (cluster_formation, listeners.tcp, log.console, ...) is refused.
   parameters: {}
   # -- Plugins besides rabbitmq_prometheus and rabbitmq_event_exchange. Ports of management, mqtt, stomp, stream, web_mqtt and web_stomp are
   # opened if the plugin is listed here.
@@ -64,7 +63,7 @@ rabbitmq:
     name: ""
     # -- Its key.
     key: definitions.json
-  # The desired topology, which the maintenance leader compares with the actual one: docs/RABBITMQ_DEFINITIONS.md. Unlike `definitions` a
+  # The desired topology, which the maintenance leader compares with the actual one. Unlike `definitions` a
   # change restarts nothing, and drift is reported (`mainstay status`, metrics).
   topology:
     # -- vhosts, users, permissions, topicPermissions, policies, operatorPolicies, exchanges, queues, bindings: lists with the fields of RabbitMQ's
@@ -244,7 +243,7 @@ test:
     requests: {cpu: 50m, memory: 64Mi}
     limits: {memory: 256Mi}
 
-# -- Agent, shim, election, TLS among the agents, rights, monitoring: see ../mainstay/values.yaml. durability, syncCount, election.takeover
+# -- Agent, shim, election, TLS among the agents, rights, monitoring: see charts/mainstay/values.yaml. durability, syncCount, election.takeover
 # and election.failsafe do not apply: there is no primary.
 mainstay:
   shim:

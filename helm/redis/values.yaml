@@ -1,5 +1,4 @@
-# Values of the chart. What is below `mainstay:` has its defaults and comments in ../mainstay/values.yaml (`helm show values
-# helm/mainstay`). docs/KUBERNETES.md explains what the chart creates.
+# Values of the chart. `helm show readme` says what it creates. Those of the agent and the shim are at the end, below `mainstay:`.
 
 # -- Replaces the release's name in the names of all objects; a cluster's name has at most 37 characters. The lock and the volumes
 # are found by it: it cannot be changed later.
@@ -15,7 +14,7 @@ commonAnnotations: {}
 # -- Members: one primary, the others its replicas. With one there is no failover.
 instances: 3
 
-# -- redis or valkey. A release goes from Redis 7.2 or older to Valkey by a rolling update that loses no write, and not back (docs/KUBERNETES.md).
+# -- redis or valkey. A release goes from Redis 7.2 or older to Valkey by a rolling update that loses no write, and not back.
 engine: redis
 
 image:
@@ -40,7 +39,7 @@ gid: 999
 redis:
   # -- Server parameters, as in redis.conf. Reloadable ones take effect within about a minute and a half; a change of one that needs a
   # restart (databases, io-threads, ...) restarts the members one after the other. Any setting that Mainstay manages (replicaof, port,
-  # requirepass, ...) is refused (docs/REDIS.md has the list).
+  # requirepass, ...) is refused.
   parameters: {}
   #  maxmemory: 768mb
   #  maxmemory-policy: allkeys-lru
@@ -71,7 +70,7 @@ redis:
     # -- Require client certificates signed by ca.crt.
     clientCertificates: false
 
-# A port for clients that know only Sentinel (docs/SENTINEL.md). No Sentinel runs.
+# A port for clients that know only Sentinel. No Sentinel runs.
 sentinel:
   # -- Open it, with the Service <cluster>-sentinel.
   enabled: false
@@ -239,7 +238,7 @@ test:
     requests: {cpu: 10m, memory: 32Mi}
     limits: {memory: 128Mi}
 
-# -- Agent, shim, election, TLS among the agents, rights, monitoring: see ../mainstay/values.yaml. Redis answers a write before any replica
+# -- Agent, shim, election, TLS among the agents, rights, monitoring: see charts/mainstay/values.yaml. Redis answers a write before any replica
 # has it: any durability other than async is refused.
 mainstay:
   durability: async

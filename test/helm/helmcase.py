@@ -26,6 +26,7 @@ CHART = os.path.join(ROOT, "helm", "postgresql")
 REDIS = os.path.join(ROOT, "helm", "redis")
 RABBITMQ = os.path.join(ROOT, "helm", "rabbitmq")
 COORDINATOR = os.path.join(ROOT, "helm", "coordinator")
+EXAMPLE = os.path.join(ROOT, "examples", "chart")
 LIBRARY = os.path.join(ROOT, "helm", "mainstay")
 CI = os.path.join(CHART, "ci")
 with open(os.path.join(ROOT, "CMakeLists.txt"), encoding="utf-8") as cmake:

@@ -280,7 +280,7 @@ class Postgresql(Case):
     def test_image_volume(self):
         spec = self.pod(*sets({"mainstay.shim.imageVolume": True, "mainstay.image.tag": "dev"}))["spec"]
         self.assertEqual([c["name"] for c in spec["initContainers"]], ["prepare", "mainstay"])
-        self.assertEqual(by_name(spec["volumes"], "mainstay-shim")["image"], {"reference": "docker.io/mainstay/agent:dev", "pullPolicy": "IfNotPresent"})
+        self.assertEqual(by_name(spec["volumes"], "mainstay-shim")["image"], {"reference": "docker.io/mainstay/agent:dev", "pullPolicy": "Never"})
         self.assertIn({"name": "mainstay-shim", "mountPath": "/mainstay", "readOnly": True}, spec["containers"][0]["volumeMounts"])
 
     def test_network_policy(self):

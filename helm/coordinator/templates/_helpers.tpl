@@ -1,4 +1,4 @@
-{{/* Names, labels, image. The library of the databases' charts is not used here, but for its file _fullname.tpl (a link): its labels would make this a database. */}}
+{{/* Names, labels, image. The library of the databases' charts is not used here, but for its files _fullname.tpl and _image.tpl: its labels would make this a database. */}}
 
 {{- define "mainstay.has.coordinator" -}}yes{{- end -}}
 {{- define "coordinator.fullname" -}}
@@ -32,9 +32,9 @@ annotations:
 {{- define "coordinator.serviceAccountName" -}}{{ .Values.serviceAccount.name | default (include "coordinator.fullname" .) }}{{- end -}}
 {{- define "coordinator.tlsSecret" -}}{{ .Values.tls.existingSecret | default (printf "%s-tls" (include "coordinator.fullname" .)) }}{{- end -}}
 
+{{/* JSON: {reference, pullPolicy}. */}}
 {{- define "coordinator.image" -}}
-{{- $i := .Values.image -}}
-{{- if $i.digest }}{{ $i.repository }}@{{ $i.digest }}{{ else }}{{ $i.repository }}:{{ $i.tag | default .Chart.AppVersion }}{{ end -}}
+{{- include "mainstay.image" (dict "root" . "image" .Values.image "kind" "Deployment" "name" (include "coordinator.fullname" .)) -}}
 {{- end -}}
 
 {{/* The clusters with everything filled in, as {items: [...]}; refused when one cannot be told from another. JSON. */}}

@@ -54,8 +54,8 @@ spec:
         {{- end }}
       containers:
         - name: coordinator
-          image: {{ include "coordinator.image" . }}
-          imagePullPolicy: {{ $v.image.pullPolicy }}
+          image: {{ (include "coordinator.image" . | fromJson).reference }}
+          imagePullPolicy: {{ (include "coordinator.image" . | fromJson).pullPolicy }}
           command: [mainstay, coordinator, --config, /etc/mainstay/config/coordinator.yaml, --set, "name=$(POD_NAME)"]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}

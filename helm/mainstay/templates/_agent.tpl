@@ -10,7 +10,7 @@ The container. Dict: root, databasePort, mounts (list of what the engine needs b
 {{- $v := .root.Values.mainstay -}}
 - name: mainstay
   image: {{ include "mainstay.agentImage" .root }}
-  imagePullPolicy: {{ $v.image.pullPolicy }}
+  imagePullPolicy: {{ include "mainstay.agentPullPolicy" .root }}
   restartPolicy: Always
   command: [mainstay, agent, --config, /etc/mainstay/config/mainstay.yaml]
   env:
@@ -62,8 +62,8 @@ Everything else stands in the file. Dict: root, databasePort, env (optional). */
 {{- end }}
 {{- end -}}
 
-{{/* Liveness, readiness and startup of the agent, by HTTP; docs/KUBERNETES.md says why the databases' containers have none, but
-RabbitMQ's. Dict: root, livez. */}}
+{{/* Liveness, readiness and startup of the agent, by HTTP. A probe of the database's own container could kill a server that
+recovers. Dict: root, livez. */}}
 {{- define "mainstay.agent.probes" -}}
 {{- $paths := dict "liveness" (.livez | default "/livez") "readiness" "/readyz" "startup" "/startupz" -}}
 {{- $out := dict -}}

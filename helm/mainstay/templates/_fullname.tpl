@@ -1,5 +1,5 @@
 {{/*
-The name that the names of all objects begin with. Also used by helm/coordinator, through a link: it is a chart without the library.
+The name that the names of all objects begin with. The coordinator's chart, which is without the library, has this file, too.
 */}}
 
 {{/*

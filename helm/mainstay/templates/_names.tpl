@@ -52,6 +52,10 @@ annotations:
 {{- end -}}
 {{- end -}}
 
-{{- define "mainstay.agentImage" -}}
-{{ include "mainstay.imageRef" (dict "image" .Values.mainstay.image "default" .Chart.AppVersion) }}
+{{/* The agent's image and its pull policy, which belong together (_image.tpl), and what NOTES.txt has to say about them. */}}
+{{- define "mainstay.agentImage" -}}{{ (include "mainstay.agent.image" . | fromJson).reference }}{{- end -}}
+{{- define "mainstay.agentPullPolicy" -}}{{ (include "mainstay.agent.image" . | fromJson).pullPolicy }}{{- end -}}
+{{- define "mainstay.agentImageNote" -}}{{ include "mainstay.imageNote" (dict "root" . "found" (include "mainstay.agent.image" . | fromJson) "key" "mainstay.image") }}{{- end -}}
+{{- define "mainstay.agent.image" -}}
+{{- include "mainstay.image" (dict "root" . "image" .Values.mainstay.image "kind" "StatefulSet" "name" (include "mainstay.fullname" .)) -}}
 {{- end -}}

@@ -29,7 +29,7 @@ spec:
         {{- range .members }}
         - {port: {{ int . }}, protocol: TCP}
         {{- end }}
-    # A coordinator (helm/coordinator), wherever it runs: its certificate says whether it may.
+    # A coordinator, wherever it runs: its certificate says whether it may.
     - from:
         - namespaceSelector: {}
           podSelector:

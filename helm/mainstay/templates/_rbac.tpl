@@ -1,5 +1,5 @@
 {{/*
-Rights of the agents: by name, in their namespace, nothing else (docs/KUBERNETES.md has the table with reasons).
+Rights of the agents: by name, in their namespace, nothing else.
 Dict: root, memory (name of a further ConfigMap of the agents, optional), roles (false: the agents give their pods no label;
 optional).
 */}}

@@ -10,7 +10,7 @@ The shim: process 1 of the database's container. The image stays upstream's; the
 {{- if not .Values.mainstay.shim.imageVolume -}}
 - name: mainstay-shim
   image: {{ include "mainstay.agentImage" . }}
-  imagePullPolicy: {{ .Values.mainstay.image.pullPolicy }}
+  imagePullPolicy: {{ include "mainstay.agentPullPolicy" . }}
   command: [mainstay-shim, --install, /mainstay/bin]
   resources:
     {{- toYaml .Values.mainstay.shim.resources | nindent 4 }}
@@ -57,7 +57,7 @@ paths (list of directories that tools may read). */}}
 {{- if and .Values.mainstay.shim.imageVolume (semverCompare "<1.31-0" .Capabilities.KubeVersion.Version) }}{{- fail (printf "mainstay.shim.imageVolume: Kubernetes has image volumes since 1.31, this is %s: set false" .Capabilities.KubeVersion.Version) -}}{{- end }}
 - name: mainstay-shim
 {{- if .Values.mainstay.shim.imageVolume }}
-  image: {reference: {{ include "mainstay.agentImage" . | quote }}, pullPolicy: {{ .Values.mainstay.image.pullPolicy }}}
+  image: {reference: {{ include "mainstay.agentImage" . | quote }}, pullPolicy: {{ include "mainstay.agentPullPolicy" . }}}
 {{- else }}
   emptyDir: {sizeLimit: 32Mi}
 {{- end }}

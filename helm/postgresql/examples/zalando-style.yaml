@@ -1,6 +1,6 @@
 # The cluster that people bring from other operators, as values of this chart: two instances on 30 GiB each, users and databases, lines of
 # pg_hba.conf, resources, tolerations, parameters. The comments name the fields of a Zalando `postgresql` resource.
-#   helm install acid-minimal-cluster helm/postgresql -f helm/postgresql/examples/zalando-style.yaml
+#   helm install acid-minimal-cluster oci://REGISTRY/postgresql -f zalando-style.yaml
 
 instances: 2 # numberOfInstances
 
@@ -33,7 +33,7 @@ resources: # resources
 tolerations: # tolerations
   - {key: postgres, operator: Exists, effect: NoSchedule}
 
-# For enableLogicalBackup, name your storage (docs/BACKUP.md):
+# For enableLogicalBackup, name your storage:
 # backup:
 #   url: s3://company-backups/databases?region=eu-central-1
 #   existingSecret: backup-keys

@@ -20,7 +20,7 @@
 {{- define "postgresql.record" -}}{{ include "mainstay.serverRecord" (dict "image" .Values.image "tag" (include "postgresql.tag" .) "binDir" (include "postgresql.binDir" .)) }}{{- end -}}
 {{- define "postgresql.refuseMajor" -}}
 {{- include "mainstay.refuseMajor" (dict "root" . "container" "postgres" "server" "PostgreSQL" "tag" (include "postgresql.tag" .) "binDir" (include "postgresql.binDir" .)
-  "newer" "Its data are of no use to another major version: install a second release with the new one and move them (docs/KUBERNETES.md, Versions of the server)."
+  "newer" "Its data are of no use to another major version: install a second release with the new one and move them with pg_dump and pg_restore."
   "older" "Its data are of no use to another major version.") -}}
 {{- end -}}
 {{- define "postgresql.passwordSecret" -}}{{ .Values.postgresql.existingSecret | default (printf "%s-passwords" (include "mainstay.fullname" .)) }}{{- end -}}
@@ -77,9 +77,9 @@
 {{- fail "backup.existingClaim is mounted at /backups: set backup.url=file:///backups, or remove the claim from the values" -}}
 {{- end -}}
 {{- else if hasPrefix "file:" .url -}}
-{{- fail "a directory as storage needs backup.url=file:///backups and backup.existingClaim: a ReadWriteMany claim that all members mount there (docs/BACKUP.md)" -}}
+{{- fail "a directory as storage needs backup.url=file:///backups and backup.existingClaim: a ReadWriteMany claim that all members mount there" -}}
 {{- else if not (or .existingSecret (contains "login=" .url)) -}}
-{{- fail "backup.url needs backup.existingSecret: a Secret with the storage's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (docs/BACKUP.md)" -}}
+{{- fail "backup.url needs backup.existingSecret: a Secret with the storage's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" -}}
 {{- end -}}
 {{- if and .caKey (not .existingSecret) -}}
 {{- fail "backup.caKey needs backup.existingSecret: a Secret with that key; with login= in backup.url it needs no other" -}}

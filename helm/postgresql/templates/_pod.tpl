@@ -80,7 +80,7 @@ containers:
     {{- end }}
     ports:
       - {name: tcp-postgresql, containerPort: 5432, protocol: TCP}
-    # No probes: the agent knows more than a probe could (docs/KUBERNETES.md), and none may restart a database that recovers.
+    # No probes: the agent knows more than a probe could, and none may restart a database that recovers.
     resources:
       {{- toYaml .Values.resources | nindent 6 }}
     securityContext:

@@ -6,7 +6,7 @@
 {{- $dataDir := include "postgresql.dataDir" . -}}
 {{- $run := dict "name" "mainstay-run" "mountPath" "/run/mainstay" -}}
 {{- $data := dict "name" "data" "mountPath" $dataMount }}
-# Restores the newest backup to a random second and checks it (docs/BACKUP.md). As in a member's pod, the database's container sees no
+# Restores the newest backup to a random second and checks it. As in a member's pod, the database's container sees no
 # credential of the storage; and nothing here has any of the Kubernetes API.
 apiVersion: batch/v1
 kind: CronJob
@@ -79,7 +79,7 @@ spec:
           containers:
             - name: drill
               image: {{ include "mainstay.agentImage" . }}
-              imagePullPolicy: {{ .Values.mainstay.image.pullPolicy }}
+              imagePullPolicy: {{ include "mainstay.agentPullPolicy" . }}
               command:
                 - mainstay
                 - backup

@@ -1,6 +1,6 @@
 # The cluster that people bring from RabbitMQ's operator, as values of this chart: three members with volumes, resources, more plugins, settings and TLS.
 # The comments name the fields of a `rabbitmq.com/v1beta1` RabbitmqCluster; the other fields follow at the end.
-#   helm install rabbitmqcluster helm/rabbitmq -f helm/rabbitmq/examples/rabbitmqcluster-style.yaml
+#   helm install rabbitmqcluster oci://REGISTRY/rabbitmq -f rabbitmqcluster-style.yaml
 
 instances: 3 # spec.replicas
 

@@ -174,7 +174,7 @@ Secret's here. JSON; nothing: there are none.
 
 {{/*
 What every broker takes up at each of its starts, without users: those are written with their passwords by the init container. The agent's user
-has the rights of its probe and of the broker's events and no others (docs/RABBITMQ.md).
+has the rights of its probe and of the broker's events and no others.
 */}}
 {{- define "rabbitmq.definitions" -}}
 {{- $user := .Values.rabbitmq.defaultUser.name -}}

@@ -1,6 +1,6 @@
 # The cluster that people bring from other operators, as values of this chart: three members with requests, an exporter, configuration of
 # their own, a password. The comments name the fields of a `databases.spotahome.com/v1` RedisFailover; the other fields follow at the end.
-#   helm install redisfailover helm/redis -f helm/redis/examples/spotahome-style.yaml
+#   helm install redisfailover oci://REGISTRY/redis -f spotahome-style.yaml
 
 instances: 3 # redis.replicas
 
@@ -34,7 +34,7 @@ sentinel:
   names: [mymaster]
 
 mainstay:
-  podMonitor: {enabled: true} # redis.exporter, sentinel.exporter: built in, at /metrics on mainstay.ports.http (docs/REDIS_METRICS.md)
+  podMonitor: {enabled: true} # redis.exporter, sentinel.exporter: built in, at /metrics on mainstay.ports.http
 
 # Names that applications have from the operator; take them out when nobody asks for them any more.
 extraDeploy:

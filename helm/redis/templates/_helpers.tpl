@@ -62,12 +62,12 @@ user {{ $name }} on {{ ternary "nopass" (printf "passwords=/etc/mainstay/users/%
 {{- end }}
 {{- end -}}
 
-{{/* Parameters that a server takes from its file only (Redis 7.0 to 8.8, Valkey 8.0 to 9.1; test/helm compares with Debian's). One line of names between blanks. */}}
+{{/* Parameters that a server takes from its file only (Redis 7.0 to 8.8, Valkey 8.0 to 9.1; a test compares with Debian's). One line of names between blanks. */}}
 {{- define "redis.restartParameters" -}}
 {{ " " }}always-show-logo aof-rewrite-cpulist aof_rewrite_cpulist appendfilename bgsave-cpulist bgsave_cpulist bio-cpulist bio_cpulist cluster-config-file cluster-databases cluster-port crash-memcheck-enabled databases disable-thp enable-module-command hash-seed ignore-warnings io-threads io-threads-do-reads jemalloc-bg-thread loadmodule mptcp rdbchecksum rdma-completion-vector rdma-rx-size repl-mptcp server-cpulist server_cpulist set-proc-title socket-mark-id syslog-enabled syslog-facility syslog-ident tcp-backlog unixsocketgroup{{ " " }}
 {{- end -}}
 
-{{/* Parameters that Mainstay keeps for itself (test/helm compares with the agent's list). One line of names between blanks. */}}
+{{/* Parameters that Mainstay keeps for itself (a test compares with the agent's list). One line of names between blanks. */}}
 {{- define "redis.keptParameters" -}}
 {{ " " }}aclfile aof-timestamp-enabled appenddirname bind cluster-enabled daemonize dbfilename dir enable-debug-command enable-protected-configs include logfile masterauth masteruser min-replicas-to-write min-slaves-to-write pidfile port rename-command replica-announce-ip replica-announce-port replica-read-only replica-serve-stale-data replicaof requirepass shutdown-on-sigterm slave-announce-ip slave-announce-port slave-read-only slave-serve-stale-data slaveof supervised unixsocket unixsocketperm user{{ " " }}
 {{- end -}}
@@ -94,7 +94,7 @@ user {{ $name }} on {{ ternary "nopass" (printf "passwords=/etc/mainstay/users/%
 {{- $parameters = merge $parameters (include "redis.tlsParameters" . | fromJson) -}}
 {{- $kept := include "redis.keptParameters" . -}}
 {{- range $name, $value := $r.parameters }}
-{{- if contains (printf " %s " $name) $kept }}{{- fail (printf "redis.parameters.%s is managed by Mainstay (docs/REDIS.md, Settings, says why): remove it" $name) -}}{{- end -}}
+{{- if contains (printf " %s " $name) $kept }}{{- fail (printf "redis.parameters.%s is managed by Mainstay: remove it" $name) -}}{{- end -}}
 {{- $_ := set $parameters $name (ternary (ternary "yes" "no" (eq (toString $value) "true")) (include "mainstay.plain" $value) (kindIs "bool" $value)) -}}{{- end -}}
 {{- $out := dict
   "data_dir" (include "redis.dataDir" .)

@@ -74,7 +74,7 @@ containers:
       {{- if .Values.redis.tls.existingSecret }}
       - {name: tcp-redis-tls, containerPort: {{ int .Values.redis.tls.port }}, protocol: TCP}
       {{- end }}
-    # No probes: the agent knows more than a probe could (docs/KUBERNETES.md), and none may restart a server that loads its data.
+    # No probes: the agent knows more than a probe could, and none may restart a server that loads its data.
     resources:
       {{- toYaml .Values.resources | nindent 6 }}
     securityContext:

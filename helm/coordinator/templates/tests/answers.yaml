@@ -31,8 +31,8 @@ spec:
     {{- include "coordinator.podSecurityContext" . | nindent 4 }}
   containers:
     - name: test
-      image: {{ include "coordinator.image" . }}
-      imagePullPolicy: {{ .Values.image.pullPolicy }}
+      image: {{ (include "coordinator.image" . | fromJson).reference }}
+      imagePullPolicy: {{ (include "coordinator.image" . | fromJson).pullPolicy }}
       command:
         - mainstay
         - clusters
