@@ -1,0 +1,13 @@
+{{- /* What the agents need: their configuration, their rights and a certificate. `mainstay config docs` lists the settings. */ -}}
+{{- $postgresql := dict
+  "data_dir" "/data/pgdata"
+  "bin_dir" .Values.binDir
+  "socket_dir" "/var/run/postgresql"
+  "listen_addresses" "*"
+  "password_file" "/etc/mainstay/passwords/pgpass"
+-}}
+{{ include "mainstay.configMap" (dict "root" . "engine" "postgresql" "config" (dict "postgresql" $postgresql)) }}
+{{ include "mainstay.rbac" (dict "root" .) }}
+{{ include "mainstay.tls" . }}
+---
+{{ include "mainstay.http.secret" . }}
