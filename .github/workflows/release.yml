@@ -1,0 +1,41 @@
+# Publishes a tag such as v0.2.0 to the repository's own packages. All that it does is in two verbs of ./dev (docs/RELEASING.md).
+name: release
+on:
+  push:
+    tags: ["v[0-9]*"]
+permissions:
+  contents: read
+concurrency: release-${{ github.ref }}
+jobs:
+  release:
+    runs-on: ubuntu-latest
+    container: debian:12
+    timeout-minutes: 300
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - name: What the two actions need
+        run: apt-get update && apt-get install --yes --no-install-recommends git ca-certificates bzip2
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: ./dev package --update --reproduce
+        env:
+          # The checkout belongs to the runner's user, not to the container's.
+          GIT_CONFIG_COUNT: 1
+          GIT_CONFIG_KEY_0: safe.directory
+          GIT_CONFIG_VALUE_0: "*"
+      - run: ./dev release --to "ghcr.io/$GITHUB_REPOSITORY" --version "$GITHUB_REF_NAME" --username "$GITHUB_ACTOR" --key env://COSIGN_KEY
+        env:
+          REGISTRY_PASSWORD: ${{ secrets.GITHUB_TOKEN }}
+          COSIGN_KEY: ${{ secrets.COSIGN_KEY }}
+          COSIGN_PASSWORD: ${{ secrets.COSIGN_PASSWORD }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: package
+          path: build/package
+          if-no-files-found: error
