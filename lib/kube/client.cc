@@ -8,6 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/kube/rights.h"
 
 namespace mainstay::kube {
 namespace {
@@ -39,12 +40,6 @@ void AddQuery(std::string* target, absl::string_view key, absl::string_view valu
 void AddSelector(std::string* target, const Selector& selector) {
   if (!selector.field.empty()) AddQuery(target, "fieldSelector", selector.field);
   if (!selector.label.empty()) AddQuery(target, "labelSelector", selector.label);
-}
-
-// "get configmaps/x in db", in the words of a Role.
-std::string Describe(const char* verb, const Resource& r) {
-  return absl::StrCat(verb, " ", r.plural, r.subresource.empty() ? "" : "/", r.subresource,
-                      r.name.empty() ? "" : " ", r.name, r.ns.empty() ? "" : " in namespace ", r.ns);
 }
 
 }  // namespace
@@ -298,7 +293,8 @@ bool Client::Attempt(const HttpRequest& request, const Call& call, Exchange* x) 
   return !credentials_.ContextRefused(x->context) && !other_token;
 }
 
-Result Client::Run(const HttpRequest& request, const std::string& what, const Call& call) {
+Result Client::Run(const HttpRequest& request, const Right& right, const Call& call) {
+  const std::string what = Describe(right);
   Result out;
   if (!Admit(call, what, &out.error)) return out;
   Exchange x;
@@ -336,6 +332,7 @@ Result Client::Run(const HttpRequest& request, const std::string& what, const Ca
     return out;
   }
   out.error = ParseFailure(code, body, what);
+  AddRule(right, &out.error);
   if (x.decoder.retry_after()) out.error.retry_after = x.decoder.retry_after();
   if ((code == 429 || code == 503) && out.error.retry_after)
     bucket_.Block(BootClock().Now() + std::min<Duration>(*out.error.retry_after, kMaxBackOff));
@@ -345,7 +342,7 @@ Result Client::Run(const HttpRequest& request, const std::string& what, const Ca
 // ---- verbs ----
 
 Result Client::Get(const Resource& what, const Call& call) {
-  return Run({"GET", config_.path_prefix + ResourcePath(what), "", ""}, Describe("get", what), call);
+  return Run({"GET", config_.path_prefix + ResourcePath(what), "", ""}, {"get", what}, call);
 }
 
 Result Client::List(const Resource& what, const ListOptions& options, const Call& call) {
@@ -353,19 +350,19 @@ Result Client::List(const Resource& what, const ListOptions& options, const Call
   AddSelector(&target, options.selector);
   if (options.limit > 0) AddQuery(&target, "limit", absl::StrCat(options.limit));
   if (!options.continue_from.empty()) AddQuery(&target, "continue", options.continue_from);
-  return Run({"GET", target, "", ""}, Describe("list", what), call);
+  return Run({"GET", target, "", ""}, {"list", what}, call);
 }
 
 Result Client::Create(const Resource& where, const Json& object, const Call& call) {
   return Run({"POST", absl::StrCat(config_.path_prefix, ResourcePath(where), "?", kManager), DumpJson(object),
               kJsonType},
-             Describe("create", where), call);
+             {"create", where}, call);
 }
 
 Result Client::Replace(const Resource& what, const Json& object, const Call& call) {
   return Run({"PUT", absl::StrCat(config_.path_prefix, ResourcePath(what), "?", kManager), DumpJson(object),
               kJsonType},
-             Describe("update", what), call);
+             {"update", what}, call);
 }
 
 Result Client::Patch(const Resource& what, PatchType type, const Json& patch, const Call& call) {
@@ -373,14 +370,14 @@ Result Client::Patch(const Resource& what, PatchType type, const Json& patch, co
       type == PatchType::kMerge ? "application/merge-patch+json" : "application/json-patch+json";
   return Run({"PATCH", absl::StrCat(config_.path_prefix, ResourcePath(what), "?", kManager), DumpJson(patch),
               content},
-             Describe("patch", what), call);
+             {"patch", what}, call);
 }
 
 Result Client::Delete(const Resource& what, const std::string& uid, const Call& call) {
   Json options = {{"apiVersion", "v1"}, {"kind", "DeleteOptions"}};
   if (!uid.empty()) options["preconditions"] = {{"uid", uid}};
   return Run({"DELETE", config_.path_prefix + ResourcePath(what), DumpJson(options), kJsonType},
-             Describe("delete", what), call);
+             {"delete", what}, call);
 }
 
 }  // namespace mainstay::kube

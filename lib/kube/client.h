@@ -91,6 +91,7 @@ struct Counters {
 const char* ReasonOf(Io io);
 
 class Watch;
+struct Right;
 
 class Client {
  public:
@@ -139,7 +140,7 @@ class Client {
   struct Exchange;
 
   Client(ClusterConfig config, Options options);
-  Result Run(const HttpRequest& request, const std::string& what, const Call& call);
+  Result Run(const HttpRequest& request, const Right& right, const Call& call);
   bool Admit(const Call& call, const std::string& what, Error* error);
   // Makes one attempt. True: finished, with the outcome in `x`. False: try again.
   bool Attempt(const HttpRequest& request, const Call& call, Exchange* x);

@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "lib/kube/client.h"
+#include "lib/kube/rights.h"
 
 namespace mainstay::kube {
 namespace {
@@ -22,6 +24,13 @@ std::string WatchTarget(const std::string& prefix, const Resource& what, const W
   if (!options.selector.label.empty())
     absl::StrAppend(&target, "&labelSelector=", PercentEncode(options.selector.label));
   return target;
+}
+
+// RBAC takes the name of a watched object from the selector.
+Right RightToWatch(Resource what, absl::string_view field) {
+  if (absl::ConsumePrefix(&field, "metadata.name="))
+    what.name = std::string(field.substr(0, field.find(',')));
+  return {"watch", std::move(what)};
 }
 
 Error Failure(const std::string& what, const char* reason, absl::string_view text) {
@@ -86,6 +95,7 @@ std::unique_ptr<Watch> Client::OpenWatch(const Resource& what, const WatchOption
     if (code == 200) return watch;
     if (code == 401 && !std::exchange(token_tried, true) && credentials_.TokenRefused(*token)) continue;
     *error = ParseFailure(code, *watch->decoder_.body(), text);
+    AddRule(RightToWatch(what, options.selector.field), error);
     if (watch->decoder_.retry_after()) error->retry_after = watch->decoder_.retry_after();
     return nullptr;
   }
