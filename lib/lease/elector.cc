@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <thread>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/random.h"
+#include "lib/base/strings.h"
 #include "lib/election/record.h"
 #include "lib/election/settings.h"
 #include "lib/lease/elector_loop.h"
@@ -16,7 +18,7 @@ election::Settings SettingsOf(const ElectorOptions& o) {
   election::Settings s;
   s.cluster = o.cluster;
   // Unique for each run: a restarted process is a different holder (election::Bug::kDupId).
-  s.identity = absl::StrCat(o.name, "_0_", RandomHex(8));
+  s.identity = absl::StrCat(o.long_name.empty() ? o.name : o.long_name, "_0_", RandomHex(8));
   s.self.name = o.name;
   s.self.incarnation = s.identity;
   s.self.priority = o.priority;
@@ -43,6 +45,11 @@ absl::StatusOr<std::unique_ptr<Elector>> Elector::Create(Store* store, ElectorOp
   if (!election::IsValidName(options.name)) {
     return absl::InvalidArgumentError(
         absl::StrCat("elector: name \"", options.name, "\" must be 1 to 40 of a-z, 0-9 and -"));
+  }
+  const auto fits = [](unsigned char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-'; };
+  if (options.long_name.size() > 253 || !std::ranges::all_of(options.long_name, fits)) {
+    return absl::InvalidArgumentError(absl::StrCat("elector: name \"", Cut(options.long_name, 80),
+                                                   "\" must be at most 253 letters, digits, . and -"));
   }
   if (options.cluster.empty() || options.cluster.size() > 253) {
     return absl::InvalidArgumentError(

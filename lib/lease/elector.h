@@ -1,5 +1,5 @@
 // Leader election for any program. It needs no database, shim or peers, only a store that all processes
-// share.
+// share. On Kubernetes, <mainstay/elector.h> does all of this in one call.
 //
 //   auto store = FileStore::Open("/run/myjob");
 //   auto elector = Elector::Create(store->get(), {.cluster = "myjob", .name = "a"},
@@ -78,6 +78,10 @@ struct ElectorOptions {
   Duration retry = std::chrono::milliseconds(250);
   Duration request = std::chrono::milliseconds(2500);  // deadline of one request to the store
   double rho = 1e-3;
+
+  // Shown as the holder and as ElectorStatus::leader instead of `name`, which a pod's name may not fit: up to
+  // 253 letters, digits, dots and dashes.
+  std::string long_name = {};
 };
 
 struct ElectorCallbacks {
@@ -85,6 +89,10 @@ struct ElectorCallbacks {
   std::function<void(const std::string& why)> on_stopped;
   // One decision of the core: its row, its sentence, its facts. Logged at info level when not set.
   std::function<void(const char* row, const char* sentence, const std::string& facts)> on_decision;
+  // ElectorStatus::problem has changed; "" when it is over. Logged when not set.
+  std::function<void(const std::string& problem)> on_problem = {};
+  // ElectorStatus::leader has changed.
+  std::function<void(const std::string& leader)> on_leader = {};
 };
 
 struct ElectorStatus {

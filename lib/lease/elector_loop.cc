@@ -131,6 +131,7 @@ bool ElectorLoop::Wound() const {
 }
 
 void ElectorLoop::Handle(const election::Event& event) {
+  NoteProblem(event);
   const MonoTime now = BootClock().Now();
   election::Output result = election::StepInPlace(&state_, event, now);
   if (const char* violated = election::ViolatedInvariant(state_, result.actions, now)) return Fail(violated);
@@ -200,14 +201,41 @@ bool ElectorLoop::HasNamesake() {
   return r->renewal > namesake_renewal_;
 }
 
+// A read follows each failed write, and must not hide it: a Role may allow the one and not the other. So a
+// write's problem lasts until a write is answered, or the lock has changed.
+void ElectorLoop::NoteProblem(const election::Event& event) {
+  if (const auto* seen = std::get_if<election::RecordSeen>(&event)) {
+    if (seen->record) read_problem_.clear();
+    if (seen->record && seen->version != written_over_) write_problem_.clear();
+  } else if (const auto* done = std::get_if<StoreDone>(&event)) {
+    const bool trouble =
+        done->outcome == StoreOutcome::kUnknown || done->outcome == StoreOutcome::kUnreadable;
+    (done->op == StoreOp::kRead ? read_problem_ : write_problem_) = trouble ? done->problem : "";
+    if (!trouble) read_problem_.clear();
+    if (done->outcome == StoreOutcome::kOk && done->version != written_over_) write_problem_.clear();
+  }
+}
+
 void ElectorLoop::PublishStatus() {
   const bool same_name = HasNamesake();
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const bool present = state_.lock == election::LockView::kPresent && state_.view != nullptr;
+  const std::string leader = present ? state_.view->holder.substr(0, state_.view->holder.find('_')) : "";
+  const std::string& problem = read_problem_.empty() ? write_problem_ : read_problem_;
+  std::unique_lock<std::mutex> lock(mutex_);
   status_.same_name = same_name;
   status_.phase = election::ToString(state_.phase);
-  const bool present = state_.lock == election::LockView::kPresent && state_.view != nullptr;
-  status_.leader = present && !state_.view->holder.empty() ? state_.view->holder_name : "";
   status_.epoch = state_.view != nullptr ? state_.view->epoch : 0;
+  const bool new_leader = std::exchange(status_.leader, leader) != leader;
+  const bool new_problem = std::exchange(status_.problem, problem) != problem;
+  lock.unlock();
+  if (new_leader && callbacks_.on_leader) callbacks_.on_leader(leader);
+  if (!new_problem) return;
+  if (callbacks_.on_problem) {
+    callbacks_.on_problem(problem);
+  } else if (!problem.empty()) {
+    Log(LogLevel::kWarn, "election", "the lock cannot be used; trying again",
+        {{"problem", problem}, {"member", options_.name}});
+  }
 }
 
 void ElectorLoop::Execute(const election::Action& action) {
@@ -246,6 +274,7 @@ void ElectorLoop::SendRequest(uint64_t id, StoreOp op, const election::Record* r
   request.id = id;
   request.op = op;
   request.if_version = if_version;
+  if (op != StoreOp::kRead) written_over_ = if_version;
   request.deadline = BootClock().Now() + options_.request;
   if (record != nullptr) {
     request.document = dates_.Encoded(*record, UnixMillis());
@@ -310,14 +339,7 @@ void ElectorLoop::StoreThread() {
       request = std::move(*request_);
       request_.reset();
     }
-    StoreDone done = Perform(request);
-    {
-      const std::lock_guard<std::mutex> lock(mutex_);
-      const bool trouble =
-          done.outcome == StoreOutcome::kUnknown || done.outcome == StoreOutcome::kUnreadable;
-      status_.problem = trouble ? done.problem : "";
-    }
-    Post(std::move(done));
+    Post(Perform(request));
   }
 }
 

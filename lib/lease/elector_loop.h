@@ -53,6 +53,7 @@ class ElectorLoop {
   bool LeadsNow() const;
   void SyncTerm();
   void EndTerm(const std::string& why);
+  void NoteProblem(const election::Event& event);
   void PublishStatus();
   bool HasNamesake();
   bool Wound() const;  // stopping, and nothing is left to give up
@@ -77,6 +78,8 @@ class ElectorLoop {
   election::HistoryDates dates_;
   std::string namesake_;          // identity of another holder of this name
   int64_t namesake_renewal_ = 0;  // as first seen
+  std::string read_problem_, write_problem_;
+  std::string written_over_;  // the version that the last write was to replace
 
   mutable std::mutex mutex_;
   std::condition_variable events_ready_;

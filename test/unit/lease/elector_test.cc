@@ -261,6 +261,34 @@ TEST(ElectorLife, DistinguishesDuplicateNameFromEarlierRun) {
   std::filesystem::remove_all(dir);
 }
 
+TEST(ElectorProblem, AFailedWriteIsNotHiddenByTheNextRead) {
+  struct ReadOnly : MemoryStore {
+    using MemoryStore::MemoryStore;
+    StoreAnswer Create(const Document& document, MonoTime deadline) override {
+      if (allowed) return MemoryStore::Create(document, deadline);
+      ++refusals;
+      return {StoreOutcome::kUnknown, "", {}, "forbidden"};
+    }
+    std::atomic<bool> allowed{false};
+    std::atomic<int> refusals{0};
+  } store(std::make_shared<MemoryCell>());
+  std::vector<std::string> problems, leaders;
+  ElectorCallbacks callbacks;
+  callbacks.on_problem = [&](const std::string& problem) { problems.push_back(problem); };
+  callbacks.on_leader = [&](const std::string& leader) { leaders.push_back(leader); };
+  ElectorOptions o = Fast("a");
+  o.long_name = "a-pod-with-a-name-of-more-than-forty-letters.example";
+  auto elector = *Elector::Create(&store, o, callbacks);
+  elector->Start();
+  EXPECT_TRUE(Eventually([&] { return store.refusals >= 3; }));
+  EXPECT_EQ(elector->Status().problem, "forbidden");
+  store.allowed = true;
+  EXPECT_TRUE(Eventually([&] { return elector->MayAct(); }));
+  EXPECT_TRUE(elector->Stop());
+  EXPECT_THAT(problems, ::testing::ElementsAre("forbidden", ""));
+  EXPECT_THAT(leaders, ::testing::ElementsAre(o.long_name, ""));
+}
+
 TEST(ElectorCreate, RefusesWhatIsUnsafe) {
   MemoryStore store(std::make_shared<MemoryCell>());
   ElectorOptions o = Fast("a");
