@@ -13,10 +13,10 @@
 #   mainstay_dep_openssl  mainstay_dep_yaml  mainstay_dep_cli11  mainstay_dep_zlib  mainstay_dep_zstd
 #   mainstay_dep_static            link option for programs: no shared libstdc++, nothing unused
 #
-# MAINSTAY_STATIC (ON in release, OFF in debug and under sanitizers) takes each library's archive where Debian ships one:
+# MAINSTAY_STATIC (ON in release, OFF in debug, under sanitizers and in another project) takes each library's archive where Debian ships one:
 # "static but glibc". Measured on a hello-world server: 15.0 MB of RSS and 25 ms to start with shared libraries, 9.3 MB and
 # 2.5 ms with archives. The targets keep their names (absl::strings, gRPC::grpc++): only the file behind each changes.
-if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR MAINSTAY_SANITIZE)
+if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR MAINSTAY_SANITIZE OR MAINSTAY_EMBEDDED)
   option(MAINSTAY_STATIC "Link third-party archives instead of shared libraries" OFF)
 else()
   option(MAINSTAY_STATIC "Link third-party archives instead of shared libraries" ON)
@@ -24,8 +24,13 @@ endif()
 
 set(THREADS_PREFER_PTHREAD_FLAG OFF)
 find_package(Threads REQUIRED)
-find_package(absl REQUIRED)
-find_package(nlohmann_json REQUIRED)
+# A parent project may have built these itself.
+if(NOT TARGET absl::statusor)
+  find_package(absl REQUIRED)
+endif()
+if(NOT TARGET nlohmann_json::nlohmann_json)
+  find_package(nlohmann_json REQUIRED)
+endif()
 if(MAINSTAY_TESTS)
   find_package(GTest REQUIRED)
 endif()
@@ -35,14 +40,43 @@ if(MAINSTAY_AGENT)
     find_package(PostgreSQL REQUIRED)
   endif()
   find_package(Protobuf REQUIRED)
-  find_package(OpenSSL REQUIRED)
   find_package(ZLIB REQUIRED)
-  find_package(Boost 1.74 REQUIRED)
-  find_package(yaml-cpp REQUIRED)
   find_package(CLI11 REQUIRED)
   if(MAINSTAY_TESTS AND MAINSTAY_RPC)
     find_package(benchmark REQUIRED)
   endif()
+endif()
+
+# The locks in Kubernetes (MAINSTAY_KUBE) are built if their packages are there: mainstay::lease needs none of them.
+set(lacks)
+if(NOT TARGET OpenSSL::SSL)
+  find_package(OpenSSL QUIET)
+endif()
+if(NOT TARGET OpenSSL::SSL)
+  list(APPEND lacks "OpenSSL (libssl-dev)")
+endif()
+if(NOT TARGET Boost::headers)
+  find_package(Boost 1.74 QUIET CONFIG)
+endif()
+if(NOT TARGET Boost::headers)
+  list(APPEND lacks "the headers of Boost 1.74 or newer (libboost-dev)")
+endif()
+if(NOT TARGET yaml-cpp AND NOT TARGET yaml-cpp::yaml-cpp)
+  find_package(yaml-cpp QUIET)
+endif()
+if(TARGET yaml-cpp::yaml-cpp)  # its name since 0.8
+  set(MAINSTAY_YAML yaml-cpp::yaml-cpp)
+elseif(TARGET yaml-cpp)
+  set(MAINSTAY_YAML yaml-cpp)
+else()
+  list(APPEND lacks "yaml-cpp (libyaml-cpp-dev)")
+endif()
+list(JOIN lacks ", " lacks)
+string(COMPARE EQUAL "${lacks}" "" MAINSTAY_KUBE)
+if(lacks AND MAINSTAY_AGENT)
+  message(FATAL_ERROR "Mainstay's agent needs ${lacks}. `./dev setup` in ${PROJECT_SOURCE_DIR} fetches what is missing.")
+elseif(lacks)
+  message(STATUS "mainstay::elector and mainstay::lease_kube are left out. They need ${lacks}.")
 endif()
 
 # ---- the archive behind an imported target ----------------------------------------------------------------------------
@@ -95,7 +129,7 @@ endfunction()
 if(MAINSTAY_STATIC)
   get_property(imported DIRECTORY PROPERTY IMPORTED_TARGETS)
   foreach(target ${imported})
-    if(target MATCHES "^(absl|gRPC|protobuf|re2|c-ares|ZLIB|OpenSSL)::" OR target STREQUAL "yaml-cpp")
+    if(target MATCHES "^(absl|gRPC|protobuf|re2|c-ares|ZLIB|OpenSSL)::" OR target STREQUAL MAINSTAY_YAML)
       mainstay_use_archive(${target})
     endif()
   endforeach()
@@ -112,7 +146,7 @@ endif()
 
 find_program(MAINSTAY_MOLD mold)
 mark_as_advanced(MAINSTAY_MOLD)
-if(MAINSTAY_MOLD)
+if(MAINSTAY_MOLD AND NOT MAINSTAY_EMBEDDED)
   add_link_options(-fuse-ld=mold)  # the agent in 0.3 s instead of 2
 endif()
 
@@ -122,6 +156,20 @@ if(MAINSTAY_STATIC)
 endif()
 
 # ---- the libraries ----------------------------------------------------------------------------------------------------
+
+if(MAINSTAY_KUBE)
+  add_library(mainstay_dep_openssl INTERFACE)
+  target_link_libraries(mainstay_dep_openssl INTERFACE OpenSSL::SSL OpenSSL::Crypto)
+
+  add_library(mainstay_dep_yaml INTERFACE)
+  target_link_libraries(mainstay_dep_yaml INTERFACE $<BUILD_INTERFACE:${MAINSTAY_YAML}>)  # installed: see mainstayConfig.cmake.in
+endif()
+if(MAINSTAY_KUBE AND NOT MAINSTAY_AGENT)
+  # Only Beast's parser, which needs no bodies. For its assertions, see the agent's mainstay_dep_boost below.
+  add_library(mainstay_dep_boost INTERFACE)
+  target_compile_definitions(mainstay_dep_boost INTERFACE BOOST_DISABLE_ASSERTS)
+  target_link_libraries(mainstay_dep_boost INTERFACE Boost::headers)
+endif()
 
 if(MAINSTAY_AGENT AND MAINSTAY_RPC)
   # gRPC sizes its thread pools by the CPUs of the *node*: 53 threads on a 64-core machine, whatever the container's limit.
@@ -189,9 +237,6 @@ if(MAINSTAY_AGENT)
   add_library(mainstay_dep_protobuf INTERFACE)
   target_link_libraries(mainstay_dep_protobuf INTERFACE protobuf::libprotobuf)
 
-  add_library(mainstay_dep_openssl INTERFACE)
-  target_link_libraries(mainstay_dep_openssl INTERFACE OpenSSL::SSL OpenSSL::Crypto)
-
   add_library(mainstay_dep_zlib INTERFACE)
   target_link_libraries(mainstay_dep_zlib INTERFACE ZLIB::ZLIB)
 
@@ -206,9 +251,6 @@ if(MAINSTAY_AGENT)
   add_library(mainstay_dep_amqp INTERFACE)
   target_include_directories(mainstay_dep_amqp SYSTEM INTERFACE ${MAINSTAY_AMQP_INCLUDE})
   target_link_libraries(mainstay_dep_amqp INTERFACE ${MAINSTAY_AMQP_LIBRARY} mainstay_dep_openssl)
-
-  add_library(mainstay_dep_yaml INTERFACE)
-  target_link_libraries(mainstay_dep_yaml INTERFACE yaml-cpp)
 
   add_library(mainstay_dep_cli11 INTERFACE)
   target_link_libraries(mainstay_dep_cli11 INTERFACE CLI11::CLI11)

@@ -1,26 +1,55 @@
-# What `cmake --install` puts where, for programs that want the election without the agent:
+# The component "library" of `cmake --install`, for programs that want the election without the agent (docs/LIBRARY.md). Build the
+# target mainstay_elector, or the agent, first.
 #
-#   find_package(mainstay REQUIRED)                 # finds absl, nlohmann_json and Threads by itself
-#   target_link_libraries(me mainstay::lease)       # or mainstay::election, mainstay::base
-#   #include "lib/lease/elector.h"                  # the same names as in this tree
-#
-# include/mainstay/lib/{base,election,lease}/*.h, lib/libmainstay_*.a, lib/cmake/mainstay/. Component "library" is just that.
-# Versions: a program that asks for an earlier 0.x gets this one (SameMajorVersion).
+#   include/mainstay/elector.h        mainstay::elector
+#   include/mainstay/lib/*/*.h        mainstay::lease and the others, included as "lib/lease/elector.h" as in this tree
+#   lib/libmainstay_*.a, lib/cmake/mainstay/
+if(NOT MAINSTAY_INSTALL)
+  # The rules stay, out of the way: a parent that exports a target of its own which links ours needs them. But they cannot name a
+  # dependency that the parent builds itself.
+  set(only_on_request EXCLUDE_FROM_ALL)
+  foreach(dependency absl::statusor nlohmann_json::nlohmann_json OpenSSL::SSL)
+    if(TARGET ${dependency})
+      get_target_property(imported ${dependency} IMPORTED)
+      if(NOT imported)
+        return()
+      endif()
+    endif()
+  endforeach()
+else()
+  set(only_on_request)
+endif()
 include(CMakePackageConfigHelpers)
-set(MAINSTAY_INSTALLED base election lease)
 set(config_dir ${CMAKE_INSTALL_LIBDIR}/cmake/mainstay)
+set(component COMPONENT library ${only_on_request})
 
-list(TRANSFORM MAINSTAY_INSTALLED PREPEND mainstay_ OUTPUT_VARIABLE installed_targets)
-install(TARGETS ${installed_targets} EXPORT mainstay ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library)
-foreach(library ${MAINSTAY_INSTALLED})
-  install(DIRECTORY ${PROJECT_SOURCE_DIR}/lib/${library}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/mainstay/lib/${library}
-    COMPONENT library FILES_MATCHING PATTERN "*.h" PATTERN "*_internal.h" EXCLUDE PATTERN "kube" EXCLUDE)
-endforeach()
-install(EXPORT mainstay NAMESPACE mainstay:: FILE mainstayTargets.cmake DESTINATION ${config_dir} COMPONENT library)
+function(mainstay_install export)
+  cmake_parse_arguments(I "" "" "TARGETS;HEADERS" ${ARGN})
+  foreach(name ${I_TARGETS})
+    set_target_properties(mainstay_${name} PROPERTIES EXPORT_NAME ${name})
+    install(TARGETS mainstay_${name} EXPORT ${export} ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} ${component})
+  endforeach()
+  foreach(folder ${I_HEADERS})
+    file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/lib/${folder}/*.h)
+    list(FILTER headers EXCLUDE REGEX "_internal[.]h$")
+    install(FILES ${headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/mainstay/lib/${folder} ${component})
+  endforeach()
+  install(EXPORT ${export} NAMESPACE mainstay:: FILE ${export}Targets.cmake DESTINATION ${config_dir} ${component})
+endfunction()
 
-configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/mainstayConfig.cmake.in ${CMAKE_BINARY_DIR}/mainstayConfig.cmake
+mainstay_install(mainstay TARGETS base election lease HEADERS base election lease)
+if(MAINSTAY_KUBE)
+  mainstay_install(mainstayKube TARGETS dep_openssl dep_yaml net kube lease_kube elector HEADERS net kube lease/kube)
+  install(FILES ${PROJECT_SOURCE_DIR}/include/mainstay/elector.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/mainstay ${component})
+  if(PROJECT_IS_TOP_LEVEL AND MAINSTAY_AGENT AND MAINSTAY_RPC)
+    add_dependencies(mainstay mainstay_elector)  # whoever has built the agent can install the library
+  endif()
+endif()
+
+configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/mainstayConfig.cmake.in ${PROJECT_BINARY_DIR}/mainstayConfig.cmake
   INSTALL_DESTINATION ${config_dir})
-write_basic_package_version_file(${CMAKE_BINARY_DIR}/mainstayConfigVersion.cmake COMPATIBILITY SameMajorVersion)
-install(FILES ${CMAKE_BINARY_DIR}/mainstayConfig.cmake ${CMAKE_BINARY_DIR}/mainstayConfigVersion.cmake
-  DESTINATION ${config_dir} COMPONENT library)
-install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT library)
+# What a program used of an earlier version stays (test/compat), so 0.2 answers a request for 0.1.
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/mainstayConfigVersion.cmake COMPATIBILITY SameMajorVersion)
+install(FILES ${PROJECT_BINARY_DIR}/mainstayConfig.cmake ${PROJECT_BINARY_DIR}/mainstayConfigVersion.cmake
+  DESTINATION ${config_dir} ${component})
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} ${component})

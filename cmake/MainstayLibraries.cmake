@@ -15,7 +15,9 @@ target_compile_options(mainstay_flags INTERFACE -Wall -Wextra -Wshadow -Wnon-vir
 if(MAINSTAY_WERROR)
   target_compile_options(mainstay_flags INTERFACE -Werror)
 endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+if(MAINSTAY_EMBEDDED AND NOT MAINSTAY_WERROR)
+  set_property(TARGET mainstay_flags PROPERTY INTERFACE_COMPILE_OPTIONS -w)  # the parent's -Werror is for its own code
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(mainstay_flags INTERFACE -Wthread-safety)
 else()
   # g++ 12 sees these in its own std::string, std::variant and std::sort when it inlines enough of them; clang and
@@ -35,7 +37,7 @@ if(MAINSTAY_SANITIZE)
   if(MAINSTAY_FUZZ)
     add_compile_options(-fsanitize=fuzzer-no-link)  # libFuzzer sees which way an input went, in the libraries as well
   endif()
-else()
+elseif(NOT MAINSTAY_EMBEDDED)
   add_compile_options(-fstack-protector-strong)
   if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT MAINSTAY_QUICK)
     add_compile_definitions(_FORTIFY_SOURCE=2)
@@ -45,12 +47,12 @@ else()
 endif()
 
 # ccache finds the same file again in another build directory or checkout only if neither shows in what is compiled.
-if(MAINSTAY_SANITIZE OR NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
+if(NOT MAINSTAY_EMBEDDED AND (MAINSTAY_SANITIZE OR NOT CMAKE_BUILD_TYPE STREQUAL "Debug"))
   add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/= -ffile-prefix-map=${CMAKE_BINARY_DIR}=build)  # the last that fits
 endif()
 find_program(MAINSTAY_CCACHE ccache)
 mark_as_advanced(MAINSTAY_CCACHE)
-if(MAINSTAY_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+if(MAINSTAY_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER AND NOT MAINSTAY_EMBEDDED)
   set(CMAKE_C_COMPILER_LAUNCHER ${MAINSTAY_CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_BINARY_DIR} ${MAINSTAY_CCACHE})
 endif()
@@ -70,19 +72,19 @@ include(MainstayPch)
 # The release build is optimised for size: a fifth less time to compile, and an agent that idles wants memory more than speed. What is
 # to run fast, the core (FAST) and its simulation, is compiled at -O2; the simulation also in the debug preset: slow, it is worth nothing.
 function(mainstay_fast target)
-  if(NOT MAINSTAY_SANITIZE)
+  if(NOT MAINSTAY_SANITIZE AND NOT MAINSTAY_EMBEDDED)
     target_compile_options(${target} PRIVATE -O2)
   endif()
 endfunction()
 
 # Not CMake's UNITY_BUILD: that includes files by their full path, so that ccache would find nothing of another checkout.
 function(mainstay_unity target files)
-  if(MAINSTAY_PCH AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND NOT files STREQUAL "0")
+  if((MAINSTAY_EMBEDDED OR (MAINSTAY_PCH AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")) AND NOT files STREQUAL "0")
     set(files 30)  # unoptimised, much of the time goes into templates that the files share
   elseif(files STREQUAL "")
     set(files 12)
   endif()
-  if(NOT files OR NOT (MAINSTAY_PCH OR MAINSTAY_SANITIZE MATCHES "address"))
+  if(NOT files OR NOT (MAINSTAY_PCH OR MAINSTAY_EMBEDDED OR MAINSTAY_SANITIZE MATCHES "address"))
     return()
   endif()
   get_target_property(sources ${target} SOURCES)
@@ -92,7 +94,7 @@ function(mainstay_unity target files)
   set(left ${files})
   foreach(source ${sources} last)
     cmake_path(ABSOLUTE_PATH source NORMALIZE OUTPUT_VARIABLE path)
-    cmake_path(IS_PREFIX CMAKE_BINARY_DIR "${path}" made)  # while it builds: known to ninja as a source only
+    cmake_path(IS_PREFIX PROJECT_BINARY_DIR "${path}" made)  # while it builds: known to ninja as a source only
     if(source MATCHES "[.]cc$" AND NOT made)
       cmake_path(RELATIVE_PATH path BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
       string(APPEND text "#include \"${path}\"\n")
@@ -147,10 +149,12 @@ function(mainstay_test_tool target)
   mainstay_use_pch(${target} tests)
 endfunction()
 
-# What ThreadSanitizer is for: ninja -C build/tsan test_threads
-add_custom_target(test_threads)
-# Tests of the label `scale`, which only an optimised build gets through: ninja -C build/release test_scale
-add_custom_target(test_scale)
+if(MAINSTAY_TESTS)
+  # What ThreadSanitizer is for: ninja -C build/tsan test_threads
+  add_custom_target(test_threads)
+  # Tests of the label `scale`, which only an optimised build gets through: ninja -C build/release test_scale
+  add_custom_target(test_scale)
+endif()
 # In a build of a part (MAINSTAY_AGENT=OFF, MAINSTAY_RPC=OFF) a test of a library that is not built is left out, with a word about it.
 function(mainstay_test)
   cmake_parse_arguments(T "" "NAME;TIMEOUT;UNITY" "SOURCES;DEPS;LABELS" ${ARGN})

@@ -6,7 +6,8 @@
 # g++ refuses a precompiled header that was made with other options (-fPIC against -fPIE), and crashes with one of another -O level:
 # a target with options of its own (mainstay_fast) must not use it. The presets with clang turn it on themselves.
 string(TOUPPER "${CMAKE_BUILD_TYPE}" type)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${type}}" MATCHES "-O[2s]" AND NOT MAINSTAY_SANITIZE)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${type}}" MATCHES "-O[2s]" AND NOT MAINSTAY_SANITIZE
+    AND NOT MAINSTAY_EMBEDDED)
   option(MAINSTAY_PCH "Precompiled headers" ON)
 else()
   option(MAINSTAY_PCH "Precompiled headers" OFF)

@@ -13,7 +13,9 @@ if(NOT MAINSTAY_SANITIZE)
   # the C driver: a use of the C++ runtime is a link error.
   target_compile_options(mainstay_shimd PRIVATE -O2)
   target_compile_options(mainstay-shim PRIVATE -O2)
-  set_target_properties(mainstay-shim PROPERTIES LINKER_LANGUAGE C)
+  if(NOT MAINSTAY_EMBEDDED)  # a parent project may have no C compiler
+    set_target_properties(mainstay-shim PROPERTIES LINKER_LANGUAGE C)
+  endif()
   target_link_options(mainstay-shim PRIVATE -static-pie -Wl,--gc-sections -Wl,-z,relro,-z,now -Wl,-z,noexecstack)
 endif()
 install(TARGETS mainstay-shim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

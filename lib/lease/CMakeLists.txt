@@ -1,5 +1,5 @@
 file(GLOB lease_sources CONFIGURE_DEPENDS *.cc)
 mainstay_library(NAME lease SOURCES ${lease_sources} DEPS mainstay::election mainstay::base)
-if(MAINSTAY_AGENT)
+if(MAINSTAY_KUBE)
   add_subdirectory(kube)
 endif()

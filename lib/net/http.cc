@@ -1,5 +1,10 @@
 #include "lib/net/http.h"
 
+// The parser is taken from the headers alone. The installed library then needs no compiled bodies of Asio,
+// which would replace those of a program that has its own.
+#undef BOOST_ASIO_SEPARATE_COMPILATION
+#undef BOOST_BEAST_SEPARATE_COMPILATION
+
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/core/buffers_prefix.hpp>

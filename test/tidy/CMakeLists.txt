@@ -66,6 +66,7 @@ foreach(header ${headers})
   list(APPEND sources ${source})
 endforeach()
 add_library(headers_alone OBJECT EXCLUDE_FROM_ALL ${sources})
+list(REMOVE_ITEM libraries elector)  # each of its headers has its .cc
 list(TRANSFORM libraries PREPEND mainstay_)
 target_link_libraries(headers_alone PRIVATE ${libraries} mainstay_flags mainstay_dep_boost mainstay_dep_pq mainstay_dep_grpc mainstay_dep_yaml mainstay_proto_grpc)
 target_compile_options(headers_alone PRIVATE -O0 -g0 -w)

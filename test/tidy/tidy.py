@@ -42,7 +42,7 @@ THIRD_PARTIES = [  # (name, include as written, linked target)
     ("zstd", r"zstd\.h", r"mainstay_dep_zstd"),
     ("prometheus", r"prometheus/", r"mainstay_dep_prometheus"),
 ]
-HARMLESS_LINKS = re.compile(r"(mainstay_flags|mainstay_dep_static|Threads::Threads|-[lWf].*|\$<BUILD_INTERFACE:mainstay_flags>|m|rt|dl|::@.*)?$")
+HARMLESS_LINKS = re.compile(r"(mainstay_flags|mainstay_dep_static|Threads::Threads|-[lWf].*|m|rt|dl|::@.*)?$")
 
 PURE_TEXT = [
     (re.compile(r"#\s*include\s*<(thread|random|iostream|mutex|shared_mutex|condition_variable|atomic|future|fstream|"
@@ -188,7 +188,7 @@ def check_links(tree, libraries, build):
             tree.fail("arrow", directory + "/CMakeLists.txt", 0, f"target {target}: no such library in test/tidy/arrows.txt")
             continue
         for linked in filter(None, links.split(";")):
-            linked = re.sub(r"^\$<LINK_ONLY:(.*)>$", r"\1", linked)
+            linked = re.sub(r"\$<(LINK_ONLY|BUILD_INTERFACE):|>", "", linked)
             if HARMLESS_LINKS.match(linked):
                 continue
             third = next((n for n, _, link in THIRD_PARTIES if re.match(link, linked)), None)
