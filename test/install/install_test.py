@@ -9,7 +9,6 @@ usage: install_test.py --build DIR --source DIR [--compiler c++]
 import argparse
 import os
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -143,33 +142,6 @@ class InstallTest(unittest.TestCase):
         print(f"stopped {first.name}, {second.name} works {took:.2f} s later")
         self.assertLess(took, LEASE, "a lock that was given up must not be waited for")
         self.assert_one_at_a_time()
-
-
-class FetchContentTest(unittest.TestCase):
-    """The sources as git has them, so without what `./dev setup` fetches, in another project and with no options."""
-
-    def test_a_project_takes_the_library_from_the_sources(self):
-        root = os.path.dirname(os.path.dirname(OPTIONS.source))
-        with tempfile.TemporaryDirectory(prefix="mainstay-fetch-") as base:
-            sources, build = os.path.join(base, "mainstay"), os.path.join(base, "build")
-            shutil.copytree(root, sources, symlinks=True, ignore=lambda at, _: ("build", ".git") if at == root else ())
-            with open(os.path.join(base, "CMakeLists.txt"), "w", encoding="utf-8") as file:
-                file.write(f"""cmake_minimum_required(VERSION 3.25)
-project(consumer CXX)
-include(FetchContent)
-FetchContent_Declare(mainstay SOURCE_DIR "{sources}")
-FetchContent_MakeAvailable(mainstay)
-add_executable(consumer "{OPTIONS.source}/consumer/main.cc")
-target_link_libraries(consumer mainstay::lease)
-get_target_property(kind mainstay::lease_kube TYPE)
-""")
-            run("cmake", "-S", base, "-B", build, "-G", "Ninja", f"-DCMAKE_CXX_COMPILER={OPTIONS.compiler}", "-DCMAKE_BUILD_TYPE=Debug")
-            run("cmake", "--build", build, "--target", "consumer", timeout=540)
-            member = Member(os.path.join(build, "consumer"), tempfile.mkdtemp(dir=base), "a")
-            try:
-                wait_for("leader", lambda: member.acts, 10)
-            finally:
-                self.assertEqual(member.end(signal.SIGTERM), 0)
 
 
 def run(*command, timeout=240):

@@ -1,0 +1,5 @@
+cmake_minimum_required(VERSION 3.25)
+project(lifecycle CXX)
+find_package(mainstay REQUIRED)
+add_executable(lifecycle main.cc)
+target_link_libraries(lifecycle mainstay::elector)
