@@ -1,0 +1,110 @@
+#!/usr/bin/python3
+"""docs/STATUS.md shows what the programs print. Each test brings a cluster of the demo into the situations of the page's sections and runs their commands.
+
+If the output has changed on purpose, copy it from the failure into the page."""
+import os
+import re
+import signal
+import subprocess
+import time
+import unittest
+
+import procs
+import shown
+from base import BOUND, main
+from harness import Cluster
+from rabbit_agents import RabbitAgents
+from rabbit_beside import AGENT
+from redis_harness import RedisCluster
+
+SECTIONS = {heading: shown.sessions(text) for heading, text in re.findall(r"^#+ (.*)\n((?:(?!#).*\n)*)", shown.page("docs/STATUS.md"), re.M)}
+
+
+class StatusPage(unittest.TestCase):
+    def shows(self, heading, addresses):
+        """The commands are repeated while the cluster settles."""
+        self.assertTrue(SECTIONS[heading], f"'{heading}' shows no command")
+        env = {"PATH": f"{os.path.dirname(AGENT)}:/usr/bin:/bin", "MAINSTAY_ADDRESS": ",".join(addresses)}
+        for command, output in SECTIONS[heading]:
+            end = time.monotonic() + BOUND
+            while True:
+                real = subprocess.run(["/bin/sh", "-c", command], env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60, check=False).stdout
+                wrong = shown.differences(output, real)
+                if not wrong:
+                    break
+                if time.monotonic() > end:
+                    self.fail("\n".join([f"{heading}: {command}", *wrong, real]))
+                time.sleep(0.5)
+
+    def started(self, cluster):
+        self.addCleanup(cluster.close)
+        cluster.start()
+        return cluster, [m.peer for m in cluster.members]
+
+    @staticmethod
+    def both_vote(c):
+        """Returns the primary. Until then one standby alone may take over."""
+        primary = c.wait_ready()
+        c.wait("both standbys vote", lambda: all(len(s["durability"].get("voters", [])) == 2 for s in c.statuses().values()), BOUND)
+        return primary
+
+    def test_postgresql(self):
+        c, addresses = self.started(Cluster(3))
+        c.prepare()
+        first = self.both_vote(c)
+        self.shows("A healthy cluster", addresses)
+        first.kill_all()
+        second = c.wait_ready()
+        self.shows("A member is gone", addresses)
+        self.shows("Why did the primary change?", addresses)
+        first.start()
+        self.both_vote(c)
+        self.shows("Exit statuses and `--check`", addresses)
+        procs.send(first.all_pids() + second.all_pids(), signal.SIGKILL)
+        self.shows("There is no primary", addresses)
+        procs.send([pid for m in c.members for pid in m.all_pids()], signal.SIGKILL)
+        self.shows("No agent answers", addresses)
+
+    def test_redis(self):
+        c, addresses = self.started(RedisCluster(3))
+        first = c.wait_ready()
+        self.shows("Redis", addresses)
+        first.ask("SET", "greeting", "hello")
+        c.caught_up(first)
+        first.kill_all()
+        c.wait_ready()
+        self.shows("Redis after a failover", addresses)
+
+    def test_rabbitmq(self):
+        scratch = procs.Scratch()
+        self.addCleanup(scratch.close)
+        agents = RabbitAgents(scratch)
+        self.addCleanup(agents.close)
+        for pod in agents.pods:
+            pod.add_user_at_boot()
+        agents.start()
+        agents.wait_healthy()
+        agents.pods[0].wait_green()
+        addresses = [pod.peer for pod in agents.pods]
+        self.shows("RabbitMQ", addresses)
+        drained = next(pod for pod in agents.pods if pod is not agents.leader())
+        self.assertEqual(agents.mainstay(drained, "fence", drained.name)[0], 0)
+        drained.wait_state("draining")
+        self.shows("A broker does not serve", addresses)
+
+    def test_every_section_with_output_is_run(self):
+        run = re.findall(r'self\.shows\("(.*)",', shown.page("test/integration/test_status_page.py"))
+        self.assertCountEqual([heading for heading, sessions in SECTIONS.items() if sessions], run)
+
+    def test_other_words_are_noticed(self):
+        real = "b  replica  streaming  0 B\na  primary  running\nLock        ok, changed 1.2s ago,\n            valid\n"
+        shown_whole = "b primary running\nc replica streaming 1.6 kB\nLock ok, changed 30ms ago, valid\n"
+        self.assertEqual(shown.differences(shown_whole, real), [])
+        self.assertEqual(shown.differences("...\na primary running\n", real), [])
+        for wrong in ("a primary running\n", "...\na leader running\n", shown_whole + "a replica streaming 0 B\n", shown_whole.replace("valid", "lost")):
+            self.assertTrue(shown.differences(wrong, real), wrong)
+        self.assertTrue(shown.differences("0\n", "1\n"))
+
+
+if __name__ == "__main__":
+    main()
