@@ -47,6 +47,9 @@ set_tests_properties(tidy_pages PROPERTIES LABELS tidy TIMEOUT 60)
 add_test(NAME tidy_links COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/links.py)
 set_tests_properties(tidy_links PROPERTIES LABELS tidy TIMEOUT 60)
 
+add_test(NAME tidy_headline COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/headline.py)
+set_tests_properties(tidy_headline PROPERTIES LABELS tidy TIMEOUT 60)
+
 # Each header of a library compiles alone. The build itself proves that of those that are the first include of their own .cc; for
 # each other one there is a file here that includes nothing else. Not part of a normal build.
 get_property(libraries GLOBAL PROPERTY MAINSTAY_LIBRARIES)
