@@ -49,6 +49,9 @@ endif()
 # ccache finds the same file again in another build directory or checkout only if neither shows in what is compiled.
 if(NOT MAINSTAY_EMBEDDED AND (MAINSTAY_SANITIZE OR NOT CMAKE_BUILD_TYPE STREQUAL "Debug"))
   add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/= -ffile-prefix-map=${CMAKE_BINARY_DIR}=build)  # the last that fits
+  if(MAINSTAY_SYSROOT)
+    add_compile_options(-ffile-prefix-map=${MAINSTAY_SYSROOT}=)
+  endif()
 endif()
 find_program(MAINSTAY_CCACHE ccache)
 mark_as_advanced(MAINSTAY_CCACHE)

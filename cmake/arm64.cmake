@@ -5,8 +5,15 @@ set(CMAKE_LIBRARY_ARCHITECTURE aarch64-linux-gnu)
 set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
 set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
 
-# Inside the checkout, so that -ffile-prefix-map takes its path out of the programs. image/target.py reads it from the cache.
-get_filename_component(CMAKE_SYSROOT ${CMAKE_CURRENT_LIST_DIR}/../build/sysroot-arm64 ABSOLUTE)
+# One for all checkouts, so that they share the compiler cache. image/target.py reads MAINSTAY_SYSROOT.
+if("$ENV{MAINSTAY_CACHE}" STREQUAL "")
+  get_filename_component(CMAKE_SYSROOT $ENV{HOME}/.cache/mainstay/sysroot-arm64 ABSOLUTE)
+else()
+  get_filename_component(CMAKE_SYSROOT $ENV{MAINSTAY_CACHE}/sysroot-arm64 ABSOLUTE)
+endif()
+if(MAINSTAY_SYSROOT AND NOT MAINSTAY_SYSROOT STREQUAL CMAKE_SYSROOT)
+  message(FATAL_ERROR "${CMAKE_BINARY_DIR} was built with ${MAINSTAY_SYSROOT}, not with ${CMAKE_SYSROOT}. Remove that build folder.")
+endif()
 set(MAINSTAY_SYSROOT ${CMAKE_SYSROOT} CACHE INTERNAL "")
 if(NOT EXISTS ${CMAKE_SYSROOT}/var/lib/dpkg/status)
   message(FATAL_ERROR "There are no libraries for arm64 in ${CMAKE_SYSROOT}. `./dev package --arch arm64` fetches them.")

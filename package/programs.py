@@ -1,5 +1,6 @@
 """Builds the programs of one architecture so that their bytes depend on nothing but the sources and Debian's packages."""
 import hashlib
+import os
 import re
 import shutil
 import subprocess
@@ -7,11 +8,12 @@ import tempfile
 from pathlib import Path
 
 import archive
+import standin
 import sysroot
 import target
 
 ROOT = Path(__file__).resolve().parents[1]
-SYSROOT = ROOT / "build" / f"sysroot-{sysroot.ARCH}"  # cmake/arm64.cmake
+SYSROOT = Path(os.path.abspath(standin.cache(f"sysroot-{sysroot.ARCH}")))  # cmake/arm64.cmake
 
 
 def is_foreign(arch: str) -> bool:

@@ -36,10 +36,8 @@ def check(out: Path, options: list[str], epoch: int) -> None:
         print(f"    once more in {root}, without the compiler cache", file=sys.stderr, flush=True)
         shutil.copytree(programs.ROOT, root, symlinks=True, copy_function=as_checked_out,
                         ignore=lambda at, _: ("build", ".cache") if Path(at) == programs.ROOT else ())
-        for fetched in (programs.ROOT / "build" / "deps", programs.SYSROOT):  # Debian may have newer ones by now
-            if fetched.exists():
-                shutil.copytree(fetched, root / "build" / fetched.name, symlinks=True)
-        environment = {**os.environ, "CCACHE_DISABLE": "1", "TZ": "XXX-13", "SOURCE_DATE_EPOCH": str(epoch)}
+        shutil.copytree(programs.ROOT / "build" / "deps", root / "build" / "deps", symlinks=True)  # Debian may have newer ones by now
+        environment = {**os.environ, "CCACHE_DISABLE": "1", "TZ": "XXX-13", "MAINSTAY_CACHE": str(programs.SYSROOT.parent), "SOURCE_DATE_EPOCH": str(epoch)}
         if subprocess.run([root / "dev", "package", *options], env=environment, umask=0o077, stdout=sys.stderr, check=False, timeout=6 * 3600).returncode:
             raise RuntimeError("the second build failed (above)")
         second, kept = root / "build" / "package", programs.ROOT / "build" / "package-again"

@@ -1,4 +1,4 @@
-"""Debian's libraries for arm64, unpacked into build/sysroot-arm64. Installed by multiarch, they would replace this machine's own."""
+"""Debian's libraries for arm64, unpacked into a folder of their own. Installed by multiarch, they would replace this machine's own."""
 import os
 import shutil
 import subprocess
@@ -78,7 +78,7 @@ def provide(root: Path, update: bool) -> None:
     if not update and recipe.exists() and recipe.read_text(encoding="utf-8") == wanted:
         return
     print(f"    fetching Debian's libraries for {ARCH} into {root}", file=sys.stderr, flush=True)
-    root.parent.mkdir(exist_ok=True)
+    root.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="sysroot-", dir=root.parent) as scratch:
         fresh = Path(scratch, "root")
         try:
