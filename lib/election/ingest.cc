@@ -235,6 +235,13 @@ void IngestSeen(Context& c, const RecordSeen& e) {
   }
 }
 
+// An agent can die after it armed the shim for a new epoch and before it saved that epoch. Such a deadline does
+// not show that the saved term is unbroken, even if an old record of that term is put back.
+void IngestFence(State& s, const FenceArmed& e) {
+  if (!s.lead && e.epoch > s.memory.held) return;
+  s.fence_until = std::max(s.fence_until, e.until);
+}
+
 }  // namespace
 
 void Ingest(Context& c, const Event& event) {
@@ -245,7 +252,7 @@ void Ingest(Context& c, const Event& event) {
     void operator()(const RecordSeen& e) { IngestSeen(c, e); }
     void operator()(const DbReport& e) { IngestDb(c, e); }
     void operator()(const EngineDone& e) { IngestEngine(c, e); }
-    void operator()(const FenceArmed& e) { c.s.fence_until = std::max(c.s.fence_until, e.until); }
+    void operator()(const FenceArmed& e) { IngestFence(c.s, e); }
     void operator()(const PeerReport& e) { IngestPeer(c, e); }
     void operator()(const FreezeAsked& e) { IngestFreezeAsked(c, e); }
     void operator()(const FreezeAnswered& e) { IngestFreezeAnswered(c, e); }

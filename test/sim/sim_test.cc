@@ -96,6 +96,7 @@ TEST(Simulation, RealStorageOnceWentWrong) {
   const std::pair<const char*, uint64_t> kSeeds[] = {
       {"swarm", 70000571},  // the lock was deleted during a long promotion: the new term had no beginning
       {"swarm", 70000411},
+      {"restore", 8201},  // an agent resumed an old record's term under the deadline of a later one
   };
   for (const auto& [profile, seed] : kSeeds) {
     const Plan plan = MakePlan(seed, profile);
