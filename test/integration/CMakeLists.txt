@@ -32,9 +32,7 @@ mainstay_cluster_test(rabbit_cluster 900 long)
 mainstay_cluster_test(rabbit_probe 600 servers)
 # The agent beside one real node, under the shim.
 mainstay_cluster_test(rabbit_agent 900 servers)
-if(MAINSTAY_QUICK)
-  set_property(TEST integration_rabbit_agent APPEND PROPERTY ENVIRONMENT MAINSTAY_UNOPTIMISED=1)
-else()
+if(NOT MAINSTAY_QUICK)
   mainstay_script_test(NAME integration_rabbit_budgets COMMAND test_rabbit_agent.py -v Agent.test_30_small_and_quiet LABELS servers TIMEOUT 280)
 endif()
 # What was declared, rotations, backups, feature flags: the same, and a second node that a backup makes.

@@ -312,6 +312,15 @@ def find_build(explicit=None):
     return build
 
 
+def unoptimised():
+    """Is the build of the preset `quick`? Programs that were copied out of their build folder count as shipped ones."""
+    try:
+        with open(os.path.join(find_build(), "CMakeCache.txt"), encoding="utf-8") as f:
+            return "CMAKE_BUILD_TYPE:STRING=Quick\n" in f
+    except FileNotFoundError:
+        return False
+
+
 def copy_binaries(build, to):
     """Copies agent and shim, so that a rebuild or a checkout that the database's user cannot enter does not matter."""
     os.makedirs(to, exist_ok=True)

@@ -274,7 +274,7 @@ class Agent(unittest.TestCase):
         self.assertIn("signal 9", exits[-1]["msg"])
         self.until("a message made its round", lambda: b.metrics()["mainstay_rabbitmq_probe_state"].value(state="ok") == 1, 40)
 
-    @unittest.skipIf(os.environ.get("MAINSTAY_UNOPTIMISED"), "the budgets are those of the shipped build: ./dev test release")
+    @unittest.skipIf(procs.unoptimised(), "the budgets are those of the shipped build: ./dev test release")
     def test_30_small_and_quiet(self):
         """The budgets of an idle agent: 16 MiB, 0.1 s of CPU a minute (docs/BENCHMARKS.md)."""
         b = self.beside

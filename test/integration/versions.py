@@ -153,8 +153,7 @@ def full_version(server, at):
 
 
 def environment(server, at):
-    quick = {"MAINSTAY_UNOPTIMISED": "1"} if os.path.basename(os.environ.get("MAINSTAY_BUILD", "")) == "quick" else {}
-    return {**os.environ, **quick, **(server.tell(at) if at else {})}
+    return {**os.environ, **(server.tell(at) if at else {})}
 
 
 def run(argv, env, log, timeout=None):
