@@ -118,3 +118,5 @@ mainstay_cluster_test(rabbit_upgrade 1500 long)
 # Where a Valkey, a Fluent Bit or a Fluentd is: Debian 12 has none.
 mainstay_cluster_test(valkey 900 long)
 mainstay_cluster_test(collectors 120 long)
+# docs/API.md with grpcurl, Python and Go, which it fetches and compiles.
+mainstay_cluster_test(grpc_clients 900 long)
