@@ -64,14 +64,14 @@ def dpkg_status(packages: list[Package]) -> str:
                    f"Source: {p.source} ({p.source_version})\nVersion: {p.version}\nDescription: a part of Mainstay's image\n\n" for p in packages)
 
 
-def licences(packages: list[Package]) -> str:
-    """Each licence once, below the names of those that have it."""
+def licences(packages: list[Package], common: bool = True) -> str:
+    """Each licence once, below the names of those that have it. `common`: also those that every Debian has."""
     named: dict[str, list[str]] = {}
     for package in packages:
         with open(package.licence_file, encoding="utf-8", errors="replace") as f:
             named.setdefault(f.read().strip(), []).append(package.name)
     # Debian's files name the common licences instead of repeating them.
-    for name in sorted(set(re.findall(r"/usr/share/common-licenses/([A-Za-z]+-[0-9.]*[0-9])", "\n".join(named)))):
+    for name in sorted(set(re.findall(r"/usr/share/common-licenses/([A-Za-z]+-[0-9.]*[0-9])", "\n".join(named)) if common else ())):
         with open(f"/usr/share/common-licenses/{name}", encoding="utf-8") as f:
             named[f.read().strip()] = [f"The licence {name}"]
     line = "=" * 72

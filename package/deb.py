@@ -27,7 +27,7 @@ FILES = (
     ("package/debian/completion/fish", "usr/share/fish/vendor_completions.d/mainstay.fish"),
     ("package/debian/lintian-overrides", "usr/share/lintian/overrides/mainstay"),
     ("package/debian/examples/*", f"{DOC}/examples/"),
-    ("proto/mainstay/v1/*.proto", "usr/include/mainstay/v1/"),
+    ("proto/mainstay/v1/*.proto", "usr/share/mainstay/proto/mainstay/v1/"),
     ("docs/*.md", f"{DOC}/docs/"),  # not compressed: messages name these files
     ("README.md", f"{DOC}/"),
     ("CHANGELOG.md", f"{DOC}/"),
@@ -74,7 +74,7 @@ def _contents(made: target.Target, version: str, epoch: int, maintainer: str, sc
     compressed[f"{DOC}/changelog"] = (f"mainstay ({version}) stable; urgency=medium\n\n  * Version {version}. CHANGELOG.md beside this file lists the changes.\n\n"
                                       f" -- {maintainer}  {email.utils.formatdate(epoch).replace('-0000', '+0000')}\n")
     files.update({f"{name}.gz": gzip.compress(text.encode(), mtime=0) for name, text in compressed.items()})
-    files[f"{DOC}/copyright"] = (COPYRIGHT + notices.text(made.build)).encode()
+    files[f"{DOC}/copyright"] = (COPYRIGHT + notices.licences(notices.linked(made.build), common=False)).encode()
     return dict(sorted(files.items()))
 
 

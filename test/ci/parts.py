@@ -11,7 +11,7 @@ SHARES = pathlib.Path(__file__).with_name("shares.txt")
 DEV = str(ROOT / "dev")
 CORES = len(os.sched_getaffinity(0))
 # Labels of ctest. A test without any of them is of the kind `unit`.
-KINDS = ("tidy", "servers", "helm", "api", "pods", "publish", "tutorial", "storages", "versions", "scale", "long")
+KINDS = ("tidy", "servers", "helm", "api", "pods", "publish", "tutorial", "storages", "versions", "scale", "deb", "long")
 CANNOT = 3  # the exit status of what this machine cannot do
 
 
@@ -69,6 +69,8 @@ PARTS = {part.name: part for part in (
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18")), needs=()),
     Part("tutorial", "the commands of docs/TUTORIAL.md, from a registry to a restore in pods", 2400, (ctest("release", "-L", labels("tutorial")),),
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18")), needs=()),
+    Part("deb", "the Debian package: lintian, and its units on fresh machines", 3600, (ctest("release", "-L", labels("deb"), jobs=1),),
+         ((DEV, "setup", "--deb"), build("release", *AGENT), (DEV, "kube", "build", "--fetch", *API_PROGRAMS)), needs=()),
     Part("long", "all the other suites on real servers", 4 * 3600, kind("long")),
 )}
 STANDARD = ("format", "build", "unit", "tidy", "servers", "helm")

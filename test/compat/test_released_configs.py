@@ -62,7 +62,7 @@ def of_charts(top):
 
 
 def by_hand(top):
-    text = re.search(r"mainstay\.yaml <<END\n(.*?)^END$", (top / "docs" / "BY_HAND.md").read_text(), re.S | re.M).group(1)
+    text = re.search(r"\.yaml <<END\n(.*?)^END$", (top / "docs" / "BY_HAND.md").read_text(), re.S | re.M).group(1)
     return {"env": {}, "files": {"mainstay.yaml": text.replace("$top", "/var/lib/mainstay-by-hand").replace("$m", "a").replace("$n", "1")}}
 
 

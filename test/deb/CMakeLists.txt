@@ -1,0 +1,6 @@
+# The Debian package, which is made from the release build.
+if(NOT MAINSTAY_AGENT OR NOT MAINSTAY_RPC)
+  return()
+endif()
+mainstay_script_test(NAME deb_contents COMMAND test_contents.py -v LABELS deb TIMEOUT 600)
+mainstay_script_test(NAME deb_installed COMMAND test_installed.py -v LABELS deb TIMEOUT 2400 ALONE)
