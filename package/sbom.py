@@ -31,13 +31,13 @@ def relationship(one: str, kind: str, other: str, comment: str = "") -> dict[str
 
 def build(made: target.Target, version: str, epoch: int, out: Path) -> Path:
     name = f"mainstay-agent-{version}-linux-{made.arch}"
-    packages = [{"SPDXID": MAINSTAY, "name": "mainstay", "versionInfo": version, "licenseDeclared": "Apache-2.0", **UNKNOWN}]
+    packages: list[dict[str, Any]] = [{"SPDXID": MAINSTAY, "name": "mainstay", "versionInfo": version, "licenseDeclared": "Apache-2.0", **UNKNOWN}]
     relationships = [relationship("SPDXRef-DOCUMENT", "DESCRIBES", MAINSTAY)]
     linked = notices.linked(made.build)
     for package in notices.in_image(made.build):
         packages.append(describe(package))
         kind, comment = ("STATIC_LINK", "") if package in linked else ("CONTAINS", "only in the image")
-        relationships.append(relationship(MAINSTAY, kind, str(packages[-1]["SPDXID"]), comment))
+        relationships.append(relationship(MAINSTAY, kind, packages[-1]["SPDXID"], comment))
     document = {"spdxVersion": "SPDX-2.3", "dataLicense": "CC0-1.0", "SPDXID": "SPDXRef-DOCUMENT", "name": name, "packages": packages,
                 "creationInfo": {"created": oci_index.timestamp(epoch), "creators": [f"Tool: mainstay-package-{version}"]}, "relationships": relationships}
     document["documentNamespace"] = f"https://spdx.org/spdxdocs/{name}-{hashlib.sha256(oci_index.encode(document)).hexdigest()[:32]}"

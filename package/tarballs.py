@@ -1,5 +1,6 @@
 """The two archives of an architecture: the command line that runs on any Linux, and the C++ library."""
 import gzip
+import io
 import shutil
 import tarfile
 import tempfile
@@ -19,9 +20,10 @@ def pack(folder: Path, epoch: int, out: Path) -> Path:
         entry.uid, entry.gid, entry.uname, entry.gname, entry.mtime = 0, 0, "root", "root", epoch
         entry.mode = 0o755 if entry.mode & 0o100 else 0o644
         return entry
-    path = out / f"{folder.name}.tar.gz"
-    with open(path, "wb") as file, gzip.GzipFile("", "wb", 6, file, mtime=0) as zipped, tarfile.open(fileobj=zipped, mode="w", format=tarfile.GNU_FORMAT) as tar:
+    path, data = out / f"{folder.name}.tar.gz", io.BytesIO()
+    with tarfile.open(fileobj=data, mode="w", format=tarfile.GNU_FORMAT) as tar:
         tar.add(folder, folder.name, filter=plain)
+    path.write_bytes(gzip.compress(data.getvalue(), 6, mtime=0))
     return path
 
 
@@ -31,6 +33,8 @@ def place(folder: Path, name: str) -> Path:
 
 
 def cli(made: target.Target, version: str, epoch: int, out: Path) -> Path:
+    if needed := made.needed(target.PORTABLE):
+        raise RuntimeError(f"{target.PORTABLE} in {made.build} needs {', '.join(sorted(needed))}: remove the build folder, so that its preset links statically")
     with tempfile.TemporaryDirectory(prefix="mainstay-cli-") as scratch:
         top = Path(scratch, f"mainstay-cli-{version}-linux-{made.arch}")
         made.strip(target.PORTABLE, place(top, "bin/mainstay"))
