@@ -26,7 +26,8 @@ def unpack(folder, version, packages, suites, seconds=300):
         with open(os.path.join(at, "sources.list"), "w", encoding="utf-8") as f:
             f.write("".join(SOURCE.format(s) for s in suites))
         places = {"Dir::State::lists": "lists", "Dir::Cache": "cache", "Dir::Etc::sourcelist": "sources.list", "Dir::Etc::sourceparts": "none"}
-        options = [w for name, path in places.items() for w in ("-o", f"{name}={os.path.join(at, path)}")] + ["-o", "APT::Sandbox::User=root"]
+        options = [w for name, path in places.items() for w in ("-o", f"{name}={os.path.join(at, path)}")]
+        options += ["-o", "APT::Sandbox::User=root", "-o", "Dir::State::status=/dev/null"]  # or an installed version may be chosen
         try:
             for words in (["update"], ["download", *(f"{p}={version}.*" for p in packages)]):
                 done = subprocess.run(["apt-get", "-q", *options, *words], cwd=at, check=False, timeout=max(1.0, end - time.monotonic()),

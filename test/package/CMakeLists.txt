@@ -1,0 +1,7 @@
+# `./dev package`. These make their own optimised builds, whichever build lists them.
+if(MAINSTAY_SANITIZE OR NOT MAINSTAY_AGENT OR NOT MAINSTAY_RPC)
+  return()
+endif()
+foreach(name package portable arm64 same_bytes)
+  mainstay_script_test(NAME install_${name} COMMAND test_${name}.py -v LABELS long TIMEOUT 1800 ALONE)
+endforeach()
