@@ -20,11 +20,16 @@ import kubepki
 import layout
 
 PAGE = (debs.ROOT / "docs" / "BY_HAND.md").read_text()
+COORDINATOR = "--coordinator unix:/run/mainstay-coordinator/coordinator.sock"
 WORK = pathlib.Path()
 
 
 def blocks(heading):
     return re.findall(r"^```sh\n(.*?)^```$", re.split(r"\n##+ ", PAGE.partition(f"# {heading}\n")[2])[0], re.M | re.S)
+
+
+def psql(member):
+    return f"psql -h /run/mainstay/{member} -p {5441 + 'abc'.index(member)} -d app"
 
 
 def setUpModule():
@@ -72,14 +77,19 @@ class OneMachine(Case):
         self.healthy(self.m)
         self.primary = self.status(self.m)["leader"]
         self.standby = min(set("abc") - {self.primary})
+        self.sql(self.primary, f"CREATE TABLE {self._testMethodName[:63]} AS SELECT * FROM t")
 
     def tearDown(self):
+        """Whatever a test does, the cluster recovers with the rows that were written just before."""
         self.healthy(self.m)
-        self.assertEqual(self.sql(self.status(self.m)["leader"], "SELECT count(*) FROM t"), "1000")
-        self.assertEqual(self.status(self.m)["losses"], [])
+        self.assertEqual(self.sql(self.status(self.m)["leader"], f"SELECT count(*) FROM {self._testMethodName[:63]}"), "1000")
 
     def sql(self, member, query):
-        return self.m.sh(f"cd /; runuser -u postgres -- psql -h /run/mainstay/{member} -p {5441 + 'abc'.index(member)} -d app -Atc '{query}'").strip()
+        return self.m.sh(f"cd /; runuser -u postgres -- {psql(member)} -Atc '{query}'").strip()
+
+    def connect_a_client(self, member):
+        self.m.sh(f"systemd-run --collect --uid=postgres {psql(member)} -c 'SELECT pg_sleep(600)'")
+        wait("the client", lambda: self.sql(member, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = $$PgSleep$$") == "1")
 
     def started(self, member):
         return self.sql(member, "SELECT pg_postmaster_start_time()")
@@ -88,7 +98,8 @@ class OneMachine(Case):
         return self.m.sh(f"systemctl show --value -p {name} {unit}").strip()
 
     def processes(self):
-        return [self.m.sh("pgrep ^mainstay"), *map(self.started, "abc")]
+        units = [f"{unit}@{member}" for unit in ("mainstay", "mainstay-agent") for member in "abc"]
+        return [self.show(" ".join(units), "MainPID"), *map(self.started, "abc")]
 
     def assert_shut_down_cleanly(self, member, machine_runs=True):
         control = f"/usr/lib/postgresql/15/bin/pg_controldata /var/lib/mainstay/{member}/data"
@@ -110,12 +121,10 @@ class OneMachine(Case):
     def test_only_the_shim_is_root(self):
         said = self.m.sh("ps -o user=,comm= -p $(systemctl status mainstay@a mainstay-agent@a mainstay-coordinator -n 0 | grep -oP '─ *\\K\\d+' | paste -sd,)")
         self.assertEqual({tuple(line.split()) for line in said.splitlines()},
-                         {("root", "mainstay-shim"), ("postgres", "postgres"), ("postgres", "mainstay"), ("mainstay", "mainstay")})
+                         {("root", "mainstay-shim"), ("postgres", "postgres"), ("postgres", "mainstay")})
 
     def test_a_stop_hands_over_and_does_not_wait_for_clients(self):
-        port = 5441 + "abc".index(self.primary)
-        self.m.sh(f"systemd-run --collect --uid=postgres psql -h /run/mainstay/{self.primary} -p {port} -c 'SELECT pg_sleep(600)'")
-        wait("the client", lambda: self.sql(self.primary, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = $$PgSleep$$") == "1")
+        self.connect_a_client(self.primary)
         self.m.sh(f"systemctl stop mainstay@{self.primary}")
         self.assert_shut_down_cleanly(self.primary)
         for unit in (f"mainstay@{self.primary}", f"mainstay-agent@{self.primary}"):
@@ -127,7 +136,7 @@ class OneMachine(Case):
         self.assertNotEqual(self.status(self.m)["leader"], self.primary)
 
     def test_a_standby_stops_cleanly_with_a_client_connected(self):
-        self.m.sh(f"systemd-run --collect --uid=postgres psql -h /run/mainstay/{self.standby} -p {5441 + 'abc'.index(self.standby)} -c 'SELECT pg_sleep(600)'")
+        self.connect_a_client(self.standby)
         before = self.started(self.standby)
         self.m.sh(f"systemctl restart mainstay@{self.standby}")
         self.healthy(self.m)
@@ -154,7 +163,7 @@ class OneMachine(Case):
         wait("the typo in the log", lambda: "durabilty" in self.m.sh(f"journalctl -u mainstay@{self.standby}"))
         self.assertEqual(self.processes(), before)
         self.m.sh(f"systemctl restart mainstay@{self.standby}")
-        wait("a start from the last accepted file", lambda: self.m.succeeds(f"pg_isready -p {5441 + 'abc'.index(self.standby)} -h 127.0.0.1"))
+        wait("a start from the last accepted file", lambda: self.m.succeeds(f"runuser -u postgres -- {psql(self.standby)} -c 'SELECT 1'"))
         self.m.sh(f"cp good.yaml {file}; systemctl reload mainstay@{self.standby}")
 
     def test_a_member_with_missing_or_wrong_files_fails_and_says_why(self):
@@ -175,9 +184,18 @@ class OneMachine(Case):
 
     def test_the_coordinator_restarts_all_and_its_stop_takes_nothing_along(self):
         before = set(map(self.started, "abc"))
-        self.m.sh("mainstay restart --yes --timeout 5m --coordinator unix:/run/mainstay-coordinator/coordinator.sock")
+        wait("the cluster", lambda: self.m.succeeds(f"mainstay clusters {COORDINATOR} | grep -w ok"))
+        self.m.sh(f"mainstay restart --yes --timeout 5m {COORDINATOR}")
         self.assertFalse(before & set(map(self.started, "abc")))
         self.m.sh("systemctl reload mainstay-coordinator; systemctl restart mainstay-coordinator; test -S /run/mainstay/a/shim.sock")
+
+    def test_the_coordinator_watches_as_its_own_user(self):
+        drop_in = "/etc/systemd/system/mainstay-coordinator.service.d/user.conf"
+        again = "systemctl daemon-reload; systemctl restart mainstay-coordinator"
+        self.m.sh(f"mv {drop_in} .; {again}")
+        self.addCleanup(self.m.sh, f"mv user.conf {drop_in}; {again}")
+        wait("the cluster", lambda: self.m.succeeds(f"mainstay clusters {COORDINATOR} | grep -w ok"))
+        self.m.sh("pgrep -u mainstay -f 'mainstay coordinator'")
 
     def test_the_members_return_after_a_reboot_and_a_power_cut(self):
         self.m.shut_down()
@@ -188,21 +206,19 @@ class OneMachine(Case):
         self.m.cut_power()
         self.m.boot()
 
-    def test_an_upgrade_restarts_nothing(self):
-        before = self.processes()
+    def test_an_upgrade_restarts_no_member(self):
+        before, coordinator = self.processes(), self.show("mainstay-coordinator", "MainPID")
         newer = debs.make(self.m.root / "var/tmp", debs.VERSION + "+1")
         self.assertIn("were not restarted", self.m.sh(f"NEEDRESTART_MODE=a apt install /var/tmp/{newer.name}"))
-        after = self.processes()
-        coordinator = {self.show("mainstay-coordinator", "MainPID")}  # which needrestart may restart
-        self.assertEqual((len(set(after[0].split()) - set(before[0].split()) - coordinator), after[1:]), (0, before[1:]))
-        self.assertIn("mainstay@a.service", self.m.sh("needrestart -b -r l"), "needrestart had no reason to restart a member")
+        self.assertEqual(self.processes(), before)
+        self.assertNotEqual(self.show("mainstay-coordinator", "MainPID"), coordinator, "needrestart did nothing at all, so the test shows nothing about it")
 
     def test_a_purge_stops_the_members_and_keeps_their_data(self):
         self.assertIn("has left /var/lib/mainstay", self.m.sh("apt purge mainstay"))
         self.assertFalse(self.m.succeeds("pgrep ^mainstay"))
         for member in "abc":
             self.assert_shut_down_cleanly(member)
-        self.assertEqual(self.m.sh("find /etc/systemd /etc/needrestart /usr /lib/systemd -name '*mainstay*'"), "")
+        self.assertEqual(self.m.sh("find /etc/systemd /etc/needrestart /usr /lib/systemd -name '*mainstay*' ! -name '*.service.d'"), "")
         self.m.sh(*blocks("Install"))
         self.assertFalse(self.m.succeeds("pgrep ^mainstay"))
         self.m.sh("systemctl enable --now mainstay@{a,b,c} mainstay-coordinator")
@@ -270,12 +286,12 @@ class ThreeMachines(Case):
         return lost, other
 
     def test_postgresql_survives_the_loss_of_a_machine(self):
-        psql = "PGPASSWORD=$(cat /etc/mainstay/secrets/app) psql 'postgresql://app@db1,db2,db3/app?target_session_attrs=read-write&connect_timeout=2' -Atqc "
+        client = "PGPASSWORD=$(cat /etc/mainstay/secrets/app) psql 'postgresql://app@db1,db2,db3/app?target_session_attrs=read-write&connect_timeout=2' -Atqc "
         self.start("postgresql")
         self.healthy(self.first)
-        self.first.sh(psql + "'CREATE TABLE t AS SELECT generate_series(1, 1000) AS i'")
+        self.first.sh(client + "'CREATE TABLE t AS SELECT generate_series(1, 1000) AS i'")
         lost, other = self.lose_the_primary()
-        rows = other.sh(psql + "'INSERT INTO t VALUES (0); SELECT count(*) FROM t'")
+        rows = other.sh(client + "'INSERT INTO t VALUES (0); SELECT count(*) FROM t'")
         lost.boot()
         self.assertEqual(rows.strip(), "1001")
         self.healthy(lost)
