@@ -284,9 +284,8 @@ const Row kRows[] = {
      ActLockChanged},
     // Enough voters frozen, the longest log here (Q3, S7).
     {"candidate.take", In(Phase::kFreezing), "enough members are frozen, and none is ahead of this one",
-     "Nothing that was acknowledged can be missing here, and nothing more can be acknowledged "
-     "elsewhere: take the lock.",
-     "acquiring", false, CanTakeLock, ActTake},
+     "Enough members are frozen, and none of them has more data than this one: take the lock.", "acquiring",
+     false, CanTakeLock, ActTake},
     {"candidate.yield", In(Phase::kFreezing), "enough members are frozen, but another is ahead",
      "Another member is ahead: let it take over.", "replica", false, PeerIsAhead, ActYield},
     // Waits rather than losing data; `mainstay why` names the missing members.
