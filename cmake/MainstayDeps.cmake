@@ -1,7 +1,6 @@
 # Third-party libraries, all from Debian's packages (`./dev setup` installs them). The only file that knows how each is linked.
 #
 #   mainstay_dep_grpc              gRPC C++ with TLS, protobuf, the cap on gRPC's threads
-#   mainstay_dep_grpc_reflection   the same with the reflection service
 #   mainstay_dep_protobuf          messages only
 #   mainstay_dep_pq                libpq
 #   mainstay_dep_hiredis           hiredis
@@ -188,9 +187,6 @@ if(MAINSTAY_AGENT AND MAINSTAY_RPC)
     set(parts _ZN9grpc_core22BuildCoreConfigurationEPNS_17CoreConfiguration7BuilderE)
     target_link_options(mainstay_dep_grpc INTERFACE -Wl,--wrap=${parts} -Wl,-u,__wrap_${parts})
   endif()
-  # The reflection service registers itself from a static constructor, which an archive drops unless it is named.
-  add_library(mainstay_dep_grpc_reflection INTERFACE)
-  target_link_libraries(mainstay_dep_grpc_reflection INTERFACE gRPC::grpc++_reflection mainstay_dep_grpc)
 
   # libpq.a needs two archives that come with the server's development package, and GSSAPI and LDAP, which have none: they are
   # answered by cmake/deps/pq_stubs.c. Measured on an agent's set of libraries: 20.0 MB of RSS with libpq.so, 14.8 MB with this.

@@ -149,6 +149,7 @@ void Planner::Begin(const ClusterKey& key, const PlanRequest& ask, const Done<Pl
 }
 
 absl::StatusOr<PlanStatus> Planner::StatusOf(const ClusterKey& key, const std::string& id) const {
+  if (id.empty()) return absl::InvalidArgumentError("id: is missing; name a plan: ListPlans has them");
   for (const v1::Plan& plan : Plans(key)) {
     if (plan.id() == id) return StatusOf(key, plan);
   }

@@ -175,6 +175,9 @@ absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const ClusterSnapsho
                             ReadLockDocument(snapshot.lock, kSharedSettings, soon()));
   // Identical text means that the client is retrying after a lost answer.
   const bool written = before.text == request.yaml() && !before.version.empty();
+  if (!written && request.version().empty())
+    return absl::InvalidArgumentError(
+        "version: is missing; call GetConfig, and pass the version of its reply");
   if (!written && request.version() != VersionOf(before))
     return absl::AbortedError(
         absl::StrCat("the shared settings of ", snapshot.key.ToString(),
@@ -203,6 +206,7 @@ absl::StatusOr<v1::EditConfigReply> SharedSettings::EditNow(const ClusterSnapsho
         WriteLockDocument(snapshot.lock, kSharedSettings, {request.yaml(), before.version}, soon()));
     Log(LogLevel::kInfo, "coordinator", "shared settings were changed",
         {{"cluster", snapshot.key.ToString()},
+         {"request", request.meta().id()},
          {"actor", actor},
          {"reason", request.meta().reason()},
          {"change", out.diff()}});

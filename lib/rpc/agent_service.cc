@@ -42,11 +42,10 @@ absl::Status CheckCluster(const Request& request, const Server::Options& ours) {
 
 template <typename Asked, typename Request, typename Reply, typename Ask>
 AgentService::Reactor* AgentService::Peer(Context* context, const Request* request, Reply* reply, Ask ask) {
-  if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   if (auto status = CheckCluster(*request, options_); !status.ok()) return EndNow(status);
   absl::StatusOr<Asked> asked = FromProto(*request);
   if (!asked.ok()) return EndNow(asked.status());
-  auto call = UnaryCall::Make();
+  const auto call = BeginCall(*context, longest_call_).call;
   ask(*std::move(asked), [call, reply, cluster = options_.cluster](const auto& answer) {
     call->End(grpc::Status::OK, [&] {
       if constexpr (std::is_same_v<Reply, v1::PeerReport>) {
@@ -84,9 +83,8 @@ AgentService::Reactor* AgentService::Promise(Context* context, const v1::Promise
   return Peer<election::PromiseAsked>(context, request, reply, ask);
 }
 
-AgentService::Reactor* AgentService::BrokerFacts(Context* context, const v1::BrokerFactsRequest* request,
+AgentService::Reactor* AgentService::BrokerFacts(Context*, const v1::BrokerFactsRequest* request,
                                                  v1::BrokerFactsReply* reply) {
-  if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   if (auto status = CheckCluster(*request, options_); !status.ok()) return EndNow(status);
   absl::StatusOr<std::string> facts = options_.api->BrokerFacts();
   if (!facts.ok()) return EndNow(facts.status());
@@ -109,7 +107,6 @@ void AgentService::AuditRead(const Context& context, const char* method) {
 
 AgentService::Reactor* AgentService::GetStatus(Context* context, const v1::StatusRequest* request,
                                                v1::Status* reply) {
-  if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   AuditRead(*context, "GetStatus");
   ToProto(*options_.api->Snapshot(), BootClock().Now(), UnixMillis(), request->decisions(), reply);
   if (options_.tls != nullptr) reply->set_peer_tls_name(options_.tls->options().peer_name);
@@ -118,7 +115,6 @@ AgentService::Reactor* AgentService::GetStatus(Context* context, const v1::Statu
 
 AgentService::Reactor* AgentService::Why(Context* context, const v1::WhyRequest* request,
                                          v1::WhyReply* reply) {
-  if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   AuditRead(*context, "Why");
   const auto view = options_.api->Snapshot();
   reply->set_member(view->member);
@@ -130,7 +126,6 @@ AgentService::Reactor* AgentService::Why(Context* context, const v1::WhyRequest*
 
 AgentService::Reactor* AgentService::ListMembers(Context* context, const v1::ListMembersRequest*,
                                                  v1::ListMembersReply* reply) {
-  if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   AuditRead(*context, "ListMembers");
   const auto view = options_.api->Snapshot();
   reply->set_cluster(view->cluster);
@@ -156,7 +151,6 @@ template <typename Request, typename Reply>
 AgentService::Reactor* AgentService::Read(
     Context* context, const char* method, const Request* request, Reply* reply,
     const std::function<absl::StatusOr<Reply>(const Request&)>& answer) {
-  if (auto deadline = CallDeadline(context); !deadline.ok()) return EndNow(deadline.status());
   AuditRead(*context, method);
   if (!answer) return EndNow(absl::UnimplementedError(absl::StrCat("this agent does not support ", method)));
   absl::StatusOr<Reply> out = answer(*request);
@@ -177,15 +171,13 @@ AgentService::Reactor* AgentService::GetSettings(Context* context, const v1::Set
 
 AgentService::Reactor* AgentService::ReadBackups(Context* context, const v1::ReadBackupsRequest* request,
                                                  v1::ReadBackupsReply* reply) {
-  const auto deadline = CallDeadline(context);
-  if (!deadline.ok()) return EndNow(deadline.status());
   AuditRead(*context, "ReadBackups");
   BackupQuery question;
   question.restore_ms = google::protobuf::util::TimeUtil::TimestampToMilliseconds(request->restore_to());
   question.backup = request->backup();
-  auto call = UnaryCall::Make();
-  options_.api->ReadBackups(std::move(question), *deadline,
-                            [call, reply](absl::StatusOr<BackupAnswer> answer) {
+  const PendingCall pending = BeginCall(*context, longest_call_);
+  options_.api->ReadBackups(std::move(question), pending.deadline,
+                            [call = pending.call, reply](absl::StatusOr<BackupAnswer> answer) {
                               call->End(ToGrpc(answer.status()), [&] {
                                 if (!answer.ok()) return;
                                 reply->set_where(std::move(answer->where));
@@ -193,13 +185,13 @@ AgentService::Reactor* AgentService::ReadBackups(Context* context, const v1::Rea
                                 reply->set_plan(std::move(answer->plan));
                               });
                             });
-  return call.get();
+  return pending.call.get();
 }
 
 // ---- construction and audit ----
 
-AgentService::AgentService(Server::Options options)
-    : options_(std::move(options)), shared_(std::make_shared<Shared>()) {
+AgentService::AgentService(Server::Options options, Duration longest_call)
+    : options_(std::move(options)), longest_call_(longest_call), shared_(std::make_shared<Shared>()) {
   shared_->audit = options_.audit;
 }
 

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <string>
 
+#include "lib/rpc/call_parts.h"
 #include "lib/rpc/idempotency_cache.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/verb_requests.h"
@@ -20,7 +21,7 @@ inline constexpr int kMaxWatchers = 32;
 
 class AgentService : public v1::Agent::CallbackService {
  public:
-  explicit AgentService(Server::Options options);
+  explicit AgentService(Server::Options options, Duration longest_call = kLongestCall);
   ~AgentService() override;
 
   using Context = grpc::CallbackServerContext;
@@ -52,7 +53,7 @@ class AgentService : public v1::Agent::CallbackService {
                 const std::function<absl::StatusOr<Reply>(const Request&)>& answer);
   template <typename Asked, typename Request, typename Reply, typename Ask>
   Reactor* Peer(Context* context, const Request* request, Reply* reply, Ask ask);
-  Reactor* Admin(Context* context, absl::StatusOr<AdminCommand> parsed, const v1::RequestMeta& meta,
+  Reactor* Admin(Context* context, absl::StatusOr<AdminCommand> parsed, v1::RequestMeta meta,
                  v1::AdminReply* reply);
   void AuditRead(const Context& context, const char* method);
   void Submit(const AdminCommand& command, const std::string& method);
@@ -66,6 +67,7 @@ class AgentService : public v1::Agent::CallbackService {
   };
 
   const Server::Options options_;
+  const Duration longest_call_;
   const std::shared_ptr<Shared> shared_;
   std::shared_ptr<std::atomic<int>> watchers_ = std::make_shared<std::atomic<int>>(0);
 };

@@ -35,7 +35,10 @@ std::string CheckExpected(const v1::RequestMeta& meta, const StatusView& now) {
 // A verb that acts on the receiving member needs no target, and must not name another member.
 absl::Status ResolveTarget(const std::string& self, AdminCommand* command) {
   const VerbRow& row = RowOf(command->verb);
-  if (row.target == VerbRow::kOtherMember) return CheckName(command->target, "target");
+  if (row.target == VerbRow::kOtherMember) {
+    return command->target.empty() ? absl::InvalidArgumentError("target: is missing; name a member")
+                                   : CheckName(command->target, "target");
+  }
   if (!row.GoesToMember()) return absl::OkStatus();
   if (command->target.empty()) command->target = self;
   // A malformed name is refused later, with a line in the audit log.
@@ -62,10 +65,12 @@ void AgentService::Submit(const AdminCommand& command, const std::string& method
 }
 
 AgentService::Reactor* AgentService::Admin(Context* context, absl::StatusOr<AdminCommand> parsed,
-                                           const v1::RequestMeta& meta, v1::AdminReply* reply) {
+                                           v1::RequestMeta meta, v1::AdminReply* reply) {
   if (!parsed.ok()) return EndNow(parsed.status());
   AdminCommand command = *std::move(parsed);
   if (const absl::Status wrong = ResolveTarget(options_.member, &command); !wrong.ok()) return EndNow(wrong);
+  command.id = RequestId(context, meta.id());
+  meta.set_id(command.id);
   CallRecord record;
   record.method = AgentMethod(command.verb);
   command.actor = Actor(*context, options_.cluster);
@@ -73,11 +78,6 @@ AgentService::Reactor* AgentService::Admin(Context* context, absl::StatusOr<Admi
   record.command = command;
   absl::Status status = CheckMeta(meta);
   if (status.ok()) status = CheckName(command.target, "target", true);
-  if (status.ok()) {
-    auto deadline = CallDeadline(context);
-    status = deadline.status();
-    if (deadline.ok()) command.deadline = *deadline;
-  }
   const auto refuse = [&](const absl::Status& why) {
     record.started = false;
     record.refused = why.ToString();
@@ -86,7 +86,9 @@ AgentService::Reactor* AgentService::Admin(Context* context, absl::StatusOr<Admi
   };
   if (!status.ok()) return refuse(status);
 
-  auto call = UnaryCall::Make();
+  const PendingCall pending = BeginCall(*context, longest_call_);
+  const std::shared_ptr<UnaryCall>& call = pending.call;
+  command.deadline = pending.deadline;
   const auto deliver = [call, reply, id = command.id, member = options_.member](const AdminAnswer& answer) {
     call->End(grpc::Status::OK, [&] {
       reply->set_id(id);

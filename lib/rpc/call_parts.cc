@@ -3,31 +3,45 @@
 #include <grpc/grpc_security_constants.h>
 #include <grpc/support/time.h>
 
+#include <algorithm>
+#include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "lib/base/random.h"
 #include "lib/base/strings.h"
 #include "lib/rpc/api/rights.h"
+#include "lib/rpc/channel.h"
 #include "lib/rpc/status.h"
-#include "lib/rpc/unary_call.h"
 
 namespace mainstay::rpc {
 namespace {
 
-constexpr Duration kLongestCall = std::chrono::minutes(10);
+// Those who do the work answer at the deadline themselves, and know better what became of it.
+constexpr Duration kOwnAnswerGrace = std::chrono::seconds(1);
 
 }  // namespace
 
-absl::StatusOr<MonoTime> CallDeadline(grpc::CallbackServerContext* context) {
-  const gpr_timespec left = gpr_time_sub(gpr_convert_clock_type(context->raw_deadline(), GPR_CLOCK_MONOTONIC),
+PendingCall BeginCall(const grpc::CallbackServerContext& context, Duration longest) {
+  // Both saturate: no deadline, or one in years, is 24 days.
+  const gpr_timespec left = gpr_time_sub(gpr_convert_clock_type(context.raw_deadline(), GPR_CLOCK_MONOTONIC),
                                          gpr_now(GPR_CLOCK_MONOTONIC));
-  const bool never =
-      gpr_time_cmp(context->raw_deadline(), gpr_inf_future(context->raw_deadline().clock_type)) == 0;
-  const Duration d = std::chrono::milliseconds(never ? INT32_MAX : gpr_time_to_millis(left));
-  if (never || d > kLongestCall) {
-    return absl::InvalidArgumentError(
-        "deadline: the call has none or one of more than 10 minutes; set the time you are willing to wait");
+  const Duration timeout = std::chrono::milliseconds(gpr_time_to_millis(left));
+  auto call = UnaryCall::Make();
+  if (timeout > longest) {
+    call->EndAt(DeadlineIn(longest + kOwnAnswerGrace),
+                {grpc::StatusCode::DEADLINE_EXCEEDED,
+                 absl::StrCat("no answer within the server's limit of ", longest / std::chrono::seconds(1),
+                              " s; a change may still happen: see `mainstay status` before you try again")});
   }
-  return BootClock().Now() + d;
+  return {std::move(call), BootClock().Now() + std::min(timeout, longest)};
+}
+
+std::string RequestId(grpc::CallbackServerContext* context, const std::string& given) {
+  if (!given.empty()) return given;
+  std::string id = UuidV7();
+  context->AddInitialMetadata("mainstay-request-id", id);
+  return id;
 }
 
 grpc::ServerUnaryReactor* EndNow(const absl::Status& status) {

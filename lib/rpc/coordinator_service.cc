@@ -54,15 +54,13 @@ bool CoordinatorService::TakeStream() {
 
 template <typename Reply, typename Call>
 CoordinatorService::Reactor* CoordinatorService::Answer(Context* context, Reply* reply, Call call) {
-  const auto deadline = CallDeadline(context);
-  if (!deadline.ok()) return EndNow(deadline.status());
-  auto unary = UnaryCall::Make();
-  call(*deadline, [unary, reply](absl::StatusOr<Reply> answer) {
+  const PendingCall pending = BeginCall(*context, longest_call_);
+  call(pending.deadline, [unary = pending.call, reply](absl::StatusOr<Reply> answer) {
     unary->End(ToGrpc(answer.status()), [&] {
       if (answer.ok()) *reply = *std::move(answer);
     });
   });
-  return unary.get();
+  return pending.call.get();
 }
 
 // ---- reading ----
@@ -122,10 +120,7 @@ grpc::ServerWriteReactor<v1::ClusterEvent>* CoordinatorService::WatchClusters(
                             streams_);
 }
 
-CoordinatorService::Progress* CoordinatorService::FollowPlan(Context* context,
-                                                             const v1::FollowPlanRequest* request) {
-  if (const auto deadline = CallDeadline(context); !deadline.ok())
-    return RefuseStream<v1::Progress>(ToGrpc(deadline.status()));
+CoordinatorService::Progress* CoordinatorService::FollowPlan(Context*, const v1::FollowPlanRequest* request) {
   if (!TakeStream()) return RefuseStream<v1::Progress>(ToGrpc(TooManyStreams()));
   const auto ask = [api = api_, request = *request,
                     told = std::make_shared<SentProgress>()](PlanFeed::Done done) {
@@ -144,9 +139,8 @@ CoordinatorService::Progress* CoordinatorService::Change(Context* context, const
   if (ask.verb == AdminVerb::kBackup && !ask.members.empty())
     return RefuseStream<v1::Progress>(ToGrpc(absl::UnimplementedError(
         "member: the primary's agent chooses from which member a backup is made; leave it out")));
-  if (const auto deadline = CallDeadline(context); !deadline.ok())
-    return RefuseStream<v1::Progress>(ToGrpc(deadline.status()));
   if (!TakeStream()) return RefuseStream<v1::Progress>(ToGrpc(TooManyStreams()));
+  ask.meta.set_id(RequestId(context, ask.meta.id()));
   ask.actor = Actor(*context, "", tokens_);
   // The first answer is the plan as it began; from then on it is followed.
   const auto next = [api = api_, cluster, ask = std::move(ask),
@@ -190,8 +184,10 @@ CoordinatorService::Reactor* CoordinatorService::GetConfig(Context* context,
 CoordinatorService::Reactor* CoordinatorService::EditConfig(Context* context,
                                                             const v1::EditConfigRequest* request,
                                                             v1::EditConfigReply* reply) {
+  v1::EditConfigRequest edit = *request;
+  edit.mutable_meta()->set_id(RequestId(context, request->meta().id()));
   return Answer(context, reply, [&](MonoTime deadline, auto done) {
-    api_->EditConfig(*request, Actor(*context, "", tokens_), deadline, std::move(done));
+    api_->EditConfig(std::move(edit), Actor(*context, "", tokens_), deadline, std::move(done));
   });
 }
 

@@ -1,7 +1,8 @@
 // The coordinator's gRPC service, mainstay.v1.Coordinator (callback API). Only for lib/rpc: includes gRPC.
 //
 // The server authorizes each call by the table in rights.h before it reaches a method; without TLS it listens
-// only locally. Bounds: kMaxStreams concurrent streams.
+// only locally. Bounds: kMaxStreams concurrent streams. A stream of Progress ends with its plan, whose steps
+// have time-outs: to cut it earlier would make callers repeat a change that is going well.
 #ifndef MAINSTAY_LIB_RPC_COORDINATOR_SERVICE_H_
 #define MAINSTAY_LIB_RPC_COORDINATOR_SERVICE_H_
 
@@ -10,6 +11,7 @@
 
 #include "lib/coordinator/coordinator_interface.h"
 #include "lib/rpc/api/token_authorizer.h"
+#include "lib/rpc/call_parts.h"
 #include "lib/rpc/verb_requests.h"
 #include "mainstay/v1/coordinator.grpc.pb.h"
 
@@ -19,7 +21,8 @@ inline constexpr int kMaxStreams = 256;
 
 class CoordinatorService : public v1::Coordinator::CallbackService {
  public:
-  CoordinatorService(CoordinatorInterface* api, TokenAuthorizer* tokens) : api_(api), tokens_(tokens) {}
+  CoordinatorService(CoordinatorInterface* api, TokenAuthorizer* tokens, Duration longest_call = kLongestCall)
+      : api_(api), tokens_(tokens), longest_call_(longest_call) {}
 
   using Context = grpc::CallbackServerContext;
   using Reactor = grpc::ServerUnaryReactor;
@@ -55,6 +58,7 @@ class CoordinatorService : public v1::Coordinator::CallbackService {
 
   CoordinatorInterface* const api_;
   TokenAuthorizer* const tokens_;  // null: none
+  const Duration longest_call_;
   const std::shared_ptr<std::atomic<int>> streams_ = std::make_shared<std::atomic<int>>(0);
 };
 

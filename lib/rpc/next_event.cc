@@ -2,7 +2,7 @@
 // sleep for 100 ms if there was no event (1.51, completion_queue_cc.cc). That is four wake-ups a second, and
 // while both threads sleep, a freeze request waits up to 100 ms. With static libraries the linker substitutes
 // this function (--wrap, cmake/MainstayDeps.cmake), which waits until an event arrives; the queue's shutdown
-// is one. The threads of the synchronous API wait ten seconds at a time and are unaffected.
+// is one. Waits of more than a second are unaffected.
 #include <grpc/grpc.h>
 #include <grpc/support/time.h>
 

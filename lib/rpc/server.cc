@@ -1,6 +1,5 @@
 #include "lib/rpc/server.h"
 
-#include <grpcpp/ext/proto_server_reflection_plugin.h>
 #include <grpcpp/health_check_service_interface.h>
 #include <grpcpp/resource_quota.h>
 #include <grpcpp/security/server_credentials.h>
@@ -23,17 +22,19 @@
 #include "lib/coordinator/coordinator_interface.h"
 #include "lib/rpc/acceptor.h"
 #include "lib/rpc/agent_service.h"
+#include "lib/rpc/call_parts.h"
 #include "lib/rpc/channel.h"
 #include "lib/rpc/coordinator_service.h"
 #include "lib/rpc/credentials.h"
 #include "lib/rpc/health.h"
+#include "lib/rpc/reflection.h"
 #include "lib/rpc/timer_engine.h"
 
 namespace mainstay::rpc {
 namespace {
 
 constexpr size_t kMemoryQuota = 8 << 20;
-constexpr int kMaxConnectionGraceMs = 10 * 60 * 1000;  // the longest call
+constexpr int kMaxConnectionGraceMs = kLongestCall / std::chrono::milliseconds(1);
 constexpr int kKeepaliveTimeoutMs = 3000;
 
 // gRPC unlinks any socket at its path before it binds, so check first whether another process listens there.
@@ -130,6 +131,7 @@ class ServerImpl : public Server {
       : service_(MakeService(options)),
         name_(options.coordinator != nullptr ? v1::Coordinator::service_full_name()
                                              : v1::Agent::service_full_name()),
+        reflection_(name_),
         address_(options.address),
         admin_(options.admin_address),
         auth_(MakeAuth(options)),
@@ -152,6 +154,7 @@ class ServerImpl : public Server {
     if (status.ok() && !admin_.empty()) status = AddSocket(&builder, admin_, &admin_port);
     if (!status.ok()) return status;
     builder.RegisterService(service_.get());
+    builder.RegisterCallbackGenericService(&reflection_);
     const mode_t before = umask(0177);  // unix sockets are 0600 from their creation
     server_ = builder.BuildAndStart();
     umask(before);
@@ -215,6 +218,7 @@ class ServerImpl : public Server {
 
   const std::unique_ptr<grpc::Service> service_;
   const std::string name_;
+  ReflectionService reflection_;
   std::string address_;
   const std::string admin_;
   const ServerAuth auth_;
@@ -248,7 +252,6 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(Options options) {
   static const bool once = [] {
     // Debian's Abseil is built with its checks: a graph of all locks held, kept for each lock taken.
     absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
-    grpc::reflection::InitProtoReflectionServerBuilderPlugin();
     return true;
   }();
   (void)once;

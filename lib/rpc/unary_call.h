@@ -5,11 +5,13 @@
 #ifndef MAINSTAY_LIB_RPC_UNARY_CALL_H_
 #define MAINSTAY_LIB_RPC_UNARY_CALL_H_
 
+#include <grpcpp/alarm.h>
 #include <grpcpp/support/server_callback.h>
 
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <utility>
 
 namespace mainstay::rpc {
 
@@ -29,8 +31,16 @@ class UnaryCall : public grpc::ServerUnaryReactor, public std::enable_shared_fro
     Finish(status);
     return true;
   }
+  // Ends the call then, unless it has ended. Only before the call is handed to gRPC.
+  void EndAt(gpr_timespec when, grpc::Status status) {
+    alarm_ = std::make_unique<grpc::Alarm>();
+    alarm_->Set(when, [weak = weak_from_this(), status = std::move(status)](bool ok) {
+      if (const auto self = weak.lock(); ok && self != nullptr) self->End(status);
+    });
+  }
   void OnCancel() override { End(grpc::Status::CANCELLED); }
   void OnDone() override {
+    if (alarm_ != nullptr) alarm_->Cancel();
     const auto last = std::move(self_);  // may destroy this
   }
 
@@ -38,6 +48,7 @@ class UnaryCall : public grpc::ServerUnaryReactor, public std::enable_shared_fro
   UnaryCall() = default;
   std::mutex mu_;
   bool ended_ = false;
+  std::unique_ptr<grpc::Alarm> alarm_;
   std::shared_ptr<UnaryCall> self_;  // until OnDone
 };
 

@@ -119,7 +119,8 @@ constexpr Right kOtherRights[] = {
     // Services of every server.
     {"/grpc.health.v1.Health/Check", kViewers | kForwarders},
     {"/grpc.health.v1.Health/Watch", kViewers | kForwarders},
-    {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kAdmins},
+    {"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", kViewers | kForwarders},
+    {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kViewers | kForwarders},
 };
 
 std::vector<Right> ListRights() {

@@ -328,7 +328,8 @@ absl::StatusOr<election::Durability> FromProto(v1::Durability in) {
     case v1::DURABILITY_STRICT:
       return election::Durability::kStrict;
     default:
-      return Wrong("durability", absl::StrCat(static_cast<int>(in)), "use async, guarded or strict");
+      return Wrong("durability", absl::StrCat(static_cast<int>(in)),
+                   "use DURABILITY_ASYNC, DURABILITY_GUARDED or DURABILITY_STRICT");
   }
 }
 
@@ -346,6 +347,8 @@ v1::Durability ToProto(election::Durability in) {
 
 // Both enums have the same order; protobuf's starts at 1.
 absl::StatusOr<BrokerTask> FromProto(v1::BrokerTask in) {
+  if (in == v1::BROKER_TASK_UNSPECIFIED)
+    return absl::InvalidArgumentError("task: is missing; name one, such as BROKER_TASK_TOPOLOGY");
   if (in < v1::BROKER_TASK_TOPOLOGY || in > v1::BROKER_TASK_ENABLE_FLAGS)
     return Wrong("task", absl::StrCat(static_cast<int>(in)), "this agent does not know it; upgrade it");
   return static_cast<BrokerTask>(in - v1::BROKER_TASK_TOPOLOGY);

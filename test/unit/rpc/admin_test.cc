@@ -151,15 +151,13 @@ TEST(Admin, ExpectationsAreChecked) {
 TEST(Admin, BadRequestsNeverReachTheLoop) {
   Agent a("a");
   AdminClient client(a.server->address());
-  EXPECT_EQ(client.Call(Command(AdminVerb::kPause, ""), {}, seconds(5)).status().code(),
+  EXPECT_EQ(client.Call(Command(AdminVerb::kPause, "short"), {}, seconds(5)).status().code(),
             absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(client.Call(Command(AdminVerb::kSwitchover, "bad-00001", "B\n"), {}, seconds(5)).status().code(),
             absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(client.Call(Command(AdminVerb::kForget, "bad-00002", ""), {}, seconds(5)).status().code(),
             absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(client.Call(Command(AdminVerb::kRestart, "bad-00003", "b"), {}, seconds(5)).status().code(),
-            absl::StatusCode::kInvalidArgument);
-  EXPECT_EQ(client.Call(Command(AdminVerb::kPause, "bad-00004"), {}, std::chrono::hours(1)).status().code(),
             absl::StatusCode::kInvalidArgument);
   EXPECT_TRUE(a.api.commands().empty());
 }

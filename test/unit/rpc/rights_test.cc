@@ -75,7 +75,9 @@ TEST(Rights, AreThese) {
         "Switchover CancelPlan Pause Resume Restart Reload Fence Unfence Backup");
   allow({kAdmin}, "mainstay.v1.Coordinator", "Failover Reinitialize EditConfig Restore");
   allow({kViewer, kOperator, kAdmin, kCoordinator, kAgent}, "grpc.health.v1.Health", "Check Watch");
-  allow({kAdmin}, "grpc.reflection.v1alpha.ServerReflection", "ServerReflectionInfo");
+  for (const char* service :
+       {"grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection"})
+    allow({kViewer, kOperator, kAdmin, kCoordinator, kAgent}, service, "ServerReflectionInfo");
 
   std::map<std::string, Roles> actual;
   for (const Right& r : Rights()) {

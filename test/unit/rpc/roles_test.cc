@@ -12,10 +12,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
-#include "lib/coordinator/coordinator_interface.h"
 #include "lib/rpc/api/rights.h"
 #include "lib/rpc/server.h"
 #include "test/unit/rpc/fake_agent_api.h"
+#include "test/unit/rpc/fake_coordinator.h"
 #include "test/unit/rpc/pki.h"
 
 namespace mainstay::rpc {
@@ -23,35 +23,6 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-// Refuses everything that reaches it.
-class FakeCoordinator : public CoordinatorInterface {
- public:
-  MonoTime LoopTurnedAt() const override { return BootClock().Now(); }
-  void List(v1::ListClustersRequest, Done<v1::ListClustersReply> done) override { done(No()); }
-  void Get(v1::GetClusterRequest, Done<v1::GetClusterReply> done) override { done(No()); }
-  void History(v1::HistoryRequest, Done<v1::HistoryReply> done) override { done(No()); }
-  void Why(v1::CoordinatorWhyRequest, MonoTime, Done<v1::CoordinatorWhyReply> done) override { done(No()); }
-  void ListPlans(v1::ListPlansRequest, Done<v1::ListPlansReply> done) override { done(No()); }
-  void Plan(v1::FollowPlanRequest, Done<coordinator::PlanStatus> done) override { done(No()); }
-  void Events(std::shared_ptr<coordinator::Cursor>, size_t,
-              Done<std::vector<v1::ClusterEvent>> done) override {
-    done(No());
-  }
-  void Logs(std::shared_ptr<LogCursor>, Done<std::vector<v1::LogLine>> done) override { done(No()); }
-  void GetConfig(v1::GetConfigRequest, MonoTime, Done<v1::GetConfigReply> done) override { done(No()); }
-  void EditConfig(v1::EditConfigRequest, std::string, MonoTime, Done<v1::EditConfigReply> done) override {
-    done(No());
-  }
-  void ListBackups(v1::ListBackupsRequest, MonoTime, Done<v1::ListBackupsReply> done) override { done(No()); }
-  void Change(v1::ClusterRef, coordinator::PlanRequest, Done<coordinator::PlanStatus> done) override {
-    done(No());
-  }
-  void Cancel(v1::CancelPlanRequest, std::string, Done<v1::CancelPlanReply> done) override { done(No()); }
-
- private:
-  static absl::Status No() { return absl::NotFoundError("a test has no clusters"); }
-};
 
 class RolesTest : public ::testing::Test {
  protected:
