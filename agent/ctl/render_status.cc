@@ -99,7 +99,7 @@ std::string DurabilityLine(const Cluster& cluster) {
   if (d.in_force() == v1::DURABILITY_ASYNC) return out + ": the primary acknowledges alone";
   if (d.sync_k() > 0) {
     absl::StrAppend(&out, ": each write waits for ", d.sync_k(), " of ", absl::StrJoin(d.sync_names(), ", "));
-  } else {
+  } else if (!cluster.leader.empty()) {
     absl::StrAppend(&out, d.in_force() == v1::DURABILITY_STRICT
                               ? ": no replica acknowledges, writes wait"
                               : ": no replica acknowledges, the primary is alone");
