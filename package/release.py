@@ -173,6 +173,9 @@ def main() -> int:
     except (Failed, OSError) as failure:
         print(f"release: {failure}", file=sys.stderr)
         return 3 if isinstance(failure, CannotHere) else 1
+    except KeyboardInterrupt:
+        print("release: interrupted; run it again, and it adds what is missing", file=sys.stderr)
+        return 130
     return 0
 
 

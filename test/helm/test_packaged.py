@@ -75,6 +75,15 @@ class Packaged(Case):
         with self.assertRaisesRegex(ValueError, "'latest'.*such as 0.2.0"):
             charts.build("latest", 0, self.out)
 
+    def test_a_dependency_on_the_checkout(self):
+        """As docs/KUBERNETES.md tells those who pinned 0.1.0."""
+        shop = Path(self.scratch.name, "shop")
+        shop.mkdir()
+        entry = {"name": "postgresql", "version": ">=0.1.0", "repository": f"file://{ROOT}/helm/postgresql"}
+        (shop / "Chart.yaml").write_text(yaml.safe_dump({"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": [entry]}), encoding="utf-8")
+        self.helm.run("dependency", "update", str(shop))
+        self.assertIn("StatefulSet", [o["kind"] for o in self.helm.template(chart=str(shop))])
+
     def test_examples_name_this_version(self):
         for path in (f"{EXAMPLE}/Chart.yaml", *Path(ROOT, "helm").glob("*/README.md"), f"{ROOT}/docs/KUBERNETES.md"):
             found = re.findall(r"(?:--version |, version: |    version: )([\d.]+)", Path(path).read_text(encoding="utf-8"))
