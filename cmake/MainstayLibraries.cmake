@@ -82,12 +82,12 @@ endfunction()
 
 # Not CMake's UNITY_BUILD: that includes files by their full path, so that ccache would find nothing of another checkout.
 function(mainstay_unity target files)
-  if((MAINSTAY_EMBEDDED OR (MAINSTAY_PCH AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")) AND NOT files STREQUAL "0")
+  if(MAINSTAY_PCH AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND NOT files STREQUAL "0")
     set(files 30)  # unoptimised, much of the time goes into templates that the files share
   elseif(files STREQUAL "")
     set(files 12)
   endif()
-  if(NOT files OR NOT (MAINSTAY_PCH OR MAINSTAY_EMBEDDED OR MAINSTAY_SANITIZE MATCHES "address"))
+  if(NOT files OR NOT (MAINSTAY_PCH OR MAINSTAY_SANITIZE MATCHES "address"))
     return()
   endif()
   get_target_property(sources ${target} SOURCES)
@@ -117,6 +117,28 @@ function(mainstay_unity target files)
   set_property(TARGET ${target} PROPERTY SOURCES ${compiled})
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage)  # takes an included .cc for a header
+  endif()
+endfunction()
+
+# For an embedded build, which may take a minute. Each unit pays seconds for the headers and templates of JSON and Abseil, so the code of all
+# these libraries is compiled as one, into the lowest; the archives of the others are empty. Optimising would take the most time, for code
+# that sends a request every two seconds.
+function(mainstay_compile_together lowest)
+  set(text)
+  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/together/empty.cc CONTENT "// See mainstay_compile_together.\n")
+  foreach(name ${lowest} ${ARGN})
+    get_target_property(folder mainstay_${name} SOURCE_DIR)
+    get_target_property(sources mainstay_${name} SOURCES)
+    foreach(source ${sources})
+      cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${folder})
+      string(APPEND text "#include \"${source}\"\n")
+    endforeach()
+    set_property(TARGET mainstay_${name} PROPERTY SOURCES ${PROJECT_BINARY_DIR}/together/empty.cc)
+  endforeach()
+  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/together/${lowest}.cc CONTENT "${text}" @ONLY)
+  set_property(TARGET mainstay_${lowest} PROPERTY SOURCES ${PROJECT_BINARY_DIR}/together/${lowest}.cc)
+  if(NOT MAINSTAY_OPTIMIZE)
+    target_compile_options(mainstay_${lowest} PRIVATE $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0> $<$<CONFIG:Debug,RelWithDebInfo>:-g1>)
   endif()
 endfunction()
 
