@@ -1,4 +1,4 @@
-# Publishes a tag such as v0.2.0 to the repository's own packages. All that it does is in two verbs of ./dev (docs/RELEASING.md).
+# Publishes a tag such as v0.2.0 to the registry in the variable REGISTRY. All that it does is in two verbs of ./dev (docs/RELEASING.md).
 name: release
 on:
   push:
@@ -29,9 +29,11 @@ jobs:
           GIT_CONFIG_COUNT: 1
           GIT_CONFIG_KEY_0: safe.directory
           GIT_CONFIG_VALUE_0: "*"
-      - run: ./dev release --to "ghcr.io/$GITHUB_REPOSITORY" --version "$GITHUB_REF_NAME" --username "$GITHUB_ACTOR" --key env://COSIGN_KEY
+      - run: ./dev release --to "$REGISTRY" --version "$GITHUB_REF_NAME" --username "$REGISTRY_USER" --key env://COSIGN_KEY
         env:
-          REGISTRY_PASSWORD: ${{ secrets.GITHUB_TOKEN }}
+          REGISTRY: ${{ vars.REGISTRY }}
+          REGISTRY_USER: ${{ vars.REGISTRY_USER || github.actor }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD || secrets.GITHUB_TOKEN }}
           COSIGN_KEY: ${{ secrets.COSIGN_KEY }}
           COSIGN_PASSWORD: ${{ secrets.COSIGN_PASSWORD }}
       - uses: actions/upload-artifact@v4
