@@ -19,14 +19,21 @@ add_subdirectory(redis)
 
 add_executable(mainstay main.cc)
 # The same with glibc inside, for `./dev package`: it starts on any Linux.
-add_executable(mainstay-portable EXCLUDE_FROM_ALL main.cc ${PROJECT_SOURCE_DIR}/cmake/deps/builtin_lookups.c)
+add_library(mainstay_builtin_lookups OBJECT EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/cmake/deps/builtin_lookups.c)
+add_executable(mainstay-portable EXCLUDE_FROM_ALL main.cc $<TARGET_OBJECTS:mainstay_builtin_lookups>)
 foreach(program mainstay mainstay-portable)
   target_link_libraries(${program} PRIVATE mainstay::ctl mainstay::backup_verbs mainstay::coordinator mainstay::sidecar mainstay::postgres_agent mainstay::redis_agent mainstay::rabbitmq_agent mainstay::engine_postgres mainstay_flags)
   target_compile_definitions(${program} PRIVATE MAINSTAY_VERSION="${PROJECT_VERSION}")
 endforeach()
 target_link_libraries(mainstay PRIVATE mainstay_dep_static)
-# gold cannot link this. Nor may it have -static-libstdc++, after which g++ asks for shared libraries again.
-target_link_options(mainstay-portable PRIVATE -static-pie -fuse-ld=bfd -Wl,--gc-sections)
+# Not mainstay_dep_static: after -static-libstdc++, g++ asks for shared libraries again.
+target_link_options(mainstay-portable PRIVATE -static-pie -Wl,--gc-sections)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+  # glibc's archive reaches only 32 KiB of the table of addresses, and only mold keeps ours that small. The cross compiler finds it by -B.
+  target_link_options(mainstay-portable PRIVATE -B/usr/libexec/mold)
+else()
+  target_link_options(mainstay-portable PRIVATE -fuse-ld=bfd)
+endif()
 # What runs all the time lies side by side, so that less is resident (bench/hot_functions.py). mold cannot order functions.
 find_program(MAINSTAY_GOLD ld.gold)
 mark_as_advanced(MAINSTAY_GOLD)
