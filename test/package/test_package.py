@@ -84,7 +84,7 @@ class Materials(unittest.TestCase):
 
     def test_the_listed_openssl_is_the_one_in_the_program(self):
         programs_ = images(OUT)[NATIVE][1] / "bin"
-        self.assertEqual(files_with(f"OpenSSL {listed()['libssl-dev'].partition('-')[0]} ", programs_), [str(programs_ / "mainstay")])
+        self.assertEqual(files_with(listed()["libssl-dev"].partition("-")[0] + "\0", programs_), [str(programs_ / "mainstay")])
 
     def test_syft_finds_the_same_in_image_and_sbom(self):
         tools = pathlib.Path(standin.cache("syft"))

@@ -68,6 +68,7 @@ class Portable(FailoverCase):
                            ("keys/AWS_ACCESS_KEY_ID", "test"), ("keys/AWS_SECRET_ACCESS_KEY", "test")):
             (root / name).parent.mkdir(exist_ok=True)
             (root / name).write_text(text)
+            (root / name).chmod(0o600)
 
         def mainstay(*words):
             return run("chroot", root, "/usr/local/bin/mainstay", *words, env={"PATH": os.environ["PATH"]}, timeout=90)
