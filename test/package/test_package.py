@@ -93,8 +93,13 @@ class Materials(unittest.TestCase):
                 self.skipTest("no micromamba, which fetches syft")
             shutil.rmtree(tools, ignore_errors=True)
             self.assertEqual(conda.install(str(tools), "syft"), "")
-        for source in (f"oci-archive:{OUT}/mainstay-agent-{VERSION}.oci.tar", f"sbom:{OUT}/mainstay-agent-{PLATFORM}.spdx.json"):
-            report = json.loads(output(tools / "bin/syft", "scan", source, "-o", "syft-json", env={**os.environ, "SYFT_CHECK_FOR_APP_UPDATE": "false"}))
+        # syft follows no index in an archive, so it gets the index's own list, as from a registry.
+        layout = scratch()
+        output("tar", "-C", layout, "-xf", OUT / f"mainstay-agent-{VERSION}.oci.tar")
+        (index,) = json.loads((layout / "index.json").read_text())["manifests"]
+        shutil.copy(layout / "blobs" / index["digest"].replace(":", "/"), layout / "index.json")
+        for source in (("scan", "--from", "oci-dir", layout), ("convert", OUT / f"mainstay-agent-{PLATFORM}.spdx.json")):
+            report = json.loads(output(tools / "bin/syft", *source, "-o", "syft-json", env={**os.environ, "SYFT_CHECK_FOR_APP_UPDATE": "false"}))
             found = {p["name"]: p for p in report["artifacts"] if p["type"] == "deb"}
             self.assertEqual({name: p["version"] for name, p in found.items()}, listed(), source)
             self.assertRegex(found["libssl-dev"]["purl"], r"^pkg:deb/debian/libssl-dev@.*distro=debian-12.*upstream=openssl")
