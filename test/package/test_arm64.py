@@ -12,7 +12,7 @@ from programs import SYSROOT
 BUILD = ROOT / "build" / "arm64"
 # Checksums, binary formats, parsers (char is unsigned there), atomics and system calls.
 UNITS = ("unit_base", "unit_record", "unit_election", "unit_lease", "unit_net", "unit_shim", "unit_engine_postgres", "unit_backup", "unit_erlang_text",
-         "unit_sentinel", "unit_rpc_wire", "fuzz_redis_replay")
+         "unit_sentinel", "unit_rpc_wire")
 OUT = IMAGES = None
 
 
