@@ -267,7 +267,7 @@ class ThreeMachines(Case):
         _, values, steps = blocks("Three machines")
         if engine != "postgresql":
             values = f"engine={engine} user={engine} debian_unit={engine}-server\napt install $debian_unit\n{blocks('Redis and RabbitMQ')[0]}"
-        self.addCleanup(self.first.sh, "kubectl -n mainstay delete configmap main-mainstay --ignore-not-found")
+        self.addCleanup(self.first.sh, "kubectl -n mainstay delete configmap main-mainstay main-mainstay-memory --ignore-not-found")
         for name, machine in self.all.items():
             self.addCleanup(machine.sh, f"systemctl disable --now mainstay@{name}; rm -rf /var/lib/mainstay/{name} /etc/systemd/system/mainstay*.d; systemctl daemon-reload")
             machine.sh(values + steps)

@@ -12,7 +12,8 @@ kind: Role
 metadata: {name: main, namespace: mainstay}
 rules:
   - {apiGroups: [""], resources: [configmaps], verbs: [create]}
-  - {apiGroups: [""], resources: [configmaps], resourceNames: [main-mainstay], verbs: [get, update, watch]}
+  # The second one holds the cluster plan of RabbitMQ.
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [main-mainstay, main-mainstay-memory], verbs: [get, update, watch]}
   # An agent labels the pod of its name. There is none, but without this right it cannot learn that.
   - {apiGroups: [""], resources: [pods], resourceNames: [db1, db2, db3], verbs: [get, patch]}
 ---

@@ -9,7 +9,7 @@ members:
 election: {lock: configmap}
 kubernetes: {kubeconfig: /etc/mainstay/secrets/kubeconfig, namespace: mainstay, events: false}
 listen: {grpc: "0.0.0.0:7400", http: "0.0.0.0:7401", admin: "unix:/run/mainstay/MEMBER/admin.sock"}
-advertise: {peer: "MEMBER:7400"}
+advertise: {peer: "MEMBER:7400", database: "MEMBER:5672"}
 tls: {ca: /etc/mainstay/secrets/ca.crt, cert: /etc/mainstay/secrets/tls.crt, key: /etc/mainstay/secrets/tls.key}
 shim: {socket: /run/mainstay/MEMBER/shim.sock}
 log: {format: text}
