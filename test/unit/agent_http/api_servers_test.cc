@@ -133,7 +133,7 @@ TEST_F(ApiServersTest, AdminCallsAreAuditedBeforeAndAfter) {
   c.target = "b";
   c.accept_loss = true;
   ASSERT_TRUE(client.Call(c, {}, std::chrono::seconds(5)).ok());
-  c.id = "";
+  c.id = "not an id!";
   ASSERT_FALSE(client.Call(c, {}, std::chrono::seconds(5)).ok());
   ASSERT_TRUE(log_->Flush(BootClock().Now() + std::chrono::seconds(2)));
   std::string text(65536, '\0');
