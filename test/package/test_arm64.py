@@ -13,6 +13,8 @@ BUILD = ROOT / "build" / "arm64"
 # Checksums, binary formats, parsers (char is unsigned there), atomics and system calls.
 UNITS = ("unit_base", "unit_record", "unit_election", "unit_lease", "unit_net", "unit_shim", "unit_engine_postgres", "unit_backup", "unit_erlang_text",
          "unit_sentinel", "unit_rpc_wire")
+# Those start their own program again, which qemu cannot do unless it is registered with the whole machine's kernel.
+OPTIONS = ("--gtest_brief=1", "--gtest_filter=-ElectorProcesses.*")
 OUT = IMAGES = None
 
 
@@ -54,7 +56,7 @@ class Units(unittest.TestCase):
         for name in UNITS:
             with self.subTest(name):
                 (program,) = (path for path in (BUILD / "test").rglob(name) if path.is_file())
-                passed = re.findall(r"\[  PASSED  \] ([1-9]\d*) test", output("qemu-aarch64", "-L", SYSROOT, program, "--gtest_brief=1", cwd=ROOT, timeout=600))
+                passed = re.findall(r"\[  PASSED  \] ([1-9]\d*) test", output("qemu-aarch64", "-L", SYSROOT, program, *OPTIONS, cwd=ROOT, timeout=600))
                 say(f"{name}: {passed[-1]} passed")
 
 

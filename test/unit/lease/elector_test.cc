@@ -150,6 +150,7 @@ TEST_F(ElectorTest, OneLeadsAndKeepsLeading) {
   StartAll();
   Member* leader = WaitLeader(5s);
   ASSERT_NE(leader, nullptr);
+  ASSERT_TRUE(Eventually([&] { return leader->last_epoch != 0; }));  // on_started comes after MayAct
   const int64_t epoch = leader->last_epoch;
   EXPECT_GE(epoch, 1);
   std::this_thread::sleep_for(1500ms);
