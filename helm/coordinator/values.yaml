@@ -33,10 +33,16 @@ image:
   pullPolicy: IfNotPresent
 # -- Names of Secrets to pull images with: [{name: registry}].
 imagePullSecrets: []
+# -- Shared with the other charts of a release. imageRegistry replaces the host of every image; imagePullSecrets are added to those above.
+global: {}
 # -- User and group that it runs as. Set both to null to let the platform choose, as OpenShift does (use "" in a parent chart: Helm 3.14 to
 # 3.16 ignore null).
 uid: 999
 gid: 999
+# -- Fields that replace those of the chart, which meet the Pod Security Standard `restricted`, in every pod and in every container of its
+# own; "" removes one. The user and the group are set above.
+podSecurityContext: {}
+containerSecurityContext: {}
 
 # -- CPU and memory. 3,000 clusters need more than this.
 resources:
@@ -62,6 +68,10 @@ service:
   nodePort: null
   # -- Annotations, such as a load balancer's.
   annotations: {}
+  # -- Its labels.
+  labels: {}
+  # -- As in a Service's spec; so are loadBalancerIP, ipFamilyPolicy, ipFamilies, sessionAffinity and trafficDistribution, if you add them.
+  loadBalancerClass: ""
   # -- Client networks that the load balancer allows.
   loadBalancerSourceRanges: []
 
@@ -118,12 +128,25 @@ nodeSelector: {}
 tolerations: []
 # -- Affinity; by default replicas prefer different nodes.
 affinity: {}
+# -- Topology spread constraints; the label selector is filled in.
+topologySpreadConstraints: []
+# -- More environment variables, and ConfigMaps and Secrets with such: [{configMapRef: {name: coordinator}}].
+extraEnv: []
+envFrom: []
 # -- Priority class.
 priorityClassName: ""
 # -- Labels of the pods.
 podLabels: {}
 # -- Annotations of the pods.
 podAnnotations: {}
+# -- For pods that end, such as that of `helm test`: labels, which win over podLabels, and annotations instead of podAnnotations.
+jobs:
+  podLabels: {}
+  podAnnotations: {}
+# -- As in a pod's spec.
+dnsPolicy: ""
+dnsConfig: {}
+hostAliases: []
 
 # -- Any other setting of the coordinator's file (`mainstay config docs` lists them), merged over what the chart writes.
 extraConfig: {}
@@ -131,3 +154,7 @@ extraConfig: {}
 test:
   # -- Seconds that `helm test` waits for an answer.
   timeout: 60
+  # -- CPU and memory of the test's pod.
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
+    limits: {memory: 96Mi}

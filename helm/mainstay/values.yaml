@@ -146,7 +146,8 @@ ports:
 
 probes:
   # -- Liveness of the agent: its main loop runs and its shim answers. It does not depend on the database, the peers or the API server.
-  liveness: {enabled: true, initialDelaySeconds: 30, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+  # With these numbers a hung agent is restarted within 90 s.
+  liveness: {enabled: true, initialDelaySeconds: 30, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6, terminationGracePeriodSeconds: 5}
   # -- Readiness of the pod: the database serves in its role.
   readiness: {enabled: true, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2}
   # -- Startup of the agent. Off: the database's container is not started before the sidecar's startup probe has passed, so a probe
@@ -205,3 +206,5 @@ podMonitor:
 
 # -- Extra environment variables for the agent, such as [{name: MAINSTAY_LOG_LEVEL, value: debug}].
 extraEnv: []
+# -- ConfigMaps and Secrets with more of them: [{configMapRef: {name: agent}}].
+envFrom: []

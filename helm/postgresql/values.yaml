@@ -27,10 +27,17 @@ image:
   binDir: ""
 # -- Names of Secrets to pull images with: [{name: registry}].
 imagePullSecrets: []
+# -- Shared with the other charts of a release. imageRegistry replaces the host of every image; imagePullSecrets are added to those above;
+# storageClass or defaultStorageClass counts where persistence.storageClass is empty.
+global: {}
 # -- User and group that everything runs as: postgres in the image (999 on Debian, 70 on Alpine). Set both to null to let the platform
 # choose, as OpenShift does (use "" in a parent chart: Helm 3.14 to 3.16 ignore null).
 uid: 999
 gid: 999
+# -- Fields that replace those of the chart, which meet the Pod Security Standard `restricted`, in every pod and in every container of its
+# own; "" removes one. The user and the group are set above.
+podSecurityContext: {}
+containerSecurityContext: {}
 
 postgresql:
   # -- Server parameters. Reloadable ones take effect within about a minute and a half; a change of one that needs a restart
@@ -41,7 +48,8 @@ postgresql:
   hba: []
   # -- Roles that the primary creates and maintains, by name. Nothing is ever dropped. Each: options (any of superuser, createdb,
   # createrole, replication, nologin, noinherit), memberOf, connectionLimit, existingSecret, existingSecretKey (password), password: false
-  # for none. Without existingSecret a password is generated into the Secret <cluster>-user-<name>.
+  # for none. Without existingSecret a password is generated into the Secret <cluster>-user-<name>, or into secretName; secretKeys adds
+  # keys to it, made of the others: {DATABASE_URL: "{uri}", postgres-password: "{password}"}.
   users: {}
   #  app: {options: [createdb]}
   # -- Databases that the primary creates and maintains, by name. Each: owner (made as a plain role unless it is in users), extensions,
@@ -66,6 +74,8 @@ postgresql:
   serverTlsSecret: ""
   # -- Environment of the database's container: LANG, LC_*, TZ, PG* reach the server.
   env: []
+  # -- ConfigMaps and Secrets with more of it: [{secretRef: {name: keys}}].
+  envFrom: []
 
 backup:
   # -- Where WAL and base backups go: s3://BUCKET/PREFIX?region=REGION, azure://ACCOUNT/CONTAINER/PREFIX, gs://BUCKET/PREFIX or
@@ -150,6 +160,8 @@ persistence:
 
 # -- Size of /dev/shm (memory; counts for the database's limit). Empty: as much as the pod may have.
 shmSize: ""
+# -- Size of /tmp. Empty: no limit.
+tmpSize: ""
 
 service:
   primary:
@@ -163,6 +175,12 @@ service:
     nodePort: null
     # -- Annotations, such as a load balancer's.
     annotations: {}
+    # -- Another name for it, such as the one that your applications use already.
+    name: ""
+    # -- Its labels.
+    labels: {}
+    # -- As in a Service's spec; so are loadBalancerIP, ipFamilyPolicy, ipFamilies, sessionAffinity and trafficDistribution, if you add them.
+    loadBalancerClass: ""
     # -- Client networks that the load balancer allows.
     loadBalancerSourceRanges: []
     # -- Cluster or Local.
@@ -252,6 +270,14 @@ networkPolicy:
 podLabels: {}
 # -- Annotations of the pods.
 podAnnotations: {}
+# -- For pods that end, such as that of `helm test`: labels, which win over podLabels, and annotations instead of podAnnotations.
+jobs:
+  podLabels: {}
+  podAnnotations: {}
+# -- As in a pod's spec.
+dnsPolicy: ""
+dnsConfig: {}
+hostAliases: []
 # -- More init containers (before the agent). They need resources and a security context of their own.
 extraInitContainers: []
 # -- More containers.

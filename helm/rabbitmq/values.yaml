@@ -27,10 +27,17 @@ image:
   binDir: /opt/rabbitmq/sbin
 # -- Names of Secrets to pull images with: [{name: registry}].
 imagePullSecrets: []
+# -- Shared with the other charts of a release. imageRegistry replaces the host of every image; imagePullSecrets are added to those above;
+# storageClass or defaultStorageClass counts where persistence.storageClass is empty.
+global: {}
 # -- User and group that everything runs as: rabbitmq in the image (999 on Debian; Alpine has others). Set both to null to let the platform
 # choose, as OpenShift does (use "" in a parent chart: Helm 3.14 to 3.16 ignore null).
 uid: 999
 gid: 999
+# -- Fields that replace those of the chart, which meet the Pod Security Standard `restricted`, in every pod and in every container of its
+# own; "" removes one. The user and the group are set above.
+podSecurityContext: {}
+containerSecurityContext: {}
 
 rabbitmq:
   # -- Settings of rabbitmq.conf: vm_memory_high_watermark.relative: "0.5". Each change restarts the members, one after the other. Any
@@ -49,6 +56,10 @@ rabbitmq:
     existingSecret: ""
     # -- Key of the password in existingSecret: one line.
     existingSecretKey: password
+    # -- Another name for the generated Secret.
+    secretName: ""
+    # -- More keys of it, made of the others: {AMQP_URL: "{uri}", rabbitmq-password: "{password}"}.
+    secretKeys: {}
   # -- Definitions (`rabbitmqctl export_definitions`: users with password_hash, vhosts, permissions, policies, queues, exchanges, bindings)
   # that each broker imports at its start, before it accepts clients: missing objects are created, existing ones updated, nothing is
   # deleted. An export of another cluster may be given as it is: its identity and its user of defaultUser.name are left out, and what this
@@ -116,6 +127,8 @@ rabbitmq:
   netTickTime: 15
   # -- Extra environment variables for the broker: [{name: RABBITMQ_DISTRIBUTION_BUFFER_SIZE, value: "256000"}].
   extraEnv: []
+  # -- ConfigMaps and Secrets with more of them: [{secretRef: {name: keys}}].
+  envFrom: []
 
 # -- CPU and memory of the broker. RabbitMQ's total memory is set to the limit minus a fifth (minus 2Gi at most).
 resources:
@@ -153,6 +166,12 @@ service:
     nodePort: null
     # -- Annotations, such as a load balancer's.
     annotations: {}
+    # -- Another name for it, such as the one that your applications use already.
+    name: ""
+    # -- Its labels.
+    labels: {}
+    # -- As in a Service's spec; so are loadBalancerIP, ipFamilyPolicy, ipFamilies, sessionAffinity and trafficDistribution, if you add them.
+    loadBalancerClass: ""
     # -- Client networks that the load balancer allows.
     loadBalancerSourceRanges: []
     # -- Cluster or Local.
@@ -224,6 +243,14 @@ networkPolicy:
 podLabels: {}
 # -- Annotations of the pods.
 podAnnotations: {}
+# -- For pods that end, such as that of `helm test`: labels, which win over podLabels, and annotations instead of podAnnotations.
+jobs:
+  podLabels: {}
+  podAnnotations: {}
+# -- As in a pod's spec.
+dnsPolicy: ""
+dnsConfig: {}
+hostAliases: []
 # -- More init containers (before the agent). They need resources and a security context of their own.
 extraInitContainers: []
 # -- More containers.

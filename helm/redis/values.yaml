@@ -31,10 +31,17 @@ image:
   binDir: /usr/local/bin
 # -- Names of Secrets to pull images with: [{name: registry}].
 imagePullSecrets: []
+# -- Shared with the other charts of a release. imageRegistry replaces the host of every image; imagePullSecrets are added to those above;
+# storageClass or defaultStorageClass counts where persistence.storageClass is empty.
+global: {}
 # -- User and group that everything runs as: redis in the image (999 on Debian). Set both to null to let the platform choose, as OpenShift
 # does (use "" in a parent chart: Helm 3.14 to 3.16 ignore null).
 uid: 999
 gid: 999
+# -- Fields that replace those of the chart, which meet the Pod Security Standard `restricted`, in every pod and in every container of its
+# own; "" removes one. The user and the group are set above.
+podSecurityContext: {}
+containerSecurityContext: {}
 
 redis:
   # -- Server parameters, as in redis.conf. Reloadable ones take effect within about a minute and a half; a change of one that needs a
@@ -53,7 +60,8 @@ redis:
   # -- Users (ACL), by name. Each: rules (ACL rules without passwords; none: ~* &* +@all -@admin), existingSecret, existingSecretKey
   # (password), password: false for none. Without existingSecret a password is generated into the Secret <cluster>-user-<name>. Each line of
   # the Secret's key is a valid password: to rotate, add the new one above the old one and remove the old one later. `default` is the user
-  # for clients that send only a password; null removes a user (use "" in a parent chart).
+  # for clients that send only a password; null removes a user (use "" in a parent chart). secretName gives the generated Secret another
+  # name, and secretKeys more keys, made of the others: {REDIS_URL: "{uri}", redis-password: "{password}"}.
   users:
     default: {}
   #  app: {rules: "~app:* +@all -@admin -@dangerous"}
@@ -61,6 +69,9 @@ redis:
   existingSecret: ""
   # -- Its key.
   existingSecretKey: password
+  # -- Environment of the server's container, and ConfigMaps and Secrets with more of it: [{secretRef: {name: keys}}].
+  env: []
+  envFrom: []
   # A second port of the server, for clients by TLS, in the Services as well. Replication stays on 6379.
   tls:
     # -- Secret with tls.crt, tls.key and ca.crt, such as cert-manager's. Empty: no TLS.
@@ -86,7 +97,7 @@ sentinel:
   existingSecret: ""
   # -- Its key.
   existingSecretKey: password
-  # -- Its Service.
+  # -- Its Service, with the settings of service.primary but enabled and port.
   service:
     type: ClusterIP
     nodePort: null
@@ -130,6 +141,12 @@ service:
     nodePort: null
     # -- Annotations, such as a load balancer's.
     annotations: {}
+    # -- Another name for it, such as the one that your applications use already.
+    name: ""
+    # -- Its labels.
+    labels: {}
+    # -- As in a Service's spec; so are loadBalancerIP, ipFamilyPolicy, ipFamilies, sessionAffinity and trafficDistribution, if you add them.
+    loadBalancerClass: ""
     # -- Client networks that the load balancer allows.
     loadBalancerSourceRanges: []
     # -- Cluster or Local.
@@ -219,6 +236,14 @@ networkPolicy:
 podLabels: {}
 # -- Annotations of the pods.
 podAnnotations: {}
+# -- For pods that end, such as that of `helm test`: labels, which win over podLabels, and annotations instead of podAnnotations.
+jobs:
+  podLabels: {}
+  podAnnotations: {}
+# -- As in a pod's spec.
+dnsPolicy: ""
+dnsConfig: {}
+hostAliases: []
 # -- More init containers (before the agent). They need resources and a security context of their own.
 extraInitContainers: []
 # -- More containers.

@@ -1,4 +1,4 @@
-{{/* Names, labels, image. The library of the databases' charts is not used here, but for its files _fullname.tpl and _image.tpl: its labels would make this a database. */}}
+{{/* Names, labels, image. The library of the databases' charts is not used here, but for its files _fullname.tpl, _image.tpl and _platform.tpl: its labels would make this a database. */}}
 
 {{- define "mainstay.has.coordinator" -}}yes{{- end -}}
 {{- define "coordinator.fullname" -}}
@@ -17,12 +17,12 @@ app.kubernetes.io/component: coordinator
 {{- toYaml (merge (include "coordinator.selectorLabels" . | fromYaml) (.Values.commonLabels | default dict) $ours) -}}
 {{- end -}}
 
-{{/* metadata of an object. Dict: root, name, namespace (optional), annotations (optional). */}}
+{{/* metadata of an object. Dict: root, name, namespace (optional), annotations and labels (optional). */}}
 {{- define "coordinator.metadata" -}}
 name: {{ .name | quote }}
 namespace: {{ .namespace | default .root.Release.Namespace | quote }}
 labels:
-  {{- include "coordinator.labels" .root | nindent 2 }}
+  {{- toYaml (merge (dict) (.labels | default dict) (include "coordinator.labels" .root | fromYaml)) | nindent 2 }}
 {{- with merge (dict) (.annotations | default dict) (.root.Values.commonAnnotations | default dict) }}
 annotations:
   {{- toYaml . | nindent 2 }}
@@ -70,29 +70,4 @@ annotations:
 -}}
 {{- if $secrets }}{{- $_ := set $config.tls "secrets" $secrets -}}{{- end -}}
 {{- toYaml (merge (deepCopy $v.extraConfig) $config) -}}
-{{- end -}}
-
-{{/* User and group, but what is null: an OpenShift project has a range of its own and fills them in. */}}
-{{- define "coordinator.runAs" -}}
-{{- $out := dict "runAsNonRoot" true -}}
-{{- if .Values.uid }}{{- $_ := set $out "runAsUser" (int64 .Values.uid) -}}{{- end -}}
-{{- if .Values.gid }}{{- $_ := set $out "runAsGroup" (int64 .Values.gid) -}}{{- end -}}
-{{- toYaml $out -}}
-{{- end -}}
-
-{{- define "coordinator.podSecurityContext" -}}
-{{ include "coordinator.runAs" . }}
-{{- with .Values.gid }}
-fsGroup: {{ int64 . }}
-{{- end }}
-seccompProfile: {type: RuntimeDefault}
-{{- end -}}
-
-{{- define "coordinator.containerSecurityContext" -}}
-allowPrivilegeEscalation: false
-capabilities: {drop: [ALL]}
-privileged: false
-readOnlyRootFilesystem: true
-{{ include "coordinator.runAs" . }}
-seccompProfile: {type: RuntimeDefault}
 {{- end -}}

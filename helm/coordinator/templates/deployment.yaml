@@ -16,24 +16,16 @@ spec:
       labels:
         {{- toYaml (merge (include "coordinator.selectorLabels" . | fromYaml) ($v.podLabels | default dict)) | nindent 8 }}
       annotations:
-        {{- toYaml (merge (dict "mainstay.io/config" (include "coordinator.config" . | sha256sum)) ($v.podAnnotations | default dict)) | nindent 8 }}
+        {{- toYaml (merge (dict "mainstay.io/config" (include "coordinator.config" . | sha256sum)) ($v.podAnnotations | default dict) (include "mainstay.scratchAnnotations" (list "run") | fromJson)) | nindent 8 }}
     spec:
       serviceAccountName: {{ include "coordinator.serviceAccountName" . | quote }}
-      automountServiceAccountToken: false
-      enableServiceLinks: false
       terminationGracePeriodSeconds: 20
-      securityContext:
-        {{- include "coordinator.podSecurityContext" . | nindent 8 }}
-      {{- with $v.imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $v.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      {{- with $v.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
+      {{- include "mainstay.everyPod" . | nindent 6 }}
+      {{- with $v.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- range . }}
+        - {{ toJson (merge (dict) . (dict "labelSelector" (dict "matchLabels" (include "coordinator.selectorLabels" $ | fromYaml)))) }}
+        {{- end }}
       {{- end }}
       {{- with $v.tolerations }}
       tolerations:
@@ -61,6 +53,13 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             # For kubectl exec: nothing needs to be said then.
             - {name: MAINSTAY_COORDINATOR, value: "unix:/run/mainstay/coordinator.sock"}
+            {{- with $v.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with $v.envFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - {name: grpc, containerPort: 7400, protocol: TCP}
           # An answer proves that its loop turns (`plans` would not: one replica only knows them); the network's port wants certificates, which
@@ -68,16 +67,17 @@ spec:
           livenessProbe:
             exec: {command: [mainstay, clusters, --timeout, 4s]}
             initialDelaySeconds: 20
-            periodSeconds: 30
+            periodSeconds: 15
             timeoutSeconds: 8
             failureThreshold: 4
+            terminationGracePeriodSeconds: 5
           readinessProbe:
             tcpSocket: {port: grpc}
             periodSeconds: 3
           resources:
             {{- toYaml $v.resources | nindent 12 }}
           securityContext:
-            {{- include "coordinator.containerSecurityContext" . | nindent 12 }}
+            {{- include "mainstay.containerSecurityContext" . | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - {name: config, mountPath: /etc/mainstay/config, readOnly: true}

@@ -2,9 +2,9 @@
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "coordinator.metadata" (dict "root" . "name" (include "coordinator.fullname" .) "annotations" $s.annotations) | nindent 2 }}
+  {{- include "coordinator.metadata" (dict "root" . "name" (include "coordinator.fullname" .) "annotations" $s.annotations "labels" $s.labels) | nindent 2 }}
 spec:
-  type: {{ $s.type }}
+  {{- include "mainstay.service.spec" (ternary $s (omit $s "loadBalancerSourceRanges") (eq $s.type "LoadBalancer")) | nindent 2 }}
   selector:
     {{- include "coordinator.selectorLabels" . | nindent 4 }}
   ports:
@@ -17,7 +17,3 @@ spec:
       {{- if and $s.nodePort (ne $s.type "ClusterIP") }}
       nodePort: {{ int $s.nodePort }}
       {{- end }}
-  {{- if and $s.loadBalancerSourceRanges (eq $s.type "LoadBalancer") }}
-  loadBalancerSourceRanges:
-    {{- toYaml $s.loadBalancerSourceRanges | nindent 4 }}
-  {{- end }}

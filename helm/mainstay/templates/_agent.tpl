@@ -15,6 +15,10 @@ The container. Dict: root, databasePort, mounts (list of what the engine needs b
   command: [mainstay, agent, --config, /etc/mainstay/config/mainstay.yaml]
   env:
     {{- include "mainstay.agent.env" . | nindent 4 }}
+  {{- with $v.envFrom }}
+  envFrom:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   ports:
     - {name: grpc-mainstay, containerPort: {{ $v.ports.grpc }}, protocol: TCP}
     - {name: http-mainstay, containerPort: {{ $v.ports.http }}, protocol: TCP}
@@ -69,6 +73,8 @@ recovers. Dict: root, livez. */}}
 {{- $out := dict -}}
 {{- range $kind, $path := $paths -}}
 {{- $probe := get $.root.Values.mainstay.probes $kind -}}
+{{- /* A hung agent ignores SIGTERM, and would get the pod's whole grace period. Reused values of an older chart lack this one. */ -}}
+{{- if eq $kind "liveness" }}{{- $probe = merge (deepCopy $probe) (dict "terminationGracePeriodSeconds" 5) -}}{{- end -}}
 {{- if $probe.enabled }}{{- $_ := set $out (printf "%sProbe" $kind) (merge (dict "httpGet" (dict "path" $path "port" "http-mainstay")) (omit $probe "enabled")) -}}{{- end -}}
 {{- end -}}
 {{- if $out }}
@@ -141,14 +147,4 @@ The agent's configuration as YAML, the parts that all engines share. Dict: root,
 {{- with include "mainstay.endpoints.volumes" . }}
 {{ trim . }}
 {{- end }}
-{{- end -}}
-
-{{/* PSS restricted, for every container. */}}
-{{- define "mainstay.containerSecurityContext" -}}
-allowPrivilegeEscalation: false
-capabilities: {drop: [ALL]}
-privileged: false
-readOnlyRootFilesystem: true
-{{ include "mainstay.runAs" . }}
-seccompProfile: {type: RuntimeDefault}
 {{- end -}}

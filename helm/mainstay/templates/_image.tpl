@@ -4,7 +4,8 @@ The agent's image. The coordinator's chart has this file, too.
 A published chart names the image of its release in the annotation mainstay.io/image of Chart.yaml. As a value, its digest would win over a tag that the user
 gives, and `helm upgrade --reuse-values` would carry it into the next release.
 
-Any other chart falls back on docker.io/mainstay/agent. That name is not this project's, so it is never pulled unless the user wrote it.
+Any other chart falls back on docker.io/mainstay/agent. That name is not this project's, so it is never pulled unless the user wrote it. Nor is it
+pulled from global.imageRegistry, which may be a cache of Docker Hub.
 */}}
 
 {{/* Dict: root, image (the values), kind and name (of the workload). JSON: {reference, pullPolicy, unpublished}. Found once for each chart. */}}
@@ -28,18 +29,23 @@ Any other chart falls back on docker.io/mainstay/agent. That name is not this pr
 {{- $published := get (toJson $chart.Annotations | fromJson | default dict) "mainstay.io/image" -}}
 {{- $default := regexFind "@.+" $published | default (printf ":%s" (.root.Chart.AppVersion | default $chart.AppVersion)) -}}
 {{- $loaded := "" -}}
+{{- $inNodes := include "mainstay.mirrored" (dict "root" .root "repository" $fallback) -}}
 {{- if not $repository -}}
 {{- $pod := dig "spec" "template" "spec" dict (lookup "apps/v1" .kind .root.Release.Namespace .name | default dict) -}}
 {{- range concat ($pod.initContainers | default list) ($pod.containers | default list) -}}
-{{- if and (has .name (list "mainstay" "coordinator")) (eq (regexReplaceAll "[:@].*" .image "") $fallback) }}{{- $loaded = trimPrefix $fallback .image -}}{{- end -}}
+{{- $name := regexReplaceAll "(:[^:/@]+)?(@.*)?$" .image "" -}}
+{{- if and (has .name (list "mainstay" "coordinator")) (or (eq $name $fallback) (and (eq $name $inNodes) (eq .imagePullPolicy "Never"))) -}}
+{{- $loaded = trimPrefix $name .image -}}
+{{- $inNodes = $name -}}
+{{- end -}}
 {{- end -}}
 {{- /* A tag that the release already runs under the fallback name is that of an image in the nodes, not one of the registry. */ -}}
 {{- if not (and $suffix (eq $suffix $loaded)) }}{{- $repository = regexReplaceAll "@.+" $published "" -}}{{- end -}}
 {{- end -}}
 {{- if $repository -}}
-{{- toJson (dict "reference" (print $repository ($suffix | default $default)) "pullPolicy" .image.pullPolicy "published" $published) -}}
+{{- toJson (dict "reference" (print (include "mainstay.mirrored" (dict "root" .root "repository" $repository)) ($suffix | default $default)) "pullPolicy" .image.pullPolicy "published" $published) -}}
 {{- else -}}
-{{- toJson (dict "reference" (print $fallback ($suffix | default $loaded | default $default)) "pullPolicy" "Never" "unpublished" true) -}}
+{{- toJson (dict "reference" (print $inNodes ($suffix | default $loaded | default $default)) "pullPolicy" "Never" "unpublished" true) -}}
 {{- end -}}
 {{- end -}}
 

@@ -43,12 +43,13 @@ annotations:
 {{- end }}
 {{- end -}}
 
-{{/* Reference of an image. Dict: image {repository, tag, digest}, default (tag). */}}
+{{/* Reference of an image. Dict: root, image {repository, tag, digest}, default (tag). */}}
 {{- define "mainstay.imageRef" -}}
+{{- $repository := include "mainstay.mirrored" (dict "root" (.root | default (dict "Values" dict)) "repository" .image.repository) -}}
 {{- if .image.digest -}}
-{{ .image.repository }}@{{ .image.digest }}
+{{ $repository }}@{{ .image.digest }}
 {{- else -}}
-{{ .image.repository }}:{{ .image.tag | default .default }}
+{{ $repository }}:{{ .image.tag | default .default }}
 {{- end -}}
 {{- end -}}
 

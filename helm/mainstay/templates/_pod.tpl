@@ -1,52 +1,14 @@
 {{/*
 What a pod's spec needs beside its containers, and the objects about pods: budget, monitor.
-Top-level values read: uid, gid, imagePullSecrets, nodeSelector, tolerations, nodeLossTolerationSeconds, affinity, podAntiAffinity,
-topologySpreadConstraints, priorityClassName, schedulerName, runtimeClassName, hostUsers, podDisruptionBudget.
+Top-level values read: those of _platform.tpl, nodeLossTolerationSeconds, affinity, podAntiAffinity, topologySpreadConstraints, podDisruptionBudget.
 */}}
-
-{{/* User and group, but what is null: an OpenShift project has a range of its own and fills them in. */}}
-{{- define "mainstay.runAs" -}}
-{{- $out := dict "runAsNonRoot" true -}}
-{{- if .Values.uid }}{{- $_ := set $out "runAsUser" (int64 .Values.uid) -}}{{- end -}}
-{{- if .Values.gid }}{{- $_ := set $out "runAsGroup" (int64 .Values.gid) -}}{{- end -}}
-{{- toYaml $out -}}
-{{- end -}}
-
-{{- define "mainstay.podSecurityContext" -}}
-{{ include "mainstay.runAs" . }}
-{{- with .Values.gid }}
-fsGroup: {{ int64 . }}
-{{- end }}
-# Not at every mount: the recursive change would also open the data directory to the group, which PostgreSQL refuses.
-fsGroupChangePolicy: OnRootMismatch
-seccompProfile: {type: RuntimeDefault}
-{{- end -}}
 
 {{/* Everything of a pod's spec that is the same for all engines. */}}
 {{- define "mainstay.podSpec" -}}
 serviceAccountName: {{ include "mainstay.serviceAccountName" . | quote }}
-automountServiceAccountToken: false
-enableServiceLinks: false
 shareProcessNamespace: false
 terminationGracePeriodSeconds: {{ include "mainstay.gracePeriod" . }}
-securityContext:
-  {{- include "mainstay.podSecurityContext" . | nindent 2 }}
-{{- with .Values.imagePullSecrets }}
-imagePullSecrets:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- range $key := list "priorityClassName" "schedulerName" "runtimeClassName" }}
-{{- with get $.Values $key }}
-{{ $key }}: {{ . | quote }}
-{{- end }}
-{{- end }}
-{{- if not (kindIs "invalid" .Values.hostUsers) }}
-hostUsers: {{ .Values.hostUsers }}
-{{- end }}
-{{- with .Values.nodeSelector }}
-nodeSelector:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
+{{ include "mainstay.everyPod" . }}
 {{- with include "mainstay.tolerations" . | fromYamlArray }}
 tolerations:
   {{- toYaml . | nindent 2 }}

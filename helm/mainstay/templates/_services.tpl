@@ -7,22 +7,27 @@ ports (optional: list of {name, port}: more of the database's ports in the Servi
 sidecar's ports, and has no endpoints. Top-level values read: those of service.{primary, client, replicas, any} that the chart has.
 */}}
 
-{{/* What a load balancer is told. Takes one of the Services' settings. */}}
-{{- define "mainstay.service.outside" -}}
-{{- $out := dict -}}
-{{- with .loadBalancerSourceRanges }}{{- $_ := set $out "loadBalancerSourceRanges" . -}}{{- end -}}
-{{- if and .externalTrafficPolicy (ne .type "ClusterIP") }}{{- $_ := set $out "externalTrafficPolicy" .externalTrafficPolicy -}}{{- end -}}
-{{- if $out }}{{ toYaml $out }}{{ end -}}
+{{/* The name of one of them. Dict: root, key (primary, client, replicas or any). */}}
+{{- define "mainstay.serviceName" -}}
+{{- (dig .key "name" "" (.root.Values.service | default dict)) | default (print (include "mainstay.fullname" .root) (get (dict "replicas" "-ro" "any" "-r") .key)) -}}
+{{- end -}}
+
+{{/* The host that clients write to. */}}
+{{- define "mainstay.clientHost" -}}
+{{ include "mainstay.serviceName" (dict "root" . "key" (ternary "client" "primary" (hasKey (.Values.service | default dict) "client"))) }}.{{ .Release.Namespace }}.svc
+{{- end -}}
+
+{{/* metadata of one for clients. Dict: root, name, key, settings, names (those given so far, which this adds to). */}}
+{{- define "mainstay.service.metadata" -}}
+{{- with get .names .name }}{{- fail (printf "the Services %s and %s would both be named %s: give one of them another name" . $.key $.name) -}}{{- end -}}
+{{- $_ := set .names .name .key -}}
+{{- include "mainstay.metadata" (dict "root" .root "name" .name "annotations" .settings.annotations "labels" (merge (dict "mainstay.io/service" .key) (.settings.labels | default dict))) -}}
 {{- end -}}
 
 {{- define "mainstay.services" -}}
 {{- $full := include "mainstay.fullname" .root -}}
-{{- $kinds := list
-  (dict "key" "primary" "name" $full "role" "primary")
-  (dict "key" "client" "name" $full "role" "")
-  (dict "key" "replicas" "name" (printf "%s-ro" $full) "role" "replica")
-  (dict "key" "any" "name" (printf "%s-r" $full) "role" "")
--}}
+{{- $names := dict (include "mainstay.headlessName" .root) "members" -}}
+{{- $kinds := list (dict "key" "primary" "role" "primary") (dict "key" "client") (dict "key" "replicas" "role" "replica") (dict "key" "any") -}}
 {{- range $kinds }}
 {{- $s := get $.root.Values.service .key | default dict }}
 {{- if $s.enabled }}
@@ -30,16 +35,13 @@ sidecar's ports, and has no endpoints. Top-level values read: those of service.{
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "mainstay.metadata" (dict "root" $.root "name" .name "annotations" $s.annotations "labels" (dict "mainstay.io/service" .key)) | nindent 2 }}
+  {{- include "mainstay.service.metadata" (dict "root" $.root "name" (include "mainstay.serviceName" (dict "root" $.root "key" .key)) "key" .key "settings" $s "names" $names) | nindent 2 }}
 spec:
-  type: {{ $s.type }}
+  {{- include "mainstay.service.spec" $s | nindent 2 }}
   {{- if eq .key "primary" }}
   # The label alone decides: it is given by the agent that holds the lock and taken off before the next promotion. Readiness lags it
   # by a probe, which would only lengthen an outage; and a primary that is handing over serves until it did.
   publishNotReadyAddresses: true
-  {{- end }}
-  {{- with include "mainstay.service.outside" $s }}
-  {{- . | nindent 2 }}
   {{- end }}
   ports:
     - {name: {{ $.portName }}, port: {{ int ($.servicePort | default $s.port) }}, targetPort: {{ $.portName }}, protocol: TCP, appProtocol: {{ $.appProtocol }}{{ if and $s.nodePort (ne $s.type "ClusterIP") }}, nodePort: {{ int $s.nodePort }}{{ end }}}
@@ -58,14 +60,11 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "mainstay.metadata" (dict "root" $.root "name" (printf "%s-%s" $full .name) "annotations" .service.annotations "labels" (dict "mainstay.io/service" .name)) | nindent 2 }}
+  {{- include "mainstay.service.metadata" (dict "root" $.root "name" (.service.name | default (printf "%s-%s" $full .name)) "key" .name "settings" .service "names" $names) | nindent 2 }}
 spec:
-  type: {{ .service.type }}
+  {{- include "mainstay.service.spec" .service | nindent 2 }}
   # Asked most of all while no database is ready.
   publishNotReadyAddresses: true
-  {{- with include "mainstay.service.outside" .service }}
-  {{- . | nindent 2 }}
-  {{- end }}
   ports:
     - {name: tcp-{{ .name }}, port: {{ int .port }}, targetPort: {{ int .port }}, protocol: TCP, appProtocol: tcp{{ if and .service.nodePort (ne .service.type "ClusterIP") }}, nodePort: {{ int .service.nodePort }}{{ end }}}
   selector:

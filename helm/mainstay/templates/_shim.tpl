@@ -47,6 +47,14 @@ paths (list of directories that tools may read). */}}
 {{- end }}
 {{- end -}}
 
+{{/* Its env and envFrom. Dict: own (the chart's variables), env and envFrom (the user's); all optional. */}}
+{{- define "mainstay.shim.environment" -}}
+{{- $out := dict -}}
+{{- with concat (.own | default list) (.env | default list) }}{{- $_ := set $out "env" . -}}{{- end -}}
+{{- with .envFrom }}{{- $_ := set $out "envFrom" . -}}{{- end -}}
+{{- if $out }}{{ toYaml $out }}{{ end -}}
+{{- end -}}
+
 {{/* Mounts of the database's container. The agent's image as a volume holds the shim in /bin. */}}
 {{- define "mainstay.shim.volumeMounts" -}}
 - {name: mainstay-shim, mountPath: {{ ternary "/mainstay" "/mainstay/bin" .Values.mainstay.shim.imageVolume }}, readOnly: true}

@@ -1,6 +1,6 @@
 {{/*
 The pod of `helm test`. Dict: root, image, pullPolicy, script, env (list), secret (optional: {secret, key}: mounted as
-/etc/mainstay/user/password). Top-level values read: test, imagePullSecrets, tolerations.
+/etc/mainstay/user/password). Top-level values read: test, and those of _platform.tpl.
 */}}
 {{- define "mainstay.test" -}}
 apiVersion: v1
@@ -8,28 +8,11 @@ kind: Pod
 metadata:
   name: {{ include "mainstay.fullname" .root }}-test
   namespace: {{ .root.Release.Namespace | quote }}
-  labels:
-    app.kubernetes.io/name: {{ .root.Chart.Name | quote }}
-    app.kubernetes.io/instance: {{ .root.Release.Name | quote }}
-    app.kubernetes.io/component: test
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- include "mainstay.jobPod.metadata" (dict "root" .root "component" "test"
+    "annotations" (dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded")) | nindent 2 }}
 spec:
-  restartPolicy: Never
-  automountServiceAccountToken: false
-  enableServiceLinks: false
+  {{- include "mainstay.jobPod.spec" .root | nindent 2 }}
   activeDeadlineSeconds: {{ add .root.Values.test.timeout 60 }}
-  {{- with .root.Values.imagePullSecrets }}
-  imagePullSecrets:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with .root.Values.tolerations }}
-  tolerations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  securityContext:
-    {{- include "mainstay.podSecurityContext" .root | nindent 4 }}
   containers:
     - name: test
       image: {{ .image }}

@@ -49,12 +49,16 @@ restartParameters (names between blanks, or *: all), reloadable (list: what else
 
 {{/* The pods of the StatefulSet; the same dict. */}}
 {{- define "mainstay.podTemplate" -}}
+{{- $scratch := list -}}
+{{- range (fromYaml .pod).volumes -}}
+{{- if and (hasKey . "emptyDir") (ne .name "data") (not (has . ($.root.Values.extraVolumes | default list))) }}{{- $scratch = append $scratch .name -}}{{- end -}}
+{{- end -}}
 metadata:
   labels:
     {{- toYaml (merge (include "mainstay.selectorLabels" .root | fromYaml) (.root.Values.podLabels | default dict)) | nindent 4 }}
   # restart-config: only what no running member can take over; the rest is reloaded.
   annotations:
-    {{- toYaml (merge (dict "mainstay.io/restart-config" (sha256sum .restartConfig)) (.podAnnotations | default dict) (.root.Values.podAnnotations | default dict) (dict "kubectl.kubernetes.io/default-container" .container)) | nindent 4 }}
+    {{- toYaml (merge (dict "mainstay.io/restart-config" (sha256sum .restartConfig)) (.podAnnotations | default dict) (.root.Values.podAnnotations | default dict) (dict "kubectl.kubernetes.io/default-container" .container) (include "mainstay.scratchAnnotations" $scratch | fromJson)) | nindent 4 }}
 spec:
   {{- include "mainstay.podSpec" .root | nindent 2 }}
   {{- .pod | trim | nindent 2 }}
@@ -138,7 +142,7 @@ spec:
       spec:
         accessModes:
           {{- toYaml $p.accessModes | nindent 10 }}
-        {{- with $p.storageClass }}
+        {{- with include "mainstay.storageClass" .root }}
         storageClassName: {{ ternary "" . (eq . "-") | quote }}
         {{- end }}
         resources:

@@ -6,7 +6,7 @@
 {{- define "postgresql.mayBeNameless" -}}{{ if ne (int64 .Values.uid) 999 }}yes{{ end }}{{- end -}}
 {{- define "postgresql.server" -}}{{- toJson (dict "container" "postgres" "image" .Values.image "default" "18") -}}{{- end -}}
 {{- define "postgresql.tag" -}}{{ include "mainstay.serverTag" (merge (dict "root" .) (include "postgresql.server" . | fromJson)) }}{{- end -}}
-{{- define "postgresql.image" -}}{{ include "mainstay.imageRef" (dict "image" .Values.image "default" (include "postgresql.tag" .)) }}{{- end -}}
+{{- define "postgresql.image" -}}{{ include "mainstay.imageRef" (dict "root" . "image" .Values.image "default" (include "postgresql.tag" .)) }}{{- end -}}
 {{/* By the tag's major version; a tag that does not tell it keeps what is installed. */}}
 {{- define "postgresql.binDir" -}}
 {{- if .Values.image.binDir -}}

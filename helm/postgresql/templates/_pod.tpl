@@ -74,9 +74,8 @@ containers:
     imagePullPolicy: {{ .Values.image.pullPolicy }}
     command:
       {{- include "mainstay.shim.command" (dict "root" . "binDir" (include "postgresql.binDir" .) "dataDir" (include "postgresql.dataDir" .) "paths" (list "/etc/mainstay/passwords")) | nindent 6 }}
-    {{- with $p.env }}
-    env:
-      {{- toYaml . | nindent 6 }}
+    {{- with include "mainstay.shim.environment" (dict "env" $p.env "envFrom" $p.envFrom) }}
+    {{- . | nindent 4 }}
     {{- end }}
     ports:
       - {name: tcp-postgresql, containerPort: 5432, protocol: TCP}
@@ -143,7 +142,7 @@ volumes:
   - name: shm
     emptyDir: {medium: Memory{{ with .Values.shmSize }}, sizeLimit: {{ . }}{{ end }}}
   - name: tmp
-    emptyDir: {}
+    emptyDir: { {{- with .Values.tmpSize }}sizeLimit: {{ . }}{{ end -}} }
   {{- with .Values.extraVolumes }}
   {{- toYaml . | nindent 2 }}
   {{- end }}

@@ -19,35 +19,19 @@ spec:
   successfulJobsHistoryLimit: 1
   failedJobsHistoryLimit: 2
   jobTemplate:
+    metadata:
+      labels:
+        {{- toYaml (set (include "mainstay.labels" . | fromYaml) "app.kubernetes.io/component" "drill") | nindent 8 }}
     spec:
       backoffLimit: 1
       activeDeadlineSeconds: {{ int $d.timeout }}
       template:
         metadata:
-          labels:
-            {{- toYaml (merge (dict "app.kubernetes.io/name" .Chart.Name "app.kubernetes.io/instance" .Release.Name "app.kubernetes.io/component" "drill") (.Values.podLabels | default dict)) | nindent 12 }}
-          annotations:
-            {{- include "postgresql.skipContainers" . | fromJson | toYaml | nindent 12 }}
+          {{- include "mainstay.jobPod.metadata" (dict "root" . "component" "drill" "annotations" (include "postgresql.skipContainers" . | fromJson)) | nindent 10 }}
         spec:
-          restartPolicy: Never
+          {{- include "mainstay.jobPod.spec" . | nindent 10 }}
           # The storage's login without keys may trust this account.
           serviceAccountName: {{ include "mainstay.serviceAccountName" . | quote }}
-          automountServiceAccountToken: false
-          enableServiceLinks: false
-          securityContext:
-            {{- include "mainstay.podSecurityContext" . | nindent 12 }}
-          {{- with .Values.imagePullSecrets }}
-          imagePullSecrets:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
-          {{- with .Values.nodeSelector }}
-          nodeSelector:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
-          {{- with .Values.tolerations }}
-          tolerations:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
           initContainers:
             {{- with include "mainstay.shim.initContainer" . }}
             {{- . | nindent 12 }}
@@ -143,7 +127,7 @@ spec:
                 volumeClaimTemplate:
                   spec:
                     accessModes: [ReadWriteOnce]
-                    {{- with .Values.persistence.storageClass }}
+                    {{- with include "mainstay.storageClass" . }}
                     storageClassName: {{ ternary "" . (eq . "-") | quote }}
                     {{- end }}
                     resources: {requests: {storage: {{ $d.size | default .Values.persistence.size | quote }}}}
@@ -167,7 +151,7 @@ spec:
               secret: {secretName: {{ . | quote }}, defaultMode: 0440}
             {{- end }}
             - name: shm
-              emptyDir: {medium: Memory}
+              emptyDir: {medium: Memory{{ with .Values.shmSize }}, sizeLimit: {{ . }}{{ end }}}
             - name: tmp
-              emptyDir: {}
+              emptyDir: { {{- with .Values.tmpSize }}sizeLimit: {{ . }}{{ end -}} }
 {{- end }}

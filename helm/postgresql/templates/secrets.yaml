@@ -23,7 +23,7 @@ data:
 {{- range $name, $user := include "postgresql.users" . | fromJson }}
 {{- if and (include "postgresql.hasPassword" $user) (not $user.existingSecret) }}
 ---
-{{ include "mainstay.loginSecret" (dict "root" $ "secret" (include "mainstay.userSecret" (dict "root" $ "name" $name "user" $user)) "username" $name "scheme" "postgresql"
+{{ include "mainstay.loginSecret" (dict "root" $ "secret" (include "mainstay.userSecret" (dict "root" $ "name" $name "user" $user)) "user" $user "username" $name "scheme" "postgresql"
   "port" $.Values.service.primary.port "path" (include "postgresql.databaseOf" (dict "root" $ "name" $name)) "more" (dict "dbname" (include "postgresql.databaseOf" (dict "root" $ "name" $name)))) }}
 {{- end }}
 {{- end }}

@@ -3,7 +3,7 @@
 {{/* A subdirectory of its volume: the agent's and RabbitMQ's other files lie beside it. */}}
 {{- define "rabbitmq.dataDir" -}}{{ include "rabbitmq.dataMount" . }}/mnesia{{- end -}}
 {{- define "rabbitmq.tag" -}}{{ include "mainstay.serverTag" (dict "root" . "container" "rabbitmq" "image" .Values.image "default" "4.2-management") }}{{- end -}}
-{{- define "rabbitmq.image" -}}{{ include "mainstay.imageRef" (dict "image" .Values.image "default" (include "rabbitmq.tag" .)) }}{{- end -}}
+{{- define "rabbitmq.image" -}}{{ include "mainstay.imageRef" (dict "root" . "image" .Values.image "default" (include "rabbitmq.tag" .)) }}{{- end -}}
 {{- define "rabbitmq.record" -}}{{ include "mainstay.serverRecord" (dict "image" .Values.image "tag" (include "rabbitmq.tag" .)) }}{{- end -}}
 {{- define "rabbitmq.refuseMajor" -}}
 {{- include "mainstay.refuseMajor" (dict "root" . "container" "rabbitmq" "server" "RabbitMQ" "tag" (include "rabbitmq.tag" .)
@@ -11,7 +11,11 @@
   "older" "No broker starts with the data of a newer version.") -}}
 {{- end -}}
 {{- define "rabbitmq.cookieSecret" -}}{{ .Values.rabbitmq.cookie.existingSecret | default (printf "%s-erlang-cookie" (include "mainstay.fullname" .)) }}{{- end -}}
-{{- define "rabbitmq.userSecret" -}}{{ .Values.rabbitmq.defaultUser.existingSecret | default (printf "%s-default-user" (include "mainstay.fullname" .)) }}{{- end -}}
+{{- define "rabbitmq.userSecret" -}}
+{{- $user := .Values.rabbitmq.defaultUser -}}
+{{- include "mainstay.checkUserSecrets" (dict "users" (dict $user.name $user) "where" "rabbitmq.defaultUser") -}}
+{{- $user.existingSecret | default $user.secretName | default (printf "%s-default-user" (include "mainstay.fullname" .)) -}}
+{{- end -}}
 {{- define "rabbitmq.agentSecret" -}}{{ include "mainstay.fullname" . }}-agent-user{{- end -}}
 {{/* The memory of the maintenance, as the agents name it. */}}
 {{- define "rabbitmq.memoryName" -}}{{ include "mainstay.lockName" . }}-memory{{- end -}}
@@ -153,7 +157,7 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{/* Everything of the section is read when the broker starts. Members are reloaded, but by an agent that began without any other. */}}
 {{- define "rabbitmq.restartConfig" -}}
 {{- include "mainstay.restartConfig" (dict "root" . "engine" "rabbitmq" "section" "rabbitmq" "config" (include "rabbitmq.agentConfig" . | fromJson)
-  "restartParameters" "*" "reloadable" list "more" (dict "alone" (eq (int .Values.instances) 1) "definitions" (include "rabbitmq.definitions" .) "own" .Values.rabbitmq.definitions "user" (omit .Values.rabbitmq.defaultUser "existingSecretKey"))) -}}
+  "restartParameters" "*" "reloadable" list "more" (dict "alone" (eq (int .Values.instances) 1) "definitions" (include "rabbitmq.definitions" .) "own" .Values.rabbitmq.definitions "user" (omit .Values.rabbitmq.defaultUser "existingSecretKey" "secretName" "secretKeys"))) -}}
 {{- end -}}
 
 {{/*

@@ -36,9 +36,6 @@ cp /etc/mainstay/config/definitions-20-chart.json "$definitions/"
 - {name: RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS, value: "-kernel net_ticktime {{ int .Values.rabbitmq.netTickTime }}{{ include "rabbitmq.userTimeout" . }}"}
 # A dump of a broker's memory would fill the data's volume.
 - {name: ERL_CRASH_DUMP, value: /dev/null}
-{{- with .Values.rabbitmq.extraEnv }}
-{{ toYaml . }}
-{{- end }}
 {{- end -}}
 
 {{/* The broker's container. */}}
@@ -49,8 +46,7 @@ cp /etc/mainstay/config/definitions-20-chart.json "$definitions/"
   imagePullPolicy: {{ .Values.image.pullPolicy }}
   command:
     {{- include "mainstay.shim.command" (dict "root" . "engine" "rabbitmq" "binDir" .Values.image.binDir "dataDir" (include "rabbitmq.dataDir" .)) | nindent 4 }}
-  env:
-    {{- include "rabbitmq.env" . | nindent 4 }}
+  {{- include "mainstay.shim.environment" (dict "own" (include "rabbitmq.env" . | fromYamlArray) "env" .Values.rabbitmq.extraEnv "envFrom" .Values.rabbitmq.envFrom) | nindent 2 }}
   ports:
     - {name: tcp-amqp, containerPort: 5672, protocol: TCP}
     {{- range concat (include "rabbitmq.clientPorts" . | fromJsonArray) (include "rabbitmq.memberPorts" . | fromJsonArray) }}

@@ -14,7 +14,7 @@ data:
 {{- end }}
 {{- if not $r.defaultUser.existingSecret }}
 ---
-{{ include "mainstay.loginSecret" (dict "root" . "secret" (include "rabbitmq.userSecret" .) "username" $r.defaultUser.name "scheme" (ternary "amqps" "amqp" $r.tls.disableNonTLSListeners)
+{{ include "mainstay.loginSecret" (dict "root" . "secret" (include "rabbitmq.userSecret" .) "user" $r.defaultUser "username" $r.defaultUser.name "scheme" (ternary "amqps" "amqp" $r.tls.disableNonTLSListeners)
   "port" (include "rabbitmq.servicePort" . | int) "path" "%2f" "more" (dict "type" "rabbitmq" "provider" "mainstay")) }}
 {{- end }}
 {{- with include "mainstay.http.secret" . }}

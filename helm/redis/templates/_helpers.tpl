@@ -13,7 +13,7 @@
 {{- ternary "9.1" "8.8" (eq (include "redis.engine" .) "valkey") -}}
 {{- end -}}
 {{- end -}}
-{{- define "redis.image" -}}{{ include "mainstay.imageRef" (dict "image" (merge (dict "repository" (include "redis.repository" .)) .Values.image) "default" (include "redis.tag" .)) }}{{- end -}}
+{{- define "redis.image" -}}{{ include "mainstay.imageRef" (dict "root" . "image" (merge (dict "repository" (include "redis.repository" .)) .Values.image) "default" (include "redis.tag" .)) }}{{- end -}}
 {{- define "redis.record" -}}{{ include "mainstay.serverRecord" (dict "image" .Values.image "tag" (include "redis.tag" .) "engine" (include "redis.engine" .)) }}{{- end -}}
 {{- define "redis.refuseMajor" -}}
 {{- $have := include "mainstay.installed" (dict "root" . "container" "redis") | fromJson -}}

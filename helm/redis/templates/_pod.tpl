@@ -69,6 +69,9 @@ containers:
       {{- if $modules }}
       - --options=/run/redis/options
       {{- end }}
+    {{- with include "mainstay.shim.environment" (dict "env" .Values.redis.env "envFrom" .Values.redis.envFrom) }}
+    {{- . | nindent 4 }}
+    {{- end }}
     ports:
       - {name: tcp-redis, containerPort: 6379, protocol: TCP}
       {{- if .Values.redis.tls.existingSecret }}

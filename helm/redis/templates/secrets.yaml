@@ -14,7 +14,7 @@ data:
 {{- range $name, $user := include "redis.withPassword" (include "redis.users" . | fromJson) | fromJson }}
 {{- if not $user.existingSecret }}
 ---
-{{ include "mainstay.loginSecret" (dict "root" $ "secret" (include "mainstay.userSecret" (dict "root" $ "name" $name "user" $user)) "username" $name "scheme" "redis"
+{{ include "mainstay.loginSecret" (dict "root" $ "secret" (include "mainstay.userSecret" (dict "root" $ "name" $name "user" $user)) "user" $user "username" $name "scheme" "redis"
   "port" $.Values.service.primary.port "path" "0") }}
 {{- end }}
 {{- end }}

@@ -7,28 +7,11 @@ kind: Pod
 metadata:
   name: {{ $full }}-test
   namespace: {{ .Release.Namespace | quote }}
-  labels:
-    app.kubernetes.io/name: coordinator
-    app.kubernetes.io/instance: {{ .Release.Name | quote }}
-    app.kubernetes.io/component: test
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- include "mainstay.jobPod.metadata" (dict "root" . "component" "test"
+    "annotations" (dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded")) | nindent 2 }}
 spec:
-  restartPolicy: Never
-  automountServiceAccountToken: false
-  enableServiceLinks: false
+  {{- include "mainstay.jobPod.spec" . | nindent 2 }}
   activeDeadlineSeconds: {{ add .Values.test.timeout 60 }}
-  {{- with .Values.imagePullSecrets }}
-  imagePullSecrets:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with .Values.tolerations }}
-  tolerations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  securityContext:
-    {{- include "coordinator.podSecurityContext" . | nindent 4 }}
   containers:
     - name: test
       image: {{ (include "coordinator.image" . | fromJson).reference }}
@@ -42,10 +25,9 @@ spec:
         - --tls-key=/etc/mainstay/tls/tls.key
         - --timeout={{ int .Values.test.timeout }}s
       resources:
-        requests: {cpu: 10m, memory: 32Mi}
-        limits: {memory: 96Mi}
+        {{- toYaml (.Values.test.resources | default (dict "requests" (dict "cpu" "10m" "memory" "32Mi") "limits" (dict "memory" "96Mi"))) | nindent 8 }}
       securityContext:
-        {{- include "coordinator.containerSecurityContext" . | nindent 8 }}
+        {{- include "mainstay.containerSecurityContext" . | nindent 8 }}
       terminationMessagePolicy: FallbackToLogsOnError
       volumeMounts:
         - {name: tls, mountPath: /etc/mainstay/tls, readOnly: true}

@@ -34,7 +34,7 @@ again pg_isready -h "$PRIMARY" -p {{ int $.Values.service.primary.port }}
 again pg_isready -h "$ANY" -p {{ int $anyPort }}
 {{- end }}
 {{- end -}}
-{{- $full := include "mainstay.fullname" . -}}
+{{- $any := include "mainstay.serviceName" (dict "root" . "key" (ternary "any" "primary" .Values.service.any.enabled)) -}}
 {{- $tested := include "postgresql.tested" . | fromJson -}}
 {{- $secret := dict -}}
 {{- if $tested.db -}}
@@ -44,5 +44,5 @@ again pg_isready -h "$ANY" -p {{ int $anyPort }}
   "secret" $secret "env" (list
     (dict "name" "PGCONNECT_TIMEOUT" "value" "3")
     (dict "name" "PGPASSFILE" "value" "/tmp/pgpass")
-    (dict "name" "PRIMARY" "value" (printf "%s.%s.svc" $full .Release.Namespace))
-    (dict "name" "ANY" "value" (printf "%s.%s.svc" (ternary (printf "%s-r" $full) $full .Values.service.any.enabled) .Release.Namespace)))) }}
+    (dict "name" "PRIMARY" "value" (include "mainstay.clientHost" .))
+    (dict "name" "ANY" "value" (printf "%s.%s.svc" $any .Release.Namespace)))) }}

@@ -33,7 +33,7 @@ again ask "$@"
 cat /tmp/out
 {{- end -}}
 {{- $tls := .Values.rabbitmq.tls.disableNonTLSListeners -}}
-{{- $host := ternary (include "mainstay.fullname" .) (include "mainstay.headlessName" .) .Values.service.client.enabled -}}
+{{- $host := ternary (include "mainstay.serviceName" (dict "root" . "key" "client")) (include "mainstay.headlessName" .) .Values.service.client.enabled -}}
 {{- $port := ternary (include "rabbitmq.servicePort" .) (include "rabbitmq.port" .) .Values.service.client.enabled -}}
 {{- $broker := printf "%s.%s.svc:%s" $host .Release.Namespace $port -}}
 {{- $script := include "rabbitmq.testScript" . -}}

@@ -34,7 +34,7 @@ again answers primary
 again answers any
 {{- end }}
 {{- end -}}
-{{- $full := include "mainstay.fullname" . -}}
+{{- $any := include "mainstay.serviceName" (dict "root" . "key" (ternary "any" "primary" .Values.service.any.enabled)) -}}
 {{- $tested := include "redis.tested" . | fromJson -}}
 {{- $secret := dict -}}
 {{- if and $tested.name (ne (toString $tested.user.password) "false") -}}
@@ -42,5 +42,5 @@ again answers any
 {{- end -}}
 {{- include "mainstay.test" (dict "root" . "image" (include "redis.image" .) "pullPolicy" .Values.image.pullPolicy "script" (include "redis.testScript" .)
   "secret" $secret "env" (list
-    (dict "name" "PRIMARY" "value" (printf "%s.%s.svc" $full .Release.Namespace))
-    (dict "name" "ANY" "value" (printf "%s.%s.svc" (ternary (printf "%s-r" $full) $full .Values.service.any.enabled) .Release.Namespace)))) }}
+    (dict "name" "PRIMARY" "value" (include "mainstay.clientHost" .))
+    (dict "name" "ANY" "value" (printf "%s.%s.svc" $any .Release.Namespace)))) }}
