@@ -275,7 +275,10 @@ class Bed:
             self.wait(f"volume {name} gone", lambda n=name: self.api.request("GET", f"/api/v1/persistentvolumes/{n}")[0] == 404, 90)
             node, _, number = name.partition("-")
             shutil.rmtree(item["spec"]["local"]["path"], ignore_errors=True)
-            objects.create_volume(self.api, self.node(node), int(number))
+            if name == objects.SHARED_VOLUME:
+                objects.create_shared_volume(self.api, self.layout)
+            else:
+                objects.create_volume(self.api, self.node(node), int(number))
 
     # ---- the API server --------------------------------------------------------------------------------------------
 

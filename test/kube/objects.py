@@ -4,6 +4,7 @@ import os
 import layout
 
 VOLUMES_PER_NODE = 4
+SHARED_VOLUME = "shared"
 VOLUME_SIZE = "40Gi"
 STORAGE_CLASS = "local"
 
@@ -45,6 +46,19 @@ def create(bed, api):
     for node in bed.nodes:
         for number in range(1, VOLUMES_PER_NODE + 1):
             create_volume(api, node, number)
+    create_shared_volume(api, bed)
+
+
+def create_shared_volume(api, bed):
+    """An empty volume for a ReadWriteMany claim, as NFS would offer it: all nodes have this machine's disk."""
+    path = os.path.join(bed.dir, SHARED_VOLUME)
+    os.makedirs(path, mode=0o755, exist_ok=True)
+    api.create("/api/v1/persistentvolumes", {
+        "apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": SHARED_VOLUME},
+        "spec": {"capacity": {"storage": VOLUME_SIZE}, "accessModes": ["ReadWriteMany"], "storageClassName": STORAGE_CLASS,
+                 "persistentVolumeReclaimPolicy": "Retain", "local": {"path": path},
+                 "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
+                     {"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}}})
 
 
 def create_volume(api, node, number):

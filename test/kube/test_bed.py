@@ -242,7 +242,7 @@ class TestBed(unittest.TestCase):
         volumes = lambda phase: [v for v in self.bed.get("pv") if v["status"]["phase"] == phase]
         self.bed.wait("a released volume", lambda: volumes("Released"), 20)
         self.bed.recycle_volumes()
-        self.bed.wait("all volumes free", lambda: len(volumes("Available")) == 4 * NODES, 20)
+        self.bed.wait("all volumes free", lambda: len(volumes("Available")) == 4 * NODES + 1, 20)  # and the shared one
         self.assertEqual(os.listdir(path), [])
         self.bed.kubectl("scale", "statefulset", "db", "--replicas=1")
         self.bed.wait_pod("db-0")
