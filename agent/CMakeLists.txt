@@ -1,6 +1,7 @@
 # The binary `mainstay`: agent, coordinator and admin verbs.
 add_subdirectory(instruments)
 add_subdirectory(config)
+add_subdirectory(convert)
 add_subdirectory(patroni)
 add_subdirectory(page)
 add_subdirectory(runtime)

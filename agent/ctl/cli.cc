@@ -100,6 +100,7 @@ std::optional<int> RunLocalVerb(const CommandLine& p, const Program& program) {
   if (p.verb == "certs issue") return CertsIssue(p.certs, program);
   if (p.verb == "certs renew") return CertsRenew(p.certs, program);
   if (p.verb == "certs status") return CertsStatus(p.certs, program);
+  if (p.verb == "convert") return RunConvert(p.convert, program);
   if (p.verb == "completion") {
     *program.out << CompletionScript(p.shell);
     return kExitOk;

@@ -251,6 +251,7 @@ Grammar BuildGrammar(CommandLine* p) {
   config->AddVerb("docs", "print the reference of all settings, as Markdown");
   AddConfigAndLogs(root, config, p);
   AddCerts(root, p);
+  AddConvertVerb(root, &p->convert);
   root->AddVerb("version", "print the version");
   AddContexts(root, p);
   root->AddVerb("completion", "print a shell completion script")

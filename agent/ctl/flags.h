@@ -11,6 +11,7 @@
 #include "agent/ctl/certs_verbs.h"
 #include "agent/ctl/config_edit_verbs.h"
 #include "agent/ctl/config_verbs.h"
+#include "agent/ctl/convert_verb.h"
 #include "agent/ctl/ctl.h"
 #include "agent/ctl/grammar.h"
 #include "agent/ctl/logs_verb.h"
@@ -51,6 +52,7 @@ struct CommandLine {
   std::string shell;
   std::string context;  // of `context add`
   std::string verb;
+  ConvertFlags convert;
 };
 
 // All verbs and their options. Parsing fills in `p`, which must outlive the grammar.

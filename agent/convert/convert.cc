@@ -1,0 +1,353 @@
+// Finds the clusters in a file, has each converted, and puts values and report together.
+#include "agent/convert/convert.h"
+
+#include <algorithm>
+#include <list>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "agent/convert/postgres.h"
+#include "agent/convert/report.h"
+#include "agent/convert/sources.h"
+#include "agent/convert/words.h"
+#include "lib/base/strings.h"
+
+namespace mainstay::convert {
+namespace {
+
+constexpr size_t kMaxClusters = 200;
+constexpr char kCharts[] = "postgresql redis rabbitmq";
+
+// Keys that only one of Bitnami's three charts has.
+constexpr char kBitnamiKeys[] = R"(
+postgresql primary readReplicas postgresqlUsername postgresqlPassword postgresqlDatabase postgresqlDataDir
+  postgresqlSharedPreloadLibraries auth.database auth.postgresPassword auth.enablePostgresUser auth.secretKeys
+  auth.replicationPassword global.postgresql shmVolume,
+redis master replica slave sentinel commonConfiguration usePassword cluster.slaveCount auth.enabled auth.sentinel
+  auth.acl global.redis,
+rabbitmq clustering auth.erlangCookie auth.existingErlangSecret auth.existingPasswordSecret auth.securePassword
+  extraPlugins communityPlugins loadDefinition memoryHighWatermark extraConfiguration advancedConfiguration
+)";
+
+constexpr char kObjectRules[] = R"(
+metadata.namespace | skip | give it to helm as --namespace
+metadata.labels metadata.annotations | skip | they are about this object; see commonLabels, podLabels and their annotations
+metadata.uid metadata.resourceVersion metadata.generation metadata.*Timestamp metadata.managedFields
+  metadata.finalizers metadata.ownerReferences metadata.selfLink status | skip | Kubernetes and the operator keep it
+)";
+
+enum class Source : uint8_t { kZalando, kCloudNativePg, kSpotahome, kRabbitmqCluster, kBitnami };
+
+struct Cluster {
+  Source source;
+  size_t document;
+  std::string key;  // for --name, and in values of several clusters
+  bool subchart = false;
+  Conversion conversion;
+};
+
+struct Input {
+  std::vector<Node> documents;
+  std::list<Cluster> clusters;
+  std::vector<std::string> problems;
+};
+
+// `kubectl get -o yaml` puts its objects into a List, and `jq` into an array.
+void AddDocument(Node node, std::vector<Node>* documents) {
+  const Field field(&node);
+  const bool listed = absl::EndsWith(field["kind"].text(), "List") && field["items"].IsList();
+  if (!listed && !field.IsList()) {
+    SetPaths(&node, "");
+    return documents->push_back(std::move(node));
+  }
+  for (Node& item : (listed ? field["items"] : field).node()->items) AddDocument(std::move(item), documents);
+}
+
+// The chart whose keys these are; "" if they tell none or several.
+std::string ChartOfValues(Field values) {
+  std::vector<std::string> fitting;
+  for (const std::string& row : Words(kBitnamiKeys, ",")) {
+    const std::vector<std::string> keys = Words(row);
+    if (absl::EndsWith(values["image.repository"].text(), "/" + keys[0])) return keys[0];
+    if (std::any_of(keys.begin() + 1, keys.end(),
+                    [&](const std::string& k) { return values[k].node() != nullptr; }))
+      fitting.push_back(keys[0]);
+  }
+  return fitting.size() == 1 ? fitting[0] : "";
+}
+
+Cluster& AddCluster(Input* input, Source source, size_t document, Field root, View chart, View key) {
+  Cluster& cluster =
+      input->clusters.emplace_back(Cluster{source, document, std::string(key.empty() ? chart : key)});
+  cluster.conversion.root = root;
+  cluster.conversion.chart = std::string(chart);
+  return cluster;
+}
+
+// The values of a chart that has Bitnami's as dependencies. Returns false if it has none.
+bool FindSubcharts(Input* input, size_t document, Field values) {
+  const size_t before = input->clusters.size();
+  for (const Field entry : values.Entries()) {
+    // The name of the chart, or an alias that ends with it.
+    const std::string chart = IsOneOf(entry.key(), "postgresql *-postgresql") ? "postgresql"
+                              : IsOneOf(entry.key(), "redis *-redis")         ? "redis"
+                              : IsOneOf(entry.key(), "rabbitmq *-rabbitmq")   ? "rabbitmq"
+                                                                              : "";
+    if (chart.empty() || !entry.IsMap() || absl::StartsWith(entry.key(), "external")) continue;
+    AddCluster(input, Source::kBitnami, document, entry, chart, entry.key()).subchart = true;
+    if (!values["global"].IsMap()) continue;
+    // Helm hands `global` down. Only these keys of it mean something to the chart.
+    Node shared;
+    for (const Field global : values["global"].Entries()) {
+      if (global.key() == chart ||
+          IsOneOf(global.key(), "imageRegistry imagePullSecrets storageClass defaultStorageClass"))
+        shared.Key("global").Put(global.key(), *global.node());
+    }
+    FillIn(entry.node(), shared);
+  }
+  return input->clusters.size() > before;
+}
+
+void FindInValues(Input* input, size_t document, Field values, const std::string& told, View key) {
+  // Bitnami's postgresql-ha has its servers below `postgresql`, with other keys.
+  if (values["pgpool"]) return;
+  const std::string chart = told.empty() ? ChartOfValues(values) : told;
+  const bool certain = !told.empty() || (!chart.empty() && (values["primary"] || values["architecture"]));
+  if (!certain && FindSubcharts(input, document, values)) return;
+  if (!chart.empty()) AddCluster(input, Source::kBitnami, document, values, chart, key);
+}
+
+void MoveDown(Node* node, int lines) {
+  node->line += lines;
+  for (Node& item : node->items) MoveDown(&item, lines);
+}
+
+// A HelmRelease of Flux, or an Application of Argo CD.
+void FindInRelease(Input* input, size_t document, const Options& options) {
+  const Field root(&input->documents[document]), helm = root["spec.source.helm"];
+  const std::string path =
+      root["spec.chart.spec.chart"].Or(root["spec.chartRef.name"]).Or(root["spec.source.chart"]).text();
+  const std::string chart = path.substr(path.rfind('/') + 1);
+  const Field values = root["spec.values"].Or(helm["valuesObject"]).Or(helm["values"]);
+  if (!values) return;
+  if (absl::StatusOr<Documents> block = ReadYaml(values.text()); block.ok() && block->roots.size() == 1) {
+    MoveDown(block->roots.data(), values.node()->line);
+    values.node()->kind = block->roots[0].kind;
+    values.node()->text.clear();
+    values.node()->items = std::move(block->roots[0].items);
+    SetPaths(values.node(), std::string(values.node()->path));
+  }
+  if (!values.IsMap()) return;
+  if (const std::string told = IsOneOf(chart, kCharts) ? chart : options.bitnami; !told.empty()) {
+    FindInValues(input, document, values, told, root["metadata.name"].text());
+  } else {
+    FindSubcharts(input, document, values);
+  }
+  for (const Field more : {root["spec.valuesFrom"], helm["valueFiles"], helm["parameters"]})
+    Refuse(more, "these values are not read; convert the output of `helm get values`");
+}
+
+void FindClusters(Input* input, size_t document, const Options& options) {
+  const Field root(&input->documents[document]);
+  const std::string kind = root["kind"].text(), version = root["apiVersion"].text(),
+                    name = root["metadata.name"].text();
+  const std::string type = absl::StrCat(version.substr(0, version.find('/')), "/", kind);
+  if (type == "acid.zalan.do/postgresql") {
+    AddCluster(input, Source::kZalando, document, root, "postgresql", name);
+  } else if (type == "postgresql.cnpg.io/Cluster") {
+    AddCluster(input, Source::kCloudNativePg, document, root, "postgresql", name);
+  } else if (IsOneOf(type, "databases.spotahome.com/RedisFailover storage.spotahome.com/RedisFailover")) {
+    AddCluster(input, Source::kSpotahome, document, root, "redis", name);
+  } else if (type == "rabbitmq.com/RabbitmqCluster") {
+    AddCluster(input, Source::kRabbitmqCluster, document, root, "rabbitmq", name);
+  } else if (IsOneOf(type, "helm.toolkit.fluxcd.io/HelmRelease argoproj.io/Application")) {
+    FindInRelease(input, document, options);
+  } else if (root.IsMap() && (kind.empty() || version.empty()) && !root["spec"]) {
+    FindInValues(input, document, root, options.bitnami, "");
+  }
+}
+
+void TakeName(Conversion* c, Field name) {
+  const std::string text = name.text();
+  if (!name || c->IsTemplate(name)) return;
+  if (!ConsistsOf(text, "-") || text != absl::AsciiStrToLower(text) || text[0] < 'a' || text.back() == '-' ||
+      text.size() > 37)
+    return Reject(name,
+                  "a cluster's name is a letter, then at most 36 of a-z, 0-9 and -; the release's is used");
+  c->name = text;
+  c->Take(name, "text", "fullnameOverride");
+}
+
+void ConvertCluster(Cluster* cluster, bool nested) {
+  Conversion* const c = &cluster->conversion;
+  if (cluster->source == Source::kBitnami) {
+    c->has_templates = true;
+    if (nested) c->Take(c->root["enabled"], "flag", "enabled");
+    Skip(c->root["enabled"], "it is for a parent chart");
+    TakeName(c, c->root["global"].Key(c->chart)["fullnameOverride"].Or(c->root["fullnameOverride"]));
+    (c->chart == "postgresql" ? FromBitnamiPostgresql
+     : c->chart == "redis"    ? FromBitnamiRedis
+                              : FromBitnamiRabbitmq)(c);
+  } else {
+    for (const View key : {"apiVersion", "kind"}) Accept(c->root[key], "the chart " + c->chart);
+    TakeName(c, c->root["metadata.name"]);
+    c->Apply(c->root, kObjectRules);
+    c->AddDefaults(c->root, "spec: {}");
+    if (!c->root["spec"].IsMap()) return c->Wrong(c->root["spec"], "a map");
+    (cluster->source == Source::kZalando         ? FromZalando
+     : cluster->source == Source::kCloudNativePg ? FromCloudNativePg
+     : cluster->source == Source::kSpotahome     ? FromSpotahome
+                                                 : FromRabbitmqCluster)(c);
+  }
+  if (c->chart == "postgresql") UseGivenStorage(c);
+  std::stable_sort(c->values.items.begin(), c->values.items.end(),
+                   [](const Node& a, const Node& b) { return a.key < b.key; });
+}
+
+// Leaves the clusters that --name asks for, each with a key of its own.
+absl::Status Choose(Input* input, const Options& options) {
+  if (input->clusters.size() > kMaxClusters)
+    return absl::InvalidArgumentError(
+        absl::StrCat("there are more than ", kMaxClusters, " clusters; convert a part of the file"));
+  std::vector<std::string> keys;
+  for (Cluster& cluster : input->clusters) {
+    const std::string first =
+        ConsistsOf(cluster.key, "-._") ? Cut(cluster.key, 63) : cluster.conversion.chart;
+    cluster.key = first;
+    for (int n = 2; std::find(keys.begin(), keys.end(), cluster.key) != keys.end(); ++n)
+      cluster.key = absl::StrCat(first, "-", n);
+    keys.push_back(cluster.key);
+  }
+  if (keys.empty()) {
+    const Field first(input->documents.empty() ? nullptr : input->documents.data());
+    const std::string found = !first["kind"] ? ""
+                                             : absl::StrCat("line ", first.node()->line, " begins a \"",
+                                                            Cut(first["kind"].text(), 60), "\" of \"",
+                                                            Cut(first["apiVersion"].text(), 60), "\", and ");
+    return absl::InvalidArgumentError(
+        found +
+        "there is no postgresql of Zalando, Cluster of CloudNativePG, RedisFailover or RabbitmqCluster; "
+        "if these are values of Bitnami's chart postgresql, redis or rabbitmq, name it with --bitnami");
+  }
+  input->clusters.remove_if([&](Cluster& cluster) {
+    if (options.name.empty() || cluster.key == options.name) return false;
+    Skip(cluster.conversion.root, "--name asks for another cluster");
+    return true;
+  });
+  if (input->clusters.empty())
+    return absl::InvalidArgumentError(absl::StrCat("there is no cluster ", options.name,
+                                                   "; give --name one of: ", absl::StrJoin(keys, ", ")));
+  const auto bitnami = [](const Cluster& cluster) { return cluster.source == Source::kBitnami; };
+  if (!options.bitnami.empty() && std::none_of(input->clusters.begin(), input->clusters.end(), bitnami))
+    return absl::InvalidArgumentError("--bitnami is for values, and these are manifests; leave it out");
+  const auto postgres = [](const Cluster& cluster) { return cluster.conversion.chart == "postgresql"; };
+  if (!options.backup_url.empty() && std::none_of(input->clusters.begin(), input->clusters.end(), postgres))
+    return absl::InvalidArgumentError(
+        "--backup-url is for PostgreSQL, and no such cluster is converted; leave it out");
+  return absl::OkStatus();
+}
+
+// Gives a verdict to what surrounds the clusters. `field` has none, or holds one.
+void SettleSurroundings(const Input& input, Field field, View why) {
+  const auto holds = [&](const auto& self, const Node* node) -> bool {
+    return std::any_of(input.clusters.begin(), input.clusters.end(),
+                       [&](const Cluster& c) { return c.conversion.root.node() == node; }) ||
+           std::any_of(node->items.begin(), node->items.end(), [&](const Node& n) { return self(self, &n); });
+  };
+  for (const Cluster& cluster : input.clusters) {
+    if (cluster.conversion.root.node() == field.node()) return;
+  }
+  if (!holds(holds, field.node())) return Skip(field, why);
+  for (const Field entry : field.Entries()) SettleSurroundings(input, entry, why);
+}
+
+void ReportDocument(Input* input, size_t index, Report* report) {
+  const Field root(&input->documents[index]);
+  const std::string kind = root["kind"].text(), name = root["metadata.name"].text();
+  report->Heading(root["apiVersion"] ? Cut(absl::StrCat(kind, " ", name), 200) : "Values");
+  const auto here = [&](const Cluster& cluster) { return cluster.document == index; };
+  if (std::any_of(input->clusters.begin(), input->clusters.end(), here)) {
+    SettleSurroundings(*input, root, "it is outside of the database's values; keep it where it is");
+  } else if (root["kind"].node() == nullptr || root["kind"].node()->verdict == Verdict::kOpen) {
+    if (kind == "PodDisruptionBudget")
+      Change(root, "the chart has its own; this one's selector may name the old pods' labels");
+    if (IsOneOf(kind, "Service NetworkPolicy PodMonitor ServiceMonitor"))
+      Reject(root,
+             "it is not converted; if it selects the old pods, make it select the label mainstay.io/cluster");
+    if (IsOneOf(kind, "Secret ConfigMap Namespace Certificate Issuer ExternalSecret SealedSecret"))
+      Skip(root, "apply it as before");
+    Reject(root, "it is no cluster, and is not converted");
+  }
+  report->Fields(*root.node());
+  for (const Cluster& cluster : input->clusters) {
+    if (!here(cluster)) continue;
+    for (Node remark : cluster.conversion.remarks) {
+      if (cluster.subchart) remark.path = absl::StrCat(cluster.key, " ", remark.path);
+      report->Fields(remark);
+    }
+  }
+}
+
+std::string NextSteps(const Input& input, bool nested) {
+  std::string out;
+  for (const Cluster& cluster : input.clusters) {
+    absl::StrAppend(&out, "\n", nested ? absl::StrCat("The values below `", cluster.key, ":`") : "The values",
+                    " are for the chart ", cluster.conversion.chart,
+                    ". The new cluster starts without data.\n");
+    for (const std::string& step : cluster.conversion.steps) absl::StrAppend(&out, "- ", step, "\n");
+  }
+  if (nested)
+    out +=
+        "\nThat is the form for a parent chart with these dependencies. For one chart alone, add --name.\n";
+  return out;
+}
+
+}  // namespace
+
+absl::StatusOr<Result> Convert(const std::string& text, const Options& options) {
+  if (text.size() > kMaxInputBytes)
+    return absl::InvalidArgumentError(
+        absl::StrCat("it has more than ", kMaxInputBytes, " bytes; convert a part of it"));
+  absl::StatusOr<Documents> read = ReadYaml(text);
+  if (!read.ok()) return read.status();
+  Input input;
+  for (Node& root : read->roots) AddDocument(std::move(root), &input.documents);
+  // Empty values ask for all of the chart's defaults.
+  if (input.documents.empty() && !options.bitnami.empty()) input.documents.push_back(Node::Map());
+  std::vector<Field> documents;
+  for (size_t i = 0; i < input.documents.size(); ++i) {
+    FindClusters(&input, i, options);
+    documents.emplace_back(&input.documents[i]);
+  }
+  if (const absl::Status status = Choose(&input, options); !status.ok()) return status;
+
+  // Several documents would not do: Helm reads the first, or mixes them. The charts' schemas refuse this form.
+  const bool nested = input.clusters.size() > 1 || (options.name.empty() && input.clusters.front().subchart);
+  Node values = Node::Map();
+  for (Cluster& cluster : input.clusters) {
+    Conversion& c = cluster.conversion;
+    c.options = &options;
+    c.documents = documents;
+    c.alias = nested ? cluster.key : c.chart;
+    ConvertCluster(&cluster, nested);
+    input.problems.insert(input.problems.end(), c.problems.begin(), c.problems.end());
+    if (nested) {
+      values.Put(cluster.key, std::move(c.values));
+    } else {
+      values = std::move(c.values);
+    }
+  }
+  if (!input.problems.empty()) return absl::InvalidArgumentError(absl::StrJoin(input.problems, "\n"));
+
+  Report report;
+  for (size_t i = 0; i < input.documents.size(); ++i) ReportDocument(&input, i, &report);
+  if (!read->replaced.empty()) report.Heading("Keys that appear twice");
+  for (const auto& [line, key] : read->replaced)
+    report.Fields(
+        {.line = line, .path = Cut(key, 80), .verdict = Verdict::kNotNeeded, .note = "the later one counts"});
+  return Result{WriteYaml(values), report.Text() + NextSteps(input, nested)};
+}
+
+}  // namespace mainstay::convert

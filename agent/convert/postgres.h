@@ -1,0 +1,34 @@
+// Rules that the three sources of PostgreSQL have in common: roles, databases and backups.
+#ifndef MAINSTAY_AGENT_CONVERT_POSTGRES_H_
+#define MAINSTAY_AGENT_CONVERT_POSTGRES_H_
+
+#include <string>
+
+#include "agent/convert/conversion.h"
+
+namespace mainstay::convert {
+
+// The entry in postgresql.users or postgresql.databases, valid until the values change. If the chart takes no
+// such name, they refuse `field` and return null.
+Node* AddRole(Conversion* c, Field field, const std::string& name);
+Node* AddDatabase(Conversion* c, Field field, const std::string& name, const std::string& owner);
+// Adds an extension to a database of the values. If the image lacks it, refuses `field` and returns false.
+bool TakeExtension(Conversion* c, Field field, const std::string& database, const std::string& name);
+// Adds to a list of strings, unless it is there.
+void AddOnce(Node* list, View text);
+
+// The interval of a cron schedule with five or six fields, such as "24h".
+void TakeSchedule(Conversion* c, Field schedule, View target);
+// "30d" or "2 weeks" in days; 0 if it is neither.
+int DaysOf(View retention);
+// Sets the storage of --backup-url. Returns false if there is none.
+bool UseGivenStorage(Conversion* c);
+// For a source that makes backups and does not say where to: the given storage, or else a new claim.
+void ProvideStorage(Conversion* c, const std::string& size, const std::string& storage_class);
+
+// Says that the source made a certificate by itself, if the values have none.
+void RemarkOnTls(Conversion* c);
+
+}  // namespace mainstay::convert
+
+#endif  // MAINSTAY_AGENT_CONVERT_POSTGRES_H_

@@ -1,0 +1,259 @@
+#include "agent/convert/settings.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
+#include "agent/convert/words.h"
+#include "lib/engine/postgres/conf/conf.h"
+#include "lib/engine/redis/conf/conf.h"
+#include "lib/rabbitmq/conf/conf.h"
+
+namespace mainstay::convert {
+namespace {
+
+constexpr char kPostgresRules[] = R"(
+logging_collector log_destination log_directory log_filename log_file_mode log_rotation_* log_truncate_on_rotation
+  | differs | there are no log files: the agent writes the server's log to its output
+ssl ssl_*_file | no | it names files of the old pods; TLS is switched on by postgresql.serverTlsSecret
+archive_mode archive_command archive_library restore_command | no | the agent archives WAL itself, to backup.url
+)";
+constexpr char kRedisRules[] = R"(
+min-replicas-to-write min-slaves-to-write | number 0 15 | redis.minReplicas
+requirepass masterauth | differs | the password is not copied; see redis.users.default.existingSecret
+loadmodule | no | it names a file of the old image; redis.modules loads those of upstream's
+tls-port tls-*-file tls-*-dir | no | it names ports and files of the old pods; see redis.tls
+)";
+constexpr char kSpiloLibraries[] = "bg_mon pgextwlist pg_auth_mon set_user";
+constexpr char kContribLibraries[] = "pg_stat_statements auto_explain pg_prewarm auth_delay passwordcheck";
+
+// Makes a list of a text, so that each of its pieces gets a verdict. Comments are left out.
+void SplitText(Field field, View separators) {
+  Node* const node = field.node();
+  if (!node->IsScalar()) return;
+  for (const std::string& piece : Words(std::exchange(node->text, ""), separators)) {
+    const View bare = absl::StripAsciiWhitespace(piece);
+    if (bare.empty() || bare[0] == '#') continue;
+    node->Append({.kind = Node::Kind::kString, .text = std::string(bare), .line = node->line});
+  }
+  SetPaths(node, std::string(node->path));
+}
+
+// The value in a line of a configuration file, without its quotes and the comment after it.
+std::string BareValue(View text, const std::string& chart) {
+  const char quote = text.empty() ? ' ' : text[0];
+  if (chart == "redis") {
+    const bool quoted = text.size() > 1 && (quote == '"' || quote == '\'') && text.back() == quote;
+    return std::string(quoted ? text.substr(1, text.size() - 2) : text);
+  }
+  if (quote != '\'') return std::string(absl::StripAsciiWhitespace(text.substr(0, text.find('#'))));
+  size_t end = 1;
+  while (end < text.size() && (text[end] != '\'' || text.substr(end, 2) == "''"))
+    end += text[end] == '\'' || text[end] == '\\' ? 2 : 1;
+  // RabbitMQ's own reader gets the quotes, which protect a # in the value.
+  if (chart == "rabbitmq") return std::string(text.substr(0, end + 1));
+  return absl::StrReplaceAll(text.substr(1, end - 1), {{"''", "'"}, {"\\'", "'"}, {"\\\\", "\\"}});
+}
+
+// Makes a map of a list of lines. It may have a key twice.
+void SplitLines(Conversion* c, Node* list) {
+  for (Node& item : list->items) {
+    if (!item.IsScalar()) c->Wrong(Field(&item), "a string");
+    const std::string line(absl::StripAsciiWhitespace(item.text));
+    const size_t end = line.find_first_of(c->chart == "redis" ? " \t" : " \t=");
+    // A word alone is not shown: it may be the rest of a password.
+    if (end == std::string::npos || !ConsistsOf(line.substr(0, end), "_-.$")) {
+      if (!c->IsTemplate(Field(&item))) Refuse(Field(&item), "it is not a name and a value");
+      continue;
+    }
+    item.key = c->chart == "rabbitmq" ? line.substr(0, end) : absl::AsciiStrToLower(line.substr(0, end));
+    item.path = absl::StrCat(list->path, ".", item.key);
+    View rest = absl::StripAsciiWhitespace(View(line).substr(end));
+    if (c->chart != "redis" && absl::ConsumePrefix(&rest, "=")) rest = absl::StripAsciiWhitespace(rest);
+    item.text = BareValue(rest, c->chart);
+    item.kind = Node::Kind::kString;
+  }
+  list->kind = Node::Kind::kMap;
+}
+
+std::string WhyNotRabbitmq(const std::string& name, const std::string& value) {
+  if (!ConsistsOf(name, "_-.$") || name[0] < 'a') return "the chart takes no setting of such a name";
+  if (IsOneOf(name,
+              "load_definitions management.load_definitions definitions.import_backend definitions.local.*"))
+    return "name the Secret with the definitions in rabbitmq.definitionsSecret";
+  if (IsOneOf(name, "default_user default_vhost default_permissions.* default_user_tags.*"))
+    return "the default user is an administrator of /; declare other users and vhosts in rabbitmq.topology";
+  if (IsOneOf(name, "prometheus.ssl.*")) return "the agent serves the metrics; see mainstay.http.tls";
+  if (absl::StartsWith(value, "/opt/bitnami/") || absl::StartsWith(value, "/etc/rabbitmq-tls/"))
+    return "it names a file of the old pods; see rabbitmq.tls";
+  const auto problem = rabbitmq::CheckParameter(name, value);
+  return problem.what.empty() ? "" : "it " + problem.what;
+}
+
+std::string WhyNotParameter(const std::string& chart, const std::string& name, const std::string& value) {
+  if (chart == "rabbitmq") return WhyNotRabbitmq(name, value);
+  if (chart == "redis") {
+    if (!ConsistsOf(name, "_-") || name[0] < 'a') return "the chart takes no parameter of such a name";
+    const auto problem = engine::redis::CheckParameter(name, value);
+    return problem.what.empty() ? "" : "it " + problem.what;
+  }
+  if (!ConsistsOf(name, "_.") || name[0] == '.') return "it is not a valid parameter name";
+  if (IsOneOf(name, "bg_mon.* extwlist.*")) return "only Spilo's image has its library";
+  const auto problem = engine::postgres::CheckParameter(name, value);
+  if (problem.what.empty()) return "";
+  return absl::StrCat("it ", problem.what, problem.remedy == "remove it" ? "" : "; " + problem.remedy);
+}
+
+// Returns true if the setting is about RabbitMQ's default user, and has found its place.
+bool TakeDefaultUser(Conversion* c, Field entry) {
+  if (entry.key() == "default_pass") {
+    Change(entry, "a new password is generated; to keep this one, see rabbitmq.defaultUser.existingSecret");
+    return true;
+  }
+  return entry.key() == "default_user" && TakeBrokerUser(c, entry);
+}
+
+void TakeParameter(Conversion* c, Field entry) {
+  const std::string name = entry.key(), target = c->chart + ".parameters";
+  std::string value = entry.text();
+  if (entry.node()->verdict != Verdict::kOpen || entry.node()->kind == Node::Kind::kNull) return;
+  if (c->IsTemplate(entry) || (c->chart == "rabbitmq" && TakeDefaultUser(c, entry))) return;
+  if (!entry.node()->IsScalar()) return c->Wrong(entry, "a single value");
+  // Helm reads 100.0 as 100, too.
+  if (entry.node()->kind == Node::Kind::kPlain && absl::EndsWith(value, ".0") && Amount(value) >= 0)
+    value.resize(value.size() - 2);
+  if (name == "shared_preload_libraries") return TakeLibraries(c, entry);
+  if (const std::string why = WhyNotParameter(c->chart, name, value); !why.empty()) return Reject(entry, why);
+  // In redis.conf these two add up, and `save ""` forgets those before. Spotahome's lines are CONFIG SET.
+  const std::string before = c->Value(target).Key(name).text();
+  const bool adds = name == "client-output-buffer-limit" || (name == "save" && c->has_templates);
+  if (c->chart == "redis" && adds && !before.empty() && !value.empty())
+    value = absl::StrCat(before, " ", value);
+  c->values.At(target).Put(name, Node::String(value));
+  Accept(entry, entry.IsDefault() ? absl::StrCat(target, ".", name, " = \"", value, "\"") : target);
+}
+
+void TakeHbaLine(Conversion* c, Field line) {
+  const std::string text = line.text();
+  std::vector<std::string> words = Words(text.substr(0, text.find(" #")));
+  const bool tls = static_cast<bool>(c->Value("postgresql.serverTlsSecret"));
+  const auto has = [&](View patterns) {
+    return std::any_of(words.begin() + 3, words.end(), [&](const auto& w) { return IsOneOf(w, patterns); });
+  };
+  if (words.size() < 4 || !IsOneOf(words[0], "local host hostssl hostnossl hostgssenc hostnogssenc"))
+    return Refuse(line, "it is not a rule of pg_hba.conf");
+  if (has("pam map=* ${*"))
+    return Refuse(line, "it needs PAM, a map of user names or a pod selector of the operator");
+  if (has("cert clientcert=*") && !c->Value("postgresql.parameters.ssl_ca_file"))
+    return Refuse(line,
+                  "the server has no authority for the clients' certificates; set ssl_ca_file, then add it");
+  if (!tls && words[0] == "hostnossl" && has("reject"))
+    return Refuse(line, "without postgresql.serverTlsSecret it would lock everybody out");
+  std::string note;
+  if (!tls && words[0] == "hostssl") {
+    words[0] = "host";
+    note = "; host instead of hostssl, since there is no postgresql.serverTlsSecret";
+  }
+  if (words[0] != "local" && words.back() == "trust") {
+    words.back() = "scram-sha-256";
+    note += "; scram-sha-256 instead of trust: the network needs a password";
+  }
+  const std::string rule =
+      note.empty() ? std::string(absl::StripAsciiWhitespace(text)) : absl::StrJoin(words, " ");
+  if (const auto problem = engine::postgres::CheckHbaLine(rule); !problem.what.empty())
+    return Refuse(line, "it " + problem.what);
+  c->values.At("postgresql.hba").Append(Node::String(rule));
+  Settle(line, note.empty() ? Verdict::kTaken : Verdict::kChanged, "postgresql.hba" + note);
+}
+
+}  // namespace
+
+bool TakeBrokerUser(Conversion* c, Field name) {
+  const std::string text = name.text();
+  if (!IsOpen(name) || c->IsTemplate(name)) return false;
+  if (!ConsistsOf(text, "_.-") || text.size() > 63 || IsOneOf(text, "mainstay .* -*")) {
+    Refuse(name, "rabbitmq.defaultUser.name cannot be this name");
+    return false;
+  }
+  // RabbitMQ admits a user of this name only from loopback.
+  if (text == "guest") DefaultParameter(c, "loopback_users.guest", "false");
+  return c->Take(name, "text", "rabbitmq.defaultUser.name");
+}
+
+void TakeParameters(Conversion* c, Field parameters) {
+  if (!IsOpen(parameters)) return;
+  if (c->has_templates && absl::StrContains(parameters.text(), "{{-") && c->IsTemplate(parameters)) return;
+  SplitText(parameters, "\n");
+  if (parameters.IsList()) SplitLines(c, parameters.node());
+  if (c->chart != "rabbitmq") c->Apply(parameters, c->chart == "redis" ? kRedisRules : kPostgresRules);
+  for (const Field entry : parameters.Entries()) TakeParameter(c, entry);
+}
+
+void DefaultParameter(Conversion* c, View name, View value) {
+  const std::string target = c->chart + ".parameters";
+  if (c->Value(target).Key(name).node() != nullptr) return;
+  c->values.At(target).Put(name, Node::String(value));
+  c->Remark(Verdict::kDefault, name, absl::StrCat(target, ".", name, " = \"", value, "\""));
+}
+
+void TakeHba(Conversion* c, Field lines, bool complete) {
+  if (!IsOpen(lines) || c->IsTemplate(lines)) return;
+  SplitText(lines, "\n");
+  if (lines.IsMap()) c->Wrong(lines, "a list");
+  for (const Field line : lines.Elements()) TakeHbaLine(c, line);
+  if (!complete || !c->Value("postgresql.hba")) return;
+  c->values.At("postgresql.hba").Append(Node::String("host all all all reject"));
+  c->Remark(Verdict::kDefault, "pg_hba",
+            "postgresql.hba ends with a reject, since these lines were all there were");
+}
+
+void TakeLibraries(Conversion* c, Field libraries) {
+  if (!IsOpen(libraries) || c->IsTemplate(libraries)) return;
+  constexpr char kTarget[] = "postgresql.parameters.shared_preload_libraries";
+  SplitText(libraries, ", ");
+  for (const Field library : libraries.Elements()) {
+    const std::string name = library.text(), before = c->Value(kTarget).text();
+    if (!ConsistsOf(name, "_-.$/")) {
+      Refuse(library, "it is not the name of a library");
+    } else if (IsOneOf(name, kSpiloLibraries) ||
+               (!IsOneOf(name, kContribLibraries) && !c->Value("image.repository"))) {
+      Refuse(library, "upstream's image lacks this library, and the server would not start");
+    } else {
+      const bool known = absl::StrContains("," + before + ",", "," + name + ",");
+      c->Write(library, kTarget, Node::String(known ? before : before.empty() ? name : before + "," + name));
+    }
+  }
+}
+
+void TakePlugins(Conversion* c, Field plugins) {
+  if (!IsOpen(plugins) || c->IsTemplate(plugins)) return;
+  constexpr char kTarget[] = "rabbitmq.additionalPlugins";
+  SplitText(plugins, ", \n");
+  if (plugins.IsMap()) c->Wrong(plugins, "a list");
+  for (const Field plugin : plugins.Elements()) {
+    const std::string name = plugin.text();
+    const std::vector<Field> have = c->Value(kTarget).Elements();
+    const bool own_port =
+        IsOneOf(name, "rabbitmq_mqtt rabbitmq_stomp rabbitmq_stream rabbitmq_web_mqtt rabbitmq_web_stomp");
+    if (IsOneOf(name, "rabbitmq_peer_discovery_*")) {
+      Skip(plugin, "the agents form the cluster");
+    } else if (!rabbitmq::CheckPlugin(name).what.empty() || name.size() > 100 || have.size() >= 100) {
+      Refuse(plugin, "it is not the name of a plugin");
+    } else if (IsOneOf(name, "rabbitmq_delayed_message_exchange rabbitmq_message_*") &&
+               !c->Value("image.repository")) {
+      Refuse(plugin, "upstream's image lacks this plugin; name an image that has it, then add it");
+    } else if (own_port && c->Value("rabbitmq.tls.disableNonTLSListeners").IsTrue()) {
+      Refuse(plugin, "it would listen in plain text, which disableNonTLSListeners forbids");
+    } else {
+      if (std::none_of(have.begin(), have.end(), [&](Field f) { return f.text() == name; }))
+        c->values.At(kTarget).Append(Node::String(name));
+      Accept(plugin, plugin.IsDefault() ? absl::StrCat(kTarget, " has ", name) : kTarget);
+    }
+  }
+}
+
+}  // namespace mainstay::convert

@@ -1,0 +1,174 @@
+#!/usr/bin/python3
+"""What each source becomes: its fields, and what it leaves to its own defaults."""
+import unittest
+
+from converting import SAMPLES, convert, manifest
+
+
+class Case(unittest.TestCase):
+    def holds(self, converted, expected):
+        for path, value in expected.items():
+            with self.subTest(path=path):
+                self.assertEqual(converted.at(path), value)
+
+    def refused(self, converted, *paths):
+        self.assertEqual({path: converted.verdicts.get(path) for path in paths}, dict.fromkeys(paths, "not possible"))
+
+
+class Zalando(Case):
+    def test_defaults(self):
+        self.holds(convert(manifest("zalando", "{numberOfInstances: 2, postgresql: {version: '16'}, volume: {size: 1Gi}}")), {
+            "fullnameOverride": "db", "instances": 2, "image": {"tag": "16"}, "persistence": {"size": "1Gi"}, "mainstay": {"durability": "async"},
+            "resources": {"requests": {"cpu": "100m", "memory": "100Mi"}, "limits": {"cpu": "1", "memory": "500Mi"}},
+            "postgresql/parameters/shared_buffers": "100MB", "postgresql/parameters/max_connections": "100",
+            "postgresql/initdb": ["--encoding=UTF8", "--locale=en_US.UTF-8", "--data-checksums"], "service": {"replicas": {"name": "db-repl"}}})
+
+    def test_sample(self):
+        converted = convert(SAMPLES["zalando"])
+        self.holds(converted, {
+            "mainstay/durability": "strict", "mainstay/syncCount": 2, "resources/limits/memory": "2Gi",
+            "postgresql/parameters/max_connections": "300", "postgresql/parameters/shared_preload_libraries": "pg_stat_statements",
+            "postgresql/users/shop_admin": {"options": ["superuser", "createdb"], "secretName": "shop-admin.shop-db.credentials.postgresql.acid.zalan.do"},
+            "postgresql/users/stock_writer_user/memberOf": ["stock_writer"], "postgresql/databases/stock/extensions": ["pg_trgm"],
+            "postgresql/hba/1": "host all reports 10.1.0.0/16 scram-sha-256", "postgresql/hba/-1": "host all all all reject",
+            "service/primary/loadBalancerSourceRanges": ["127.0.0.1/32"], "backup/dumps": {"interval": "6h", "keep": 28},
+            "extraContainers": [{"name": "shipper", "image": "example.org/shipper:1", "volumeMounts": [{"name": "extra-tmp", "mountPath": "/scratch"}]}]})
+        self.refused(converted, "spec.postgresql.parameters.fsync", "spec.users.postgres", "spec.clone", "spec.enableConnectionPooler",
+                     "spec.preparedDatabases.stock.extensions.pg_partman", "spec.users.shop_admin[2]")
+
+    def test_without_a_certificate_no_rule_locks_everybody_out(self):
+        converted = convert(manifest("zalando", "{patroni: {pg_hba: [hostnossl all all all reject, hostssl all all all md5]}}"))
+        self.holds(converted, {"postgresql/hba": ["host all all all md5", "host all all all reject"]})
+        self.refused(converted, "spec.patroni.pg_hba[0]", "(TLS)")
+
+    def test_the_logical_backup_gets_a_storage(self):
+        source = manifest("zalando", "{numberOfInstances: 2, volume: {size: 3Gi}, enableLogicalBackup: true}")
+        self.holds(convert(source), {"backup/dumps/interval": "24h", "backup/existingClaim": "db-backups", "extraDeploy/0/metadata/name": "db-backups",
+                                     "extraDeploy/0/spec/accessModes": ["ReadWriteMany"]})
+        given = convert(source, "--backup-url", "s3://all/db", "--backup-secret", "keys").values
+        self.assertEqual(given["backup"], {"dumps": {"interval": "24h"}, "url": "s3://all/db", "existingSecret": "keys"})
+        self.assertNotIn("extraDeploy", given)
+
+    def test_schedules(self):
+        for schedule, interval in {"30 00 * * *": "24h", "0 1,13 * * *": "12h", "5 * * * *": "1h", "*/30 * * * *": "30m", "0 3 * * 0": "168h",
+                                   "0 3 1 * *": "720h", "0 3 * * 1-5": "24h"}.items():
+            source = manifest("zalando", f"{{enableLogicalBackup: true, logicalBackupSchedule: '{schedule}'}}")
+            self.assertEqual(convert(source).at("backup/dumps/interval"), interval, schedule)
+
+    def test_a_patch_is_called_one(self):
+        self.refused(convert(manifest("zalando", "{numberOfInstances: 2}")), "(spec.volume.size)", "(spec.postgresql.version)")
+
+
+class CloudNativePg(Case):
+    def test_defaults(self):
+        self.holds(convert(manifest("cnpg", "{storage: {size: 1Gi}}")), {
+            "instances": 1, "mainstay": {"durability": "async"}, "podAntiAffinity": "soft", "service/primary/name": "db-rw",
+            "resources": {"requests": {"cpu": None, "memory": None}, "limits": {"memory": None}},
+            "postgresql/databases": {"app": {"owner": "app"}}, "postgresql/users": {"app": {"secretName": "db-app"}},
+            "postgresql/parameters/wal_level": "logical", "postgresql/initdb/1": "--lc-collate=C"})
+
+    def test_sample(self):
+        self.holds(convert(SAMPLES["cloudnative_pg"]), {
+            "image/tag": "17.10", "uid": 26, "mainstay/durability": "strict",
+            "postgresql/parameters/shared_preload_libraries": "timescaledb,pg_stat_statements", "postgresql/parameters/wal_keep_size": "1GB",
+            "postgresql/users/teller": {"memberOf": ["pg_monitor"], "connectionLimit": 4, "existingSecret": "teller-login"},
+            "postgresql/users/readers": {"options": ["nologin"], "password": False},
+            "postgresql/databases/archive": {"owner": "teller", "extensions": ["vector"]},
+            "affinity/podAffinity/preferredDuringSchedulingIgnoredDuringExecution/0/podAffinityTerm/labelSelector": {"matchLabels": {"app": "bank"}},
+            "backup": {"url": "s3://vault/ledger/mainstay?endpoint=https://s3.example.org&sse=AES256", "existingSecret": "ledger-backup-keys",
+                       "keep": "336h", "interval": "168h"}})
+
+    def test_its_image_keeps_its_user(self):
+        self.holds(convert(manifest("cnpg", "{imageName: example.org/postgresql:17}")), {"uid": 26, "gid": 26})
+
+    def test_storages(self):
+        azure = "{destinationPath: 'https://acct.blob.core.windows.net/box/', azureCredentials: {storageKey: {name: keys, key: AZURE_STORAGE_KEY}}}"
+        for store, backup in {
+                azure: {"url": "azure://acct/box/mainstay", "existingSecret": "keys"},
+                "{destinationPath: 'gs://box', googleCredentials: {gkeEnvironment: true}}": {"url": "gs://box/mainstay?login=instance"},
+                "{destinationPath: 's3://box', s3Credentials: {inheritFromIAMRole: true}}": None}.items():
+            converted = convert(manifest("cnpg", f"{{backup: {{barmanObjectStore: {store}}}}}"))
+            self.assertEqual(converted.values.get("backup"), backup)
+            self.assertEqual("These values make no backups" in converted.report, backup is None)
+
+
+class Spotahome(Case):
+    def test_defaults(self):
+        self.holds(convert(manifest("spotahome", "{}")), {
+            "instances": 3, "image": {"tag": "6.2"}, "persistence": {"enabled": False}, "sentinel": {"enabled": True, "service": {"name": "rfs-db"}},
+            "redis": {"parameters": {"save": "900 1 300 10", "maxmemory": "0"}, "users": {"default": {"password": False}}}})
+
+    def test_sample(self):
+        converted = convert(SAMPLES["spotahome"])
+        self.holds(converted, {
+            "redis/parameters": {"save": "600 1", "notify-keyspace-events": "Ex", "maxmemory": "0"}, "redis/minReplicas": 1,
+            "redis/users/default": {"existingSecret": "carts-auth", "rules": "~* &* +@all -@admin -flushall"},
+            "resources/requests/memory": "2Gi", "persistence/size": "4Gi", "podDisruptionBudget/enabled": False})
+        self.refused(converted, "spec.redis.hostNetwork", "spec.redis.customConfig.replica-read-only", "spec.redis.extraContainers[1]")
+
+
+class RabbitmqCluster(Case):
+    def test_defaults(self):
+        self.assertEqual(convert(manifest("rabbitmq", "{}")).values, {
+            "fullnameOverride": "db", "instances": 1, "persistence": {"size": "10Gi"}, "rabbitmq": {"additionalPlugins": ["rabbitmq_management"]},
+            "resources": {"requests": {"cpu": "1", "memory": "2Gi"}, "limits": {"cpu": "2", "memory": "2Gi"}}})
+
+    def test_sample(self):
+        self.holds(convert(SAMPLES["rabbitmq_cluster"]), {
+            "persistence/enabled": False, "rabbitmq/additionalPlugins": ["rabbitmq_management", "rabbitmq_shovel"], "resources/limits": {"memory": "3Gi"},
+            "rabbitmq/parameters": {"consumer_timeout": "3600000", "loopback_users.guest": "false"}, "rabbitmq/defaultUser": {"name": "guest"},
+            "extraVolumeMounts": [{"name": "extra-definitions", "mountPath": "/definitions"}]})
+
+
+class Bitnami(Case):
+    def test_defaults(self):
+        nano = {"requests": {"cpu": "100m", "memory": "128Mi"}, "limits": {"cpu": "150m", "memory": "192Mi"}}
+        self.holds(convert("", "--bitnami", "postgresql"), {"instances": 1, "persistence/size": "8Gi", "resources": nano, "mainstay/durability": "async"})
+        self.holds(convert("", "--bitnami", "redis"), {
+            "instances": 4, "redis/parameters": {"appendonly": "yes", "save": "", "maxmemory": "0"},
+            "redis/users/default/rules": "~* &* +@all -@admin -flushdb -flushall"})
+        self.holds(convert("", "--bitnami", "rabbitmq"), {"instances": 1, "rabbitmq/defaultUser/name": "user", "resources/limits/memory": "384Mi"})
+
+    def test_postgresql(self):
+        converted = convert(SAMPLES["bitnami_postgresql"])
+        self.holds(converted, {
+            "instances": 3, "image/tag": "16.4", "mainstay/durability": "strict", "resources/limits/memory": "768Mi", "persistence/size": "12Gi",
+            "postgresql/parameters/max_connections": "200", "postgresql/parameters/search_path": '"$user", public', "podLabels": {"tier": "database"},
+            "global/imageRegistry": "mirror.example.org"})
+        self.refused(converted, "readReplicas.persistence.size", "primary.networkPolicy.allowExternal", "primary.podLabels.release")
+
+    def test_redis(self):
+        self.holds(convert(SAMPLES["bitnami_redis"]), {
+            "instances": 5, "image/tag": "7.2.10", "sentinel/names": ["queue"], "sentinel/existingSecret": "queue-auth",
+            "redis/users/default/existingSecretKey": "redis-password", "redis/parameters/maxmemory": "1gb", "resources/limits/memory": "2Gi"})
+        self.holds(convert("commonConfiguration: |\n  save 900 1\n  save 60 100\n"), {"redis/parameters/save": "900 1 60 100"})
+
+    def test_rabbitmq(self):
+        self.holds(convert(SAMPLES["bitnami_rabbitmq"]), {
+            "image/tag": "3.13-management", "podAntiAffinity": "none", "rabbitmq/definitionsSecret": {"name": "jobs-definitions", "key": "load_definition.json"},
+            "rabbitmq/parameters/vm_memory_high_watermark.absolute": "512MiB", "rabbitmq/additionalPlugins": ["rabbitmq_management", "rabbitmq_shovel"]})
+
+    def test_keys_of_earlier_charts(self):
+        self.holds(convert("{postgresqlUsername: old, postgresqlDatabase: old, replication: {enabled: true, readReplicas: 2}, persistence: {size: 3Gi}}"),
+                   {"instances": 3, "persistence/size": "3Gi", "postgresql/databases": {"old": {"owner": "old"}}})
+        self.holds(convert("{usePassword: false, cluster: {enabled: true, slaveCount: 2}}"), {"instances": 3, "redis/users/default/password": False})
+
+    def test_a_key_that_bitnami_ignores_replaces_nothing(self):
+        converted = convert("{primary: {persistence: {size: 3Gi}}, persistence: {size: 9Gi}}")
+        self.holds(converted, {"persistence/size": "3Gi"})
+        self.refused(converted, "persistence")
+
+    def test_a_parent_chart(self):
+        self.holds(convert(SAMPLES["parent_chart"]), {"postgresql/enabled": True, "postgresql/global": {"storageClass": "fast"}, "cache-redis/instances": 1})
+        self.holds(convert(SAMPLES["parent_chart"], "--name", "postgresql"), {"postgresql/users/forum/existingSecret": "forum-db"})
+
+    def test_flux_and_argo(self):
+        flux = "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, spec: {chart: {spec: {chart: rabbitmq}}, values: {replicaCount: 5}}}"
+        argo = "apiVersion: argoproj.io/v1alpha1\nkind: Application\nspec:\n source:\n  chart: rabbitmq\n  helm:\n   values: |\n    replicaCount: 5\n"
+        for source in flux, argo:
+            self.holds(convert(source), {"instances": 5})
+        self.assertIn("8  taken         spec.source.helm.values.replicaCount", convert(argo).report)
+
+
+if __name__ == "__main__":
+    unittest.main()
