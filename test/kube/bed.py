@@ -267,7 +267,7 @@ class Bed:
     def recycle_volumes(self):
         """Empties and offers again what claims that are gone have left (Retain keeps it)."""
         for item in self.api.get("/api/v1/persistentvolumes")["items"]:
-            if item["status"]["phase"] != "Released":
+            if item["status"]["phase"] != "Released" or item["spec"]["storageClassName"] != objects.STORAGE_CLASS:
                 continue
             name = item["metadata"]["name"]
             self.api.delete(f"/api/v1/persistentvolumes/{name}")

@@ -104,6 +104,7 @@ class Cluster:
             for node in self.bed.nodes:
                 node_.start(self.bed, self.daemons, node)
             objects.create(self.bed, self.api())
+            self.daemons.start("provisioner", [sys.executable, os.path.join(layout.HERE, "provisioner.py"), self.bed.prefix])
             self._wait_nodes(60)
             say(f"{len(self.bed.nodes)} nodes ready after {procs.now() - begun:.1f} s")
             loading.result()

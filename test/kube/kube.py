@@ -15,7 +15,7 @@
 Needs root, network namespaces with veth, bridge and iptables, writable cgroups, overlayfs, 2 GB of memory and Go 1.25. `build` is
 fast with micromamba, mamba or conda; `up` takes 10 s on 2 cores. After `up --keep` the logs are in /var/tmp/mainstay-bed-ms/logs.
 
-Each node has 4 volumes of 40 Gi, and one more is ReadWriteMany for all (class `local`).
+Each node has 4 volumes of 40 Gi, and one more is ReadWriteMany for all (class `local`). Those of the class `expanding` are made on demand.
 Services are reachable from nodes and pods only. A node without network becomes
 NotReady after 21 s (Kubernetes' default: 50 s). Images of the charts' default versions need conda-forge, whose packages stay cached
 until `./dev image --fresh`; of Redis 8's modules they have only RediSearch.

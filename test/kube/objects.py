@@ -1,4 +1,4 @@
-"""What a fresh cluster needs before pods can start: a DNS Service, a StorageClass with local volumes."""
+"""What a fresh cluster needs before pods can start: a DNS Service, a StorageClass with local volumes, and one whose volumes grow."""
 import os
 
 import layout
@@ -7,6 +7,7 @@ VOLUMES_PER_NODE = 4
 SHARED_VOLUME = "shared"
 VOLUME_SIZE = "40Gi"
 STORAGE_CLASS = "local"
+EXPANDING_CLASS, PROVISIONER = "expanding", "mainstay.io/bed"  # provisioner.py
 
 
 def write_corefile(bed):
@@ -43,6 +44,9 @@ def create(bed, api):
         "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner",
         "metadata": {"name": STORAGE_CLASS, "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
         "volumeBindingMode": "WaitForFirstConsumer"})
+    api.create("/apis/storage.k8s.io/v1/storageclasses", {
+        "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": PROVISIONER, "metadata": {"name": EXPANDING_CLASS},
+        "allowVolumeExpansion": True, "volumeBindingMode": "WaitForFirstConsumer"})
     for node in bed.nodes:
         for number in range(1, VOLUMES_PER_NODE + 1):
             create_volume(api, node, number)

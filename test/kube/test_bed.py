@@ -247,6 +247,26 @@ class TestBed(unittest.TestCase):
         self.bed.kubectl("scale", "statefulset", "db", "--replicas=1")
         self.bed.wait_pod("db-0")
 
+    def test_8c_a_volume_fills_up_and_grows(self):
+        self.bed.apply([
+            {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "small"},
+             "spec": {"storageClassName": "expanding", "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "4Mi"}}}},
+            {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "small"}, "spec": {
+                "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "small"}}],
+                "containers": [{"name": "main", "image": "docker.io/mainstay/pause:1", "imagePullPolicy": "Never",
+                                "volumeMounts": [{"name": "data", "mountPath": "/data"}]}]}}])
+        self.bed.wait_pod("small")
+
+        def write():
+            with open(f"/proc/{self.bed.find_in('small', 'main')[0]}/root/data/file", "wb") as f:
+                f.write(bytes(6 << 20))
+        self.assertRaisesRegex(OSError, "No space left", write)
+        self.bed.kubectl("patch", "pvc", "small", "-p", '{"spec": {"resources": {"requests": {"storage": "8Mi"}}}}')
+        self.bed.wait("it has grown", lambda: self.bed.get("pvc", "small")["status"]["capacity"]["storage"] == "8Mi", 30)
+        write()
+        self.bed.kubectl("delete", "pod/small", "pvc/small")
+        self.bed.wait("its volume is gone", lambda: all(v["spec"]["storageClassName"] != "expanding" for v in self.bed.get("pv")), 30)
+
     def left_by_a_killed_owner(self):
         """A test that is killed leaves no bed."""
         program = f"import sys; sys.path.insert(0, {layout.HERE!r})\nimport bed\nbed.Bed.up(1, {PREFIX!r})\nprint('up', flush=True)\ninput()"
