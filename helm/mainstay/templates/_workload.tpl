@@ -101,6 +101,7 @@ volumes of the spec; without persistence with a volume `data` of its own), podAn
 {{- $hash := $template | fromYaml | toJson | sha256sum -}}
 {{- include "mainstay.refuseDegraded" (dict "root" .root "hash" $hash) -}}
 {{- include "mainstay.refuseOtherLock" .root -}}
+{{- include "mainstay.refuseResize" .root -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
