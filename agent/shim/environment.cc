@@ -3,6 +3,16 @@
 namespace mainstay::shimd {
 namespace {
 
+// Set by charts where the user gave the container variables. Not an option, which an older shim would refuse.
+bool KeepsEnvironment(char** environ_in) {
+  for (char** e = environ_in; *e != nullptr; ++e) {
+    if (strcmp(*e, "MAINSTAY_SHIM_KEEP_ENV=1") == 0) return true;
+  }
+  return false;
+}
+
+bool IsHome(const char* variable) { return strncmp(variable, "HOME=", 5) == 0; }
+
 void MakePlainEnvironment(char** environ_in, Options* o) {
   constexpr const char* kPrefixes[] = {"LANG=", "LANGUAGE=", "LC_", "TZ=", "PATH=", "PG", "ICU_DATA="};
   // What libpq and the tools read would change the standby's stream, clones, rewinds and dumps. Other variables
@@ -39,11 +49,13 @@ void MakePlainEnvironment(char** environ_in, Options* o) {
       "PGSSLCRL",          "PGSSLMINPROTOCOLVERSION=", "PGCHANNELBINDING=require"};
   static char home[600], path[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
   bool have_path = false;
+  const bool keep = KeepsEnvironment(environ_in);
   for (char** e = environ_in; *e != nullptr; ++e) {
-    bool good = false;
+    bool good = keep && !IsHome(*e);
     for (const char* p : kPrefixes) good = good || strncmp(*e, p, strlen(p)) == 0;
     for (const char* p : kRefused) good = good && strncmp(*e, p, strlen(p)) != 0;
     for (const char* p : kStricterTls) good = good || strncmp(*e, p, strlen(p)) == 0;
+    if (good && keep && o->env_count + 4 > kMaxEnv) Die("too many variables for the database's environment");
     if (!good || o->env_count + 4 > kMaxEnv) continue;
     have_path = have_path || strncmp(*e, "PATH=", 5) == 0;
     o->env[o->env_count++] = *e;
@@ -97,11 +109,12 @@ void MakeRabbitEnvironment(char** environ_in, Options* o) {
   static char no_file[] = "RABBITMQ_CONF_ENV_FILE=/dev/null";
   const char* more_arguments = "";
   bool have_path = false;
+  const bool keep = KeepsEnvironment(environ_in);
   for (char** e = environ_in; *e != nullptr; ++e) {
     if (strncmp(*e, kArguments, strlen(kArguments)) == 0) more_arguments = *e + strlen(kArguments);
-    if (!BeginsWithOneOf(*e, kPrefixes, sizeof kPrefixes / sizeof *kPrefixes) ||
-        BeginsWithOneOf(*e, kRefused, sizeof kRefused / sizeof *kRefused))
-      continue;
+    const bool wanted =
+        keep ? !IsHome(*e) : BeginsWithOneOf(*e, kPrefixes, sizeof kPrefixes / sizeof *kPrefixes);
+    if (!wanted || BeginsWithOneOf(*e, kRefused, sizeof kRefused / sizeof *kRefused)) continue;
     have_path = have_path || strncmp(*e, "PATH=", 5) == 0;
     AddEnv(*e, o);
   }

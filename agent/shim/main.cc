@@ -2,6 +2,7 @@
 // docs/SHIM.md and agent/shim/shim.h.
 #include <unistd.h>
 
+#include "agent/shim/image.h"
 #include "agent/shim/options.h"
 #include "agent/shim/procs.h"
 #include "agent/shim/shim.h"
@@ -23,6 +24,7 @@ __attribute__((noinline)) void TouchStack() {
 int main(int argc, char** argv) {
   using namespace mainstay::shimd;  // NOLINT: the program's own namespace
   ReadOptions(argc, argv, environ, &g_options);
+  FindPrograms(&g_options);
   const uint32_t oom = ProtectFromOom();
   const auto mode = EnterMode(g_options.mode);
   TouchStack();

@@ -17,7 +17,7 @@ enum class WantedMode : uint8_t { kAuto, kContainer, kNamespace, kSession };
 inline constexpr size_t kMaxSets = 16;
 inline constexpr size_t kMaxGroups = 32;
 inline constexpr size_t kMaxAllowed = 8;
-inline constexpr size_t kMaxEnv = 64;
+inline constexpr size_t kMaxEnv = 256;
 
 struct Options {
   Engine engine = Engine::kPostgresql;

@@ -111,8 +111,11 @@ podDisruptionBudget:
   enabled: true
 
 networkPolicy:
-  # -- Create a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
-  enabled: false
+  # -- null: a new release gets a NetworkPolicy with which it works in a namespace that denies by default. true: one that also lets the pods
+  # reach only the agents, DNS and the API server. false: none.
+  enabled: null
+  # -- As with `enabled: true`; and clients must be of this namespace unless they are listed below, and the pod of `helm test` is confined, too.
+  strict: false
   # -- Peers ({podSelector, namespaceSelector, ipBlock}) that may connect. Empty: everybody who has a certificate.
   clients: []
   # -- Peers that are the API server (an ipBlock). Empty: any address, on apiServerPorts.

@@ -15,7 +15,7 @@ commonAnnotations: {}
 instances: 3
 
 image:
-  # -- Image of the database, upstream's Debian image: unchanged, only its command is replaced.
+  # -- Image of the database, upstream's or one like it (Alpine's, or with extensions): unchanged, only its command is replaced.
   repository: docker.io/library/postgres
   # -- Tag. Empty: an installed release keeps its version, a new one gets 18. Data cannot be used with another major version.
   tag: ""
@@ -23,7 +23,7 @@ image:
   digest: ""
   # -- Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
-  # -- Directory of the server's programs in the image. Empty: /usr/lib/postgresql/MAJOR/bin, by the tag.
+  # -- Directory of the server's programs in the image. Empty: they are searched for there.
   binDir: ""
 # -- Names of Secrets to pull images with: [{name: registry}].
 imagePullSecrets: []
@@ -72,7 +72,7 @@ postgresql:
   cloneRate: "0"
   # -- Secret with tls.crt and tls.key (and ca.crt, if clients have certificates) for TLS of the clients' connections.
   serverTlsSecret: ""
-  # -- Environment of the database's container: LANG, LC_*, TZ, PG* reach the server.
+  # -- Environment of the server. Variables of libpq, such as PGHOST and PGPASSWORD, do not reach it.
   env: []
   # -- ConfigMaps and Secrets with more of it: [{secretRef: {name: keys}}].
   envFrom: []
@@ -252,8 +252,12 @@ podDisruptionBudget:
   maxUnavailable: 1
 
 networkPolicy:
-  # -- Create a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
-  enabled: false
+  # -- null: a new release gets a NetworkPolicy that closes the agents' and the members' own ports to others, and nothing else. true: one
+  # that also closes unknown ports, and lets the pods reach only each other, DNS and the API server. false: none.
+  enabled: null
+  # -- As with `enabled: true`; and clients must be of this namespace unless they are listed below, and the pod of `helm test` is confined, too.
+  # The ports of the backups' storage stay open.
+  strict: false
   # -- Peers ({podSelector, namespaceSelector, ipBlock}) that may use the database. Empty: everybody.
   clients: []
   # -- Peers that may scrape. Empty: everybody.

@@ -218,8 +218,11 @@ podDisruptionBudget:
   maxUnavailable: 1
 
 networkPolicy:
-  # -- Create a NetworkPolicy. Off by default: networks differ in what they see of the API server's address.
-  enabled: false
+  # -- null: a new release gets a NetworkPolicy that closes the agents' and the members' own ports to others, and nothing else. true: one
+  # that also closes unknown ports, and lets the pods reach only each other, DNS and the API server. false: none.
+  enabled: null
+  # -- As with `enabled: true`; and clients must be of this namespace unless they are listed below, and the pod of `helm test` is confined, too.
+  strict: false
   # -- Peers ({podSelector, namespaceSelector, ipBlock}) that may use the database. Empty: everybody.
   clients: []
   # -- Peers that may scrape. Empty: everybody.

@@ -11,7 +11,7 @@ SHARES = pathlib.Path(__file__).with_name("shares.txt")
 DEV = str(ROOT / "dev")
 CORES = len(os.sched_getaffinity(0))
 # Labels of ctest. A test without any of them is of the kind `unit`.
-KINDS = ("tidy", "servers", "helm", "api", "pods", "publish", "tutorial", "storages", "versions", "scale", "deb", "long")
+KINDS = ("tidy", "servers", "helm", "api", "pods", "platform", "publish", "tutorial", "storages", "versions", "scale", "deb", "long")
 CANNOT = 3  # the exit status of what this machine cannot do
 
 
@@ -65,6 +65,7 @@ PARTS = {part.name: part for part in (
          ((DEV, "kube", "build", *API_PROGRAMS), (sys.executable, "test/conformance/test_kube_elector.py", "--build"))),
     Part("pods", "images, a real Kubernetes on this machine, and the charts' pods under some faults", 4200, (ctest("release", "-L", labels("pods"), jobs=1),),
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres", "redis")), needs=()),
+    Part("platform", "what platforms expect of the charts, and their NetworkPolicies", 1200, kind("platform"), ((DEV, "kube", "build", "--fetch", *API_PROGRAMS),)),
     Part("publish", "a signed release in a registry on loopback, and pods installed from there", 2400, (ctest("release", "-L", labels("publish"), jobs=1),),
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18")), needs=()),
     Part("tutorial", "the commands of docs/TUTORIAL.md, from a registry to a restore in pods", 2400, (ctest("release", "-L", labels("tutorial")),),

@@ -98,6 +98,13 @@ class Rendered(Case):
         (_, objects), *_ = self.every_chart({"envFrom[0].configMapRef.name": "c"}, (COORDINATOR,))
         self.assertEqual(find(objects, "Deployment")["spec"]["template"]["spec"]["containers"][0]["envFrom"], [{"configMapRef": {"name": "c"}}])
 
+    def test_the_first_guess_of_an_images_programs(self):
+        for tag, folder in (("pg17", "/usr/lib/postgresql/17/bin"), ("0.8.1-pg16", "/usr/lib/postgresql/16/bin"), ("17-3.5", "/usr/lib/postgresql/17/bin"),
+                            ("pg16.4-ts2.17", "/usr/lib/postgresql/16/bin"), ("18-alpine", "/usr/local/bin"), ("0.15.2", "/usr/lib/postgresql/18/bin")):
+            server = find(self.helm.template(*sets({"image.repository": "r.example/pg", "image.tag": tag})), "StatefulSet")["spec"]["template"]["spec"]["containers"][0]
+            self.assertIn(f"--bin-dir={folder}", server["command"], tag)
+            self.assertIn("/etc/passwd", [m["mountPath"] for m in server["volumeMounts"]])
+
     def test_a_hung_agent_is_restarted_within_90_s(self):
         """/livez notices a loop that stands after 10 s."""
         for _, objects in self.every_chart({}):

@@ -168,7 +168,7 @@ class Rabbitmq(RabbitmqCase):
         objects = self.objects("--set", "networkPolicy.enabled=true")
         self.assertEqual(self.ports(objects, "rb"), {"tcp-amqp": 5672, "http-management": 15672})
         self.assertEqual(self.ports(objects, "rb-members"), {"tcp-amqp": 5672, "grpc-mainstay": 7400, "http-mainstay": 7401, "tcp-epmd": 4369, "tcp-dist": 25672})
-        policy = find(objects, "NetworkPolicy")["spec"]
+        policy = find(objects, "NetworkPolicy", "rb")["spec"]
         self.assertEqual([[p["port"] for p in rule["ports"]] for rule in policy["ingress"]], [[5672, 7400, 4369, 25672], [7400], [5672, 15672], [7401]])
         self.assertEqual([p["port"] for p in policy["egress"][1]["ports"]], [5672, 7400, 4369, 25672])
         objects = self.objects(*sets({"rabbitmq.additionalPlugins[0]": "rabbitmq_mqtt", "service.client.port": 5673}))
@@ -187,7 +187,7 @@ class Rabbitmq(RabbitmqCase):
         self.assertEqual(config["bind"], "127.0.0.1")  # for the agent's probe alone
         self.assertNotIn("management.tcp.port", config["parameters"])
         self.assertEqual(self.ports(objects, "rb"), {"tcp-amqps": 5671, "https-mgmt": 15671})
-        self.assertEqual([p["port"] for p in find(objects, "NetworkPolicy")["spec"]["ingress"][2]["ports"]], [5671, 15671])
+        self.assertEqual([p["port"] for p in find(objects, "NetworkPolicy", "rb")["spec"]["ingress"][2]["ports"]], [5671, 15671])
         self.assertTrue(base64.b64decode(find(objects, "Secret", "rb-default-user")["data"]["uri"]).decode().startswith("amqps://"))
         broker = by_name(find(objects, "StatefulSet")["spec"]["template"]["spec"]["containers"], "rabbitmq")
         self.assertEqual([m["mountPath"] for m in broker["volumeMounts"] if m["name"].startswith("tls")], ["/etc/rabbitmq-tls/server", "/etc/rabbitmq-tls/ca"])

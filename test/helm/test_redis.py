@@ -130,7 +130,7 @@ class Redis(RedisCase):
         spec = find(objects, "StatefulSet")["spec"]["template"]["spec"]
         self.assertIn("tcp-sentinel", [p["name"] for p in by_name(spec["initContainers"], "mainstay")["ports"]])
         self.assertEqual([c["name"] for c in containers(spec) if "sentinel" in [m["name"] for m in c["volumeMounts"]]], ["mainstay"])
-        ports = [[p["port"] for p in rule["ports"]] for rule in find(objects, "NetworkPolicy")["spec"]["ingress"]]
+        ports = [[p["port"] for p in rule["ports"]] for rule in find(objects, "NetworkPolicy", "rd")["spec"]["ingress"]]
         self.assertEqual(ports, [[6379, 7400], [7400], [6379, 26379], [7401]])
 
     def test_newer_sentinel_settings_only_where_set(self):
@@ -152,7 +152,7 @@ class Redis(RedisCase):
         self.assertEqual(by_name(database["ports"], "tcp-redis-tls")["containerPort"], 6380)
         for name in ("rd", "rd-ro", "rd-r", "rd-members"):
             self.assertIn(6380, [p["port"] for p in find(objects, "Service", name)["spec"]["ports"]])
-        self.assertIn([6379, 6380], [[p["port"] for p in rule["ports"]] for rule in find(objects, "NetworkPolicy")["spec"]["ingress"]])
+        self.assertIn([6379, 6380], [[p["port"] for p in rule["ports"]] for rule in find(objects, "NetworkPolicy", "rd")["spec"]["ingress"]])
 
     def test_only_what_cannot_be_reloaded_restarts(self):
         def mark(*args):

@@ -284,12 +284,12 @@ class Postgresql(Case):
         self.assertIn({"name": "mainstay-shim", "mountPath": "/mainstay", "readOnly": True}, spec["containers"][0]["volumeMounts"])
 
     def test_network_policy(self):
-        policy = find(self.helm.template(*sets({"networkPolicy.enabled": True})), "NetworkPolicy")["spec"]
+        policy = find(self.helm.template(*sets({"networkPolicy.enabled": True})), "NetworkPolicy", "pg")["spec"]
         self.assertEqual(policy["policyTypes"], ["Ingress", "Egress"])
         ports = [[p["port"] for p in rule["ports"]] for rule in policy["ingress"]]
         self.assertEqual(ports, [[5432, 7400], [7400], [5432], [7401]])
         self.assertEqual([[p["port"] for p in rule["ports"]] for rule in policy["egress"]], [[53, 53, 5353, 5353], [5432, 7400], [443, 6443, 8443, 16443]])
-        coordinator = find(self.helm.template(*sets({"clusters[0].name": "pg", "networkPolicy.enabled": True}), chart=COORDINATOR), "NetworkPolicy")["spec"]
+        coordinator = find(self.helm.template(*sets({"clusters[0].name": "pg", "networkPolicy.enabled": True}), chart=COORDINATOR), "NetworkPolicy", "pg")["spec"]
         self.assertEqual(coordinator["egress"][0], policy["egress"][0])  # DNS, also OpenShift's
         # Never everybody to the agents' own port.
         for rule in policy["ingress"]:

@@ -1,4 +1,4 @@
-{{/* Names, labels, image. The library of the databases' charts is not used here, but for its files _fullname.tpl, _image.tpl and _platform.tpl: its labels would make this a database. */}}
+{{/* Names, labels, image. The library of the databases' charts is not used here, but for some of its files: its labels would make this a database. */}}
 
 {{- define "mainstay.has.coordinator" -}}yes{{- end -}}
 {{- define "coordinator.fullname" -}}

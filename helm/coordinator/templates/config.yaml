@@ -1,7 +1,8 @@
+{{- $policy := include "mainstay.policy.mark" (dict "root" . "name" (include "coordinator.fullname" .)) | fromJson -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "coordinator.metadata" (dict "root" . "name" (printf "%s-config" (include "coordinator.fullname" .))) | nindent 2 }}
+  {{- include "coordinator.metadata" (dict "root" . "name" (printf "%s-config" (include "coordinator.fullname" .)) "annotations" $policy) | nindent 2 }}
 data:
   coordinator.yaml: |
     {{- include "coordinator.config" . | nindent 4 }}

@@ -1,50 +1,45 @@
 {{- $n := .Values.networkPolicy -}}
-{{- if $n.enabled }}
+{{- $full := include "coordinator.fullname" . -}}
+{{- $mode := include "mainstay.policy.mode" (dict "root" . "name" $full) -}}
+{{- if $mode }}
+{{- $pods := dict "matchLabels" (include "coordinator.selectorLabels" . | fromYaml) }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  {{- include "coordinator.metadata" (dict "root" . "name" (include "coordinator.fullname" .)) | nindent 2 }}
+  {{- include "coordinator.metadata" (dict "root" . "name" $full) | nindent 2 }}
 spec:
-  podSelector:
-    matchLabels:
-      {{- include "coordinator.selectorLabels" . | nindent 6 }}
+  podSelector: {{ toJson $pods }}
   policyTypes: [Ingress, Egress]
   ingress:
-    # People; `helm test` is one.
+    # People.
     - ports:
         - {port: 7400, protocol: TCP}
-      {{- with $n.clients }}
-      from:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/instance: {{ $.Release.Name | quote }}
-              app.kubernetes.io/component: test
-        {{- toYaml . | nindent 8 }}
+      {{- with include "mainstay.policy.clients" . | fromJsonArray }}
+      from: {{ toJson . }}
       {{- end }}
+    {{- if eq $mode "private" }}
+    - ports: {{ include "mainstay.policy.otherPorts" (list 7400) }}
+    {{- end }}
   egress:
-    # DNS. Policies look at packets after the Service's address was replaced: OpenShift's servers listen on 5353.
-    - ports:
-        - {port: 53, protocol: UDP}
-        - {port: 53, protocol: TCP}
-        - {port: 5353, protocol: UDP}
-        - {port: 5353, protocol: TCP}
+    {{- if eq $mode "private" }}
+    - {}
+    {{- else }}
+    {{- include "mainstay.policy.dns" . | nindent 4 }}
     # Agents, in whatever namespace.
     - to:
         - namespaceSelector: {}
           podSelector:
             matchExpressions:
               - {key: mainstay.io/cluster, operator: Exists}
-      ports:
-        {{- range $n.agentPorts }}
-        - {port: {{ int . }}, protocol: TCP}
-        {{- end }}
-    # The API server: its own port counts, too.
-    - ports:
-        {{- range $n.apiServerPorts }}
-        - {port: {{ int . }}, protocol: TCP}
-        {{- end }}
-      {{- with $n.apiServer }}
-      to:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      ports: {{ include "mainstay.policy.ports" $n.agentPorts }}
+    {{- include "mainstay.policy.apiServer" . | nindent 4 }}
+    {{- end }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "coordinator.metadata" (dict "root" . "name" (printf "%s-test-pods" $full)) | nindent 2 }}
+spec:
+  {{- $egress := list (dict "to" (list (dict "podSelector" $pods)) "ports" (include "mainstay.policy.ports" (list 7400) | fromJsonArray)) }}
+  {{- include "mainstay.policy.jobSpec" (dict "root" . "mode" $mode "component" "test" "egress" $egress) | nindent 2 }}
 {{- end }}

@@ -1,17 +1,25 @@
 {{/*
-Who may talk to the pods and whom they may talk to. Dict: root, port (of the database), more (optional: list of further ports for clients),
-members (optional: list of further ports of members for each other).
-Top-level values read: networkPolicy.
+Who may talk to the pods and whom they may talk to. Dict: root, port (of the database), and optionally more (list of further ports for clients), members (list
+of further ports of members for each other), storage (rules of egress to the backups' storage), drill (true: there are pods that need only that).
+Top-level values read: networkPolicy, extraContainers.
 */}}
 
 {{- define "mainstay.networkPolicy" -}}
+{{- $root := .root -}}
 {{- $n := .root.Values.networkPolicy -}}
 {{- $v := .root.Values.mainstay -}}
-{{- if $n.enabled -}}
+{{- $full := include "mainstay.fullname" .root -}}
+{{- $mode := include "mainstay.policy.mode" (dict "root" .root "name" $full) -}}
+{{- if $mode -}}
+{{- $members := list (dict "podSelector" (dict "matchLabels" (include "mainstay.selectorLabels" .root | fromYaml))) -}}
+{{- $own := prepend (.members | default list) $v.ports.grpc -}}
+{{- $served := prepend (.more | default list) .port -}}
+{{- $clients := include "mainstay.policy.clients" .root | fromJsonArray -}}
+{{- $storage := ternary (.storage | default list) list (eq $mode "strict") -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  {{- include "mainstay.metadata" (dict "root" .root "name" (include "mainstay.fullname" .root)) | nindent 2 }}
+  {{- include "mainstay.metadata" (dict "root" .root "name" $full) | nindent 2 }}
 spec:
   podSelector:
     matchLabels:
@@ -19,75 +27,59 @@ spec:
   policyTypes: [Ingress, Egress]
   ingress:
     # Members of this cluster: replication and the agents.
-    - from:
-        - podSelector:
-            matchLabels:
-              {{- include "mainstay.selectorLabels" .root | nindent 14 }}
-      ports:
-        - {port: {{ int .port }}, protocol: TCP}
-        - {port: {{ int $v.ports.grpc }}, protocol: TCP}
-        {{- range .members }}
-        - {port: {{ int . }}, protocol: TCP}
-        {{- end }}
+    - from: {{ toJson $members }}
+      ports: {{ include "mainstay.policy.ports" (prepend $own .port) }}
     # A coordinator, wherever it runs: its certificate says whether it may.
     - from:
         - namespaceSelector: {}
           podSelector:
             matchLabels: {app.kubernetes.io/name: coordinator, app.kubernetes.io/component: coordinator}
-      ports:
-        - {port: {{ int $v.ports.grpc }}, protocol: TCP}
-    # Clients; `helm test` is one.
-    - ports:
-        - {port: {{ int .port }}, protocol: TCP}
-        {{- range .more }}
-        - {port: {{ int . }}, protocol: TCP}
-        {{- end }}
-      {{- with $n.clients }}
-      from:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/instance: {{ $.root.Release.Name | quote }}
-              app.kubernetes.io/component: test
-        {{- toYaml . | nindent 8 }}
+      ports: {{ include "mainstay.policy.ports" (list $v.ports.grpc) }}
+    # Clients.
+    - ports: {{ include "mainstay.policy.ports" $served }}
+      {{- with $clients }}
+      from: {{ toJson . }}
       {{- end }}
     # Monitoring. The kubelet's probes come from the node, which no policy keeps out.
-    - ports:
-        - {port: {{ int $v.ports.http }}, protocol: TCP}
+    - ports: {{ include "mainstay.policy.ports" (list $v.ports.http) }}
       {{- with $n.monitoring }}
-      from:
-        {{- toYaml . | nindent 8 }}
+      from: {{ toJson . }}
       {{- end }}
+    {{- if eq $mode "private" }}
+    # What else listens in the pod. Declared ports stand by themselves, because some networks do not know ranges.
+    {{- $declared := list }}
+    {{- range .root.Values.extraContainers }}{{ range .ports }}{{ $declared = append $declared .containerPort }}{{ end }}{{ end }}
+    - ports: {{ concat (include "mainstay.policy.ports" $declared | fromJsonArray) (include "mainstay.policy.otherPorts" (concat $own $served (list $v.ports.http)) | fromJsonArray) | toJson }}
+    {{- end }}
     {{- with $n.extraIngress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
   egress:
-    # DNS. Policies look at packets after the Service's address was replaced: OpenShift's servers listen on 5353.
-    - ports:
-        - {port: 53, protocol: UDP}
-        - {port: 53, protocol: TCP}
-        - {port: 5353, protocol: UDP}
-        - {port: 5353, protocol: TCP}
-    - to:
-        - podSelector:
-            matchLabels:
-              {{- include "mainstay.selectorLabels" .root | nindent 14 }}
-      ports:
-        - {port: {{ int .port }}, protocol: TCP}
-        - {port: {{ int $v.ports.grpc }}, protocol: TCP}
-        {{- range .members }}
-        - {port: {{ int . }}, protocol: TCP}
-        {{- end }}
-    # The API server: its own port counts, too.
-    - ports:
-        {{- range $n.apiServerPorts }}
-        - {port: {{ int . }}, protocol: TCP}
-        {{- end }}
-      {{- with $n.apiServer }}
-      to:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-    {{- with $n.extraEgress }}
+    {{- if eq $mode "private" }}
+    # Foreign tables, subscriptions, shovels and backups may lead anywhere.
+    - {}
+    {{- else }}
+    {{- include "mainstay.policy.dns" . | nindent 4 }}
+    - to: {{ toJson $members }}
+      ports: {{ include "mainstay.policy.ports" (prepend $own .port) }}
+    {{- include "mainstay.policy.apiServer" .root | nindent 4 }}
+    {{- with concat $storage ($n.extraEgress | default list) }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+    {{- end }}
+{{- $jobs := dict "test" (list (dict "to" $members "ports" (include "mainstay.policy.ports" $served | fromJsonArray))) }}
+{{- if .drill }}{{ $_ := set $jobs "drill" (concat $storage ($n.extraEgress | default list)) }}{{ end }}
+{{- range $component, $egress := $jobs }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "mainstay.metadata" (dict "root" $root "name" (printf "%s-%s-pods" $full $component)) | nindent 2 }}
+spec:
+  {{- include "mainstay.policy.jobSpec" (dict "root" $root "mode" $mode "component" $component "egress" $egress) | nindent 2 }}
+{{- end }}
 {{- end -}}
 {{- end -}}
+
+{{/* For NOTES.txt. */}}
+{{- define "mainstay.networkNote" -}}{{ include "mainstay.policy.note" (dict "root" . "name" (include "mainstay.fullname" .)) }}{{- end -}}

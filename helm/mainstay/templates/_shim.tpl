@@ -50,7 +50,9 @@ paths (list of directories that tools may read). */}}
 {{/* Its env and envFrom. Dict: own (the chart's variables), env and envFrom (the user's); all optional. */}}
 {{- define "mainstay.shim.environment" -}}
 {{- $out := dict -}}
-{{- with concat (.own | default list) (.env | default list) }}{{- $_ := set $out "env" . -}}{{- end -}}
+{{- /* The shim hands the server only the variables that it knows, unless it finds this one. */ -}}
+{{- $keep := ternary list (list (dict "name" "MAINSTAY_SHIM_KEEP_ENV" "value" "1")) (empty (or .env .envFrom)) -}}
+{{- with concat (.own | default list) (.env | default list) $keep }}{{- $_ := set $out "env" . -}}{{- end -}}
 {{- with .envFrom }}{{- $_ := set $out "envFrom" . -}}{{- end -}}
 {{- if $out }}{{ toYaml $out }}{{ end -}}
 {{- end -}}

@@ -71,7 +71,9 @@ values gave one; unknown: volumes that nothing tells about, since all Secrets ar
 
 {{/* Of a server: by the folder of PostgreSQL's programs, which Debian names after it, else by the tag. "": neither tells. Dict: binDir, tag. */}}
 {{- define "mainstay.major" -}}
-{{- regexFind "/postgresql/[0-9]+/" (.binDir | default "") | trimPrefix "/postgresql/" | trimSuffix "/" | default (regexFind "^v?[0-9]{1,2}([.-]|$)" (.tag | default "") | trimPrefix "v" | trimSuffix "." | trimSuffix "-") -}}
+{{- /* Images with extensions begin their tags with the extension's version: 0.8.1-pg18. */ -}}
+{{- $ofTag := regexFind "(^|[-_])pg[0-9]{2}([._-]|$)" (.tag | default "") | default (regexFind "^v?[0-9]{1,2}([.-]|$)" (.tag | default "")) -}}
+{{- regexFind "/postgresql/[1-9][0-9]/" (.binDir | default "") | default $ofTag | regexFind "[0-9]+" -}}
 {{- end -}}
 
 {{/* Tag of the server's image. Dict: root, container, image (of the values), default. */}}

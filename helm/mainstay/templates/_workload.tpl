@@ -6,10 +6,11 @@ Top-level values read: instances, minReadySeconds, revisionHistoryLimit, updateS
 {{/* The agents' configuration. Dict: root, engine, config (the engine's part), files (more entries, optional: name -> text),
 record (annotations, from mainstay.serverRecord; optional). */}}
 {{- define "mainstay.configMap" -}}
+{{- $policy := include "mainstay.policy.mark" (dict "root" .root "name" (include "mainstay.fullname" .root)) | fromJson -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "mainstay.metadata" (dict "root" .root "name" (include "mainstay.configName" .root) "annotations" .record) | nindent 2 }}
+  {{- include "mainstay.metadata" (dict "root" .root "name" (include "mainstay.configName" .root) "annotations" (merge $policy (.record | default dict))) | nindent 2 }}
 data:
   # Read by the agents, and read again when it changes.
   mainstay.yaml: |

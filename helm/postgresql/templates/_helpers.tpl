@@ -3,16 +3,29 @@
 {{/* A subdirectory of its volume: it is swapped by rename when a member is cloned again. */}}
 {{- define "postgresql.dataDir" -}}{{ include "postgresql.dataMount" . }}/pgdata{{- end -}}
 {{/* "yes" when the image may have no name for the user: initdb wants one. Where the agent's image has one, it must be the same. */}}
-{{- define "postgresql.mayBeNameless" -}}{{ if ne (int64 .Values.uid) 999 }}yes{{ end }}{{- end -}}
+{{- define "postgresql.mayBeNameless" -}}
+{{- $debians := and (eq .Values.image.repository "docker.io/library/postgres") (not .Values.image.digest) (not (contains "alpine" (include "postgresql.tag" .))) -}}
+{{- if or (ne (int64 .Values.uid) 999) (not $debians) }}yes{{ end -}}
+{{- end -}}
+{{/* A command that copies the image's passwd, with a line for the user. 999 is postgres in the agent's image, and may be another here: the first line counts. */}}
+{{- define "postgresql.writePasswd" -}}
+{{- if eq (int64 .Values.uid) 999 -}}
+{ echo "postgres:x:999:$(id -g)::/:/bin/false"; cat /etc/passwd; }
+{{- else -}}
+{ cat /etc/passwd; id -un >/dev/null 2>&1 || echo "{{ ternary "nonroot" "$(id -u)" (eq (int64 .Values.uid) 65532) }}:x:$(id -u):$(id -g)::/:/bin/false"; }
+{{- end }} > /etc/mainstay/passwords/passwd
+{{- end -}}
 {{- define "postgresql.server" -}}{{- toJson (dict "container" "postgres" "image" .Values.image "default" "18") -}}{{- end -}}
 {{- define "postgresql.tag" -}}{{ include "mainstay.serverTag" (merge (dict "root" .) (include "postgresql.server" . | fromJson)) }}{{- end -}}
 {{- define "postgresql.image" -}}{{ include "mainstay.imageRef" (dict "root" . "image" .Values.image "default" (include "postgresql.tag" .)) }}{{- end -}}
-{{/* By the tag's major version; a tag that does not tell it keeps what is installed. */}}
+{{/* Where the shim looks first: by the tag; a tag that does not tell the version keeps what is installed. If they are not there, it searches the image. */}}
 {{- define "postgresql.binDir" -}}
 {{- if .Values.image.binDir -}}
 {{- .Values.image.binDir -}}
+{{- else if contains "alpine" (include "postgresql.tag" .) -}}
+/usr/local/bin
 {{- else -}}
-{{- $major := include "mainstay.major" (dict "tag" (include "postgresql.tag" .)) -}}
+{{- $major := include "mainstay.major" (dict "tag" (include "postgresql.tag" .)) | regexFind "^[1-9][0-9]$" -}}
 {{- $have := include "mainstay.installed" (dict "root" . "container" "postgres") | fromJson -}}
 {{- ternary (printf "/usr/lib/postgresql/%s/bin" ($major | default "18")) ($have.binDir | default "/usr/lib/postgresql/18/bin") (ne $major "") -}}
 {{- end -}}

@@ -26,7 +26,7 @@ initContainers:
         cp /etc/mainstay/secret/pgpass /etc/mainstay/passwords/.new
         mv -f /etc/mainstay/passwords/.new /etc/mainstay/passwords/pgpass
         {{- if include "postgresql.mayBeNameless" . }}
-        { cat /etc/passwd; id -un >/dev/null 2>&1 || echo "{{ ternary "nonroot" "$(id -u)" (eq (int64 .Values.uid) 65532) }}:x:$(id -u):$(id -g)::/:/bin/false"; } > /etc/mainstay/passwords/passwd
+        {{ include "postgresql.writePasswd" . }}
         {{- end }}
         if [ -d {{ include "postgresql.dataDir" . }} ]; then chmod 0700 {{ include "postgresql.dataDir" . }}; fi
     resources:

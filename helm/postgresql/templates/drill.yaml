@@ -36,6 +36,20 @@ spec:
             {{- with include "mainstay.shim.initContainer" . }}
             {{- . | nindent 12 }}
             {{- end }}
+            {{- if include "postgresql.mayBeNameless" . }}
+            # The recovery runs in single-user mode, which needs a name for the user.
+            - name: prepare
+              image: {{ include "postgresql.image" . }}
+              imagePullPolicy: {{ .Values.image.pullPolicy }}
+              command: [/bin/sh, -ec, {{ include "postgresql.writePasswd" . | quote }}]
+              resources:
+                {{- toYaml .Values.mainstay.shim.resources | nindent 16 }}
+              securityContext:
+                {{- include "mainstay.containerSecurityContext" . | nindent 16 }}
+              terminationMessagePolicy: FallbackToLogsOnError
+              volumeMounts:
+                - {name: passwords, mountPath: /etc/mainstay/passwords}
+            {{- end }}
             - name: postgres
               image: {{ include "postgresql.image" . }}
               imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -60,6 +74,9 @@ spec:
                 - {{ toJson $data }}
                 - {name: shm, mountPath: /dev/shm}
                 - {name: tmp, mountPath: /tmp}
+                {{- if include "postgresql.mayBeNameless" . }}
+                - {name: passwords, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
+                {{- end }}
           containers:
             - name: drill
               image: {{ include "mainstay.agentImage" . }}
@@ -149,6 +166,10 @@ spec:
             {{- with $d.identitySecret }}
             - name: restore
               secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+            {{- end }}
+            {{- if include "postgresql.mayBeNameless" . }}
+            - name: passwords
+              emptyDir: {medium: Memory, sizeLimit: 1Mi}
             {{- end }}
             - name: shm
               emptyDir: {medium: Memory{{ with .Values.shmSize }}, sizeLimit: {{ . }}{{ end }}}
