@@ -175,6 +175,27 @@ class PostgresqlChecker {
         SqlName(absl::StrCat(path, ".extensions[", j, "]"), database.extensions(j));
       Plain(absl::StrCat(path, ".encoding"), database.encoding());
       Plain(absl::StrCat(path, ".locale"), database.locale());
+      Schemas(path, database);
+    }
+  }
+
+  void Schemas(const std::string& database_path, const v1::PostgresqlDatabase& database) {
+    std::set<std::string> seen;
+    for (int i = 0; i < database.schemas_size(); ++i) {
+      const auto& schema = database.schemas(i);
+      const std::string path = absl::StrCat(database_path, ".schemas[", i, "]");
+      const std::string at = absl::StrCat(path, ".name");
+      if (SqlName(at, schema.name())) {
+        if (absl::StartsWith(schema.name(), "pg_") || schema.name() == "information_schema")
+          add_(at, schema.name(), "is reserved for PostgreSQL", "choose another name");
+        if (!seen.insert(schema.name()).second)
+          add_(at, schema.name(), "is there twice", "define each schema in a single entry");
+      }
+      if (!schema.owner().empty()) SqlName(absl::StrCat(path, ".owner"), schema.owner());
+      for (int j = 0; j < schema.readers_size(); ++j)
+        SqlName(absl::StrCat(path, ".readers[", j, "]"), schema.readers(j));
+      for (int j = 0; j < schema.writers_size(); ++j)
+        SqlName(absl::StrCat(path, ".writers[", j, "]"), schema.writers(j));
     }
   }
 
@@ -211,7 +232,14 @@ UserConfig ToUser(const v1::PostgresqlUser& u) {
 }
 
 DatabaseConfig ToDatabase(const v1::PostgresqlDatabase& d) {
-  return {d.name(), d.owner(), {d.extensions().begin(), d.extensions().end()}, d.encoding(), d.locale()};
+  DatabaseConfig out{d.name(),     d.owner(),  {d.extensions().begin(), d.extensions().end()},
+                     d.encoding(), d.locale(), {}};
+  for (const v1::PostgresqlSchema& s : d.schemas())
+    out.schemas.push_back({s.name(),
+                           s.owner(),
+                           {s.readers().begin(), s.readers().end()},
+                           {s.writers().begin(), s.writers().end()}});
+  return out;
 }
 
 void ConvertPostgresql(const v1::AgentConfig& m, Config* config) {

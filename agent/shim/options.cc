@@ -30,6 +30,8 @@ constexpr const char* kUsage =
     "  --path DIR                tools may also name files below DIR (certificates); repeatable\n"
     "  --private-socket-dir DIR  unix_socket_directories of an isolated start (default: the data directory's "
     "parent)\n"
+    "  --init-dirs DIR:DIR...    SQL and shell scripts for a new PostgreSQL cluster (default with --mode\n"
+    "                            container: /docker-entrypoint-initdb.d)\n"
     "  --log FILE                the database's output goes there (default: to the agent, and to the shim's "
     "own\n"
     "                            standard error while no agent reads it)\n"
@@ -82,6 +84,7 @@ bool Apply(const char* name, const char* value, Options* o, Raw* raw) {
       {"data-dir", &o->paths.data_dir},
       {"user", &o->user},
       {"log", &o->log},
+      {"init-dirs", &o->init_dirs},
       {"private-socket-dir", &o->private_socket_dir},
       {"options", &raw->options_file},
   };
@@ -165,6 +168,14 @@ void CheckDirectories(Options* o) {
   if (strlen(o->socket) > 100)
     Die("--socket: longer than the 100 bytes that a unix socket can have: ", o->socket);
   if (o->bin_dir[0] != '/') Die("--bin-dir: an absolute path is needed, not ", o->bin_dir);
+  for (const char* dir = o->init_dirs; dir != nullptr && *dir != 0;) {
+    if (*dir != '/')
+      Die("--init-dirs: absolute paths with colons between them are needed, not ", o->init_dirs);
+    dir += strcspn(dir, ":");
+    if (*dir == ':') ++dir;
+  }
+  if (o->init_dirs != nullptr && o->engine != Engine::kPostgresql)
+    Die("--init-dirs: only PostgreSQL runs scripts; remove it");
   const size_t n = strlen(data);
   if (data[0] != '/' || n < 2 || n > 900 || data[n - 1] == '/' || strstr(data, "/.") != nullptr ||
       strstr(data, "//") != nullptr) {

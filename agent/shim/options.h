@@ -27,6 +27,7 @@ struct Options {
   const char* log = "";
   const char* user = "";
   const char* private_socket_dir = "";  // isolated starts; default: the data directory's parent
+  const char* init_dirs = nullptr;      // separated by colons; null: the official image's, in a container
   PathRules paths;
   WantedMode mode = WantedMode::kAuto;
   // name=value for postgres -c, redis-server --name value, or RABBITMQ_name=value in its environment

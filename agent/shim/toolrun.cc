@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/shim/environment.h"
+#include "agent/shim/image.h"
 #include "agent/shim/procs.h"
 #include "agent/shim/shim.h"
 
@@ -54,6 +55,11 @@ constexpr int64_t kLastOutput = 200 * kMilli;  // wait after the exit, if anothe
     env[n++] = passfile;
   }
   env[n] = nullptr;
+  if (spec.tool == wire::Tool::kInitScripts) {
+    ExecInitScripts(o, request.args, env);
+    Complain("cannot execute /bin/sh");
+    _exit(127);
+  }
   execve(path, const_cast<char* const*>(argv), const_cast<char* const*>(env));
   Complain("cannot execute ", path);
   _exit(127);

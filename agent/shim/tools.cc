@@ -112,6 +112,8 @@ constexpr Option kDumpall[] = {
     {"-g", "--globals-only", Value::kNone}, {"", "--no-sync", Value::kNone},
     {"-w", "--no-password", Value::kNone},  {"-V", "--version", Value::kNone},
 };
+constexpr Option kInitScripts[] = {
+    {"-l", "", Value::kNone}, {"-p", "", Value::kNumber}, {"-U", "", Value::kWord}, {"-d", "", Value::kName}};
 
 #define MAINSTAY_OPTIONS(table) table, sizeof(table) / sizeof(table[0])
 constexpr ToolSpec kTools[] = {
@@ -128,6 +130,7 @@ constexpr ToolSpec kTools[] = {
      "--mainstay-check"},
     {Tool::kDump, "pg_dump", MAINSTAY_OPTIONS(kDump), Value::kNone, 0, false, "-f", true},
     {Tool::kDumpall, "pg_dumpall", MAINSTAY_OPTIONS(kDumpall), Value::kNone, 0, false, "-g", true},
+    {Tool::kInitScripts, "sh", MAINSTAY_OPTIONS(kInitScripts), Value::kNone, 0, false, ""},
     {Tool::kSwapData, "", nullptr, 0, Value::kSibling, 1, true, ""},
     {Tool::kRemoveStale, "", nullptr, 0, Value::kSibling, 1, false, ""},
 };
@@ -326,6 +329,8 @@ bool CheckValue(Value type, const PathRules& rules, const char* text) {
       return CheckWord(text);
     case Value::kNumber:
       return AllOf(text, 1, 18, [](char c) { return c >= '0' && c <= '9'; });
+    case Value::kName:
+      return strstr(text, "://") == nullptr && AllOf(text, 1, 63, [](char c) { return c != '='; });
     case Value::kConninfo:
     case Value::kDumpConninfo:
       return CheckConninfo(rules, text, type == Value::kDumpConninfo);

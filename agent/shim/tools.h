@@ -29,6 +29,7 @@ enum class Value : uint8_t {
   kPath,  // below the parent or an extra path
   kWord,  // letters, digits and _.,:+@- (no leading '-')
   kNumber,
+  kName,          // of a database: at most 63 bytes, and nothing that libpq takes for a connection string
   kConninfo,      // libpq keywords; no password, no URI
   kDumpConninfo,  // the same; in a quoted dbname a backslash escapes any character
   kMapping,       // OLD=NEW, absolute; NEW is a kPath

@@ -53,9 +53,9 @@ postgresql:
   users: {}
   #  app: {options: [createdb]}
   # -- Databases that the primary creates and maintains, by name. Each: owner (made as a plain role unless it is in users), extensions,
-  # encoding, locale.
+  # encoding, locale, and schemas by name, each with owner, readers and writers (roles, made in the same way).
   databases: {}
-  #  app: {owner: app, extensions: [pg_trgm]}
+  #  app: {owner: app, extensions: [pg_trgm], schemas: {public: {readers: [reports]}}}
   # -- Secret with the key `pgpass`: lines *:*:*:ROLE:PASSWORD for the three roles below. Empty: generated into <cluster>-passwords.
   existingSecret: ""
   # -- Name of the superuser that initdb makes. It cannot log in over the network.
@@ -66,13 +66,22 @@ postgresql:
   replicationRole: mainstay_repl
   # -- More options of initdb (only when a cluster is created).
   initdb: [--encoding=UTF8, --locale=C.UTF-8, --data-checksums]
+  # -- Scripts that run once, when a cluster is created, by name: NAME.sql or NAME.sh. They run in the order of their names, as the
+  # superuser, in the database above if there is only one, else in postgres.
+  initScripts: {}
+  #  10-tables.sql: SET ROLE app; CREATE TABLE orders (id bigint PRIMARY KEY);
+  # -- A ConfigMap and a Secret with more of them, which run after those. No pod starts while one is missing.
+  initScriptsConfigMap: ""
+  initScriptsSecret: ""
+  # -- Before all of them, run those in /docker-entrypoint-initdb.d.
+  initScriptsOfImage: true
   # -- WAL that a member's slot may retain. Keep it well below the volume's size.
   slotWalCap: 4GB
   # -- Limit of clones and base backups in bytes per second, with a unit; 0: none.
   cloneRate: "0"
   # -- Secret with tls.crt and tls.key (and ca.crt, if clients have certificates) for TLS of the clients' connections.
   serverTlsSecret: ""
-  # -- Environment of the server. Variables of libpq, such as PGHOST and PGPASSWORD, do not reach it.
+  # -- Environment of the server and of the scripts. Variables of libpq, such as PGHOST and PGPASSWORD, do not reach them.
   env: []
   # -- ConfigMaps and Secrets with more of it: [{secretRef: {name: keys}}].
   envFrom: []

@@ -105,6 +105,23 @@ class Rendered(Case):
             self.assertIn(f"--bin-dir={folder}", server["command"], tag)
             self.assertIn("/etc/passwd", [m["mountPath"] for m in server["volumeMounts"]])
 
+    def test_init_scripts_ask_for_a_new_shim_only_where_given(self):
+        def options(values):
+            server = find(self.helm.template(*sets(values)), "StatefulSet")["spec"]["template"]["spec"]["containers"][0]
+            dirs = [word.partition("=")[2] for word in server["command"] if word.startswith("--init-dirs=")]
+            self.assertLessEqual({d for d in "".join(dirs).split(":") if d.startswith("/etc")}, {m["mountPath"] for m in server["volumeMounts"]})
+            return dirs
+        self.assertEqual(options({}), [])
+        self.assertEqual(options({"postgresql.initScriptsOfImage": False}), [""])
+        self.assertEqual(options({r"postgresql.initScripts.a\.sql": "SELECT 1", "postgresql.initScriptsConfigMap": "c", "postgresql.initScriptsSecret": "s"}),
+                         ["/docker-entrypoint-initdb.d:/etc/mainstay/init-values:/etc/mainstay/init-config:/etc/mainstay/init-secret"])
+        self.assertIn("initScripts", self.helm.refusal(*sets({"postgresql.initScripts.tables": "SELECT 1"})))
+
+    def test_roles_of_schemas_are_made(self):
+        config = config_of(self.helm.template("--set", "postgresql.databases.shop.schemas.Sales.readers={reports,pg_monitor,public}"))["postgresql"]
+        self.assertEqual(config["databases"], [{"name": "shop", "schemas": [{"name": "Sales", "readers": ["reports", "pg_monitor", "public"]}]}])
+        self.assertEqual([user["name"] for user in config["users"]], ["reports"])
+
     def test_a_hung_agent_is_restarted_within_90_s(self):
         """/livez notices a loop that stands after 10 s."""
         for _, objects in self.every_chart({}):

@@ -109,6 +109,7 @@ class Member:
         c = self.cluster
         argv = [os.path.join(c.bin, "mainstay-shim"), "--socket", self.shim_socket, "--bin-dir", PG_BIN, "--data-dir", self.data_dir,
                 "--mode", c.shim_mode, "--path", c.secrets]
+        argv += c.shim_options
         if not c.relay:
             argv += ["--log", self.pg_log]
         if c.user:
@@ -308,6 +309,7 @@ class Member:
 
 class Cluster:
     MEMBER = Member
+    shim_options = ()
     relay = False  # the database's log goes through shim and agent, and not into a file of its own
 
     def __init__(self, n=3, profile="default", durability="guarded", takeover="quorum", name="demo", build=None, log_level="info",

@@ -38,14 +38,18 @@
 {{- end -}}
 {{- define "postgresql.passwordSecret" -}}{{ .Values.postgresql.existingSecret | default (printf "%s-passwords" (include "mainstay.fullname" .)) }}{{- end -}}
 
-{{/* Roles as one map: those of users, and owners of databases that are not among them. JSON. */}}
+{{/* Roles as one map: those of users, and those that databases and schemas name beside them. JSON. */}}
 {{- define "postgresql.users" -}}
 {{- $p := .Values.postgresql -}}
 {{- $out := dict -}}
 {{- range $name, $u := $p.users }}{{- $_ := set $out $name ($u | default dict) -}}{{- end -}}
 {{- range $db, $d := $p.databases -}}
-{{- $owner := ($d | default dict).owner | default "" -}}
-{{- if and $owner (not (hasKey $out $owner)) (ne $owner $p.superuser) }}{{- $_ := set $out $owner dict -}}{{- end -}}
+{{- $d = $d | default dict -}}
+{{- $named := list $d.owner -}}
+{{- range $d.schemas }}{{- with . }}{{- $named = concat $named (list .owner) (.readers | default list) (.writers | default list) -}}{{- end -}}{{- end -}}
+{{- range compact $named -}}
+{{- if not (or (hasKey $out .) (has . (list $p.superuser "public")) (hasPrefix "pg_" .)) }}{{- $_ := set $out . dict -}}{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- range $name := list $p.superuser $p.agentRole $p.replicationRole -}}
 {{- if hasKey $out $name }}{{- fail (printf "postgresql.users.%s: the role is Mainstay's own: choose another name" $name) -}}{{- end -}}
@@ -59,13 +63,19 @@
 {{- if not (or (eq (toString (get . "password")) "false") (has "nologin" (.options | default list))) }}yes{{ end -}}
 {{- end -}}
 
-{{/* The database that a role's connection details name: the first that it owns, else one of the same name, else postgres. */}}
+{{/* The database that a role's connection details name: the first that it owns, else one of the same name, else the first with a schema for it, else postgres. */}}
 {{- define "postgresql.databaseOf" -}}
 {{- $found := "" -}}
 {{- range $db := keys .root.Values.postgresql.databases | sortAlpha -}}
 {{- if and (not $found) (eq ((get $.root.Values.postgresql.databases $db | default dict).owner | default "") $.name) }}{{- $found = $db -}}{{- end -}}
 {{- end -}}
-{{- $found | default (ternary .name "postgres" (hasKey .root.Values.postgresql.databases .name)) -}}
+{{- if and (not $found) (hasKey .root.Values.postgresql.databases .name) }}{{- $found = .name -}}{{- end -}}
+{{- range $db, $d := .root.Values.postgresql.databases -}}
+{{- range ($d | default dict).schemas }}{{- with . -}}
+{{- if and (not $found) (has $.name (concat (list .owner) (.readers | default list) (.writers | default list))) }}{{- $found = $db -}}{{- end -}}
+{{- end }}{{- end -}}
+{{- end -}}
+{{- $found | default "postgres" -}}
 {{- end -}}
 
 {{/* Parameters that only a restart of the server changes (PostgreSQL 13 to 19). One line of names between blanks. */}}
@@ -131,7 +141,12 @@ each with its own separator. Containers that the user adds are not named; the sa
 {{- end -}}
 {{- $databases := list -}}
 {{- range $name := keys $p.databases | sortAlpha -}}
-{{- $databases = append $databases (merge (dict "name" $name) (get $p.databases $name | default dict)) -}}
+{{- $given := get $p.databases $name | default dict -}}
+{{- $one := merge (dict "name" $name) (omit $given "schemas") -}}
+{{- $schemas := list -}}
+{{- range $schema, $settings := $given.schemas }}{{- $schemas = append $schemas (merge (dict "name" $schema) ($settings | default dict)) -}}{{- end -}}
+{{- with $schemas }}{{- $_ := set $one "schemas" . -}}{{- end -}}
+{{- $databases = append $databases $one -}}
 {{- end -}}
 {{- $parameters := dict -}}
 {{- if $p.serverTlsSecret -}}

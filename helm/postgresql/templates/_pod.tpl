@@ -74,6 +74,9 @@ containers:
     imagePullPolicy: {{ .Values.image.pullPolicy }}
     command:
       {{- include "mainstay.shim.command" (dict "root" . "binDir" (include "postgresql.binDir" .) "dataDir" (include "postgresql.dataDir" .) "paths" (list "/etc/mainstay/passwords")) | nindent 6 }}
+      {{- with include "postgresql.initOption" . }}
+      - {{ quote . }}
+      {{- end }}
     {{- with include "mainstay.shim.environment" (dict "env" $p.env "envFrom" $p.envFrom) }}
     {{- . | nindent 4 }}
     {{- end }}
@@ -97,6 +100,9 @@ containers:
       {{- end }}
       {{- if $p.serverTlsSecret }}
       - {name: server-tls, mountPath: /etc/mainstay/server-tls, readOnly: true}
+      {{- end }}
+      {{- range include "postgresql.initVolumes" . | fromYamlArray }}
+      - {name: {{ .name }}, mountPath: /etc/mainstay/{{ .name }}, readOnly: true}
       {{- end }}
       {{- with .Values.extraVolumeMounts }}
       {{- toYaml . | nindent 6 }}
@@ -136,6 +142,9 @@ volumes:
   {{- if $p.serverTlsSecret }}
   - name: server-tls
     secret: {secretName: {{ $p.serverTlsSecret | quote }}, defaultMode: 0440}
+  {{- end }}
+  {{- with include "postgresql.initVolumes" . | fromYamlArray }}
+  {{- toYaml . | nindent 2 }}
   {{- end }}
   - name: socket
     emptyDir: {medium: Memory, sizeLimit: 1Mi}

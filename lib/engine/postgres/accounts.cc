@@ -11,6 +11,7 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/engine/postgres/conf/schema_plan.h"
 #include "lib/engine/postgres/scram.h"
 
 namespace mainstay::engine::postgres {
@@ -39,6 +40,16 @@ constexpr char kDatabasesSql[] =
 constexpr char kExtensionsSql[] =
     "SELECT extname FROM pg_catalog.pg_extension WHERE extname OPERATOR(pg_catalog.=) ANY "
     "($1::pg_catalog.name[])";
+// A row for each default privilege on tables, and at least one, which names the superuser.
+constexpr char kSchemasSql[] =
+    "SELECT CURRENT_USER, n.nspname, pg_catalog.pg_get_userbyid(n.nspowner),"
+    " pg_catalog.pg_get_userbyid(d.defaclrole), COALESCE(r.rolname, 'public'), a.privilege_type"
+    " FROM (SELECT) one"
+    " LEFT JOIN pg_catalog.pg_namespace n ON n.nspname OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.name[])"
+    " LEFT JOIN pg_catalog.pg_default_acl d ON d.defaclnamespace OPERATOR(pg_catalog.=) n.oid"
+    " AND d.defaclobjtype OPERATOR(pg_catalog.=) 'r'"
+    " LEFT JOIN LATERAL pg_catalog.aclexplode(d.defaclacl) a ON true"
+    " LEFT JOIN pg_catalog.pg_authid r ON r.oid OPERATOR(pg_catalog.=) a.grantee";
 
 absl::StatusOr<std::string> ReadPassword(const std::string& path) {
   MAINSTAY_ASSIGN_OR_RETURN(std::string text, ReadTextFile(path, kMaxPassword));
@@ -136,6 +147,11 @@ absl::Status AccountKeeper::Send(const Job& job) {
     }
     case Job::Kind::kExtensions:
       return session_.Send(kExtensionsSql, {NameArray(databases_[job.index].extensions)});
+    case Job::Kind::kSchemas: {
+      std::vector<std::string> names;
+      for (const SchemaSpec& schema : databases_[job.index].schemas) names.push_back(schema.name);
+      return session_.Send(kSchemasSql, {NameArray(names)});
+    }
     case Job::Kind::kChange:
       return session_.Send(job.change.sql.c_str(), {});
     case Job::Kind::kPlanRole:
@@ -175,9 +191,9 @@ void AccountKeeper::Take(const Job& job, const absl::StatusOr<Rows>& rows) {
     return;
   }
   if (!rows.ok()) {
-    Fail(job.kind == Job::Kind::kExtensions ? absl::StrCat("database ", job.database) : "roles and databases",
-         rows.status());
-    if (job.kind != Job::Kind::kExtensions) jobs_.clear();
+    const bool of_one = job.kind == Job::Kind::kExtensions || job.kind == Job::Kind::kSchemas;
+    Fail(of_one ? absl::StrCat("database ", job.database) : "roles and databases", rows.status());
+    if (!of_one) jobs_.clear();
     return;
   }
   switch (job.kind) {
@@ -201,15 +217,30 @@ void AccountKeeper::Take(const Job& job, const absl::StatusOr<Rows>& rows) {
     case Job::Kind::kExtensions: {
       std::set<std::string> have;
       for (int i = 0; i < rows->size(); ++i) have.insert(rows->text(i, 0));
-      const auto changes = PlanExtensions(databases_[job.index], have);
-      for (auto it = changes.rbegin(); it != changes.rend(); ++it)
-        jobs_.push_front({.kind = Job::Kind::kChange, .change = *it, .database = job.database});
-      return;
+      return RunNext(PlanExtensions(databases_[job.index], have), job.database);
     }
+    case Job::Kind::kSchemas:
+      return PlanSchemasOf(job, *rows);
     case Job::Kind::kPlanRole:
     case Job::Kind::kChange:
       return;
   }
+}
+
+void AccountKeeper::PlanSchemasOf(const Job& job, const Rows& rows) {
+  std::map<std::string, SchemaFacts> have;
+  for (int i = 0; i < rows.size(); ++i) {
+    if (rows.null(i, 1)) continue;
+    SchemaFacts& facts = have[rows.text(i, 1)];
+    facts.owner = rows.text(i, 2);
+    if (!rows.null(i, 5)) facts.defaults.emplace(rows.text(i, 3), rows.text(i, 4), rows.text(i, 5));
+  }
+  RunNext(PlanSchemas(databases_[job.index], rows.text(0, 0), have), job.database);
+}
+
+void AccountKeeper::RunNext(const std::vector<AccountStatement>& changes, const std::string& database) {
+  for (auto it = changes.rbegin(); it != changes.rend(); ++it)
+    jobs_.push_front({.kind = Job::Kind::kChange, .change = *it, .database = database});
 }
 
 // Returns "" if the password needs no change. The password leaves this function only as a verifier.
@@ -248,7 +279,7 @@ void AccountKeeper::PlanUser(size_t index) {
   if (change->has_value()) jobs_.push_front({.kind = Job::Kind::kChange, .change = **change});
 }
 
-// Once all roles exist, plans the memberships, the databases and their extensions.
+// Once all roles exist, plans the memberships, the databases, and their extensions and schemas.
 void AccountKeeper::PlanRest(const Rows& databases) {
   for (const UserSpec& user : users_) {
     const auto it = roles_.find(user.name);
@@ -263,8 +294,10 @@ void AccountKeeper::PlanRest(const Rows& databases) {
       jobs_.push_back({.kind = Job::Kind::kChange, .change = *std::move(change)});
   }
   for (size_t i = 0; i < databases_.size(); ++i) {
-    if (databases_[i].extensions.empty()) continue;
-    jobs_.push_back({.kind = Job::Kind::kExtensions, .index = i, .database = databases_[i].name});
+    if (!databases_[i].extensions.empty())
+      jobs_.push_back({.kind = Job::Kind::kExtensions, .index = i, .database = databases_[i].name});
+    if (!databases_[i].schemas.empty())
+      jobs_.push_back({.kind = Job::Kind::kSchemas, .index = i, .database = databases_[i].name});
   }
 }
 

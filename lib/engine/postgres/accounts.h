@@ -1,5 +1,6 @@
-// Creates and updates the configured users, passwords, databases and extensions on the primary. It runs after
-// each opening and each reload, a little with each probe, in a session of its own that it closes at the end.
+// Creates and updates the configured users, passwords, databases, schemas and extensions on the primary. It
+// runs after each opening and each reload, a little with each probe, in a session of its own that it closes
+// at the end.
 //
 //   AccountKeeper accounts(connect);
 //   accounts.Configure(settings);      // also reads the password files again
@@ -41,15 +42,16 @@ class AccountKeeper {
   void Step(MonoTime until);
   void Stop();
 
+  bool running() const { return phase_ == Phase::kRunning; }
   const std::string& problem() const { return problem_; }  // of the last run; "" : none
 
  private:
   enum class Phase : uint8_t { kDue, kRunning, kSettled };
   // One statement in one database. `kind` says how to interpret its result.
   struct Job {
-    enum class Kind : uint8_t { kRoles, kMembers, kPlanRole, kDatabases, kExtensions, kChange };
+    enum class Kind : uint8_t { kRoles, kMembers, kPlanRole, kDatabases, kExtensions, kSchemas, kChange };
     Kind kind = Kind::kChange;
-    size_t index = 0;  // the user for kPlanRole, the database for kExtensions
+    size_t index = 0;  // the user for kPlanRole, the database for kExtensions and kSchemas
     AccountStatement change;
     std::string database = kHome;
   };
@@ -60,6 +62,8 @@ class AccountKeeper {
   absl::Status Send(const Job& job);
   bool WorkOnce(MonoTime until);  // one unit of work; false: nothing to do before the next Step
   void Take(const Job& job, const absl::StatusOr<Rows>& rows);
+  void PlanSchemasOf(const Job& job, const Rows& rows);
+  void RunNext(const std::vector<AccountStatement>& changes, const std::string& database);
   void PlanUser(size_t index);
   absl::StatusOr<std::string> NewVerifier(const UserSpec& user, const RoleFacts* facts);
   void PlanRest(const Rows& databases);

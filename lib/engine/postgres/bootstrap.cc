@@ -1,6 +1,6 @@
 // Bootstrap of a new cluster: runs initdb (or a restore) beside the data directory, swaps it in, creates the
-// roles in an isolated server and stops it cleanly. After an interruption the data count as empty and the
-// bootstrap starts over, because `mainstay.founding` is removed last.
+// roles and runs the init scripts in an isolated server, and stops it cleanly. After an interruption the data
+// count as empty and the bootstrap starts over, because `mainstay.founding` is removed last.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -119,12 +119,16 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
   MAINSTAY_RETURN_IF_ERROR(dir_.GenerateNonce(dir_.New()).status());
   MAINSTAY_RETURN_IF_ERROR(shim_.SwapDataDir(dir_.New(), deadline).status());
+  for (const std::string& old : dir_.OldDirectories()) {  // or a script that keeps failing fills the volume
+    if (Exists(old + "/mainstay.founding")) MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(old, deadline));
+  }
   if (!recovery.empty()) MAINSTAY_RETURN_IF_ERROR(RecoverFirst(recovery, deadline));
   board_.SetActivity(recovery.empty() ? "bootstrap: roles" : "bootstrap: replaying WAL");
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts,
                             postmaster_.StartAs(shim::StartKind::kIsolated, 0, deadline));
   absl::Status status = postmaster_.WaitAccepting(postmaster_.IsolatedSocketDir(), starts, deadline);
   if (status.ok()) status = CreateRoles(deadline);
+  if (status.ok() && !options_.restore) status = RunInitScripts(deadline);
   const absl::Status stopped = postmaster_.StopClean(deadline);
   board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(status);

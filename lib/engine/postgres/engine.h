@@ -132,6 +132,10 @@ class PostgresEngine : public Engine {
   absl::Status ForgetRecovery() const;
   absl::Status CreateRoles(MonoTime deadline);
 
+  // init_scripts.cc
+  absl::Status CreateAccounts(MonoTime deadline);
+  absl::Status RunInitScripts(MonoTime deadline);
+
   // restored.cc
   absl::Status CheckRestored(MonoTime deadline);
   absl::Status PutRestored(MonoTime deadline);

@@ -197,7 +197,8 @@ enum class Tool : uint8_t {
   kRedisCheck = 9,  // redis-server FILE --mainstay-check: its parser reads the file, then ends the process
   kDump = 10,       // these two give way to any other tool
   kDumpall = 11,
-  kRecover = 20,  // postgres --single -D <data>.<suffix>: recovers data beside the database
+  kRecover = 20,      // postgres --single -D <data>.<suffix>: recovers data beside the database
+  kInitScripts = 21,  // the scripts in the shim's --init-dirs; -l only lists them
   // Directory work by the shim itself, as the database's user, in a process of its own (a hung disk never
   // blocks the shim).
   // args: NEW: <data> and NEW change places atomically, then the old one becomes <data>.old-<unix seconds>

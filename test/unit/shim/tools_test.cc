@@ -89,6 +89,13 @@ TEST(ToolsTest, RecoversBesideTheDatabaseOnly) {
   EXPECT_EQ(Check(Tool::kRecover, {"--single", "-D", "/vol/pg/data.earlier", "-c", "restore_command=x"}), 3);
 }
 
+TEST(ToolsTest, InitScriptsAreNotTheCallersChoice) {
+  EXPECT_TRUE(Ok(Tool::kInitScripts, {"-p", "5432", "-U", "postgres", "-d", "My shop"}));
+  EXPECT_EQ(Check(Tool::kInitScripts, {"/vol/pg/mine.sh"}), 0);
+  EXPECT_EQ(Check(Tool::kInitScripts, {"-c", "id"}), 0);
+  EXPECT_EQ(Check(Tool::kInitScripts, {"-d", "host=elsewhere"}), 1);
+}
+
 TEST(ToolsTest, RedisReadsAFileAndEnds) {
   EXPECT_TRUE(Ok(Tool::kRedisCheck, {"/vol/pg/data.trial.conf", "--mainstay-check"}));
   // Without that directive it would start a server.

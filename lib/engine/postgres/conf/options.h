@@ -37,11 +37,18 @@ struct UserSpec {
   std::vector<std::string> member_of;
   friend bool operator==(const UserSpec&, const UserSpec&) = default;
 };
+struct SchemaSpec {
+  std::string name;
+  std::string owner;  // "" : a new schema gets the database's, an existing one keeps its own
+  std::vector<std::string> readers, writers;
+  friend bool operator==(const SchemaSpec&, const SchemaSpec&) = default;
+};
 struct DatabaseSpec {
   std::string name;
   std::string owner;  // "" : the owner is left alone
   std::vector<std::string> extensions;
   std::string encoding, locale;  // used only at creation
+  std::vector<SchemaSpec> schemas;
   friend bool operator==(const DatabaseSpec&, const DatabaseSpec&) = default;
 };
 
