@@ -31,6 +31,10 @@ void CheckHttp(const v1::AgentConfig& m, const AddProblem& add);
 void CheckMetrics(const v1::Metrics& m, const AddProblem& add);
 MetricsConfig ConvertMetrics(const v1::Metrics& m);
 
+// The same for the section volumes (volumes.cc).
+void CheckVolumes(const v1::AgentConfig& m, const AddProblem& add);
+VolumesConfig ConvertVolumes(const v1::AgentConfig& m);
+
 // Helpers of the check*.cc and section_*.cc files.
 Duration ToDuration(const google::protobuf::Duration& d);
 void CheckAbsolute(const std::string& path, const std::string& value, const std::string& what,

@@ -51,6 +51,25 @@ struct KubernetesConfig {
   friend bool operator==(const KubernetesConfig&, const KubernetesConfig&) = default;
 };
 
+struct VolumeConfig {
+  std::string claim_template;  // a member's claim is CLAIM_TEMPLATE-POD
+  uint64_t size = 0;           // 0: it stays as it is
+  uint64_t limit = 0;          // 0: it does not grow by itself
+};
+
+// How a volume with a limit grows.
+struct GrowthConfig {
+  uint32_t threshold_percent = 0;
+  uint32_t step_percent = 0;  // 0: by step_bytes
+  uint64_t step_bytes = 0;
+  Duration pause{};
+};
+
+struct VolumesConfig {
+  VolumeConfig data, wal;
+  GrowthConfig growth;
+};
+
 // Files in PEM. All three or none.
 struct TlsConfig {
   std::string ca;
@@ -102,6 +121,7 @@ using DatabaseConfig = engine::postgres::DatabaseSpec;
 
 struct PostgresqlConfig {
   std::string data_dir;
+  std::string wal_dir;  // "" : none
   std::string bin_dir;
   std::string socket_dir;
   uint16_t port = 0;
@@ -211,6 +231,7 @@ struct Config {
   LockKind lock = LockKind::kFile;
   std::string lock_path;        // of kFile: directory of the store
   KubernetesConfig kubernetes;  // of kConfigMap and kLease
+  VolumesConfig volumes;
   TlsConfig tls;
   HttpConfig http;
   MetricsConfig metrics;

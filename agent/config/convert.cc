@@ -139,6 +139,7 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
   c.lock = ToLock(m.election().lock());
   c.lock_path = m.election().path();
   c.kubernetes = ToKubernetes(m);
+  c.volumes = ConvertVolumes(m);
   c.tls = ToTls(m);
   c.http = ToHttp(m);
   c.metrics = ConvertMetrics(m.metrics());

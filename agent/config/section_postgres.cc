@@ -9,6 +9,7 @@
 #include "agent/config/check.h"
 #include "agent/config/schema.h"
 #include "agent/config/section.h"
+#include "lib/base/file.h"
 #include "lib/engine/postgres/conf/conf.h"
 #include "mainstay/v1/config.pb.h"
 
@@ -26,12 +27,25 @@ bool IsIdentifier(const std::string& s) {  // an unquoted SQL identifier
   return true;
 }
 
+void CheckWalDir(const v1::Postgresql& p, const AddProblem& add) {
+  if (p.wal_dir().empty()) return;
+  CheckAbsolute("postgresql.wal_dir", p.wal_dir(), "a directory on the volume for WAL", add);
+  if (absl::StartsWith(AbsolutePath(p.wal_dir()) + "/", AbsolutePath(p.data_dir()) + "/"))
+    add("postgresql.wal_dir", p.wal_dir(), "is in the data directory", "name a directory on another volume");
+  for (const std::string& option : p.initdb()) {
+    if (absl::StartsWith(option, "--waldir") || absl::StartsWith(option, "-X"))
+      add("postgresql.wal_dir", p.wal_dir(), "conflicts with " + option,
+          "remove that from postgresql.initdb");
+  }
+}
+
 class PostgresqlChecker {
  public:
   PostgresqlChecker(const v1::Postgresql& p, const AddProblem& add) : p_(p), add_(add) {}
 
   void All() {
     Places();
+    CheckWalDir(p_, add_);
     Parameters();
     for (int i = 0; i < p_.hba_size(); ++i) {
       const auto problem = engine::postgres::CheckHbaLine(p_.hba(i));
@@ -258,6 +272,7 @@ void ConvertPostgresql(const v1::AgentConfig& m, Config* config) {
   out.superuser = p.superuser();
   out.agent_role = p.agent_role();
   out.replication_role = p.replication_role();
+  out.wal_dir = p.wal_dir().empty() ? "" : AbsolutePath(p.wal_dir());
   out.initdb = {p.initdb().begin(), p.initdb().end()};
   out.clone_rate_bytes = p.clone_rate();
   out.start_timeout = ToDuration(p.start_timeout());

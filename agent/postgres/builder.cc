@@ -10,6 +10,7 @@
 #include "agent/backup/restore_source.h"
 #include "agent/config/queries.h"
 #include "agent/driver/incarnation.h"
+#include "agent/postgres/wal_warnings.h"
 #include "agent/sidecar/engine_builder.h"
 #include "lib/audit/pg_stderr.h"
 #include "lib/backup/postgres/server/postgres_primary.h"
@@ -51,6 +52,7 @@ engine::postgres::Options PostgresOptions(const Config& config, audit::Log* log,
   o.db_address = config.settings.self.db_address;
   o.shim_socket = config.shim_socket;
   o.data_dir = p.data_dir;
+  o.wal_dir = p.wal_dir;
   o.bin_dir = p.bin_dir;
   o.socket_dir = p.socket_dir;
   o.port = p.port;
@@ -172,6 +174,7 @@ constinit const EngineBuilder kPostgresBuilder = {
     .deadlines = PostgresDeadlines,
     .metrics = BuildPostgresMetrics,
     .stop_timeout = [](const Config& config) { return config.postgresql.stop_timeout; },
+    .space_warnings = WalWarningsOf,
 };
 
 }  // namespace mainstay::agent

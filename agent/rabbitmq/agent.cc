@@ -255,7 +255,7 @@ void RabbitAgent::CheckResources() {
   // Only if the agent can read the broker's file.
   MeasureResources(
       config_.rabbitmq.data_dir,
-      [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }, nullptr);
+      [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }, nullptr, nullptr);
 }
 
 // ---- admin requests ----

@@ -59,7 +59,8 @@ Agent::Agent(const LoadedConfig& loaded, ConfigSource source, LogRelay::NewParse
       environment_(environ),
       log_parser_(std::move(log_parser)),
       config_watch_(WatchedFiles(source_, config_)),
-      servers_(std::make_unique<Servers>()) {}
+      servers_(std::make_unique<Servers>()),
+      volume_growth_(&config_, [this] { loop_.Post([this] { CheckResources(); }); }) {}
 
 Agent::~Agent() = default;
 
@@ -76,6 +77,7 @@ int Agent::Run() {
     servers_.reset();  // they call into the derived agent
     return stopping_ ? kExitStopped : kExitCannotStart;
   }
+  parts_.Add(&volume_growth_);
   Serve();
   return Finish();
 }
@@ -121,6 +123,7 @@ void Agent::Every(Duration interval, std::function<void()> task) {
 }
 
 void Agent::MeasureResources(std::string data_dir, std::function<std::string()> server_certificate,
+                             std::function<std::vector<std::string>()> more_warnings,
                              std::function<void()> done) {
   CertificateDates dates;
   if (tls_ != nullptr) {
@@ -128,13 +131,16 @@ void Agent::MeasureResources(std::string data_dir, std::function<std::string()> 
     dates = {material->issued, material->expires, material->ca_issued, material->ca_expires};
   }
   volume_worker_->Run([this, dates, dir = std::move(data_dir), pem = std::move(server_certificate),
-                       done = std::move(done)]() mutable {
+                       more_warnings = std::move(more_warnings), done = std::move(done)]() mutable {
     const DiskSpace disk = VolumeSpace(DirName(dir));
     const rpc::TlsDates server = rpc::DatesOf(pem());
     dates.server_issued = server.issued;
     dates.server_expires = server.expires;
-    loop_.Post([this, dir, dates, disk, done] {
+    const std::vector<std::string> more = more_warnings ? more_warnings() : std::vector<std::string>();
+    loop_.Post([this, dir, dates, disk, more, done] {
       resource_warnings_ = ResourceWarnings(dir, disk, dates, UnixMillis() / 1000);
+      resource_warnings_.insert(resource_warnings_.end(), more.begin(), more.end());
+      for (std::string& warning : volume_growth_.Warnings()) resource_warnings_.push_back(std::move(warning));
       disk_ = disk;
       if (done) done();
     });

@@ -24,6 +24,7 @@
 #include "agent/runtime/base/resource_warnings.h"
 #include "agent/runtime/base/worker.h"
 #include "agent/runtime/outputs.h"
+#include "agent/runtime/volume_growth.h"
 #include "lib/rpc/api/agent_interface.h"
 #include "lib/rpc/tls_files.h"
 
@@ -62,7 +63,7 @@ class Agent {
   virtual void OnReload(const ConfigChange* change) = 0;
   // The thread that saves the accepted configuration; a slow disk must not hold up the loop.
   virtual Worker* config_worker() { return volume_worker_.get(); }
-  // Every 30 s; calls MeasureResources.
+  // Every 30 s, and when a volume has grown or cannot; calls MeasureResources.
   virtual void CheckResources() = 0;
   // The first SIGTERM or SIGINT. Calls BeginShutdown, and then, or later, Exit.
   virtual void Shutdown() = 0;
@@ -78,10 +79,10 @@ class Agent {
   std::string Reload();
   void PollConfigFiles();  // requests a reload if one has changed
   // Checks the volume of `data_dir` and the certificates on `volume_worker_`, which also calls
-  // `server_certificate` (PEM; "": none). Then updates `resource_warnings_` and `disk_`, and calls `done`, if
-  // any. While the volume hangs, the last result stays.
+  // `server_certificate` (PEM; "": none) and `more_warnings`, if any. Then updates `resource_warnings_` and
+  // `disk_`, and calls `done`, if any. While the volume hangs, the last result stays.
   void MeasureResources(std::string data_dir, std::function<std::string()> server_certificate,
-                        std::function<void()> done);
+                        std::function<std::vector<std::string>()> more_warnings, std::function<void()> done);
   void BeginShutdown(const std::string& message);
   void Exit(int code);  // ends the loop; Run then stops the parts
   int exit_code() const { return exit_code_; }
@@ -113,6 +114,7 @@ class Agent {
   const LogRelay::NewParser log_parser_;
   ConfigWatch config_watch_;
   std::unique_ptr<Servers> servers_;
+  VolumeGrowth volume_growth_;
   bool running_ = false, stopping_ = false;
   int exit_code_ = kExitStopped;
 };

@@ -65,6 +65,8 @@ struct EngineBuilder {
                                                     rpc::AgentInterface* api,
                                                     std::function<void()> on_warning);
   Duration (*stop_timeout)(const Config& config);  // of the server's clean shutdown
+  // Makes a check of what fills the volumes, which runs on a worker and may block. May be null.
+  std::function<std::vector<std::string>()> (*space_warnings)(const Config& config);
 };
 
 template <typename Parser>

@@ -208,6 +208,7 @@ void Sidecar::CheckOrigin() {
 void Sidecar::CheckResources() {
   MeasureResources(
       DataDirOf(config_), [this] { return engine_.engine->LastDetails().server_certificate; },
+      builder_.space_warnings != nullptr ? builder_.space_warnings(config_) : nullptr,
       [this] { PublishWarnings(); });
   CheckOrigin();
 }

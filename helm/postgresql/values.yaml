@@ -154,8 +154,28 @@ resources:
   limits: {memory: 1Gi}
 
 persistence:
-  # -- Size of each member's volume.
+  # -- Size of each member's volume. Raise it, and the volumes grow without a restart if their class allows expansion.
   size: 10Gi
+  # -- With Argo CD or `helm template`: the size that the release was installed with. Set it when you first raise `size`.
+  initialSize: ""
+  autoGrow:
+    # -- The volumes grow by themselves up to this size. Empty: they do not.
+    limit: ""
+    # -- They grow when one is this full, in percent.
+    threshold: 80
+    # -- By how much they grow: a percentage, or a size such as 10Gi.
+    step: 25%
+    # -- Least time between two steps.
+    pause: 1m
+  wal:
+    # -- Size of a second volume of each member, for pg_wal. It grows like the first. Empty: there is none.
+    size: ""
+    # -- As persistence.initialSize.
+    initialSize: ""
+    # -- As persistence.autoGrow.limit.
+    limit: ""
+    # -- Its storage class; that of the data when empty.
+    storageClass: ""
   # -- Storage class; the cluster's default when empty, none with "-".
   storageClass: ""
   # -- Access modes. ReadWriteOncePod guarantees that only one pod mounts a volume.

@@ -138,8 +138,19 @@ resources:
 persistence:
   # -- A volume claim for each member. false: the data are lost with the pod: its member is repaired as after a lost disk.
   enabled: true
-  # -- Size of each member's volume.
+  # -- Size of each member's volume. Raise it, and the volumes grow without a restart if their class allows expansion.
   size: 10Gi
+  # -- With Argo CD or `helm template`: the size that the release was installed with. Set it when you first raise `size`.
+  initialSize: ""
+  autoGrow:
+    # -- The volumes grow by themselves up to this size. Empty: they do not.
+    limit: ""
+    # -- They grow when one is this full, in percent. On volumes of up to 10 GB, publishers are blocked at 80.
+    threshold: 70
+    # -- By how much they grow: a percentage, or a size such as 10Gi.
+    step: 25%
+    # -- Least time between two steps.
+    pause: 1m
   # -- Storage class; the cluster's default when empty, none with "-".
   storageClass: ""
   # -- Access modes. ReadWriteOncePod guarantees that only one pod mounts a volume.

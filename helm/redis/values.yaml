@@ -114,8 +114,19 @@ resources:
 persistence:
   # -- A volume claim for each member. false: the data are lost with the pod; the other members keep their copies.
   enabled: true
-  # -- Size of each member's volume.
+  # -- Size of each member's volume. Raise it, and the volumes grow without a restart if their class allows expansion.
   size: 8Gi
+  # -- With Argo CD or `helm template`: the size that the release was installed with. Set it when you first raise `size`.
+  initialSize: ""
+  autoGrow:
+    # -- The volumes grow by themselves up to this size. Empty: they do not.
+    limit: ""
+    # -- They grow when one is this full, in percent. A save needs room for a second copy of the data.
+    threshold: 45
+    # -- By how much they grow: a percentage, or a size such as 10Gi.
+    step: 25%
+    # -- Least time between two steps.
+    pause: 1m
   # -- Storage class; the cluster's default when empty, none with "-".
   storageClass: ""
   # -- Access modes. ReadWriteOncePod guarantees that only one pod mounts a volume.

@@ -368,8 +368,9 @@ Result Client::Replace(const Resource& what, const Json& object, const Call& cal
 Result Client::Patch(const Resource& what, PatchType type, const Json& patch, const Call& call) {
   const char* content =
       type == PatchType::kMerge ? "application/merge-patch+json" : "application/json-patch+json";
-  return Run({"PATCH", absl::StrCat(config_.path_prefix, ResourcePath(what), "?", kManager), DumpJson(patch),
-              content},
+  const char* query = call.dry_run ? "?dryRun=All&" : "?";
+  return Run({"PATCH", absl::StrCat(config_.path_prefix, ResourcePath(what), query, kManager),
+              DumpJson(patch), content},
              {"patch", what}, call);
 }
 

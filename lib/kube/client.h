@@ -56,6 +56,7 @@ enum class Priority : uint8_t {
 struct Call {
   MonoTime deadline;
   Priority priority = Priority::kNormal;
+  bool dry_run = false;  // Patch only: the server checks it, and stores nothing
 };
 
 struct Selector {

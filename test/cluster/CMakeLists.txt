@@ -6,5 +6,8 @@ foreach(engine postgresql redis)
   mainstay_script_test(NAME cluster_quick_${engine} COMMAND run.py --engine ${engine} --quick --json ${CMAKE_BINARY_DIR}/cluster-${engine}.json
     LABELS pods TIMEOUT 900 ALONE)
 endforeach()
+foreach(story Postgresql Redis Rabbitmq WalVolume)
+  mainstay_script_test(NAME cluster_volumes_${story} COMMAND test_volumes.py -v ${story} LABELS volumes TIMEOUT 900 ALONE)
+endforeach()
 mainstay_script_test(NAME cluster_judge COMMAND test_judge.py -v LABELS unit TIMEOUT 60)
 mainstay_script_test(NAME cluster_platform COMMAND test_platform_pods.py -v LABELS platform TIMEOUT 900 ALONE)

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "lib/base/strings.h"
+#include "lib/kube/claim.h"
 #include "lib/kube/config.h"
 #include "lib/kube/http.h"
 #include "lib/kube/object.h"
@@ -76,6 +77,9 @@ inline void FuzzKubeObject(const std::string& text) {
     FuzzFailed("object", "a message that is no line", error.message);
   const auto parsed = ParseJson(text, 64 * 1024);
   if (!parsed.ok()) return;
+  if (const auto claim = kube::ParseClaim(*parsed);
+      claim.ok() && kube::ParseQuantity(kube::FormatQuantity(claim->request)) != claim->request)
+    FuzzFailed("object", "a claim's size is lost", text);
   (void)lease::VersionOf(*parsed);
   (void)lease::FromConfigMap(*parsed);
   if (parsed->is_object()) (void)lease::FromLease(*parsed);

@@ -8,5 +8,6 @@ foreach(name render backups alerts names redis rabbitmq coordinator server versi
 endforeach()
 mainstay_script_test(NAME helm_platform COMMAND test_platform.py -v LABELS platform TIMEOUT 280)
 mainstay_script_test(NAME helm_network COMMAND test_network.py -v LABELS platform TIMEOUT 280)
+mainstay_script_test(NAME helm_growth COMMAND test_growth.py -v LABELS api TIMEOUT 280)
 mainstay_script_test(NAME helm_agent_image COMMAND test_agent_image.py -v Rendered LABELS helm TIMEOUT 280)
 mainstay_script_test(NAME publish_upgrades COMMAND test_agent_image.py -v Installed LABELS publish TIMEOUT 600)

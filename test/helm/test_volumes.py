@@ -18,7 +18,7 @@ class Volumes(Releases):
             "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
 
     def delete_set(self):
-        """To enlarge the volumes, as docs/KUBERNETES.md says."""
+        """For another storage class, as docs/VOLUMES.md says."""
         self.server.api.delete(f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/pg")
 
     def uninstall(self):
@@ -36,13 +36,6 @@ class Volumes(Releases):
                 self.uninstall()
                 self.claim()
                 self.refused(chart, {"image.tag": other}, words.replace("pg runs", "pg ran"), f"--set image.tag={old}")
-
-    def test_another_size_is_refused_with_the_way_to_it(self):
-        self.apply(REDIS, {"persistence.size": "1.5Gi"})
-        self.apply(REDIS, {"persistence.size": "1.5Gi"})  # the API server has it as 1536Mi
-        self.refused(REDIS, {"persistence.size": "20G"}, "pg has 1536Mi", f"kubectl -n {self.namespace} delete statefulset pg --cascade=orphan")
-        self.delete_set()
-        self.apply(REDIS, {"persistence.size": "20G"})
 
     def test_a_dependency_keeps_its_name(self):
         """Found by its ConfigMap: the StatefulSet is gone, and the Secrets are the user's own."""

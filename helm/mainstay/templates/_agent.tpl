@@ -121,6 +121,7 @@ The agent's configuration as YAML, the parts that all engines share. Dict: root,
   "metrics" (include "mainstay.metrics.config" $root | fromJson)
 -}}
 {{- with $probe }}{{- $_ := set $config "probe" . -}}{{- end -}}
+{{- with (.volumes | default "{}" | fromJson).config }}{{- $_ := set $config "volumes" . -}}{{- end -}}
 {{- toYaml (merge (deepCopy $v.extraConfig) (deepCopy .config) $config) -}}
 {{- end -}}
 

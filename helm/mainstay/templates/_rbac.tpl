@@ -1,7 +1,7 @@
 {{/*
 Rights of the agents: by name, in their namespace, nothing else.
 Dict: root, memory (name of a further ConfigMap of the agents, optional), roles (false: the agents give their pods no label;
-optional).
+optional), volumes (from mainstay.volumes; optional).
 */}}
 
 {{/* For NOTES.txt. An account of the cluster's name may be made by hand, also after this: that is not refused. */}}
@@ -78,6 +78,9 @@ rules:
       - {{ $full }}-{{ $i }}
       {{- end }}
     verbs: [get, patch]
+  {{- end }}
+  {{- with include "mainstay.claimsRule" . }}
+  {{- . | nindent 2 }}
   {{- end }}
   - apiGroups: [events.k8s.io]
     resources: [events]

@@ -4,7 +4,7 @@ Top-level values read: instances, minReadySeconds, revisionHistoryLimit, updateS
 */}}
 
 {{/* The agents' configuration. Dict: root, engine, config (the engine's part), files (more entries, optional: name -> text),
-record (annotations, from mainstay.serverRecord; optional). */}}
+record (annotations, from mainstay.serverRecord; optional), volumes (from mainstay.volumes; optional). */}}
 {{- define "mainstay.configMap" -}}
 {{- $policy := include "mainstay.policy.mark" (dict "root" .root "name" (include "mainstay.fullname" .root)) | fromJson -}}
 apiVersion: v1
@@ -37,7 +37,7 @@ restartParameters (names between blanks, or *: all), reloadable (list: what else
 {{- end -}}
 {{- range .reloadable }}{{- $own = omit $own . -}}{{- end -}}
 {{- $own = omit $own "parameters" -}}
-{{- $rest := omit $config .section "members" "tags" "probe" "durability" "log" "audit" "http" "metrics" -}}
+{{- $rest := omit $config .section "members" "tags" "probe" "durability" "log" "audit" "http" "metrics" "volumes" -}}
 {{- $rest = merge (dict "log" $config.log.format "audit" (pick $config.audit "enabled" "database_log") "http" $config.http.tls) $rest -}}
 {{- with .more }}{{- $_ := set $rest "more" . -}}{{- end -}}
 {{- toJson (merge (dict .section (merge (dict "parameters" $fixed) $own)) $rest) -}}
@@ -93,7 +93,7 @@ there has it as an annotation, so an upgrade that restarts nothing goes through)
 
 {{/*
 The StatefulSet. Dict: root, container (the database's, for kubectl exec), restartConfig (text), pod (text: initContainers, containers and
-volumes of the spec; without persistence with a volume `data` of its own), podAnnotations (more of them; optional).
+volumes of the spec; without persistence with a volume `data` of its own), podAnnotations (more of them; optional), volumes (from mainstay.volumes; optional).
 */}}
 {{- define "mainstay.statefulSet" -}}
 {{- $root := .root -}}
@@ -102,7 +102,6 @@ volumes of the spec; without persistence with a volume `data` of its own), podAn
 {{- $hash := $template | fromYaml | toJson | sha256sum -}}
 {{- include "mainstay.refuseDegraded" (dict "root" .root "hash" $hash) -}}
 {{- include "mainstay.refuseOtherLock" .root -}}
-{{- include "mainstay.refuseResize" .root -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -131,12 +130,13 @@ spec:
     {{- $template | nindent 4 }}
   {{- if ne (toString $p.enabled) "false" }}
   volumeClaimTemplates:
+    {{- range $name, $size := (.volumes | default "{}" | fromJson).sizes | default (dict "data" $p.size) }}
     - apiVersion: v1
       kind: PersistentVolumeClaim
       metadata:
-        name: data
+        name: {{ $name }}
         labels:
-          {{- include "mainstay.selectorLabels" .root | nindent 10 }}
+          {{- include "mainstay.selectorLabels" $root | nindent 10 }}
         {{- with $p.annotations }}
         annotations:
           {{- toYaml . | nindent 10 }}
@@ -144,11 +144,12 @@ spec:
       spec:
         accessModes:
           {{- toYaml $p.accessModes | nindent 10 }}
-        {{- with include "mainstay.storageClass" .root }}
+        {{- with dig $name "storageClass" "" $p | default (include "mainstay.storageClass" $root) }}
         storageClassName: {{ ternary "" . (eq . "-") | quote }}
         {{- end }}
         resources:
-          requests: {storage: {{ required "persistence.size is empty: give a size such as 10Gi, or remove the line (and an empty `persistence:`) for the default" $p.size | quote }}}
+          requests: {storage: {{ required "persistence.size is empty: give a size such as 10Gi, or remove the line (and an empty `persistence:`) for the default" $size | quote }}}
+    {{- end }}
   {{- end }}
 {{- end -}}
 

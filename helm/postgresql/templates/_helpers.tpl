@@ -1,5 +1,8 @@
 {{- define "mainstay.has.postgresql" -}}yes{{- end -}}
 {{- define "postgresql.dataMount" -}}/var/lib/postgresql/data{{- end -}}
+{{- define "postgresql.growth" -}}{{ include "mainstay.volumes" (dict "root" . "container" "postgres" "threshold" 80) }}{{- end -}}
+{{/* Where the volume for WAL is mounted; "" without one. */}}
+{{- define "postgresql.walMount" -}}{{ if ((.Values.persistence | default dict).wal | default dict).size }}/var/lib/postgresql/wal{{ end }}{{- end -}}
 {{/* A subdirectory of its volume: it is swapped by rename when a member is cloned again. */}}
 {{- define "postgresql.dataDir" -}}{{ include "postgresql.dataMount" . }}/pgdata{{- end -}}
 {{/* "yes" when the image may have no name for the user: initdb wants one. Where the agent's image has one, it must be the same. */}}
@@ -171,6 +174,7 @@ each with its own separator. Containers that the user adds are not named; the sa
   "users" $users
   "databases" $databases
 -}}
+{{- with include "postgresql.walMount" . }}{{- $_ := set $pg "wal_dir" . -}}{{- end -}}
 {{- $out := dict "postgresql" $pg -}}
 {{- with include "postgresql.backup" . | fromJson }}
 {{- if .url -}}

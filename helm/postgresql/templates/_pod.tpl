@@ -5,6 +5,7 @@
 {{- $backup := include "postgresql.backup" . | fromJson -}}
 {{- $restore := .Values.restore | default dict -}}
 {{- $dataMount := include "postgresql.dataMount" . -}}
+{{- $walMount := include "postgresql.walMount" . -}}
 {{- $users := include "postgresql.users" . | fromJson -}}
 {{- $withPassword := dict -}}
 {{- range $name, $user := $users }}{{- if include "postgresql.hasPassword" $user }}{{- $_ := set $withPassword $name $user -}}{{- end -}}{{- end -}}
@@ -47,6 +48,9 @@ initContainers:
     (dict "name" "passwords" "mountPath" "/etc/mainstay/passwords")
     (dict "name" "password-secret" "mountPath" "/etc/mainstay/secret" "readOnly" true)
   }}
+  {{- with $walMount }}
+  {{- $mounts = append $mounts (dict "name" "wal" "mountPath" .) }}
+  {{- end }}
   {{- if $withPassword }}
   {{- $mounts = append $mounts (dict "name" "users" "mountPath" "/etc/mainstay/users" "readOnly" true) }}
   {{- end }}
@@ -73,7 +77,7 @@ containers:
     image: {{ include "postgresql.image" . }}
     imagePullPolicy: {{ .Values.image.pullPolicy }}
     command:
-      {{- include "mainstay.shim.command" (dict "root" . "binDir" (include "postgresql.binDir" .) "dataDir" (include "postgresql.dataDir" .) "paths" (list "/etc/mainstay/passwords")) | nindent 6 }}
+      {{- include "mainstay.shim.command" (dict "root" . "binDir" (include "postgresql.binDir" .) "dataDir" (include "postgresql.dataDir" .) "paths" (compact (list "/etc/mainstay/passwords" $walMount))) | nindent 6 }}
       {{- with include "postgresql.initOption" . }}
       - {{ quote . }}
       {{- end }}
@@ -91,6 +95,9 @@ containers:
     volumeMounts:
       {{- include "mainstay.shim.volumeMounts" . | nindent 6 }}
       - {name: data, mountPath: {{ $dataMount }}}
+      {{- with $walMount }}
+      - {name: wal, mountPath: {{ . }}}
+      {{- end }}
       - {name: socket, mountPath: /var/run/postgresql}
       - {name: passwords, mountPath: /etc/mainstay/passwords, readOnly: true}
       - {name: shm, mountPath: /dev/shm}

@@ -1,1 +1,1 @@
-{{- include "mainstay.rbac" (dict "root" .) }}
+{{- include "mainstay.rbac" (dict "root" . "volumes" (include "postgresql.growth" .)) }}

@@ -1,2 +1,2 @@
-{{- include "mainstay.statefulSet" (dict "root" . "container" "postgres" "restartConfig" (include "postgresql.restartConfig" .) "pod" (include "postgresql.pod" .)
+{{- include "mainstay.statefulSet" (dict "root" . "volumes" (include "postgresql.growth" .) "container" "postgres" "restartConfig" (include "postgresql.restartConfig" .) "pod" (include "postgresql.pod" .)
   "podAnnotations" (include "postgresql.skipContainers" . | fromJson)) }}

@@ -1,5 +1,6 @@
 {{- define "mainstay.has.rabbitmq" -}}yes{{- end -}}
 {{- define "rabbitmq.dataMount" -}}/var/lib/rabbitmq{{- end -}}
+{{- define "rabbitmq.growth" -}}{{ include "mainstay.volumes" (dict "root" . "container" "rabbitmq" "threshold" 70) }}{{- end -}}
 {{/* A subdirectory of its volume: the agent's and RabbitMQ's other files lie beside it. */}}
 {{- define "rabbitmq.dataDir" -}}{{ include "rabbitmq.dataMount" . }}/mnesia{{- end -}}
 {{- define "rabbitmq.tag" -}}{{ include "mainstay.serverTag" (dict "root" . "container" "rabbitmq" "image" .Values.image "default" "4.2-management") }}{{- end -}}

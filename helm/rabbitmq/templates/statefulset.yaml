@@ -1,1 +1,1 @@
-{{- include "mainstay.statefulSet" (dict "root" . "container" "rabbitmq" "restartConfig" (include "rabbitmq.restartConfig" .) "pod" (include "rabbitmq.pod" .)) }}
+{{- include "mainstay.statefulSet" (dict "root" . "volumes" (include "rabbitmq.growth" .) "container" "rabbitmq" "restartConfig" (include "rabbitmq.restartConfig" .) "pod" (include "rabbitmq.pod" .)) }}

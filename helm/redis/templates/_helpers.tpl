@@ -1,5 +1,6 @@
 {{- define "mainstay.has.redis" -}}yes{{- end -}}
 {{- define "redis.dataMount" -}}/data{{- end -}}
+{{- define "redis.growth" -}}{{ include "mainstay.volumes" (dict "root" . "container" "redis" "threshold" 45) }}{{- end -}}
 {{/* A subdirectory of its volume: the agent's own files lie beside it. */}}
 {{- define "redis.dataDir" -}}{{ include "redis.dataMount" . }}/redis{{- end -}}
 {{- define "redis.engine" -}}{{ .Values.engine | default "redis" }}{{- end -}}

@@ -1,1 +1,1 @@
-{{- include "mainstay.configMap" (dict "root" . "engine" (include "redis.engine" .) "config" (include "redis.agentConfig" . | fromJson) "record" (include "redis.record" . | fromJson) "files" (dict "users.acl" (include "redis.acl" .))) }}
+{{- include "mainstay.configMap" (dict "root" . "volumes" (include "redis.growth" .) "engine" (include "redis.engine" .) "config" (include "redis.agentConfig" . | fromJson) "record" (include "redis.record" . | fromJson) "files" (dict "users.acl" (include "redis.acl" .))) }}

@@ -1,1 +1,1 @@
-{{- include "mainstay.statefulSet" (dict "root" . "container" "redis" "restartConfig" (include "redis.restartConfig" .) "pod" (include "redis.pod" .)) }}
+{{- include "mainstay.statefulSet" (dict "root" . "volumes" (include "redis.growth" .) "container" "redis" "restartConfig" (include "redis.restartConfig" .) "pod" (include "redis.pod" .)) }}

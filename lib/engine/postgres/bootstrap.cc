@@ -10,6 +10,7 @@
 #include "lib/base/strings.h"
 #include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/conf/standby_minimums.h"
+#include "lib/engine/postgres/datadir/wal_volume.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/scram.h"
 #include "lib/engine/postgres/sql/quoting.h"
@@ -41,6 +42,7 @@ absl::Status PostgresEngine::RunInitdb(MonoTime deadline) {
       });
   if (!has_locale) request.args.push_back("--locale=C.UTF-8");
   for (const std::string& extra : options_.initdb) request.args.push_back(extra);
+  if (!options_.wal_dir.empty()) request.args.push_back("--waldir=" + NewWalFolder(options_));
   if (os_user_.empty()) {  // without peer authentication the superuser needs a password
     MAINSTAY_ASSIGN_OR_RETURN(const Passwords passwords, LoadPasswords(options_));
     MAINSTAY_RETURN_IF_ERROR(
@@ -110,6 +112,7 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
         recovery, options_.restore(dir_.New(), binaries_.checked_major(), [this](const std::string& doing) {
           board_.SetActivity("bootstrap: " + doing);
         }));
+    if (!options_.wal_dir.empty()) MAINSTAY_RETURN_IF_ERROR(LinkWal(dir_.New(), NewWalFolder(options_)));
   } else {
     MAINSTAY_RETURN_IF_ERROR(RunInitdb(deadline));
   }

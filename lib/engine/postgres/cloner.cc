@@ -45,6 +45,8 @@ Cloner::Cloner(const Instance& instance, const SettingsGuard& guard, ConfStore& 
 absl::StatusOr<CopyPlan> Cloner::PlanClone(Connection* session, const std::string& system_id,
                                            MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(dir_.New(), deadline));
+  if (!options_.wal_dir.empty())
+    MAINSTAY_RETURN_IF_ERROR(RemoveUnusedWal(options_, dir_.OldDirectories(), deadline));
   MAINSTAY_ASSIGN_OR_RETURN(CopyPlan plan,
                             PlanCopy(session, dir_.path(), options_.member, system_id, deadline));
   if (const std::vector<std::string> mappings = plan.Mappings(); !mappings.empty()) {
@@ -110,7 +112,8 @@ absl::Status Cloner::RemoveFormer(const std::string& old, MonoTime deadline) {
 
 // If pg_wal has its own volume, the clone's WAL goes there too. "" : it goes into the data directory.
 std::string Cloner::WalForClone(MonoTime deadline) {
-  absl::StatusOr<std::string> folder = WalFolderForCopy(dir_.path(), deadline);
+  absl::StatusOr<std::string> folder =
+      options_.wal_dir.empty() ? WalFolderForCopy(dir_.path(), deadline) : NewWalFolder(options_);
   if (folder.ok() && !folder->empty()) {
     shim::ToolRequest request;  // as in PlanClone
     request.tool = shim::Tool::kBasebackup;

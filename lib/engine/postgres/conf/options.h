@@ -85,6 +85,7 @@ struct Options {
   std::string db_address;   // host:port where the other members reach this database (for messages only)
   std::string shim_socket;  // of mainstay-shim
   std::string data_dir;     // absolute; a subdirectory of its volume (it is swapped by rename)
+  std::string wal_dir;      // where new data get their pg_wal (wal_volume.h); "" : where the present one is
   std::string bin_dir;      // of the server's programs (for messages; the shim has its own)
   std::string socket_dir;   // of the server's unix socket; must exist
   std::string private_socket_dir;  // the shim's --private-socket-dir; "" : the data directory's parent

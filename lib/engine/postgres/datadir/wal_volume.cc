@@ -1,5 +1,6 @@
 #include "lib/engine/postgres/datadir/wal_volume.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -15,6 +16,7 @@
 #include "absl/strings/strip.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/wal/crc32c.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -42,6 +44,17 @@ bool IsOfWal(absl::string_view name) {
                                               [](unsigned char c) { return absl::ascii_isxdigit(c); });
 }
 
+bool IsWalOf(const std::string& data_dir, const std::string& folder) {
+  std::error_code absent;
+  return std::filesystem::equivalent(data_dir + "/pg_wal", folder, absent);
+}
+
+// Named after member and data directory, so that servers that share wal_dir never remove each other's WAL.
+std::string OwnWalPrefix(const Options& options) {
+  return absl::StrCat(options.wal_dir, "/", options.member, "-",
+                      absl::Hex(Crc32c(0, options.data_dir), absl::kZeroPad8), kNumbered);
+}
+
 }  // namespace
 
 std::string LinkedWal(const std::string& data_dir) {
@@ -65,14 +78,42 @@ absl::StatusOr<std::string> WalFolderForCopy(const std::string& data_dir, MonoTi
   }
   for (int number = 1;; ++number) {
     std::string next = absl::StrCat(WithoutNumber(present), kNumbered, number);
-    const auto uses = [&next](const std::string& dir) {
-      std::error_code absent;
-      return std::filesystem::equivalent(dir + "/pg_wal", next, absent);
-    };
+    const auto uses = [&next](const std::string& dir) { return IsWalOf(dir, next); };
     if (next == present || uses(data_dir) || std::any_of(kept.begin(), kept.end(), uses)) continue;
     MAINSTAY_RETURN_IF_ERROR(RemoveWal(next, deadline));
     return next;
   }
+}
+
+std::string NewWalFolder(const Options& options) {
+  for (int number = 1;; ++number) {
+    std::string folder = absl::StrCat(OwnWalPrefix(options), number);
+    if (DeviceOf(folder) == 0) return folder;
+  }
+}
+
+absl::Status RemoveUnusedWal(const Options& options, std::vector<std::string> kept, MonoTime deadline) {
+  kept.push_back(options.data_dir);
+  for (const std::string& dir : kept) {  // WAL is not unused merely because its link cannot be read
+    const std::string link = dir + "/pg_wal";
+    if (access(link.c_str(), F_OK) != 0 && errno != ENOENT) return ErrnoStatus(errno, "looking at", link);
+  }
+  std::error_code error;
+  std::filesystem::directory_iterator it(options.wal_dir, error);
+  for (const std::filesystem::directory_iterator end; !error && it != end; it.increment(error)) {
+    const std::string folder = it->path().string();
+    const auto uses = [&folder](const std::string& dir) { return IsWalOf(dir, folder); };
+    if (!absl::StartsWith(folder, OwnWalPrefix(options)) || std::any_of(kept.begin(), kept.end(), uses))
+      continue;
+    MAINSTAY_RETURN_IF_ERROR(RemoveWal(folder, deadline));
+  }
+  return error ? ErrnoStatus(error.value(), "reading postgresql.wal_dir", options.wal_dir) : absl::OkStatus();
+}
+
+bool HasWalElsewhere(const std::string& data_dir, const std::string& wal_dir) {
+  std::error_code absent;
+  return DeviceOf(data_dir + "/pg_wal") != 0 &&
+         !std::filesystem::equivalent(data_dir + "/pg_wal/..", wal_dir, absent);
 }
 
 absl::Status LinkWal(const std::string& data_dir, const std::string& folder) {

@@ -1,5 +1,5 @@
 // Handles a pg_wal that is a symlink to a separate WAL volume: a clone or restore puts its WAL beside the
-// current one.
+// current one. With postgresql.wal_dir, new data get theirs in that directory, wherever the current one is.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_WAL_VOLUME_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_WAL_VOLUME_H_
 
@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
+#include "lib/engine/postgres/conf/options.h"
 
 namespace mainstay::engine::postgres {
 
@@ -20,6 +21,14 @@ std::string LinkedWal(const std::string& data_dir);
 // data directories in `kept`.
 absl::StatusOr<std::string> WalFolderForCopy(const std::string& data_dir, MonoTime deadline,
                                              const std::vector<std::string>& kept = {});
+
+// A folder in `options.wal_dir` that does not exist yet.
+std::string NewWalFolder(const Options& options);
+// Removes this member's folders in `options.wal_dir` that belong neither to its data nor to the data
+// directories in `kept`: those of interrupted copies, and of data that are gone.
+absl::Status RemoveUnusedWal(const Options& options, std::vector<std::string> kept, MonoTime deadline);
+// Whether the data have a pg_wal that is not in `wal_dir`.
+bool HasWalElsewhere(const std::string& data_dir, const std::string& wal_dir);
 
 // Makes `folder` the pg_wal of a base backup that was just unpacked, which has no log of its own.
 absl::Status LinkWal(const std::string& data_dir, const std::string& folder);

@@ -1,0 +1,39 @@
+#include "agent/postgres/wal_warnings.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "agent/runtime/base/resource_warnings.h"
+#include "lib/engine/postgres/datadir/held_wal.h"
+#include "lib/engine/postgres/datadir/wal_volume.h"
+
+namespace mainstay::agent {
+namespace {
+
+std::vector<std::string> WalWarnings(const std::string& data_dir, const std::string& wal_dir,
+                                     const std::string& self, const std::vector<std::string>& others) {
+  const auto data = engine::postgres::VolumeOf(data_dir);
+  const auto wal = engine::postgres::VolumeOf(data_dir + "/pg_wal");
+  if (!data.ok() || !wal.ok()) return {};  // the database's own errors say more
+  std::vector<std::string> out;
+  if (wal->id != data->id) out = ResourceWarnings(data_dir + "/pg_wal", {wal->total, wal->free}, {}, 0);
+  for (std::string& held : engine::postgres::HeldWalWarnings(data_dir, *wal, others))
+    out.push_back(std::move(held));
+  if (!wal_dir.empty() && engine::postgres::HasWalElsewhere(data_dir, wal_dir)) {
+    out.push_back(absl::StrCat("pg_wal is not in postgresql.wal_dir (", wal_dir, "). Run `mainstay reinit ",
+                               self, "` while this member is a replica: the new copy has its WAL there."));
+  }
+  return out;
+}
+
+}  // namespace
+
+std::function<std::vector<std::string>()> WalWarningsOf(const Config& config) {
+  std::vector<std::string> others;
+  others.reserve(config.members.size());
+  for (const ExpectedMember& member : config.members) others.push_back(member.name);
+  return [data_dir = config.postgresql.data_dir, wal_dir = config.postgresql.wal_dir, self = config.name,
+          others = std::move(others)] { return WalWarnings(data_dir, wal_dir, self, others); };
+}
+
+}  // namespace mainstay::agent
