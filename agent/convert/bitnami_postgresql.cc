@@ -1,6 +1,8 @@
 // The values of Bitnami's postgresql, also with the main keys of its versions up to 10.
 #include <algorithm>
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "agent/convert/bitnami.h"
 #include "agent/convert/postgres.h"
 #include "agent/convert/settings.h"
@@ -13,7 +15,9 @@ namespace {
 constexpr char kBitnamiPostgresqlRules[] = R"(
 primary.name readReplicas.name replication.applicationName | skip | the members are named after the cluster
 primary.existing*Configmap | no | put its settings into postgresql.parameters and postgresql.hba
-primary.initdb.scripts* initdbScripts* primary.initdb.user primary.initdb.password | no | the chart runs no first SQL
+primary.initdb.scriptsConfigMap initdbScriptsConfigMap | text | postgresql.initScriptsConfigMap | they run as the superuser
+primary.initdb.scriptsSecret initdbScriptsSecret | text | postgresql.initScriptsSecret | they run as the superuser
+primary.initdb.user primary.initdb.password | skip | the scripts need no login
 primary.initdb.postgresqlWalDir postgresqlDataDir | skip | the chart lays out its volume itself
 primary.preInitDb | no | mainstay-shim starts the server; use extraInitContainers
 primary.standby | no | a cluster cannot follow another server; this one starts empty, and takes writes
@@ -83,6 +87,32 @@ void BitnamiRole(Conversion* c) {
     Accept(database, "postgresql.databases");
 }
 
+void BitnamiScripts(Conversion* c, Field scripts) {
+  // Bitnami's image runs SQL as the application's role, which so owns the tables.
+  const std::vector<Field> roles = c->Value("postgresql.users").Entries();
+  const bool as_role = !roles.empty() && c->root["primary.initdb.user"].text() != "postgres";
+  const std::string first = as_role ? absl::StrCat("SET ROLE \"", roles[0].key(), "\";\n") : "";
+  for (const Field script : scripts.Entries()) {
+    const std::string name = script.key();
+    if (!script || c->IsTemplate(script)) continue;
+    if (!ConsistsOf(name, "._-") || name[0] == '.' || !IsOneOf(name, "*.sql *.sh") ||
+        !script.node()->IsScalar()) {
+      Refuse(script, "postgresql.initScripts takes texts named NAME.sql or NAME.sh");
+    } else if (absl::EndsWith(name, ".sql")) {
+      c->values.At("postgresql.initScripts").Put(name, Node::String(first + script.text()));
+      Accept(script, "postgresql.initScripts");
+    } else if (absl::StrContains(script.text(), "bitnami") ||
+               absl::StrContains(script.text(), "POSTGRESQL_")) {
+      Refuse(script,
+             "it uses files or variables of Bitnami's image; adapt it, and add it to postgresql.initScripts");
+    } else {
+      c->values.At("postgresql.initScripts").Put(name, Node::String(script.text()));
+      Change(script,
+             "postgresql.initScripts; psql connects as the superuser, and no variable holds a password");
+    }
+  }
+}
+
 void BitnamiDurability(Conversion* c, Field replication, bool replicated) {
   const Field commit = replication["synchronousCommit"], count = replication["numSynchronousReplicas"];
   const bool waits =
@@ -130,6 +160,7 @@ void FromBitnamiPostgresql(Conversion* c) {
   const Field pods =
       old || (!root["primary"] && (root["persistence"] || root["resources"])) ? root : root["primary"];
   BitnamiRole(c);
+  BitnamiScripts(c, root["primary.initdb.scripts"].Or(root["initdbScripts"]));
   BitnamiDurability(c, root["replication"], replicated);
   if (TakeCertificates(c, root["tls"], "postgresql.serverTlsSecret") && root["tls.certCAFilename"])
     c->Write(root["tls.certCAFilename"], "postgresql.parameters.ssl_ca_file",

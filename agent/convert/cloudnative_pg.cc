@@ -1,4 +1,5 @@
 // A `Cluster` of CloudNativePG, with the objects of the file that name it.
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/convert/cloudnative_pg_backup.h"
@@ -116,7 +117,35 @@ void CnpgDurability(Conversion* c, Field spec) {
   c->Apply(spec, "m*SyncReplicas | skip | mainstay.durability says it");
 }
 
+// The statements as a script that runs them in each of the databases.
+void CnpgSql(Conversion* c, Field statements, View script, const std::vector<std::string>& databases) {
+  const std::vector<Field> list = statements.Elements();
+  if (list.empty()) return;
+  std::string text;
+  for (const std::string& database : databases) {
+    absl::StrAppend(&text, "\\connect \"", database, "\"\n");
+    for (const Field statement : list) {
+      if (!statement.node()->items.empty()) c->Wrong(statement, "a string, in quotes if it has a colon");
+      const std::string sql(absl::StripAsciiWhitespace(statement.text()));
+      // The semicolon must not end up in a comment.
+      absl::StrAppend(&text, sql,
+                      absl::StrContains(sql, "--") ? "\n;\n"
+                      : absl::EndsWith(sql, ";")   ? "\n"
+                                                   : ";\n");
+    }
+  }
+  c->values.At("postgresql.initScripts").Put(script, Node::String(text));
+  Accept(statements, "postgresql.initScripts");
+}
+
 void CnpgInitdb(Conversion* c, Field initdb) {
+  const std::string database = initdb["database"].text();
+  CnpgSql(c, initdb["postInitSQL"], "10-postgres.sql", {"postgres"});
+  if (c->Value("postgresql.databases").Key(database).IsMap()) {
+    // The database is there before the scripts run, so it inherits nothing of them from the template.
+    CnpgSql(c, initdb["postInitTemplateSQL"], "20-template.sql", {"template1", database});
+    CnpgSql(c, initdb["postInitApplicationSQL"], "30-application.sql", {database});
+  }
   c->AddDefaults(initdb,
                  initdb["locale"] ? "encoding: UTF8" : "{encoding: UTF8, localeCollate: C, localeCType: C}");
   Node options = Node::List();
@@ -139,7 +168,7 @@ void CnpgInitdb(Conversion* c, Field initdb) {
   c->Apply(initdb, R"(
 options | no | write it as --name=value in postgresql.initdb
 import | no | the cluster starts empty; move the data with pg_dump and pg_restore
-postInit* | no | the chart runs no first SQL
+postInit*Refs | no | the chart runs every key, with psql; see postgresql.initScriptsConfigMap and .initScriptsSecret
 )");
 }
 

@@ -126,6 +126,24 @@ bool PreparedRoles(Conversion* c, Field field, const std::string& prefix, bool u
   return true;
 }
 
+// The roles of the database may use every schema; those of a schema only this one.
+void PreparedSchema(Conversion* c, Field schema, const std::string& database) {
+  const std::string prefix = absl::StrCat(database, "_", schema.key());
+  const bool roles = c->Flag(schema["defaultRoles"], true);
+  if (roles && !PreparedRoles(c, schema, prefix, c->Flag(schema["defaultUsers"]))) return;
+  if (roles)
+    AddOnce(&c->values.At("postgresql.users").Key(database + "_owner").Key("memberOf"), prefix + "_owner");
+  Node& ours = c->values.At("postgresql.databases").Key(database).Key("schemas").Key(schema.key());
+  ours.Put("owner", Node::String((roles ? prefix : database) + "_owner"));
+  for (const std::string& holder : {database, roles ? prefix : database}) {
+    AddOnce(&ours.Key("readers"), holder + "_reader");
+    AddOnce(&ours.Key("writers"), holder + "_writer");
+  }
+  for (const Field field : {schema["defaultRoles"], schema["defaultUsers"]})
+    Accept(field, "postgresql.users");
+  if (!schema) Accept(schema, "schemas in postgresql.databases");
+}
+
 void PreparedDatabase(Conversion* c, Field database, const std::string& name) {
   if (!PreparedRoles(c, database, name, c->Flag(database["defaultUsers"])) ||
       AddDatabase(c, database, name, name + "_owner") == nullptr)
@@ -136,10 +154,14 @@ void PreparedDatabase(Conversion* c, Field database, const std::string& name) {
       Change(extension, "postgresql.databases; it is created in the schema public");
     Accept(extension, "postgresql.databases");
   }
-  if (!database) Accept(database, "postgresql.databases");
-  if (!database["schemas"])
-    c->Remark(Verdict::kNotPossible, "schemas", "the operator made the schema data; the chart makes none");
-  for (const Field schema : database["schemas"].Entries()) Reject(schema, "the chart makes no schemas");
+  if (!database) {
+    Accept(database, "postgresql.databases, with the schema data and the roles of both");
+  } else if (!database["schemas"]) {
+    c->Remark(Verdict::kDefault, "schemas", "postgresql.databases has the schema data, and its roles");
+  }
+  Node data{.key = "data"};
+  if (!database["schemas"]) PreparedSchema(c, Field(&data), name);
+  for (const Field schema : database["schemas"].Entries()) PreparedSchema(c, schema, name);
   Refuse(database["secretNamespace"], "the Secrets are in the release's namespace");
 }
 

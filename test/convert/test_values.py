@@ -30,6 +30,8 @@ class Zalando(Case):
             "postgresql/parameters/max_connections": "300", "postgresql/parameters/shared_preload_libraries": "pg_stat_statements",
             "postgresql/users/shop_admin": {"options": ["superuser", "createdb"], "secretName": "shop-admin.shop-db.credentials.postgresql.acid.zalan.do"},
             "postgresql/users/stock_writer_user/memberOf": ["stock_writer"], "postgresql/databases/stock/extensions": ["pg_trgm"],
+            "postgresql/databases/stock/schemas/log": {"owner": "stock_owner", "readers": ["stock_reader"], "writers": ["stock_writer"]},
+            "postgresql/databases/stock/schemas/items/readers": ["stock_reader", "stock_items_reader"],
             "postgresql/hba/1": "host all reports 10.1.0.0/16 scram-sha-256", "postgresql/hba/-1": "host all all all reject",
             "service/primary/loadBalancerSourceRanges": ["127.0.0.1/32"], "backup/dumps": {"interval": "6h", "keep": 28},
             "extraContainers": [{"name": "shipper", "image": "example.org/shipper:1", "volumeMounts": [{"name": "extra-tmp", "mountPath": "/scratch"}]}]})
@@ -74,6 +76,7 @@ class CloudNativePg(Case):
             "postgresql/users/teller": {"memberOf": ["pg_monitor"], "connectionLimit": 4, "existingSecret": "teller-login"},
             "postgresql/users/readers": {"options": ["nologin"], "password": False},
             "postgresql/databases/archive": {"owner": "teller", "extensions": ["vector"]},
+            "postgresql/initScripts/20-template.sql": '\\connect "template1"\nCREATE EXTENSION citext;\n\\connect "ledger"\nCREATE EXTENSION citext;\n',
             "affinity/podAffinity/preferredDuringSchedulingIgnoredDuringExecution/0/podAffinityTerm/labelSelector": {"matchLabels": {"app": "bank"}},
             "backup": {"url": "s3://vault/ledger/mainstay?endpoint=https://s3.example.org&sse=AES256", "existingSecret": "ledger-backup-keys",
                        "keep": "336h", "interval": "168h"}})
@@ -134,7 +137,7 @@ class Bitnami(Case):
         self.holds(converted, {
             "instances": 3, "image/tag": "16.4", "mainstay/durability": "strict", "resources/limits/memory": "768Mi", "persistence/size": "12Gi",
             "postgresql/parameters/max_connections": "200", "postgresql/parameters/search_path": '"$user", public', "podLabels": {"tier": "database"},
-            "global/imageRegistry": "mirror.example.org"})
+            "postgresql/initScripts": {"pages.sql": 'SET ROLE "wiki";\nCREATE TABLE pages (id int);'}, "global/imageRegistry": "mirror.example.org"})
         self.refused(converted, "readReplicas.persistence.size", "primary.networkPolicy.allowExternal", "primary.podLabels.release")
 
     def test_redis(self):
