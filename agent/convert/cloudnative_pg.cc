@@ -26,7 +26,9 @@ storage.pvcTemplate | claim |
 storage.size | size | persistence.size
 storage.storageClass | text | persistence.storageClass
 storage.resizeInUseVolumes | skip | the storage class decides it
-walStorage | no | WAL is on the volume of the data; add its size to persistence.size
+walStorage.pvcTemplate.resources.requests.storage walStorage.size | size | persistence.wal.size
+walStorage.pvcTemplate.storageClassName walStorage.storageClass | text | persistence.wal.storageClass
+walStorage.resizeInUseVolumes walStorage.pvcTemplate | differs | the rest is as for the volume of the data
 tablespaces | no | the chart has no volumes for tablespaces
 ephemeralVolumesSizeLimit.shm | size | shmSize
 ephemeralVolumesSizeLimit.temporaryData | size | tmpSize

@@ -71,7 +71,7 @@ class CloudNativePg(Case):
 
     def test_sample(self):
         self.holds(convert(SAMPLES["cloudnative_pg"]), {
-            "image/tag": "17.10", "uid": 26, "mainstay/durability": "strict",
+            "image/tag": "17.10", "uid": 26, "mainstay/durability": "strict", "persistence/wal": {"size": "5Gi", "storageClass": "faster"},
             "postgresql/parameters/shared_preload_libraries": "timescaledb,pg_stat_statements", "postgresql/parameters/wal_keep_size": "1GB",
             "postgresql/users/teller": {"memberOf": ["pg_monitor"], "connectionLimit": 4, "existingSecret": "teller-login"},
             "postgresql/users/readers": {"options": ["nologin"], "password": False},
