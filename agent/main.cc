@@ -16,6 +16,7 @@
 #include "agent/rabbitmq/agent.h"
 #include "agent/redis/builder.h"
 #include "agent/runtime/base/process.h"
+#include "agent/secrets_job/job.h"
 #include "agent/sidecar/sidecar.h"
 #include "lib/engine/description.h"
 #include "lib/engine/postgres/libpq_environment.h"
@@ -63,6 +64,8 @@ int main(int argc, char** argv) {
     mainstay::ctl::BecomeWorker();
     return mainstay::ctl::RunWorker(STDIN_FILENO, STDOUT_FILENO);
   }
+  if (argc == 2 && std::string(argv[1]) == mainstay::secrets_job::kVerb)
+    return mainstay::secrets_job::Run(std::cout, std::cerr);
   mainstay::ctl::Program program;
   program.version = MAINSTAY_VERSION;
   program.out = &std::cout;

@@ -118,6 +118,7 @@ absl::Status Coordinator::BuildLock() {
   if (!settings_.lock_configmap.empty()) {
     lease::KubeStoreOptions options;
     options.name = settings_.lock_configmap;
+    options.create_by_name = true;
     MAINSTAY_ASSIGN_OR_RETURN(lock_, lease::OpenKubeStore(kube_.get(), options));
   } else if (!settings_.lock_path.empty()) {
     MAINSTAY_ASSIGN_OR_RETURN(lock_, lease::FileStore::Open(settings_.lock_path));

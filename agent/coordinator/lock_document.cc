@@ -38,6 +38,7 @@ absl::StatusOr<std::unique_ptr<lease::Store>> OpenKube(const LockPlace& lock, ab
   lease::KubeStoreOptions options;
   options.ns = parts[0];
   options.name = absl::StrCat(parts[1], "-", name);
+  options.create_by_name = true;
   return lease::OpenKubeStore(lock.kube, std::move(options));
 }
 

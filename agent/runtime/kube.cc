@@ -25,6 +25,7 @@ absl::StatusOr<std::unique_ptr<lease::Store>> BuildKubeStore(const Config& confi
                                                  : lease::KubeStoreOptions::Kind::kConfigMap;
   options.ns = client->config().ns;
   options.name = config.kubernetes.lock_name;
+  options.create_by_name = true;
   options.labels["mainstay.io/cluster"] = config.cluster;
   // The lock must not have this label: Argo CD would count it as part of the application and prune it, since
   // no chart contains it.

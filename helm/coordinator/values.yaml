@@ -105,6 +105,9 @@ serviceAccount:
   annotations: {}
 # -- Seconds that its token is valid.
 tokenExpirationSeconds: 7200
+# -- true: a hook Job generates the Secrets, so that every rendering is the same and a rollback leaves them alone. false: Helm generates them, which does not
+# work with Argo CD or `helm template`. null: true, unless rbac.create is false or the image may be older than the chart.
+secretsJob: null
 
 podDisruptionBudget:
   # -- Keep one replica while nodes are drained (with two or more).

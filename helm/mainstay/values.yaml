@@ -171,6 +171,10 @@ tls:
     duration: 2160h
     renewBefore: 720h
 
+# -- true: a hook Job generates the Secrets, so that every rendering is the same and a rollback leaves them alone. false: Helm generates them, which does not
+# work with Argo CD or `helm template`. null: true, unless rbac.create is false or the image may be older than the chart.
+secretsJob: null
+
 rbac:
   # -- Create the Role and its binding.
   create: true

@@ -91,6 +91,27 @@ absl::StatusOr<Certificate> Blank(const std::string& name, EVP_PKEY* key, int64_
   return cert;
 }
 
+absl::StatusOr<Certificate> BlankAuthority(const std::string& name, EVP_PKEY* key, int days, int64_t now) {
+  MAINSTAY_ASSIGN_OR_RETURN(Certificate cert, Blank(name, key, now - kSkew, now + days * kDay));
+  X509* const c = cert.get();
+  if (X509_set_issuer_name(c, X509_get_subject_name(c)) != 1) return Failed("a new certificate");
+  MAINSTAY_RETURN_IF_ERROR(Extend(c, c, NID_basic_constraints, "critical,CA:TRUE,pathlen:0"));
+  MAINSTAY_RETURN_IF_ERROR(Extend(c, c, NID_key_usage, "critical,keyCertSign,cRLSign"));
+  MAINSTAY_RETURN_IF_ERROR(Extend(c, c, NID_subject_key_identifier, "hash"));
+  return cert;
+}
+
+absl::Status MakeLeaf(X509* c, X509* issuer, bool serves, const std::string& alternative_names) {
+  if (X509_set_issuer_name(c, X509_get_subject_name(issuer)) != 1) return Failed("a new certificate");
+  MAINSTAY_RETURN_IF_ERROR(Extend(c, issuer, NID_basic_constraints, "critical,CA:FALSE"));
+  MAINSTAY_RETURN_IF_ERROR(Extend(c, issuer, NID_key_usage, "critical,digitalSignature"));
+  MAINSTAY_RETURN_IF_ERROR(
+      Extend(c, issuer, NID_ext_key_usage, serves ? "serverAuth,clientAuth" : "clientAuth"));
+  MAINSTAY_RETURN_IF_ERROR(Extend(c, issuer, NID_subject_key_identifier, "hash"));
+  MAINSTAY_RETURN_IF_ERROR(Extend(c, issuer, NID_authority_key_identifier, "keyid"));
+  return Extend(c, issuer, NID_subject_alt_name, alternative_names);
+}
+
 absl::StatusOr<std::string> Signed(X509* cert, EVP_PKEY* key) {
   const Bio bio(BIO_new(BIO_s_mem()));
   if (X509_sign(cert, key, EVP_sha256()) == 0 || PEM_write_bio_X509(bio.get(), cert) != 1)
@@ -204,12 +225,8 @@ absl::StatusOr<Authority> Authority::Sign(const std::string& cluster, std::strin
   MAINSTAY_ASSIGN_OR_RETURN(const Key own, ReadKey(key));
   const std::string name =
       cluster == kAllClusters ? "Mainstay authority" : absl::StrCat("Mainstay authority of ", cluster);
-  MAINSTAY_ASSIGN_OR_RETURN(const Certificate cert, Blank(name, own.get(), now - kSkew, now + days * kDay));
+  MAINSTAY_ASSIGN_OR_RETURN(const Certificate cert, BlankAuthority(name, own.get(), days, now));
   X509* const c = cert.get();
-  if (X509_set_issuer_name(c, X509_get_subject_name(c)) != 1) return Failed("a new certificate");
-  MAINSTAY_RETURN_IF_ERROR(Extend(c, c, NID_basic_constraints, "critical,CA:TRUE,pathlen:0"));
-  MAINSTAY_RETURN_IF_ERROR(Extend(c, c, NID_key_usage, "critical,keyCertSign,cRLSign"));
-  MAINSTAY_RETURN_IF_ERROR(Extend(c, c, NID_subject_key_identifier, "hash"));
   MAINSTAY_RETURN_IF_ERROR(Extend(c, c, NID_subject_alt_name, absl::StrCat("URI:", kClusterUri, cluster)));
   MAINSTAY_ASSIGN_OR_RETURN(std::string text, Signed(c, own.get()));
   return Authority(cluster, std::move(text), std::move(key));
@@ -254,15 +271,43 @@ absl::StatusOr<std::string> Authority::Issue(const CertificateRequest& request, 
   MAINSTAY_ASSIGN_OR_RETURN(const Certificate cert, Blank(request.identity.name, own.get(), now - kSkew,
                                                           std::min(end, now + request.days * kDay)));
   X509* const c = cert.get();
-  if (X509_set_issuer_name(c, X509_get_subject_name(issuer.get())) != 1) return Failed("a new certificate");
-  MAINSTAY_RETURN_IF_ERROR(Extend(c, issuer.get(), NID_basic_constraints, "critical,CA:FALSE"));
-  MAINSTAY_RETURN_IF_ERROR(Extend(c, issuer.get(), NID_key_usage, "critical,digitalSignature"));
-  MAINSTAY_RETURN_IF_ERROR(Extend(c, issuer.get(), NID_ext_key_usage,
-                                  Serves(request.identity.role) ? "serverAuth,clientAuth" : "clientAuth"));
-  MAINSTAY_RETURN_IF_ERROR(Extend(c, issuer.get(), NID_subject_key_identifier, "hash"));
-  MAINSTAY_RETURN_IF_ERROR(Extend(c, issuer.get(), NID_authority_key_identifier, "keyid"));
-  MAINSTAY_RETURN_IF_ERROR(Extend(c, issuer.get(), NID_subject_alt_name, AlternativeNames(request)));
+  MAINSTAY_RETURN_IF_ERROR(
+      MakeLeaf(c, issuer.get(), Serves(request.identity.role), AlternativeNames(request)));
   return Signed(c, signs.get());
+}
+
+absl::StatusOr<KeyPair> MakeNamedAuthority(const std::string& subject, int days, int64_t now) {
+  KeyPair out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.key, NewKey());
+  MAINSTAY_ASSIGN_OR_RETURN(const Key own, ReadKey(out.key));
+  MAINSTAY_ASSIGN_OR_RETURN(const Certificate cert,
+                            BlankAuthority(subject.substr(0, ub_common_name), own.get(), days, now));
+  MAINSTAY_ASSIGN_OR_RETURN(out.cert, Signed(cert.get(), own.get()));
+  return out;
+}
+
+absl::StatusOr<KeyPair> IssueForNames(const KeyPair& authority, const std::string& subject,
+                                      const std::vector<std::string>& dns, int days, int64_t now) {
+  for (const std::string& name : dns) {
+    if (!IsHostName(name)) return absl::InvalidArgumentError(absl::StrCat(name, " is not a host's name"));
+  }
+  const auto issuer = ReadCertificate(authority.cert);
+  const auto signs = ReadKey(authority.key);
+  if (!issuer.ok() || !signs.ok() || X509_check_private_key(issuer->get(), signs->get()) != 1) {
+    ERR_clear_error();
+    return absl::FailedPreconditionError(
+        "its authority has no certificate with a matching key; restore that Secret, or delete it for a new "
+        "one");
+  }
+  KeyPair out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.key, NewKey());
+  MAINSTAY_ASSIGN_OR_RETURN(const Key own, ReadKey(out.key));
+  MAINSTAY_ASSIGN_OR_RETURN(const Certificate cert,
+                            Blank(subject, own.get(), now - kSkew, now + days * kDay));
+  MAINSTAY_RETURN_IF_ERROR(
+      MakeLeaf(cert.get(), issuer->get(), true, absl::StrCat("DNS:", absl::StrJoin(dns, ",DNS:"))));
+  MAINSTAY_ASSIGN_OR_RETURN(out.cert, Signed(cert.get(), signs->get()));
+  return out;
 }
 
 rpc::CertificateNames ReadNames(const std::string& cert) {

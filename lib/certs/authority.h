@@ -63,6 +63,15 @@ class Authority {
   std::string cluster_, cert_, key_;
 };
 
+// The charts' certificates, which say who their holder is by DNS names alone, as cert-manager's do.
+struct KeyPair {
+  std::string cert, key;
+};
+absl::StatusOr<KeyPair> MakeNamedAuthority(const std::string& subject, int days, int64_t now);
+// For a server and a client alike.
+absl::StatusOr<KeyPair> IssueForNames(const KeyPair& authority, const std::string& subject,
+                                      const std::vector<std::string>& dns, int days, int64_t now);
+
 absl::StatusOr<std::string> NewKey();
 // Reads the first certificate in the PEM text.
 absl::StatusOr<CertificateFacts> Inspect(const std::string& cert);

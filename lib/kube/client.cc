@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
+#include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/kube/rights.h"
@@ -357,6 +358,13 @@ Result Client::Create(const Resource& where, const Json& object, const Call& cal
   return Run({"POST", absl::StrCat(config_.path_prefix, ResourcePath(where), "?", kManager), DumpJson(object),
               kJsonType},
              {"create", where}, call);
+}
+
+Result Client::CreateByName(const Resource& what, const Json& object, const Call& call) {
+  return Run(
+      {"PATCH", absl::StrCat(config_.path_prefix, ResourcePath(what), "?", kManager, "-", RandomHex(8)),
+       DumpJson(object), "application/apply-patch+yaml"},
+      {"patch", what}, call);
 }
 
 Result Client::Replace(const Resource& what, const Json& object, const Call& call) {

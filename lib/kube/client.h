@@ -116,6 +116,11 @@ class Client {
   Result List(const Resource& what, const ListOptions& options, const Call& call);
   // POST; `where` has no name: the object has.
   Result Create(const Resource& where, const Json& object, const Call& call);
+  // Creates by server-side apply, whose path has the name: RBAC can limit it to that (create and patch). Each
+  // call is a new field manager and does not force, so it fails with 409 if the object exists and has another
+  // value in any of the fields. `object` must therefore have a field with a value that is never repeated. An
+  // object that has none of its fields gets them added.
+  Result CreateByName(const Resource& what, const Json& object, const Call& call);
   // PUT: a full update.
   Result Replace(const Resource& what, const Json& object, const Call& call);
   Result Patch(const Resource& what, PatchType type, const Json& patch, const Call& call);

@@ -10,4 +10,6 @@ mainstay_script_test(NAME helm_platform COMMAND test_platform.py -v LABELS platf
 mainstay_script_test(NAME helm_network COMMAND test_network.py -v LABELS platform TIMEOUT 280)
 mainstay_script_test(NAME helm_growth COMMAND test_growth.py -v LABELS api TIMEOUT 280)
 mainstay_script_test(NAME helm_agent_image COMMAND test_agent_image.py -v Rendered LABELS helm TIMEOUT 280)
+mainstay_script_test(NAME helm_gitops COMMAND test_gitops.py -v Rendered LABELS helm TIMEOUT 280)
+mainstay_script_test(NAME helm_gitops_live COMMAND test_gitops.py -v Applied Installed LABELS api TIMEOUT 900)
 mainstay_script_test(NAME publish_upgrades COMMAND test_agent_image.py -v Installed LABELS publish TIMEOUT 600)

@@ -55,11 +55,11 @@ class EveryValues:
     def files(self):
         return sorted(glob.glob(f"{self.chart}/ci/*-values.yaml"))
 
-    def rendered(self):
+    def rendered(self, *args, job=False):
         for helm in self.each():
             for path in self.files():
                 with self.subTest(values=os.path.basename(path)):
-                    yield helm.template("-f", path, "--kube-version", "1.34.0", chart=self.chart)
+                    yield helm.template("-f", path, "--kube-version", "1.34.0", *args, chart=self.chart, job=job)
 
     def test_lint(self):
         for helm in self.each():
@@ -68,7 +68,7 @@ class EveryValues:
                     self.assertIn("0 chart(s) failed", helm.run("lint", "--strict", self.chart, "-f", path).stdout)
 
     def test_restricted_contexts_of_every_container(self):
-        for objects in self.rendered():
+        for objects in self.rendered(job=True):
             for owner, spec in pods(objects):
                 self.assertNotIn("hostNetwork", spec)
                 self.assertTrue(spec["securityContext"]["runAsNonRoot"])
@@ -87,7 +87,7 @@ class EveryValues:
         """uid and gid null: its admission puts in those of the project's range, and refuses any others. Helm 3.14 to 3.16 ignore null for a dependency."""
         name = os.path.basename(self.chart)
         for helm in self.each():
-            for _, spec in (*pods(helm.template(*sets({"uid": None, "gid": None}), chart=self.chart)),
+            for _, spec in (*pods(helm.template(*sets({"uid": None, "gid": None}), chart=self.chart, job=True)),
                             *pods(helm.template(*sets({f"{name}.uid": "", f"{name}.gid": ""}), chart=self.application((self.chart, None))))):
                 for context in (spec["securityContext"], *(c["securityContext"] for c in containers(spec))):
                     self.assertIs(context["runAsNonRoot"], True)
@@ -95,7 +95,7 @@ class EveryValues:
                 self.assertFalse([word for c in containers(spec) for word in c.get("command", []) if word.startswith("--allow-uid")])
 
     def test_resources_of_every_container(self):
-        for objects in self.rendered():
+        for objects in self.rendered(job=True):
             for owner, spec in pods(objects):
                 for c in containers(spec):
                     with self.subTest(pod=owner, container=c["name"]):
@@ -105,15 +105,16 @@ class EveryValues:
                         self.assertEqual(c.get("terminationMessagePolicy", "FallbackToLogsOnError"), "FallbackToLogsOnError")
 
     def test_token_in_the_agent_only(self):
-        for objects in self.rendered():
+        for objects in self.rendered(job=True):
             for owner, spec in pods(objects):
                 self.assertIs(spec["automountServiceAccountToken"], False)
                 with_token = [v["name"] for v in spec["volumes"] for s in v.get("projected", {}).get("sources", []) if "serviceAccountToken" in s]
                 mounting = [c["name"] for c in containers(spec) for m in c.get("volumeMounts", []) if m["name"] in with_token]
-                self.assertEqual(set(mounting), set() if owner.endswith("-test") else {"drill"} if owner.endswith("-drill") else {"mainstay"})
+                self.assertEqual(set(mounting), set() if owner.endswith("-test") else {"drill"} if owner.endswith("-drill") else
+                                 {"secrets"} if "-secrets-" in owner else {"mainstay"})
 
     def test_no_secret_in_arguments_and_environment(self):
-        for objects in self.rendered():
+        for objects in self.rendered("--set", "mainstay.secretsJob=false"):
             secrets = [base64.b64decode(v).decode() for o in objects if o["kind"] == "Secret" for k, v in o["data"].items()
                        if k in ("password", "pgpass", "tls.key", "uri", ".erlang.cookie")]
 
@@ -129,13 +130,12 @@ class EveryValues:
             cluster = config_of(objects)["cluster"]
             lock = f"{cluster}-mainstay"
             rules = find(objects, "Role")["rules"]
-            expected = [([""], ["configmaps"], None, ["create"]), ([""], ["configmaps"], [lock], ["get", "update", "watch"])]
+            locking = ["get", "create", "patch", "update", "watch"]
+            expected = [([""], ["configmaps"], [lock], locking)]
             if config_of(objects)["election"]["lock"] == "lease":
-                expected[1] = ([""], ["configmaps"], [lock], ["get", "patch"])
-                expected += [(["coordination.k8s.io"], ["leases"], None, ["create"]),
-                             (["coordination.k8s.io"], ["leases"], [lock], ["get", "update", "watch"])]
+                expected = [([""], ["configmaps"], [lock], ["get", "create", "patch"]), (["coordination.k8s.io"], ["leases"], [lock], locking)]
             if self.memory:
-                expected += [([""], ["configmaps"], [f"{lock}-memory"], ["get", "update", "watch"])]
+                expected += [([""], ["configmaps"], [f"{lock}-memory"], locking)]
             else:
                 expected += [([""], ["pods"], [f"{cluster}-{i}" for i in range(9)], ["get", "patch"])]
             expected += [(["events.k8s.io"], ["events"], None, ["create"])]

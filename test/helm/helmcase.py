@@ -3,6 +3,7 @@
 Helm is looked for in $MAINSTAY_HELM (several, with ':'), then where `./dev kube build` puts it and in PATH. A test program that finds
 none ends with status 3, which ctest reports as skipped.
 """
+import contextlib
 import json
 import os
 import re
@@ -15,6 +16,7 @@ import unittest
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(ROOT, "test", "kube"))
+import jobs  # noqa: E402
 import layout  # noqa: E402
 
 try:
@@ -43,6 +45,10 @@ def load_all(text):
                 raise AssertionError(f"line {node.start_mark.line + 1} of what was rendered: {', '.join(double)} twice")
             return super().construct_mapping(node, deep)
     return [o for o in yaml.load_all(text, Strict) if o]
+
+
+def of_the_job(o):
+    return (o["metadata"].get("labels") or {}).get("app.kubernetes.io/component") == "secrets"
 
 
 def skip(reason):
@@ -76,15 +82,23 @@ class Helm:
         self.version = self.run("version", "--template", "{{.Version}}").stdout.strip()
 
     def run(self, *args, check=True, timeout=120):
-        done = subprocess.run([self.path, *args], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=timeout, env=self.env)
+        """The API servers of these tests have no nodes, so the charts' Jobs run here. What they print is added to stderr."""
+        writes = args[0] in ("install", "upgrade", "rollback") and "--kubeconfig" in args
+        with jobs.running(args[args.index("--kubeconfig") + 1]) if writes else contextlib.nullcontext([]) as logs:
+            done = subprocess.run([self.path, *args], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=timeout, env=self.env)
+        done.stderr += "".join(logs)
         if check and done.returncode:
             raise AssertionError(f"helm {' '.join(args)} ended with {done.returncode}:\n{done.stderr}\n{done.stdout[-2000:]}")
         return done
 
-    def template(self, *args, release="pg", namespace="db", chart=CHART):
-        """The objects, in order. Helm's own refusals are AssertionErrors."""
+    def template(self, *args, release="pg", namespace="db", chart=CHART, job=False):
+        """The objects, in order; only with `job` also the Job of the Secrets and its rights. Helm's own refusals are AssertionErrors."""
         text = self.run("template", release, chart, "--namespace", namespace, *args).stdout
-        return load_all(text)
+        return [o for o in load_all(text) if job or not of_the_job(o)]
+
+    def secrets(self, *args, chart=CHART, **more):
+        """The objects, with the Secrets as Helm generates them. test_gitops.py checks that the Job's are alike."""
+        return self.template(*args, "--set", f"{'' if chart == COORDINATOR else 'mainstay.'}secretsJob=false", chart=chart, **more)
 
     def refusal(self, *args, chart=CHART):
         """What it says when it must refuse."""
@@ -111,7 +125,7 @@ def find(objects, kind, name=None):
 
 def pods(objects):
     """(owner, pod spec) of everything that makes pods."""
-    out = [(o["metadata"]["name"], o["spec"]["template"]["spec"]) for o in objects if o["kind"] in ("StatefulSet", "Deployment")]
+    out = [(o["metadata"]["name"], o["spec"]["template"]["spec"]) for o in objects if o["kind"] in ("StatefulSet", "Deployment", "Job")]
     out += [(o["metadata"]["name"], o["spec"]["jobTemplate"]["spec"]["template"]["spec"]) for o in objects if o["kind"] == "CronJob"]
     return out + [(o["metadata"]["name"], o["spec"]) for o in objects if o["kind"] == "Pod"]
 

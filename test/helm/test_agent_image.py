@@ -36,7 +36,7 @@ def below(name, image):
 
 class Rendered(Case):
     def check(self, chart_of, image, expected):
-        """With all pods that a chart can make: members, tests and drills."""
+        """With all pods that a chart can make: members, tests, drills and the Job of the Secrets."""
         for name in ("postgresql", "coordinator") if image else NAMES:  # the other two have the first one's templates
             values = yaml.safe_load(Path(ROOT, "helm", name, "ci/maximal-values.yaml").read_text(encoding="utf-8"))
             (values if name == "coordinator" else values.get("mainstay", {})).pop("image", None)
@@ -45,7 +45,7 @@ class Rendered(Case):
             more = {"backup.url": "s3://b/p", "backup.existingSecret": "keys", "backup.drill.schedule": "0 4 * * 0"} if name == "postgresql" else {}
             for helm in self.each():
                 with self.subTest(chart=name, image=image):
-                    objects = helm.template("-f", str(path), "--kube-version", "1.35.0", *sets({**more, **below(name, image)}), chart=chart_of[name])
+                    objects = helm.template("-f", str(path), "--kube-version", "1.35.0", *sets({**more, **below(name, image)}), chart=chart_of[name], job=True)
                     self.assertEqual(agents([spec for _, spec in pods(objects)]), {expected})
 
     def test_from_the_checkout(self):

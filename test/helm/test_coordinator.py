@@ -76,17 +76,17 @@ class Coordinator(Case):
                     self.assertNotIn("*", rule["verbs"] + rule["resources"] + rule["apiGroups"])
                     self.assertNotIn("delete", rule["verbs"])
                     self.assertIn(rule["resources"], (["configmaps"], ["pods"]))
-                    if rule["resources"] == ["configmaps"] and rule["verbs"] != ["create"]:
+                    if rule["resources"] == ["configmaps"]:
                         self.assertTrue(rule["resourceNames"])
             self.assertFalse([o for o in objects if o["kind"].startswith("Cluster")])
         objects = self.render({"clusters[1].name": "orders", "clusters[1].namespace": "shop"})
-        names = {o["metadata"]["namespace"]: o["rules"][2]["resourceNames"] for o in objects if o["kind"] == "Role" and len(o["rules"]) == 3}
+        names = {o["metadata"]["namespace"]: o["rules"][1]["resourceNames"] for o in objects if o["kind"] == "Role" and len(o["rules"]) == 2}
         self.assertEqual(names, {"db": ["pg-mainstay-plan", "pg-mainstay-settings"], "shop": ["orders-mainstay-plan", "orders-mainstay-settings"]})
         config = yaml.safe_load(find(objects, "ConfigMap")["data"]["coordinator.yaml"])
         self.assertEqual(config["kubernetes"]["namespaces"], ["db", "shop"])
 
     def test_certificates_say_a_role(self):
-        objects = self.render({"tls.people.ann": "operator"})
+        objects = self.render({"tls.people.ann": "operator", "secretsJob": False})
         folder = self.scratch.name
 
         def verifies(secret, purpose, name):

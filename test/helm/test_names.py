@@ -31,7 +31,7 @@ class TrickyNames(Case):
         """With `@` of the values replaced by the name (a plain one: x in front, the same for all)."""
         values = {key.replace("@", name): value.replace("@", name) if isinstance(value, str) else value for key, value in values.items()}
         values = {key: name if isinstance(value, str) and value.endswith(name) else value for key, value in values.items()}
-        return helm.template(*sets({"fullnameOverride": "pg", **values}), release=name, namespace=name, chart=chart)
+        return helm.secrets(*sets({"fullnameOverride": "pg", **values}), release=name, namespace=name, chart=chart)
 
     def compare(self, chart, values):
         for helm in self.each():
@@ -76,7 +76,7 @@ class Labels(Case):
         for chart, more in ((CHART, {**monitor, **backup}), (REDIS, monitor), (RABBITMQ, monitor), (COORDINATOR, {"clusters[0].name": "pg"})):
             for helm in self.each():
                 with self.subTest(chart=os.path.basename(chart)):
-                    objects = [o for o in helm.template(*sets({**labels, **annotations, **more}), chart=chart) if o["kind"] != "Pod"]
+                    objects = [o for o in helm.secrets(*sets({**labels, **annotations, **more}), chart=chart) if o["kind"] != "Pod"]
                     for o in objects:
                         self.assertEqual([o["metadata"]["labels"][key] for key in keys], [os.path.basename(chart), "shop", "shop"], o["metadata"]["name"])
                     workload = next(o for o in objects if o["kind"] in ("StatefulSet", "Deployment"))["spec"]

@@ -31,7 +31,7 @@ class Rendered(Case):
         for helm in self.each():
             for chart in charts:
                 with self.subTest(chart=os.path.basename(chart)):
-                    yield chart, helm.template(*sets({**ALL_PODS[chart], **values}), chart=chart)
+                    yield chart, helm.template(*sets({**ALL_PODS[chart], **values}), chart=chart, job=True)
 
     def test_global_values_reach_every_pod(self):
         values = {"global.imageRegistry": "r.example:5000/m", "global.imagePullSecrets[0]": "a", "global.imagePullSecrets[1].name": "b",

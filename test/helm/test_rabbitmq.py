@@ -20,7 +20,7 @@ class EveryRabbitmqValues(EveryValues, Case):
 
 class RabbitmqCase(Case):
     def objects(self, *args):
-        return self.helm.template(*args, release="rb", chart=RABBITMQ)
+        return self.helm.secrets(*args, release="rb", chart=RABBITMQ)
 
     def spec(self, *args):
         return find(self.objects(*args), "StatefulSet")["spec"]["template"]["spec"]

@@ -22,7 +22,7 @@ class EveryRedisValues(EveryValues, Case):
 
 class RedisCase(Case):
     def objects(self, *args):
-        return self.helm.template(*args, release="rd", chart=REDIS)
+        return self.helm.secrets(*args, release="rd", chart=REDIS)
 
     def pod(self, *args):
         return find(self.objects(*args), "StatefulSet")["spec"]["template"]

@@ -227,7 +227,7 @@ class Postgresql(Case):
 
     def test_the_article(self):
         """Two instances of 30 GiB, users and databases, pg_hba, resources, tolerations, parameters."""
-        objects = self.helm.template("-f", os.path.join(CHART, "examples", "zalando-style.yaml"), release="acid")
+        objects = self.helm.secrets("-f", os.path.join(CHART, "examples", "zalando-style.yaml"), release="acid")
         workload = find(objects, "StatefulSet")
         self.assertEqual(workload["spec"]["replicas"], 2)
         self.assertEqual(workload["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"], "30Gi")
@@ -247,12 +247,12 @@ class Postgresql(Case):
         self.assertEqual([s["secret"]["items"][0]["path"] for s in projected], ["foo_user", "grafana", "zalando"])
 
     def test_an_owner_is_a_role(self):
-        objects = self.helm.template(*sets({"postgresql.databases.app.owner": "app"}))
+        objects = self.helm.secrets(*sets({"postgresql.databases.app.owner": "app"}))
         self.assertEqual(config_of(objects)["postgresql"]["users"], [{"name": "app", "password_file": "/etc/mainstay/users/app"}])
         self.assertIn("-U app -d app", find(objects, "Pod")["spec"]["containers"][0]["command"][2])
 
     def test_given_secrets_are_used_and_none_made(self):
-        objects = self.helm.template(*sets({"postgresql.existingSecret": "p", "mainstay.tls.existingSecret": "t", "postgresql.users.a.existingSecret": "u",
+        objects = self.helm.secrets(*sets({"postgresql.existingSecret": "p", "mainstay.tls.existingSecret": "t", "postgresql.users.a.existingSecret": "u",
                                             "postgresql.users.a.existingSecretKey": "k"}))
         self.assertFalse([o for o in objects if o["kind"] == "Secret"])
         volumes = find(objects, "StatefulSet")["spec"]["template"]["spec"]["volumes"]
@@ -261,7 +261,7 @@ class Postgresql(Case):
         self.assertEqual(by_name(volumes, "users")["projected"]["sources"], [{"secret": {"name": "u", "items": [{"key": "k", "path": "a"}]}}])
 
     def test_certificates(self):
-        secret = find(self.helm.template(), "Secret", "pg-tls")["data"]
+        secret = find(self.helm.secrets(), "Secret", "pg-tls")["data"]
         folder = self.scratch.name
         for key, value in secret.items():
             with open(os.path.join(folder, key), "wb") as f:
@@ -306,7 +306,7 @@ class Postgresql(Case):
     def test_who_may_change_something_by_http(self):
         self.assertEqual(config_of(self.helm.template())["http"], {"patroni": True, "patroni_metrics": False, "tls": False})
         self.assertFalse([v for v in self.pod()["spec"]["volumes"] if v["name"] == "mainstay-http"])
-        objects = self.helm.template(*sets({"mainstay.http.user": "admin", "mainstay.http.allow[0]": "10.0.0.0/8", "mainstay.metrics.patroni": True}))
+        objects = self.helm.secrets(*sets({"mainstay.http.user": "admin", "mainstay.http.allow[0]": "10.0.0.0/8", "mainstay.metrics.patroni": True}))
         self.assertEqual(config_of(objects)["http"], {"patroni": True, "patroni_metrics": True, "tls": False, "user": "admin",
                                                       "password_file": "/etc/mainstay/http/password", "allow": ["10.0.0.0/8"]})
         secret = find(objects, "Secret", "pg-http")["data"]
@@ -316,7 +316,7 @@ class Postgresql(Case):
         self.assertEqual(by_name(spec["volumes"], "mainstay-http")["secret"],
                          {"secretName": "pg-http", "defaultMode": 0o440, "items": [{"key": "password", "path": "password"}]})
         self.assertEqual([c["name"] for c in containers(spec) if "mainstay-http" in [m["name"] for m in c["volumeMounts"]]], ["mainstay"])
-        objects = self.helm.template(*sets({"mainstay.http.user": "admin", "mainstay.http.existingSecret": "mine", "mainstay.http.existingSecretKey": "k"}))
+        objects = self.helm.secrets(*sets({"mainstay.http.user": "admin", "mainstay.http.existingSecret": "mine", "mainstay.http.existingSecretKey": "k"}))
         self.assertFalse([o for o in objects if o["kind"] == "Secret" and o["metadata"]["name"] == "pg-http"])
         volumes = find(objects, "StatefulSet")["spec"]["template"]["spec"]["volumes"]
         self.assertEqual(by_name(volumes, "mainstay-http")["secret"],

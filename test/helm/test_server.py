@@ -88,7 +88,7 @@ class Server:
                     namespace = self.namespace()
                     self.install(helm, namespace, "-f", path, *without_crds, *sets({"service.primary.nodePort": 30000 + self.count}))
                     self.make_pod(namespace)
-                    test = [o for o in yaml.safe_load_all(self.run_helm(helm, "get", "hooks", "pg", "--namespace", namespace).stdout) if o]
+                    test = [o for o in yaml.safe_load_all(self.run_helm(helm, "get", "hooks", "pg", "--namespace", namespace).stdout) if o and o["kind"] == "Pod"]
                     self.server.api.create(f"{self.path}/pods", test[0])
 
     def test_notes(self):
@@ -177,11 +177,9 @@ class Server:
             self.run_helm(helm, "uninstall", "pg", "--namespace", namespace)
             left = {o["metadata"]["name"] for kind in ("secrets", "configmaps", "services", "serviceaccounts")
                     for o in self.server.api.get(f"{self.path}/{kind}")["items"]} - {"kube-root-ca.crt", "default"}
-            self.assertEqual(left, {"pg-mainstay", *self.kept})
+            self.assertEqual(left, {"pg-mainstay", "pg-tls", *self.kept})
             self.install(helm, namespace, *sets(self.app))
-            after = self.passwords()
-            for name in self.kept:
-                self.assertEqual(after[name], before[name])
+            self.assertEqual(self.passwords(), before)
             self.assertEqual(self.get("configmaps", "pg-mainstay"), lock)
 
     def test_a_release_moves_from_helm_3_to_4(self):
@@ -214,7 +212,7 @@ class Server:
             self.server.api.create(f"{core}/pods", {**pod, "metadata": {"name": name}})
         label = {"metadata": {"labels": {"mainstay.io/role": "primary"}}}
         # What they do.
-        lock = agent.create(f"{core}/configmaps", LOCK)
+        lock = agent.apply(f"{core}/configmaps/pg-mainstay", LOCK)
         agent.get(f"{core}/configmaps/pg-mainstay")
         if kind == "configmap":
             agent.replace(f"{core}/configmaps/pg-mainstay", lock)
@@ -222,7 +220,7 @@ class Server:
         else:
             agent.patch(f"{core}/configmaps/pg-mainstay", {"data": {"state-2": "{}"}})
             lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": "pg-mainstay"}, "spec": {"leaseDurationSeconds": 10}}
-            agent.replace(f"{leases}/pg-mainstay", agent.create(leases, lease))
+            agent.replace(f"{leases}/pg-mainstay", agent.apply(f"{leases}/pg-mainstay", lease))
             self.assertEqual(agent.request("GET", f"{leases}?watch=1&timeoutSeconds=1&fieldSelector=metadata.name%3Dpg-mainstay")[0], 200)
         agent.patch(f"{core}/pods/pg-0", label)
         agent.patch(f"{core}/pods/pg-1", {"metadata": {"labels": {"mainstay.io/role": None}}})
@@ -242,6 +240,10 @@ class Server:
         for kind in ("secrets", "pods", "configmaps", "services"):
             refused("get", f"{core}/{kind}")
         refused("get", f"{core}/configmaps/pg-config")
+        for where, version, kind in ((f"{core}/configmaps", "v1", "ConfigMap"), (leases, "coordination.k8s.io/v1", "Lease")):
+            other = {"apiVersion": version, "kind": kind, "metadata": {"name": "other"}}
+            refused("create", where, other)
+            refused("apply", f"{where}/other", other)
         refused("delete", f"{core}/configmaps/pg-mainstay")
         refused("delete", f"{leases}/pg-mainstay")
         refused("get", f"{core}/configmaps?watch=1&timeoutSeconds=1")

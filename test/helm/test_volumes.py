@@ -60,7 +60,7 @@ class Volumes(Releases):
             secret = {CHART: "pg-passwords", REDIS: "pg-replication", RABBITMQ: "pg-agent-user"}[chart]
             with self.subTest(chart=container):
                 self.setUp()
-                self.apply(chart, {"image.tag": old})
+                self.apply(chart, {"image.tag": old, "mainstay.secretsJob": False})
                 self.uninstall()
                 self.claim()
                 for values, tag in ((MORE, old), ({"image.tag": other}, other)):

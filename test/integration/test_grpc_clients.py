@@ -32,7 +32,10 @@ from redis_harness import RedisCluster
 PAGE = (ROOT / "docs" / "API.md").read_text(encoding="utf-8")
 WITHOUT_KUBERNETES = """
 kubectl() { echo --- >> objects.yaml; "$KUBECTL" "$@" --dry-run=client -o yaml >> objects.yaml; }
-helm() { "$HELM" "${@/#install/template}" >> objects.yaml; }
+helm() {  # no Job runs here, so Helm generates the coordinator's certificates
+  if [[ $* == */coordinator* ]]; then set -- "$@" --set secretsJob=false; fi
+  "$HELM" "${@/#install/template}" >> objects.yaml
+}
 """
 
 

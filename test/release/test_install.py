@@ -68,9 +68,9 @@ class Installed(unittest.TestCase):
 
     def test_checkout_never_pulls_and_takes_a_loaded_image(self):
         self.assertIn("--set mainstay.image.repository=", self.install("here", ROOT / "helm/postgresql", "--set", "instances=1"))
-        self.bed.wait("the pod says why it waits", lambda: "ErrImageNeverPull" in json.dumps(self.bed.pod("here-0")["status"]), 120)
-        self.assertNotIn("Pulling", self.bed.kubectl("get", "events", "--field-selector", "involvedObject.name=here-0"))
-        self.bed.load(str(stage.package() / f"mainstay-agent-{VERSION}.oci.tar"), nodes=[self.bed.pod("here-0")["spec"]["nodeName"]])
+        self.bed.wait("the Job's pod says why it waits", lambda: "ErrImageNeverPull" in json.dumps(self.bed.get("pods", selector="mainstay.io/secrets-of=here")), 120)
+        self.assertNotRegex(self.bed.kubectl("get", "events"), r"Pulling +pod/here-")
+        self.bed.load(str(stage.package() / f"mainstay-agent-{VERSION}.oci.tar"))
         self.bed.wait_pod("here-0", timeout=240)
 
     def test_own_statefulset_fails_over(self):

@@ -1,4 +1,4 @@
-{{- /* What the agents need: their configuration, their rights and a certificate. `mainstay config docs` lists the settings. */ -}}
+{{- /* What the agents need: their configuration and their rights. `mainstay config docs` lists the settings. */ -}}
 {{- $postgresql := dict
   "data_dir" "/data/pgdata"
   "bin_dir" .Values.binDir
@@ -8,6 +8,3 @@
 -}}
 {{ include "mainstay.configMap" (dict "root" . "engine" "postgresql" "config" (dict "postgresql" $postgresql)) }}
 {{ include "mainstay.rbac" (dict "root" .) }}
-{{ include "mainstay.tls" . }}
----
-{{ include "mainstay.http.secret" . }}

@@ -37,6 +37,10 @@ annotations:
 {{- include "mainstay.image" (dict "root" . "image" .Values.image "kind" "Deployment" "name" (include "coordinator.fullname" .)) -}}
 {{- end -}}
 
+{{- define "coordinator.usesSecretsJob" -}}
+{{- include "mainstay.secretsJob.runs" (dict "root" . "values" .Values "kind" "Deployment" "name" (include "coordinator.fullname" .) "image" (include "coordinator.image" . | fromJson).reference) -}}
+{{- end -}}
+
 {{/* The clusters with everything filled in, as {items: [...]}; refused when one cannot be told from another. JSON. */}}
 {{- define "coordinator.clusters" -}}
 {{- $out := list -}}

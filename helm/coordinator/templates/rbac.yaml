@@ -1,6 +1,8 @@
 {{- $full := include "coordinator.fullname" . -}}
 {{- $account := include "coordinator.serviceAccountName" . -}}
 {{- $clusters := (include "coordinator.clusters" . | fromJson).items -}}
+{{- /* It creates by server-side apply. An older image uses a POST, which RBAC cannot limit to a name. */ -}}
+{{- $older := not (include "coordinator.usesSecretsJob" .) -}}
 {{- if .Values.serviceAccount.create }}
 ---
 apiVersion: v1
@@ -17,9 +19,10 @@ kind: Role
 metadata:
   {{- include "coordinator.metadata" (dict "root" . "name" $full) | nindent 2 }}
 rules:
-  # A right to create cannot be limited to a name.
+  {{- if $older }}
   - {apiGroups: [""], resources: [configmaps], verbs: [create]}
-  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $full }}-lock], verbs: [get, update, watch]}
+  {{- end }}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $full }}-lock], verbs: [get, create, patch, update, watch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -37,7 +40,9 @@ metadata:
   {{- include "coordinator.metadata" (dict "root" $ "name" (printf "%s-clusters" $full) "namespace" $namespace) | nindent 2 }}
 rules:
   - {apiGroups: [""], resources: [pods], verbs: [list, watch]}
+  {{- if $older }}
   - {apiGroups: [""], resources: [configmaps], verbs: [create]}
+  {{- end }}
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames:
@@ -47,7 +52,7 @@ rules:
       - {{ .name }}-mainstay-settings
       {{- end }}
       {{- end }}
-    verbs: [get, update]
+    verbs: [get, create, patch, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -31,44 +31,20 @@ spec:
     {{- toYaml $dns | nindent 4 }}
 {{- end }}
 {{- else if not $t.existingSecret }}
-{{/* Generated once: an upgrade finds what is in the cluster. The authority's key is kept, so that people can be added. */}}
-{{- $caName := printf "%s-ca" $full }}
-{{- $haveCa := (lookup "v1" "Secret" .Release.Namespace $caName).data | default dict }}
-{{- $ca := dict }}
-{{- if and (index $haveCa "tls.crt") (index $haveCa "tls.key") }}
-{{- $ca = buildCustomCert (index $haveCa "tls.crt") (index $haveCa "tls.key") }}
-{{- else }}
-{{- $ca = genCAWithKey (printf "mainstay coordinator %s/%s" .Release.Namespace $full) (int $t.days) (genPrivateKey "ecdsa") }}
-{{- end }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  {{- include "coordinator.metadata" (dict "root" . "name" $caName) | nindent 2 }}
-type: kubernetes.io/tls
-data:
-  tls.crt: {{ b64enc $ca.Cert }}
-  tls.key: {{ b64enc $ca.Key }}
-{{- $all := dict $name (dict "cn" "coordinator" "dns" $names) }}
-{{- range $person, $role := $t.people }}{{ $_ := set $all (printf "%s-%s" $full $person) (dict "cn" $person "dns" (list (printf "%s.mainstay" $role))) }}{{ end }}
+{{- /* The authority's key is kept, so that people can be added. */}}
+{{- $ca := printf "%s-ca" $full }}
+{{- $secrets := list (dict "name" $ca "type" "kubernetes.io/tls" "certificate" (dict "subject" (printf "mainstay coordinator %s/%s" .Release.Namespace $full) "days" (int $t.days))) }}
+{{- $all := dict $name (dict "subject" "coordinator" "dns" $names) }}
+{{- range $person, $role := $t.people }}{{ $_ := set $all (printf "%s-%s" $full $person) (dict "subject" $person "dns" (list (printf "%s.mainstay" $role))) }}{{ end }}
 {{- range $secret, $what := $all }}
-{{- $have := (lookup "v1" "Secret" $.Release.Namespace $secret).data | default dict }}
-{{- $made := printf "%s %s" $what.cn (join "," $what.dns) | sha256sum | trunc 16 }}
-{{- $old := ((lookup "v1" "Secret" $.Release.Namespace $secret).metadata | default dict).annotations | default dict }}
-{{- $data := dict }}
-{{- if and (index $have "tls.crt") (eq (index $old "mainstay.io/names" | default "") $made) (eq (index $have "ca.crt" | default "") (b64enc $ca.Cert)) }}
-{{- $data = pick $have "ca.crt" "tls.crt" "tls.key" }}
-{{- else }}
-{{- $cert := genSignedCertWithKey $what.cn (list) $what.dns (int $t.days) $ca (genPrivateKey "ecdsa") }}
-{{- $data = dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $cert.Cert) "tls.key" (b64enc $cert.Key) }}
+{{- $made := printf "%s %s" $what.subject (join "," $what.dns) | sha256sum | trunc 16 }}
+{{- $secrets = append $secrets (dict "name" $secret "type" "kubernetes.io/tls" "annotations" (dict "mainstay.io/names" $made) "certificate" (merge (dict "days" (int $t.days) "issuerSecret" $ca) $what)) }}
 {{- end }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  {{- include "coordinator.metadata" (dict "root" $ "name" $secret "annotations" (dict "mainstay.io/names" $made)) | nindent 2 }}
-type: kubernetes.io/tls
-data:
-  {{- toYaml $data | nindent 2 }}
+{{- $described := dict "root" . "labels" (merge (dict "mainstay.io/coordinator" $full) (include "coordinator.labels" . | fromYaml)) "secrets" $secrets }}
+{{- if include "coordinator.usesSecretsJob" . }}
+{{- $workload := include (printf "%s/deployment.yaml" .Template.BasePath) . | fromYaml }}
+{{ include "mainstay.secretsJob" (merge (dict "workload" $workload "unpublished" (include "coordinator.image" . | fromJson).unpublished) $described) }}
+{{- else }}
+{{ include "mainstay.renderSecrets" $described }}
 {{- end }}
 {{- end }}

@@ -65,20 +65,14 @@ queries.yaml: |
 {{- end }}
 {{- end -}}
 
-{{/* The password of http.user, generated once: an upgrade finds what is in the cluster. A renderer without a cluster (GitOps) would
-make a new one each time: use http.existingSecret there. */}}
-{{- define "mainstay.http.secret" -}}
+{{/* The description of the Secret of http.user, or none. JSON, a list. */}}
+{{- define "mainstay.http.secrets" -}}
 {{- $h := .Values.mainstay.http -}}
-{{- if and $h.user (not $h.existingSecret) -}}
-{{- $name := include "mainstay.http.secretName" . -}}
-{{- $have := (lookup "v1" "Secret" .Release.Namespace $name).data | default dict -}}
-apiVersion: v1
-kind: Secret
-metadata:
-  {{- include "mainstay.metadata" (dict "root" . "name" $name) | nindent 2 }}
-type: kubernetes.io/basic-auth
-data:
-  username: {{ b64enc $h.user }}
-  password: {{ index $have "password" | default (randAlphaNum 32 | b64enc) }}
+{{- $secret := dict "name" (include "mainstay.http.secretName" .) "type" "kubernetes.io/basic-auth" "values" (dict "username" $h.user) "random" (dict "key" "password" "length" 32) -}}
+{{- toJson (ternary list (list $secret) (or (empty $h.user) (not (empty $h.existingSecret)))) -}}
 {{- end -}}
+
+{{/* For charts that do not use mainstay.secrets. */}}
+{{- define "mainstay.http.secret" -}}
+{{- include "mainstay.secretsByHelm" (dict "root" . "secrets" (include "mainstay.http.secrets" . | fromJsonArray)) -}}
 {{- end -}}

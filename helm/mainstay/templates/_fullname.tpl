@@ -63,7 +63,9 @@ can be asked: under another one a cluster would begin without its data. Takes th
 {{- end -}}
 {{- range $found -}}
 {{- $labels := dig "metadata" "labels" dict (. | default dict) -}}
-{{- if and (eq (get $labels "app.kubernetes.io/name") $root.Chart.Name) (eq (get $labels "app.kubernetes.io/instance") $root.Release.Name) }}yes{{ end -}}
+{{- /* The Secrets that the Job made have no label of the instance, by which Argo CD would prune them. */ -}}
+{{- $release := get $labels "app.kubernetes.io/instance" | default (dig "metadata" "annotations" "meta.helm.sh/release-name" "" (. | default dict)) -}}
+{{- if and (eq (get $labels "app.kubernetes.io/name") $root.Chart.Name) (eq $release $root.Release.Name) }}yes{{ end -}}
 {{- end -}}
 {{- end -}}
 

@@ -44,30 +44,33 @@ kind: Role
 metadata:
   {{- include "mainstay.metadata" (dict "root" $root "name" $full) | nindent 2 }}
 rules:
-  # The lock and the cluster's state. The agents make it themselves and make it again when it was deleted; a right to create cannot
-  # be limited to a name.
-  - apiGroups: [""]
-    resources: [configmaps]
-    verbs: [create]
+  {{- $lease := eq $v.election.lock "lease" }}
+  {{- $create := "create, patch" }}
+  {{- if not (include "mainstay.usesSecretsJob" $root) }}
+  {{- $create = "patch" }}
+  # The agents may be older ones, which create with a POST. RBAC cannot limit that to a name.
+  - {apiGroups: [""], resources: [configmaps], verbs: [create]}
+  {{- if $lease }}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
+  {{- end }}
+  {{- end }}
+  # The lock and the cluster's state. The agents create it by server-side apply, and again when it was deleted.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [{{ include "mainstay.lockName" $root | quote }}]
-    {{- if eq $v.election.lock "lease" }}
-    verbs: [get, patch]
-  - apiGroups: [coordination.k8s.io]
-    resources: [leases]
-    verbs: [create]
+    {{- if $lease }}
+    verbs: [get, {{ $create }}]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     resourceNames: [{{ include "mainstay.lockName" $root | quote }}]
     {{- end }}
-    verbs: [get, update, watch]
+    verbs: [get, {{ $create }}, update, watch]
   {{- with .memory }}
   # What is under way and its step: written by the leader before it acts.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [{{ . | quote }}]
-    verbs: [get, update, watch]
+    verbs: [get, {{ $create }}, update, watch]
   {{- end }}
   {{- if ne (toString .roles) "false" }}
   # The own role's label, and taking it off the former primary.

@@ -1,31 +1,48 @@
 {{/*
-Secrets with passwords that are generated once: an upgrade finds what is in the cluster. Kept when the release is uninstalled, as the volumes
-are. A renderer without a cluster (GitOps) would make new ones each time: give existing ones there.
+The generated Secrets of a database's chart. _secretsjob.tpl says how they are described, and who makes them.
 */}}
 
-{{/* A client's login. Dict: root, secret (its name), username, scheme and path (of the uri), port, more (optional: further keys), user (optional: its settings). */}}
+{{- define "mainstay.usesSecretsJob" -}}
+{{- include "mainstay.secretsJob.runs" (dict "root" . "values" .Values.mainstay "kind" "StatefulSet" "name" (include "mainstay.fullname" .) "image" (include "mainstay.agentImage" .)) -}}
+{{- end -}}
+
+{{- define "mainstay.secretsNote" -}}
+{{- include "mainstay.secretsJob.note" (dict "root" . "runs" (include "mainstay.usesSecretsJob" .) "values" .Values.mainstay "key" "mainstay.secretsJob") -}}
+{{- end -}}
+
+{{/*
+All of them: the chart's own, the agents' certificate and the password of http.user. Dict: root, secrets (descriptions), workload (the file of the StatefulSet,
+statefulset.yaml when missing), container and record (of the server, for the checks before an upgrade; optional).
+*/}}
+{{- define "mainstay.secrets" -}}
+{{- $root := .root -}}
+{{- $secrets := concat .secrets (include "mainstay.tls.secrets" $root | fromJsonArray) (include "mainstay.http.secrets" $root | fromJsonArray) -}}
+{{- $all := dict "root" $root "labels" (include "mainstay.labels" $root | fromYaml) "secrets" $secrets -}}
+{{- include "mainstay.tls.certificate" $root }}
+{{- if not (include "mainstay.usesSecretsJob" $root) }}
+{{ include "mainstay.renderSecrets" $all }}
+{{- else if or $secrets .container }}
+{{- $workload := include (printf "%s/%s" $root.Template.BasePath (.workload | default "statefulset.yaml")) $root | fromYaml }}
+{{- if .container }}{{ $_ := set $all "upgrade" (include "mainstay.upgradeChecks" (merge (dict "set" $workload) .) | fromJson) }}{{ end }}
+{{ include "mainstay.secretsJob" (merge (dict "workload" $workload "unpublished" (include "mainstay.agent.image" $root | fromJson).unpublished) $all) }}
+{{- end }}
+{{- end -}}
+
+{{/* For charts of their own that were written before the Job: Helm renders these descriptions. Dict: root, secrets. */}}
+{{- define "mainstay.secretsByHelm" -}}
+{{- include "mainstay.renderSecrets" (merge (dict "labels" (include "mainstay.labels" .root | fromYaml)) .) -}}
+{{- end -}}
 {{- define "mainstay.loginSecret" -}}
-{{- $have := (lookup "v1" "Secret" .root.Release.Namespace .secret).data | default dict -}}
-{{- $password := (index $have "password" | default "") | b64dec | default (randAlphaNum 32) -}}
+{{- include "mainstay.secretsByHelm" (dict "root" .root "secrets" (list (include "mainstay.login" . | fromJson))) -}}
+{{- end -}}
+
+{{/* Describes a client's login. Dict: root, secret (its name), username, scheme and path (of the uri), port, more (optional: further keys), user (optional: its settings). JSON. */}}
+{{- define "mainstay.login" -}}
 {{- $host := include "mainstay.clientHost" .root -}}
-{{- $uri := printf "%s://%s:%s@%s:%d/%s" .scheme .username ($password | splitList "\n" | first | urlquery | replace "+" "%20") $host (int .port) .path -}}
-apiVersion: v1
-kind: Secret
-metadata:
-  {{- include "mainstay.metadata" (dict "root" .root "name" .secret "annotations" (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
-type: Opaque
-data:
-  username: {{ b64enc .username }}
-  password: {{ b64enc $password }}
-  host: {{ b64enc $host }}
-  port: {{ .port | toString | b64enc }}
-  {{- range $key, $value := .more }}
-  {{ $key }}: {{ b64enc $value }}
-  {{- end }}
-  uri: {{ b64enc $uri }}
-  {{- range $key, $text := include "mainstay.secretKeys" (dict "user" .user "known" (merge (dict "username" .username "host" $host "port" (toString .port)) (.more | default dict))) | fromJson }}
-  {{ quote $key }}: {{ $text | replace "{uri}" $uri | replace "{password}" ($password | splitList "\n" | first) | b64enc }}
-  {{- end }}
+{{- $values := merge (dict "username" .username "host" $host "port" (toString .port)) (.more | default dict) -}}
+{{- toJson (dict "name" .secret "values" $values "random" (dict "key" "password" "length" 32)
+  "derived" (include "mainstay.secretKeys" (dict "user" .user "known" $values) | fromJson)
+  "uri" (printf "%s://%s:{password}@%s:%d/%s" .scheme .username $host (int .port) .path)) -}}
 {{- end -}}
 
 {{/*

@@ -1,6 +1,5 @@
 {{/*
-Mutual TLS of the agents. Generated once and kept: an upgrade reads what is in the cluster (lookup). A renderer without a cluster
-(GitOps) finds nothing and would make a new one each time: use tls.existingSecret or cert-manager there.
+Mutual TLS of the agents: with the user's Secret, one that cert-manager issues, or one that is generated once.
 */}}
 
 {{/* The name that a certificate must hold to be taken for a member or an administrator of this cluster. */}}
@@ -15,7 +14,7 @@ Mutual TLS of the agents. Generated once and kept: an upgrade reads what is in t
 {{ list (include "mainstay.peerName" .) $members (printf "*.%s" $members) "localhost" | toJson }}
 {{- end -}}
 
-{{- define "mainstay.tls" -}}
+{{- define "mainstay.tls.certificate" -}}
 {{- $tls := .Values.mainstay.tls -}}
 {{- $name := include "mainstay.tls.secretName" . -}}
 {{- $names := include "mainstay.tls.names" . | fromJsonArray -}}
@@ -39,23 +38,20 @@ spec:
   usages: [digital signature, key encipherment, client auth, server auth]
   dnsNames:
     {{- toYaml $names | nindent 4 }}
-{{- else if not $tls.existingSecret }}
-{{- $have := (lookup "v1" "Secret" .Release.Namespace $name).data | default dict }}
-{{- $data := dict }}
-{{- if and (index $have "ca.crt") (index $have "tls.crt") (index $have "tls.key") }}
-{{- $data = pick $have "ca.crt" "tls.crt" "tls.key" }}
-{{- else }}
-{{- $ca := genCAWithKey (printf "mainstay %s/%s" .Release.Namespace (include "mainstay.fullname" .)) (int $tls.days) (genPrivateKey "ecdsa") }}
-{{- $cert := genSignedCertWithKey (include "mainstay.peerName" .) (list) $names (int $tls.days) $ca (genPrivateKey "ecdsa") }}
-{{- $data = dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $cert.Cert) "tls.key" (b64enc $cert.Key) }}
 {{- end }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  {{- include "mainstay.metadata" (dict "root" . "name" $name) | nindent 2 }}
-type: kubernetes.io/tls
-data:
-  {{- toYaml $data | nindent 2 }}
-{{- end }}
+{{- end -}}
+
+{{/* The description of the generated one, or none. JSON, a list. */}}
+{{- define "mainstay.tls.secrets" -}}
+{{- $tls := .Values.mainstay.tls -}}
+{{- $certificate := dict "subject" (include "mainstay.peerName" .) "dns" (include "mainstay.tls.names" . | fromJsonArray) "days" (int $tls.days)
+  "issuerName" (printf "mainstay %s/%s" .Release.Namespace (include "mainstay.fullname" .)) -}}
+{{- $secret := dict "name" (include "mainstay.tls.secretName" .) "type" "kubernetes.io/tls" "certificate" $certificate -}}
+{{- toJson (ternary (list $secret) list (not (or $tls.existingSecret $tls.certManager.enabled))) -}}
+{{- end -}}
+
+{{/* For charts that do not use mainstay.secrets. */}}
+{{- define "mainstay.tls" -}}
+{{- include "mainstay.tls.certificate" . }}
+{{- include "mainstay.secretsByHelm" (dict "root" . "secrets" (include "mainstay.tls.secrets" . | fromJsonArray)) }}
 {{- end -}}

@@ -1,6 +1,6 @@
 {{/*
 Which version of the server a release runs: what the values say, else what is installed, else the default of this chart, which a new chart may
-change. A change of the major with data there is refused, and told how. Where the cluster cannot be seen (GitOps) nothing is found: give image.tag.
+change. A change of the major with data there is refused, and told how. Where the cluster cannot be seen (GitOps), the Job of the Secrets refuses.
 */}}
 
 {{/*
@@ -61,7 +61,26 @@ values gave one; unknown: volumes that nothing tells about, since all Secrets ar
 {{- $server := dict "tag" (ternary .tag "" (empty .image.digest)) -}}
 {{- with .binDir }}{{- $_ := set $server "binDir" . -}}{{- end -}}
 {{- with .engine }}{{- $_ := set $server "engine" . -}}{{- end -}}
+{{- with include "mainstay.major" $server }}{{- $_ := set $server "major" . -}}{{- end -}}
 {{- toJson (dict "mainstay.io/server" (toJson $server)) -}}
+{{- end -}}
+
+{{/*
+What the Job of the Secrets compares with the cluster, so that what `lookup` refuses is refused without it, too. Dict: root, container, record
+(mainstay.serverRecord), set (the StatefulSet). JSON.
+*/}}
+{{- define "mainstay.upgradeChecks" -}}
+{{- $v := .root.Values -}}
+{{- $strategy := $v.updateStrategy -}}
+{{- $out := dict "name" .set.metadata.name "container" .container -}}
+{{- if not (or .root.Chart.IsRoot $v.fullnameOverride $v.nameOverride) -}}
+{{- $_ := set $out "otherName" (without (list .root.Release.Name (printf "%s-%s" .root.Release.Name .root.Chart.Name)) $out.name | first) -}}
+{{- end -}}
+{{- if not $strategy.allowMajorChange }}{{- $out = merge $out (pick (get .record "mainstay.io/server" | fromJson) "major" "engine") -}}{{- end -}}
+{{- if and (eq $strategy.type "RollingUpdate") (not $strategy.allowDegraded) -}}
+{{- $out = merge $out (dict "podsHash" (get .set.metadata.annotations "mainstay.io/pod-template") "partition" (int $strategy.partition)) -}}
+{{- end -}}
+{{- toJson $out -}}
 {{- end -}}
 
 {{/* "yes" when its data are there for certain. Dict: root, have (mainstay.installed). */}}

@@ -10,7 +10,7 @@ record (annotations, from mainstay.serverRecord; optional), volumes (from mainst
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "mainstay.metadata" (dict "root" .root "name" (include "mainstay.configName" .root) "annotations" (merge $policy (.record | default dict))) | nindent 2 }}
+  {{- include "mainstay.metadata" (dict "root" .root "name" (include "mainstay.configName" .root) "annotations" (merge $policy (include "mainstay.secretsJob.mark" (include "mainstay.usesSecretsJob" .root) | fromJson) (.record | default dict))) | nindent 2 }}
 data:
   # Read by the agents, and read again when it changes.
   mainstay.yaml: |
@@ -67,7 +67,7 @@ spec:
 
 {{/*
 An upgrade that restarts pods while a member is not ready would take a healthy one down beside it. Dict: root, hash (of the pods' template; what is
-there has it as an annotation, so an upgrade that restarts nothing goes through). Where the cluster cannot be seen nothing is refused.
+there has it as an annotation, so an upgrade that restarts nothing goes through). Where the cluster cannot be seen, the Job of the Secrets refuses.
 */}}
 {{- define "mainstay.refuseDegraded" -}}
 {{- $strategy := .root.Values.updateStrategy -}}

@@ -30,7 +30,7 @@ class ConfigMapStore : public Store {
   ConfigMapStore(kube::Client* client, const KubeStoreOptions& options)
       : labels_(options.labels),
         former_labels_(options.former_labels),
-        object_(client, {"", "v1", options.ns, "configmaps", options.name, ""}, options.origin) {}
+        object_(client, {"", "v1", options.ns, "configmaps", options.name, ""}, options) {}
 
   StoreAnswer Read(MonoTime deadline) override {
     VersionedObject held;

@@ -42,6 +42,11 @@
 // COST: a renewal is one PUT and no GET. A waiter watches (one connection, nothing polled); a watch is
 // reopened when the server ends it. Annotations, labels and keys of others on the object stay as they were
 // last seen at that version.
+// CREATION is a POST, or with create_by_name a server-side apply, for which the Role can limit create to the
+// name and must also grant patch (without patch it is a POST again). That is a compare-and-swap, too:
+// Kubernetes refuses an apply without force that changes a field of another manager, every try is a manager
+// of its own, and any record differs from a new one (ours in mainstay.io/write, client-go's in the holder).
+// An object that has no record at all, such as an empty ConfigMap, is filled in, and only one writer does so.
 // RIGHTS (Role, resourceNames: [name] but for create): configmaps get, create, update, watch; Lease kind:
 // leases get, create, update, watch; configmaps get, create, patch. Never delete.
 //
@@ -76,6 +81,8 @@ struct KubeStoreOptions {
   std::map<std::string, std::string> former_labels = {};
   // Not null: a copy of the lock reads as kUnreadable (lock_origin.h).
   std::shared_ptr<LockOrigin> origin = nullptr;
+  // See CREATION above.
+  bool create_by_name = false;
 };
 
 // InvalidArgument when name or namespace cannot be names. Sends nothing.

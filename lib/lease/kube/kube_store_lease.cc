@@ -25,7 +25,8 @@ StateTexts::StateTexts(kube::Client* client, const KubeStoreOptions& options)
     : client_(client),
       resource_{"", "v1", options.ns, "configmaps", options.name, ""},
       labels_(options.labels),
-      former_labels_(options.former_labels) {}
+      former_labels_(options.former_labels),
+      create_by_name_(options.create_by_name) {}
 
 void StateTexts::See(const Json& config_map) {
   const std::lock_guard<std::mutex> lock(mutex_);
@@ -106,10 +107,8 @@ StoreAnswer StateTexts::Add(const std::string& key, const std::string& text, Mon
     if (!r.ok() && r.error.code == 404 && r.error.reason == "NotFound") {
       Json fresh = NewObject("v1", "ConfigMap", resource_, labels_);
       SetText(&fresh, "data", nullptr, key, text);
-      kube::Resource where = resource_;
-      where.name.clear();
-      r = client_->Create(where, fresh, call);
-      if (!r.ok() && r.error.reason == "AlreadyExists") continue;
+      r = CreateObject(client_, resource_, fresh, create_by_name_, call);
+      if (!r.ok() && Exists(r.error)) continue;
     }
     if (!r.ok()) {
       return {
@@ -155,7 +154,7 @@ void StateTexts::MarkDead(const std::set<std::string>& listed, const std::string
 LeaseStore::LeaseStore(kube::Client* client, const KubeStoreOptions& options)
     : labels_(options.labels),
       former_labels_(options.former_labels),
-      lock_(client, {"coordination.k8s.io", "v1", options.ns, "leases", options.name, ""}, options.origin),
+      lock_(client, {"coordination.k8s.io", "v1", options.ns, "leases", options.name, ""}, options),
       texts_(client, options) {}
 
 std::string LeaseStore::Describe() const {

@@ -56,6 +56,7 @@ class StateTexts {
   kube::Client* const client_;
   const kube::Resource resource_;
   const std::map<std::string, std::string> labels_, former_labels_;
+  const bool create_by_name_;
   std::mutex mutex_;
   bool has_former_labels_ = false;
   std::set<std::string> listed_;

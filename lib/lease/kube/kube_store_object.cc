@@ -43,8 +43,29 @@ StoreAnswer ToAnswer(const kube::Error& error) {
   return {StoreOutcome::kUnknown, "", {}, detail};
 }
 
-LockObject::LockObject(kube::Client* client, kube::Resource resource, std::shared_ptr<LockOrigin> origin)
-    : client_(client), resource_(std::move(resource)), origin_(std::move(origin)) {}
+kube::Result CreateObject(kube::Client* client, const kube::Resource& what, const Json& object, bool by_name,
+                          const kube::Call& call) {
+  if (by_name) {
+    kube::Result applied = client->CreateByName(what, object, call);
+    // A Role from before allows only the POST.
+    if (applied.error.code != 403 || !absl::StrContains(applied.error.message, " cannot patch "))
+      return applied;
+  }
+  kube::Resource where = what;
+  where.name.clear();
+  return client->Create(where, object, call);
+}
+
+bool Exists(const kube::Error& error) {
+  return error.reason == "AlreadyExists" ||
+         (error.reason == "Conflict" && absl::StrContains(error.message, "Apply failed with "));
+}
+
+LockObject::LockObject(kube::Client* client, kube::Resource resource, const KubeStoreOptions& options)
+    : client_(client),
+      resource_(std::move(resource)),
+      origin_(options.origin),
+      create_by_name_(options.create_by_name) {}
 
 // ---- calls ----
 
@@ -78,13 +99,11 @@ StoreAnswer LockObject::Get(MonoTime deadline, VersionedObject* held) {
 
 StoreAnswer LockObject::Post(Json object, MonoTime deadline, VersionedObject* held) {
   if (origin_ != nullptr) origin_->Stamp(&object);
-  kube::Resource where = resource_;
-  where.name.clear();
-  kube::Result r = client_->Create(where, object, CallUntil(deadline));
+  kube::Result r = CreateObject(client_, resource_, object, create_by_name_, CallUntil(deadline));
   if (!r.ok()) {
     StoreAnswer answer = ToAnswer(r.error);
-    // 404 on creation is about the namespace; another 409 (a quota's) does not say that something is there.
-    const bool exists = r.error.reason == "AlreadyExists";
+    // 404 on creation is about the namespace.
+    const bool exists = Exists(r.error);
     if (answer.outcome == StoreOutcome::kNotFound || (answer.outcome == StoreOutcome::kConflict && !exists))
       answer.outcome = StoreOutcome::kUnknown;
     return answer;

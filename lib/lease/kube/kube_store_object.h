@@ -15,6 +15,7 @@
 
 #include "lib/base/backoff.h"
 #include "lib/kube/client.h"
+#include "lib/lease/kube/kube_store.h"
 #include "lib/lease/kube/lock_origin.h"
 #include "lib/lease/store.h"
 
@@ -26,12 +27,18 @@ struct VersionedObject {
   std::shared_ptr<const Json> object;
 };
 
+// Creates the object as CREATION in kube_store.h says.
+kube::Result CreateObject(kube::Client* client, const kube::Resource& what, const Json& object, bool by_name,
+                          const kube::Call& call);
+// Whether that failed because the object is there. Another 409 (a quota's) does not say so.
+bool Exists(const kube::Error& error);
+
 class LockObject {
  public:
   // How long an opened watch waits for the object before it counts as absent.
   static constexpr Duration kAbsentAfter = std::chrono::seconds(1);
 
-  LockObject(kube::Client* client, kube::Resource resource, std::shared_ptr<LockOrigin> origin);
+  LockObject(kube::Client* client, kube::Resource resource, const KubeStoreOptions& options);
 
   // kOk with `held`, kNotFound, kUnknown. A consistent read.
   StoreAnswer Get(MonoTime deadline, VersionedObject* held);
@@ -68,6 +75,7 @@ class LockObject {
   kube::Client* const client_;
   const kube::Resource resource_;
   const std::shared_ptr<LockOrigin> origin_;  // may be null
+  const bool create_by_name_;
 
   std::mutex mutex_;  // guards the fields below, except the waiter's
   std::condition_variable wake_;

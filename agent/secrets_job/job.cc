@@ -1,0 +1,134 @@
+#include "agent/secrets_job/job.h"
+
+#include <cstdlib>
+#include <map>
+#include <memory>
+#include <ostream>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "agent/secrets_job/secret.h"
+#include "agent/secrets_job/upgrade_check.h"
+#include "lib/base/backoff.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+#include "lib/kube/client.h"
+
+namespace mainstay::secrets_job {
+namespace {
+
+constexpr Duration kCallTimeout = std::chrono::seconds(10);
+// The Job's Role and NetworkPolicy are as new as its pod, and may take a moment to count.
+constexpr Duration kRetryFor = std::chrono::seconds(40);
+
+kube::Call NextCall() { return {.deadline = BootClock().Now() + kCallTimeout}; }
+
+// Unavailable is tried again; what the server calls malformed would only be refused again.
+absl::Status Failure(const kube::Error& error) {
+  const bool malformed = error.code == 400 || error.code == 422;
+  return malformed ? absl::InvalidArgumentError(error.message) : absl::UnavailableError(error.message);
+}
+
+// Null if there is no such object.
+absl::StatusOr<Json> Find(kube::Client* client, const kube::Resource& what) {
+  kube::Result found = client->Get(what, NextCall());
+  if (found.object) return *std::move(found.object);
+  if (found.IsNotFound()) return Json();
+  return Failure(found.error);
+}
+
+kube::Resource SecretAt(const Release& release, const std::string& name) {
+  return {"", "v1", release.ns, "secrets", name, ""};
+}
+
+absl::Status Check(kube::Client* client, const Release& release, const Upgrade& upgrade,
+                   const std::map<std::string, Json>& secrets) {
+  const auto find = [&](const char* group, const char* plural, const std::string& name) {
+    return name.empty() ? absl::StatusOr<Json>(Json())
+                        : Find(client, {group, "v1", release.ns, plural, name, ""});
+  };
+  Installed installed;
+  MAINSTAY_ASSIGN_OR_RETURN(installed.set, find("apps", "statefulsets", upgrade.name));
+  MAINSTAY_ASSIGN_OR_RETURN(installed.other_set, find("apps", "statefulsets", upgrade.other_name));
+  MAINSTAY_ASSIGN_OR_RETURN(installed.claim,
+                            find("", "persistentvolumeclaims", absl::StrCat("data-", upgrade.name, "-0")));
+  MAINSTAY_ASSIGN_OR_RETURN(Json config, find("", "configmaps", absl::StrCat(upgrade.name, "-config")));
+  installed.recorded.push_back(std::move(config));
+  for (const auto& [name, secret] : secrets) installed.recorded.push_back(secret);
+  return CheckUpgrade(release, upgrade, installed);
+}
+
+// A merge patch that fails if somebody has written since `live` was read.
+Json Difference(const Json& live, const Json& wanted) {
+  Json patch = {{"data", wanted.value("data", Json::object())}};
+  patch["metadata"] = {{"resourceVersion", kube::MetaText(live, "resourceVersion")},
+                       {"labels", wanted["metadata"]["labels"]},
+                       {"annotations", wanted["metadata"]["annotations"]}};
+  for (const char* path : {"/data", "/metadata/labels", "/metadata/annotations"}) {
+    const Json::json_pointer at(path);
+    if (!live.contains(at)) continue;
+    for (const auto& item : live[at].items()) patch[at].emplace(item.key(), nullptr);
+  }
+  return patch;
+}
+
+absl::Status Pass(kube::Client* client, const Release& release, std::ostream& out) {
+  std::map<std::string, Json> secrets;
+  for (const SecretSpec& spec : release.secrets) {
+    MAINSTAY_ASSIGN_OR_RETURN(secrets[spec.name], Find(client, SecretAt(release, spec.name)));
+    MAINSTAY_RETURN_IF_ERROR(CheckOwner(release, spec, secrets[spec.name]));
+  }
+  if (release.upgrade) MAINSTAY_RETURN_IF_ERROR(Check(client, release, *release.upgrade, secrets));
+  for (const SecretSpec& spec : release.secrets) {
+    Json& live = secrets[spec.name];
+    const Json& issuer = secrets[spec.certificate ? spec.certificate->issuer_secret : ""];
+    MAINSTAY_ASSIGN_OR_RETURN(const Json wanted,
+                              WantedSecret(release, spec, live, issuer, UnixMillis() / 1000));
+    const char* done = "unchanged";
+    if (wanted != live) {
+      const kube::Resource where = SecretAt(release, spec.name);
+      kube::Result written = live.is_null() ? client->CreateByName(where, wanted, NextCall())
+                                            : client->Patch(where, kube::PatchType::kMerge,
+                                                            Difference(live, wanted), NextCall());
+      if (!written.object) return Failure(written.error);
+      done = live.is_null() ? "created" : "updated";
+      live = *std::move(written.object);
+    }
+    out << "secret/" << spec.name << " " << done << "\n";
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RunUntilDone(std::ostream& out, std::ostream& err) {
+  const char* text = getenv("MAINSTAY_RELEASE");
+  if (text == nullptr)
+    return absl::InvalidArgumentError("MAINSTAY_RELEASE is not set; only a chart's Job runs this command");
+  MAINSTAY_ASSIGN_OR_RETURN(const Release release, ParseRelease(text));
+  const char* kubeconfig = getenv("KUBECONFIG");
+  MAINSTAY_ASSIGN_OR_RETURN(kube::ClusterConfig config,
+                            kube::LoadConfig(kubeconfig == nullptr ? "" : kubeconfig));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::unique_ptr<kube::Client> client,
+      kube::Client::Create(std::move(config), {.user_agent = "mainstay-secrets", .rate = 50, .burst = 50}));
+  const MonoTime end = BootClock().Now() + kRetryFor;
+  Backoff backoff(std::chrono::milliseconds(200), std::chrono::seconds(5));
+  for (;;) {
+    absl::Status status = Pass(client.get(), release, out);
+    if (!absl::IsUnavailable(status) || BootClock().Now() >= end) return status;
+    err << "trying again: " << status.message() << "\n";
+    std::this_thread::sleep_for(backoff.NextJitteredDelay());
+  }
+}
+
+}  // namespace
+
+int Run(std::ostream& out, std::ostream& err) {
+  const absl::Status status = RunUntilDone(out, err);
+  out.flush();
+  if (!status.ok()) err << "mainstay: " << status.message() << "\n";
+  return status.ok() ? 0 : 1;
+}
+
+}  // namespace mainstay::secrets_job

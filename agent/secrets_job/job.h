@@ -1,0 +1,20 @@
+// `mainstay __secrets`, which a chart's hook Job runs before anything else of the release is applied. It
+// first looks at everything and may refuse; then it creates the Secrets that are missing and completes the
+// others. Several may run at once: every write is conditional, and whoever loses begins again.
+//
+// Rights, all by name: get, create and patch of the Secrets; get of what Installed has (upgrade_check.h).
+#ifndef MAINSTAY_AGENT_SECRETS_JOB_JOB_H_
+#define MAINSTAY_AGENT_SECRETS_JOB_JOB_H_
+
+#include <iosfwd>
+
+namespace mainstay::secrets_job {
+
+inline constexpr char kVerb[] = "__secrets";
+
+// Reads the release from $MAINSTAY_RELEASE, and outside of a pod $KUBECONFIG. Returns the exit code.
+int Run(std::ostream& out, std::ostream& err);
+
+}  // namespace mainstay::secrets_job
+
+#endif  // MAINSTAY_AGENT_SECRETS_JOB_JOB_H_

@@ -1,0 +1,97 @@
+#include "agent/secrets_job/release.h"
+
+#include <utility>
+
+#include "lib/base/json.h"
+#include "lib/base/result.h"
+
+namespace mainstay::secrets_job {
+namespace {
+
+constexpr size_t kMaxBytes = size_t{128} * 1024;  // Linux' limit for a variable of the environment
+constexpr size_t kMaxName = 253;
+constexpr size_t kMaxItems = 1000;
+
+absl::StatusOr<Texts> ParseTexts(const JsonView& parent, const char* key) {
+  Texts out;
+  if (!parent.Has(key)) return out;
+  MAINSTAY_ASSIGN_OR_RETURN(const JsonView map, parent.Object(key));
+  for (const auto& item : map.json().items()) {
+    MAINSTAY_ASSIGN_OR_RETURN(out[item.key()], map.String(item.key(), kMaxBytes));
+  }
+  return out;
+}
+
+absl::StatusOr<CertificateSpec> ParseCertificate(const JsonView& view) {
+  CertificateSpec out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.subject, view.String("subject", kMaxName));
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t days, view.Int("days", 1, 365000));
+  out.days = static_cast<int>(days);
+  if (view.Has("dns")) {
+    MAINSTAY_ASSIGN_OR_RETURN(out.dns, view.Strings("dns", kMaxItems, kMaxName));
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(out.issuer_secret, view.StringOr("issuerSecret", kMaxName, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.issuer_name, view.StringOr("issuerName", kMaxName, ""));
+  return out;
+}
+
+absl::StatusOr<SecretSpec> ParseSecret(const JsonView& view) {
+  SecretSpec out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.name, view.String("name", kMaxName));
+  if (out.name.empty()) return view.Wrong("name", "a Secret's name");
+  MAINSTAY_ASSIGN_OR_RETURN(out.type, view.StringOr("type", kMaxName, "Opaque"));
+  MAINSTAY_ASSIGN_OR_RETURN(out.annotations, ParseTexts(view, "annotations"));
+  MAINSTAY_ASSIGN_OR_RETURN(out.values, ParseTexts(view, "values"));
+  MAINSTAY_ASSIGN_OR_RETURN(out.derived, ParseTexts(view, "derived"));
+  MAINSTAY_ASSIGN_OR_RETURN(out.uri, view.StringOr("uri", kMaxBytes, ""));
+  if (view.Has("random")) {
+    MAINSTAY_ASSIGN_OR_RETURN(const JsonView random, view.Object("random"));
+    MAINSTAY_ASSIGN_OR_RETURN(out.random_key, random.String("key", kMaxName));
+    MAINSTAY_ASSIGN_OR_RETURN(const int64_t length, random.Int("length", 16, 255));
+    out.random_length = static_cast<size_t>(length);
+  }
+  if (view.Has("pgpass")) {
+    MAINSTAY_ASSIGN_OR_RETURN(out.pgpass_roles, view.Strings("pgpass", kMaxItems, kMaxName));
+  }
+  if (view.Has("certificate")) {
+    MAINSTAY_ASSIGN_OR_RETURN(const JsonView certificate, view.Object("certificate"));
+    MAINSTAY_ASSIGN_OR_RETURN(out.certificate, ParseCertificate(certificate));
+  }
+  return out;
+}
+
+absl::StatusOr<Upgrade> ParseUpgrade(const JsonView& view) {
+  Upgrade out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.name, view.String("name", kMaxName));
+  MAINSTAY_ASSIGN_OR_RETURN(out.container, view.String("container", kMaxName));
+  MAINSTAY_ASSIGN_OR_RETURN(out.other_name, view.StringOr("otherName", kMaxName, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.major, view.StringOr("major", kMaxName, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.engine, view.StringOr("engine", kMaxName, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.pods_hash, view.StringOr("podsHash", kMaxName, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.partition, view.IntOr("partition", 0, INT32_MAX, 0));
+  return out;
+}
+
+}  // namespace
+
+absl::StatusOr<Release> ParseRelease(absl::string_view text) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Json json, ParseJson(text, kMaxBytes));
+  const JsonView view(&json, "release");
+  Release out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.name, view.String("name", kMaxName));
+  MAINSTAY_ASSIGN_OR_RETURN(out.ns, view.String("namespace", kMaxName));
+  MAINSTAY_ASSIGN_OR_RETURN(out.labels, ParseTexts(view, "labels"));
+  MAINSTAY_ASSIGN_OR_RETURN(out.annotations, ParseTexts(view, "annotations"));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> secrets, view.Array("secrets", kMaxItems));
+  for (const JsonView& one : secrets) {
+    MAINSTAY_ASSIGN_OR_RETURN(SecretSpec secret, ParseSecret(one));
+    out.secrets.push_back(std::move(secret));
+  }
+  if (view.Has("upgrade")) {
+    MAINSTAY_ASSIGN_OR_RETURN(const JsonView upgrade, view.Object("upgrade"));
+    MAINSTAY_ASSIGN_OR_RETURN(out.upgrade, ParseUpgrade(upgrade));
+  }
+  return out;
+}
+
+}  // namespace mainstay::secrets_job

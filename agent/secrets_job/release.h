@@ -1,0 +1,66 @@
+// What a chart tells its hook Job: the Secrets that the release needs, and the workload that is about to be
+// applied. It holds no secret, so a chart renders the same bytes each time. _secretsjob.tpl of the library
+// chart writes it.
+#ifndef MAINSTAY_AGENT_SECRETS_JOB_RELEASE_H_
+#define MAINSTAY_AGENT_SECRETS_JOB_RELEASE_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+
+namespace mainstay::secrets_job {
+
+using Texts = std::map<std::string, std::string>;
+
+struct CertificateSpec {
+  std::string subject;
+  std::vector<std::string> dns;  // empty: the Secret holds an authority
+  int days = 0;
+  // Who signs: the authority in an earlier Secret, or else one of this name whose key is thrown away.
+  std::string issuer_secret;
+  std::string issuer_name;
+};
+
+struct SecretSpec {
+  std::string name;
+  std::string type;
+  Texts annotations;
+  Texts values;            // written as they are
+  std::string random_key;  // generated once
+  size_t random_length = 0;
+  std::string uri;                        // {password} stands for the first line of that key, percent-encoded
+  Texts derived;                          // {password} stands for that line, and {uri} for the whole URI
+  std::vector<std::string> pgpass_roles;  // each gets a line in the key `pgpass` once
+  std::optional<CertificateSpec> certificate;
+};
+
+struct Upgrade {
+  std::string name;        // of the StatefulSet
+  std::string other_name;  // the release's other possible default name; "": the values name it
+  std::string container;   // the server's
+  std::string major;       // "": unknown, or any change is allowed
+  std::string engine;      // "": the chart has only one, or any change is allowed
+  std::string pods_hash;   // of the pods' template; "": a restart is never refused
+  int64_t partition = 0;
+};
+
+struct Release {
+  std::string name;
+  std::string ns;
+  Texts labels;       // of every Secret
+  Texts annotations;  // likewise
+  std::vector<SecretSpec> secrets;
+  std::optional<Upgrade> upgrade;
+};
+
+// InvalidArgument names the field.
+absl::StatusOr<Release> ParseRelease(absl::string_view text);
+
+}  // namespace mainstay::secrets_job
+
+#endif  // MAINSTAY_AGENT_SECRETS_JOB_RELEASE_H_

@@ -1,0 +1,137 @@
+#include "agent/secrets_job/upgrade_check.h"
+
+#include <string>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "lib/base/result.h"
+#include "lib/kube/object.h"
+
+namespace mainstay::secrets_job {
+namespace {
+
+struct Server {
+  std::string tag, bin_dir, engine, major;
+};
+
+const Json& At(const Json& object, std::initializer_list<const char*> path) {
+  static const Json kNothing;
+  const Json* at = &object;
+  for (const char* step : path) {
+    if (!at->is_object() || !at->contains(step)) return kNothing;
+    at = &(*at)[step];
+  }
+  return *at;
+}
+
+std::string Text(const Json& value) { return value.is_string() ? value.get<std::string>() : ""; }
+int64_t Count(const Json& value) { return value.is_number_integer() ? value.get<int32_t>() : 0; }
+
+// One or two digits, followed by one of `ends` or by nothing.
+std::string LeadingNumber(absl::string_view text, absl::string_view ends) {
+  size_t n = 0;
+  while (n < text.size() && absl::ascii_isdigit(static_cast<unsigned char>(text[n]))) ++n;
+  return n <= 2 && (n == text.size() || absl::StrContains(ends, text[n])) ? std::string(text.substr(0, n))
+                                                                          : "";
+}
+
+// Earlier charts recorded no major version. This is how they found it.
+std::string MajorOf(const Server& server) {
+  if (!server.major.empty()) return server.major;
+  absl::string_view folder = server.bin_dir;
+  if (absl::ConsumePrefix(&folder, "/usr/lib/postgresql/")) return LeadingNumber(folder, "/");
+  return LeadingNumber(absl::StripPrefix(server.tag, "v"), ".-");
+}
+
+Server InstalledServer(const Upgrade& upgrade, const Installed& installed) {
+  Server out;
+  for (const Json& object : installed.recorded) {
+    const auto record =
+        ParseJson(kube::TextAt(object, "metadata", "annotations", "mainstay.io/server"), 4096);
+    if (!record.ok()) continue;  // it has none
+    out = {Text(At(*record, {"tag"})), Text(At(*record, {"binDir"})), Text(At(*record, {"engine"})),
+           Text(At(*record, {"major"}))};
+    break;
+  }
+  for (const Json& container : At(installed.set, {"spec", "template", "spec", "containers"})) {
+    if (Text(At(container, {"name"})) != upgrade.container) continue;
+    const std::string image = Text(At(container, {"image"}));
+    const size_t colon = image.find_last_of(":/");
+    const bool tagged = colon != std::string::npos && image[colon] == ':' && !absl::StrContains(image, '@');
+    // The StatefulSet says what runs. The record is ahead of it after a sync that failed halfway.
+    if (const std::string tag = tagged ? image.substr(colon + 1) : ""; tag != out.tag)
+      out = {tag, "", "", ""};
+    for (const Json& word : At(container, {"command"})) {
+      const std::string text = Text(word);
+      absl::string_view rest = text;
+      if (absl::ConsumePrefix(&rest, "--bin-dir=")) {
+        out.bin_dir = std::string(rest);
+      } else if (absl::ConsumePrefix(&rest, "--engine=")) {
+        out.engine = std::string(rest);
+      }
+    }
+  }
+  return out;
+}
+
+absl::Status CheckName(const Release& release, const Upgrade& upgrade, const Installed& installed) {
+  const Json& selector = At(installed.other_set, {"spec", "selector", "matchLabels"});
+  const auto chart = release.labels.find("app.kubernetes.io/name");
+  if (!installed.set.is_null() || chart == release.labels.end() ||
+      Text(At(selector, {"app.kubernetes.io/name"})) != chart->second ||
+      Text(At(selector, {"app.kubernetes.io/instance"})) != release.name)
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("the cluster ", upgrade.other_name,
+                                                    " would be renamed to ", upgrade.name,
+                                                    " and begin without its data. To keep it, set ",
+                                                    chart->second, ".fullnameOverride=", upgrade.other_name));
+}
+
+absl::Status CheckServer(const Upgrade& upgrade, const Installed& installed) {
+  if (installed.set.is_null() && installed.claim.is_null()) return absl::OkStatus();
+  const Server have = InstalledServer(upgrade, installed);
+  const std::string major = MajorOf(have);
+  constexpr char kHow[] =
+      ". Before you change it with updateStrategy.allowMajorChange=true, read \"A major version of the "
+      "server\" "
+      "in the manual's page on upgrading";
+  if (!upgrade.engine.empty() && !have.engine.empty() && have.engine != upgrade.engine) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(upgrade.name, " has data of ", have.engine, ", and these values want ", upgrade.engine,
+                     ". To keep the server, set engine=", have.engine, kHow));
+  }
+  if (upgrade.major.empty() || major.empty() || major == upgrade.major) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(upgrade.name, " has data of version ", major, ", and these values want ", upgrade.major,
+                   ". To keep the version, set image.tag=", have.tag.empty() ? major : have.tag, kHow));
+}
+
+absl::Status CheckRestart(const Upgrade& upgrade, const Json& set) {
+  const int64_t members = Count(At(set, {"spec", "replicas"}));
+  const int64_t ready = Count(At(set, {"status", "readyReplicas"}));
+  const bool restarts =
+      !upgrade.pods_hash.empty() && upgrade.partition < members &&
+      upgrade.pods_hash != kube::TextAt(set, "metadata", "annotations", "mainstay.io/pod-template");
+  // An update that hangs at its first pod: the next one, which may mend it, begins with the same pod.
+  const bool first = At(set, {"status", "currentRevision"}) != At(set, {"status", "updateRevision"}) &&
+                     Count(At(set, {"status", "updatedReplicas"})) <= 1 && ready == members - 1;
+  if (!restarts || ready == 0 || ready >= members || first) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      ready, " of ", members, " members of ", upgrade.name,
+      " are ready, and this upgrade restarts pods: Kubernetes would take a healthy member down beside the "
+      "one "
+      "that is not ready. Bring that one back first (`mainstay status`, `mainstay why`), or continue anyway "
+      "with updateStrategy.allowDegraded=true"));
+}
+
+}  // namespace
+
+absl::Status CheckUpgrade(const Release& release, const Upgrade& upgrade, const Installed& installed) {
+  MAINSTAY_RETURN_IF_ERROR(CheckName(release, upgrade, installed));
+  MAINSTAY_RETURN_IF_ERROR(CheckServer(upgrade, installed));
+  return CheckRestart(upgrade, installed.set);
+}
+
+}  // namespace mainstay::secrets_job

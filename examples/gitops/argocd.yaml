@@ -1,0 +1,23 @@
+# PostgreSQL by Argo CD. Write your registry for REGISTRY, and add it to Argo CD as a Helm repository with enableOCI.
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata:
+  name: pg
+  namespace: argocd
+spec:
+  project: default
+  source:
+    repoURL: REGISTRY
+    chart: postgresql
+    targetRevision: 0.2.0
+    helm:
+      valuesObject:
+        postgresql:
+          databases:
+            app: {owner: app}
+  destination:
+    server: https://kubernetes.default.svc
+    namespace: db
+  syncPolicy:
+    automated: {prune: true, selfHeal: true}
+    syncOptions: [CreateNamespace=true]

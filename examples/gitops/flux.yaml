@@ -1,0 +1,33 @@
+# PostgreSQL by Flux, in the namespace db. Write your registry for REGISTRY.
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: OCIRepository
+metadata:
+  name: postgresql
+  namespace: db
+spec:
+  interval: 1h
+  url: oci://REGISTRY/postgresql
+  ref:
+    tag: 0.2.0
+  layerSelector:
+    mediaType: application/vnd.cncf.helm.chart.content.v1.tar+gzip
+    operation: copy
+---
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata:
+  name: pg
+  namespace: db
+spec:
+  interval: 10m
+  # An upgrade restarts the members one after the other.
+  timeout: 15m
+  chartRef:
+    kind: OCIRepository
+    name: postgresql
+  driftDetection:
+    mode: enabled
+  values:
+    postgresql:
+      databases:
+        app: {owner: app}

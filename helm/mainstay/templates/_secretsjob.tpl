@@ -1,0 +1,283 @@
+{{/*
+Who makes the generated Secrets. A hook Job does, so that no rendering holds a random value and no release holds a password. Where it cannot run, Helm renders
+them from the same descriptions. The coordinator's chart has this file, too.
+
+A Secret's description has a name, and any of these:
+  type, annotations
+  values       key -> text
+  random       {key, length}: generated once
+  uri          {password} stands for the first line of the random key, percent-encoded
+  derived      key -> text, with {password} and {uri}
+  pgpass       roles, each of which gets a line with a password in that key once
+  certificate  {subject, days, dns, issuerSecret or issuerName}; without dns it is an authority
+*/}}
+
+{{/*
+"yes" if the Job does it. Dict: root, values (with secretsJob and rbac), kind and name (of the workload), image (the agent's reference).
+Unless the values decide, it does not for agents that may be too old for it: those of 0.1, and an image that an earlier chart already ran.
+*/}}
+{{- define "mainstay.secretsJob.runs" -}}
+{{- if kindIs "bool" .values.secretsJob -}}
+{{- ternary "yes" "" .values.secretsJob -}}
+{{- else if and .values.rbac.create (not (regexMatch ":v?0\\.1(\\.[^/]*)?$" .image)) -}}
+{{- $known := get .root.Release "mainstaySecretsJobs" | default dict -}}
+{{- if not (hasKey $known .name) -}}
+{{- $runs := "yes" -}}
+{{- $config := lookup "v1" "ConfigMap" .root.Release.Namespace (printf "%s-config" .name) | default dict -}}
+{{- if and $config (not (dig "metadata" "annotations" "mainstay.io/secrets-job" "" $config)) -}}
+{{- $pod := dig "spec" "template" "spec" dict (lookup "apps/v1" .kind .root.Release.Namespace .name | default dict) -}}
+{{- range concat ($pod.initContainers | default list) ($pod.containers | default list) }}{{ if eq .image $.image }}{{ $runs = "" }}{{ end }}{{ end -}}
+{{- end -}}
+{{- $_ := set .root.Release "mainstaySecretsJobs" (set $known .name $runs) -}}
+{{- end -}}
+{{- get $known .name -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Annotations of the ConfigMap NAME-config, by which the next upgrade knows. Takes what mainstay.secretsJob.runs gave. JSON. */}}
+{{- define "mainstay.secretsJob.mark" -}}{{ toJson (ternary dict (dict "mainstay.io/secrets-job" "true") (empty .)) }}{{- end -}}
+
+{{/* Annotations against deletion by Helm, Argo CD and Flux: volumes outlive a release, and their roles have these passwords. JSON. */}}
+{{- define "mainstay.keep" -}}
+{{- toJson (dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false,Delete=false" "kustomize.toolkit.fluxcd.io/prune" "disabled") -}}
+{{- end -}}
+
+{{/* For NOTES.txt. Dict: root, runs (mainstay.secretsJob.runs), values (with secretsJob), key (its name). */}}
+{{- define "mainstay.secretsJob.note" -}}
+{{- if not (or .runs (kindIs "bool" .values.secretsJob)) }}
+
+NOTE: Helm itself generated the Secrets, because the agent's image may be older than this chart, or rbac.create is false. A rollback therefore restores former
+passwords. If the image is of this chart's version, set {{ ternary "" (printf "%s." .root.Chart.Name) .root.Chart.IsRoot }}{{ .key }}=true.
+{{- end }}
+{{- end -}}
+
+{{/* The Secrets as objects of the release. A renderer without a cluster would make new ones each time. Dict: root, labels, secrets (descriptions). */}}
+{{- define "mainstay.renderSecrets" -}}
+{{- $root := .root -}}
+{{- $rendered := dict -}}
+{{- range $secret := .secrets }}
+{{- $live := lookup "v1" "Secret" $root.Release.Namespace .name | default dict }}
+{{- $have := $live.data | default dict }}
+{{- $data := dict }}
+{{- range $key, $text := .values }}{{ $_ := set $data $key (b64enc $text) }}{{ end }}
+{{- with .random }}
+{{- $_ := set $data .key (get $have .key | default (randAlphaNum (int .length) | b64enc)) }}
+{{- $password := get $data .key | b64dec | splitList "\n" | first }}
+{{- $uri := $secret.uri | default "" | replace "{password}" ($password | urlquery | replace "+" "%20") }}
+{{- with $uri }}{{ $_ := set $data "uri" (b64enc .) }}{{ end }}
+{{- range $key, $text := $secret.derived }}{{ $_ := set $data $key ($text | replace "{uri}" $uri | replace "{password}" $password | b64enc) }}{{ end }}
+{{- end }}
+{{- range .pgpass }}
+{{- $text := get $data "pgpass" | default (get $have "pgpass") | b64dec }}
+{{- if not (contains (printf "*:*:*:%s:" .) $text) }}{{ $text = printf "%s*:*:*:%s:%s\n" $text . (randAlphaNum 32) }}{{ end }}
+{{- $_ := set $data "pgpass" (b64enc $text) }}
+{{- end }}
+{{- with .certificate }}
+{{- $data = include "mainstay.renderCertificate" (dict "secret" $secret "live" $live "issuer" (get $rendered (.issuerSecret | default ""))) | fromJson }}
+{{- end }}
+{{- $_ := set $rendered .name $data }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ .name | quote }}
+  namespace: {{ $root.Release.Namespace | quote }}
+  labels:
+    {{- toYaml $.labels | nindent 4 }}
+  annotations:
+    {{- toYaml (merge (include "mainstay.keep" $root | fromJson) (.annotations | default dict) ($root.Values.commonAnnotations | default dict)) | nindent 4 }}
+type: {{ .type | default "Opaque" }}
+data:
+  {{- toYaml $data | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{/* Dict: secret (its description), live (the object), issuer (the data of issuerSecret). JSON: its data. */}}
+{{- define "mainstay.renderCertificate" -}}
+{{- $c := .secret.certificate -}}
+{{- $have := .live.data | default dict -}}
+{{- $current := and (get $have "tls.crt") (get $have "tls.key") (or (not $c.dns) (get $have "ca.crt")) -}}
+{{- if .issuer -}}
+{{- $current = and $current (eq (get $have "ca.crt") (get .issuer "tls.crt")) (eq (dig "metadata" "annotations" "mainstay.io/names" "" .live) (get .secret.annotations "mainstay.io/names")) -}}
+{{- end -}}
+{{- if $current -}}
+{{- toJson (pick $have "ca.crt" "tls.crt" "tls.key") -}}
+{{- else -}}
+{{- $ca := "" -}}
+{{- if .issuer -}}
+{{- $ca = buildCustomCert (get .issuer "tls.crt") (get .issuer "tls.key") -}}
+{{- else -}}
+{{- $ca = genCAWithKey ($c.issuerName | default $c.subject) (int $c.days) (genPrivateKey "ecdsa") -}}
+{{- end -}}
+{{- if $c.dns -}}
+{{- $cert := genSignedCertWithKey $c.subject (list) $c.dns (int $c.days) $ca (genPrivateKey "ecdsa") -}}
+{{- toJson (dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $cert.Cert) "tls.key" (b64enc $cert.Key)) -}}
+{{- else -}}
+{{- toJson (dict "tls.crt" (b64enc $ca.Cert) "tls.key" (b64enc $ca.Key)) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+The Job with its rights. Dict: root, labels (of the chart's objects), secrets (descriptions), workload (the rendered StatefulSet or Deployment, whose agent it
+runs), upgrade (what it checks first, from mainstay.upgradeChecks; optional), unpublished (the image is never pulled).
+
+Helm prints its notes only after the hooks. An image that is never pulled may be missing, and the notes say what to do then, so at the first install of
+such a release these are hooks for Argo CD alone.
+*/}}
+{{- define "mainstay.secretsJob" -}}
+{{- $root := .root -}}
+{{- $_ := set . "ordinary" (and .unpublished $root.Release.IsInstall) -}}
+{{- $name := printf "%s-secrets" .workload.metadata.name -}}
+{{- $names := list -}}
+{{- range .secrets }}{{ $names = append $names .name }}{{ end -}}
+{{- /* With Helm's marks of ownership, a chart that renders the Secrets can take them back. Helm deletes only what it rendered. */ -}}
+{{- $release := dict "name" $root.Release.Name "namespace" $root.Release.Namespace "secrets" .secrets
+  "labels" (merge (dict "app.kubernetes.io/managed-by" "Helm") (omit .labels "app.kubernetes.io/instance" "app.kubernetes.io/version" "helm.sh/chart"))
+  "annotations" (merge (dict "meta.helm.sh/release-name" $root.Release.Name "meta.helm.sh/release-namespace" $root.Release.Namespace)
+    (include "mainstay.keep" $root | fromJson) ($root.Values.commonAnnotations | default dict)) -}}
+{{- $all := "pre-install,pre-upgrade,pre-rollback" -}}
+{{- $metadata := include "mainstay.secretsJob.metadata" (merge (dict "name" $name "hook" $all "weight" "-20") .) }}
+---
+# Argo CD does not compare hooks. Without this, a value that changes only a Secret would start no sync.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  namespace: {{ $root.Release.Namespace | quote }}
+  labels:
+    {{- toYaml (merge (dict "app.kubernetes.io/component" "secrets") .labels) | nindent 4 }}
+  {{- with $root.Values.commonAnnotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+data:
+  described: {{ toJson .secrets | sha256sum | quote }}
+---
+apiVersion: v1
+kind: ServiceAccount
+{{ $metadata }}
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+{{ $metadata }}
+rules:
+  {{- with $names }}
+  # It creates by server-side apply, so the names limit that, too.
+  - {apiGroups: [""], resources: [secrets], resourceNames: {{ toJson . }}, verbs: [get, create, patch]}
+  {{- end }}
+  {{- with .upgrade }}
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: {{ list .name .otherName | compact | toJson }}, verbs: [get]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ .name }}-config], verbs: [get]}
+  - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: [data-{{ .name }}-0], verbs: [get]}
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+{{ include "mainstay.secretsJob.metadata" (merge (dict "name" $name "hook" $all "weight" "-15") .) }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ $root.Release.Namespace | quote }}}
+---
+# For a namespace that denies traffic by default. The release's own policy comes after the hooks, and is for other pods.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+{{ $metadata }}
+spec:
+  podSelector:
+    matchLabels: {mainstay.io/secrets-of: {{ .workload.metadata.name | quote }}}
+  policyTypes: [Ingress, Egress]
+  egress:
+    {{- $network := $root.Values.networkPolicy | default dict }}
+    {{- if $network.apiServer }}
+    - to: {{ toJson $network.apiServer }}
+      ports:
+        {{- range $network.apiServerPorts }}
+        - {port: {{ int . }}, protocol: TCP}
+        {{- end }}
+    {{- else }}
+    - {}
+    {{- end }}
+{{- if .upgrade }}
+{{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" "pre-install,pre-upgrade" "release" (merge (dict "upgrade" .upgrade) $release)) .) }}
+{{- /* A rollback is the way out of an upgrade that went wrong, so nothing may refuse it. */}}
+{{- if and .secrets (not .ordinary) }}
+{{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" "pre-rollback" "release" $release) .) }}
+{{- end }}
+{{- else }}
+{{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" $all "release" $release) .) }}
+{{- end }}
+{{- end -}}
+
+{{/* Dict: root, labels, ordinary, name, hook, weight (below 0, so that the hooks of an application's chart find the Secrets). */}}
+{{- define "mainstay.secretsJob.metadata" -}}
+metadata:
+  name: {{ .name }}
+  namespace: {{ .root.Release.Namespace | quote }}
+  labels:
+    {{- toYaml (merge (dict "app.kubernetes.io/component" "secrets") .labels) | nindent 4 }}
+  annotations:
+    {{- $hook := dict "helm.sh/hook" .hook "helm.sh/hook-weight" .weight "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed" }}
+    {{- if .ordinary }}
+    {{- $hook = dict "argocd.argoproj.io/hook" "PreSync" "argocd.argoproj.io/sync-wave" .weight "argocd.argoproj.io/hook-delete-policy" "BeforeHookCreation,HookSucceeded" }}
+    {{- end }}
+    {{- toYaml (merge $hook (.root.Values.commonAnnotations | default dict)) | nindent 4 }}
+{{- end -}}
+
+{{/* `kubectl apply` takes a hook for an ordinary object, and a Job cannot be changed: its name has a hash of it, and it goes away by itself. */}}
+{{- define "mainstay.secretsJob.job" -}}
+{{- $spec := include "mainstay.secretsJob.spec" . }}
+---
+apiVersion: batch/v1
+kind: Job
+{{ include "mainstay.secretsJob.metadata" (merge (dict "name" (printf "%s-%s" .name (sha256sum $spec | trunc 8)) "weight" "-10") .) }}
+spec:
+  {{- $spec | nindent 2 }}
+{{- end -}}
+
+{{- define "mainstay.secretsJob.spec" -}}
+{{- $pod := .workload.spec.template.spec -}}
+{{- $agent := dict -}}
+{{- range concat ($pod.initContainers | default list) $pod.containers }}{{ if has .name (list "mainstay" "coordinator") }}{{ $agent = . }}{{ end }}{{ end -}}
+{{- $metadata := include "mainstay.jobPod.metadata" (dict "root" .root "component" "secrets") | fromYaml -}}
+{{- $_ := set $metadata.labels "mainstay.io/secrets-of" .workload.metadata.name -}}
+{{- /* A mesh's sidecar would keep the Job from ending, and it talks only to the API server. */ -}}
+{{- $metadata = merge $metadata (dict "labels" (dict "sidecar.istio.io/inject" "false") "annotations" (dict "linkerd.io/inject" "disabled")) -}}
+{{- if not .ordinary -}}
+# Less than Helm waits.
+activeDeadlineSeconds: 280
+{{ end -}}
+ttlSecondsAfterFinished: 300
+backoffLimit: 2
+# The program has refused or has tried again by itself (1), or it is too old for this (2).
+podFailurePolicy:
+  rules:
+    - {action: FailJob, onExitCodes: {containerName: secrets, operator: In, values: [1, 2]}}
+template:
+  metadata:
+    {{- toYaml $metadata | nindent 4 }}
+  spec:
+    {{- include "mainstay.jobPod.spec" .root | nindent 4 }}
+    serviceAccountName: {{ .name }}
+    {{- with dig "affinity" "nodeAffinity" "" $pod }}
+    affinity: {{ toJson (dict "nodeAffinity" .) }}
+    {{- end }}
+    containers:
+      - name: secrets
+        {{- toYaml (pick $agent "image" "imagePullPolicy" "resources" "securityContext") | nindent 8 }}
+        command: [mainstay, __secrets]
+        env:
+          # Kubernetes would expand $(NAME).
+          - {name: MAINSTAY_RELEASE, value: {{ toJson .release | replace "$" "\\u0024" | toJson }}}
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+          - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+    volumes:
+      - name: token
+        projected:
+          sources:
+            - serviceAccountToken: {path: token, expirationSeconds: 600}
+            - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+            - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
+{{- end -}}
