@@ -43,8 +43,26 @@ kube::Resource SecretAt(const Release& release, const std::string& name) {
   return {"", "v1", release.ns, "secrets", name, ""};
 }
 
-absl::Status Check(kube::Client* client, const Release& release, const Upgrade& upgrade,
-                   const std::map<std::string, Json>& secrets) {
+// Claims have the labels of the StatefulSet's selector. An Argo CD that tracks by label takes them for its own, and
+// deletes them once the StatefulSet is gone. Claim templates cannot change, so the mark goes on each claim.
+absl::Status KeepClaims(kube::Client* client, const Release& release, const Upgrade& upgrade,
+                        std::ostream& out) {
+  constexpr char kOptions[] = "argocd.argoproj.io/sync-options";
+  for (const std::string& name : upgrade.claims) {
+    const kube::Resource where = {"", "v1", release.ns, "persistentvolumeclaims", name, ""};
+    MAINSTAY_ASSIGN_OR_RETURN(const Json claim, Find(client, where));
+    if (claim.is_null() || !kube::TextAt(claim, "metadata", "annotations", kOptions).empty()) continue;
+    Json patch;
+    patch["metadata"]["annotations"][kOptions] = "Prune=false,Delete=false";
+    const kube::Result written = client->Patch(where, kube::PatchType::kMerge, patch, NextCall());
+    if (!written.ok()) return Failure(written.error);
+    out << "persistentvolumeclaim/" << name << " marked against pruning\n";
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Prepare(kube::Client* client, const Release& release, const Upgrade& upgrade,
+                     const std::map<std::string, Json>& secrets, std::ostream& out) {
   const auto find = [&](const char* group, const char* plural, const std::string& name) {
     return name.empty() ? absl::StatusOr<Json>(Json())
                         : Find(client, {group, "v1", release.ns, plural, name, ""});
@@ -55,9 +73,14 @@ absl::Status Check(kube::Client* client, const Release& release, const Upgrade& 
   MAINSTAY_ASSIGN_OR_RETURN(installed.claim,
                             find("", "persistentvolumeclaims", absl::StrCat("data-", upgrade.name, "-0")));
   MAINSTAY_ASSIGN_OR_RETURN(Json config, find("", "configmaps", absl::StrCat(upgrade.name, "-config")));
+  MAINSTAY_ASSIGN_OR_RETURN(installed.lock, find("", "configmaps", absl::StrCat(upgrade.name, "-mainstay")));
   installed.recorded.push_back(std::move(config));
   for (const auto& [name, secret] : secrets) installed.recorded.push_back(secret);
-  return CheckUpgrade(release, upgrade, installed);
+  MAINSTAY_RETURN_IF_ERROR(CheckUpgrade(release, upgrade, installed));
+  // Helm never deletes a claim.
+  if (!kube::TextAt(installed.set, "metadata", "annotations", "meta.helm.sh/release-name").empty())
+    return absl::OkStatus();
+  return KeepClaims(client, release, upgrade, out);
 }
 
 // A merge patch that fails if somebody has written since `live` was read.
@@ -80,7 +103,7 @@ absl::Status Pass(kube::Client* client, const Release& release, std::ostream& ou
     MAINSTAY_ASSIGN_OR_RETURN(secrets[spec.name], Find(client, SecretAt(release, spec.name)));
     MAINSTAY_RETURN_IF_ERROR(CheckOwner(release, spec, secrets[spec.name]));
   }
-  if (release.upgrade) MAINSTAY_RETURN_IF_ERROR(Check(client, release, *release.upgrade, secrets));
+  if (release.upgrade) MAINSTAY_RETURN_IF_ERROR(Prepare(client, release, *release.upgrade, secrets, out));
   for (const SecretSpec& spec : release.secrets) {
     Json& live = secrets[spec.name];
     const Json& issuer = secrets[spec.certificate ? spec.certificate->issuer_secret : ""];

@@ -69,6 +69,11 @@ absl::StatusOr<Upgrade> ParseUpgrade(const JsonView& view) {
   MAINSTAY_ASSIGN_OR_RETURN(out.engine, view.StringOr("engine", kMaxName, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.pods_hash, view.StringOr("podsHash", kMaxName, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.partition, view.IntOr("partition", 0, INT32_MAX, 0));
+  MAINSTAY_ASSIGN_OR_RETURN(out.lock, view.StringOr("lock", kMaxName, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.sizes, ParseTexts(view, "sizes"));
+  if (view.Has("claims")) {
+    MAINSTAY_ASSIGN_OR_RETURN(out.claims, view.Strings("claims", kMaxItems, kMaxName));
+  }
   return out;
 }
 

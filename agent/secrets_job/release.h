@@ -47,6 +47,9 @@ struct Upgrade {
   std::string engine;      // "": the chart has only one, or any change is allowed
   std::string pods_hash;   // of the pods' template; "": a restart is never refused
   int64_t partition = 0;
+  std::string lock;                 // its kind: configmap or lease
+  Texts sizes;                      // of the claim templates, by name
+  std::vector<std::string> claims;  // all that its members may have
 };
 
 struct Release {

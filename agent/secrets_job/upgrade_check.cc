@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "lib/base/result.h"
+#include "lib/kube/claim.h"
 #include "lib/kube/object.h"
 
 namespace mainstay::secrets_job {
@@ -95,8 +96,7 @@ absl::Status CheckServer(const Upgrade& upgrade, const Installed& installed) {
   const std::string major = MajorOf(have);
   constexpr char kHow[] =
       ". Before you change it with updateStrategy.allowMajorChange=true, read \"A major version of the "
-      "server\" "
-      "in the manual's page on upgrading";
+      "server\" in the manual's page on upgrading";
   if (!upgrade.engine.empty() && !have.engine.empty() && have.engine != upgrade.engine) {
     return absl::FailedPreconditionError(
         absl::StrCat(upgrade.name, " has data of ", have.engine, ", and these values want ", upgrade.engine,
@@ -106,6 +106,49 @@ absl::Status CheckServer(const Upgrade& upgrade, const Installed& installed) {
   return absl::FailedPreconditionError(
       absl::StrCat(upgrade.name, " has data of version ", major, ", and these values want ", upgrade.major,
                    ". To keep the version, set image.tag=", have.tag.empty() ? major : have.tag, kHow));
+}
+
+absl::Status CheckLock(const Release& release, const Upgrade& upgrade, const Installed& installed) {
+  const Json& data = At(installed.lock, {"data"});
+  if (installed.set.is_null() || upgrade.lock.empty() || !data.is_object()) return absl::OkStatus();
+  std::string other;
+  for (const auto& item : data.items()) {
+    if (item.key() != "state" && !absl::StartsWith(item.key(), "state-")) continue;
+    other = item.key() == "state" ? "configmap" : "lease";
+    if (other == upgrade.lock) return absl::OkStatus();
+  }
+  if (other.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      upgrade.name, " runs with mainstay.election.lock=", other,
+      ", and members with two kinds of lock must never run together. Keep that value; or delete the ",
+      "StatefulSet, wait until its pods are gone, run `kubectl -n ", release.ns, " delete configmap,lease ",
+      upgrade.name, "-mainstay --ignore-not-found`, and apply again"));
+}
+
+// The API server would refuse the StatefulSet without a word of the remedy, and after other objects have changed.
+absl::Status CheckSizes(const Upgrade& upgrade, const Json& set) {
+  bool has_wal = false;
+  for (const Json& claim : At(set, {"spec", "volumeClaimTemplates"})) {
+    const std::string name = Text(At(claim, {"metadata", "name"}));
+    const std::string size = Text(At(claim, {"spec", "resources", "requests", "storage"}));
+    const char* key = name == "wal" ? "persistence.wal" : "persistence";
+    has_wal = has_wal || name == "wal";
+    const auto wanted = upgrade.sizes.find(name);
+    if (wanted == upgrade.sizes.end()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the members of ", upgrade.name, " have a volume `", name, "` of ", size,
+                       ", and these values have none. Put the former values of ", key, " back"));
+    }
+    if (kube::ParseQuantity(wanted->second) == kube::ParseQuantity(size)) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        upgrade.name, " was installed with volumes of ", size, ", and Kubernetes cannot change that to ",
+        wanted->second, " in a StatefulSet. Set ", key, ".initialSize=", size,
+        " and leave it so; the agents then grow the volumes to ", key, ".size"));
+  }
+  if (set.is_null() || has_wal || upgrade.sizes.count("wal") == 0) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("persistence.wal.size: Kubernetes cannot add a volume to the StatefulSet ", upgrade.name,
+                   ". \"A volume for WAL\" in the manual's page on volumes has the steps"));
 }
 
 absl::Status CheckRestart(const Upgrade& upgrade, const Json& set) {
@@ -121,9 +164,8 @@ absl::Status CheckRestart(const Upgrade& upgrade, const Json& set) {
   return absl::FailedPreconditionError(absl::StrCat(
       ready, " of ", members, " members of ", upgrade.name,
       " are ready, and this upgrade restarts pods: Kubernetes would take a healthy member down beside the "
-      "one "
-      "that is not ready. Bring that one back first (`mainstay status`, `mainstay why`), or continue anyway "
-      "with updateStrategy.allowDegraded=true"));
+      "one that is not ready. Bring that one back first (`mainstay status`, `mainstay why`), or continue "
+      "anyway with updateStrategy.allowDegraded=true"));
 }
 
 }  // namespace
@@ -131,6 +173,8 @@ absl::Status CheckRestart(const Upgrade& upgrade, const Json& set) {
 absl::Status CheckUpgrade(const Release& release, const Upgrade& upgrade, const Installed& installed) {
   MAINSTAY_RETURN_IF_ERROR(CheckName(release, upgrade, installed));
   MAINSTAY_RETURN_IF_ERROR(CheckServer(upgrade, installed));
+  MAINSTAY_RETURN_IF_ERROR(CheckLock(release, upgrade, installed));
+  MAINSTAY_RETURN_IF_ERROR(CheckSizes(upgrade, installed.set));
   return CheckRestart(upgrade, installed.set);
 }
 

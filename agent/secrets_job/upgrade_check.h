@@ -1,5 +1,5 @@
-// The refusals that the charts make with `lookup` (_fullname.tpl, _version.tpl, _workload.tpl), for renderers
-// that cannot see the cluster. No I/O.
+// The refusals that the charts make with `lookup` (_fullname.tpl, _version.tpl, _rbac.tpl, _volumes.tpl,
+// _workload.tpl), for renderers that cannot see the cluster. No I/O.
 #ifndef MAINSTAY_AGENT_SECRETS_JOB_UPGRADE_CHECK_H_
 #define MAINSTAY_AGENT_SECRETS_JOB_UPGRADE_CHECK_H_
 
@@ -16,6 +16,7 @@ struct Installed {
   Json set;        // the StatefulSet Upgrade::name
   Json other_set;  // the StatefulSet Upgrade::other_name
   Json claim;      // the first member's
+  Json lock;       // the ConfigMap, which both kinds of lock have
   // What may have the record of the server's version: the agents' ConfigMap first, then the Secrets.
   std::vector<Json> recorded;
 };

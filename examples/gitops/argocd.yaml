@@ -12,6 +12,8 @@ spec:
     targetRevision: 0.2.0
     helm:
       valuesObject:
+        # To grow the volumes, raise size and leave initialSize.
+        persistence: {size: 10Gi, initialSize: 10Gi}
         postgresql:
           databases:
             app: {owner: app}

@@ -19,7 +19,8 @@ inline void FuzzSecretsJob(const std::string& input) {
   const auto release = ParseRelease(parts.first);
   if (!release.ok()) return;
   const Json live = ParseJson(parts.second, input.size()).value_or(Json());
-  if (release->upgrade) CheckUpgrade(*release, *release->upgrade, {live, live, live, {live}}).IgnoreError();
+  if (release->upgrade)
+    CheckUpgrade(*release, *release->upgrade, {live, live, live, live, {live}}).IgnoreError();
   for (const SecretSpec& spec : release->secrets) {
     CheckOwner(*release, spec, live).IgnoreError();
     const auto wanted = WantedSecret(*release, spec, live, live, 1'700'000'000);

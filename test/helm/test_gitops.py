@@ -41,7 +41,8 @@ class Rendered(Case):
         self.assertEqual(sorted(o["kind"] for o in objects), ["Job", "Job", "NetworkPolicy", "Role", "RoleBinding", "ServiceAccount"])
         self.assertEqual([(r["resources"], r["resourceNames"], r["verbs"]) for r in find(objects, "Role")["rules"]], [
             (["secrets"], ["pg-passwords", "pg-user-app", "pg-tls", "pg-http"], ["get", "create", "patch"]),
-            (["statefulsets"], ["pg"], ["get"]), (["configmaps"], ["pg-config"], ["get"]), (["persistentvolumeclaims"], ["data-pg-0"], ["get"])])
+            (["statefulsets"], ["pg"], ["get"]), (["configmaps"], ["pg-config", "pg-mainstay"], ["get"]),
+            (["persistentvolumeclaims"], [f"data-pg-{i}" for i in range(9)], ["get", "patch"])])
         for o in objects:
             self.assertIn("hook-succeeded", o["metadata"]["annotations"]["helm.sh/hook-delete-policy"])
             if o["kind"] == "Job":
@@ -97,6 +98,10 @@ class Live(Releases):
         done = subprocess.run([layout.find("kubectl"), "--kubeconfig", self.server.kubeconfig, *args, "-f", "-"], env=self.helm.env, text=True, timeout=120, check=False,
                               input=json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}), stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.assertEqual(done.returncode, 0, done.stdout)
+
+    def claim(self, name):
+        self.server.api.create(f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims", {
+            "metadata": {"name": name}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
 
     def render(self, chart, *flags):
         return self.helm.template("--skip-tests", *flags, chart=chart, namespace=self.namespace, job=True)
@@ -205,6 +210,28 @@ class Applied(Live):
             self.assertFalse({"app.kubernetes.io/instance", "argocd.argoproj.io/tracking-id", "kubectl.kubernetes.io/last-applied-configuration"} & set(marks))
             self.assertEqual(marks["argocd.argoproj.io/sync-options"], "Prune=false,Delete=false")
 
+    def test_claims_are_marked_against_pruning(self):
+        wal = values(CHART, {"persistence.wal.size": "1Gi"})
+        self.sync(CHART, *wal)
+        for name in ("data-pg-0", "data-pg-4", "wal-pg-0", "data-other-0"):
+            self.claim(name)
+        self.sync(CHART, *wal)
+        marks = {name: o["metadata"].get("annotations", {}).get("argocd.argoproj.io/sync-options") for name, o in self.items("api/v1/persistentvolumeclaims").items()}
+        self.assertEqual(marks, {**dict.fromkeys(("data-pg-0", "data-pg-4", "wal-pg-0"), "Prune=false,Delete=false"), "data-other-0": None})
+
+    def test_what_a_stateful_set_cannot_take_is_refused_with_the_remedy(self):
+        self.sync(CHART, *values(CHART, {"persistence.size": "1.5Gi"}))
+        for more, words in (({"persistence.size": "20Gi"}, "Set persistence.initialSize=1536Mi"), ({"persistence.enabled": False}, "have a volume `data` of 1536Mi"),
+                            ({"persistence.size": "1.5Gi", "persistence.wal.size": "1Gi"}, "cannot add a volume")):
+            self.assertIn(words, self.sync(CHART, *values(CHART, more)))
+        self.assertNotIn("mainstay: ", self.sync(CHART, *values(CHART, {"persistence.size": "20Gi", "persistence.initialSize": "1.5Gi"})))
+
+    def test_another_kind_of_lock_is_refused(self):
+        self.sync(REDIS, *values(REDIS))
+        self.server.api.create(f"/api/v1/namespaces/{self.namespace}/configmaps", {"metadata": {"name": "pg-mainstay"}, "data": {"state": "{}"}})
+        self.assertIn("pg runs with mainstay.election.lock=configmap", self.sync(REDIS, *values(REDIS, **{"election.lock": "lease"})))
+        self.assertNotIn("mainstay: ", self.sync(REDIS, *values(REDIS)))
+
     def test_a_secret_of_somebody_else_is_refused(self):
         for annotations, words in (({}, "was not made by this chart"), ({"meta.helm.sh/release-name": "shop"}, "belongs to the release shop"),
                                    ({"meta.helm.sh/release-name": "pg", "cert-manager.io/certificate-name": "pg-tls"}, "was issued by cert-manager")):
@@ -228,8 +255,7 @@ class Applied(Live):
         self.assertIn("pg has data of redis, and these values want valkey", self.sync(REDIS, *values(REDIS, {"engine": "valkey"})))
         self.server.api.delete(f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/pg")
         self.server.api.delete(f"/api/v1/namespaces/{self.namespace}/configmaps/pg-config")
-        self.server.api.create(f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims", {
-            "metadata": {"name": "data-pg-0"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+        self.claim("data-pg-0")
         self.assertIn("pg has data of version 7, and these values want 8", self.sync(REDIS, *values(REDIS)))
 
     def test_a_restart_beside_a_member_that_is_down_is_refused(self):

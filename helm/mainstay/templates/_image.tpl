@@ -43,7 +43,8 @@ pulled from global.imageRegistry, which may be a cache of Docker Hub.
 {{- if not (and $suffix (eq $suffix $loaded)) }}{{- $repository = regexReplaceAll "@.+" $published "" -}}{{- end -}}
 {{- end -}}
 {{- if $repository -}}
-{{- toJson (dict "reference" (print (include "mainstay.mirrored" (dict "root" .root "repository" $repository)) ($suffix | default $default)) "pullPolicy" .image.pullPolicy "published" $published) -}}
+{{- toJson (dict "reference" (print (include "mainstay.mirrored" (dict "root" .root "repository" $repository)) ($suffix | default $default)) "pullPolicy" .image.pullPolicy
+  "published" (and $published (include "mainstay.mirrored" (dict "root" .root "repository" $published)))) -}}
 {{- else -}}
 {{- toJson (dict "reference" (print $inNodes ($suffix | default $loaded | default $default)) "pullPolicy" "Never" "unpublished" true) -}}
 {{- end -}}

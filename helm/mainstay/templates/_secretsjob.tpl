@@ -169,8 +169,8 @@ rules:
   {{- end }}
   {{- with .upgrade }}
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: {{ list .name .otherName | compact | toJson }}, verbs: [get]}
-  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ .name }}-config], verbs: [get]}
-  - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: [data-{{ .name }}-0], verbs: [get]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ .name }}-config, {{ .name }}-mainstay], verbs: [get]}
+  - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: {{ .claims | default (list (printf "data-%s-0" .name)) | toJson }}, verbs: [get, patch]}
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -72,7 +72,12 @@ What the Job of the Secrets compares with the cluster, so that what `lookup` ref
 {{- define "mainstay.upgradeChecks" -}}
 {{- $v := .root.Values -}}
 {{- $strategy := $v.updateStrategy -}}
-{{- $out := dict "name" .set.metadata.name "container" .container -}}
+{{- $out := dict "name" .set.metadata.name "container" .container "lock" $v.mainstay.election.lock "sizes" dict "claims" list -}}
+{{- range .set.spec.volumeClaimTemplates -}}
+{{- $name := .metadata.name -}}
+{{- $_ := set $out.sizes $name (toString .spec.resources.requests.storage) -}}
+{{- range $i := until (int (max $v.instances $v.mainstay.rbac.maxMembers)) }}{{- $_ := set $out "claims" (append $out.claims (printf "%s-%s-%d" $name $out.name $i)) -}}{{- end -}}
+{{- end -}}
 {{- if not (or .root.Chart.IsRoot $v.fullnameOverride $v.nameOverride) -}}
 {{- $_ := set $out "otherName" (without (list .root.Release.Name (printf "%s-%s" .root.Release.Name .root.Chart.Name)) $out.name | first) -}}
 {{- end -}}
