@@ -1,7 +1,7 @@
 #include "agent/convert/bitnami.h"
 
-#include <algorithm>
-
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "agent/convert/pods.h"
 #include "agent/convert/selectors.h"
@@ -87,7 +87,15 @@ void BitnamiResources(Conversion* c, Field pods, View usual) {
     Skip(pods["resourcesPreset"], "resources are given");
     return TakeResources(c, pods["resources"]);
   }
-  c->AddDefaults(pods, absl::StrCat("resourcesPreset: ", usual));
+  // Before these versions of the charts the default was `none`.
+  const int since = c->chart == "postgresql" ? 15 : c->chart == "redis" ? 19 : 13;
+  int major = 0;
+  const bool known = absl::SimpleAtoi(c->version.substr(0, c->version.find('.')), &major);
+  if (!pods["resourcesPreset"] && !known)
+    c->Step(
+        absl::StrCat("Check `resources`. They are the small preset that Bitnami's chart has from version ",
+                     since, " on; with an older chart your pods have no limits."));
+  c->AddDefaults(pods, absl::StrCat("resourcesPreset: ", known && major < since ? "none" : usual));
   const Field preset = pods["resourcesPreset"];
   Node resources;
   for (const std::string& row : Words(kResourcePresets, "\n")) {
@@ -180,6 +188,14 @@ void BitnamiBegin(Conversion* c) {
                              {"app.kubernetes.io/instance", "*"},
                              {"release", "*"},
                              {"app.kubernetes.io/component", "*"}});
+  // As Bitnami's charts name their objects.
+  const std::string full =
+      absl::StrContains(c->release, name) ? c->release : absl::StrCat(c->release, "-", name);
+  if (c->name.empty() && !c->release.empty() && !root["fullnameOverride"] && IsClusterName(full)) {
+    c->name = full;
+    c->SetText("fullnameOverride", full);
+    c->Remark(Verdict::kDefault, "name", "fullnameOverride = " + full);
+  }
   if (!c->name.empty()) {
     Skip(root["nameOverride"], "the cluster has a full name");
   } else if (ConsistsOf(name, "-") && name.size() <= 25) {
@@ -263,10 +279,9 @@ void BitnamiPassword(Conversion* c, Field password, View instead) {
   if (!IsOpen(password)) return;
   Change(password,
          absl::StrCat("a new one is generated; to keep this one, put it into a Secret and set ", instead));
-  constexpr char kStep[] =
+  c->Step(
       "Passwords are not copied from the values. Give the clients the new ones, or name Secrets with the old "
-      "ones.";
-  if (std::find(c->steps.begin(), c->steps.end(), kStep) == c->steps.end()) c->steps.emplace_back(kStep);
+      "ones.");
 }
 
 void TakeInstances(Conversion* c, Field count, int besides) {

@@ -98,7 +98,7 @@ void FromBitnamiRedis(Conversion* c) {
   for (const Field text : {root["commonConfiguration"], root["configmap"], pods["configuration"]})
     TakeParameters(c, text);
   TakeFlags(c, pods["extraFlags"]);
-  DefaultParameter(c, "maxmemory", "0");
+  RemarkOnMaxmemory(c);
   if (TakeCertificates(c, root["tls"], "redis.tls.existingSecret")) {
     c->AddDefaults(root["tls"], "authClients: true");
     c->Take(root["tls.authClients"], "flag", "redis.tls.clientCertificates");

@@ -34,7 +34,7 @@ ephemeralVolumesSizeLimit.shm | size | shmSize
 ephemeralVolumesSizeLimit.temporaryData | size | tmpSize
 ephemeralVolumeSource | no | /tmp is an emptyDir
 env | env | postgresql.env
-envFrom | objects | postgresql.envFrom | only LANG, LC_*, TZ and PG* reach the server
+envFrom | objects | postgresql.envFrom
 serviceAccountTemplate.metadata.annotations | strings | mainstay.serviceAccount.annotations
 serviceAccountTemplate.metadata | differs | the service account has the cluster's name, and commonLabels
 enablePDB | flag | podDisruptionBudget.enabled
@@ -70,6 +70,15 @@ constexpr char kInitdbOptions[] =
     "encoding:encoding locale:locale localeCollate:lc-collate localeCType:lc-ctype "
     "localeProvider:locale-provider "
     "icuLocale:icu-locale icuRules:icu-rules builtinLocale:builtin-locale walSegmentSize:wal-segsize";
+
+// What the operator's Secret has beyond the chart's keys.
+constexpr char kAppSecretKeys[] = R"(
+user: "{username}"
+pgpass: "{host}:{port}:{dbname}:{username}:{password}\n"
+jdbc-uri: "jdbc:postgresql://{host}:{port}/{dbname}?password={password}&user={username}"
+fqdn-uri: "{uri}"
+fqdn-jdbc-uri: "jdbc:postgresql://{host}:{port}/{dbname}?password={password}&user={username}"
+)";
 
 void CnpgImage(Conversion* c, Field spec) {
   TakeVersion(c, spec["imageCatalogRef.major"], spec["imageCatalogRef.major"].text(), "of upstream's image");
@@ -187,9 +196,12 @@ void CnpgBootstrap(Conversion* c, Field spec) {
              method["database"].IsDefault() ? "postgresql.databases has app" : "postgresql.databases");
     if (Node* const role = AddRole(c, method["owner"].Or(method["database"]), owner)) {
       const Field secret = method["secret.name"];
-      if (secret || !c->name.empty())
-        role->Put(secret ? "existingSecret" : "secretName",
-                  Node::String(secret ? secret.text() : c->name + "-app"));
+      if (secret) {
+        role->Put("existingSecret", Node::String(secret.text()));
+      } else {
+        if (!c->name.empty()) role->Put("secretName", Node::String(c->name + "-app"));
+        role->Put("secretKeys", Literal(kAppSecretKeys));
+      }
       Accept(method["owner"], "postgresql.users");
       Accept(secret, "existingSecret of the owner in postgresql.users");
     }
@@ -216,12 +228,11 @@ void CnpgRole(Conversion* c, Field source) {
   for (const Field group : source["inRoles"].Elements()) AddOnce(&role->Key("memberOf"), group.text());
   if (const int limit = c->Number(source["connectionLimit"], -1); limit >= 0)
     role->Put("connectionLimit", Node::Plain(absl::StrCat(limit)));
-  if (const Field secret = source["passwordSecret.name"]) {
-    role->Erase("secretName");
-    role->Put("existingSecret", Node::String(secret.text()));
-  } else if (c->Flag(source["disablePassword"]) || !owner) {
-    role->Erase("secretName");
-    role->Put("password", Node::Plain("false"));
+  const Field secret = source["passwordSecret.name"];
+  if (secret || c->Flag(source["disablePassword"]) || !owner) {
+    for (const View key : {"secretName", "secretKeys"}) role->Erase(key);
+    role->Put(secret ? "existingSecret" : "password",
+              secret ? Node::String(secret.text()) : Node::Plain("false"));
   }
   for (const std::string& key : Words("name ensure superuser createdb createrole replication login inherit "
                                       "connectionLimit passwordSecret.name disablePassword"))

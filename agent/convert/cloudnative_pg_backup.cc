@@ -75,9 +75,13 @@ bool TakeCredentials(Conversion* c, Field store) {
 }
 
 void TakeBarmanStore(Conversion* c, Field store) {
+  for (const Field address : {store["destinationPath"], store["endpointURL"]}) {
+    if (absl::StrContains(address.text(), "${")) return c->Wrong(address, "an address");
+  }
   std::string url = UrlOf(store);
   if (url.empty())
-    return Refuse(store, "destinationPath is not a plain address in S3, Google's storage or Azure");
+    return Refuse(store,
+                  "destinationPath or endpointURL is not a plain address in S3, Google's storage or Azure");
   const Field machine = store["googleCredentials.gkeEnvironment"];
   if (machine.IsTrue()) {
     url += "?login=instance";

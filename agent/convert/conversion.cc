@@ -236,6 +236,10 @@ void Conversion::AddDefaults(Field base, View yaml) {
   FillIn(base.node(), defaults);
 }
 
+void Conversion::Step(View text) {
+  if (std::find(steps.begin(), steps.end(), text) == steps.end()) steps.emplace_back(text);
+}
+
 void Conversion::Remark(Verdict verdict, View subject, View note) {
   remarks.push_back({.path = absl::StrCat("(", subject, ")"), .verdict = verdict, .note = std::string(note)});
 }

@@ -56,10 +56,14 @@ struct Conversion {
   // A line of the report about what the source does without a field.
   void Remark(Verdict verdict, View subject, View note);
 
+  // Something to do before installing; it is said once.
+  void Step(View text);
+
   const Options* options = nullptr;
-  std::string chart;  // postgresql, redis or rabbitmq
-  std::string alias;  // the chart's name in its labels
-  std::string name;   // of the cluster; empty if only the Helm release had one
+  std::string chart;             // postgresql, redis or rabbitmq
+  std::string alias;             // the chart's name in its labels
+  std::string name;              // of the cluster; empty if only the Helm release had one
+  std::string release, version;  // of the Helm release and its chart, if the file tells them
   Field root;
   std::vector<Field> documents;  // all of the file
   bool has_templates = false;    // the source evaluates {{ }} in strings

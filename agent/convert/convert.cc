@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <list>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -52,6 +51,7 @@ struct Input {
   std::vector<Node> documents;
   std::list<Cluster> clusters;
   std::vector<std::string> problems;
+  std::string values_elsewhere;  // what to say if that is why no cluster was found
 };
 
 // `kubectl get -o yaml` puts its objects into a List, and `jq` into an array.
@@ -124,13 +124,26 @@ void MoveDown(Node* node, int lines) {
   for (Node& item : node->items) MoveDown(&item, lines);
 }
 
-// A HelmRelease of Flux, or an Application of Argo CD.
-void FindInRelease(Input* input, size_t document, const Options& options) {
-  const Field root(&input->documents[document]), helm = root["spec.source.helm"];
+std::string ReleaseName(Field root, Field helm) {
+  if (const Field given = root["spec.releaseName"].Or(helm["releaseName"])) return given.text();
+  const Field flux_prefix = root["spec.targetNamespace"];
+  return absl::StrCat(flux_prefix.text(), flux_prefix ? "-" : "", root["metadata.name"].text());
+}
+
+// A HelmRelease of Flux, or one source of an Application of Argo CD.
+void FindInRelease(Input* input, size_t document, Field source, const Options& options) {
+  const Field root(&input->documents[document]), helm = source["helm"];
   const std::string path =
-      root["spec.chart.spec.chart"].Or(root["spec.chartRef.name"]).Or(root["spec.source.chart"]).text();
+      root["spec.chart.spec.chart"].Or(root["spec.chartRef.name"]).Or(source["chart"]).text();
   const std::string chart = path.substr(path.rfind('/') + 1);
   const Field values = root["spec.values"].Or(helm["valuesObject"]).Or(helm["values"]);
+  for (const Field more : {root["spec.valuesFrom"], helm["valueFiles"], helm["parameters"]}) {
+    if (!more) continue;
+    Refuse(more, "these values are not read; convert the output of `helm get values`");
+    input->values_elsewhere =
+        absl::StrCat("line ", more.node()->line, ": the values are in ", more.node()->path,
+                     "; convert the file that has them, or the output of `helm get values`");
+  }
   if (!values) return;
   if (absl::StatusOr<Documents> block = ReadYaml(values.text()); block.ok() && block->roots.size() == 1) {
     MoveDown(block->roots.data(), values.node()->line);
@@ -140,13 +153,18 @@ void FindInRelease(Input* input, size_t document, const Options& options) {
     SetPaths(values.node(), std::string(values.node()->path));
   }
   if (!values.IsMap()) return;
+  const size_t before = input->clusters.size();
   if (const std::string told = IsOneOf(chart, kCharts) ? chart : options.bitnami; !told.empty()) {
     FindInValues(input, document, values, told, root["metadata.name"].text());
   } else {
     FindSubcharts(input, document, values);
   }
-  for (const Field more : {root["spec.valuesFrom"], helm["valueFiles"], helm["parameters"]})
-    Refuse(more, "these values are not read; convert the output of `helm get values`");
+  for (auto it = std::next(input->clusters.begin(), static_cast<ptrdiff_t>(before));
+       it != input->clusters.end(); ++it) {
+    it->conversion.release = ReleaseName(root, helm);
+    if (!it->subchart)
+      it->conversion.version = root["spec.chart.spec.version"].Or(source["targetRevision"]).text();
+  }
 }
 
 void FindClusters(Input* input, size_t document, const Options& options) {
@@ -163,7 +181,9 @@ void FindClusters(Input* input, size_t document, const Options& options) {
   } else if (type == "rabbitmq.com/RabbitmqCluster") {
     AddCluster(input, Source::kRabbitmqCluster, document, root, "rabbitmq", name);
   } else if (IsOneOf(type, "helm.toolkit.fluxcd.io/HelmRelease argoproj.io/Application")) {
-    FindInRelease(input, document, options);
+    for (const Field source : root["spec.sources"].Elements())
+      FindInRelease(input, document, source, options);
+    if (!root["spec.sources"]) FindInRelease(input, document, root["spec.source"], options);
   } else if (root.IsMap() && (kind.empty() || version.empty()) && !root["spec"]) {
     FindInValues(input, document, root, options.bitnami, "");
   }
@@ -172,10 +192,10 @@ void FindClusters(Input* input, size_t document, const Options& options) {
 void TakeName(Conversion* c, Field name) {
   const std::string text = name.text();
   if (!name || c->IsTemplate(name)) return;
-  if (!ConsistsOf(text, "-") || text != absl::AsciiStrToLower(text) || text[0] < 'a' || text.back() == '-' ||
-      text.size() > 37)
+  if (!IsClusterName(text))
     return Reject(name,
-                  "a cluster's name is a letter, then at most 36 of a-z, 0-9 and -; the release's is used");
+                  "a cluster's name is a letter, then at most 36 of a-z, 0-9 and -; the release's is used, "
+                  "also for Services and Secrets");
   c->name = text;
   c->Take(name, "text", "fullnameOverride");
 }
@@ -201,7 +221,13 @@ void ConvertCluster(Cluster* cluster, bool nested) {
      : cluster->source == Source::kSpotahome     ? FromSpotahome
                                                  : FromRabbitmqCluster)(c);
   }
-  if (c->chart == "postgresql") UseGivenStorage(c);
+  if (c->chart == "postgresql") {
+    UseGivenStorage(c);
+    ReviewScripts(c);
+  }
+  if (!c->Value("topologySpreadConstraints"))
+    c->Remark(Verdict::kChanged, "spread",
+              "the chart spreads the members evenly over the nodes; see topologySpreadConstraints");
   std::stable_sort(c->values.items.begin(), c->values.items.end(),
                    [](const Node& a, const Node& b) { return a.key < b.key; });
 }
@@ -211,8 +237,11 @@ absl::Status Choose(Input* input, const Options& options) {
   if (input->clusters.size() > kMaxClusters)
     return absl::InvalidArgumentError(
         absl::StrCat("there are more than ", kMaxClusters, " clusters; convert a part of the file"));
-  std::vector<std::string> keys;
+  std::vector<std::string> names, keys;
+  for (const Cluster& cluster : input->clusters) names.push_back(cluster.key);
   for (Cluster& cluster : input->clusters) {
+    const Field space = Field(&input->documents[cluster.document])["metadata.namespace"];
+    if (space && std::count(names.begin(), names.end(), cluster.key) > 1) cluster.key += "-" + space.text();
     const std::string first =
         ConsistsOf(cluster.key, "-._") ? Cut(cluster.key, 63) : cluster.conversion.chart;
     cluster.key = first;
@@ -220,6 +249,8 @@ absl::Status Choose(Input* input, const Options& options) {
       cluster.key = absl::StrCat(first, "-", n);
     keys.push_back(cluster.key);
   }
+  if (keys.empty() && !input->values_elsewhere.empty())
+    return absl::InvalidArgumentError(input->values_elsewhere);
   if (keys.empty()) {
     const Field first(input->documents.empty() ? nullptr : input->documents.data());
     const std::string found = !first["kind"] ? ""
@@ -260,13 +291,15 @@ void SettleSurroundings(const Input& input, Field field, View why) {
     if (cluster.conversion.root.node() == field.node()) return;
   }
   if (!holds(holds, field.node())) return Skip(field, why);
-  for (const Field entry : field.Entries()) SettleSurroundings(input, entry, why);
+  for (Node& item : field.node()->items) SettleSurroundings(input, Field(&item), why);
 }
 
 void ReportDocument(Input* input, size_t index, Report* report) {
   const Field root(&input->documents[index]);
-  const std::string kind = root["kind"].text(), name = root["metadata.name"].text();
-  report->Heading(root["apiVersion"] ? Cut(absl::StrCat(kind, " ", name), 200) : "Values");
+  const std::string kind = root["kind"].text(), space = root["metadata.namespace"].text();
+  const std::string name =
+      absl::StrCat(kind, " ", space, space.empty() ? "" : "/", root["metadata.name"].text());
+  report->Heading(root["apiVersion"] ? Cut(name, 200) : "Values");
   const auto here = [&](const Cluster& cluster) { return cluster.document == index; };
   if (std::any_of(input->clusters.begin(), input->clusters.end(), here)) {
     SettleSurroundings(*input, root, "it is outside of the database's values; keep it where it is");

@@ -65,10 +65,10 @@ std::string AddVariable(Conversion* c, Node variable, View target) {
   const std::string name = Field(&variable)["name"].text();
   if (name.empty()) return "it has no name";
   if (IsOneOf(name, kOwnVariables)) return "the chart sets this variable itself";
-  // The shim passes no others to the server; they were for the scripts of Spilo's and Bitnami's images.
-  if (c->chart == "postgresql" &&
+  // CloudNativePG's images have no scripts; Spilo's and Bitnami's are configured this way.
+  if (c->chart == "postgresql" && c->old_labels.Find("cnpg.io/cluster") == nullptr &&
       (!IsOneOf(name, "LANG LC_* TZ PG*") || IsOneOf(name, "PGPASSWORD* PGUSER_*")))
-    return "only LANG, LC_*, TZ and PG* reach the server";
+    return "the old image's scripts are gone; if the server itself reads it, add it to postgresql.env";
   c->values.At(target).Append(std::move(variable));
   return "";
 }
@@ -243,6 +243,10 @@ bool TakePodField(Conversion* c, Field field, View how, View target) {
   if (how == "modes") return TakeModes(c, field, target);
   if (how == "security") return TakeSecurity(c, field);
   if (how != "claim") return TakeEach(c, field, how, target);
+  // Unlike a missing one, an empty name asks for no class.
+  if (const Field name = field["storageClassName"];
+      !name && name.node() != nullptr && name.node()->kind == Node::Kind::kString)
+    c->Write(name, "persistence.storageClass", Node::String("-"));
   c->Apply(field, kClaimRules);
   return true;
 }

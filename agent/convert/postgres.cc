@@ -91,7 +91,36 @@ bool TakeExtension(Conversion* c, Field field, const std::string& database, cons
     return false;
   }
   AddOnce(&c->values.At("postgresql.databases").Key(database).Key("extensions"), name);
+  if (!IsOneOf(name, kContribExtensions))
+    Change(field,
+           "postgresql.databases; PostgreSQL does not bring it, so check that the image itself has it");
   return true;
+}
+
+void ReviewScripts(Conversion* c) {
+  for (const Field script : c->Value("postgresql.initScripts").Entries()) {
+    const std::vector<std::string> words = Words(script.text(), " \t\r\n;\"'\\");
+    const auto word = [&](size_t i) { return i < words.size() ? absl::AsciiStrToLower(words[i]) : ""; };
+    const auto has = [&](View map, size_t i) { return c->Value(map).Key(word(i)).IsMap(); };
+    for (size_t i = 0; i < words.size(); ++i) {
+      const std::string verb = absl::StrCat(word(i), "_", word(i + 1));
+      const std::string extension = word(word(i + 2) == "if" ? i + 5 : i + 2);
+      std::string why;
+      if ((IsOneOf(verb, "create_role create_user") && has("postgresql.users", i + 2)) ||
+          (verb == "create_database" && has("postgresql.databases", i + 2))) {
+        why = absl::StrCat("it creates ", word(i + 2), ", which the chart makes before the scripts run");
+      } else if (verb == "create_extension" && IsSqlName(extension) &&
+                 !IsOneOf(extension, kContribExtensions) && !c->Value("image.repository")) {
+        why = absl::StrCat("upstream's image lacks the extension ", extension, "; see image.repository");
+      } else if (verb == "alter_system") {
+        why = "it has ALTER SYSTEM, whose settings belong into postgresql.parameters";
+      } else {
+        continue;
+      }
+      c->Remark(Verdict::kNotPossible, script.key(), why);
+      c->Step("Correct the scripts that are `not possible`: no cluster is created while one of them fails.");
+    }
+  }
 }
 
 void TakeSchedule(Conversion* c, Field schedule, View target) {

@@ -14,6 +14,8 @@ Node* AddRole(Conversion* c, Field field, const std::string& name);
 Node* AddDatabase(Conversion* c, Field field, const std::string& name, const std::string& owner);
 // Adds an extension to a database of the values. If the image lacks it, refuses `field` and returns false.
 bool TakeExtension(Conversion* c, Field field, const std::string& database, const std::string& name);
+// Says which statements of postgresql.initScripts will fail here, since that keeps the cluster from starting.
+void ReviewScripts(Conversion* c);
 // Adds to a list of strings, unless it is there.
 void AddOnce(Node* list, View text);
 

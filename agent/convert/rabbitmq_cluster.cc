@@ -13,6 +13,12 @@ resources:
   limits: {cpu: "2", memory: 2Gi}
 )";
 
+// What the operator's Secret has beyond the chart's keys.
+constexpr char kOperatorSecretKeys[] = R"(
+connection_string: "{uri}"
+default_user.conf: "default_user = {username}\ndefault_pass = {password}\n"
+)";
+
 constexpr char kOperatorRules[] = R"(
 replicas override.statefulSet.spec.replicas | number 1 16 | instances
 persistence.storage | size | persistence.size
@@ -21,7 +27,7 @@ persistence.emptyDir.medium | oneof Memory | persistence.emptyDir.medium
 persistence.emptyDir.sizeLimit | size | persistence.emptyDir.sizeLimit
 rabbitmq.advancedConfig rabbitmq.erlangInetConfig
   | no | put it into a ConfigMap, and mount that in /etc/rabbitmq by extraVolumes and extraVolumeMounts
-rabbitmq.envConfig | no | it is a shell script; put its variables into rabbitmq.extraEnv, with RABBITMQ_ before each name
+rabbitmq.envConfig | no | it is a shell script; put its variables into rabbitmq.extraEnv, under names that begin with RABBITMQ_
 secretBackend.vault | no | the chart reads Secrets; see rabbitmq.defaultUser.existingSecret
 skipPostDeploySteps | no | the leaders of queues are always rebalanced after a restart
 autoEnableAllFeatureFlags | no | run `mainstay broker flags --enable` after an upgrade
@@ -106,6 +112,10 @@ void FromRabbitmqCluster(Conversion* c) {
   if (!c->Value("rabbitmq.defaultUser"))
     c->Remark(Verdict::kChanged, "default user",
               "it has a new name and password, in a Secret of the same name");
+  if (!c->Value("rabbitmq.defaultUser.existingSecret"))
+    c->Set("rabbitmq.defaultUser.secretKeys", Literal(kOperatorSecretKeys));
+  c->Remark(Verdict::kChanged, "metrics",
+            "the agent serves them, and the Service has no port 15692; see mainstay.podMonitor");
   for (const View part : {"service", "override.service.metadata", "override.service.spec"})
     c->Apply(spec[part], kServiceRules, "service.client.");
   OperatorTemplate(c, spec["override.statefulSet.spec.template"]);

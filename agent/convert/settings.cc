@@ -29,6 +29,7 @@ loadmodule | no | it names a file of the old image; redis.modules loads those of
 tls-port tls-*-file tls-*-dir | no | it names ports and files of the old pods; see redis.tls
 )";
 constexpr char kSpiloLibraries[] = "bg_mon pgextwlist pg_auth_mon set_user";
+constexpr char kCommunityPlugins[] = "rabbitmq_delayed_message_exchange rabbitmq_message_*";
 constexpr char kContribLibraries[] = "pg_stat_statements auto_explain pg_prewarm auth_delay passwordcheck";
 
 // Makes a list of a text, so that each of its pieces gets a verdict. Comments are left out.
@@ -85,8 +86,10 @@ std::string WhyNotRabbitmq(const std::string& name, const std::string& value) {
   if (IsOneOf(name,
               "load_definitions management.load_definitions definitions.import_backend definitions.local.*"))
     return "name the Secret with the definitions in rabbitmq.definitionsSecret";
-  if (IsOneOf(name, "default_user default_vhost default_permissions.* default_user_tags.*"))
+  if (IsOneOf(name, "default_user default_users.* default_vhost default_permissions.* default_user_tags.*"))
     return "the default user is an administrator of /; declare other users and vhosts in rabbitmq.topology";
+  if (IsOneOf(name, "*_pass *.password *_password *_secret"))
+    return "it is a password; add it to rabbitmq.parameters only if it may stand in a ConfigMap";
   if (IsOneOf(name, "prometheus.ssl.*")) return "the agent serves the metrics; see mainstay.http.tls";
   if (absl::StartsWith(value, "/opt/bitnami/") || absl::StartsWith(value, "/etc/rabbitmq-tls/"))
     return "it names a file of the old pods; see rabbitmq.tls";
@@ -134,6 +137,9 @@ void TakeParameter(Conversion* c, Field entry) {
   if (c->chart == "redis" && adds && !before.empty() && !value.empty())
     value = absl::StrCat(before, " ", value);
   c->values.At(target).Put(name, Node::String(value));
+  if (c->chart == "rabbitmq" && IsOneOf(name, "auth_mechanisms.* auth_backends.*"))
+    Change(entry,
+           target + "; keep PLAIN and internal among them, because the agent's probe logs in that way");
   Accept(entry, entry.IsDefault() ? absl::StrCat(target, ".", name, " = \"", value, "\"") : target);
 }
 
@@ -200,6 +206,15 @@ void DefaultParameter(Conversion* c, View name, View value) {
   c->Remark(Verdict::kDefault, name, absl::StrCat(target, ".", name, " = \"", value, "\""));
 }
 
+// Not written out: all members hold the same data, so their limits would kill them in the same second.
+void RemarkOnMaxmemory(Conversion* c) {
+  if (c->Value("redis.parameters").Key("maxmemory").node() != nullptr) return;
+  c->Remark(
+      Verdict::kChanged, "maxmemory",
+      "there was none; it now follows from the memory limit, and a full server refuses writes instead of "
+      "being killed");
+}
+
 void TakeHba(Conversion* c, Field lines, bool complete) {
   if (!IsOpen(lines) || c->IsTemplate(lines)) return;
   SplitText(lines, "\n");
@@ -243,14 +258,16 @@ void TakePlugins(Conversion* c, Field plugins) {
       Skip(plugin, "the agents form the cluster");
     } else if (!rabbitmq::CheckPlugin(name).what.empty() || name.size() > 100 || have.size() >= 100) {
       Refuse(plugin, "it is not the name of a plugin");
-    } else if (IsOneOf(name, "rabbitmq_delayed_message_exchange rabbitmq_message_*") &&
-               !c->Value("image.repository")) {
+    } else if (IsOneOf(name, kCommunityPlugins) && !c->Value("image.repository")) {
       Refuse(plugin, "upstream's image lacks this plugin; name an image that has it, then add it");
     } else if (own_port && c->Value("rabbitmq.tls.disableNonTLSListeners").IsTrue()) {
       Refuse(plugin, "it would listen in plain text, which disableNonTLSListeners forbids");
     } else {
       if (std::none_of(have.begin(), have.end(), [&](Field f) { return f.text() == name; }))
         c->values.At(kTarget).Append(Node::String(name));
+      if (IsOneOf(name, kCommunityPlugins))
+        Change(plugin,
+               absl::StrCat(kTarget, "; RabbitMQ does not bring it, so check that the image itself has it"));
       Accept(plugin, plugin.IsDefault() ? absl::StrCat(kTarget, " has ", name) : kTarget);
     }
   }

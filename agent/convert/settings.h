@@ -11,6 +11,7 @@ namespace mainstay::convert {
 void TakeParameters(Conversion* c, Field parameters);
 // Sets a parameter that the source sets by itself, unless the values have it.
 void DefaultParameter(Conversion* c, View name, View value);
+void RemarkOnMaxmemory(Conversion* c);
 
 // Lines of pg_hba.conf, as a list or a text. TLS must have been converted. `complete`: the source admitted
 // nobody else.

@@ -63,7 +63,7 @@ void FromSpotahome(Conversion* c) {
   TakeResources(c, redis["resources"]);
   TakeParameters(c, redis["customConfig"]);
   DefaultParameter(c, "save", "900 1 300 10");
-  DefaultParameter(c, "maxmemory", "0");
+  RemarkOnMaxmemory(c);
   if (!c->Take(spec["auth.secretPath"], "text", "redis.users.default.existingSecret")) {
     c->SetPlain("redis.users.default.password", "false");
     c->Remark(Verdict::kDefault, "auth", "redis.users.default.password = false: clients need no password");

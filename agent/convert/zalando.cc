@@ -35,7 +35,7 @@ enableShmVolume | differs | the pods always have /dev/shm; see shmSize
 nodeAffinity | affinity | affinity.
 podPriorityClassName pod_priority_class_name | text | priorityClassName
 env | env | postgresql.env
-envFrom | objects | postgresql.envFrom | only LANG, LC_*, TZ and PG* reach the server
+envFrom | objects | postgresql.envFrom | variables for the scripts of Spilo's image have no effect
 masterServiceAnnotations | strings | service.primary.annotations
 replicaServiceAnnotations | strings | service.replicas.annotations
 masterNodePort | number 1 65535 | service.primary.nodePort

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """What each source becomes: its fields, and what it leaves to its own defaults."""
 import unittest
+import unittest.mock
 
 from converting import SAMPLES, convert, manifest
 
@@ -66,7 +67,8 @@ class CloudNativePg(Case):
         self.holds(convert(manifest("cnpg", "{storage: {size: 1Gi}}")), {
             "instances": 1, "mainstay": {"durability": "async"}, "podAntiAffinity": "soft", "service/primary/name": "db-rw",
             "resources": {"requests": {"cpu": None, "memory": None}, "limits": {"memory": None}},
-            "postgresql/databases": {"app": {"owner": "app"}}, "postgresql/users": {"app": {"secretName": "db-app"}},
+            "postgresql/databases": {"app": {"owner": "app"}}, "postgresql/users/app/secretName": "db-app",
+            "postgresql/users/app/secretKeys/pgpass": "{host}:{port}:{dbname}:{username}:{password}\n",
             "postgresql/parameters/wal_level": "logical", "postgresql/initdb/1": "--lc-collate=C"})
 
     def test_sample(self):
@@ -99,12 +101,12 @@ class Spotahome(Case):
     def test_defaults(self):
         self.holds(convert(manifest("spotahome", "{}")), {
             "instances": 3, "image": {"tag": "6.2"}, "persistence": {"enabled": False}, "sentinel": {"enabled": True, "service": {"name": "rfs-db"}},
-            "redis": {"parameters": {"save": "900 1 300 10", "maxmemory": "0"}, "users": {"default": {"password": False}}}})
+            "redis": {"parameters": {"save": "900 1 300 10"}, "users": {"default": {"password": False}}}})
 
     def test_sample(self):
         converted = convert(SAMPLES["spotahome"])
         self.holds(converted, {
-            "redis/parameters": {"save": "600 1", "notify-keyspace-events": "Ex", "maxmemory": "0"}, "redis/minReplicas": 1,
+            "redis/parameters": {"save": "600 1", "notify-keyspace-events": "Ex"}, "redis/minReplicas": 1,
             "redis/users/default": {"existingSecret": "carts-auth", "rules": "~* &* +@all -@admin -flushall"},
             "resources/requests/memory": "2Gi", "persistence/size": "4Gi", "podDisruptionBudget/enabled": False})
         self.refused(converted, "spec.redis.hostNetwork", "spec.redis.customConfig.replica-read-only", "spec.redis.extraContainers[1]")
@@ -113,13 +115,13 @@ class Spotahome(Case):
 class RabbitmqCluster(Case):
     def test_defaults(self):
         self.assertEqual(convert(manifest("rabbitmq", "{}")).values, {
-            "fullnameOverride": "db", "instances": 1, "persistence": {"size": "10Gi"}, "rabbitmq": {"additionalPlugins": ["rabbitmq_management"]},
+            "fullnameOverride": "db", "instances": 1, "persistence": {"size": "10Gi"}, "rabbitmq": {"additionalPlugins": ["rabbitmq_management"], "defaultUser": {"secretKeys": unittest.mock.ANY}},
             "resources": {"requests": {"cpu": "1", "memory": "2Gi"}, "limits": {"cpu": "2", "memory": "2Gi"}}})
 
     def test_sample(self):
         self.holds(convert(SAMPLES["rabbitmq_cluster"]), {
             "persistence/enabled": False, "rabbitmq/additionalPlugins": ["rabbitmq_management", "rabbitmq_shovel"], "resources/limits": {"memory": "3Gi"},
-            "rabbitmq/parameters": {"consumer_timeout": "3600000", "loopback_users.guest": "false"}, "rabbitmq/defaultUser": {"name": "guest"},
+            "rabbitmq/parameters": {"consumer_timeout": "3600000", "loopback_users.guest": "false"}, "rabbitmq/defaultUser/name": "guest",
             "extraVolumeMounts": [{"name": "extra-definitions", "mountPath": "/definitions"}]})
 
 
@@ -128,7 +130,7 @@ class Bitnami(Case):
         nano = {"requests": {"cpu": "100m", "memory": "128Mi"}, "limits": {"cpu": "150m", "memory": "192Mi"}}
         self.holds(convert("", "--bitnami", "postgresql"), {"instances": 1, "persistence/size": "8Gi", "resources": nano, "mainstay/durability": "async"})
         self.holds(convert("", "--bitnami", "redis"), {
-            "instances": 4, "redis/parameters": {"appendonly": "yes", "save": "", "maxmemory": "0"},
+            "instances": 4, "redis/parameters": {"appendonly": "yes", "save": ""},
             "redis/users/default/rules": "~* &* +@all -@admin -flushdb -flushall"})
         self.holds(convert("", "--bitnami", "rabbitmq"), {"instances": 1, "rabbitmq/defaultUser/name": "user", "resources/limits/memory": "384Mi"})
 
@@ -171,6 +173,49 @@ class Bitnami(Case):
         for source in flux, argo:
             self.holds(convert(source), {"instances": 5})
         self.assertIn("8  taken         spec.source.helm.values.replicaCount", convert(argo).report)
+
+    def test_a_release_tells_the_names_and_the_defaults_of_its_version(self):
+        argo = ("{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: shop}, spec: {sources: "
+                "[{ref: files}, {chart: postgresql, targetRevision: %s, helm: {valuesObject: {auth: {database: a}}}}]}}")
+        self.holds(convert(argo % "12.5.1"), {"fullnameOverride": "shop-postgresql", "resources/limits/memory": None})
+        self.holds(convert(argo % "15.0.0"), {"resources/limits/memory": "192Mi"})
+        self.assertEqual(["Check `resources`" in convert(argo % version).report for version in ("15.0.0", "HEAD")], [False, True])
+        elsewhere = convert(argo.replace("valuesObject: {auth: {database: a}}", "valueFiles: [$files/a.yaml]") % "15.0.0")
+        self.assertIn("the values are in spec.sources[1].helm.valueFiles", elsewhere.report)
+
+
+class NotAsItWas(Case):
+    """What would be copied well, and then fail."""
+
+    def test_scripts(self):
+        for sql, fails in (("CREATE ROLE app", True), ("create database \\\"app\\\"", True), ("CREATE EXTENSION IF NOT EXISTS vector", True),
+                           ("ALTER SYSTEM SET work_mem = 1000", True), ("CREATE ROLE other", False), ("CREATE EXTENSION citext", False)):
+            converted = convert(manifest("cnpg", f'{{bootstrap: {{initdb: {{postInitSQL: ["{sql}"]}}}}}}'))
+            self.assertEqual(converted.verdicts.get("(10-postgres.sql)"), "not possible" if fails else None, sql)
+
+    def test_passwords_of_the_broker_reach_no_config_map(self):
+        lines = "\\n".join(f"{key} = hunter2" for key in ("mqtt.default_pass", "ssl_options.password", "default_users.bob.password", "management.oauth_client_secret"))
+        converted = convert(manifest("rabbitmq", f'{{rabbitmq: {{additionalConfig: "{lines}"}}}}'))
+        self.assertNotIn("hunter2", converted.text + converted.report)
+        self.assertEqual(converted.at("rabbitmq/defaultUser/secretKeys/connection_string"), "{uri}")
+
+    def test_no_member_waits_for_a_sentinel(self):
+        term = "{topologyKey: a, labelSelector: {matchLabels: {app.kubernetes.io/name: db, app.kubernetes.io/component: sentinel}}}"
+        converted = convert(manifest("spotahome", f"{{redis: {{affinity: {{podAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: [{term}]}}}}}}}}"))
+        self.assertNotIn("affinity", converted.values)
+
+    def test_an_empty_class_is_not_the_default_one(self):
+        self.holds(convert(manifest("cnpg", "{storage: {size: 1Gi, pvcTemplate: {storageClassName: ''}}}")), {"persistence/storageClass": "-"})
+
+    def test_a_variable_does_not_cost_the_backups(self):
+        converted = convert(manifest("cnpg", "{backup: {barmanObjectStore: {destinationPath: 's3://a/', endpointURL: 'https://s3.${DOMAIN}'}}}"))
+        self.assertEqual(converted.status, 2)
+        self.assertRegex(converted.report, "endpointURL .* fill in the file's variables first")
+
+    def test_one_name_in_two_namespaces(self):
+        both = "---\n".join(manifest("rabbitmq", "{}", f"db, namespace: {space}") for space in "ab")
+        self.assertEqual(list(convert(both).values), ["db-a", "db-b"])
+        self.assertIn("give --name one of: db-a, db-b", convert(both, "--name", "db").report)
 
 
 if __name__ == "__main__":
