@@ -41,7 +41,7 @@ class Growth(Releases):
         self.apply(CHART, {"persistence.size": "20Gi"})
         self.refused(CHART, {"persistence.size": "10Gi"}, "cannot shrink: set it to 20Gi or more")
         self.refused(CHART, {"persistence.size": "30Gi", "persistence.initialSize": "10Gi"}, "pg was installed with 20Gi")
-        self.refused(CHART, {"persistence.size": "20Gi", "persistence.wal.size": "1Gi"}, "docs/VOLUMES.md")
+        self.refused(CHART, {"persistence.size": "20Gi", "persistence.wal.size": "1Gi"}, "delete statefulset pg --cascade=orphan")
         self.setUp()
         self.apply(CHART, {"persistence.wal.size": "1Gi"})
         self.refused(CHART, {"persistence.wal.size": ""}, "set it to 1Gi or more")

@@ -156,12 +156,20 @@ class Member:
         top = self.postmaster_pid()
         return procs.tree(top) if top else []
 
-    def process(self, title):
+    def processes(self, title):
         """Of the database, with that word in its title."""
         for pid in self.database_pids():
-            with open(f"/proc/{pid}/cmdline", encoding="utf-8", errors="replace") as f:
-                if title in f.read():
-                    return pid
+            try:
+                with open(f"/proc/{pid}/cmdline", encoding="utf-8", errors="replace") as f:
+                    found = title in f.read()
+            except OSError:
+                continue  # a session that ended
+            if found:
+                yield pid
+
+    def process(self, title):
+        for pid in self.processes(title):
+            return pid
         raise Failure(f"{self.name} has no {title}")
 
     def shim_pids(self):

@@ -3,9 +3,11 @@
 import os
 import re
 import shutil
+import signal
 import threading
 
 import disks
+import procs
 from archive_case import ArchivingCluster
 from base import BOUND, ClusterCase, main, say
 
@@ -37,6 +39,9 @@ class WalDir(ClusterCase):
         self.only_what_is_in_use()
         load, first = self.start_load(), self.c.primary()
         folder = wal_of(first)
+        # WAL that nobody gets, or there would be nothing to rewind.
+        procs.send(list(first.processes("walsender")), signal.SIGSTOP)
+        first.superuser("SELECT pg_logical_emit_message(false, 'x', repeat('x', 100000)), pg_switch_wal()")
         first.kill_all()
         self.c.wait_primary(BOUND, other_than=first)
         first.start()

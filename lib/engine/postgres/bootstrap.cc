@@ -116,10 +116,13 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   } else {
     MAINSTAY_RETURN_IF_ERROR(RunInitdb(deadline));
   }
-  RoleState role = StandbyRole(0);
+  const RoleState role = StandbyRole(0);
+  // Under the barrier, the commits of init scripts would wait for ever. No client reaches the isolated server.
+  RoleState founding = role;
+  if (!options_.restore) founding.sync.clear();
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.New() + "/mainstay.founding"));
   MAINSTAY_RETURN_IF_ERROR(DataDir::MarkUnopened(dir_.New()));
-  MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), founding));
   MAINSTAY_RETURN_IF_ERROR(dir_.GenerateNonce(dir_.New()).status());
   MAINSTAY_RETURN_IF_ERROR(shim_.SwapDataDir(dir_.New(), deadline).status());
   for (const std::string& old : dir_.OldDirectories()) {  // or a script that keeps failing fills the volume
@@ -144,6 +147,7 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   if (!control.clean_primary())
     return absl::InternalError(
         absl::StrCat("the new cluster was not stopped cleanly: it is '", control.state, "'"));
+  if (founding != role) MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), role));
   conf_.AdoptRole(role);
   MAINSTAY_RETURN_IF_ERROR(Remove(dir_.In("mainstay.founding")));
   return control.system_id;
