@@ -178,6 +178,9 @@ class Postgresql(Growing, Pods):
         return self.w.kubectl("exec", self.w.primary() or self.members[0], "-c", "postgres", "--", "psql", "-h", "/var/run/postgresql", "-U", "postgres",
                               "-Atd", "app", *commands, check=False).strip()
 
+    def writes(self):
+        return self.w.primary() is not None and super().writes()
+
     def fill(self):
         """With WAL that a forgotten slot holds, until no member's server takes writes."""
         self.superuser("SELECT pg_create_physical_replication_slot('forgotten', true)", f"INSERT INTO {ROWS} VALUES (1, 'before', 0)")

@@ -221,10 +221,13 @@ class Applied(Live):
 
     def test_what_a_stateful_set_cannot_take_is_refused_with_the_remedy(self):
         self.sync(CHART, *values(CHART, {"persistence.size": "1.5Gi"}))
-        for more, words in (({"persistence.size": "20Gi"}, "Set persistence.initialSize=1536Mi"), ({"persistence.enabled": False}, "have a volume `data` of 1536Mi"),
+        for more, words in (({"persistence.size": "20Gi"}, "Set persistence.initialSize=1536Mi"),
                             ({"persistence.size": "1.5Gi", "persistence.wal.size": "1Gi"}, "cannot add a volume")):
             self.assertIn(words, self.sync(CHART, *values(CHART, more)))
         self.assertNotIn("mainstay: ", self.sync(CHART, *values(CHART, {"persistence.size": "20Gi", "persistence.initialSize": "1.5Gi"})))
+        self.setUp()
+        self.sync(REDIS, *values(REDIS, {"persistence.size": "1Gi"}))
+        self.assertIn("have a volume `data` of 1Gi", self.sync(REDIS, *values(REDIS, {"persistence.enabled": False})))
 
     def test_another_kind_of_lock_is_refused(self):
         self.sync(REDIS, *values(REDIS))

@@ -65,8 +65,8 @@ class NewCluster(unittest.TestCase):
         member = c.members[0]
 
         def reported(words):
-            c.wait(f"status has {words}", lambda: words in member.ctl("status", check=False).stdout, 90, 0.5)
-        reported(f"init script {self.dir}/2.sql: exit code 3: psql:{self.dir}/2.sql:2: ERROR:  syntax error")
+            c.wait(f"status has {words}", lambda: words in " ".join(member.ctl("status", check=False).stdout.split()), 90, 0.5)
+        reported(f"init script {self.dir}/2.sql: exit code 3: psql:{self.dir}/2.sql:2: ERROR: syntax error")
         self.write({"2.sql": "SELECT 1;", "3.sh": "exit 0", "4.txt": ""})
         reported("its `exit` would skip the others")
         self.write({"3.sh": "return 0"})
