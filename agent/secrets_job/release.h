@@ -34,7 +34,7 @@ struct SecretSpec {
   std::string random_key;  // generated once
   size_t random_length = 0;
   std::string uri;                        // {password} stands for the first line of that key, percent-encoded
-  Texts derived;                          // {password} stands for that line, and {uri} for the whole URI
+  Texts derived;                          // {password} likewise, encoded only in a text with ://; and {uri}
   std::vector<std::string> pgpass_roles;  // each gets a line in the key `pgpass` once
   std::optional<CertificateSpec> certificate;
 };

@@ -97,8 +97,10 @@ void PutPassword(const SecretSpec& spec, Json* secret) {
   const std::string password = lines.substr(0, lines.find('\n'));
   const std::string uri = absl::StrReplaceAll(spec.uri, {{"{password}", net::PercentEncode(password)}});
   if (!uri.empty()) PutData(secret, "uri", uri);
-  for (const auto& [key, text] : spec.derived)
-    PutData(secret, key, absl::StrReplaceAll(text, {{"{password}", password}, {"{uri}", uri}}));
+  for (const auto& [key, text] : spec.derived) {
+    const std::string written = absl::StrContains(text, "://") ? net::PercentEncode(password) : password;
+    PutData(secret, key, absl::StrReplaceAll(text, {{"{password}", written}, {"{uri}", uri}}));
+  }
 }
 
 bool CertificateIsCurrent(const SecretSpec& spec, const CertificateSpec& wanted, const Json& live,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "lib/base/result.h"
@@ -28,11 +29,13 @@ std::string OneLine(std::string text) {
   return text;
 }
 
-std::string Remedy(const Error& e, const std::string& what) {
+std::string Remedy(const Error& e, const std::string& what, const std::string& said) {
   switch (e.code) {
     case 401:
       return "; the token is not accepted: is it of this cluster, and does its ServiceAccount still exist?";
     case 403:
+      // Admission answers with 403 too, and names its own reason: a quota, a policy, a namespace that ends.
+      if (absl::StrContains(said, " is forbidden: ") && !absl::StrContains(said, " cannot ")) return "";
       return absl::StrCat("; give this ServiceAccount a Role and RoleBinding that allow: ", what);
     case 404:
       if (e.details_kind == "namespaces") return "; create the namespace or correct its name";
@@ -74,7 +77,7 @@ Error FromStatus(int code, const Json* json, const std::string& body, const std:
   }
   if (said.empty() && !body.empty()) said = OneLine(Cut(body, 120));
   out.message = absl::StrCat(what, ": ", code, out.reason.empty() ? "" : " ", out.reason,
-                             said.empty() ? "" : ": ", said, Remedy(out, what));
+                             said.empty() ? "" : ": ", said, Remedy(out, what, said));
   return out;
 }
 

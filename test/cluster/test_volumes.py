@@ -225,7 +225,7 @@ class Rabbitmq(Growing, Pods):
 
 class WalVolume(Pods):
     ENGINE, VERSION = "postgresql", "18"
-    PERSISTENCE = {"size": "400Mi"}
+    PERSISTENCE = {"size": "640Mi"}  # for the data with their WAL, a copy, and the 256 MB that it wants to spare
 
     def wal_folders(self, pod):
         return os.listdir(self.path(pod, "wal"))
@@ -268,7 +268,7 @@ class WalVolume(Pods):
         self.wait_warning(first, "The volume of /var/lib/postgresql/data/pgdata/pg_wal is nearly full")
         self.upgrade(wal={"size": "300Mi"})
         self.wait_sizes(300, "wal")
-        self.assertEqual(self.sizes(), [400] * 3)
+        self.assertEqual(self.sizes(), [640] * 3)
         self.w.wait_well()
         os.unlink(self.path(first, "wal") + "/ballast")
         self.reinit(first)

@@ -184,9 +184,9 @@ class Applied(Live):
     def test_further_keys_follow_too_and_go_with_their_value(self):
         self.sync(CHART, *values(CHART), "--set-json", 'postgresql.users.app.secretKeys={"OLD": "{password}"}')
         self.patch("pg-user-app", {"stringData": {"password": "a b"}})
-        self.sync(CHART, *values(CHART), "--set-json", 'postgresql.users.app.secretKeys={"NEW": "$(HOME) {password} {uri}"}')
+        self.sync(CHART, *values(CHART), "--set-json", 'postgresql.users.app.secretKeys={"NEW": "$(HOME) {password} {uri}", "URL": "x://h?p={password}"}')
         data = self.data()["pg-user-app"]
-        self.assertEqual((data.get("OLD"), data["NEW"]), (None, f"$(HOME) a b {data['uri']}"))
+        self.assertEqual((data.get("OLD"), data["NEW"], data["URL"]), (None, f"$(HOME) a b {data['uri']}", "x://h?p=a%20b"))
 
     def test_of_many_jobs_one_creates(self):
         self.kubectl("apply", objects=[o for o in self.render(COORDINATOR, *values(COORDINATOR)) if of_the_job(o)])

@@ -60,6 +60,10 @@ def kubernetes(at):
     return {"KUBEBUILDER_ASSETS": f"{at}/bin"}
 
 
+def helm(at):
+    return {"MAINSTAY_HELM": f"{at}/bin/helm"}
+
+
 def rabbitmq(at):
     out = {"MAINSTAY_RABBIT_BIN": f"{at}/lib/rabbitmq/sbin", "MAINSTAY_ERLANG_BIN": f"{at}/bin"}
     former = {"3.13": "3.12", "4.0": "3.13", "4.1": "3.13", "4.2": "3.13", "4.3": "4.2"}.get(at.rpartition("-")[2])
@@ -94,7 +98,9 @@ SERVERS = {
                        ("rabbit_control", "rabbit_probe", "rabbit_definitions", "rabbit_agent"),
                        ("rabbit_agents", "Agents.test_01_bootstrapped_once", "Agents.test_02_an_agents_end_stops_no_broker"), "3.10"),
     # Its API server alone: what it says to every object of the charts. The newest runs the test bed.
-    "kubernetes": Server("kubernetes-server", ("1.29", "1.30", "1.31", "1.32", "1.33"), kubernetes, (), ("helm_server",)),
+    "kubernetes": Server("kubernetes-server", ("1.29", "1.30", "1.31", "1.32", "1.33"), kubernetes, (), ("helm_server", "conformance_kube_store")),
+    # All other tests of the charts have Helm 4.
+    "helm": Server("kubernetes-helm", ("3.19",), helm, (), ("helm_gitops", "helm_growth", "helm_platform", "helm_network")),
 }
 
 
@@ -189,7 +195,7 @@ def command(test):
     program = os.path.join(ROOT, "test", *(("helm", f"test_{rest}.py") if folder == "helm" else ("integration", f"test_{test}.py")))
     if os.path.exists(program):
         return [sys.executable, "-W", "ignore", program]
-    return ["ctest", "--test-dir", os.environ.get("MAINSTAY_BUILD") or os.path.join(ROOT, "build", "release"), "--output-on-failure", "--no-tests=error", "-R", f"^integration_{test}$"]
+    return ["ctest", "--test-dir", os.environ.get("MAINSTAY_BUILD") or os.path.join(ROOT, "build", "release"), "--output-on-failure", "--no-tests=error", "-R", f"^(integration_)?{test}$"]
 
 
 def does_not_apply(log):

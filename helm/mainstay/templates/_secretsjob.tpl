@@ -7,7 +7,7 @@ A Secret's description has a name, and any of these:
   values       key -> text
   random       {key, length}: generated once
   uri          {password} stands for the first line of the random key, percent-encoded
-  derived      key -> text, with {password} and {uri}
+  derived      key -> text, with {password} and {uri}; in a text with :// the password is percent-encoded
   pgpass       roles, each of which gets a line with a password in that key once
   certificate  {subject, days, dns, issuerSecret or issuerName}; without dns it is an authority
 */}}
@@ -63,9 +63,10 @@ passwords. If the image is of this chart's version, set {{ ternary "" (printf "%
 {{- with .random }}
 {{- $_ := set $data .key (get $have .key | default (randAlphaNum (int .length) | b64enc)) }}
 {{- $password := get $data .key | b64dec | splitList "\n" | first }}
-{{- $uri := $secret.uri | default "" | replace "{password}" ($password | urlquery | replace "+" "%20") }}
+{{- $encoded := $password | urlquery | replace "+" "%20" }}
+{{- $uri := $secret.uri | default "" | replace "{password}" $encoded }}
 {{- with $uri }}{{ $_ := set $data "uri" (b64enc .) }}{{ end }}
-{{- range $key, $text := $secret.derived }}{{ $_ := set $data $key ($text | replace "{uri}" $uri | replace "{password}" $password | b64enc) }}{{ end }}
+{{- range $key, $text := $secret.derived }}{{ $_ := set $data $key ($text | replace "{uri}" $uri | replace "{password}" (ternary $encoded $password (contains "://" $text)) | b64enc) }}{{ end }}
 {{- end }}
 {{- range .pgpass }}
 {{- $text := get $data "pgpass" | default (get $have "pgpass") | b64dec }}

@@ -6,6 +6,11 @@ Scripts for a new cluster. They are volumes of the database's container, in whic
 {{- define "postgresql.initVolumes" -}}
 {{- $p := .Values.postgresql -}}
 {{- $out := list -}}
+{{- range $name, $_ := $p.initScripts -}}
+{{- if not (regexMatch "^[A-Za-z0-9_-][A-Za-z0-9._-]*\\.(sql|sh)$" $name) -}}
+{{- fail (printf "postgresql.initScripts: %q is not a script's name: use letters, digits, _, - and ., and end it with .sql or .sh" $name) -}}
+{{- end -}}
+{{- end -}}
 {{- if $p.initScripts }}{{- $out = append $out (dict "name" "init-values" "configMap" (dict "name" (printf "%s-init" (include "mainstay.fullname" .)) "defaultMode" 0440)) -}}{{- end -}}
 {{- with $p.initScriptsConfigMap }}{{- $out = append $out (dict "name" "init-config" "configMap" (dict "name" . "defaultMode" 0440)) -}}{{- end -}}
 {{- with $p.initScriptsSecret }}{{- $out = append $out (dict "name" "init-secret" "secret" (dict "secretName" . "defaultMode" 0440)) -}}{{- end -}}

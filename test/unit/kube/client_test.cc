@@ -232,6 +232,12 @@ TEST_F(KubeClient, AFailureSaysWhatAndWhetherItMayHaveBeenDone) {
   }
 }
 
+TEST_F(KubeClient, AQuotaIsNoMissingRight) {
+  Always(Answer(403, R"({"kind":"Status","message":"configmaps x is forbidden: exceeded quota: q"})"));
+  Make();
+  EXPECT_THAT(Put().error.message, AllOf(HasSubstr("exceeded quota"), Not(HasSubstr("Role"))));
+}
+
 TEST_F(KubeClient, RetryAfterIsHandedOnAndHoldsTheOthersBack) {
   Serve([](FakeServer::Connection& c) {
     for (int n = 0; !c.Request().empty(); ++n)
