@@ -83,7 +83,8 @@ class OneMachine(Case):
         """Whatever a test does, the cluster recovers with the rows that were written just before."""
         self.healthy(self.m)
         self.assertEqual(self.sql(self.status(self.m)["leader"], f"SELECT count(*) FROM {self._testMethodName[:63]}"), "1000")
-        self.assertEqual(self.status(self.m)["losses"], [])
+        if losses := self.status(self.m)["losses"]:
+            self.fail(f"{losses}\n" + self.m.sh(f"journalctl -o cat -n 300 -u mainstay-agent@{losses[0]['member']} | grep -v '^{{'"))
 
     def sql(self, member, query):
         return self.m.sh(f"cd /; runuser -u postgres -- {psql(member)} -Atc '{query}'").strip()

@@ -145,6 +145,23 @@ TEST_F(WalEndTest, RecordsOfAnyLengthAcrossPagesAndFiles) {
   EXPECT_EQ(Find(wal.previous()).offset, wal.at());
 }
 
+// A promotion fills the rest of the new timeline's file with copies of one page, and a rewind copies that file.
+TEST_F(WalEndTest, AWholeRecordFromEarlierDoesNotContinueTheLog) {
+  for (const uint64_t until : {3 * kSegment + 5000, 3 * kSegment + 100'000, 4 * kSegment + 5000}) {
+    Wal wal;
+    wal.Add(50);
+    const uint64_t earlier = wal.Add(50);
+    wal.Fill(until);
+    wal.Add(50);
+    ASSERT_LT(wal.at() % kPage, kPage - 80);
+    const std::string stale = wal.files[3].substr(earlier % kSegment, 80);
+    wal.files[wal.at() / kSegment].replace(wal.at() % kSegment, stale.size(), stale);
+    Save(wal);
+    EXPECT_EQ(Find(wal.at()).offset, wal.at()) << until;
+    EXPECT_EQ(Find(wal.previous()).offset, wal.at()) << until;
+  }
+}
+
 // What was under way when the power went: its beginning is there, its end is not.
 TEST_F(WalEndTest, ARecordWithoutItsEndDoesNotCount) {
   Wal wal;

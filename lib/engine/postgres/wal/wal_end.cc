@@ -74,6 +74,7 @@ class WalFiles {
   std::optional<WalPage> Parse(uint64_t address, const char* bytes) const;
   std::optional<uint64_t> FirstRecord(uint64_t number);
   bool Step(uint64_t* at);
+  void FindPrevious(uint64_t number, uint64_t end);
 
   const std::string directory_;
   const std::function<absl::Status()>& go_on_;
@@ -233,6 +234,19 @@ bool WalFiles::Step(uint64_t* at) {
   return true;
 }
 
+// Behind the end of the log, a page holds what the file held before. That may be a whole record with a good
+// checksum, and only its link to the record before gives it away.
+void WalFiles::FindPrevious(uint64_t number, uint64_t end) {
+  uint64_t at = FirstRecord(number).value_or(end);
+  // A redo position is behind the header of its page.
+  const auto reached = [&] {
+    return at == end || (at % block_ == 0 && at < end && end - at <= kLongHeaderSize);
+  };
+  while (at < end && !reached() && Step(&at)) {
+  }
+  if (!reached()) previous_ = 0;
+}
+
 absl::StatusOr<WalEnd> WalFiles::End(uint64_t replayed) {
   uint64_t before = replayed == 0 ? 0 : (replayed - 1) / segment_;
   // (A checkpoint may have removed what ends exactly there.)
@@ -248,6 +262,7 @@ absl::StatusOr<WalEnd> WalFiles::End(uint64_t replayed) {
       break;
     }
   }
+  if (at == replayed) FindPrevious(before, replayed);
   end_ = at;
   while (Step(&at)) {
   }
