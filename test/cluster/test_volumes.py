@@ -247,10 +247,15 @@ class WalVolume(Pods):
         self.assertTrue(self.writes())
         self.w.kubectl("delete", "statefulset", "pg", "--cascade=orphan")
         self.upgrade(wal={"size": "200Mi"})
-        for pod in sorted(self.members, key=lambda name: name == self.w.primary()):
+        for pod in self.members:
             self.w.kubectl("delete", "pod", pod, timeout=150)
             self.wait_warning(pod, f"pg_wal is not in postgresql.wal_dir .*mainstay reinit {pod}")
             self.w.wait_well()
+        for pod in sorted(self.members, key=lambda name: name == self.w.primary()):
+            if pod == self.w.primary():
+                self.mainstay("switchover", "--yes")
+                self.w.wait("another primary", lambda former=pod: self.w.primary() not in (None, former), 60, 1)
+                self.w.wait_well()
             self.reinit(pod)
         self.assertTrue(self.writes())
 

@@ -69,6 +69,9 @@ class Rendered(Case):
                 kinds = [o["kind"] for o in self.helm.template(*flags, chart=chart, job=True)]
                 self.assertEqual(("Secret" in kinds, "Job" in kinds), (True, False))
 
+    def test_two_secrets_have_not_one_name(self):
+        self.assertIn("would have the name pg-passwords", self.helm.refusal(*values(CHART, {"postgresql.users.app.secretName": "pg-passwords"})))
+
     def test_only_older_agents_may_create_any_name(self):
         for chart in VALUES:
             for tag, expected in (("2", False), ("0.1.0", True)):
@@ -302,7 +305,7 @@ class Installed(Live):
                 self.assertEqual("Helm itself generated the Secrets" in self.run_helm(helm, "upgrade", "pg", CHART, *values(CHART, tag=tag)).stdout, by_helm, tag)
                 self.assertEqual(self.data(), before)
 
-    def test_a_rollback_leaves_passwords_alone_and_is_never_refused(self):
+    def test_a_rollback_leaves_passwords_alone_and_may_change_the_major(self):
         for helm in self.each():
             for chart, login in LOGIN.items():
                 with self.subTest(chart=chart):
@@ -316,6 +319,13 @@ class Installed(Live):
                     self.assertEqual((self.installed(container)[0], self.data()[login]["password"]), (old, "again"))
                     self.assertIn(":again@", self.data()[login]["uri"])
                     self.assertNotIn("pg-secrets", self.items("api/v1/serviceaccounts"))
+
+    def test_a_rollback_to_other_volumes_changes_nothing(self):
+        self.run_helm(self.helm, "install", "pg", CHART, *values(CHART))
+        self.server.api.delete(f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/pg")
+        self.run_helm(self.helm, "upgrade", "pg", CHART, *values(CHART, {"persistence.wal.size": "2Gi"}))
+        self.assertIn("have a volume `wal` of 2Gi", self.run_helm(self.helm, "rollback", "pg", "1", check=False).stderr)
+        self.assertIn("wal_dir", self.items("api/v1/configmaps")["pg-config"]["data"]["mainstay.yaml"])
 
     def test_a_chart_of_ones_own_from_before_the_job(self):
         own = shutil.copytree(EXAMPLE, f"{self.scratch.name}/own")

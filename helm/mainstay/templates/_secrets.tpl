@@ -17,6 +17,11 @@ statefulset.yaml when missing), container and record (of the server, for the che
 {{- define "mainstay.secrets" -}}
 {{- $root := .root -}}
 {{- $secrets := concat .secrets (include "mainstay.tls.secrets" $root | fromJsonArray) (include "mainstay.http.secrets" $root | fromJsonArray) -}}
+{{- $names := list -}}
+{{- range $secrets -}}
+{{- if has .name $names }}{{- fail (printf "two Secrets of this release would have the name %s: choose another secretName" .name) -}}{{- end -}}
+{{- $names = append $names .name -}}
+{{- end -}}
 {{- $all := dict "root" $root "labels" (include "mainstay.labels" $root | fromYaml) "secrets" $secrets -}}
 {{- include "mainstay.tls.certificate" $root }}
 {{- if not (include "mainstay.usesSecretsJob" $root) }}

@@ -202,9 +202,9 @@ spec:
     {{- end }}
 {{- if .upgrade }}
 {{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" "pre-install,pre-upgrade" "release" (merge (dict "upgrade" .upgrade) $release)) .) }}
-{{- /* A rollback is the way out of an upgrade that went wrong, so nothing may refuse it. */}}
-{{- if and .secrets (not .ordinary) }}
-{{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" "pre-rollback" "release" $release) .) }}
+{{- /* A rollback is the way out of an upgrade that went wrong. It is refused only where it would end half applied, or with two kinds of lock. */}}
+{{- if not .ordinary }}
+{{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" "pre-rollback" "release" (merge (dict "upgrade" (pick .upgrade "name" "container" "lock" "sizes")) $release)) .) }}
 {{- end }}
 {{- else }}
 {{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" $all "release" $release) .) }}

@@ -45,7 +45,7 @@ JSON: {sizes: claim template -> its size, growing: names of claim templates, con
 {{- $configMap := lookup "v1" "ConfigMap" $root.Release.Namespace (include "mainstay.configName" $root) | default dict -}}
 {{- $configured := dig "data" "mainstay.yaml" "" $configMap | fromYaml -}}
 {{- if and $set $wal.size (not $installed.wal) -}}
-{{- fail (printf "persistence.wal.size: Kubernetes cannot add a volume to the StatefulSet %s. Run `kubectl -n %s delete statefulset %s --cascade=orphan` (the pods keep running) and upgrade again; then delete each pod and run `mainstay reinit` for it, one at a time and the primary last" $full $root.Release.Namespace $full) -}}
+{{- fail (printf "persistence.wal.size: Kubernetes cannot add a volume to the StatefulSet %s. Run `kubectl -n %s delete statefulset %s --cascade=orphan` (the pods keep running) and upgrade again; then delete the pods one at a time from number 0 up, and do as `mainstay status` says. That takes three members" $full $root.Release.Namespace $full) -}}
 {{- else if and (dig "postgresql" "wal_dir" "" $configured) (not $wal.size) -}}
 {{- fail (printf "persistence.wal.size is empty, but the members of %s cannot start without their volumes for WAL: set it to %s or more" $full ($installed.wal | default "their size")) -}}
 {{- end -}}

@@ -16,7 +16,7 @@ PATH={{ include "postgresql.binDir" $ }}:$PATH
 {{ include "mainstay.test.again" . }}
 {{- if $db }}
 umask 077
-printf '*:*:*:%s:%s\n' {{ $name }} "$(cat /etc/mainstay/user/password)" > /tmp/pgpass
+printf '*:*:*:%s:%s\n' {{ $name }} "$(sed -n '1{s/[\\:]/\\&/g;p;}' /etc/mainstay/user/password)" > /tmp/pgpass
 sql() { psql -h "$1" -p "$2" -U {{ $name }} -d {{ $db }} -v ON_ERROR_STOP=1 -XAtqc "$3"; }
 primary() { sql "$PRIMARY" {{ int $.Values.service.primary.port }} "$1"; }
 mark=$(date +%s)-$$
