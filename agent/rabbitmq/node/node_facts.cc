@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/strings.h"
 
@@ -166,7 +167,8 @@ rabbitmq::Facts NodeFacts::Now(MonoTime now) const {
   if (const std::string error = incomplete_.Lasting(); !error.empty())
     out.problems.push_back(absl::StrCat(
         "it is not known whether every client is served, because a query of the broker keeps failing: ",
-        error, "; see the broker's log"));
+        error, "; see the broker's log",
+        absl::StrContains(error, "noproc") ? ", and restart it if its volume was full" : ""));
   if (!facts_.answered.is_past() && now - polled_until_ > kPollStuck + interval_)
     out.problems.push_back(absl::StrCat(
         "the broker's state is ", FormatDuration(now - facts_.answered),
