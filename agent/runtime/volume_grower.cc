@@ -96,8 +96,8 @@ bool VolumeGrower::Look(VolumeApi* api, MonoTime now, int64_t unix_ms) {
 bool VolumeGrower::ReadOthers(VolumeApi* api, std::vector<Claim>* others) {
   if (rule_.limit == 0) return true;
   for (const std::string& name : rule_.other_claims) {
-    absl::StatusOr<Claim> claim = api->GetClaim(name);
-    if (claim.ok() && claim->in_use) others->push_back(*std::move(claim));
+    const absl::StatusOr<Claim> claim = api->GetClaim(name);
+    if (claim.ok() && claim->in_use) others->push_back(*claim);
     if (claim.ok() || absl::IsNotFound(claim.status())) continue;  // its agent will catch up
     problem_ = absl::StrCat("The volume ", name, " cannot grow alike: ", WhyRefused(claim.status()));
     return false;

@@ -83,7 +83,7 @@ class VolumeGrowth::Thread final : public BackgroundThread, private VolumeApi {
         total += grower.total_bytes();
       }
       const bool resized = std::exchange(total_, total) != total;
-      if (Publish(std::move(warnings)) || resized) on_change_();
+      if (Publish(warnings) || resized) on_change_();
     } while (Pause(growers_.empty() ? Duration(std::chrono::hours(24)) : kMeasureInterval));
   }
 
@@ -101,7 +101,7 @@ class VolumeGrowth::Thread final : public BackgroundThread, private VolumeApi {
   }
 
   // Also closes the connection. Returns whether the warnings have changed.
-  bool Publish(std::vector<std::string> warnings) {
+  bool Publish(const std::vector<std::string>& warnings) {
     const std::lock_guard lock(shared_mutex_);
     client_.reset();
     for (const std::string& warning : warnings) {
