@@ -115,7 +115,8 @@ class Spotahome(Case):
 class RabbitmqCluster(Case):
     def test_defaults(self):
         self.assertEqual(convert(manifest("rabbitmq", "{}")).values, {
-            "fullnameOverride": "db", "instances": 1, "persistence": {"size": "10Gi"}, "rabbitmq": {"additionalPlugins": ["rabbitmq_management"], "defaultUser": {"secretKeys": unittest.mock.ANY}},
+            "fullnameOverride": "db", "instances": 1, "persistence": {"size": "10Gi"},
+            "rabbitmq": {"additionalPlugins": ["rabbitmq_management"], "defaultUser": {"secretKeys": unittest.mock.ANY}},
             "resources": {"requests": {"cpu": "1", "memory": "2Gi"}, "limits": {"cpu": "2", "memory": "2Gi"}}})
 
     def test_sample(self):
