@@ -77,7 +77,7 @@ void BackupParts::Reconfigure() {
   Start();
 }
 
-std::vector<ArchiveEvent> BackupParts::Observe(int64_t unix_ms, BackupReport* report) {
+std::vector<ArchiveEvent> BackupParts::Observe(int64_t unix_ms, bool writable, BackupReport* report) {
   BackupReport now;
   if (started_) now.archive = MakeArchiveView(*config_, archive_.status(), schedule_->status());
   now.dumps = dumps_->view();
@@ -86,6 +86,9 @@ std::vector<ArchiveEvent> BackupParts::Observe(int64_t unix_ms, BackupReport* re
     now.warnings = ArchiveWarnings(*now.archive, unix_ms, &now.topics);
     now.risks = ArchiveRisks(*now.archive, unix_ms);
     rpc::AddTopic(now.risks, now.archive->gap.empty() ? rpc::Topic::kBackup : rpc::Topic::kGap, &now.topics);
+  } else if (writable && !config_->backup.url.empty()) {
+    now.risks = {"it is not known yet whether WAL is archived: the storage has not answered this primary"};
+    rpc::AddTopic(now.risks, rpc::Topic::kArchive, &now.topics);
   }
   if (now.dumps != nullptr) AppendAll(DumpWarnings(*now.dumps, unix_ms), &now.warnings);
   rpc::AddTopic(now.warnings, rpc::Topic::kDump, &now.topics);

@@ -44,7 +44,7 @@ class BackupParts : public Part, public BackupControl {
   bool Stop(Duration timeout) override;
 
   rpc::AdminAnswer Ask(const rpc::AdminCommand& command) override { return jobs_.Ask(command); }
-  std::vector<ArchiveEvent> Observe(int64_t unix_ms, BackupReport* report) override;
+  std::vector<ArchiveEvent> Observe(int64_t unix_ms, bool writable, BackupReport* report) override;
   void Read(rpc::BackupQuery question, MonoTime deadline,
             std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) override {
     jobs_.Read(std::move(question), deadline, std::move(done));

@@ -47,6 +47,7 @@ bool ConfigWatch::Poll() {
     if (now == known.told || (known.gone > 0 && known.gone < kPollsUntilGone)) continue;
     if (known.gone == 0 && now.SameFile(known.told) && !(now == before)) continue;  // still being written
     known.told = now;
+    changed_.insert(file);
     changed = true;
   }
   return changed;

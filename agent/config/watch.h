@@ -15,7 +15,9 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "agent/config/config.h"
@@ -31,6 +33,8 @@ class ConfigWatch {
   void Watch(const std::vector<std::string>& files);
   // Returns true if a file changed since it was last reported or first watched.
   bool Poll();
+  // The files that Poll has reported since the last call.
+  std::set<std::string> TakeChanged() { return std::exchange(changed_, {}); }
 
  private:
   struct Mark {
@@ -47,6 +51,7 @@ class ConfigWatch {
   static Mark Now(const std::string& file);
 
   std::map<std::string, FileState> files_;
+  std::set<std::string> changed_;
 };
 
 // The files that a reload reads: configuration, shared settings, custom queries, users and passwords.

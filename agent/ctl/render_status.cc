@@ -117,6 +117,9 @@ std::string When(const google::protobuf::Timestamp& t) {
 // Describes the writes lost in a failover, as far as they are known.
 std::string LossText(const v1::Loss& l, absl::string_view log) {
   const std::string from = Printable(l.from()), leader = Printable(l.leader());
+  if (from.empty())
+    return absl::StrCat("all members had lost their data, so ", leader, " began an empty cluster (found ",
+                        When(l.time()), ")");
   std::string out = l.has_bytes() ? absl::StrCat(from, " had ", l.at_least() ? "at least " : "",
                                                  Bytes(l.bytes()), " of ", log, " that the new primary ")
                                   : absl::StrCat(from, " may have had writes that the new primary ");

@@ -296,7 +296,7 @@ void Driver::SetConfigured(const std::map<election::Name, std::string>& configur
 // ---- the view ----
 
 void Driver::ObserveBackups() {
-  for (const ArchiveEvent& event : backups_->Observe(extras_.unix_ms, &extras_.backups)) {
+  for (const ArchiveEvent& event : backups_->Observe(extras_.unix_ms, state_.db.writable, &extras_.backups)) {
     journal_.Archive(event, EpochNow());
     if (!event.ok && !event.requested) parts_.publisher->Warn("ArchiveFailed", event.text);
   }

@@ -2,7 +2,6 @@
 // and role changes.
 #include "agent/driver/driver.h"
 
-#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -56,8 +55,6 @@ void Driver::Do(election::Publish& a) {
 void Driver::Do(election::Decision& a) {
   why_ = a.sentence;
   journal_.Decide(a, EpochNow());
-  if (std::string_view(a.row) == "replica.begin-anew")
-    journal_.Lost({.found = "takeover", .epoch = EpochNow(), .leader = state_.set->self.name}, false);
 }
 void Driver::Do(election::AnswerAdmin& a) { admin_.Answer(a.id, a.status, std::move(a.message)); }
 

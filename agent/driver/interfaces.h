@@ -102,7 +102,8 @@ class BackupControl {
   // kBackup, kPrepareRestore, kEndBackupJob: returns whether it was accepted. The report has the progress.
   virtual rpc::AdminAnswer Ask(const rpc::AdminCommand& command) = 0;
   // Brings the last report up to date, and returns what has happened since. Must not block.
-  virtual std::vector<ArchiveEvent> Observe(int64_t unix_ms, BackupReport* report) = 0;
+  // `writable`: the local database takes writes.
+  virtual std::vector<ArchiveEvent> Observe(int64_t unix_ms, bool writable, BackupReport* report) = 0;
   // Any thread; as rpc::AgentInterface::ReadBackups.
   virtual void Read(rpc::BackupQuery question, MonoTime deadline,
                     std::function<void(absl::StatusOr<rpc::BackupAnswer>)> done) = 0;

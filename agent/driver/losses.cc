@@ -19,7 +19,13 @@ std::vector<rpc::LossView> Losses::TakeNew() { return std::exchange(new_, {}); }
 void Losses::Observe(const election::State& state, MonoTime now, int64_t unix_ms) {
   if (state.view == nullptr || state.view->holder_name.empty()) return;
   const election::Record& r = *state.view;
-  if (r.holder_name == state.set->self.name) return;
+  const bool was_cluster = std::exchange(has_cluster_, !r.cluster_id.empty());
+  if (r.holder_name == state.set->self.name) {
+    // It bootstraps in place of a cluster that it knew: the loss is of all members, so it names none.
+    if (was_cluster && !has_cluster_)
+      Add({.found = "takeover", .unix_ms = unix_ms, .epoch = r.epoch, .leader = r.holder_name});
+    return;
+  }
   if (r.epoch != term_.epoch || r.holder_name != term_.holder) {
     term_ = Term();
     term_.epoch = r.epoch;

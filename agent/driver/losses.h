@@ -1,6 +1,6 @@
 // Accounts for data lost in failovers, as seen by this member: the writes it discarded when it rejoined (from
 // the engine; exact if the process survived) and, after a promotion without a handover, how far it was behind
-// the old primary's last reported position.
+// the old primary's last reported position. If no member has data any more, the one that begins anew says so.
 //
 //   losses.Observe(state, now, unix_ms);   // after every step
 //   losses.Opened(state, done, unix_ms);   // after a successful promotion
@@ -41,6 +41,7 @@ class Losses {
     int64_t heard_ms = 0;             // when its stream was last heard here
   };
   Term term_;
+  bool has_cluster_ = false;  // the last record named one
   uint64_t rejoins_reported_ = 0;
   rpc::LossesView view_;
   std::vector<rpc::LossView> new_;

@@ -92,7 +92,7 @@ bool IsHealthy(const rpc::StatusView& v) {
 
 bool AcceptsWrites(const rpc::StatusView& v, MonoTime now) {
   if (!IsHealthy(v) || !v.database.writable || v.database.refuses_writes) return false;
-  return v.broker != nullptr || (!v.lock.permitted_until.is_past() && v.lock.permitted_until > now);
+  return v.broker != nullptr || v.lock.Permits(now);
 }
 
 const char* ToString(Topic topic) {

@@ -46,7 +46,7 @@ constexpr std::pair<election::Durability, const char*> kDurabilities[] = {
 
 void WriteLock(const rpc::StatusView& v, MonoTime now, metrics::Writer& w) {
   w.Family("mainstay_lease_held", Type::kGauge, "1 while this member holds the lock and may write.");
-  const bool held = !v.lock.permitted_until.is_past() && v.lock.permitted_until > now;
+  const bool held = v.lock.Permits(now);
   w.Sample({{"lock", v.lock.where}}, held ? 1 : 0);
   Gauge(w, "mainstay_lease_epoch", "Newest epoch that this member knows.", static_cast<double>(v.epoch));
   Gauge(w, "mainstay_lease_seconds_until_deadline", "Time this member may still write; 0: no lease.",

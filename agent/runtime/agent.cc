@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/config/accepted.h"
+#include "agent/config/shared.h"
 #include "agent/http/api_servers.h"
 #include "agent/runtime/base/memory_trim.h"
 #include "lib/base/file.h"
@@ -167,7 +168,13 @@ std::string Agent::Reload() {
   const ConfigChange change = loaded.ok() ? Compare(config_, loaded.config) : ConfigChange();
   const absl::Status applied = Apply(loaded);
   refused_ = std::string(applied.message());
-  journal().ConfigReloaded(applied.ok() ? change.ToString() : refused_, applied.ok());
+  std::string changes = change.ToString();
+  // Passwords and users are in files of their own, so a new one changes no setting.
+  for (const std::string& file : config_watch_.TakeChanged()) {
+    if (file != source_.file && file != SharedSettingsFile(*config_.message))
+      absl::StrAppend(&changes, file, " was written anew\n");
+  }
+  journal().ConfigReloaded(applied.ok() ? changes : refused_, applied.ok());
   OnReload(applied.ok() ? &change : nullptr);
   return std::string(applied.message());
 }

@@ -82,6 +82,8 @@ NEW_PRIMARY = Marks("Changes of the primary", "{{pod}} took over", one.new_prima
 DISK = per_member("Disk used", "The share of each member's fullest volume that is not available to the server.", Unit.SHARE, by_pod(disk_used(one), "max"))
 LAG = Graph("Replica lag", "How far each member's log is behind the primary's, as the primary's agent knows it.", Unit.BYTES,
             (Line(f"max by (member) ({one.of_primary(one('mainstay_member_lag_bytes'))})", "{{member}}"),))
+REPLAY_LAG = Graph(LAG.title, LAG.description + " `to replay` is log that a replica has, but whose changes its readers do not see yet.", Unit.BYTES,
+                   (*LAG.lines, Line(f"max by (member) ({one('mainstay_replay_backlog_bytes')})", "{{member}} to replay")))
 LOCK = Graph("Renewal of the lock", "The mean time of a renewal. A primary that cannot renew its lock in time stops taking writes.", Unit.SECONDS,
              (Line(f"{by_pod(rate('mainstay_lease_renew_duration_seconds_sum'))} / ({by_pod(rate('mainstay_lease_renew_duration_seconds_count'))} > 0)",
                    "{{pod}}"),))
@@ -102,7 +104,7 @@ def postgresql() -> Dashboard:
             per_member("Transactions per second", "Commits and rollbacks in all databases.", Unit.NUMBER, up(by_pod(transactions))),
             per_member("Connections used", "Sessions as a share of `max_connections`.", Unit.SHARE,
                        up(f"{by_pod(one('pg_stat_database_numbackends'))} / {by_pod(one('pg_settings_max_connections'), 'max')}")),
-            LAG,
+            REPLAY_LAG,
             Graph("Rows written per second", "Rows that the primary inserted, updated and deleted.", Unit.NUMBER, tuple(
                 Line(f"sum({one.of_primary(rate('pg_stat_database_tup_' + verb))})", verb) for verb in ("inserted", "updated", "deleted"))),
             per_member("Oldest transaction", "A long transaction holds its locks, and keeps vacuum from removing rows.", Unit.SECONDS,

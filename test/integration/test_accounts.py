@@ -108,6 +108,7 @@ class Accounts(unittest.TestCase):
         self.change()
         c.wait_probes([p], 12)
         self.assertEqual((self.verifier(), self.verifier("late")), (before, odd))
+        c.wait("the new password file is audited", lambda: f"{self.secret['late']} was written anew" in self.log(p), BOUND)
 
         # What somebody changed by hand goes back; what is not in the configuration stays.
         p.superuser("ALTER ROLE owner NOCREATEDB; CREATE ROLE byhand LOGIN; GRANT byhand TO owner; ALTER DATABASE shop OWNER TO byhand")

@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+import threading
 
 from archive_case import ArchivingCluster
 from base import BOUND, ClusterCase, main
@@ -88,6 +89,26 @@ class Green(ClusterCase):
         self.primary.archive("restore", "--in-place", "--time", before, "--yes", timeout=300)
         primary = self.c.wait_ready(BOUND, self.c.members)
         self.assertEqual(primary.sql("SELECT count(*), current_setting('ssl') FROM orders"), [(1, "on")])
+
+
+class SilentStorage(ClusterCase):
+    CLUSTER = ArchivingCluster
+    OPTIONS = {"n": 2, "profile": "fast", "interval": "24h"}
+
+    def test_a_new_primary_does_not_vouch_for_it(self):
+        def check():
+            return self.c.members[0].ctl("status", "--check=all", check=False)
+        self.c.wait("the check passes", lambda: check().returncode == 0, BOUND, 0.5)
+        answers = threading.Event()
+        self.addCleanup(answers.set)
+        self.c.storage.storage.before = lambda _verb, _path: answers.wait(BOUND)
+        self.c.primary().ctl("switchover")
+        self.c.wait_ready(BOUND, self.c.members)
+        out = check()
+        self.assertNotEqual(out.returncode, 0)
+        self.assertRegex(" ".join(out.stdout.split()), "not known yet whether WAL is archived|WAL archiving has failed")
+        answers.set()
+        self.c.wait("the check passes again", lambda: check().returncode == 0, BOUND, 0.5)
 
 
 class Tablespace(ClusterCase):

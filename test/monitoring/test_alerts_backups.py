@@ -21,12 +21,14 @@ class Backups(PrimaryCase):
         super().setUp()
 
     def first_install(self):
-        """It raises nothing with the defaults, and leaves the first drill to be done."""
+        """It raises nothing with the defaults, nor do a switchover and a restore. It leaves the first drill to be done."""
         self.wait("the first backup", lambda: self.status()[0] == 0)
         self.fires("DrillNeverPassed", runbook=True)
         self.drill()
         self.ends("DrillNeverPassed", SCHEDULE)
         self.c.wait_ready().ctl("switchover")
+        self.c.wait_ready().archive("restore", "--in-place", "--time", self.c.restorable_now(), "--yes", timeout=300)
+        self.c.wait_ready(members=self.c.members)
         self.assert_calm()
         self.assert_names_are_scraped()
 

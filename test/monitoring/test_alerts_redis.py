@@ -58,6 +58,7 @@ class WithFaults(Faults, Redis):
                 (shutil.rmtree if path.is_dir() else os.unlink)(path)
         self.c.start()
         self.fires("WritesLost", "All members have lost their data")
+        self.assertRegex(self.c.wait_ready().ctl("status").stdout, r"(?m)^Lost +all members had lost their data")
         self.ends("WritesLost")
 
     def test_node_dies(self):

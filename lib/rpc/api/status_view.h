@@ -57,6 +57,7 @@ struct LockView {
   MonoTime record_changed_at;  // own clock; the distant past: never seen
   MonoTime permitted_until;    // lock holder only; the distant past otherwise
   int64_t renewal = 0;
+  bool Permits(MonoTime now) const { return permitted_until > now; }
 };
 
 // A standby as the primary's database sees it.

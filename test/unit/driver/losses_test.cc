@@ -115,6 +115,20 @@ TEST_F(LossesTest, APositionOfAnotherTermIsNotCompared) {
   EXPECT_FALSE(told[0].bytes.has_value());
 }
 
+TEST_F(LossesTest, AnEmptyClusterInPlaceOfAKnownOneIsOneLoss) {
+  record_.holder_name = "b";
+  Observe();
+  EXPECT_TRUE(losses_.TakeNew().empty()) << "the first bootstrap loses nothing";
+  record_.cluster_id = "7";
+  Observe();
+  record_.cluster_id.clear();
+  Observe();
+  Observe();
+  ASSERT_EQ(losses_.view().newest.size(), 1u);
+  EXPECT_EQ(losses_.view().newest[0].from, "");
+  EXPECT_EQ(losses_.view().newest[0].leader, "b");
+}
+
 TEST_F(LossesTest, RejoinLossesAreReportedOnce) {
   engine::Details details;
   engine::Loss loss;
