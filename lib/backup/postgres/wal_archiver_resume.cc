@@ -20,6 +20,8 @@ namespace mainstay::backup {
 using engine::postgres::FormatLsn;
 
 constexpr char kNoArchiveSlot[] = "no member has an archive slot";
+constexpr char kSlotWasLost[] =
+    "the storage was out of reach for so long that the server gave up WAL (slot_wal_cap)";
 
 absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTime deadline) {
   std::vector<Slot> slots = facts.slots;
@@ -29,22 +31,24 @@ absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTi
     if (i > 0 || slots[i].lost) MAINSTAY_RETURN_IF_ERROR(primary_->DropSlot(slots[i].name, deadline));
   }
   const bool restored = (was_standby_ || slots.empty()) && BeganByRestore(options_.wal_dir, facts.timeline);
+  std::string own = slots.empty() ? "" : slots[0].name.substr(strlen(kArchiveSlotPrefix));
+  if (!slots.empty() && slots[0].lost) {  // a standby's copy may be lost although no WAL is missing
+    ended_ = std::exchange(own, "");
+    if (ended_because_.empty()) ended_because_ = kSlotWasLost;
+  }
   if (was_standby_ && !restored) {
-    const std::string own = slots.empty() ? "" : slots[0].name.substr(strlen(kArchiveSlotPrefix));
     MAINSTAY_ASSIGN_OR_RETURN(const std::string id, FindContinuable(facts, own, deadline));
     if (!id.empty()) {
       MAINSTAY_ASSIGN_OR_RETURN(const Slot slot, primary_->CreateSlot(kArchiveSlotPrefix + id, deadline));
       was_standby_ = false;
+      ended_.clear();
+      ended_because_.clear();
       return Open(facts, slot, deadline);
     }
   }
   was_standby_ = false;
-  if (slots.empty()) return Begin(facts, restored ? kBeganByRestore : kNoArchiveSlot, deadline);
-  if (slots[0].lost) {
-    ended_ = slots[0].name.substr(strlen(kArchiveSlotPrefix));
-    return Begin(facts, "the storage was out of reach for so long that the server gave up WAL (slot_wal_cap)",
-                 deadline);
-  }
+  if (slots.empty() || slots[0].lost)
+    return Begin(facts, restored ? kBeganByRestore : kNoArchiveSlot, deadline);
   if (slots[0].name == slot_ && facts.timeline == lineage_.current) return absl::OkStatus();
   return Open(facts, slots[0], deadline);
 }

@@ -180,6 +180,16 @@ TEST_F(HandoverTest, AStandbyWithoutTheSlot) {
   ExpectOneArchiveOf(third_);
 }
 
+TEST_F(HandoverTest, AStandbyWhoseCopyOfTheSlotIsUseless) {
+  Lead(&old_);
+  const std::vector<Slot> copy = {{old_.slots.at(0).name, 0, true}};
+  const auto steps = engine::postgres::PlanSlots({{copy[0].name, 20}}, {{copy[0].name, 0}}, {}, 30);
+  EXPECT_THAT(steps.create, ::testing::ElementsAre(copy[0].name)) << "a standby makes it anew";
+  next_.TakeOver(old_, old_.log().size(), copy);
+  Lead(&next_, true);
+  ExpectOneArchiveOf(next_);
+}
+
 // Two failovers in quick succession: the second primary began an archive whose slot nobody had copied yet.
 TEST_F(HandoverTest, AStandbyWithTheSlotOfAnEarlierArchive) {
   Lead(&old_);

@@ -104,7 +104,9 @@ SlotSteps PlanSlots(const std::vector<SlotAt>& wanted, const std::vector<SlotAt>
            absl::StartsWith(name, kArchiveSlotPrefix);
   };
   for (const SlotAt& slot : here) {
-    if (ours(slot.name) && !slot.active && (slot.lost || find(wanted, slot.name) == wanted.end()))
+    // A clone may get the file of a slot that is just being created. Such a slot can never be advanced.
+    const bool useless = slot.lost || slot.restart == 0;
+    if (ours(slot.name) && !slot.active && (useless || find(wanted, slot.name) == wanted.end()))
       steps.drop.push_back(slot.name);
   }
   for (const SlotAt& slot : wanted) {
