@@ -121,12 +121,16 @@ def usage(cluster):
 def sample(cluster, seconds, label):
     """CPU seconds per minute and RSS at the end, the worst member counts."""
     before, begun, peak = usage(cluster), time.monotonic(), 0
+    threads = {m.name: procs.cpu_seconds_by_thread(m.agent.pid) for m in cluster.members}
     with Progress(f"{label}: watching for {seconds} s"):
         while time.monotonic() - begun < seconds:
             time.sleep(min(5, seconds))
             peak = max([peak] + [procs.rss_kib(m.agent.pid) for m in cluster.members])
     spent, after = time.monotonic() - begun, usage(cluster)
+    worst = max(after, key=lambda n: after[n][0] - before[n][0])
     return {
+        "threads_cpu_s_per_min": {name: round((seconds - threads[worst].get(name, 0)) * 60 / spent, 3)
+                                  for name, seconds in procs.cpu_seconds_by_thread(cluster[worst].agent.pid).items()},
         "agent_cpu_s_per_min": round(max(after[n][0] - before[n][0] for n in after) * 60 / spent, 3),
         "shim_cpu_s_per_min": round(max(after[n][1] - before[n][1] for n in after) * 60 / spent, 4),
         "agent_rss_mib": round(peak / 1024, 2),
@@ -135,6 +139,11 @@ def sample(cluster, seconds, label):
         "shim_process_rss_mib": round(max(procs.rss_kib(p) for m in cluster.members for p in m.shim_pids()) / 1024, 3),
         "seconds": round(spent),
     }
+
+
+def by_thread(figures: dict) -> str:
+    costs = sorted(figures["threads_cpu_s_per_min"].items(), key=lambda item: -item[1])
+    return ", ".join(f"`{name}` {cost:.3f}" for name, cost in costs if cost)
 
 
 def measure_memory(o):
@@ -164,6 +173,7 @@ def measure_memory(o):
         load.stop()
     for name in ("idle", "busy"):
         r = result[name]
+        out(f"  {name}: {by_thread(r)}")
         out(f"  {name}: agent {r['agent_rss_mib']} MiB RSS, {r['agent_cpu_s_per_min']} CPU s/min; shim {r['shim_rss_mib']} MiB, "
             f"{r['shim_cpu_s_per_min']} CPU s/min")
     return result
@@ -304,6 +314,7 @@ def tables(data, rows):
             text.append(f"| {name} | {r['agent_rss_mib']:.1f} ({r['agent_pss_mib']:.1f}) | {r['agent_cpu_s_per_min']:.2f} |")
         shim_rss, shim_cpu = (max(r[k] for r in rows_of.values()) for k in ("shim_rss_mib", "shim_cpu_s_per_min"))
         text += ["", f"The shim takes at most {shim_rss:.1f} MiB and {shim_cpu:.3f} s/min. A cluster writes its lock {data['memory']['lock_writes_per_s']} times a second.", "",
+                 f"The threads of the costliest idle agent take, in s/min: {by_thread(data['memory']['idle'])}.", "",
                  f"*Busy* means {data['memory']['busy']['acknowledged_per_s']:,} writes a second, while /metrics and /status are read five times a second.", ""]
     if data.get("archiving"):
         text[-1:] = ["*Archiving* is an idle member that uploads to S3 over TLS, with a `backup.lag` of 10 s. "

@@ -161,6 +161,8 @@ class Checker {
     Bounded("election.fence", e.fence(), milliseconds(100), minutes(1));
     Bounded("election.renew", e.renew(), milliseconds(100), minutes(5));
     Bounded("election.suspicion", e.suspicion(), milliseconds(300), minutes(10));
+    if (ToDuration(e.dead_node()) != Duration::zero())
+      Bounded("election.dead_node", e.dead_node(), milliseconds(400), minutes(10));
     Bounded("election.freeze_wait", e.freeze_wait(), milliseconds(100), minutes(1));
     Bounded("election.sync_patience", e.sync_patience(), milliseconds(100), minutes(10));
     Bounded("election.handover", e.handover(), milliseconds(500), minutes(30));

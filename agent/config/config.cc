@@ -55,6 +55,9 @@ void ApplyProfile(v1::AgentConfig* message, Trace* trace) {
   } else {
     ApplyList(section.fast_presets, absl::StrCat("profile fast of ", section.name), message, trace);
   }
+  // Who has raised the suspicion time wants to sit out longer silences, also those of the whole node.
+  if (ToDuration(message->election().suspicion()) > election::Settings().suspicion)
+    ApplyList({{"election.dead_node", "0s"}}, "a raised election.suspicion", message, trace);
 }
 
 void ApplyEnvironment(v1::AgentConfig* message, const char* const* environment, Trace* trace,

@@ -56,6 +56,7 @@ election::Settings ToSettings(const v1::AgentConfig& m) {
   s.fence = ToDuration(e.fence());
   s.renew = ToDuration(e.renew());
   s.suspicion = ToDuration(e.suspicion());
+  s.dead_node = ToDuration(e.dead_node());
   s.freeze_wait = ToDuration(e.freeze_wait());
   s.sync_patience = ToDuration(e.sync_patience());
   s.handover = ToDuration(e.handover());

@@ -92,6 +92,9 @@ The agent refuses unsafe timings, and its message shows the arithmetic. These co
 - One late renewal starts no takeover: `suspicion >= 1.5 * renew`.
 - Members report and probe often enough: `heartbeat <= suspicion / 2` and `probe.interval <= suspicion / 3`.
 
+In `guarded` and `strict`, [a dead node](ARCHITECTURE.md#a-dead-node) is replaced after `election.dead_node`, if that is shorter than `suspicion`.
+Its default is `0s`, off, if `suspicion` is above 3s.
+
 ## TLS between members
 
 If `listen.grpc` is anything but loopback or a unix socket, the agent requires mutual TLS. Create certificates with

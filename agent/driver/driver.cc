@@ -184,6 +184,7 @@ void Driver::Take(const Event& event) {
     parts_.instruments->phase_seconds.Observe(election::ToString(phase), now - phase_since);
   journal_.History(history, state_);
   peers_.Learn(state_);
+  if (parts_.node_watch != nullptr) parts_.node_watch->Watch(election::NodeToProbe(state_));
   losses_.Observe(state_, now, UnixMillis());
   if (state_.view != nullptr && state_.view->members != members_) {
     members_ = state_.view->members;

@@ -56,6 +56,7 @@ struct DriverParts {
   engine::Engine* engine = nullptr;
   FenceControl* fence = nullptr;
   PeerLink* peers = nullptr;
+  NodeWatch* node_watch = nullptr;  // null: none
   RolePublisher* publisher = nullptr;
   metrics::AgentInstruments* instruments = nullptr;
   audit::Log* audit = nullptr;  // null: none

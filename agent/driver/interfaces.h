@@ -38,6 +38,13 @@ class PeerLink {
   virtual void Keep(const std::vector<std::string>& addresses) = 0;
 };
 
+// Tries to connect to the node of election::NodeToProbe, and tells the driver with election::NodeProbed.
+class NodeWatch {
+ public:
+  virtual ~NodeWatch() = default;
+  virtual void Watch(const election::Member* member) = 0;  // null: nobody; cheap if it is the same as before
+};
+
 // ---- publishing the role: pod labels, and so the Services' endpoints ----
 struct RoleUpdate {
   election::Role role = election::Role::kUnknown;

@@ -21,6 +21,7 @@
 #include "agent/sidecar/assemble.h"
 #include "agent/sidecar/copy_guard.h"
 #include "agent/sidecar/engine_builder.h"
+#include "agent/sidecar/node_prober.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/kube/client.h"
@@ -83,6 +84,7 @@ class Sidecar final : public Agent, private Part {
   std::unique_ptr<ThreadWorker> engine_worker_;
   std::unique_ptr<FenceKeeper> fence_;
   std::unique_ptr<RpcPeerLink> peers_;
+  std::unique_ptr<NodeProber> node_prober_;
   std::unique_ptr<Driver> driver_;
   std::unique_ptr<AgentApi> api_;
   std::unique_ptr<DatabaseMetrics> metrics_;
@@ -132,6 +134,10 @@ void Sidecar::BuildDriver(election::PersistentState persistent) {
   engine_worker_ = std::make_unique<ThreadWorker>("engine", 2);
   fence_ = std::make_unique<FenceKeeper>(&loop_, config_.shim_socket);
   peers_ = std::make_unique<RpcPeerLink>(&loop_, config_.cluster, HomeOf(config_, kube_.get()), tls_);
+  node_prober_ =
+      std::make_unique<NodeProber>(config_.settings.dead_node, [this](const election::NodeProbed& probed) {
+        loop_.Post([this, probed] { driver_->Handle(probed); });
+      });
   BeginIncarnation(config_, &incarnation_);
   DriverParts parts;
   parts.loop = &loop_;
@@ -141,6 +147,7 @@ void Sidecar::BuildDriver(election::PersistentState persistent) {
   parts.engine = engine_.engine.get();
   parts.fence = fence_.get();
   parts.peers = peers_.get();
+  parts.node_watch = node_prober_.get();
   parts.publisher = publisher_.get();
   parts.instruments = &instruments_;
   parts.audit = outputs_->audit();
@@ -171,6 +178,7 @@ absl::Status Sidecar::Build() {
   parts_.Add(engine_worker_.get(), seconds(2));
   parts_.Add(store_worker_.get());
   parts_.Add(fence_.get());
+  parts_.Add(node_prober_.get());
   parts_.Add(metrics_.get());
   parts_.Add(backups_.get());
   parts_.Add(this);

@@ -50,7 +50,7 @@ election:
   # -- Keep the primary running during an API server outage, as long as all members promise not to take over.
   failsafe: true
   # -- Individual timings that override the profile: lease, validity, fence, renew, suspicion, freeze_wait, sync_patience, handover,
-  # heartbeat. `mainstay config check` refuses unsafe ones and shows why.
+  # heartbeat, dead_node. `mainstay config check` refuses unsafe ones and shows why.
   timings: {}
 
 # -- How many copies an acknowledged write has: guarded (a standby has it while there is one), strict (blocks without one) or async.

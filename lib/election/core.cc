@@ -115,6 +115,7 @@ PeerReport Describe(const State& s, MonoTime now) {
                s.memory.lineage > 0;
   p.record_age = now - s.seen_at;
   p.stream_age = now - StreamAt(s);
+  p.node_silent = NodeIsSilent(s);
   return p;
 }
 

@@ -52,6 +52,11 @@ Durability WantedDurability(const State& state);
 // in the past means no wait.
 MonoTime NextOpeningAt(const State& state);
 
+// Where a quorum takeover is possible: the holder or, for the holder itself, a voter. Else null. A driver may
+// try to connect to that member's node every half Settings::dead_node, and send NodeProbed. Without that, a
+// takeover waits for Settings::suspicion.
+const Member* NodeToProbe(const State& state);
+
 // This member's current heartbeat; the driver sends it to the peers every heartbeat interval.
 PeerReport Describe(const State& state, MonoTime now);
 

@@ -42,7 +42,8 @@ bool Permitted(const State& s, MonoTime now);  // holds the lock, and its permis
 // without files) it is a quarter of the fence earlier, because the shim's kill would lose the data and
 // closing the server does not.
 MonoTime GiveUpAt(const State& s);
-bool SyncMode(const State& s);  // guarded or strict in force
+bool SyncMode(const State& s);        // guarded or strict in force
+bool QuorumTakeover(const State& s);  // the present record allows one: freezing voters stops its holder
 // A primary that was reopened in place keeps its lineage, so that its standbys' data still count. When
 // positions are compared, its own data count as belonging to its last term.
 Epoch DataLineage(const PersistentState& m);
@@ -111,6 +112,11 @@ std::vector<Member> SyncPeers(const State& s);
 // Changes whenever the database's standby names must be set again:
 // they contain the epoch and each standby's data identity.
 std::string SyncKey(const Name& self, Epoch epoch, const SyncNames& sync, const std::vector<Member>& members);
+
+// ---- a dead node (dead_node.cc) ----
+void IngestNodeProbed(Context& c, const NodeProbed& e);
+bool NodeIsSilent(const State& s);              // this member's opinion, which it reports
+bool NodeIsDead(const State& s, MonoTime now);  // for long enough, and the others agree
 
 // ---- taking over (takeover.cc, takeover_decision.cc), rules Q1-Q4, S5-S7 ----
 const TakeoverDecision& DecideTakeover(const Context& c);

@@ -167,7 +167,17 @@ struct PeerReport {
   Duration stream_age{};      // since it saw replication traffic (max when never)
   bool lock_changed = false;  // "read the lock now": sent when the sender changed it
   bool take = false;          // "you are the best: take over"
+  bool node_silent = false;   // the node of record_epoch's holder does not answer the sender
 };
+// One attempt to connect to the node of NodeToProbe() has ended. Answers need only be told after a miss.
+struct NodeProbed {
+  Name member;
+  bool answered = false;  // its kernel took a connection, on the agent's port or the database's
+  MonoTime sent_at;
+};
+// So many misses in a row, each awaited for its share of Settings::dead_node, show a dead node. They are
+// counted, not timed, so that an observer that stalls accuses nobody.
+inline constexpr int kNodeProbes = 8;
 // Why a member wants to take over.
 // Only for kSuspected does the asked member check whether it still sees the primary alive.
 enum class Cause : uint8_t {
@@ -249,7 +259,7 @@ struct ShutdownAsked {
 
 using Event = std::variant<Tick, StoreDone, RecordSeen, DbReport, EngineDone, FenceArmed, PeerReport,
                            FreezeAsked, FreezeAnswered, PromiseAsked, PromiseAnswered, AdminAsked,
-                           TagsChanged, DurabilityConfigured, ShutdownAsked>;
+                           TagsChanged, DurabilityConfigured, ShutdownAsked, NodeProbed>;
 
 }  // namespace mainstay::election
 

@@ -21,6 +21,11 @@ bool SyncMode(const State& s) {
   return s.memory.durability != Durability::kAsync;
 }
 
+bool QuorumTakeover(const State& s) {
+  return Present(s) && s.set->takeover == Takeover::kQuorum && SyncMode(s) && !s.view->voters.empty() &&
+         s.set->database;
+}
+
 Durability WantedDurability(const State& s) {
   const auto& asked = Present(s) ? s.view->durability_asked : s.memory.durability_asked;
   return asked.has_value() && asked->configured == s.set->durability ? asked->durability : s.set->durability;

@@ -258,6 +258,7 @@ void Ingest(Context& c, const Event& event) {
     void operator()(const FreezeAnswered& e) { IngestFreezeAnswered(c, e); }
     void operator()(const PromiseAsked& e) { IngestPromiseAsked(c, e); }
     void operator()(const PromiseAnswered& e) { IngestPromiseAnswered(c, e); }
+    void operator()(const NodeProbed& e) { IngestNodeProbed(c, e); }
     void operator()(const AdminAsked& e) { IngestAdmin(c, e); }
     void operator()(const TagsChanged& e) {
       auto set = std::make_shared<Settings>(*c.s.set);

@@ -54,7 +54,7 @@ std::string RefuseFreeze(const Context& c, const FreezeAsked& e) {
   if (c.now < s.promised_until) return "it promised the primary not to take over";
   if (Present(s) && s.view->paused && e.cause != Cause::kForced && !s.view->release.released) return "paused";
   if (e.cause == Cause::kSuspected && Present(s) && !s.view->release.released &&
-      s.view->holder_name != c.set().self.name) {
+      s.view->holder_name != c.set().self.name && !NodeIsSilent(s)) {
     // A little less than S: the members' silences did not begin at the same moment.
     const Duration limit = c.set().suspicion * 3 / 4;
     if (c.now - s.seen_at < limit) return "it saw the lock renewed " + Seconds(c.now - s.seen_at) + " ago";

@@ -126,6 +126,8 @@ void ActBeginTakeover(Context& c) {
     case Cause::kFrozen:
       c.facts = "lock silent for " + Seconds(c.now - s.seen_at) + ", stream silent for " +
                 Seconds(c.now - StreamAt(s));
+      if (NodeIsSilent(s))
+        c.facts += ", its node has taken no connection for " + Seconds(c.now - s.silence.since);
       break;
     case Cause::kLost:
       c.facts = s.lock == LockView::kAbsent ? "the record is missing for " + Seconds(c.now - s.seen_at)

@@ -48,6 +48,9 @@ struct Settings {
   // acknowledged and than what its replicas have. So it is never reopened in place after a crash: the lock is
   // released and the most up-to-date member takes over.
   bool volatile_data = false;
+  // A quorum takeover need not wait for S if the holder's node answers no connection attempt for this long
+  // (NodeToProbe in core.h). 0: it always waits.
+  Duration dead_node = std::chrono::milliseconds(800);
 };
 
 // "" when safe; otherwise the arithmetic and the remedy, one line for each problem.

@@ -135,6 +135,15 @@ struct Restarts {
   int count = 0;
 };
 
+// The unanswered connection attempts to a member's node since its last answer.
+struct NodeSilence {
+  Name member;
+  Epoch epoch = 0;  // of the record
+  int probes = 0;
+  MonoTime since;                        // when the first was sent
+  MonoTime dead_at = MonoTime::Never();  // when they became kNodeProbes
+};
+
 // The versions of the record for which the rows replica.nobody and replica.pause have fired.
 struct Reported {
   std::string no_data;
@@ -225,6 +234,7 @@ struct State {
   int attempts = 0;       // since the last one that won
   MonoTime next_attempt;  // back-off
   bool take_hint = false;
+  NodeSilence silence;
   // The member that this one last yielded to, and how often while the lock stayed unchanged.
   struct Deferral {
     Name to;

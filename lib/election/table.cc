@@ -235,7 +235,8 @@ const Row kRows[] = {
      "Another member has taken over meanwhile.", "", true, HintStale, ActHintStale},
     // Quorum takeover: does not wait for the lease.
     {"replica.suspect", In(Phase::kReplica),
-     "lock and stream are silent, all reachable members agree, and the lock was read again",
+     "lock and stream are silent or the primary's node is, all reachable members agree, and the lock was "
+     "read again",
      "The primary seems to be down: freeze enough of its synchronous replicas that it cannot acknowledge any "
      "more writes.",
      "freezing", false, TryQuorum, ActBeginTakeover},

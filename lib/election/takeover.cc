@@ -79,15 +79,15 @@ std::optional<Cause> PresentCause(const State& s, MonoTime now, MonoTime* since)
     if (own && !wanted) *since += s.set->freeze_wait * 2;
     return Cause::kReleased;
   }
-  const bool quorum =
-      s.set->takeover == Takeover::kQuorum && SyncMode(s) && !r.voters.empty() && s.set->database;
+  const bool quorum = QuorumTakeover(s);
   if (quorum && s.frozen && s.memory.promised > r.epoch) {
     *since = s.take_hint ? s.frozen_since : s.frozen_since + s.set->freeze_wait * 2;
     if (now >= *since) return Cause::kFrozen;
   }
   const MonoTime blind = std::max(s.seen_at, StreamAt(s)) + s.set->suspicion;
-  if (quorum && r.HasVoter(s.set->self.name) && now >= blind && OthersAgree(s, now)) {
-    *since = blind;
+  const bool dead = NodeIsDead(s, now);
+  if (quorum && r.HasVoter(s.set->self.name) && (dead || (now >= blind && OthersAgree(s, now)))) {
+    *since = dead ? std::min(blind, s.silence.dead_at) : blind;
     return Cause::kSuspected;
   }
   if (now >= expiry) {

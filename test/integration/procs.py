@@ -118,16 +118,21 @@ def anonymous_kib(pid):
     return pss_kib(pid, "Anonymous")
 
 
-def cpu_seconds(pid):
-    """User and system time of one process, in seconds (nanosecond source where the kernel offers it)."""
-    total = 0
+def cpu_seconds_by_thread(pid):
+    """{thread's name: user and system time in seconds} (nanosecond source where the kernel offers it)."""
+    out = {}
     try:
         for task in os.listdir(f"/proc/{pid}/task"):
-            with open(f"/proc/{pid}/task/{task}/schedstat") as f:
-                total += int(f.read().split()[0])
-        return total / 1e9
+            with open(f"/proc/{pid}/task/{task}/comm") as name, open(f"/proc/{pid}/task/{task}/schedstat") as f:
+                key = name.read().strip()
+                out[key] = out.get(key, 0) + int(f.read().split()[0]) / 1e9
+        return out
     except (OSError, IndexError, ValueError):
-        return 0.0
+        return {}
+
+
+def cpu_seconds(pid):
+    return sum(cpu_seconds_by_thread(pid).values(), 0.0)
 
 
 class Proc:

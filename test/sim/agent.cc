@@ -40,6 +40,7 @@ void World::StartAgent(int m) {
   s->takeover = static_cast<election::Takeover>(plan_.takeover);
   s->sync_count = static_cast<int32_t>(plan_.sync_count);
   s->failsafe = plan_.failsafe != 0;
+  s->dead_node = std::chrono::milliseconds(plan_.dead_node_ms);
   n.settings = s;
   n.agent_up = true;
   n.leaving = false;
@@ -62,6 +63,7 @@ void World::StartAgent(int m) {
   Push(now_, Ev::kWake, m, -1, ++n.wake_gen);
   Push(now_ + fault_.Between(0, heartbeat_), Ev::kHeartbeat, m, -1, n.agent_gen);
   Push(now_ + kMs, Ev::kProbe, m, -1, n.agent_gen);
+  if (plan_.dead_node_ms > 0) Push(now_, Ev::kNodeProbe, m, -1, n.agent_gen, 0);
 }
 
 void World::StopAgent(int m) {
@@ -346,6 +348,28 @@ void World::Probe(int m, uint32_t gen, bool once) {
 // The shim or the engine saw something: probe at once, besides the regular ones.
 void World::ProbeSoon(int m) {
   if (nodes_[m].agent_up) Push(now_ + eng_.Delay(kMs), Ev::kProbe, m, -1, nodes_[m].agent_gen, 1);
+}
+
+// A paused machine answers nothing. A paused process on a running one does, through its kernel.
+bool World::KernelAnswers(int from, int to, bool database_too) {
+  const Node& n = nodes_[to];
+  if (!n.node_up || (n.agent_paused && n.shim.paused && n.db.paused)) return false;
+  if (syn_.Chance(plan_.msg_loss_pm + (net_bad_ > 0 ? 200 : 0))) return false;
+  return (n.agent_up && !CutAgent(from, to) && !CutAgent(to, from)) ||
+         (database_too && n.db.running && !CutDb(from, to) && !CutDb(to, from));
+}
+
+// As agent/sidecar/node_prober.cc. The item's slot counts the misses in a row.
+void World::ProbeNode(int m, const Item& it) {
+  if (!nodes_[m].agent_up || it.gen != nodes_[m].agent_gen) return;
+  const int64_t window = plan_.dead_node_ms * kMs, wait = window / election::kNodeProbes;
+  const election::Member* member = election::NodeToProbe(nodes_[m].state);
+  const bool answered = member == nullptr || KernelAnswers(m, Index(member->name), it.slot > 0);
+  if (!answered || it.slot > 0) {
+    Deliver(m, election::NodeProbed{member == nullptr ? "" : member->name, answered, Local(m, now_)},
+            answered ? 0 : wait, it.gen);
+  }
+  Push(now_ + (answered ? window / 2 : wait), Ev::kNodeProbe, m, -1, it.gen, answered ? 0 : it.slot + 1);
 }
 
 }  // namespace mainstay::sim

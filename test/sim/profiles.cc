@@ -328,6 +328,7 @@ Plan MakePlan(uint64_t seed, const std::string& name) {
   DrawNoise(r, f.noise == 2 ? static_cast<int>(r.Below(3)) : f.noise, &p);
   Rng ends(seed, 78);
   if (ends.Chance(f.gone_pm)) p.gone = 1 + static_cast<int64_t>(ends.Below(3));
+  if (seed % 4 == 0) p.dead_node_ms = 0;
   std::vector<Weight> weights;
   int total = 0;
   for (const Weight& w : f.weights) {

@@ -65,7 +65,7 @@ Log Branches::Common(Log a, Log b) const {
 World::World(const Plan& plan, FILE* trace) : plan_(plan), trace_(trace) {
   const uint64_t seed = static_cast<uint64_t>(plan.seed);
   net_ = Rng(seed, 1), store_ = Rng(seed, 2), eng_ = Rng(seed, 3), db_ = Rng(seed, 4), fault_ = Rng(seed, 5),
-  disk_ = Rng(seed, 6);
+  disk_ = Rng(seed, 6), syn_ = Rng(seed, 7);
   Build();
 }
 
@@ -188,6 +188,7 @@ void World::Dispatch(Item& it) {
       }
       break;
     case Ev::kProbe: Probe(m, it.gen, it.slot == 1); break;
+    case Ev::kNodeProbe: ProbeNode(m, it); break;
     case Ev::kRun: RunActions(m); break;
     case Ev::kEngine:
       if (nodes_[m].engine.active && nodes_[m].engine.gen == it.gen) EngineStage(m);

@@ -33,6 +33,7 @@ enum class Ev : uint8_t {
   kRpcTimeout,
   kHeartbeat,
   kProbe,
+  kNodeProbe,
   kEngine,
   kEngineTimeout,
   kRun,
@@ -192,6 +193,8 @@ class World {
   void Heartbeat(int m);
   void Probe(int m, uint32_t gen, bool once);
   void ProbeSoon(int m);
+  void ProbeNode(int m, const Item& it);
+  bool KernelAnswers(int from, int to, bool database_too);
   bool TakeAnswer(int m, const election::Event& event);
   election::DbReport Report(int m);
   void Ask(int m, uint64_t ask, int to, Epoch epoch, bool promise, election::Cause cause);
@@ -344,7 +347,7 @@ class World {
   std::vector<StoreCall> calls_;
   std::vector<int32_t> calls_free_;
   std::vector<Node> nodes_;
-  Rng net_, store_, eng_, db_, fault_, disk_;
+  Rng net_, store_, eng_, db_, fault_, disk_, syn_;
   Branches logs_;
   // the store
   bool present_ = false, damaged_ = false;

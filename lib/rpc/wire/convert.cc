@@ -150,6 +150,7 @@ absl::StatusOr<election::PeerReport> FromProto(const v1::PeerReport& in) {
   out.can_vote = in.can_vote();
   out.lock_changed = in.lock_changed();
   out.take = in.take();
+  out.node_silent = in.node_silent();
   out.to_replay = in.to_replay();
   return out;
 }
@@ -170,6 +171,7 @@ void ToProto(const election::PeerReport& in, const std::string& cluster, v1::Pee
   if (in.stream_age < kMaxAge) SetAge(in.stream_age, out->mutable_stream_age());
   out->set_lock_changed(in.lock_changed);
   out->set_take(in.take);
+  out->set_node_silent(in.node_silent);
   out->set_to_replay(in.to_replay);
 }
 

@@ -40,6 +40,19 @@ LoadedConfig Load(const std::string& text, const ConfigSource& source = {},
   return LoadConfigText(text, "m.yaml", source, environment.data());
 }
 
+TEST(Config, ARaisedSuspicionTimeAlsoHoldsForADeadNode) {
+  const auto dead_node = [](std::vector<const char*> environment) {
+    const LoadedConfig c = Load(kGood, {}, std::move(environment));
+    EXPECT_TRUE(c.ok()) << c.Problems();
+    return c.config.settings.dead_node;
+  };
+  EXPECT_EQ(dead_node({"MAINSTAY_ELECTION_SUSPICION=3s"}), milliseconds(800));
+  EXPECT_EQ(dead_node({"MAINSTAY_ELECTION_SUSPICION=8s"}), seconds(0));
+  EXPECT_EQ(dead_node({"MAINSTAY_ELECTION_SUSPICION=8s", "MAINSTAY_ELECTION_DEAD_NODE=2s"}), seconds(2));
+  EXPECT_EQ(dead_node({"MAINSTAY_ELECTION_DEAD_NODE=0s"}), seconds(0));
+  EXPECT_FALSE(Load(kGood, {}, {"MAINSTAY_ELECTION_DEAD_NODE=8ms"}).ok());
+}
+
 TEST(Config, ASmallFileIsEnough) {
   const LoadedConfig c = Load(kGood);
   ASSERT_TRUE(c.ok()) << c.Problems();
@@ -65,6 +78,7 @@ TEST(Config, TheDefaultsOfTheSchemaAreThoseOfTheCore) {
   EXPECT_EQ(s.fence, core.fence);
   EXPECT_EQ(s.renew, core.renew);
   EXPECT_EQ(s.suspicion, core.suspicion);
+  EXPECT_EQ(s.dead_node, core.dead_node);
   EXPECT_EQ(s.freeze_wait, core.freeze_wait);
   EXPECT_EQ(s.sync_patience, core.sync_patience);
   EXPECT_EQ(s.handover, core.handover);
