@@ -2,6 +2,7 @@
 
 #include "absl/strings/string_view.h"
 #include "lib/backup/postgres/catalog.h"
+#include "lib/backup/postgres/wal_histories.h"
 
 namespace mainstay::agent {
 namespace {
@@ -57,6 +58,7 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   out->new_tablespaces = backups.new_tablespaces;
   if (!known.gap.empty()) {
     out->gap = known.gap;
+    out->gap_by_restore = known.gap == backup::kBeganByRestore;
     out->gap_from_ms = known.gap_from_ms;
     out->gap_to_ms = known.gap_to_ms;
   }

@@ -86,6 +86,7 @@ BACKUPS = [
     ({ARCHIVE: "16x4", 'mainstay_slot_retained_bytes,slot_name="debezium"': "900x4", CAP: "1000x4"}, {4: None}),
     ({"mainstay_archive_gap": "0 1"}, {0: None, 1: "ArchiveGap"}),
     ({"mainstay_archive_gap": "1x2", OLDEST: "-86340x2"}, {1: "ArchiveGap", 2: None}),  # for a day
+    ({"mainstay_archive_gap": "1x2", "mainstay_archive_gap_by_restore": "1 1 0"}, {1: None, 2: "ArchiveGap"}),
     ({"mainstay_backup_overdue": "0 1 0"}, {1: "BackupMissing", 2: None}),
     ({"mainstay_backup_failing": "0 1x64 0"}, {55: None, 65: "BackupMissing", 66: None}),
     ({"mainstay_restore_drill_failing": "0 1 0"}, {1: "RestoreNotProven", 2: None}),

@@ -211,6 +211,7 @@ with its arguments NAMES (the series of the alert's cluster, for printf). [[ ]] 
   expr: |-
     max by (CLUSTER) (last_over_time(mainstay_archive_gap{SELECT}[2m])) == 1
     unless time() - max by (CLUSTER) (last_over_time(mainstay_archive_oldest_restorable_timestamp_seconds{SELECT}[2m])) > SECONDS
+    unless max by (CLUSTER) (last_over_time(mainstay_archive_gap_by_restore{SELECT}[2m])) == 1
   summary: has a time in its past that can never be restored
   effect: A new archive began by itself. Remove the cause.
   topics: [gap]

@@ -176,6 +176,7 @@ struct ArchiveView {
   // Why there is a gap between the previous archive and this one. "": no gap, or no previous archive is kept.
   std::string gap;
   int64_t gap_from_ms = 0, gap_to_ms = 0;  // what was written in between cannot be restored
+  bool gap_by_restore = false;             // somebody asked for it, and the next base backup ends it
   DrillView drill;
 };
 // An archiver that has not caught up yet is behind since its start, at least. 0: not known.
