@@ -7,12 +7,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
-#include "lib/backup/decrypting_store.h"
-#include "lib/backup/patient_store.h"
 #include "lib/backup/postgres/copy_settings.h"
 #include "lib/backup/postgres/restore.h"
 #include "lib/backup/postgres/restore_plan.h"
 #include "lib/backup/postgres/server/recover.h"
+#include "lib/backup/transfer_store.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -62,10 +61,8 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
                                         const std::function<void(std::string)>& say) {
   const RestoreConfig& r = config.restore;
   MAINSTAY_ASSIGN_OR_RETURN(const std::string wal_folder, FreeWalFolder(config));
-  MAINSTAY_ASSIGN_OR_RETURN(std::unique_ptr<store::ObjectStore> store,
-                            store::OpenObjectStore({r.url, r.credentials, r.ca}));
-  store = backup::WithTimeForEachRequest(std::move(store));
-  MAINSTAY_ASSIGN_OR_RETURN(store, backup::ReadEncrypted(std::move(store), r.identity));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<store::ObjectStore> store,
+                            backup::OpenForTransfers({r.url, r.credentials, r.ca}, r.identity));
   const MonoTime until = BootClock().Now() + kPlanPatience;
   MAINSTAY_ASSIGN_OR_RETURN(const backup::ArchiveName name, backup::ParseArchiveName(r.cluster));
   MAINSTAY_ASSIGN_OR_RETURN(const backup::Catalog catalog, backup::ReadCatalogOf(store.get(), name, until));

@@ -65,12 +65,8 @@ absl::Status DecryptingStore::Get(const std::string& name, const store::Range& r
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ObjectStore>> ReadEncrypted(std::unique_ptr<ObjectStore> store,
-                                                           const std::string& identity_file) {
-  std::vector<AgeIdentity> identities;
-  if (!identity_file.empty()) {
-    MAINSTAY_ASSIGN_OR_RETURN(identities, ReadIdentities(identity_file));
-  }
+std::unique_ptr<ObjectStore> WithIdentities(std::unique_ptr<ObjectStore> store,
+                                            std::vector<AgeIdentity> identities) {
   return std::make_unique<DecryptingStore>(std::move(store), std::move(identities));
 }
 

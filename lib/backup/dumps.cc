@@ -15,6 +15,7 @@
 #include "lib/age/age.h"
 #include "lib/backup/json_time.h"
 #include "lib/backup/left_out.h"
+#include "lib/backup/object_reader.h"
 #include "lib/backup/objects.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/file.h"
@@ -70,21 +71,15 @@ absl::Status DeleteDump(store::ObjectStore* store, const std::string& folder) {
 absl::Status FetchStream(store::ObjectStore* store, const std::string& folder, const BackupStream& stream,
                          const Sink& write, BackupProgress* progress, const ProgressCallback& tell) {
   const uint64_t before = progress->bytes;
-  Decompressor plain([&](absl::string_view piece) {
+  const auto on_read = [&](uint64_t stored) {
+    progress->stored_bytes += stored;
+    tell(*progress);
+  };
+  const Sink counted = [&](absl::string_view piece) {
     progress->bytes += piece.size();
     return write(piece);
-  });
-  for (uint32_t part = 1; part <= stream.parts; ++part) {
-    const std::string object = folder + DumpPartName(stream, part);
-    const store::Sink sink = [&](absl::string_view piece) {
-      progress->stored_bytes += piece.size();
-      return plain.Write(piece);
-    };
-    const absl::Status got = store->Get(object, {}, sink, PartUntil());
-    if (!got.ok()) return absl::Status(got.code(), absl::StrCat(object, ": ", got.message()));
-    tell(*progress);
-  }
-  MAINSTAY_RETURN_IF_ERROR(plain.Finish());
+  };
+  MAINSTAY_RETURN_IF_ERROR(ReadParts(store, folder, DumpPartName, stream, {.on_read = on_read}, counted));
   const uint64_t bytes = progress->bytes - before;
   if (bytes == stream.bytes) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(folder, DumpFileName(stream), " has ", bytes, " bytes, but ",

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
@@ -48,6 +49,11 @@ absl::StatusOr<std::vector<std::string>> ListBelow(store::ObjectStore* store, co
 
 bool IsDamage(const absl::Status& status) {
   return absl::IsDataLoss(status) || absl::IsResourceExhausted(status);
+}
+
+absl::Status WithObjectName(const absl::Status& status, const std::string& object) {
+  if (status.ok() || absl::StrContains(status.message(), object)) return status;
+  return absl::Status(status.code(), absl::StrCat(object, ": ", status.message()));
 }
 
 }  // namespace mainstay::backup

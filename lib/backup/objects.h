@@ -30,6 +30,8 @@ struct BackupStream {
   bool encrypted = false;   // its parts' names end with ".age"
 };
 inline constexpr uint32_t kMaxParts = 999999;  // six digits, so that the names sort
+using PartNamer = std::string (*)(const BackupStream& stream, uint32_t part);
+inline constexpr Duration kPartPatience = std::chrono::minutes(10);  // timeout per part
 
 inline constexpr size_t kMaxInfo = 1 << 20;  // bytes of archive.json and done.json
 // An incomplete backup or dump of this age counts as abandoned.
@@ -43,6 +45,8 @@ absl::StatusOr<std::vector<std::string>> ListBelow(store::ObjectStore* store, co
 // Whether `status` means that a small object exists but is truncated, empty or modified. Other objects are
 // unaffected.
 bool IsDamage(const absl::Status& status);
+// Prefixes the message with the object's name, unless it contains the name already.
+absl::Status WithObjectName(const absl::Status& status, const std::string& object);
 
 }  // namespace mainstay::backup
 

@@ -16,19 +16,22 @@ void PartWriter::Begin(BackupStream stream, std::string doing) {
   stream.encrypted = !options_.recipients.empty();
   streams_.push_back(std::move(stream));
   progress_.doing = std::move(doing);
-  compressor_ = std::make_unique<Compressor>([this](absl::string_view piece) { return Add(piece); },
-                                             kFastLevel, std::min(kLongFrame, options_.part_bytes));
+  compressor_ = std::make_unique<ParallelCompressor>([this](absl::string_view piece) { return Add(piece); },
+                                                     std::min(kLongFrame, options_.part_bytes),
+                                                     options_.parallel ? kZstdLanes : 1);
+  uploads_ = std::make_unique<PartUploads>(store_, options_.parallel ? kUploads : 1);
 }
 
 absl::Status PartWriter::Data(absl::string_view piece) {
   streams_.back().bytes += piece.size();
-  progress_.bytes += piece.size();
+  bytes_ += piece.size();
   return compressor_->Write(piece);
 }
 
 absl::Status PartWriter::End() {
   MAINSTAY_RETURN_IF_ERROR(compressor_->Finish());
-  return Store();
+  MAINSTAY_RETURN_IF_ERROR(Store());
+  return uploads_->Finish();
 }
 
 size_t PartWriter::PartBytes() const {
@@ -37,8 +40,9 @@ size_t PartWriter::PartBytes() const {
 
 absl::Status PartWriter::Append(absl::string_view piece) {
   const size_t room = PartBytes() + 2 * kLongFrame;
-  if (part_.capacity() < room) part_.reserve(room);  // growth by append would double it
-  part_.append(piece.data(), piece.size());
+  std::string* const part = uploads_->part();
+  if (part->capacity() < room) part->reserve(room);  // growth by append would double it
+  part->append(piece.data(), piece.size());
   return absl::OkStatus();
 }
 
@@ -46,30 +50,35 @@ absl::Status PartWriter::Add(absl::string_view piece) {
   if (!options_.recipients.empty() && !sealed_)
     sealed_.emplace(options_.recipients, [this](absl::string_view sealed) { return Append(sealed); });
   MAINSTAY_RETURN_IF_ERROR(sealed_ ? sealed_->Write(piece) : Append(piece));
-  return part_.size() >= PartBytes() ? Store() : absl::OkStatus();
+  return uploads_->part()->size() >= PartBytes() ? Store() : uploads_->Collect();
 }
 
 absl::Status PartWriter::Store() {
   if (sealed_) MAINSTAY_RETURN_IF_ERROR(sealed_->Finish());
   sealed_.reset();
-  if (part_.empty()) return absl::OkStatus();
+  const size_t size = uploads_->part()->size();
+  if (size == 0) return absl::OkStatus();
   BackupStream& stream = streams_.back();
   if (stream.parts == options_.max_parts) {
     return absl::OutOfRangeError(absl::StrCat(
         stream.name, " is too large: at most ", stream.stored_bytes >> 30,
         " GB can be stored in one piece; spread the data over more tablespaces (for a dump: databases)"));
   }
-  const std::string name = folder_ + name_of_(stream, ++stream.parts);
+  stream.stored_bytes += size;
   MAINSTAY_RETURN_IF_ERROR(
-      store_->PutNew(name, store::Content::OfText(part_), BootClock().Now() + kPartPatience));
-  stream.stored_bytes += part_.size();
-  progress_.stored_bytes += part_.size();
-  tell_(progress_);
-  part_.clear();  // keeps its memory
+      uploads_->Start(folder_ + name_of_(stream, ++stream.parts), [this, size, bytes = bytes_] {
+        progress_.bytes = bytes;
+        progress_.stored_bytes += size;
+        tell_(progress_);
+      }));
+  if (stream.parts != options_.max_parts / 10) return absl::OkStatus();
+  // The parts grow now, and one of them takes the memory of all lanes.
+  MAINSTAY_RETURN_IF_ERROR(uploads_->Finish());
+  uploads_ = std::make_unique<PartUploads>(store_, 1);
   return absl::OkStatus();
 }
 
-absl::Status CheckParts(store::ObjectStore* store, const std::string& folder, PartWriter::Namer name_of,
+absl::Status CheckParts(store::ObjectStore* store, const std::string& folder, PartNamer name_of,
                         const std::vector<BackupStream>& streams) {
   for (const BackupStream& stream : streams) {
     uint64_t bytes = 0;

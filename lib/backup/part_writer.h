@@ -5,7 +5,8 @@
 //   writer.Begin({"base", location}); writer.Data(piece); ... writer.End();
 //   ... MAINSTAY_RETURN_IF_ERROR(CheckParts(store, folder, PartName, writer.streams()));
 //
-// Memory: two parts. Errors: those of the storage; OutOfRange: too many parts.
+// Memory: a part and two frames; with `parallel` four times that, 30 MiB at most.
+// Errors: those of the storage; OutOfRange: too many parts. After one, only streams() may be called.
 #ifndef MAINSTAY_LIB_BACKUP_PART_WRITER_H_
 #define MAINSTAY_LIB_BACKUP_PART_WRITER_H_
 
@@ -19,7 +20,8 @@
 #include "absl/strings/string_view.h"
 #include "lib/age/age.h"
 #include "lib/backup/objects.h"
-#include "lib/backup/zstd.h"
+#include "lib/backup/parallel_zstd.h"
+#include "lib/backup/part_uploads.h"
 #include "lib/store/object_store.h"
 
 namespace mainstay::backup {
@@ -31,19 +33,17 @@ struct BackupProgress {
 };
 using ProgressCallback = std::function<void(const BackupProgress&)>;
 
-inline constexpr Duration kPartPatience = std::chrono::minutes(10);  // timeout per part
-
 class PartWriter {
  public:
-  using Namer = std::string (*)(const BackupStream& stream, uint32_t part);
   struct Options {
     // The size after compression. A part is sent in one burst, which delays commits that share its link or
     // disk.
     size_t part_bytes = 4 << 20;
     std::vector<AgeRecipient> recipients;  // none: not encrypted
     uint32_t max_parts = kMaxParts;        // per stream; parts grow after a tenth of them
+    bool parallel = false;                 // compresses on several cores, and uploads several parts at a time
   };
-  PartWriter(store::ObjectStore* store, std::string folder, Namer name_of, Options options,
+  PartWriter(store::ObjectStore* store, std::string folder, PartNamer name_of, Options options,
              ProgressCallback tell)
       : store_(store),
         folder_(std::move(folder)),
@@ -53,6 +53,7 @@ class PartWriter {
 
   void Begin(BackupStream stream, std::string doing = "copying");
   absl::Status Data(absl::string_view piece);
+  // Ok: all parts of the stream are stored.
   absl::Status End();
   const std::vector<BackupStream>& streams() const { return streams_; }
 
@@ -64,19 +65,20 @@ class PartWriter {
 
   store::ObjectStore* const store_;
   const std::string folder_;
-  const Namer name_of_;
+  const PartNamer name_of_;
   const Options options_;
   const ProgressCallback tell_;
   std::vector<BackupStream> streams_;
-  std::unique_ptr<Compressor> compressor_;
+  std::unique_ptr<ParallelCompressor> compressor_;
+  std::unique_ptr<PartUploads> uploads_;
   std::optional<Encryptor> sealed_;  // of the part that is being filled
-  std::string part_;
-  BackupProgress progress_;
+  uint64_t bytes_ = 0;               // of all streams
+  BackupProgress progress_;          // of what is stored
 };
 
 // Checks that all parts still exist. A lifecycle rule may have deleted one, or retention may have taken the
 // backup for abandoned.
-absl::Status CheckParts(store::ObjectStore* store, const std::string& folder, PartWriter::Namer name_of,
+absl::Status CheckParts(store::ObjectStore* store, const std::string& folder, PartNamer name_of,
                         const std::vector<BackupStream>& streams);
 
 }  // namespace mainstay::backup

@@ -78,8 +78,13 @@ class ObjectStore {
   // Whether all objects may be away for a while and come back, as with a volume that is not mounted.
   virtual bool MayBeUnmounted() const { return false; }
 
-  // Makes the running call and all later calls return Cancelled.
+  // Another connection to the same storage, for another thread; null: this store has none to give. Sends nothing.
+  virtual absl::StatusOr<std::shared_ptr<ObjectStore>> Connect() { return std::shared_ptr<ObjectStore>(); }
+
+  // Makes the running call and all later calls return Cancelled, also those of the connections that it gave.
   virtual void Interrupt() = 0;
+  // Whether Interrupt was called. Only a store that gives connections has to know.
+  virtual bool interrupted() const { return false; }
   virtual std::string Describe() const = 0;  // "s3://backups/db" for log and status; no credentials
 };
 

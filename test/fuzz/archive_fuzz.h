@@ -12,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "lib/age/age.h"
 #include "lib/backup/dumps.h"
+#include "lib/backup/parallel_zstd.h"
 #include "lib/backup/postgres/catalog.h"
 #include "lib/backup/postgres/data_files.h"
 #include "lib/backup/postgres/drill_log.h"
@@ -172,15 +173,24 @@ inline void FuzzAge(const std::string& bytes) {
   (void)plain.Finish();
 }
 
-inline void FuzzZstd(const std::string& bytes) {
+template <class Decompressor>
+void FuzzDecompressor(const std::string& bytes) {
   size_t out = 0;
-  backup::Decompressor plain([&](absl::string_view piece) {
+  Decompressor plain([&](absl::string_view piece) {
     out += piece.size();
     return out > (1 << 22) ? absl::ResourceExhaustedError("enough") : absl::OkStatus();
   });
   for (size_t at = 0; at < bytes.size(); at += 100)
     if (!plain.Write(absl::string_view(bytes).substr(at, 100)).ok()) return;
+  if constexpr (requires { plain.Flush(); }) {
+    if (!plain.Flush().ok()) return;
+  }
   (void)plain.Finish();
+}
+
+inline void FuzzZstd(const std::string& bytes) {
+  FuzzDecompressor<backup::Decompressor>(bytes);
+  FuzzDecompressor<backup::ParallelDecompressor>(bytes);
 }
 
 }  // namespace mainstay

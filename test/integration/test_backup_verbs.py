@@ -7,6 +7,7 @@ import select
 import shutil
 import signal
 import subprocess
+import threading
 import time
 
 from archive_case import ArchivingCluster, RestoredServer, s3_server
@@ -140,12 +141,22 @@ class Progress(Case, CoordinatorCase):
         self.assertEqual(process.returncode, 0)
         return shown
 
+    def slow_link(self, seconds, concerns):
+        """Such requests take that long, one after the other: sending several at a time does not help."""
+        link = threading.Lock()
+
+        def pass_link(verb, path):
+            if concerns(verb, path):
+                with link:
+                    time.sleep(seconds)
+        self.storage.before = pass_link
+
     def test_of_objects_that_follow_each_other_quickly(self):
         for _ in range(24):
             self.m.superuser("SELECT pg_logical_emit_message(true, 'a', string_agg(md5(i::text), '')) FROM generate_series(1, 10000) AS i")
             self.m.superuser("SELECT pg_switch_wal()")
         when = self.c.restorable_now()
-        self.storage.before = lambda verb, path: time.sleep(0.5 if verb == "GET" and path.endswith(".zst") and ".tail/" not in path else 0)
+        self.slow_link(0.5, lambda verb, path: verb == "GET" and path.endswith(".zst") and ".tail/" not in path)
         with self.subTest("a terminal"):
             self.assertRegex(self.on_a_terminal(self.m.archive_argv("backup", "verify")), r"verify: reading: .* of .* left\)")
         with self.subTest("none"):
@@ -157,7 +168,7 @@ class Progress(Case, CoordinatorCase):
     def test_of_a_backup_and_a_new_cluster(self):
         self.m.sql("CREATE TABLE noise AS SELECT sha512(i::text::bytea) FROM generate_series(1, 400000) AS i")
         self.addCleanup(self.m.sql, "DROP TABLE noise")
-        self.storage.before = lambda verb, path: time.sleep(1.5 if "/base-0" in path else 0)
+        self.slow_link(1.5, lambda verb, path: "/base-0" in path)
         self.assertRegex(self.on_a_terminal(self.c.argv("backup", timeout=180)), r"(?s)The last full backup took \d.* left\)")
         shared = {key: self.c.overrides[key] for key in ("backup/url", "backup/credentials")}
         with ArchivingCluster(1, profile="fast", name="copy", storage="directory") as fresh:

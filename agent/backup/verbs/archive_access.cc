@@ -10,9 +10,8 @@
 #include "agent/config/no_backups.h"
 #include "agent/ctl/output_format.h"
 #include "agent/ctl/table.h"
-#include "lib/backup/decrypting_store.h"
-#include "lib/backup/patient_store.h"
 #include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/transfer_store.h"
 #include "lib/base/result.h"
 
 namespace mainstay::ctl {
@@ -45,9 +44,7 @@ absl::Status OpenStorage(const std::string& identity, Archive* archive) {
   MAINSTAY_ASSIGN_OR_RETURN(const backup::ArchiveName name, backup::ParseArchiveName(archive->cluster));
   archive->cluster = name.cluster;
   archive->id = name.archive;
-  MAINSTAY_ASSIGN_OR_RETURN(auto opened, store::OpenObjectStore(archive->options));
-  MAINSTAY_ASSIGN_OR_RETURN(
-      archive->store, backup::ReadEncrypted(backup::WithTimeForEachRequest(std::move(opened)), identity));
+  MAINSTAY_ASSIGN_OR_RETURN(archive->store, backup::OpenForTransfers(archive->options, identity));
   return absl::OkStatus();
 }
 

@@ -83,32 +83,22 @@ absl::Status Restore::MakeEmpty(const std::string& dir) const {
   return absl::OkStatus();
 }
 
-absl::Status Restore::Read(const std::string& object, const store::Sink& sink) {
-  const store::Sink counted = [&](absl::string_view piece) {
-    progress_.stored_bytes += piece.size();
-    return sink(piece);
-  };
+ObjectReader::Options Restore::Reading() {
   // Each frame of zstd has a checksum, and the callers compare the length.
-  const absl::Status status =
-      store_->Get(object, {.checksum = false}, counted, BootClock().Now() + kObjectPatience);
-  tell_(progress_);
-  return WithObjectName(status, object);
+  return {.checksum = false, .on_read = [this](uint64_t stored) {
+            progress_.stored_bytes += stored;
+            tell_(progress_);
+          }};
 }
 
-absl::Status Restore::ReadParts(const BackupInfo& backup, const BackupStream& stream,
-                                const store::Sink& sink) {
+absl::Status Restore::ReadStream(const BackupInfo& backup, const BackupStream& stream, const Sink& sink) {
   uint64_t bytes = 0;
-  Decompressor plain([&](absl::string_view piece) {
+  const Sink counted = [&](absl::string_view piece) {
     bytes += piece.size();
     return sink(piece);
-  });
-  for (uint32_t part = 1; part <= stream.parts; ++part) {
-    const std::string object = backup.Folder(plan_.archive) + PartName(stream, part);
-    MAINSTAY_RETURN_IF_ERROR(
-        MissingIsDataLoss(Read(object, [&](absl::string_view piece) { return plain.Write(piece); })));
-  }
-  MAINSTAY_RETURN_IF_ERROR(
-      WithObjectName(plain.Finish(), backup.Folder(plan_.archive) + PartName(stream, stream.parts)));
+  };
+  MAINSTAY_RETURN_IF_ERROR(MissingIsDataLoss(
+      ReadParts(store_, backup.Folder(plan_.archive), PartName, stream, Reading(), counted)));
   return CheckLength(backup, stream, bytes);
 }
 
@@ -123,7 +113,7 @@ absl::Status Restore::Unpack(const BackupInfo& backup, const BackupStream& strea
   }
   TarReader tar(dir, former);
   MAINSTAY_RETURN_IF_ERROR(
-      ReadParts(backup, stream, [&](absl::string_view piece) { return tar.Write(piece); }));
+      ReadStream(backup, stream, [&](absl::string_view piece) { return tar.Write(piece); }));
   MAINSTAY_RETURN_IF_ERROR(tar.Finish());
   return former.dir.empty() ? absl::OkStatus() : DeleteTree(former.dir);
 }
@@ -157,8 +147,8 @@ absl::Status Restore::CopyManifest(const BackupStream& stream) {
   const std::string path = absl::StrCat(dir_, "/", kManifest);
   const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!fd.valid()) return ErrnoStatus(errno, "creating", path);
-  return ReadParts(plan_.backup, stream,
-                   [&](absl::string_view piece) { return WriteFd(fd.get(), piece, path); });
+  return ReadStream(plan_.backup, stream,
+                    [&](absl::string_view piece) { return WriteFd(fd.get(), piece, path); });
 }
 
 // The server creates the tablespace links from tablespace_map when recovery begins.
@@ -172,11 +162,11 @@ absl::Status Restore::MoveTablespaces() const {
   return AtomicWriteFile(dir_ + "/tablespace_map", map, {.mode = 0600});
 }
 
-absl::Status Restore::FetchPiece(const WalObject& piece, int fd) {
+absl::Status Restore::FetchPiece(const WalObject& piece, const ReadPiece& read, int fd) {
   const std::string object = plan_.archive.Folder() + ObjectOf(piece, plan_.archive.segment);
   const uint64_t end = piece.kind == WalObject::Kind::kTail ? piece.to : plan_.archive.segment;
   uint64_t at = piece.from;
-  Decompressor plain([&](absl::string_view bytes) {
+  const Sink write = [&](absl::string_view bytes) {
     if (bytes.size() > end - at) return absl::DataLossError(object + " is longer than its name says");
     scan_->Write(piece.start + at, bytes);
     for (absl::string_view left = bytes; !left.empty();) {
@@ -187,17 +177,16 @@ absl::Status Restore::FetchPiece(const WalObject& piece, int fd) {
       left.remove_prefix(static_cast<size_t>(n));
     }
     return absl::OkStatus();
-  });
-  MAINSTAY_RETURN_IF_ERROR(Read(object, [&](absl::string_view bytes) { return plain.Write(bytes); }));
-  MAINSTAY_RETURN_IF_ERROR(WithObjectName(plain.Finish(), object));
+  };
+  MAINSTAY_RETURN_IF_ERROR(read(write));
   return at == end ? absl::OkStatus() : absl::DataLossError(object + " is shorter than its name says");
 }
 
-// Downloads only the WAL that recovery needs: WAL beyond the first commit after the target may be damaged.
+// Unpacks only the WAL that recovery needs: WAL beyond the first commit after the target may be damaged.
 absl::Status Restore::FetchWal() {
   WalObject last;
   scan_.emplace(plan_.archive.segment, plan_.backup.end, plan_.target_ms == 0 ? INT64_MAX : plan_.target_ms);
-  const absl::Status status = ForEachWal(plan_, store_, [&](const WalObject& piece) {
+  const auto fetch = [&](const WalObject& piece, const ReadPiece& read) {
     if (scan_->passed()) return absl::OkStatus();
     if (const absl::Status room =
             engine::postgres::CheckRoom({{WalDir(), plan_.archive.segment + keep_free_}});
@@ -206,13 +195,14 @@ absl::Status Restore::FetchWal() {
     const std::string path = absl::StrCat(WalDir(), "/", FileOf(piece, plan_.archive.segment));
     const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
     if (!fd.valid()) return ErrnoStatus(errno, "creating", path);
-    MAINSTAY_RETURN_IF_ERROR(FetchPiece(piece, fd.get()));
+    MAINSTAY_RETURN_IF_ERROR(FetchPiece(piece, read, fd.get()));
     last = piece;
     // The server takes whole segments only; behind the end of the log there are zeros.
     if (ftruncate(fd.get(), static_cast<off_t>(plan_.archive.segment)) != 0)
       return ErrnoStatus(errno, "lengthening", path);
     return absl::OkStatus();
-  });
+  };
+  const absl::Status status = ForEachWal(plan_, store_, Reading(), fetch);
   scan_->Finish();
   if (status.ok()) return ChooseTimeline(last);
   if (!absl::IsDataLoss(status) || scan_->newest_ms() <= plan_.backup.ended_ms) return status;

@@ -24,6 +24,7 @@
 
 #include "absl/status/status.h"
 #include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/wal_reader.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/file.h"
 #include "lib/engine/postgres/wal/wal_scan.h"
@@ -69,7 +70,8 @@ class Restore {
   std::string FolderOf(const BackupStream& tablespace) const;
   absl::Status MakeEmpty(const std::string& dir) const;
   absl::Status CheckRoom() const;
-  absl::Status ReadParts(const BackupInfo& backup, const BackupStream& stream, const store::Sink& sink);
+  ObjectReader::Options Reading();
+  absl::Status ReadStream(const BackupInfo& backup, const BackupStream& stream, const Sink& sink);
   absl::Status Unpack(const BackupInfo& backup, const BackupStream& stream, const std::string& dir);
   absl::Status FetchBackup(const BackupInfo& backup);
   absl::Status DropTablespaces(const BackupInfo& backup) const;
@@ -79,9 +81,8 @@ class Restore {
   absl::Status FetchHistories(uint32_t newest);
   absl::Status ChooseTimeline(const WalObject& last);
   absl::Status ReserveTimelines() const;
-  absl::Status FetchPiece(const WalObject& piece, int fd);
+  absl::Status FetchPiece(const WalObject& piece, const ReadPiece& read, int fd);
   absl::Status WriteSettings() const;
-  absl::Status Read(const std::string& object, const store::Sink& sink);
 
   const RestorePlan plan_;
   const std::string dir_;

@@ -15,7 +15,6 @@ namespace mainstay::backup {
 namespace {
 
 constexpr size_t kNone = SIZE_MAX;
-constexpr int kMostReplaced = 100;
 // Even an idle cluster writes every backup.lag or backup.idle_interval: an hour at most.
 constexpr int64_t kAliveMs = 2 * 3600 * 1000;
 constexpr int64_t kMaxClockSkewMs = 10 * 60'000;  // what the clocks of two members may differ by
@@ -330,30 +329,6 @@ absl::Status CheckNoRecentLoss(store::ObjectStore* store, const Catalog& catalog
 
 absl::Status MissingIsDataLoss(const absl::Status& status) {
   return absl::IsNotFound(status) ? absl::DataLossError(status.message()) : status;
-}
-
-absl::Status WithObjectName(const absl::Status& status, const std::string& object) {
-  if (status.ok() || absl::StrContains(status.message(), object)) return status;
-  return absl::Status(status.code(), absl::StrCat(object, ": ", status.message()));
-}
-
-absl::Status ForEachWal(const RestorePlan& plan, store::ObjectStore* store,
-                        const std::function<absl::Status(const WalObject&)>& each) {
-  const std::vector<WalObject>* left = &plan.wal.segments;
-  WalChain now;
-  int replaced = 0;
-  for (size_t i = 0; i < left->size(); ++i) {
-    const WalObject piece = (*left)[i];
-    const absl::Status status = each(piece);
-    if (status.ok()) continue;
-    const bool tail = piece.kind == WalObject::Kind::kTail;
-    if (!absl::IsNotFound(status) || !tail || ++replaced > kMostReplaced) return MissingIsDataLoss(status);
-    MAINSTAY_ASSIGN_OR_RETURN(
-        now, ReadWal(store, plan.archive, piece.start, piece.timeline, BootClock().Now() + kObjectPatience));
-    left = &now.segments;
-    i = SIZE_MAX;  // restart at index 0
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace mainstay::backup

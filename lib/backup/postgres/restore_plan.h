@@ -14,7 +14,6 @@
 #define MAINSTAY_LIB_BACKUP_POSTGRES_RESTORE_PLAN_H_
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -72,15 +71,8 @@ uint64_t LeastWalBytes(const RestorePlan& plan);
 
 inline constexpr Duration kObjectPatience = std::chrono::minutes(10);  // timeout per object
 
-// Calls `each` for all WAL of a plan. In a live archive, a longer tail piece may have replaced the last ones
-// (NotFound); it then continues with the current pieces, from the start of their segment.
-absl::Status ForEachWal(const RestorePlan& plan, store::ObjectStore* store,
-                        const std::function<absl::Status(const WalObject&)>& each);
-
 // Turns NotFound into DataLoss, for an object that must exist.
 absl::Status MissingIsDataLoss(const absl::Status& status);
-// Prefixes the message with the object's name, unless it contains the name already.
-absl::Status WithObjectName(const absl::Status& status, const std::string& object);
 
 }  // namespace mainstay::backup
 

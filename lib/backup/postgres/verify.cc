@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "lib/backup/zstd.h"
+#include "lib/backup/postgres/wal_reader.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/wal/history.h"
 
@@ -25,12 +25,13 @@ class Verifier {
       for (const BackupStream& stream : backup->streams)
         MAINSTAY_RETURN_IF_ERROR(Note(OfBackup(*backup, stream)));
     for (const std::string& history : plan_.wal.histories) MAINSTAY_RETURN_IF_ERROR(Note(OfHistory(history)));
-    MAINSTAY_RETURN_IF_ERROR(ForEachWal(plan_, store_, [this](const WalObject& piece) {
-      const absl::Status status = OfWal(piece);
+    const auto check = [this](const WalObject& piece, const ReadPiece& read) {
+      const absl::Status status = OfWal(piece, read);
       // The archiver may replace tail pieces meanwhile; ForEachWal handles that NotFound.
       const bool tail = piece.kind == WalObject::Kind::kTail;
       return absl::IsNotFound(status) && tail ? status : Note(MissingIsDataLoss(status));
-    }));
+    };
+    MAINSTAY_RETURN_IF_ERROR(ForEachWal(plan_, store_, Reading(), check));
     if (!plan_.wal.missing.empty())
       Note(
           absl::DataLossError(absl::StrCat(plan_.archive.Folder(), "wal/", plan_.wal.missing, " is missing")))
@@ -54,28 +55,24 @@ class Verifier {
         ". `mainstay backup --full` makes a backup that does not depend on them"));
   }
 
-  absl::Status Read(const std::string& object, Decompressor* plain) {
-    const store::Sink sink = [&](absl::string_view piece) {
-      progress_.stored_bytes += piece.size();
-      return plain->Write(piece);
+  ObjectReader::Options Reading() {
+    return {.on_read = [this](uint64_t stored) {
+      progress_.stored_bytes += stored;
+      tell_(progress_);
+    }};
+  }
+
+  static Sink Counting(uint64_t* bytes) {
+    return [bytes](absl::string_view piece) {
+      *bytes += piece.size();
+      return absl::OkStatus();
     };
-    const absl::Status status = store_->Get(object, {}, sink, BootClock().Now() + kObjectPatience);
-    tell_(progress_);
-    return WithObjectName(status, object);
   }
 
   absl::Status OfBackup(const BackupInfo& backup, const BackupStream& stream) {
     uint64_t bytes = 0;
-    Decompressor plain([&](absl::string_view piece) {
-      bytes += piece.size();
-      return absl::OkStatus();
-    });
-    std::string object;
-    for (uint32_t part = 1; part <= stream.parts; ++part) {
-      object = backup.Folder(plan_.archive) + PartName(stream, part);
-      MAINSTAY_RETURN_IF_ERROR(MissingIsDataLoss(Read(object, &plain)));
-    }
-    MAINSTAY_RETURN_IF_ERROR(WithObjectName(plain.Finish(), object));
+    MAINSTAY_RETURN_IF_ERROR(MissingIsDataLoss(
+        ReadParts(store_, backup.Folder(plan_.archive), PartName, stream, Reading(), Counting(&bytes))));
     return CheckLength(backup, stream, bytes);
   }
 
@@ -90,16 +87,11 @@ class Verifier {
     return parsed.ok() ? parsed : absl::DataLossError(absl::StrCat(object, ": ", parsed.message()));
   }
 
-  absl::Status OfWal(const WalObject& piece) {
+  absl::Status OfWal(const WalObject& piece, const ReadPiece& read) const {
     uint64_t bytes = 0;
-    Decompressor plain([&](absl::string_view more) {
-      bytes += more.size();
-      return absl::OkStatus();
-    });
+    MAINSTAY_RETURN_IF_ERROR(read(Counting(&bytes)));
     const bool tail = piece.kind == WalObject::Kind::kTail;
     const std::string object = plan_.archive.Folder() + ObjectOf(piece, plan_.archive.segment);
-    MAINSTAY_RETURN_IF_ERROR(Read(object, &plain));
-    MAINSTAY_RETURN_IF_ERROR(WithObjectName(plain.Finish(), object));
     if (bytes != (tail ? piece.to - piece.from : plan_.archive.segment))
       return absl::DataLossError(object + " does not have the length that its name implies");
     return absl::OkStatus();

@@ -10,8 +10,8 @@
 #include <random>
 #include <sstream>
 
-#include "lib/backup/decrypting_store.h"
 #include "lib/backup/packer.h"
+#include "lib/backup/transfer_store.h"
 #include "lib/store/directory_store.h"
 #include "test/store/storage_process.h"
 #include "test/unit/backup/test_keys.h"
@@ -177,7 +177,7 @@ TEST(DecryptingStore, ReadsBoth) {
   dir.Write("identity", kPrivate);
   std::filesystem::create_directory(dir.path() + "/store");
   const auto open = [&](const std::string& identity) {
-    return ReadEncrypted(store::MakeDirectoryStore(dir.path() + "/store"), identity);
+    return OpenForTransfers({"file://" + dir.path() + "/store"}, identity);
   };
   auto store = open(dir.path() + "/identity");
   ASSERT_TRUE(store.ok()) << store.status();

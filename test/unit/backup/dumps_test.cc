@@ -13,10 +13,10 @@
 
 #include "absl/strings/match.h"
 #include "lib/age/age_keys.h"
-#include "lib/backup/decrypting_store.h"
 #include "lib/backup/dump_pipe.h"
 #include "lib/backup/postgres/dump_names.h"
 #include "lib/backup/postgres/layout.h"
+#include "lib/backup/transfer_store.h"
 #include "lib/store/directory_store.h"
 #include "test/store/storage_process.h"
 #include "test/unit/backup/test_keys.h"
@@ -148,7 +148,7 @@ TEST_F(DumpsTest, EncryptedOnesNeedTheKey) {
     EXPECT_TRUE(absl::EndsWith(object.name, ".age") || absl::EndsWith(object.name, "done.json"))
         << object.name;
   to_.Write("identity", kPrivate);
-  const auto open = ReadEncrypted(store::MakeDirectoryStore(dir_.path()), to_.path() + "/identity");
+  const auto open = OpenForTransfers({"file://" + dir_.path()}, to_.path() + "/identity");
   ASSERT_TRUE(open.ok()) << open.status();
   ASSERT_TRUE(FetchDump(open->get(), "pg", dump, to_.path() + "/new", [](const BackupProgress&) {}).ok());
   EXPECT_EQ(Text(to_.path() + "/new/app.dump"), "secret");

@@ -6,12 +6,12 @@
 #include <algorithm>
 
 #include "absl/strings/match.h"
-#include "lib/backup/decrypting_store.h"
 #include "lib/backup/marked_object.h"
 #include "lib/backup/packer.h"
 #include "lib/backup/postgres/catalog.h"
 #include "lib/backup/postgres/verify.h"
 #include "lib/backup/postgres/wal_archiver.h"
+#include "lib/backup/transfer_store.h"
 #include "lib/store/directory_store.h"
 #include "test/unit/backup/fake_primary.h"
 #include "test/unit/backup/test_keys.h"
@@ -28,7 +28,7 @@ class EncryptedWalTest : public ::testing::Test {
  protected:
   EncryptedWalTest() {
     keys_.Write("identity", kPrivate);
-    reader_ = *ReadEncrypted(store::MakeDirectoryStore(dir_.path()), keys_.path() + "/identity");
+    reader_ = *OpenForTransfers({"file://" + dir_.path()}, keys_.path() + "/identity");
   }
   std::unique_ptr<WalArchiver> Agent(FakePrimary* primary, bool encrypted = true) {
     WalArchiver::Options options{.cluster = "pg", .wal_dir = primary->wal(), .spool_dir = keys_.path()};
@@ -144,7 +144,7 @@ TEST_F(EncryptedWalTest, ReadsAMixedArchive) {
   plan.wal = *ReadWal(store_.get(), info, info.begin, 1, In(10s));
   const auto tell = [](const RestoreProgress&) {};
   EXPECT_EQ(VerifyBackup(plan, reader_.get(), tell), absl::OkStatus());
-  const auto without = ReadEncrypted(store::MakeDirectoryStore(dir_.path()), "");
+  const auto without = OpenForTransfers({"file://" + dir_.path()}, "");
   EXPECT_TRUE(absl::IsFailedPrecondition(VerifyBackup(plan, without->get(), tell)));
 }
 

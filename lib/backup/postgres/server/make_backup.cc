@@ -215,7 +215,9 @@ absl::Status MakeBackup::Receive(const ArchiveInfo& archive, BackupInfo* info, c
                                  bool* begun) {
   const std::string folder = info->Folder(archive);
   const uint64_t expected = info->former == nullptr ? DataBytes() : 0;
-  PartWriter writer(store_, folder, PartName, options_.parts, [&](BackupProgress now) {
+  PartWriter::Options data_parts = options_.parts;
+  data_parts.parallel = true;
+  PartWriter writer(store_, folder, PartName, data_parts, [&](BackupProgress now) {
     now.of = expected;
     tell(now);
   });

@@ -7,7 +7,7 @@
 // done.json is written last; a backup that fails earlier does not count and is deleted as far as possible.
 // With `full_interval` the backup is incremental if the server supports that, but never across timelines,
 // since a standby may have summarized WAL that no server replayed.
-// Memory: two parts, whatever the size of the data.
+// Memory: that of part_writer.h, whatever the size of the data.
 // Errors: those of the server and the storage; FailedPrecondition if WAL is not being archived.
 // Thread rules: one thread; Cancel from any.
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_SERVER_MAKE_BACKUP_H_

@@ -1,0 +1,50 @@
+#include "lib/backup/object_reader.h"
+
+#include <utility>
+
+#include "lib/backup/objects.h"
+#include "lib/base/result.h"
+
+namespace mainstay::backup {
+
+ObjectReader::ObjectReader(store::ObjectStore* store, size_t count, const ReadAhead::Names& name_of,
+                           Options options)
+    : name_of_(name_of),
+      options_(std::move(options)),
+      objects_(store, count, name_of, {.checksum = options_.checksum}),
+      plain_([this](absl::string_view piece) { return (*sink_)(piece); }) {}
+
+absl::Status ObjectReader::Read(bool last, uint64_t* stored) {
+  absl::Status written;
+  const absl::Status got = objects_.Next([&](absl::string_view piece) {
+    *stored += piece.size();
+    return written = plain_.Write(piece);
+  });
+  MAINSTAY_RETURN_IF_ERROR(written);
+  // Also after a failed download: a restore says up to which time the WAL is intact.
+  MAINSTAY_RETURN_IF_ERROR(plain_.Flush());
+  MAINSTAY_RETURN_IF_ERROR(got);
+  return last ? plain_.Finish() : absl::OkStatus();
+}
+
+absl::Status ObjectReader::Next(const Sink& sink, bool last) {
+  sink_ = &sink;
+  uint64_t stored = 0;
+  const absl::Status status = Read(last, &stored);
+  sink_ = nullptr;
+  if (last || !status.ok()) plain_.Reset();
+  if (options_.on_read) options_.on_read(stored);
+  return WithObjectName(status, name_of_(next_++));
+}
+
+absl::Status ReadParts(store::ObjectStore* store, const std::string& folder, PartNamer name_of,
+                       const BackupStream& stream, ObjectReader::Options options, const Sink& sink) {
+  if (stream.parts == 0) return absl::DataLossError(folder + stream.name + " has no parts");
+  const auto name = [&](size_t i) { return folder + name_of(stream, static_cast<uint32_t>(i + 1)); };
+  ObjectReader parts(store, stream.parts, name, std::move(options));
+  for (uint32_t part = 1; part <= stream.parts; ++part)
+    MAINSTAY_RETURN_IF_ERROR(parts.Next(sink, part == stream.parts));
+  return absl::OkStatus();
+}
+
+}  // namespace mainstay::backup
