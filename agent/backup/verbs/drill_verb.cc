@@ -136,8 +136,13 @@ int RunDrill(const BackupFlags& flags, const CommonFlags& common, const Program&
   const OnInterrupt left("\nmainstay backup drill: interrupted; the next drill deletes its files\n");
   Progress progress(program, kVerb);
   backup::Drill drill(*options, archive->store.get());
-  const backup::DrillResult result =
-      drill.Run([&](const std::string& now) { progress.SetActivity(Printable(now)); });
+  const backup::DrillResult result = drill.Run([&](const backup::RestoreProgress& now) {
+    if (now.of == 0) {
+      progress.SetActivity(Printable(now.doing));
+    } else {
+      progress.SetByteProgress(now.doing, now.stored_bytes, now.of);
+    }
+  });
   progress.Clear();
   if (IsMachineReadable(common)) *program.out << FormatMachineReadable(backup::ToJson(result), common);
   if (!result.problem.empty()) return FailVerb(kVerb, absl::DataLossError(result.problem), program);

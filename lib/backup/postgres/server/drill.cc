@@ -220,7 +220,7 @@ absl::Status Drill::Check(const DrillCheck& check) {
   return absl::FailedPreconditionError(absl::StrCat(what, " answered ", Cut(answer, 200), ", not true"));
 }
 
-absl::Status Drill::Dump(const std::function<void(const std::string&)>& tell) {
+absl::Status Drill::Dump(const std::function<void(const RestoreProgress&)>& tell) {
   MakeDump make({{options_.socket_dir, 5432, options_.superuser, ""},
                  options_.shim_socket,
                  options_.data_dir,
@@ -229,13 +229,13 @@ absl::Status Drill::Dump(const std::function<void(const std::string&)>& tell) {
                  /*restored=*/true},
                 store_);
   MAINSTAY_ASSIGN_OR_RETURN(const DumpInfo made,
-                            make.Run([&](const BackupProgress& now) { tell(now.doing); }));
+                            make.Run([&](const BackupProgress& now) { tell({now.doing}); }));
   result_.dump = made.id;
   dump_left_out_ = made.left_out;
   return absl::OkStatus();
 }
 
-absl::Status Drill::Try(const std::function<void(const std::string&)>& tell) {
+absl::Status Drill::Try(const std::function<void(const RestoreProgress&)>& tell) {
   const postgres::DataDir data(options_.data_dir, "drill");
   if (postgres::Exists(options_.data_dir)) {
     return absl::FailedPreconditionError(
@@ -243,7 +243,7 @@ absl::Status Drill::Try(const std::function<void(const std::string&)>& tell) {
   }
   MAINSTAY_RETURN_IF_ERROR(AwaitShim());
   const MonoTime began = BootClock().Now();
-  tell("listing the backups");
+  tell({"listing the backups"});
   MAINSTAY_ASSIGN_OR_RETURN(const RestorePlan plan, Plan());
   if (options_.dump && options_.recipients.empty() && IsEncrypted(plan.backup)) {
     return absl::FailedPreconditionError(
@@ -262,31 +262,28 @@ absl::Status Drill::Try(const std::function<void(const std::string&)>& tell) {
   const std::string second = plan.target_ms == 0 ? "the newest state" : FormatUtcSeconds(plan.target_ms);
   Restore restore(plan, dir, store_);
   restore.KeepFree(kRoomForServer);
-  const auto say = [&](const RestoreProgress& now) {
-    const uint64_t percent = now.of == 0 ? 0 : std::min<uint64_t>(100, now.stored_bytes * 100 / now.of);
-    tell(absl::StrCat("restoring ", second, " from ", plan.backup.id, ": ", now.doing, ", ", percent, " %"));
-  };
-  MAINSTAY_RETURN_IF_ERROR(restore.Fetch(say));
-  MAINSTAY_RETURN_IF_ERROR(Recover(plan, restore, dir, &shim_, say));
+  tell({absl::StrCat("restoring ", second, " from ", plan.backup.id)});
+  MAINSTAY_RETURN_IF_ERROR(restore.Fetch(tell));
+  MAINSTAY_RETURN_IF_ERROR(Recover(plan, restore, dir, &shim_, tell));
   MAINSTAY_RETURN_IF_ERROR(shim_.SwapDataDir(dir, Until(kStartPatience)).status());
-  tell("starting the server");
+  tell({"starting the server"});
   MAINSTAY_RETURN_IF_ERROR(StartServer());
   result_.restored_ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(BootClock().Now() - began).count();
   for (const DrillCheck& check : options_.checks) {
-    tell(absl::StrCat("checking ", check.database));
+    tell({absl::StrCat("checking ", check.database)});
     MAINSTAY_RETURN_IF_ERROR(Check(check));
     ++result_.checks;
   }
   if (options_.dump) MAINSTAY_RETURN_IF_ERROR(Dump(tell));
-  tell("checking all pages");
+  tell({"checking all pages"});
   MAINSTAY_RETURN_IF_ERROR(StopAndCheckPages());
   if (options_.target_ms.value_or(0) != 0) return absl::OkStatus();  // only that second was asked for
-  tell("checking that no WAL is missing");
+  tell({"checking that no WAL is missing"});
   return CheckArchive();
 }
 
-DrillResult Drill::Run(const std::function<void(const std::string&)>& tell) {
+DrillResult Drill::Run(const std::function<void(const RestoreProgress&)>& tell) {
   result_ = {};
   result_.started_ms = UnixMillis();
   result_.id = NewId(result_.started_ms);

@@ -53,7 +53,7 @@ class Drill {
 
   // Also writes the result to the storage, unless there was nothing to restore. A failed write counts as a
   // problem.
-  DrillResult Run(const std::function<void(const std::string&)>& tell);
+  DrillResult Run(const std::function<void(const RestoreProgress&)>& tell);
   void Cancel();
   const std::vector<std::string>& dump_left_out() const { return dump_left_out_; }
 
@@ -61,7 +61,7 @@ class Drill {
   absl::StatusOr<Catalog> OwnCatalog(MonoTime deadline);
   absl::StatusOr<RestorePlan> Plan();
   absl::Status CheckArchive();
-  absl::Status Try(const std::function<void(const std::string&)>& tell);
+  absl::Status Try(const std::function<void(const RestoreProgress&)>& tell);
   absl::Status AwaitShim();
   absl::Status CheckVersion(int wanted);  // a major one
   absl::Status StopAndCheckPages();
@@ -69,7 +69,7 @@ class Drill {
   absl::Status StartServer();
   std::string ServerLogError() const;
   absl::Status Check(const DrillCheck& check);
-  absl::Status Dump(const std::function<void(const std::string&)>& tell);
+  absl::Status Dump(const std::function<void(const RestoreProgress&)>& tell);
 
   const Options options_;
   store::ObjectStore* const store_;
