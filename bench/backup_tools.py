@@ -1,5 +1,5 @@
 """Who makes backups in bench/peers_backup.py, each as its documentation recommends for S3: where its program comes from, how it archives WAL,
-makes a base backup and restores the newest state. One process each, and its quickest compression that the storage keeps small."""
+makes a base backup and restores the newest state. One process each unless told otherwise, and its quickest compression that the storage keeps small."""
 import os
 import pathlib
 import subprocess
@@ -14,16 +14,16 @@ from harness import PG_BIN
 KEYS = {"AWS_ACCESS_KEY_ID": "test-id", "AWS_SECRET_ACCESS_KEY": "test-secret-1"}
 
 
-def install(folder: str) -> None:
+def install(folder: str, barman: bool = True) -> None:
     """MinIO, Debian's pgBackRest and PyPI's Barman, where they are not there yet; nothing is installed in the system."""
     os.makedirs(folder, exist_ok=True)
     if problem := TlsMinio.install():
-        sys.exit(f"./dev bench --backup needs MinIO: {problem}")
+        sys.exit(f"this benchmark needs MinIO: {problem}")
     if not os.path.exists(PgBackRest.program(folder)):
         problem = debs.unpack(os.path.join(folder, "pgbackrest"), "2", ["pgbackrest"], [debs.backports().replace("-backports", "")])
         if problem:
-            sys.exit(f"./dev bench --backup needs pgBackRest: {problem}")
-    if not os.path.isdir(os.path.join(folder, "barman", "barman")):
+            sys.exit(f"this benchmark needs pgBackRest: {problem}")
+    if barman and not os.path.isdir(os.path.join(folder, "barman", "barman")):
         argv = ["/usr/bin/python3", "-m", "pip", "install", "-q", "--no-cache-dir", "--target", os.path.join(folder, "barman"), "barman[cloud,lz4]"]
         done = subprocess.run(argv, capture_output=True, text=True, timeout=600, check=False)
         if done.returncode:
@@ -125,8 +125,9 @@ class PgBackRest(Tool):
     def program(folder: str) -> str:
         return os.path.join(folder, "pgbackrest", "usr", "bin", "pgbackrest")
 
-    def __init__(self, folder: str, server: Server) -> None:
+    def __init__(self, folder: str, server: Server, processes: int = 1) -> None:
         super().__init__(folder, server)
+        self.processes = processes
         self.name = f"pgbackrest {version(self.program(folder), 'version')}"
         self.command = [self.program(folder), f"--config={self.home}/pgbackrest.conf", "--stanza=pg"]
 
@@ -136,10 +137,12 @@ class PgBackRest(Tool):
             "repo1-type": "s3", "repo1-path": "/pgbackrest", "repo1-s3-bucket": storages.BUCKET, "repo1-s3-endpoint": "localhost",
             "repo1-storage-port": storage.port, "repo1-s3-region": "us-east-1", "repo1-s3-uri-style": "path", "repo1-storage-ca-file": ca,
             "repo1-s3-key": KEYS["AWS_ACCESS_KEY_ID"], "repo1-s3-key-secret": KEYS["AWS_SECRET_ACCESS_KEY"], "repo1-bundle": "y",
-            "repo1-retention-full": 9, "compress-type": "zst", "compress-level": 1, "process-max": 1, "start-fast": "y",
+            "repo1-retention-full": 9, "compress-type": "zst", "compress-level": 1, "process-max": self.processes, "start-fast": "y",
             "log-path": self.home, "lock-path": self.home, "spool-path": self.home, "log-level-console": "warn"}
         server = {"pg1-path": self.member.data_dir, "pg1-port": self.member.pg_port, "pg1-socket-path": self.member.run_dir, "pg1-user": "postgres"}
-        self.write("pgbackrest.conf", "\n".join(["[global]", *(f"{k}={v}" for k, v in settings.items()), "[pg]", *(f"{k}={v}" for k, v in server.items()), ""]))
+        ahead = ["[global:archive-get]", "archive-async=y"] if self.processes > 1 else []  # its way to fetch WAL ahead of the replay
+        self.write("pgbackrest.conf", "\n".join(["[global]", *(f"{k}={v}" for k, v in settings.items()), *ahead,
+                                                 "[pg]", *(f"{k}={v}" for k, v in server.items()), ""]))
         subprocess.run([*self.user, *self.command, "stanza-create"], check=True, cwd="/", timeout=120)
         self.server.archive(" ".join([*self.command, "archive-push", "%p"]))
 

@@ -20,6 +20,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from typing import Callable
 
 import backup_tools
 from backup_server import Pgbench, Server, TlsMinio, cpu_seconds
@@ -38,13 +39,13 @@ def out(text: str = "") -> None:
     print(text, flush=True)
 
 
-def run(argv: "list[str]", log: str, timeout: float) -> "tuple[float, float]":
+def run(argv: "list[str]", log: str, timeout: float, kib: Callable[[int], int] = procs.pss_kib) -> "tuple[float, float]":
     """CPU seconds and peak MiB of a program and all that it starts."""
     begun, peak = time.monotonic(), 0
     with open(log, "ab") as f:
         child = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=f, stderr=f, cwd="/")
     while True:
-        peak = max(peak, sum(map(procs.pss_kib, procs.tree(child.pid))))
+        peak = max(peak, sum(map(kib, procs.tree(child.pid))))
         pid, status, usage = os.wait4(child.pid, os.WNOHANG)
         if pid:
             child.returncode = os.waitstatus_to_exitcode(status)
@@ -76,13 +77,13 @@ def store_wal(tool: Tool, server: Server, segments: int) -> float:
     return (sum(map(cpu_seconds, pids)) - before) / written
 
 
-def restore(tool: Tool, server: Server, log: str) -> dict:
+def restore(tool: Tool, server: Server, log: str, kib: Callable[[int], int] = procs.pss_kib) -> dict:
     to = server.folder("restored")
     try:
         rows = server.member.superuser("SELECT sum(abalance) FROM pgbench_accounts", "app")
         tool.await_archived()
         begun = time.monotonic()
-        cpu, peak = run(tool.restore(to), log, 3600)
+        cpu, peak = run(tool.restore(to), log, 3600, kib)
         tool.finish(to)
         restored = RestoredServer(server, to, 1800)
         took = time.monotonic() - begun
